@@ -22,7 +22,8 @@ static enum status write_all(struct walk *walk)
     enum status status = files_write(walk->options->fd, bytes, "an image", walk->error);
 
     if (status == STATUS_OK) {
-        files_write_back(walk->options->fd, walk->written, bytes.size);
+        status =
+            files_write_back(walk->options->fd, walk->written, bytes.size, "an image", walk->error);
         walk->written += bytes.size;
         buffer_clear(&walk->out);
     }

@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "daemon/base/files.h"
 #include "daemon/base/interposed.h"
 
 /* At most 200 MB/s. A piece takes about as long as a write to the log may wait unnoticed. */
@@ -31,21 +32,24 @@ void paced_writes_end(void)
     urgent = NULL;
 }
 
-static void pace(int fd, ssize_t written)
+/* Gives what the write is to return: it fails if the disk has failed with an earlier piece. */
+static ssize_t pace(int fd, ssize_t written)
 {
     static const struct timespec rest = {.tv_nsec = REST_NS};
 
     if (urgent == NULL || written <= 0) {
-        return;
+        return written;
     }
     n_written += (size_t)written;
     if (n_written < PIECE_BYTES || atomic_load(urgent)) {
-        return;
+        return written;
     }
     n_written = 0;
-    /* Only a hint: whoever writes syncs at the end, and is told then what failed. */
-    (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
+    if (!files_sync_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE)) {
+        return -1;
+    }
     (void)nanosleep(&rest, NULL); /* A shorter one does no harm. */
+    return written;
 }
 
 /* Weak, as tests define their own ones, which make writes fail. */
@@ -53,18 +57,14 @@ __attribute__((weak)) ssize_t pwrite(int fd, const void *bytes, size_t size, off
 {
     static interposed_fn *_Atomic found;
     pwrite_fn *original = (pwrite_fn *)interposed_original(&found, "pwrite");
-    ssize_t written = original(fd, bytes, size, offset);
 
-    pace(fd, written);
-    return written;
+    return pace(fd, original(fd, bytes, size, offset));
 }
 
 __attribute__((weak)) ssize_t writev(int fd, const struct iovec *pieces, int n)
 {
     static interposed_fn *_Atomic found;
     writev_fn *original = (writev_fn *)interposed_original(&found, "writev");
-    ssize_t written = original(fd, pieces, n);
 
-    pace(fd, written);
-    return written;
+    return pace(fd, original(fd, pieces, n));
 }

@@ -45,14 +45,24 @@ enum status files_write(int fd, struct slice bytes, const char *path, struct err
     return STATUS_OK;
 }
 
-void files_write_back(int fd, uint64_t offset, size_t size)
+bool files_sync_range(int fd, uint64_t offset, size_t size, unsigned flags)
 {
-    (void)sync_file_range(fd, (off_t)offset, (off_t)size, SYNC_FILE_RANGE_WRITE);
-    if (offset >= size) {
-        (void)sync_file_range(fd, (off_t)(offset - size), (off_t)size,
-                              SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE |
-                                  SYNC_FILE_RANGE_WAIT_AFTER);
+    return sync_file_range(fd, (off_t)offset, (off_t)size, flags) == 0 ||
+           errno == ESPIPE ||                 /* It is no file. */
+           errno == ENOSYS || errno == EPERM; /* A sandbox does not know the call. */
+}
+
+enum status files_write_back(int fd, uint64_t offset, size_t size, const char *path,
+                             struct error *error)
+{
+    unsigned wait =
+        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+
+    if (!files_sync_range(fd, offset, size, SYNC_FILE_RANGE_WRITE) ||
+        (offset >= size && !files_sync_range(fd, offset - size, size, wait))) {
+        return files_error("write", path, error);
     }
+    return STATUS_OK;
 }
 
 enum status files_read(int fd, uint64_t offset, size_t size, const char *path, struct buffer *bytes,

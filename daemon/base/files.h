@@ -18,8 +18,13 @@ MUST_USE enum status files_write(int fd, struct slice bytes, const char *path, s
 /* For a large file that is written in pieces of @size bytes, after the one at @offset: have the
  * disk begin with it, and wait for the piece before it. The system would collect them, and then
  * keep the disk busy for longer than those who sync a log beside it can wait. Makes nothing
- * durable; whether it helps is not told. */
-void files_write_back(int fd, uint64_t offset, size_t size);
+ * durable. */
+MUST_USE enum status files_write_back(int fd, uint64_t offset, size_t size, const char *path,
+                                      struct error *error);
+
+/* sync_file_range(), where the system has it for @fd. False, with errno: the disk has failed to
+ * write some part of the file. Linux says so only once: a later fsync() would succeed. */
+MUST_USE bool files_sync_range(int fd, uint64_t offset, size_t size, unsigned flags);
 
 /* Append what is there of @size bytes from @offset on; fewer only at the end of the file. */
 MUST_USE enum status files_read(int fd, uint64_t offset, size_t size, const char *path,

@@ -1,4 +1,5 @@
 /* Paced writes: the disk gets them piece by piece, unless somebody waits for them. */
+#include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +13,10 @@
 
 #include <cmocka.h>
 
+#include "daemon/base/files.h"
 #include "storage/paced_writes.h"
+#include "storage/store.h"
+#include "tests/lib/state.h"
 
 #define PIECE (1u << 20)
 
@@ -26,6 +30,7 @@
 #endif
 
 static unsigned n_begun; /* Times that the disk was asked to begin. */
+static int pending_error; /* The next call that waits for the disk is told, and no later one. */
 
 /* As the C library's. */
 int sync_file_range(int fd, off_t offset, off_t size, unsigned flags)
@@ -35,6 +40,11 @@ int sync_file_range(int fd, off_t offset, off_t size, unsigned flags)
     (void)size;
     assert_true((flags & SYNC_FILE_RANGE_WRITE) != 0);
     n_begun++;
+    if (pending_error != 0 && (flags & SYNC_FILE_RANGE_WAIT_BEFORE) != 0) {
+        errno = pending_error;
+        pending_error = 0;
+        return -1;
+    }
     return 0;
 }
 
@@ -89,12 +99,55 @@ static void other_writes_are_not_paced(void **state)
     assert_int_equal(n_begun, 0);
 }
 
+/* Flush a record of several pieces, while the first wait for the disk fails with @number. */
+static enum status flush_with_error(int number)
+{
+    static const uint8_t value[4 * PIECE];
+    struct state_fixture *state = state_new();
+    atomic_bool is_urgent = false;
+    enum status status;
+    struct txn *txn;
+
+    assert_int_equal(txn_begin_write(state->store, &txn, NULL), STATUS_OK);
+    txn_add(txn, slice_of_string("key"), slice_of(value, sizeof value));
+    txn_commit(txn);
+    store_freeze(state->store);
+    pending_error = number;
+    paced_writes_begin(&is_urgent);
+    status = store_flush(state->store, NULL);
+    paced_writes_end();
+    assert_int_equal(pending_error, 0);
+    state_free(state);
+    return status;
+}
+
+static void a_flush_fails_if_the_disk_lost_a_piece(void **state)
+{
+    (void)state;
+    if (IS_REPLACED) {
+        skip();
+    }
+    assert_int_equal(flush_with_error(EIO), STATUS_IO);
+    assert_int_equal(flush_with_error(ENOSYS), STATUS_OK);
+}
+
+static void a_large_file_fails_if_the_disk_lost_a_piece(void **state)
+{
+    (void)state;
+    pending_error = EIO;
+    assert_int_equal(files_write_back(0, PIECE, PIECE, "backup", NULL), STATUS_IO);
+    pending_error = ESPIPE;
+    assert_int_equal(files_write_back(0, PIECE, PIECE, "pipe", NULL), STATUS_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_disk_begins_with_each_piece),
         cmocka_unit_test(urgent_writes_are_not_paced),
         cmocka_unit_test(other_writes_are_not_paced),
+        cmocka_unit_test(a_flush_fails_if_the_disk_lost_a_piece),
+        cmocka_unit_test(a_large_file_fails_if_the_disk_lost_a_piece),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
