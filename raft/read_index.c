@@ -83,13 +83,13 @@ static void answer_ask(struct read_index *reads, struct queue *asks, bool accept
                        struct moment moment)
 {
     struct ask *ask = CONTAINER_OF(queue_pop(asks), struct ask, link);
-    struct frame frame = {.type = moment.time_ms == 0 ? FRAME_READ_ANSWER
-                                                      : FRAME_READ_ANSWER_TIMED};
+    uint64_t time_ms = reads->view.tells_time ? moment.time_ms : 0;
+    struct frame frame = {.type = time_ms == 0 ? FRAME_READ_ANSWER : FRAME_READ_ANSWER_TIMED};
 
     frame.read.round = ask->round;
     frame.read.term = ask->term;
     frame.read.index = moment.index;
-    frame.read.time_ms = moment.time_ms;
+    frame.read.time_ms = time_ms;
     frame.read.accepted = accepted;
     /* A lost answer is asked for again. */
     (void)reads->options.send(reads->options.data, ask->peer, &frame);
@@ -126,14 +126,9 @@ void read_index_discard(struct read_index *reads)
 
 static void complete_round(struct read_index *reads, struct round *round, struct moment moment)
 {
-    struct moment told = moment;
-
     answer_tickets(reads, &round->tickets, STATUS_OK, moment);
-    if (!reads->view.tells_time) {
-        told.time_ms = 0;
-    }
     while (!queue_is_empty(&round->asks)) {
-        answer_ask(reads, &round->asks, true, told);
+        answer_ask(reads, &round->asks, true, moment);
     }
     end_round(reads, round);
 }
@@ -306,20 +301,38 @@ static void begin_follower_round(struct read_index *reads, uint64_t now_ms)
     }
 }
 
-/* Refuse questions that were meant for the leader of another term. */
-static void refuse_asks(struct read_index *reads)
+/* Are this leader and @peer a majority? Then the question of @peer needs no round: it says, as the
+ * answer to a probe would, that @peer was still in this term after its reads had arrived. */
+static bool is_majority_with(const struct read_index *reads, uint64_t peer)
 {
+    const struct read_index_view *view = &reads->view;
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < view->n_voters; i++) {
+        n += view->voters[i] == reads->options.self || view->voters[i] == peer;
+    }
+    return n > view->n_voters / 2;
+}
+
+/* Refuse questions that were meant for the leader of another term, and answer those that need no
+ * round. */
+static void settle_asks(struct read_index *reads)
+{
+    const struct read_index_view *view = &reads->view;
+    struct moment now = {.index = view->commit_index, .time_ms = view->time_ms};
     struct queue kept;
 
     queue_init(&kept);
     while (!queue_is_empty(&reads->asks)) {
         struct ask *ask = CONTAINER_OF(queue_first(&reads->asks), struct ask, link);
 
-        if (reads->view.is_leader && ask->term == reads->view.term) {
+        if (!view->is_leader || ask->term != view->term) {
+            answer_ask(reads, &reads->asks, false, NO_MOMENT);
+        } else if (view->is_ready && is_majority_with(reads, ask->peer)) {
+            answer_ask(reads, &reads->asks, true, now);
+        } else {
             queue_remove(&ask->link);
             queue_push(&kept, &ask->link);
-        } else {
-            answer_ask(reads, &reads->asks, false, NO_MOMENT);
         }
     }
     queue_append(&reads->asks, &kept);
@@ -333,7 +346,7 @@ void read_index_flush(struct read_index *reads, const struct read_index_view *vi
         reads->retry_ms = 0;
     }
     reads->view = *view;
-    refuse_asks(reads);
+    settle_asks(reads);
     if (reads->n_open >= READ_INDEX_ROUNDS) {
         return;
     }

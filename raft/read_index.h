@@ -4,7 +4,8 @@
  * 2. A leader that has committed up to its barrier notes its commit index and asks the voters for
  *    their term. Once a majority (itself included) answered its own term, nobody else can have been
  *    elected before the reads arrived, so the index noted covers all that was acknowledged then.
- * 3. A follower asks the leader, who lets the question join its next round, and answers.
+ * 3. A follower asks the leader, who lets the question join its next round, and answers. If the
+ *    two are a majority by themselves, it answers at once: the question has the follower's term.
  *
  * With the index comes the cluster's time when the round began: a read judges by it what has
  * expired (storage/view.h).

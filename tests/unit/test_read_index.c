@@ -12,6 +12,7 @@
 #define SELF        1u
 #define OTHER       2u
 #define THIRD       3u
+#define STANDBY     9u
 #define TERM        7u
 #define FIRST_ROUND 100u
 #define TIMEOUT_MS  150u
@@ -255,19 +256,68 @@ static void an_answer_of_an_earlier_leader_is_not_taken(void **state)
     assert_int_equal(ticket->base.status, STATUS_OK);
 }
 
-static void a_question_joins_the_next_round_of_the_leader(void **state)
+static void the_question_of_a_standby_joins_the_next_round(void **state)
 {
     struct fixture *f = *state;
 
-    receive(f, OTHER, FRAME_READ_ASK, 9, TERM);
+    receive(f, STANDBY, FRAME_READ_ASK, 9, TERM);
     read_index_flush(&f->reads, &f->view, 0);
     receive(f, THIRD, FRAME_READ_TERM, FIRST_ROUND, TERM);
     assert_int_equal(f->n_sent, 3);
-    assert_int_equal(f->sent_to[2], OTHER);
+    assert_int_equal(f->sent_to[2], STANDBY);
     assert_int_equal(f->sent[2].type, FRAME_READ_ANSWER);
     assert_int_equal(f->sent[2].read.round, 9);
     assert_int_equal(f->sent[2].read.index, 50);
     assert_true(f->sent[2].read.accepted);
+}
+
+static void one_of_three_voters_is_answered_without_a_round(void **state)
+{
+    struct fixture *f = *state;
+
+    f->view.is_ready = false;
+    receive(f, OTHER, FRAME_READ_ASK, 9, TERM);
+    read_index_flush(&f->reads, &f->view, 0);
+    assert_int_equal(f->n_sent, 0);
+
+    f->view.is_ready = true;
+    f->view.commit_index = 55;
+    read_index_flush(&f->reads, &f->view, 0);
+    assert_int_equal(f->n_sent, 1);
+    assert_int_equal(f->sent_to[0], OTHER);
+    assert_true(f->sent[0].read.accepted);
+    assert_int_equal(f->sent[0].read.index, 55);
+}
+
+/* It may have left the follower before that read arrived. */
+static void a_question_confirms_no_read_of_the_leader(void **state)
+{
+    struct fixture *f = *state;
+    struct read_ticket *ticket = add(f);
+
+    receive(f, OTHER, FRAME_READ_ASK, 9, TERM);
+    read_index_flush(&f->reads, &f->view, 0);
+
+    assert_int_equal(ticket->base.status, STATUS_END);
+}
+
+static void two_that_are_no_majority_need_a_round(void **state)
+{
+    struct fixture *f = *state;
+
+    f->view.n_voters = 4;
+    f->view.voters[3] = 4;
+    receive(f, OTHER, FRAME_READ_ASK, 9, TERM);
+    read_index_flush(&f->reads, &f->view, 0);
+    f->view.n_voters = 3;
+    f->view.voters[0] = 4; /* The leader has given up its vote. */
+    receive(f, OTHER, FRAME_READ_ASK, 10, TERM);
+    read_index_flush(&f->reads, &f->view, 0);
+
+    assert_int_equal(f->n_sent, 6);
+    for (unsigned i = 0; i < f->n_sent; i++) {
+        assert_int_equal(f->sent[i].type, FRAME_READ_PROBE);
+    }
 }
 
 static void who_does_not_lead_the_term_refuses_questions(void **state)
@@ -339,7 +389,10 @@ int main(void)
         TEST(the_only_voter_asks_nobody),
         TEST(a_follower_asks_the_leader),
         TEST(an_answer_of_an_earlier_leader_is_not_taken),
-        TEST(a_question_joins_the_next_round_of_the_leader),
+        TEST(the_question_of_a_standby_joins_the_next_round),
+        TEST(one_of_three_voters_is_answered_without_a_round),
+        TEST(a_question_confirms_no_read_of_the_leader),
+        TEST(two_that_are_no_majority_need_a_round),
         TEST(who_does_not_lead_the_term_refuses_questions),
         TEST(a_lost_round_is_asked_again),
         TEST(a_read_does_not_wait_forever_for_a_leader),
