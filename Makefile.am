@@ -67,6 +67,7 @@ libbase_a_SOURCES = \
 	daemon/base/usage.c daemon/base/usage.h \
 	daemon/base/utf8.c daemon/base/utf8.h \
 	daemon/base/uuid.c daemon/base/uuid.h \
+	daemon/base/wakeup.c daemon/base/wakeup.h \
 	daemon/base/wire.c daemon/base/wire.h \
 	daemon/base/word_list.c daemon/base/word_list.h
 

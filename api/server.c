@@ -93,6 +93,7 @@ static void end_turn(struct server_thread *thread)
         before = thread->connections.requests;
         if (thread->api.reads != NULL) {
             reads_flush(thread->api.reads);
+            writes_flush(thread->api.writes);
         }
         connections_flush(&thread->connections);
     } while (thread->connections.requests != before);

@@ -1,6 +1,7 @@
 /* A write:
  *
- * 1. write_request() validates, encodes the command and hands it to the node.
+ * 1. write_request() validates, encodes the command and hands it to the node, which
+ *    writes_flush() wakes once for all commands of a turn.
  * 2. The cluster agrees on it and this node executes it.
  * 3. on_submission() gets the encoded result and answers.
  *
@@ -34,6 +35,7 @@ struct writes {
     struct node_status status; /* Large, so kept here. */
     uint64_t status_at_ms;
     bool has_status;
+    bool has_enqueued; /* Since the last writes_flush(). */
 };
 
 struct write {
@@ -55,6 +57,14 @@ struct writes *writes_new(struct api_thread *thread)
 
     writes->thread = thread;
     return writes;
+}
+
+void writes_flush(struct writes *writes)
+{
+    if (writes->has_enqueued) {
+        writes->has_enqueued = false;
+        node_wake(writes->thread->node);
+    }
 }
 
 void writes_free(struct writes *writes)
@@ -140,8 +150,9 @@ static void submit(const struct input *input, const struct command *command,
     }
     command_encode(command, &write->submission.command);
 
-    status = node_submit(thread->node, &write->submission);
+    status = node_enqueue(thread->node, &write->submission);
     if (status == STATUS_OK) {
+        thread->writes->has_enqueued = true;
         thread->outstanding++;
         deadlines_arm(&thread->deadlines, &write->deadline,
                       thread->write_wait_ms == 0 ? LIMIT_OUTCOME_WAIT_MS : thread->write_wait_ms);

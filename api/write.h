@@ -12,6 +12,9 @@ struct api_thread;
 
 struct writes *writes_new(struct api_thread *thread);
 
+/* At the end of each turn of the loop: send off its writes together. */
+void writes_flush(struct writes *writes);
+
 /* Nothing may be outstanding. The memory is released from the loop, later. */
 void writes_free(struct writes *writes);
 

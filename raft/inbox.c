@@ -12,16 +12,14 @@ static void unlock(struct inbox *inbox)
     CHECK(pthread_mutex_unlock(&inbox->mutex) == 0);
 }
 
-enum status inbox_init(struct inbox *inbox, uv_loop_t *loop, void (*on_mail)(uv_async_t *async),
-                       void *data, struct error *error)
+enum status inbox_init(struct inbox *inbox, uv_loop_t *loop, wakeup_cb on_mail, void *data,
+                       struct error *error)
 {
-    int rv = uv_async_init(loop, &inbox->async, on_mail);
+    enum status status = wakeup_init(&inbox->wakeup, loop, on_mail, data, error);
 
-    if (rv != 0) {
-        return error_set(error, STATUS_IO, "could not create a wake-up handle: %s",
-                         uv_strerror(rv));
+    if (status != STATUS_OK) {
+        return status;
     }
-    inbox->async.data = data;
     CHECK(pthread_mutex_init(&inbox->mutex, NULL) == 0);
     queue_init(&inbox->requests);
     queue_init(&inbox->executed);
@@ -37,12 +35,6 @@ enum status inbox_init(struct inbox *inbox, uv_loop_t *loop, void (*on_mail)(uv_
     }
     atomic_store(&inbox->pending_bytes, 0);
     return STATUS_OK;
-}
-
-static void wake_loop(struct inbox *inbox)
-{
-    /* Only fails for a handle that is not an async one. */
-    CHECK(uv_async_send(&inbox->async) == 0);
 }
 
 /* The mutex is held. True: the caller has to wake the loop after releasing it. */
@@ -93,23 +85,18 @@ static void count_down(struct inbox *inbox, struct node_request *request)
 static bool push(struct inbox *inbox, struct node_request *request)
 {
     bool is_open;
-    bool wake = false;
 
     lock(inbox);
     is_open = !inbox->is_closed;
     if (is_open) {
         queue_push(&inbox->requests, &request->message.link);
-        wake = must_wake(inbox);
     }
     unlock(inbox);
-    if (wake) {
-        wake_loop(inbox);
-    }
     return is_open;
 }
 
-enum status inbox_submit(struct inbox *inbox, struct node_request *request,
-                         enum node_request_kind kind)
+enum status inbox_enqueue(struct inbox *inbox, struct node_request *request,
+                          enum node_request_kind kind)
 {
     request->kind = kind;
     if (count(inbox, request) && push(inbox, request)) {
@@ -117,6 +104,29 @@ enum status inbox_submit(struct inbox *inbox, struct node_request *request,
     }
     count_down(inbox, request);
     return STATUS_BUSY;
+}
+
+void inbox_wake(struct inbox *inbox)
+{
+    bool wake;
+
+    lock(inbox);
+    wake = !queue_is_empty(&inbox->requests) && must_wake(inbox);
+    unlock(inbox);
+    if (wake) {
+        wakeup_send(&inbox->wakeup);
+    }
+}
+
+enum status inbox_submit(struct inbox *inbox, struct node_request *request,
+                         enum node_request_kind kind)
+{
+    enum status status = inbox_enqueue(inbox, request, kind);
+
+    if (status == STATUS_OK) {
+        inbox_wake(inbox);
+    }
+    return status;
 }
 
 void inbox_take(struct inbox *inbox, struct queue *requests, struct queue *executed)
@@ -187,7 +197,7 @@ void inbox_executed(struct inbox *inbox, struct applied *work)
     }
     unlock(inbox);
     if (wake) {
-        wake_loop(inbox);
+        wakeup_send(&inbox->wakeup);
     }
 }
 

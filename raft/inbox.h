@@ -10,6 +10,7 @@
 #include <uv.h>
 
 #include "daemon/base/queue.h"
+#include "daemon/base/wakeup.h"
 #include "raft/node.h"
 #include "storage/applier.h"
 
@@ -20,7 +21,7 @@
 
 struct inbox {
     /* Private. */
-    uv_async_t async;
+    struct wakeup wakeup;
     pthread_mutex_t mutex;
     struct queue requests; /* struct node_request, by message.link */
     struct queue executed; /* struct applied */
@@ -36,14 +37,17 @@ struct inbox {
 };
 
 /* The loop's thread. @on_mail runs on the loop when something came. STATUS_IO. */
-MUST_USE enum status inbox_init(struct inbox *inbox, uv_loop_t *loop,
-                                void (*on_mail)(uv_async_t *async), void *data,
+MUST_USE enum status inbox_init(struct inbox *inbox, uv_loop_t *loop, wakeup_cb on_mail, void *data,
                                 struct error *error);
 
 /* Any thread: hand @request, which is of @kind, to the consensus thread. STATUS_BUSY: there are too
  * many of this kind, or the inbox is closed; it was not taken. */
 MUST_USE enum status inbox_submit(struct inbox *inbox, struct node_request *request,
                                   enum node_request_kind kind);
+/* The same in two steps: the first does not wake the thread; the second does, if requests wait. */
+MUST_USE enum status inbox_enqueue(struct inbox *inbox, struct node_request *request,
+                                   enum node_request_kind kind);
+void inbox_wake(struct inbox *inbox);
 
 /* The consensus thread: move out all that came, as only what comes into an empty inbox wakes the
  * thread. The queues are added to. */

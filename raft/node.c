@@ -214,9 +214,9 @@ static void read_mail(struct node *node)
     }
 }
 
-static void on_mail(uv_async_t *async)
+static void on_mail(void *data)
 {
-    read_mail(async->data);
+    read_mail(data);
 }
 
 /* The turn that it causes is all that is wanted. */
@@ -505,10 +505,12 @@ static enum status open_loop(struct node *node, struct error *error)
         return error_set(error, STATUS_IO, "could not create an event loop: %s", uv_strerror(rv));
     }
     status = inbox_init(&node->inbox, &node->loop, on_mail, node, error);
+    if (status == STATUS_OK) {
+        status = mailbox_init(&node->home, &node->loop, error);
+    }
     if (status != STATUS_OK) {
         return status; /* The loop's few descriptors go with the process. */
     }
-    CHECK(mailbox_init(&node->home, &node->loop, error) == STATUS_OK); /* As the one before. */
     node->has_loop = true;
     CHECK(uv_prepare_init(&node->loop, &node->prepare) == 0);
     CHECK(uv_check_init(&node->loop, &node->check) == 0);
@@ -656,6 +658,16 @@ struct authority_file *node_authority(struct node *node)
 enum status node_submit(struct node *node, struct submission *submission)
 {
     return inbox_submit(&node->inbox, &submission->base, NODE_REQUEST_WRITE);
+}
+
+enum status node_enqueue(struct node *node, struct submission *submission)
+{
+    return inbox_enqueue(&node->inbox, &submission->base, NODE_REQUEST_WRITE);
+}
+
+void node_wake(struct node *node)
+{
+    inbox_wake(&node->inbox);
 }
 
 void node_renew_lease(struct node *node, uint64_t epoch)

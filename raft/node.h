@@ -157,6 +157,9 @@ struct submission {
 /* Any thread. STATUS_BUSY: too many requests of this kind wait on this node, or it is closing;
  * nothing was taken and no message comes. */
 MUST_USE enum status node_submit(struct node *node, struct submission *submission);
+/* The same in two steps, so that many writes share a wake-up, a bundle and a message. */
+MUST_USE enum status node_enqueue(struct node *node, struct submission *submission);
+void node_wake(struct node *node);
 
 /* A linearizable read: the index that must be visible before reading. STATUS_OK and @index, or
  * STATUS_NO_LEADER, STATUS_BUSY, STATUS_CLOSED, STATUS_NOT_FOUND as above. */

@@ -626,8 +626,8 @@ void applier_push(struct applier *applier, struct applied *work)
     lock(applier);
     CHECK(!applier->closing);
     queue_push(&applier->work, &work->link);
-    CHECK(pthread_cond_signal(&applier->wake) == 0);
     unlock(applier);
+    CHECK(pthread_cond_signal(&applier->wake) == 0);
 }
 
 size_t applier_queued_bytes(const struct applier *applier)

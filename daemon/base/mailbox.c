@@ -1,22 +1,24 @@
 #include "daemon/base/mailbox.h"
 
+#include <sched.h>
+
 #include "daemon/base/check.h"
 
-static void on_async(uv_async_t *async)
+static void on_woken(void *data)
 {
-    mailbox_drain(async->data);
+    mailbox_drain(data);
 }
 
 enum status mailbox_init(struct mailbox *mailbox, uv_loop_t *loop, struct error *error)
 {
-    int rv = uv_async_init(loop, &mailbox->async, on_async);
+    enum status status = wakeup_init(&mailbox->wakeup, loop, on_woken, mailbox, error);
 
-    if (rv != 0) {
-        return error_set(error, STATUS_IO, "could not make a wake-up handle: %s", uv_strerror(rv));
+    if (status != STATUS_OK) {
+        return status;
     }
-    mailbox->async.data = mailbox;
     CHECK(pthread_mutex_init(&mailbox->mutex, NULL) == 0);
     queue_init(&mailbox->messages);
+    atomic_init(&mailbox->n_waking, 0);
     mailbox->closed = NULL;
     return STATUS_OK;
 }
@@ -41,11 +43,14 @@ void mailbox_post_all(struct mailbox *mailbox, struct queue *messages)
     was_empty = queue_is_empty(&mailbox->messages);
     queue_append(&mailbox->messages, messages);
     if (was_empty) {
-        /* Inside the lock, so that a close that saw the message saw the wake-up too. It only
-         * fails for a handle that is not an async one. */
-        CHECK(uv_async_send(&mailbox->async) == 0);
+        atomic_fetch_add(&mailbox->n_waking, 1);
     }
     CHECK(pthread_mutex_unlock(&mailbox->mutex) == 0);
+    if (was_empty) {
+        /* Outside the lock: the loop may take this thread's core at once, and needs the lock. */
+        wakeup_send(&mailbox->wakeup);
+        atomic_fetch_sub(&mailbox->n_waking, 1);
+    }
 }
 
 void mailbox_drain(struct mailbox *mailbox)
@@ -64,9 +69,9 @@ void mailbox_drain(struct mailbox *mailbox)
     }
 }
 
-static void on_closed(uv_handle_t *handle)
+static void on_closed(void *data)
 {
-    struct mailbox *mailbox = handle->data;
+    struct mailbox *mailbox = data;
 
     CHECK(pthread_mutex_destroy(&mailbox->mutex) == 0);
     if (mailbox->closed != NULL) {
@@ -77,6 +82,9 @@ static void on_closed(uv_handle_t *handle)
 void mailbox_close(struct mailbox *mailbox, void (*closed)(struct mailbox *mailbox))
 {
     mailbox_drain(mailbox);
+    while (atomic_load(&mailbox->n_waking) > 0) { /* A message can overtake its wake-up. */
+        (void)sched_yield();                      /* Never fails on Linux. */
+    }
     mailbox->closed = closed;
-    uv_close((uv_handle_t *)&mailbox->async, on_closed);
+    wakeup_close(&mailbox->wakeup, on_closed);
 }

@@ -7,10 +7,12 @@
 #define HOLDFAST_BASE_MAILBOX_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <uv.h>
 
 #include "daemon/base/error.h"
 #include "daemon/base/queue.h"
+#include "daemon/base/wakeup.h"
 
 struct message;
 typedef void (*message_deliver_cb)(struct message *message);
@@ -22,13 +24,14 @@ struct message {
 
 struct mailbox {
     /* Private. */
-    uv_async_t async;
+    struct wakeup wakeup;
     pthread_mutex_t mutex;
     struct queue messages;
+    atomic_uint n_waking; /* Threads that have posted, and have yet to wake the loop. */
     void (*closed)(struct mailbox *mailbox);
 };
 
-/* On the loop's thread. STATUS_IO if libuv has no more handles. */
+/* On the loop's thread. STATUS_IO if the process has no more descriptors. */
 MUST_USE enum status mailbox_init(struct mailbox *mailbox, uv_loop_t *loop, struct error *error);
 
 /* Any thread. @message stays the mailbox's until it is delivered. */

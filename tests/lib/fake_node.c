@@ -155,7 +155,7 @@ static void execute(struct node *node, struct submission *submission)
     mailbox_post(submission->base.home, &submission->base.message);
 }
 
-enum status node_submit(struct node *node, struct submission *submission)
+enum status node_enqueue(struct node *node, struct submission *submission)
 {
     if (node->look != NULL) {
         node->look(buffer_slice(&submission->command));
@@ -170,6 +170,11 @@ enum status node_submit(struct node *node, struct submission *submission)
         execute(node, submission);
     }
     return STATUS_OK;
+}
+
+void node_wake(struct node *node)
+{
+    (void)node; /* It has no thread. */
 }
 
 /* --- reads --- */

@@ -191,6 +191,11 @@ struct reads *reads_new(struct api_thread *thread)
     return NULL;
 }
 
+void writes_flush(struct writes *writes)
+{
+    (void)writes;
+}
+
 void reads_flush(struct reads *reads)
 {
     (void)reads;

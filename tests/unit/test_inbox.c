@@ -19,9 +19,9 @@ struct fixture {
     struct member_change change;
 };
 
-static void on_mail(uv_async_t *async)
+static void on_mail(void *data)
 {
-    struct fixture *f = async->data;
+    struct fixture *f = data;
 
     f->wakes++;
 }
@@ -41,7 +41,7 @@ static int teardown(void **state)
 {
     struct fixture *f = *state;
 
-    uv_close((uv_handle_t *)&f->inbox.async, NULL);
+    wakeup_close(&f->inbox.wakeup, NULL);
     (void)uv_run(&f->loop, UV_RUN_DEFAULT); /* Until it is closed. */
     assert_int_equal(uv_loop_close(&f->loop), 0);
     free(f);
@@ -107,6 +107,21 @@ static void nothing_stays_behind_and_the_next_one_wakes(void **state)
     take(f, 0, 0, 1);
 }
 
+static void what_is_enqueued_shares_one_wake_up(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(inbox_enqueue(&f->inbox, &f->submission.base, NODE_REQUEST_WRITE), STATUS_OK);
+    assert_int_equal(inbox_enqueue(&f->inbox, &f->ticket.base, NODE_REQUEST_READ), STATUS_OK);
+    assert_int_equal(wakes(f), 0);
+    inbox_wake(&f->inbox);
+    assert_int_equal(wakes(f), 1);
+    take(f, 1, 1, 0);
+
+    inbox_wake(&f->inbox);
+    assert_int_equal(wakes(f), 1); /* Nothing waits. */
+}
+
 static void changes_are_bounded_and_end_with_the_node(void **state)
 {
     static struct member_change changes[LIMIT_PENDING_CHANGES];
@@ -127,6 +142,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(nothing_stays_behind_and_the_next_one_wakes, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(what_is_enqueued_shares_one_wake_up, setup, teardown),
         cmocka_unit_test_setup_teardown(changes_are_bounded_and_end_with_the_node, setup, teardown),
     };
 
