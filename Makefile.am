@@ -1033,9 +1033,10 @@ tests_unit_test_flush_faults_LDFLAGS = $(AM_LDFLAGS) \
 tests_unit_test_image_import_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=mdb_env_open,--wrap=mdb_txn_begin,--wrap=mdb_txn_commit,--wrap=mdb_dbi_open \
 	-Wl,--wrap=mdb_put,--wrap=mdb_cursor_open,--wrap=mdb_cursor_put
+tests_unit_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
 tests_unit_test_schedule_times_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=localtime_r
 tests_unit_test_task_growth_LDFLAGS = $(AM_LDFLAGS) \
-	-Wl,--wrap=memtable_find,--wrap=memtable_get,--wrap=memtable_next,--wrap=memtable_put \
+	-Wl,--wrap=memtable_get,--wrap=memtable_next,--wrap=memtable_put \
 	-Wl,--wrap=memtable_seek,--wrap=mdb_cursor_get,--wrap=mdb_get
 tests_unit_test_user_tokens_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=jwt_verify
 tests_unit_test_replay_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit

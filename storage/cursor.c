@@ -85,6 +85,9 @@ static void place_table(struct cursor *cursor, struct layer *layer, struct slice
 {
     struct memtable_node *node;
 
+    if (cursor->txn->is_write) {
+        memtable_sort(cursor->txn->layers.active);
+    }
     if (cursor->direction == BACKWARD) {
         node = memtable_seek_before(layer->table, key);
     } else {

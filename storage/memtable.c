@@ -17,8 +17,10 @@
 /* A table that has grown so far takes large pages. */
 #define LARGE_FROM_BYTES (1u << 20)
 #define ALIGNMENT        8u
-#define FIRST_SLOTS      64u /* A power of two. */
+#define CACHE_LINE_BYTES 64u
+#define FIRST_SLOTS      128u /* A power of two. */
 #define FINGERS          64u
+#define MOST_UNSORTED    32u /* More than a processor fetches from memory at a time. */
 
 struct version {
     struct version *older; /* Never changes. */
@@ -42,10 +44,18 @@ struct block {
     uint8_t bytes[] __attribute__((aligned(ALIGNMENT)));
 };
 
-/* Of the hash table: linear probing, at most half full. */
+/* Of the hash table: linear probing, at most three quarters full. */
 struct slot {
     uint64_t hash;
-    struct memtable_node *node; /* NULL: free. */
+    _Atomic(struct memtable_node *) node; /* NULL: free. Set once, after the hash. */
+};
+
+/* When it grows, a copy takes its place. Readers may go on with the old one, which has all keys of
+ * their sequence. */
+struct hash_table {
+    struct hash_table *older;
+    size_t n_slots; /* A power of two. */
+    struct slot slots[];
 };
 
 /* The last nodes up to one that was linked, on each level: where to look for a key behind it. */
@@ -62,9 +72,10 @@ struct memtable {
     size_t keys;
     uint64_t random;
     struct memtable_node *head; /* Without a key, MAX_HEIGHT high. */
-    struct slot *slots;         /* The writer's. */
-    size_t n_slots;             /* A power of two, or 0. */
+    _Atomic(struct hash_table *) hashed;
     struct finger fingers[FINGERS];
+    struct memtable_node *unsorted[MOST_UNSORTED]; /* In the hash table, and not yet in the list. */
+    unsigned n_unsorted;
 };
 
 /* --- Memory --- */
@@ -121,6 +132,16 @@ static struct memtable_node *make_node(struct memtable *table, struct slice key,
     return node;
 }
 
+static struct hash_table *new_hash_table(struct memtable *table, size_t n_slots)
+{
+    size_t size = sizeof(struct hash_table) + n_slots * sizeof(struct slot);
+    struct hash_table *hashed = memory_new_zeroed(1, size);
+
+    hashed->n_slots = n_slots;
+    table->bytes += size;
+    return hashed;
+}
+
 struct memtable *memtable_new(void)
 {
     struct memtable *table = memory_new_zeroed(1, sizeof *table);
@@ -128,6 +149,7 @@ struct memtable *memtable_new(void)
     atomic_init(&table->references, 1);
     table->random = 0x9e3779b97f4a7c15u; /* Any but 0. */
     table->head = make_node(table, slice_of(NULL, 0), MAX_HEIGHT);
+    atomic_init(&table->hashed, new_hash_table(table, FIRST_SLOTS));
     return table;
 }
 
@@ -139,6 +161,7 @@ struct memtable *memtable_ref(struct memtable *table)
 
 void memtable_unref(struct memtable *table)
 {
+    struct hash_table *hashed;
     struct block *block;
 
     if (atomic_fetch_sub_explicit(&table->references, 1, memory_order_acq_rel) > 1) {
@@ -152,13 +175,16 @@ void memtable_unref(struct memtable *table)
             free(block);
         }
     }
-    free(table->slots);
+    while ((hashed = table->hashed) != NULL) {
+        table->hashed = hashed->older;
+        free(hashed);
+    }
     free(table);
 }
 
 size_t memtable_bytes(const struct memtable *table)
 {
-    return table->bytes - table->n_free + table->n_slots * sizeof *table->slots;
+    return table->bytes - table->n_free;
 }
 
 size_t memtable_keys(const struct memtable *table)
@@ -178,47 +204,69 @@ static struct memtable_node *next_at(struct memtable_node *node, unsigned level)
     return atomic_load_explicit(&node->next[level], memory_order_acquire);
 }
 
-/* The first node at or after @key, or NULL. @path gets the last one before it of each level, maybe
- * the head. The search begins at @node; NULL: on each level at that of @finger, until it has got
- * further. The writer may link another node behind path[0] at any time, so what follows path[0]
- * later is not what was found here. */
-static struct memtable_node *find_from(struct memtable_node *node, const struct finger *finger,
-                                       struct slice key, struct memtable_node *path[MAX_HEIGHT])
+static bool is_before(const struct memtable_node *node, struct slice key)
 {
-    struct memtable_node *known = NULL; /* Is not before @key, as was seen one level up. */
-    struct memtable_node *next;
-
-    for (unsigned level = MAX_HEIGHT; level-- > 0;) {
-        path[level] = node != NULL ? node : finger->path[level];
-        while ((next = next_at(path[level], level)) != NULL && next != known &&
-               slice_compare(memtable_key(next), key) < 0) {
-            node = next;
-            path[level] = next;
-        }
-        known = next;
-    }
-    return known;
+    return node != NULL && slice_compare(memtable_key(node), key) < 0;
 }
 
-static struct memtable_node *find(struct memtable *table, struct slice key,
-                                  struct memtable_node *path[MAX_HEIGHT])
+/* A search for the place of a key, which goes one node at a time. */
+struct search {
+    struct slice key;
+    unsigned level;
+    /* From that level up: the last node before the key, maybe the head. */
+    struct memtable_node *path[MAX_HEIGHT];
+    /* To be looked at next; in the end, the first one at or after the key, or NULL. The writer may
+     * link another node behind path[0] at any time, so what follows that later may not be this. */
+    struct memtable_node *next;
+};
+
+static void search_begin(struct search *search, struct memtable *table, struct slice key)
 {
-    return find_from(table->head, NULL, key, path);
+    search->key = key;
+    search->level = MAX_HEIGHT - 1;
+    search->path[search->level] = table->head;
+    search->next = next_at(table->head, search->level);
+}
+
+/* False: the place is found. */
+static inline bool search_step(struct search *search)
+{
+    struct memtable_node *seen = search->next;
+
+    if (is_before(seen, search->key)) {
+        search->path[search->level] = seen;
+        search->next = next_at(seen, search->level);
+        return true;
+    }
+    while (search->next == seen && search->level > 0) {
+        search->level--;
+        search->path[search->level] = search->path[search->level + 1];
+        search->next = next_at(search->path[search->level], search->level);
+    }
+    return search->next != seen;
+}
+
+static void find(struct search *search, struct memtable *table, struct slice key)
+{
+    search_begin(search, table, key);
+    while (search_step(search)) {
+    }
 }
 
 struct memtable_node *memtable_seek(struct memtable *table, struct slice key)
 {
-    struct memtable_node *path[MAX_HEIGHT];
+    struct search search;
 
-    return find(table, key, path);
+    find(&search, table, key);
+    return search.next;
 }
 
 struct memtable_node *memtable_seek_before(struct memtable *table, struct slice key)
 {
-    struct memtable_node *path[MAX_HEIGHT];
+    struct search search;
 
-    (void)find(table, key, path);
-    return path[0] == table->head ? NULL : path[0];
+    find(&search, table, key);
+    return search.path[0] == table->head ? NULL : search.path[0];
 }
 
 struct memtable_node *memtable_next(struct memtable_node *node)
@@ -244,17 +292,6 @@ enum memtable_found memtable_look(const struct memtable_node *node, uint64_t seq
     return MEMTABLE_RECORD;
 }
 
-enum memtable_found memtable_get(struct memtable *table, struct slice key, uint64_t sequence,
-                                 struct slice *bytes)
-{
-    const struct memtable_node *node = memtable_seek(table, key);
-
-    if (node == NULL || !slice_equals(memtable_key(node), key)) {
-        return MEMTABLE_NOTHING;
-    }
-    return memtable_look(node, sequence, bytes);
-}
-
 /* --- The hash table --- */
 
 static uint64_t hash_of(struct slice key)
@@ -262,53 +299,64 @@ static uint64_t hash_of(struct slice key)
     return XXH3_64bits(key.data, key.size);
 }
 
-/* Where @key is, or would be. There is a free slot. */
-static struct slot *find_slot(const struct memtable *table, struct slice key, uint64_t hash)
+static struct memtable_node *node_in(const struct slot *slot)
 {
-    size_t mask = table->n_slots - 1;
-    size_t i = hash & mask;
-
-    while (
-        table->slots[i].node != NULL &&
-        (table->slots[i].hash != hash || !slice_equals(memtable_key(table->slots[i].node), key))) {
-        i = (i + 1) & mask;
-    }
-    return &table->slots[i];
+    return atomic_load_explicit(&slot->node, memory_order_acquire);
 }
 
-/* Have room for one more key. */
-static void make_room(struct memtable *table)
+static struct memtable_node *find_hashed(const struct memtable *table, struct slice key,
+                                         uint64_t hash)
 {
-    struct memtable old = *table;
+    const struct hash_table *hashed = atomic_load_explicit(&table->hashed, memory_order_acquire);
+    size_t mask = hashed->n_slots - 1;
+    struct memtable_node *node;
 
-    if (2 * (table->keys + 1) <= table->n_slots) {
-        return;
-    }
-    table->n_slots = old.n_slots == 0 ? FIRST_SLOTS : 2 * old.n_slots;
-    table->slots = memory_new_zeroed(table->n_slots, sizeof *table->slots);
-    for (size_t i = 0; i < old.n_slots; i++) {
-        size_t j = old.slots[i].hash & (table->n_slots - 1);
-
-        if (old.slots[i].node != NULL) {
-            while (table->slots[j].node != NULL) {
-                j = (j + 1) & (table->n_slots - 1);
-            }
-            table->slots[j] = old.slots[i];
+    for (size_t i = hash & mask; (node = node_in(&hashed->slots[i])) != NULL; i = (i + 1) & mask) {
+        if (hashed->slots[i].hash == hash && slice_equals(memtable_key(node), key)) {
+            break;
         }
     }
-    free(old.slots);
+    return node;
 }
 
-enum memtable_found memtable_find(const struct memtable *table, struct slice key, uint64_t sequence,
-                                  struct slice *bytes)
+static void add_hashed(struct hash_table *hashed, struct memtable_node *node, uint64_t hash)
 {
-    const struct slot *slot;
+    size_t mask = hashed->n_slots - 1;
+    size_t i = hash & mask;
 
-    if (table->n_slots == 0) {
-        return MEMTABLE_NOTHING;
+    while (node_in(&hashed->slots[i]) != NULL) {
+        i = (i + 1) & mask;
     }
-    slot = find_slot(table, key, hash_of(key));
-    return slot->node == NULL ? MEMTABLE_NOTHING : memtable_look(slot->node, sequence, bytes);
+    hashed->slots[i].hash = hash;
+    atomic_store_explicit(&hashed->slots[i].node, node, memory_order_release);
+}
+
+/* The hash table, with room for one more key. */
+static struct hash_table *make_room(struct memtable *table)
+{
+    struct hash_table *old = atomic_load_explicit(&table->hashed, memory_order_relaxed);
+    struct hash_table *grown;
+
+    if (4 * (table->keys + 1) <= 3 * old->n_slots) {
+        return old;
+    }
+    grown = new_hash_table(table, 4 * old->n_slots);
+    grown->older = old;
+    for (size_t i = 0; i < old->n_slots; i++) {
+        if (node_in(&old->slots[i]) != NULL) {
+            add_hashed(grown, node_in(&old->slots[i]), old->slots[i].hash);
+        }
+    }
+    atomic_store_explicit(&table->hashed, grown, memory_order_release);
+    return grown;
+}
+
+enum memtable_found memtable_get(struct memtable *table, struct slice key, uint64_t sequence,
+                                 struct slice *bytes)
+{
+    const struct memtable_node *node = find_hashed(table, key, hash_of(key));
+
+    return node == NULL ? MEMTABLE_NOTHING : memtable_look(node, sequence, bytes);
 }
 
 /* --- Writing --- */
@@ -336,41 +384,88 @@ static struct finger *finger_of(struct memtable *table, struct slice key)
     return &table->fingers[(7 * (size_t)key.data[0] + 3 * key.size + index) % FINGERS];
 }
 
-static struct memtable_node *link_node(struct memtable *table, struct slice key)
+/* Put @node into the list. On each level, its place is behind the node of @finger, which moves on
+ * to it. */
+static void link_node(struct memtable_node *node, struct finger *finger)
 {
-    struct memtable_node *path[MAX_HEIGHT];
-    struct memtable_node *node;
-    struct finger *finger = finger_of(table, key);
-    unsigned height = draw_height(table);
+    for (unsigned level = 0; level < node->height; level++) {
+        struct memtable_node *before = finger->path[level];
 
-    if (finger->path[0] != NULL && slice_compare(memtable_key(finger->path[0]), key) < 0) {
-        (void)find_from(NULL, finger, key, path);
-    } else {
-        (void)find(table, key, path);
+        while (is_before(next_at(before, level), memtable_key(node))) {
+            before = next_at(before, level);
+        }
+        atomic_store_explicit(&node->next[level], next_at(before, level), memory_order_relaxed);
+        atomic_store_explicit(&before->next[level], node, memory_order_release);
+        finger->path[level] = node;
     }
-    node = make_node(table, key, height);
-    for (unsigned level = 0; level < height; level++) {
-        atomic_store_explicit(&node->next[level], next_at(path[level], level),
-                              memory_order_relaxed);
-        atomic_store_explicit(&path[level]->next[level], node, memory_order_release);
-        path[level] = node;
-    }
-    memcpy(finger->path, path, sizeof path);
-    return node;
 }
 
-static struct memtable_node *find_or_link(struct memtable *table, struct slice key)
+/* A search waits for memory at nearly every node. So the searches take turns, and each asks for its
+ * next node before the others take their steps. */
+static void find_together(struct search searches[], unsigned n)
+{
+    struct search *open[MOST_UNSORTED];
+
+    for (unsigned i = 0; i < n; i++) {
+        open[i] = &searches[i];
+    }
+    while (n > 0) {
+        unsigned n_open = 0;
+
+        for (unsigned i = 0; i < n; i++) {
+            if (!search_step(open[i])) {
+                continue;
+            }
+            if (open[i]->next != NULL) {
+                __builtin_prefetch(open[i]->next);
+                __builtin_prefetch((const uint8_t *)open[i]->next + CACHE_LINE_BYTES);
+            }
+            open[n_open++] = open[i];
+        }
+        n = n_open;
+    }
+}
+
+void memtable_sort(struct memtable *table)
+{
+    struct search searches[MOST_UNSORTED];
+    unsigned n = table->n_unsorted;
+
+    for (unsigned i = 0; i < n; i++) {
+        search_begin(&searches[i], table, memtable_key(table->unsorted[i]));
+    }
+    find_together(searches, n);
+    for (unsigned i = 0; i < n; i++) {
+        struct finger *finger = finger_of(table, searches[i].key);
+
+        memcpy(finger->path, searches[i].path, sizeof finger->path);
+        link_node(table->unsorted[i], finger);
+    }
+    table->n_unsorted = 0;
+}
+
+static struct memtable_node *find_or_add(struct memtable *table, struct slice key)
 {
     uint64_t hash = hash_of(key);
-    struct slot *slot;
+    struct memtable_node *node = find_hashed(table, key, hash);
+    struct finger *finger;
 
-    make_room(table);
-    slot = find_slot(table, key, hash);
-    if (slot->node == NULL) {
-        *slot = (struct slot){.hash = hash, .node = link_node(table, key)};
-        table->keys++;
+    if (node != NULL) {
+        return node;
     }
-    return slot->node;
+    node = make_node(table, key, draw_height(table));
+    add_hashed(make_room(table), node, hash);
+    table->keys++;
+    finger = finger_of(table, key);
+    if (is_before(finger->path[0], key) && !is_before(memtable_next(finger->path[0]), key)) {
+        link_node(node, finger);
+        return node;
+    }
+    table->unsorted[table->n_unsorted++] = node;
+    if (table->n_unsorted == MOST_UNSORTED) {
+        memtable_sort(table);
+    }
+    return node;
 }
 
 static struct version *push(struct memtable *table, struct slice key, uint64_t sequence,
@@ -380,7 +475,7 @@ static struct version *push(struct memtable *table, struct slice key, uint64_t s
     struct version *version;
 
     CHECK(key.size > 0 && key.size <= UINT16_MAX);
-    node = find_or_link(table, key);
+    node = find_or_add(table, key);
     version = take(table, sizeof *version + size);
     version->older = atomic_load_explicit(&node->newest, memory_order_relaxed);
     version->sequence = sequence;

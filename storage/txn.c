@@ -165,6 +165,7 @@ void txn_commit(struct txn *txn)
 
     CHECK(txn->is_write && txn->is_active);
     CHECK(!txn->is_marked);
+    memtable_sort(txn->layers.active);
     CHECK(pthread_mutex_lock(&store->mutex) == 0);
     store->layers.sequence = txn->layers.sequence;
     store->layers.state = txn->layers.state;
@@ -271,13 +272,6 @@ static enum status get_from_lmdb(struct txn *txn, MDB_dbi tree, struct slice key
     return STATUS_OK;
 }
 
-static enum memtable_found get_from_memory(const struct txn *txn, struct memtable *table,
-                                           struct slice key, struct slice *bytes)
-{
-    return txn->is_write ? memtable_find(table, key, txn->layers.sequence, bytes)
-                         : memtable_get(table, key, txn->layers.sequence, bytes);
-}
-
 /* @key as the memtables know it, and as LMDB does. */
 static enum status get(struct txn *txn, struct slice marked_key, MDB_dbi tree, struct slice key,
                        struct slice *payload)
@@ -288,12 +282,12 @@ static enum status get(struct txn *txn, struct slice marked_key, MDB_dbi tree, s
     struct slice bytes;
 
     CHECK(txn->is_active);
-    found = get_from_memory(txn, layers->active, marked_key, &bytes);
+    found = memtable_get(layers->active, marked_key, layers->sequence, &bytes);
     if (MUTATION(memory_not_read) && !txn->is_write) {
         found = MEMTABLE_NOTHING;
     }
     if (found == MEMTABLE_NOTHING && layers->frozen != NULL) {
-        found = get_from_memory(txn, layers->frozen, marked_key, &bytes);
+        found = memtable_get(layers->frozen, marked_key, layers->sequence, &bytes);
     }
     if (found == MEMTABLE_DELETED) {
         return STATUS_NOT_FOUND;

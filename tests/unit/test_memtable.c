@@ -41,8 +41,6 @@ static void assert_holds(struct memtable *table, const char *key, uint64_t seque
 
     assert_int_equal(memtable_get(table, slice_of_string(key), sequence, &bytes), MEMTABLE_RECORD);
     assert_true(slice_equals_string(bytes, value));
-    assert_int_equal(memtable_find(table, slice_of_string(key), sequence, &bytes), MEMTABLE_RECORD);
-    assert_true(slice_equals_string(bytes, value));
 }
 
 static void assert_lacks(struct memtable *table, const char *key, uint64_t sequence,
@@ -51,7 +49,6 @@ static void assert_lacks(struct memtable *table, const char *key, uint64_t seque
     struct slice bytes;
 
     assert_int_equal(memtable_get(table, slice_of_string(key), sequence, &bytes), found);
-    assert_int_equal(memtable_find(table, slice_of_string(key), sequence, &bytes), found);
 }
 
 static void each_sequence_sees_the_version_of_its_time(void **state)
@@ -105,6 +102,7 @@ static void keys_are_walked_in_byte_order_from_anywhere(void **state)
         (void)snprintf(key, sizeof key, "%03u", i * 389 % 1000);
         (void)put(table, key, 1, key);
     }
+    memtable_sort(table);
     for (node = memtable_seek(table, slice_of_string("000")); node != NULL;
          node = memtable_next(node)) {
         (void)snprintf(key, sizeof key, "%03u", n++);
@@ -136,6 +134,7 @@ static void keys_are_in_order_however_they_came(void **state)
                        i % 4 == 1 || i % 4 == 3 ? i : random >> 12);
         (void)put(table, key, 1, key);
     }
+    memtable_sort(table);
     for (node = memtable_seek(table, slice_of_string("")); node != NULL;
          node = memtable_next(node)) {
         struct slice found = memtable_key(node);
@@ -145,6 +144,7 @@ static void keys_are_in_order_however_they_came(void **state)
         key[found.size] = '\0';
         assert_true(strcmp(last, key) < 0);
         assert_holds(table, key, 1, key);
+        assert_ptr_equal(memtable_seek(table, found), node);
         memcpy(last, key, sizeof last);
         n++;
     }
@@ -248,10 +248,14 @@ static void *look_for_last(void *data)
     struct race *race = data;
 
     do {
+        const struct memtable_node *node = memtable_seek(race->table, slice_of_string("last"));
         struct slice bytes;
 
         if (memtable_get(race->table, slice_of_string("last"), 1, &bytes) != MEMTABLE_RECORD) {
             race->wrong = "the record is missing";
+        }
+        if (node == NULL || !slice_equals_string(memtable_key(node), "last")) {
+            race->wrong = "a walk begins somewhere else";
         }
         race->looks++;
     } while (!atomic_load(&race->ended));
@@ -264,6 +268,7 @@ static void a_record_is_found_while_others_come_right_before_it(void **state)
     pthread_t reader;
 
     (void)put(*state, "last", 1, "x");
+    memtable_sort(*state);
     assert_int_equal(pthread_create(&reader, NULL, look_for_last, &race), 0);
     for (unsigned i = 0; i < NEIGHBOURS; i++) {
         char key[16];

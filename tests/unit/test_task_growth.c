@@ -206,9 +206,6 @@ static struct cost {
 COUNT_READ(enum memtable_found, memtable_get,
            (struct memtable * table, struct slice key, uint64_t sequence, struct slice *bytes),
            (table, key, sequence, bytes))
-COUNT_READ(enum memtable_found, memtable_find,
-           (const struct memtable *table, struct slice key, uint64_t sequence, struct slice *bytes),
-           (table, key, sequence, bytes))
 COUNT_READ(struct memtable_node *, memtable_seek, (struct memtable * table, struct slice key),
            (table, key))
 COUNT_READ(struct memtable_node *, memtable_next, (struct memtable_node * node), (node))
