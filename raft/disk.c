@@ -20,15 +20,11 @@
 #include "raft/segments.h"
 #include "raft/temporary_file.h"
 
-/* Segments are filled with zeros before they are used. A start waits for the first two, and a node
- * that has little to write never uses them and reads them at its next start: so the first ones are
- * small. */
-#define SEGMENT_BYTES       (64u << 20)
-#define FIRST_SEGMENT_BYTES (8u << 20)
-#define FIRST_SEGMENTS      3u
-/* libraft keeps so many ready (its uv_prepare.c), and makes another one when it begins to use one.
- */
-#define READY_SEGMENTS   2u
+/* Segments are filled with zeros before they are used, and a start waits for the first two. The
+ * largest entry fits into one. */
+#define SEGMENT_BYTES (8u << 20)
+/* For the one in use, the two that libraft keeps ready, and a few more. */
+#define LEAST_FREE_BYTES (64u << 20)
 #define CONNECT_RETRY_MS 50u
 /* A full disk: how soon to try again to allocate a segment. */
 #define DISK_RETRY_MS 100u
@@ -52,6 +48,8 @@ struct disk {
                 struct raft_entry *entries[], size_t *n_entries);
     int (*set_term)(struct raft_io *io, raft_term term);
     int (*set_vote)(struct raft_io *io, raft_id server_id);
+    int (*append)(struct raft_io *io, struct raft_io_append *request,
+                  const struct raft_entry entries[], unsigned n, raft_io_append_cb cb);
     struct raft_tracer tracer;
     struct disk_options options;
     bool failed;
@@ -96,15 +94,6 @@ static void fail(struct disk *disk, const char *what)
     disk->options.on_failure(disk->options.data, &error);
 }
 
-/* libraft has one size for all segments, by which it decides whether the one in use is full. So it
- * hears of the large size when a large one is in use. */
-static void use_large_segments(struct disk *disk)
-{
-    if (preallocation_count() > FIRST_SEGMENTS + READY_SEGMENTS) {
-        raft_uv_set_segment_size(&disk->io, SEGMENT_BYTES);
-    }
-}
-
 static void on_trace(struct raft_tracer *tracer, int type, const void *info)
 {
     const struct raft_tracer_info *details = info;
@@ -121,8 +110,18 @@ static void on_trace(struct raft_tracer *tracer, int type, const void *info)
         note_missing_segment(disk);
     } else if (begins_with(message, MADE_TRACE)) {
         forget_missing_segment(disk);
-        use_large_segments(disk);
     }
+}
+
+static int on_append(struct raft_io *io, struct raft_io_append *request,
+                     const struct raft_entry entries[], unsigned n, raft_io_append_cb cb)
+{
+    const struct disk *disk = CONTAINER_OF(io, struct disk, io);
+
+    for (unsigned i = 0; i < n; i++) {
+        preallocation_note_used(entries[i].buf.len);
+    }
+    return disk->append(io, request, entries, n, cb);
 }
 
 /* --- Term and vote, kept once more --- */
@@ -200,6 +199,8 @@ static void wrap(struct disk *disk)
     disk->load = disk->io.load;
     disk->set_term = disk->io.set_term;
     disk->set_vote = disk->io.set_vote;
+    disk->append = disk->io.append;
+    disk->io.append = on_append;
     disk->io.load = on_load;
     disk->io.set_term = on_set_term;
     disk->io.set_vote = on_set_vote;
@@ -245,15 +246,15 @@ static enum status check_space(const struct disk_options *options, struct error 
     struct files_space space;
     enum status status = files_space(options->directory, &space, error);
 
-    if (status != STATUS_OK || space.free_bytes >= SEGMENT_BYTES) {
+    if (status != STATUS_OK || space.free_bytes >= LEAST_FREE_BYTES) {
         return status;
     }
     return error_set(error, STATUS_DISK_FULL,
                      "the disk of \"%s\" has %" PRIu64 " MiB free of %" PRIu64
-                     ", and the log needs %u MiB for its next file: free some space, or use a "
+                     ", and the log needs %u MiB for its next files: free some space, or use a "
                      "larger disk",
                      options->directory, space.free_bytes >> 20, space.total_bytes >> 20,
-                     SEGMENT_BYTES >> 20);
+                     LEAST_FREE_BYTES >> 20);
 }
 
 static enum status check_log(const struct disk_options *options, struct error *error)
@@ -306,7 +307,7 @@ enum status disk_open(const struct disk_options *options, struct disk **result, 
     disk->tracer.version = 2;
     disk->tracer.emit = on_trace;
     log_submitter_start();
-    preallocation_fill(FIRST_SEGMENT_BYTES, FIRST_SEGMENTS, SEGMENT_BYTES);
+    preallocation_fill(SEGMENT_BYTES);
     rv = raft_uv_init(&disk->io, options->loop, options->directory, options->transport);
     if (rv != 0) {
         status =
@@ -316,7 +317,7 @@ enum status disk_open(const struct disk_options *options, struct disk **result, 
         free(disk);
         return status;
     }
-    raft_uv_set_segment_size(&disk->io, FIRST_SEGMENT_BYTES);
+    raft_uv_set_segment_size(&disk->io, SEGMENT_BYTES);
     raft_uv_set_auto_recovery(&disk->io,
                               false); /* It would move damaged segments out of the way. */
     raft_uv_set_disk_retry(&disk->io, DISK_RETRY_MS);

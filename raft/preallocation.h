@@ -7,6 +7,9 @@
  * (wal_init_zero). Each byte of log is written twice for it: for nothing on a file system that
  * copies what is overwritten (btrfs, ZFS).
  *
+ * The log's own writes would wait behind zeros that come all at once. So they come piece by piece,
+ * with rests, unless the log grows faster than that.
+ *
  * libraft has no setting for it. So this module defines posix_fallocate() in the program, which the
  * dynamic linker prefers to the C library's: it calls that one, and fills what it has allocated. */
 #ifndef HOLDFAST_RAFT_PREALLOCATION_H
@@ -14,13 +17,12 @@
 
 #include <stddef.h>
 
-/* From now on, fill the files that posix_fallocate() makes out of empty ones. The first @n_first
- * have @first_bytes each; all later ones get @later_bytes, even if libraft asks for @first_bytes.
+/* From now on, fill the files of @segment_bytes that posix_fallocate() makes out of empty ones.
  * Before libraft opens its directory. */
-void preallocation_fill(size_t first_bytes, unsigned n_first, size_t later_bytes);
+void preallocation_fill(size_t segment_bytes);
 
-/* How many of them there were since then. */
-unsigned preallocation_count(void);
+/* Any thread: the log grows by @bytes. */
+void preallocation_note_used(size_t bytes);
 
 /* Why the last such file could not be made, as an errno; 0: it was. libraft does not say. */
 int preallocation_error(void);

@@ -12,7 +12,7 @@
 #include "raft/nowhere.h"
 #include "tests/lib/scratch.h"
 
-#define MAX_FIXTURES  16
+#define MAX_FIXTURES  24
 #define LIMIT_MS      20000
 #define ADDRESS       "127.0.0.1:1"
 #define PAYLOAD_BYTES 64
@@ -105,8 +105,8 @@ void disk_fixture_start(struct disk_fixture *f, uint64_t stored)
     }
     if (f->n_loaded > 0) {
         assert_memory_equal(entries[0].buf.base, "written", 7);
-        raft_free(entries[0].batch);
-        raft_free(entries);
+        loaded_separate(entries, f->n_loaded);
+        loaded_release(NULL, entries, f->n_loaded);
     }
     assert_int_equal(f->io->start(f->io, 1000, on_tick, on_message), 0);
 }

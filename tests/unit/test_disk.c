@@ -167,43 +167,76 @@ static void only_new_segments_are_filled(void **state)
     char text[] = "kept";
     int used = make_file(f, "used");
     int other = make_file(f, "other");
-    int first = make_file(f, "first");
-    int second = make_file(f, "second");
+    int segment = make_file(f, "segment");
     bool knows_holes;
 
-    preallocation_fill(1 << 20, 1, (size_t)size);
+    preallocation_fill((size_t)size);
     assert_int_equal(pwrite(used, text, sizeof text, 0), sizeof text);
     assert_int_equal(posix_fallocate(used, 0, size), 0);
     assert_int_equal(pread(used, text, sizeof text, 0), sizeof text);
     assert_string_equal(text, "kept");
     assert_int_equal(posix_fallocate(other, 0, size / 2), 0);
-    assert_int_equal(preallocation_count(), 0);
-    assert_int_equal(posix_fallocate(first, 0, 1 << 20), 0);
-    assert_int_equal(posix_fallocate(second, 0, 1 << 20), 0); /* The first one was small. */
-    assert_int_equal(preallocation_count(), 2);
+    assert_int_equal(posix_fallocate(segment, 0, size), 0);
 
-    assert_int_equal(lseek(first, 0, SEEK_END), 1 << 20);
-    assert_int_equal(lseek(second, 0, SEEK_END), size);
+    assert_int_equal(lseek(segment, 0, SEEK_END), size);
     knows_holes = first_hole_of(other) == 0;
     assert_true(!knows_holes || first_hole_of(used) < size);
-    assert_int_equal(first_hole_of(first), 1 << 20);
-    assert_int_equal(first_hole_of(second), size);
+    assert_int_equal(first_hole_of(segment), size);
     assert_int_equal(posix_fallocate(-1, 0, size), EBADF);
 }
 
-/* Three files of 8 MiB, and then some of 64 MiB: libraft fills those, too, before it goes on to
- * another one. */
-static void a_long_log_has_few_files(void **state)
+/* Each rest is counted, and meanwhile the log grows by @growth_bytes. */
+static _Thread_local unsigned n_sleeps;
+static _Thread_local size_t growth_bytes;
+
+void __wrap_clock_sleep_ms(uint64_t ms);
+void __wrap_clock_sleep_ms(uint64_t ms)
 {
-    static char payload[7 << 20]; /* A file of 8 MiB has room for one. */
+    (void)ms;
+    n_sleeps++;
+    preallocation_note_used(growth_bytes);
+}
+
+static unsigned rests_in_filling(const struct disk_fixture *f, const char *name, size_t growth)
+{
+    int fd = make_file(f, name);
+
+    n_sleeps = 0;
+    growth_bytes = growth;
+    assert_int_equal(posix_fallocate(fd, 0, 1 << 20), 0);
+    assert_int_equal(first_hole_of(fd), 1 << 20);
+    return n_sleeps;
+}
+
+static void zeros_come_slowly_unless_a_start_or_the_log_needs_them(void **state)
+{
+    preallocation_fill(1 << 20);
+
+    assert_int_equal(rests_in_filling(*state, "first", 0), 0);
+    assert_int_equal(rests_in_filling(*state, "second", 0), 0);
+    assert_int_equal(rests_in_filling(*state, "busy", 1 << 19), 1);
+    assert_int_equal(rests_in_filling(*state, "calm", 0), 8);
+}
+
+static void a_log_of_many_files_is_whole_at_the_next_start(void **state)
+{
+    static char payload[7 << 20] = "written"; /* A file has room for one. */
     struct disk_fixture *f = *state;
+    struct disk_fixture *next = disk_fixture_next(f->directory);
 
     disk_fixture_start(f, 0);
     for (unsigned n = 1; n <= 14; n++) {
         disk_fixture_append_bytes(f, payload, sizeof payload);
         disk_fixture_run_until(f, &f->n_appended, n);
     }
-    assert_in_range(preallocation_count(), 5, 9);
+    while (f->loop.active_reqs.count > 0) { /* Until the pool has closed and made its files. */
+        assert_false(f->is_late);
+        (void)uv_run(&f->loop, UV_RUN_ONCE); /* Says whether handles are left; there are. */
+    }
+    disk_fixture_start(next, 14);
+
+    assert_int_equal(next->n_loaded, 14);
+    disk_abandon(next->disk);
 }
 
 static void on_rest(uv_timer_t *timer)
@@ -342,10 +375,13 @@ static void a_log_that_was_lost_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        /* First: later ones leave work to libuv's pool. */
+        cmocka_unit_test_setup_teardown(zeros_come_slowly_unless_a_start_or_the_log_needs_them,
+                                        setup, teardown),
         TEST(only_new_segments_are_filled), /* Before others, which leave libuv's pool at work. */
         TEST(what_was_written_is_there_at_the_next_start),
         TEST(segments_are_filled_before_they_are_written),
-        TEST(a_long_log_has_few_files),
+        TEST(a_log_of_many_files_is_whole_at_the_next_start),
         TEST(a_write_that_failed_is_told_and_never_acknowledged),
         TEST(a_write_that_failed_is_not_tried_again),
         TEST(nodes_that_start_at_the_same_time_draw_different_numbers),
