@@ -22,7 +22,7 @@
 #define OPEN       "open"
 
 /* Of a file at a time, if no step is larger; less for who wants only the next step. */
-#define READ_BYTES       (1u << 20)
+#define READ_BYTES       (256u << 10)
 #define LEAST_READ_BYTES (32u << 10)
 
 struct file {
@@ -428,6 +428,9 @@ static enum status append_to_file(struct journal_files *files, const struct run 
         }
         done += n > 0 ? (size_t)n : 0;
     }
+    /* Now, or the log would wait behind megabytes when the file is synced. Without waiting, this
+     * leaves errors of the disk to that sync. */
+    (void)sync_file_range(files->fd, (off_t)file->bytes, (off_t)bytes.size, SYNC_FILE_RANGE_WRITE);
     file->bytes += bytes.size;
     file->last_index = run->last_index;
     file->last_ms = run->last_ms;

@@ -11,15 +11,17 @@
 #include "daemon/base/files.h"
 #include "daemon/base/interposed.h"
 
-/* At most 200 MB/s. A piece takes about as long as a write to the log may wait unnoticed. */
-#define PIECE_BYTES (1u << 20)
-#define REST_NS     5000000
+/* At most 130 MB/s. A piece takes about as long as a write to the log may wait unnoticed. */
+#define PIECE_BYTES (256u << 10)
+#define REST_NS     2000000
+/* Without rests, and enough to keep a disk busy. */
+#define URGENT_PIECE_BYTES (1u << 20)
 
 typedef ssize_t pwrite_fn(int fd, const void *bytes, size_t size, off_t offset);
 typedef ssize_t writev_fn(int fd, const struct iovec *pieces, int n);
 
 static _Thread_local const atomic_bool *urgent; /* NULL: this thread is not paced. */
-static _Thread_local size_t n_written;          /* Since the last rest. */
+static _Thread_local size_t n_written;          /* Of the current piece. */
 
 void paced_writes_begin(const atomic_bool *is_urgent)
 {
@@ -41,14 +43,16 @@ static ssize_t pace(int fd, ssize_t written)
         return written;
     }
     n_written += (size_t)written;
-    if (n_written < PIECE_BYTES || atomic_load(urgent)) {
+    if (n_written < (atomic_load(urgent) ? URGENT_PIECE_BYTES : PIECE_BYTES)) {
         return written;
     }
     n_written = 0;
     if (!files_sync_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE)) {
         return -1;
     }
-    (void)nanosleep(&rest, NULL); /* A shorter one does no harm. */
+    if (!atomic_load(urgent)) {
+        (void)nanosleep(&rest, NULL); /* A shorter one does no harm. */
+    }
     return written;
 }
 

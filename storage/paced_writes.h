@@ -11,8 +11,8 @@
 
 #include <stdatomic.h>
 
-/* What the calling thread writes is paced from now on, except while @is_urgent, which is borrowed.
- */
+/* What the calling thread writes is paced from now on. While @is_urgent, which is borrowed, pieces
+ * are larger and follow each other without a rest. */
 void paced_writes_begin(const atomic_bool *is_urgent);
 void paced_writes_end(void);
 

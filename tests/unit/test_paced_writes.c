@@ -1,4 +1,4 @@
-/* Paced writes: the disk gets them piece by piece, unless somebody waits for them. */
+/* Paced writes: the disk gets them piece by piece, and no error of it gets lost. */
 #include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
@@ -18,7 +18,7 @@
 #include "storage/store.h"
 #include "tests/lib/state.h"
 
-#define PIECE (1u << 20)
+#define PIECE (256u << 10)
 
 /* clang's address sanitizer has a pwrite() and a writev() of its own, which the linker takes. */
 #define IS_REPLACED false
@@ -29,7 +29,7 @@
 #endif
 #endif
 
-static unsigned n_begun; /* Times that the disk was asked to begin. */
+static unsigned n_begun;  /* Times that the disk was asked to begin. */
 static int pending_error; /* The next call that waits for the disk is told, and no later one. */
 
 /* As the C library's. */
@@ -81,15 +81,18 @@ static void the_disk_begins_with_each_piece(void **state)
     assert_int_equal(n_begun, 8);
 }
 
-static void urgent_writes_are_not_paced(void **state)
+static void urgent_writes_go_in_larger_pieces(void **state)
 {
     atomic_bool is_urgent = true;
 
     (void)state;
+    if (IS_REPLACED) {
+        skip();
+    }
     paced_writes_begin(&is_urgent);
     write_pieces();
     paced_writes_end();
-    assert_int_equal(n_begun, 0);
+    assert_int_equal(n_begun, 2);
 }
 
 static void other_writes_are_not_paced(void **state)
@@ -144,7 +147,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_disk_begins_with_each_piece),
-        cmocka_unit_test(urgent_writes_are_not_paced),
+        cmocka_unit_test(urgent_writes_go_in_larger_pieces),
         cmocka_unit_test(other_writes_are_not_paced),
         cmocka_unit_test(a_flush_fails_if_the_disk_lost_a_piece),
         cmocka_unit_test(a_large_file_fails_if_the_disk_lost_a_piece),
