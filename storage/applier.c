@@ -81,9 +81,10 @@ struct applier {
     struct queue promised; /* For the flush that runs. */
     uint64_t flush_due_ns; /* UINT64_MAX: nothing is unflushed. */
     uint64_t flush_began_ns;
-    bool is_behind;   /* Execution was slowed down in the flush before. */
-    double used;      /* Of the room for what is unflushed, after the last entry. */
-    uint64_t rest_ns; /* That is owed. */
+    bool is_behind;      /* Execution was slowed down in the flush before. */
+    double used;         /* Of the room for what is unflushed, after the last entry. */
+    uint64_t rest_ns;    /* That is owed. */
+    uint64_t resumed_ns; /* After the last entry, and its rest. */
     unsigned random;
 };
 
@@ -257,18 +258,20 @@ static void wait_for_flush(struct applier *applier)
 /* An entry took @added of the room while a flush runs. */
 static void slow_down(struct applier *applier, double added)
 {
-    uint64_t flush_ns = clock_ns() - applier->flush_began_ns;
+    uint64_t now_ns = clock_ns();
 
     if (applier->used > THROTTLE_FROM) {
         applier->is_behind = true;
         atomic_store(&applier->is_flush_urgent, true);
     }
     applier->rest_ns +=
-        throttle_rest_ns(added, applier->used, flush_ns, atomic_load(&applier->last_flush_ns));
+        throttle_rest_ns(added, applier->used, now_ns - applier->resumed_ns,
+                         now_ns - applier->flush_began_ns, atomic_load(&applier->last_flush_ns));
     if (applier->rest_ns >= MS_NS) {
         clock_sleep_ms(applier->rest_ns / MS_NS);
         applier->rest_ns %= MS_NS;
     }
+    applier->resumed_ns = clock_ns();
 }
 
 /* Start a flush if one is due; wait for the one that runs if it is due even so. */

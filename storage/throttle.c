@@ -4,7 +4,8 @@
 /* Whoever waits for execution is to notice as little as possible. */
 #define LONGEST_REST_NS 100e6
 
-uint64_t throttle_rest_ns(double added, double used, uint64_t flush_ns, uint64_t expected_ns)
+uint64_t throttle_rest_ns(double added, double used, uint64_t took_ns, uint64_t flush_ns,
+                          uint64_t expected_ns)
 {
     /* If it takes longer than the one before, nobody knows how long: half as long again, say. */
     double left_ns = (double)flush_ns / 2;
@@ -17,6 +18,9 @@ uint64_t throttle_rest_ns(double added, double used, uint64_t flush_ns, uint64_t
     if ((double)expected_ns > (double)flush_ns + left_ns) {
         left_ns = (double)(expected_ns - flush_ns);
     }
-    rest_ns = left_ns * added / room;
+    rest_ns = left_ns * added / room - (double)took_ns;
+    if (rest_ns <= 0) {
+        return 0;
+    }
     return (uint64_t)(rest_ns < LONGEST_REST_NS ? rest_ns : LONGEST_REST_NS);
 }

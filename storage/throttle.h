@@ -15,7 +15,9 @@
 #define THROTTLE_FROM 0.5
 
 /* How long to rest after an entry that took @added of the room, of which @used is used (both from 0
- * to 1); the flush has run for @flush_ns, and the one before took @expected_ns. */
-uint64_t throttle_rest_ns(double added, double used, uint64_t flush_ns, uint64_t expected_ns);
+ * to 1), and ended @took_ns after the rest before it. The flush has run for @flush_ns, and the one
+ * before took @expected_ns. */
+uint64_t throttle_rest_ns(double added, double used, uint64_t took_ns, uint64_t flush_ns,
+                          uint64_t expected_ns);
 
 #endif

@@ -24,7 +24,7 @@ static double run(uint64_t takes_ms, uint64_t expected_ms, uint64_t *longest_ns)
         uint64_t rest_ns;
 
         used += ENTRY;
-        rest_ns = throttle_rest_ns(ENTRY, used, now_ns, expected_ms * MS);
+        rest_ns = throttle_rest_ns(ENTRY, used, MS, now_ns, expected_ms * MS);
         *longest_ns = rest_ns > *longest_ns ? rest_ns : *longest_ns;
         now_ns += MS + rest_ns;
     }
@@ -66,11 +66,19 @@ static void the_first_flush_is_waited_for_as_well(void **state)
     assert_true(run(1000, 0, &longest_ns) < 1);
 }
 
+/* The room that is left takes 200 entries, and the flush one more second. */
+static void entries_that_come_slowly_enough_need_no_rest(void **state)
+{
+    (void)state;
+    assert_int_equal(throttle_rest_ns(ENTRY, 0.6, 6 * MS, 1000 * MS, 2000 * MS), 0);
+    assert_in_range(throttle_rest_ns(ENTRY, 0.6, 3 * MS, 1000 * MS, 2000 * MS), 2 * MS - 1, 2 * MS);
+}
+
 static void no_rest_is_longer_than_a_tenth_of_a_second(void **state)
 {
     (void)state;
-    assert_int_equal(throttle_rest_ns(0.5, 0.99, 60000 * MS, 600000 * MS), 100 * MS);
-    assert_int_equal(throttle_rest_ns(0.5, 1.5, 60000 * MS, 0), 100 * MS);
+    assert_int_equal(throttle_rest_ns(0.5, 0.99, MS, 60000 * MS, 600000 * MS), 100 * MS);
+    assert_int_equal(throttle_rest_ns(0.5, 1.5, MS, 60000 * MS, 0), 100 * MS);
 }
 
 int main(void)
@@ -80,6 +88,7 @@ int main(void)
         cmocka_unit_test(room_lasts_until_a_slow_flush_ends),
         cmocka_unit_test(room_lasts_if_a_flush_is_slower_than_the_one_before),
         cmocka_unit_test(the_first_flush_is_waited_for_as_well),
+        cmocka_unit_test(entries_that_come_slowly_enough_need_no_rest),
         cmocka_unit_test(no_rest_is_longer_than_a_tenth_of_a_second),
     };
 
