@@ -26,6 +26,7 @@ static void drop_first(struct proposer *proposer)
 {
     struct waiting *first = CONTAINER_OF(queue_pop(&proposer->waiting), struct waiting, link);
 
+    proposer->n_waiting_commands -= first->n_commands;
     proposer->bytes -= first->bundle.size;
     buffer_close(&first->bundle);
     free(first);
@@ -119,6 +120,7 @@ static void add(struct proposer *proposer, struct slice bytes, uint32_t n_comman
     waiting->n_commands = n_commands;
     buffer_append_slice(&waiting->bundle, bytes);
     queue_push(&proposer->waiting, &waiting->link);
+    proposer->n_waiting_commands += n_commands;
     proposer->bytes += bytes.size;
 }
 
@@ -186,6 +188,9 @@ bool proposer_gathers(const struct proposer *proposer, uint64_t now_ms)
     uint64_t rest_ms = 1 + n / PROPOSER_CROWD_PER_MS;
 
     rest_ms = rest_ms < PROPOSER_LONGEST_REST_MS ? rest_ms : PROPOSER_LONGEST_REST_MS;
+    if (100 * proposer->n_waiting_commands >= PROPOSER_ENOUGH_PERCENT * n) {
+        rest_ms = 0;
+    }
     return proposer->has_begun && n >= PROPOSER_CROWD &&
            (now_ms < proposer->proposed_ms + rest_ms || proposer->n_in_flight > 0) &&
            proposer->bytes < LIMIT_ENTRY_BYTES / 2;

@@ -37,6 +37,7 @@ struct proposer {
     uint64_t n_bytes;
     /* Private. */
     struct queue waiting;
+    uint64_t n_waiting_commands;
     uint64_t in_flight[LIMIT_ENTRIES_IN_FLIGHT]; /* Indexes, rising. */
     unsigned n_taken;                            /* Bundles of the entry being made ... */
     uint64_t n_taken_commands;                   /* ... and their commands. */
@@ -67,10 +68,12 @@ bool proposer_has_room(const struct proposer *proposer);
  * many clients (the last entry was PROPOSER_CROWD commands or more) there is one entry at a time,
  * and one for each millisecond of the clock, or for several if the last entry was large, unless
  * half an entry waits: who comes meanwhile, those who just got their answers among them, shares the
- * next one. A few clients never wait. True: propose nothing before what is in flight is committed
- * and the clock has moved on. (As commit_delay and commit_siblings of PostgreSQL.) */
+ * next one. The clock is not waited for once nearly as many commands are there as the last entry
+ * had. A few clients never wait. True: propose nothing now. (As commit_delay and commit_siblings of
+ * PostgreSQL.) */
 #define PROPOSER_CROWD           8u
 #define PROPOSER_CROWD_PER_MS    32u
+#define PROPOSER_ENOUGH_PERCENT  75u
 #define PROPOSER_LONGEST_REST_MS 5u
 bool proposer_gathers(const struct proposer *proposer, uint64_t now_ms);
 

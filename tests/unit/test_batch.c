@@ -449,6 +449,25 @@ static void behind_a_large_entry_more_gather(void **state)
     assert_false(proposer_gathers(&f->proposer, NOW_MS + PROPOSER_LONGEST_REST_MS));
 }
 
+static void a_crowd_that_is_back_does_not_wait_for_the_clock(void **state)
+{
+    struct fixture *f = *state;
+    enum refusal refusal;
+    uint64_t sequence = 1;
+
+    for (unsigned i = 0; i < 100; i++) {
+        assert_true(offer(f, PEER, BOOT, sequence++, 10, &refusal));
+    }
+    propose(f, 10);
+    proposer_committed(&f->proposer, 10);
+
+    for (unsigned i = 0; i < PROPOSER_ENOUGH_PERCENT; i++) {
+        assert_true(proposer_gathers(&f->proposer, NOW_MS));
+        assert_true(offer(f, PEER, BOOT, sequence++, 10, &refusal));
+    }
+    assert_false(proposer_gathers(&f->proposer, NOW_MS));
+}
+
 static void an_empty_entry_comes_now_and_then_for_a_day_after_the_last_command(void **state)
 {
     const uint64_t day_ms = 24ull * 3600 * 1000;
@@ -514,6 +533,7 @@ int main(void)
         TEST(entries_are_bounded_in_size_and_number),
         TEST(a_crowd_shares_an_entry_and_a_few_clients_never_wait),
         TEST(behind_a_large_entry_more_gather),
+        TEST(a_crowd_that_is_back_does_not_wait_for_the_clock),
         TEST(an_empty_entry_comes_now_and_then_for_a_day_after_the_last_command),
         TEST(another_term_starts_with_nothing),
     };
