@@ -12,14 +12,21 @@ cases=(
     'stale get, 64 clients|stale-get|stale-get|64'
 )
 
-# What the three nodes have used: "MICROSECONDS CONTEXT_SWITCHES".
-nodes_effort() {
-    local pid ticks=0 switches=0
+# What the three nodes have used, and the load generators that have ended:
+# "MICROSECONDS CONTEXT_SWITCHES MICROSECONDS_IN_THE_KERNEL MICROSECONDS_OF_GENERATORS".
+effort() {
+    local pid ticks=0 kernel=0 switches=0 tick_us
+    local -a stat
+    tick_us=$((1000000 / $(getconf CLK_TCK)))
     for pid in "${pids[@]}"; do
-        ticks=$((ticks + $(awk '{print $14 + $15}' "/proc/$pid/stat")))
-        switches=$((switches + $(cat "/proc/$pid/task/"*/status | awk '/ctxt_switches/ {n += $2} END {print n}')))
+        read -ra stat <"/proc/$pid/stat"
+        ticks=$((ticks + stat[13] + stat[14]))
+        kernel=$((kernel + stat[14]))
+        # A thread may end before it is read.
+        switches=$((switches + $({ grep -hs ctxt_switches "/proc/$pid/task/"*/status || true; } | awk '{n += $2} END {print n}')))
     done
-    echo "$((ticks * 1000000 / $(getconf CLK_TCK))) $switches"
+    read -ra stat <"/proc/$$/stat"
+    echo "$((ticks * tick_us)) $switches $((kernel * tick_us)) $(((stat[15] + stat[16]) * tick_us))"
 }
 
 figures='"rate_per_s":([0-9.eE+]*).*"latency_ms":\{"p50":([0-9.eE+-]*),.*"p99":([0-9.eE+-]*),"p99.9".*"latency_ms_by_op"'
@@ -51,16 +58,15 @@ load_etcd() {
     sed -nE 's,(.*[ :]|)([0-9.]+)/s p50 ([0-9.]+) ms p99 ([0-9.]+) ms.*,\2 \3 \4,p' <<<"$line"
 }
 
-# measure SYSTEM WORKLOAD CLIENTS FILE [FLAG...]: append "RATE P50 P99 MICROSECONDS SWITCHES", the last two for
-# each request.
+# measure SYSTEM WORKLOAD CLIENTS FILE [FLAG...]: append "RATE P50 P99", and the effort for each request.
 measure() {
     local result before after
     "load_$1" "$2" "$3" 1 "${@:5}" >/dev/null
-    before=$(nodes_effort)
+    before=$(effort)
     result=$("load_$1" "$2" "$3" "$seconds" "${@:5}")
-    after=$(nodes_effort)
+    after=$(effort)
     say "$1: $2 x $3: ${result%% *}/s"
-    awk -v seconds="$seconds" '{n = $1 * seconds; print $1, $2, $3, ($6 - $4) / n, ($7 - $5) / n}' \
+    awk -v seconds="$seconds" '{n = $1 * seconds; print $1, $2, $3, ($8 - $4) / n, ($9 - $5) / n, ($10 - $6) / n, ($11 - $7) / n}' \
         <<<"$result $before $after" >>"$4"
 }
 
@@ -98,13 +104,14 @@ describe_limits() {
 figure() { [ ! -s "$1" ] || awk "{print \$$2}" "$1" | median; }
 ratio() { awk "BEGIN {printf \"%.${3:-1}f\", $1 / $2}"; }
 
+# print_load RIVAL
 print_load() {
-    local i system_now file
+    local rival=$1 i system_now file
     describe_machine
-    printf '\n| load | Holdfast | p50 | p99 | etcd | p50 | p99 | ratio |\n| --- | --- | --- | --- | --- | --- | --- | --- |\n'
+    printf '\n| load | Holdfast | p50 | p99 | %s | p50 | p99 | ratio |\n| --- | --- | --- | --- | --- | --- | --- | --- |\n' "$rival"
     for i in "${!cases[@]}"; do
         printf '| %s |' "${cases[i]%%|*}"
-        for system_now in holdfast etcd; do
+        for system_now in holdfast "$rival"; do
             file=$work/$system_now.$i
             if [ -s "$file" ]; then
                 printf ' %.0f/s | %.2f ms | %.2f ms |' "$(figure "$file" 1)" "$(figure "$file" 2)" "$(figure "$file" 3)"
@@ -112,18 +119,21 @@ print_load() {
                 printf ' - | - | - |'
             fi
         done
-        [ ! -s "$work/etcd.$i" ] || printf ' %s' "$(ratio "$(figure "$work/holdfast.$i" 1)" "$(figure "$work/etcd.$i" 1)")"
+        [ ! -s "$work/$rival.$i" ] || printf ' %s' "$(ratio "$(figure "$work/holdfast.$i" 1)" "$(figure "$work/$rival.$i" 1)" 2)"
         printf ' |\n'
     done
-    printf '\n| each costs the three nodes | Holdfast | etcd |\n| --- | --- | --- |\n'
+    printf '\n| each costs the three nodes |'
+    printf ' %s | in the kernel | context switches | its load generator |' Holdfast "$rival"
+    printf '\n| --- | --- | --- | --- | --- | --- | --- | --- | --- |\n'
     for i in "${!cases[@]}"; do
         printf '| %s |' "${cases[i]%%|*}"
-        for system_now in holdfast etcd; do
+        for system_now in holdfast "$rival"; do
             file=$work/$system_now.$i
             if [ -s "$file" ]; then
-                printf ' %.0f us, %.2f context switches |' "$(figure "$file" 4)" "$(figure "$file" 5)"
+                printf ' %.0f us | %.0f us | %.2f | %.0f us |' "$(figure "$file" 4)" "$(figure "$file" 6)" \
+                    "$(figure "$file" 5)" "$(figure "$file" 7)"
             else
-                printf ' - |'
+                printf ' - | - | - | - |'
             fi
         done
         printf '\n'
@@ -132,24 +142,35 @@ print_load() {
     describe_limits
 }
 
-run_load() {
-    local round i system_now workload theirs clients
-    for round in $(seq "$rounds"); do
-        for system_now in holdfast etcd; do
-            if [ $system_now = etcd ] && ! $with_etcd; then continue; fi
-            say "round $round of $rounds: $system_now"
-            start_fresh $system_now
-            begin_at_follower
-            limit_nodes
-            for i in "${!cases[@]}"; do
-                IFS='|' read -r _ workload theirs clients <<<"${cases[$i]}"
-                [ $system_now = holdfast ] || workload=$theirs
-                [ "$workload" = - ] || measure $system_now "$workload" "$clients" "$work/$system_now.$i"
-            done
-            end_nodes TERM
-        done
+# load_all NAME: all cases on the nodes that were just started, which end then.
+load_all() {
+    local i workload theirs clients
+    begin_at_follower
+    limit_nodes
+    for i in "${!cases[@]}"; do
+        IFS='|' read -r _ workload theirs clients <<<"${cases[$i]}"
+        [ "$system" = holdfast ] || workload=$theirs
+        [ "$workload" = - ] || measure "$system" "$workload" "$clients" "$work/$1.$i"
     done
-    print_load
+    end_nodes TERM
+}
+
+run_load() {
+    local round rival=etcd
+    [ -z "$earlier" ] || rival=earlier
+    for round in $(seq "$rounds"); do
+        say "round $round of $rounds"
+        start_fresh holdfast
+        load_all holdfast
+        if [ -n "$earlier" ]; then
+            build=$earlier start_fresh holdfast
+            load_all earlier
+        elif $with_etcd; then
+            start_fresh etcd
+            load_all etcd
+        fi
+    done
+    print_load $rival
 }
 
 # --- tls ------------------------------------------------------------------------------------------
@@ -213,11 +234,11 @@ few_items=100000
 # Until the nodes have archived what was written, and use less than a tenth of a processor.
 wait_idle() {
     local before after
-    before=$(nodes_effort)
+    before=$(effort)
     until
         sleep 2
-        after=$(nodes_effort)
-        [ $((${after% *} - ${before% *})) -lt 200000 ]
+        after=$(effort)
+        [ $((${after%% *} - ${before%% *})) -lt 200000 ]
     do before=$after; done
 }
 
