@@ -9,8 +9,9 @@
 #include "raft/agreement_private.h"
 #include "storage/entry.h"
 
-/* Bundles that a follower has at the leader before it lets more commands gather. */
-#define BUNDLES_IN_FLIGHT 3u
+/* Bundles that a follower has at the leader before it lets more commands gather. With only a few,
+ * the leader would wait for commands that the follower holds back (proposer_gathers()). */
+#define BUNDLES_IN_FLIGHT 8u
 /* Pause after the leader refused a bundle. */
 #define HOLD_MS 5u
 

@@ -182,18 +182,25 @@ bool proposer_has_room(const struct proposer *proposer)
     return proposer->term != 0 && proposer->n_in_flight < LIMIT_ENTRIES_IN_FLIGHT;
 }
 
+static bool is_crowd_back(const struct proposer *proposer)
+{
+    uint64_t before = proposer->n_proposed_commands;
+    uint64_t n = proposer->n_waiting_commands;
+
+    return n >= before || (n >= PROPOSER_ENOUGH && 100 * n >= PROPOSER_ENOUGH_PERCENT * before);
+}
+
 bool proposer_gathers(const struct proposer *proposer, uint64_t now_ms)
 {
     uint64_t n = proposer->n_proposed_commands;
-    uint64_t rest_ms = 1 + n / PROPOSER_CROWD_PER_MS;
+    uint64_t rest_ms = PROPOSER_SHORTEST_REST_MS + n / PROPOSER_CROWD_PER_MS;
 
-    rest_ms = rest_ms < PROPOSER_LONGEST_REST_MS ? rest_ms : PROPOSER_LONGEST_REST_MS;
-    if (100 * proposer->n_waiting_commands >= PROPOSER_ENOUGH_PERCENT * n) {
-        rest_ms = 0;
+    if (!proposer->has_begun || n < PROPOSER_CROWD || proposer->bytes >= LIMIT_ENTRY_BYTES / 2) {
+        return false;
     }
-    return proposer->has_begun && n >= PROPOSER_CROWD &&
-           (now_ms < proposer->proposed_ms + rest_ms || proposer->n_in_flight > 0) &&
-           proposer->bytes < LIMIT_ENTRY_BYTES / 2;
+    rest_ms = rest_ms < PROPOSER_LONGEST_REST_MS ? rest_ms : PROPOSER_LONGEST_REST_MS;
+    return proposer->n_in_flight > 0 ||
+           (now_ms < proposer->proposed_ms + rest_ms && !is_crowd_back(proposer));
 }
 
 bool proposer_is_idle(const struct proposer *proposer, uint64_t now_ms)

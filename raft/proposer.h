@@ -66,15 +66,17 @@ bool proposer_has_room(const struct proposer *proposer);
 
 /* Group commit: an entry costs every node a flush and several wake-ups, whatever is in it. So among
  * many clients (the last entry was PROPOSER_CROWD commands or more) there is one entry at a time,
- * and one for each millisecond of the clock, or for several if the last entry was large, unless
- * half an entry waits: who comes meanwhile, those who just got their answers among them, shares the
- * next one. The clock is not waited for once nearly as many commands are there as the last entry
- * had. A few clients never wait. True: propose nothing now. (As commit_delay and commit_siblings of
- * PostgreSQL.) */
-#define PROPOSER_CROWD           8u
-#define PROPOSER_CROWD_PER_MS    32u
-#define PROPOSER_ENOUGH_PERCENT  75u
-#define PROPOSER_LONGEST_REST_MS 5u
+ * and it waits until as many commands are there again: those who just got their answers share it.
+ * From PROPOSER_ENOUGH commands on, most of them will do, or the disk would be idle while all are
+ * answered. The wait ends a few milliseconds after the last entry was proposed, the later the
+ * larger that was, or when half an entry is there. A few clients never wait. True: propose nothing
+ * now. (As commit_delay and commit_siblings of PostgreSQL.) */
+#define PROPOSER_CROWD            8u
+#define PROPOSER_CROWD_PER_MS     32u
+#define PROPOSER_ENOUGH           40u
+#define PROPOSER_ENOUGH_PERCENT   75u
+#define PROPOSER_SHORTEST_REST_MS 3u
+#define PROPOSER_LONGEST_REST_MS  5u
 bool proposer_gathers(const struct proposer *proposer, uint64_t now_ms);
 
 /* Has nobody written for so long that an empty entry is due? Old ones leave the log only while

@@ -417,10 +417,10 @@ static void a_crowd_shares_an_entry_and_a_few_clients_never_wait(void **state)
     propose(f, 11);
 
     assert_true(offer(f, PEER, BOOT, sequence++, 10, &refusal));
-    assert_true(proposer_gathers(&f->proposer, NOW_MS + 1)); /* Until that is committed. */
+    assert_true(proposer_gathers(&f->proposer, NOW_MS + 3)); /* Until that is committed. */
     proposer_committed(&f->proposer, 11);
-    assert_true(proposer_gathers(&f->proposer, NOW_MS));
-    assert_false(proposer_gathers(&f->proposer, NOW_MS + 1));
+    assert_true(proposer_gathers(&f->proposer, NOW_MS + 2));
+    assert_false(proposer_gathers(&f->proposer, NOW_MS + 3));
     assert_true(offer(f, PEER, BOOT, sequence++, LIMIT_ENTRY_BYTES / 2, &refusal));
     assert_false(proposer_gathers(&f->proposer, NOW_MS));
 }
@@ -438,8 +438,8 @@ static void behind_a_large_entry_more_gather(void **state)
     propose(f, 10);
     proposer_committed(&f->proposer, 10);
     assert_true(offer(f, PEER, BOOT, sequence++, 10, &refusal));
-    assert_true(proposer_gathers(&f->proposer, NOW_MS + 2));
-    assert_false(proposer_gathers(&f->proposer, NOW_MS + 3));
+    assert_true(proposer_gathers(&f->proposer, NOW_MS + 4));
+    assert_false(proposer_gathers(&f->proposer, NOW_MS + 5));
 
     for (unsigned i = 0; i < 20 * PROPOSER_CROWD_PER_MS; i++) {
         assert_true(offer(f, PEER, BOOT, sequence++, 10, &refusal));
@@ -449,23 +449,30 @@ static void behind_a_large_entry_more_gather(void **state)
     assert_false(proposer_gathers(&f->proposer, NOW_MS + PROPOSER_LONGEST_REST_MS));
 }
 
-static void a_crowd_that_is_back_does_not_wait_for_the_clock(void **state)
+/* How many commands the leader of @term waits for after an entry of @n, if no time passes. */
+static unsigned awaited_after(struct fixture *f, uint64_t term, unsigned n)
 {
-    struct fixture *f = *state;
     enum refusal refusal;
     uint64_t sequence = 1;
+    unsigned awaited = 0;
 
-    for (unsigned i = 0; i < 100; i++) {
+    proposer_lead(&f->proposer, term);
+    for (unsigned i = 0; i < n; i++) {
         assert_true(offer(f, PEER, BOOT, sequence++, 10, &refusal));
     }
     propose(f, 10);
     proposer_committed(&f->proposer, 10);
-
-    for (unsigned i = 0; i < PROPOSER_ENOUGH_PERCENT; i++) {
-        assert_true(proposer_gathers(&f->proposer, NOW_MS));
+    for (; proposer_gathers(&f->proposer, NOW_MS); awaited++) {
         assert_true(offer(f, PEER, BOOT, sequence++, 10, &refusal));
     }
-    assert_false(proposer_gathers(&f->proposer, NOW_MS));
+    return awaited;
+}
+
+static void a_crowd_that_is_back_does_not_wait_for_the_clock(void **state)
+{
+    assert_int_equal(awaited_after(*state, 101, 20), 20);
+    assert_int_equal(awaited_after(*state, 102, 48), 40);
+    assert_int_equal(awaited_after(*state, 103, 100), 75);
 }
 
 static void an_empty_entry_comes_now_and_then_for_a_day_after_the_last_command(void **state)
