@@ -179,8 +179,12 @@ run_load() {
 # a write takes by itself shows at the same rate.
 even_rate=1000
 
-# The median of column $3 for way $1 and case $2 as a share of what it is when all is plain.
-beside_plain() { ratio "$(figure "$work/$1.$2" "$3")" "$(figure "$work/plain.$2" "$3")" 2; }
+# Column $3 for way $1 and case $2 as a share of what it is when all is plain: the median of the rounds' own shares, as the
+# machine changes less within a round than between rounds.
+beside_plain() {
+    paste "$work/$1.$2" "$work/plain.$2" | awk -v column="$3" '{print $column / $(column + NF / 2)}' | median |
+        awk '{printf "%.2f", $1}'
+}
 
 run_tls() {
     local round way i workload clients name rate_now
