@@ -61,7 +61,7 @@ static int teardown(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(syscall(SYS_io_destroy, f->context), 0);
+    assert_true(f->context == 0 || syscall(SYS_io_destroy, f->context) == 0);
     assert_int_equal(close(f->ends[0]), 0);
     assert_int_equal(close(f->ends[1]), 0);
     assert_int_equal(close(f->finished), 0);
@@ -128,15 +128,23 @@ static void whoever_closes_a_file_of_the_log_goes_on(void **state)
 {
     struct fixture *f = *state;
     struct pollfd finished = {.fd = f->finished, .events = POLLIN};
-    char bytes[65536];
+    struct pollfd begun = {.fd = f->ends[0], .events = POLLIN};
+    size_t room = (size_t)fcntl(f->ends[1], F_GETPIPE_SZ);
+    char *bytes = calloc(2, room);
 
-    fill_pipe(f);
+    assert_non_null(bytes);
+    f->request.aio_buf = (uintptr_t)bytes;
+    f->request.aio_nbytes = 2 * room;
     submit(f);
+    assert_int_equal(poll(&begun, 1, AGES_MS), 1); /* It hangs halfway. */
+
     assert_int_equal(syscall(SYS_io_destroy, f->context), 0); /* Or this test would hang. */
+    f->context = 0;
     assert_int_equal(poll(&finished, 1, TICK_MS), 0);
 
-    assert_true(read(f->ends[0], bytes, sizeof bytes) > 0);
+    assert_int_equal(read(f->ends[0], bytes, room), room);
     assert_int_equal(poll(&finished, 1, AGES_MS), 1);
+    free(bytes);
 }
 
 int main(void)
