@@ -13,7 +13,7 @@ AM_LDFLAGS = $(SANITIZERS) -pthread -Wl,--as-needed
 
 bin_PROGRAMS = holdfast holdfast-bench
 sbin_PROGRAMS = holdfastd
-noinst_PROGRAMS = tools/bench-delivery tools/bench-handshakes
+noinst_PROGRAMS = tools/bench-delivery tools/bench-floor tools/bench-handshakes
 if HAVE_NGHTTP2
 noinst_PROGRAMS += tools/bench-etcd
 endif
@@ -510,6 +510,8 @@ tools_bench_delivery_LDADD = libbase.a
 tools_bench_etcd_SOURCES = tools/bench-etcd.c
 tools_bench_etcd_CFLAGS = $(AM_CFLAGS) $(NGHTTP2_CFLAGS)
 tools_bench_etcd_LDADD = libtools.a libbase.a $(NGHTTP2_LIBS)
+tools_bench_floor_SOURCES = tools/bench-floor.c
+tools_bench_floor_LDADD = libbase.a
 tools_bench_handshakes_SOURCES = tools/bench-handshakes.c
 tools_bench_handshakes_LDADD = libbase.a $(CRYPTO_LIBS)
 

@@ -2,7 +2,7 @@
 # For tools/bench-compare, which reads this file: what loads the nodes with more than one kind of request.
 # shellcheck disable=SC2034,SC2154 # Some variables are only set here, or only used.
 
-# Name, workload of holdfast-bench, of bench-etcd (-: none), clients.
+# Name, workload for Holdfast, for etcd and the floor (-: none), clients.
 cases=(
     'put, 1 client|put|put|1'
     'put, 64 clients|put|put|64'
@@ -40,7 +40,7 @@ begin_at_follower() {
     done
 }
 
-# load_holdfast WORKLOAD CLIENTS SECONDS [FLAG...], and likewise for etcd: print "RATE P50 P99".
+# load_holdfast WORKLOAD CLIENTS SECONDS [FLAG...], and likewise for the others: print "RATE P50 P99".
 load_holdfast() {
     local line
     line=$("$build/holdfast-bench" --endpoint "$holdfast_endpoints" --workload "$1" --connections "$2" \
@@ -48,6 +48,7 @@ load_holdfast() {
     [[ $line =~ $figures ]] || die "not understood: $line"
     echo "${BASH_REMATCH[*]:1}"
 }
+load_floor() { load_holdfast "$@"; }
 load_etcd() {
     local line
     if [ -z "$etcd_client" ]; then
@@ -104,6 +105,20 @@ describe_limits() {
 figure() { [ ! -s "$1" ] || awk "{print \$$2}" "$1" | median; }
 ratio() { awk "BEGIN {printf \"%.${3:-1}f\", $1 / $2}"; }
 
+# print_floor RIVAL
+print_floor() {
+    local rival=$1 i file
+    printf '\n| network and disk alone | rate | p50 | p99 | times %s | the three nodes | its load generator |\n' "$rival"
+    printf '| --- | --- | --- | --- | --- | --- | --- |\n'
+    for i in "${!cases[@]}"; do
+        file=$work/floor.$i
+        [ -s "$file" ] || continue
+        printf '| %s | %.0f/s | %.2f ms | %.2f ms |' "${cases[i]%%|*}" "$(figure "$file" 1)" "$(figure "$file" 2)" "$(figure "$file" 3)"
+        [ ! -s "$work/$rival.$i" ] || printf ' %s' "$(ratio "$(figure "$file" 1)" "$(figure "$work/$rival.$i" 1)" 2)"
+        printf ' | %.0f us | %.0f us |\n' "$(figure "$file" 4)" "$(figure "$file" 7)"
+    done
+}
+
 # print_load RIVAL
 print_load() {
     local rival=$1 i system_now file
@@ -138,6 +153,7 @@ print_load() {
         done
         printf '\n'
     done
+    print_floor "$rival"
     printf '\nMedians of %s rounds of %s s each, 256-byte values, a million keys' "$rounds" "$seconds"
     describe_limits
 }
@@ -169,6 +185,8 @@ run_load() {
             start_fresh etcd
             load_all etcd
         fi
+        start_fresh floor
+        load_all floor
     done
     print_load $rival
 }
