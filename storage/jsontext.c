@@ -1,5 +1,6 @@
 #include "storage/jsontext.h"
 
+#include <endian.h>
 #include <stdlib.h>
 
 #include <xxhash.h>
@@ -110,13 +111,38 @@ static size_t skip_special(struct jsontext *reader, size_t at)
     return size;
 }
 
+/* The first place from @at on that holds a quote, a backslash, a control character or no ASCII, or
+ * one of the last few places of @text.
+ *
+ * Eight bytes a step. Taking a number from each byte sets the highest bit of those that were
+ * smaller; what that borrows can mark later bytes, too, but never an earlier one. */
+static size_t skip_ordinary(struct slice text, size_t at)
+{
+    const uint64_t ones = UINT64_MAX / 0xff;
+
+    for (; text.size - at >= sizeof(uint64_t); at += sizeof(uint64_t)) {
+        uint64_t word;
+        uint64_t marks;
+
+        memcpy(&word, text.data + at, sizeof word);
+        word = le64toh(word);
+        marks = word | (word - ones * 0x20) | ((word ^ ones * '"') - ones) |
+                ((word ^ ones * '\\') - ones);
+        marks &= ones * 0x80;
+        if (marks != 0) {
+            return at + (size_t)__builtin_ctzll(marks) / 8;
+        }
+    }
+    return at;
+}
+
 static void skip_string(struct jsontext *reader)
 {
     const uint8_t *data = reader->text.data;
     size_t first = reader->at;
     size_t at = first + 1;
 
-    while (at < reader->text.size) {
+    while ((at = skip_ordinary(reader->text, at)) < reader->text.size) {
         uint8_t c = data[at];
         size_t size = 1;
 

@@ -66,6 +66,25 @@ static void numbers_keep_their_digits(void **state)
     assert_compact("[1.10,1E+2,-0,0.0e-0]", "[1.10,1E+2,-0,0.0e-0]");
 }
 
+/* Strings are read several bytes at a time. */
+static void any_byte_is_seen_at_any_place_of_a_string(void **state)
+{
+    uint8_t text[28];
+
+    (void)state;
+    for (size_t at = 1; at < sizeof text - 1; at++) {
+        for (unsigned byte = 0; byte < 256; byte++) {
+            bool is_ordinary = byte >= 0x20 && byte < 0x80 && byte != '"' && byte != '\\';
+
+            memset(text, 'x', sizeof text);
+            text[0] = text[sizeof text - 1] = '"';
+            text[at] = (uint8_t)byte;
+            assert_int_equal(is_json(slice_of(text, sizeof text)), is_ordinary);
+        }
+    }
+    assert_refused("\"sixteen letters, and no end", "the string has no end");
+}
+
 /* JavaScript cuts strings between the two halves of an emoji, and writes the half as an escape. */
 static void strings_keep_what_utf8_cannot_hold(void **state)
 {
@@ -273,6 +292,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(numbers_keep_their_digits),
+        cmocka_unit_test(any_byte_is_seen_at_any_place_of_a_string),
         cmocka_unit_test(strings_keep_what_utf8_cannot_hold),
         cmocka_unit_test(escapes_become_utf8_and_white_space_goes),
         cmocka_unit_test(a_byte_order_mark_is_taken_off),
