@@ -1,5 +1,6 @@
 #include "daemon/base/memory.h"
 
+#include <stdatomic.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,6 +8,8 @@
 #include <sys/mman.h>
 
 #include "daemon/base/check.h"
+
+#define CACHED_BYTES 1024u
 
 __attribute__((noreturn, cold)) static void out_of_memory(size_t size)
 {
@@ -26,8 +29,16 @@ void *memory_new(size_t size)
 
 void *memory_new_zeroed(size_t count, size_t size)
 {
-    void *p = calloc(count == 0 ? 1 : count, size == 0 ? 1 : size);
+    void *p;
 
+    /* Before glibc 2.41, calloc() passes by the thread's cache of small blocks. The compiler would
+     * make a calloc() of malloc() and memset(). */
+    if (count == 1 && size <= CACHED_BYTES) {
+        p = memory_new(size);
+        explicit_bzero(p, size);
+        return p;
+    }
+    p = calloc(count == 0 ? 1 : count, size == 0 ? 1 : size);
     if (p == NULL) {
         out_of_memory(size);
     }
@@ -53,8 +64,12 @@ char *memory_copy_string(const char *string)
     return memcpy(memory_new(size), string, size);
 }
 
+/* Large pages that were released. The system would clear each before it gave it out again. */
+#define SPARE_PAGES 16u
+static void *_Atomic spare_pages[SPARE_PAGES];
+
 /* The system aligns such a mapping to small pages only. */
-void *memory_new_large_page(void)
+static void *map_large_page(void)
 {
     size_t size = MEMORY_LARGE_PAGE_BYTES;
     uint8_t *mapped =
@@ -73,7 +88,26 @@ void *memory_new_large_page(void)
     return mapped + before;
 }
 
+void *memory_new_large_page(void)
+{
+    for (unsigned i = 0; i < SPARE_PAGES; i++) {
+        void *page = atomic_exchange(&spare_pages[i], NULL);
+
+        if (page != NULL) {
+            return page;
+        }
+    }
+    return map_large_page();
+}
+
 void memory_free_large_page(void *page)
 {
+    for (unsigned i = 0; i < SPARE_PAGES; i++) {
+        void *none = NULL;
+
+        if (atomic_compare_exchange_strong(&spare_pages[i], &none, page)) {
+            return;
+        }
+    }
     CHECK(munmap(page, MEMORY_LARGE_PAGE_BYTES) == 0);
 }

@@ -19,7 +19,7 @@ char *memory_copy_string(const char *string) __attribute__((malloc, returns_nonn
 
 /* MEMORY_LARGE_PAGE_BYTES that the system gives as one page if it can: for tables that are searched
  * all the time, as a processor remembers where a few hundred pages are. Not zeroed; released by
- * memory_free_large_page(). */
+ * memory_free_large_page(), which keeps a few for the next calls. */
 #define MEMORY_LARGE_PAGE_BYTES (2u << 20)
 void *memory_new_large_page(void) __attribute__((returns_nonnull));
 void memory_free_large_page(void *page);
