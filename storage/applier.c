@@ -189,12 +189,12 @@ static double used_room(struct applier *applier)
 {
     struct store_unflushed unflushed;
     double bytes;
-    double records;
+    double pages;
 
     store_unflushed(applier->options.store, &unflushed);
     bytes = (double)unflushed.bytes / LIMIT_FLUSH_BYTES;
-    records = (double)unflushed.records / LIMIT_FLUSH_RECORDS;
-    return bytes > records ? bytes : records;
+    pages = (double)unflushed.pages / LIMIT_FLUSH_PAGES;
+    return bytes > pages ? bytes : pages;
 }
 
 static bool flush_is_due(const struct applier *applier)

@@ -73,12 +73,19 @@ enum status store_load_state(struct store *store, MDB_txn *mdb, struct state *st
 
 /* --- Freezing --- */
 
+/* Records whose keys come in a row share pages. Any other one may have a page to itself. */
+#define SUCCESSORS_PER_PAGE 8u
+
 void store_unflushed(struct store *store, struct store_unflushed *unflushed)
 {
+    size_t successors;
+
     CHECK(!store->writer.is_active);
     CHECK(pthread_mutex_lock(&store->mutex) == 0);
+    successors = memtable_successors(store->layers.active);
     unflushed->bytes = memtable_bytes(store->layers.active);
     unflushed->records = memtable_keys(store->layers.active);
+    unflushed->pages = unflushed->records - successors + successors / SUCCESSORS_PER_PAGE;
     unflushed->is_empty = !store->has_unflushed;
     unflushed->is_flushing = store->layers.frozen != NULL;
     CHECK(pthread_mutex_unlock(&store->mutex) == 0);

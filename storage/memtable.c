@@ -4,9 +4,11 @@
  * was taken back, is never looked at. */
 #include "storage/memtable.h"
 
+#include <endian.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#define XXH_INLINE_ALL /* Keys are short: the call would cost as much as the hash. */
 #include <xxhash.h>
 
 #include "daemon/base/check.h"
@@ -19,6 +21,7 @@
 #define ALIGNMENT        8u
 #define CACHE_LINE_BYTES 64u
 #define FIRST_SLOTS      128u /* A power of two. */
+#define MANY_SLOTS       (1u << 17) /* From here on, the hash table grows in smaller steps. */
 #define FINGERS          64u
 #define MOST_UNSORTED    32u /* More than a processor fetches from memory at a time. */
 
@@ -63,6 +66,12 @@ struct finger {
     struct memtable_node *path[MAX_HEIGHT]; /* NULL: there is none yet. */
 };
 
+/* A node that is in the hash table, and not yet in the list. */
+struct unsorted {
+    struct memtable_node *node;
+    struct finger *finger;
+};
+
 struct memtable {
     atomic_uint references;
     struct block *blocks;
@@ -70,11 +79,12 @@ struct memtable {
     size_t n_free;
     size_t bytes;
     size_t keys;
+    size_t successors;
     uint64_t random;
     struct memtable_node *head; /* Without a key, MAX_HEIGHT high. */
     _Atomic(struct hash_table *) hashed;
-    struct finger fingers[FINGERS];
-    struct memtable_node *unsorted[MOST_UNSORTED]; /* In the hash table, and not yet in the list. */
+    struct finger fingers[2][FINGERS]; /* For records, and for deletions. */
+    struct unsorted unsorted[MOST_UNSORTED];
     unsigned n_unsorted;
 };
 
@@ -192,6 +202,11 @@ size_t memtable_keys(const struct memtable *table)
     return table->keys;
 }
 
+size_t memtable_successors(const struct memtable *table)
+{
+    return table->successors;
+}
+
 /* --- Finding --- */
 
 struct slice memtable_key(const struct memtable_node *node)
@@ -204,9 +219,39 @@ static struct memtable_node *next_at(struct memtable_node *node, unsigned level)
     return atomic_load_explicit(&node->next[level], memory_order_acquire);
 }
 
-static bool is_before(const struct memtable_node *node, struct slice key)
+static inline uint64_t word_at(const uint8_t *bytes)
 {
-    return node != NULL && slice_compare(memtable_key(node), key) < 0;
+    uint64_t word;
+
+    memcpy(&word, bytes, sizeof word);
+    return be64toh(word);
+}
+
+/* Most keys differ within a few words, for which a call of memcmp() is not worth it. */
+static inline bool is_before(const struct memtable_node *node, struct slice key)
+{
+    struct slice own;
+    size_t shorter;
+    size_t last;
+
+    if (node == NULL) {
+        return false;
+    }
+    own = memtable_key(node);
+    shorter = own.size < key.size ? own.size : key.size;
+    if (shorter < sizeof(uint64_t)) {
+        return slice_compare(own, key) < 0;
+    }
+    last = shorter - sizeof(uint64_t); /* That word may overlap the one before it. */
+    for (size_t at = 0; at < last; at += sizeof(uint64_t)) {
+        if (word_at(own.data + at) != word_at(key.data + at)) {
+            return word_at(own.data + at) < word_at(key.data + at);
+        }
+    }
+    if (word_at(own.data + last) != word_at(key.data + last)) {
+        return word_at(own.data + last) < word_at(key.data + last);
+    }
+    return own.size < key.size;
 }
 
 /* A search for the place of a key, which goes one node at a time. */
@@ -340,7 +385,7 @@ static struct hash_table *make_room(struct memtable *table)
     if (4 * (table->keys + 1) <= 3 * old->n_slots) {
         return old;
     }
-    grown = new_hash_table(table, 4 * old->n_slots);
+    grown = new_hash_table(table, (old->n_slots < MANY_SLOTS ? 4 : 2) * old->n_slots);
     grown->older = old;
     for (size_t i = 0; i < old->n_slots; i++) {
         if (node_in(&old->slots[i]) != NULL) {
@@ -376,12 +421,22 @@ static unsigned draw_height(struct memtable *table)
 }
 
 /* Most records come in the order of their keys, each kind for itself: changes, tasks, times. Keys
- * of a kind have the same first byte and size; an index has one more byte that tells which. */
-static struct finger *finger_of(struct memtable *table, struct slice key)
+ * of a kind have the same first byte and size; an index has one more byte that tells which. A queue
+ * gets records at one end and loses them at the other, so deletions have fingers of their own. */
+static struct finger *finger_of(struct memtable *table, struct slice key, bool is_deletion)
 {
     size_t index = key.size > 9 ? key.data[9] : 0;
 
-    return &table->fingers[(7 * (size_t)key.data[0] + 3 * key.size + index) % FINGERS];
+    return &table->fingers[is_deletion][(7 * (size_t)key.data[0] + 3 * key.size + index) % FINGERS];
+}
+
+/* Is @key the number after @before, with the same bytes in front? */
+static bool is_successor(struct slice before, struct slice key)
+{
+    size_t last = key.size - 1;
+
+    return before.size == key.size && before.data[last] + 1 == key.data[last] &&
+           memcmp(before.data, key.data, last) == 0;
 }
 
 /* Put @node into the list. On each level, its place is behind the node of @finger, which moves on
@@ -432,19 +487,19 @@ void memtable_sort(struct memtable *table)
     unsigned n = table->n_unsorted;
 
     for (unsigned i = 0; i < n; i++) {
-        search_begin(&searches[i], table, memtable_key(table->unsorted[i]));
+        search_begin(&searches[i], table, memtable_key(table->unsorted[i].node));
     }
     find_together(searches, n);
     for (unsigned i = 0; i < n; i++) {
-        struct finger *finger = finger_of(table, searches[i].key);
+        struct finger *finger = table->unsorted[i].finger;
 
         memcpy(finger->path, searches[i].path, sizeof finger->path);
-        link_node(table->unsorted[i], finger);
+        link_node(table->unsorted[i].node, finger);
     }
     table->n_unsorted = 0;
 }
 
-static struct memtable_node *find_or_add(struct memtable *table, struct slice key)
+static struct memtable_node *find_or_add(struct memtable *table, struct slice key, bool is_deletion)
 {
     uint64_t hash = hash_of(key);
     struct memtable_node *node = find_hashed(table, key, hash);
@@ -456,12 +511,13 @@ static struct memtable_node *find_or_add(struct memtable *table, struct slice ke
     node = make_node(table, key, draw_height(table));
     add_hashed(make_room(table), node, hash);
     table->keys++;
-    finger = finger_of(table, key);
+    finger = finger_of(table, key, is_deletion);
     if (is_before(finger->path[0], key) && !is_before(memtable_next(finger->path[0]), key)) {
+        table->successors += is_successor(memtable_key(finger->path[0]), key);
         link_node(node, finger);
         return node;
     }
-    table->unsorted[table->n_unsorted++] = node;
+    table->unsorted[table->n_unsorted++] = (struct unsorted){.node = node, .finger = finger};
     if (table->n_unsorted == MOST_UNSORTED) {
         memtable_sort(table);
     }
@@ -469,39 +525,34 @@ static struct memtable_node *find_or_add(struct memtable *table, struct slice ke
 }
 
 static struct version *push(struct memtable *table, struct slice key, uint64_t sequence,
-                            size_t size, struct memtable_step *step)
+                            size_t size, bool is_deletion, struct memtable_step *step)
 {
     struct memtable_node *node;
     struct version *version;
 
     CHECK(key.size > 0 && key.size <= UINT16_MAX);
-    node = find_or_add(table, key);
+    node = find_or_add(table, key, is_deletion);
     version = take(table, sizeof *version + size);
     version->older = atomic_load_explicit(&node->newest, memory_order_relaxed);
     version->sequence = sequence;
     version->size = size;
-    version->is_deletion = false;
+    version->is_deletion = is_deletion;
     CHECK(version->older == NULL || version->older->sequence <= sequence);
     *step = (struct memtable_step){.table = table, .node = node, .before = version->older};
+    atomic_store_explicit(&node->newest, version, memory_order_release);
     return version;
 }
 
 uint8_t *memtable_put(struct memtable *table, struct slice key, uint64_t sequence, size_t size,
                       struct memtable_step *step)
 {
-    struct version *version = push(table, key, sequence, size, step);
-
-    atomic_store_explicit(&step->node->newest, version, memory_order_release);
-    return version->bytes;
+    return push(table, key, sequence, size, false, step)->bytes;
 }
 
 void memtable_delete(struct memtable *table, struct slice key, uint64_t sequence,
                      struct memtable_step *step)
 {
-    struct version *version = push(table, key, sequence, 0, step);
-
-    version->is_deletion = true;
-    atomic_store_explicit(&step->node->newest, version, memory_order_release);
+    (void)push(table, key, sequence, 0, true, step); /* It has no bytes to fill in. */
 }
 
 void memtable_revert(const struct memtable_step *step)

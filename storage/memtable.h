@@ -48,6 +48,9 @@ void memtable_sort(struct memtable *table);
 /* The memory in use, and the number of keys: of the writer, or when nobody writes any more. */
 size_t memtable_bytes(const struct memtable *table);
 size_t memtable_keys(const struct memtable *table);
+/* Of these, the keys that came in a row: each the number after the one before, as those of the
+ * change log. Some of them may not be counted. */
+size_t memtable_successors(const struct memtable *table);
 
 enum memtable_found {
     MEMTABLE_NOTHING, /* The table does not know the record: look below. */

@@ -2,6 +2,7 @@
 
 #include <endian.h>
 
+#define XXH_INLINE_ALL /* Most records are small, and each is hashed several times. */
 #include <xxhash.h>
 
 static uint64_t checksum(struct slice key, uint8_t version, struct slice payload)

@@ -18,7 +18,7 @@
 #define FLUSH_BYTES (LIMIT_FLUSH_BYTES / 2)
 /* A small entry may remove a thousand records, and each removal takes its place in memory. What
  * clients write is not so much before it is FLUSH_BYTES. */
-#define FLUSH_RECORDS (8 * LIMIT_FLUSH_RECORDS)
+#define FLUSH_RECORDS (1u << 19)
 #define LOOK_ENTRIES  64u /* After so many, as it takes a commit. */
 
 struct replay {

@@ -112,7 +112,7 @@
 #define LIMIT_REPLAY_ENTRIES    4096u       /* A new node gets the state instead of more. */
 #define LIMIT_REPLAY_RATE       (16u << 20) /* Bytes per second of log that its state is ahead of. */
 #define LIMIT_FLUSH_BYTES       (32u << 20) /* Executed, not in LMDB: a flush begins ... */
-#define LIMIT_FLUSH_RECORDS     65536u /* ... or with so many records: each may dirty a page. */
+#define LIMIT_FLUSH_PAGES       65536u      /* ... or when it may change so many pages. */
 #define LIMIT_PEER_QUEUE_BYTES  (32u << 20) /* Bytes queued towards one peer. */
 #define LIMIT_FRAME_BYTES       (8u << 20) /* One frame between peers: a bundle and its envelope. */
 #define LIMIT_STATE_PULLS       16u        /* Pieces of a state that are asked for at a time. */

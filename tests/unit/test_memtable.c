@@ -153,6 +153,51 @@ static void keys_are_in_order_however_they_came(void **state)
     assert_lacks(table, "l", 1, MEMTABLE_NOTHING);
 }
 
+/* Keys that are equal but for one byte, at any place, or of which one begins the other. */
+static void long_keys_are_in_byte_order(void **state)
+{
+    static const uint8_t others[] = {0x00, 0x7f, 0x81, 0xff};
+    struct memtable *table = *state;
+    struct slice last = slice_of(NULL, 0);
+    struct memtable_step step;
+    uint8_t key[26];
+    unsigned n = 0;
+
+    for (size_t size = sizeof key; size > 0; size--) {
+        for (size_t i = 0; i < size * sizeof others; i++) {
+            memset(key, 0x80, sizeof key);
+            key[i % size] = others[i / size];
+            (void)memtable_put(table, slice_of(key, size), 1, 0, &step);
+        }
+    }
+    memtable_sort(table);
+    for (struct memtable_node *node = memtable_seek(table, last); node != NULL;
+         node = memtable_next(node)) {
+        assert_true(slice_compare(last, memtable_key(node)) < 0);
+        last = memtable_key(node);
+        assert_ptr_equal(memtable_seek(table, last), node);
+        n++;
+    }
+    assert_int_equal(n, sizeof others * sizeof key * (sizeof key + 1) / 2);
+}
+
+static void both_ends_of_a_queue_come_in_a_row(void **state)
+{
+    struct memtable *table = *state;
+    struct memtable_step step;
+
+    for (uint8_t i = 0; i < 100; i++) {
+        const uint8_t newest[] = {'q', 9, i};
+        const uint8_t oldest[] = {'q', 1, i};
+
+        (void)memtable_put(table, slice_of(newest, sizeof newest), 1, 0, &step);
+        memtable_delete(table, slice_of(oldest, sizeof oldest), 1, &step);
+        memtable_sort(table);
+    }
+    assert_int_equal(memtable_keys(table), 200);
+    assert_int_equal(memtable_successors(table), 198);
+}
+
 static void a_large_record_takes_a_block_of_its_own(void **state)
 {
     struct memtable *table = *state;
@@ -289,6 +334,8 @@ int main(void)
         TEST(what_is_taken_back_was_never_there),
         TEST(keys_are_walked_in_byte_order_from_anywhere),
         TEST(keys_are_in_order_however_they_came),
+        TEST(long_keys_are_in_byte_order),
+        TEST(both_ends_of_a_queue_come_in_a_row),
         TEST(a_large_record_takes_a_block_of_its_own),
         TEST(readers_see_their_moment_while_the_writer_goes_on),
         TEST(a_record_is_found_while_others_come_right_before_it),

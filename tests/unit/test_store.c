@@ -356,6 +356,31 @@ static void an_aborted_transaction_leaves_nothing(void **state)
     txn_end_read(f->reader);
 }
 
+/* The pages that 81 records are counted as, whose keys rise by @step in their byte @place. */
+static size_t pages_of_keys(struct fixture *f, uint8_t step, size_t place)
+{
+    struct store_unflushed unflushed;
+    uint8_t key[] = {'k', 0, 0};
+
+    flush(f);
+    for (unsigned i = 0; i < 81; i++) {
+        begin(f);
+        assert_int_equal(txn_put(f->txn, slice_of(key, sizeof key), slice_of(NULL, 0)), STATUS_OK);
+        txn_commit(f->txn);
+        key[place] += step;
+    }
+    store_unflushed(f->store, &unflushed);
+    assert_int_equal(unflushed.records, 81);
+    return unflushed.pages;
+}
+
+static void only_records_in_a_row_are_taken_to_share_pages(void **state)
+{
+    assert_int_equal(pages_of_keys(*state, 1, 2), 11);
+    assert_int_equal(pages_of_keys(*state, 2, 2), 81);
+    assert_int_equal(pages_of_keys(*state, 1, 1), 81);
+}
+
 static void the_facts_are_saved_with_the_data(void **state)
 {
     struct fixture *f = *state;
@@ -731,6 +756,7 @@ int main(void)
         TEST(a_crash_loses_what_was_not_flushed_and_nothing_else),
         TEST(readers_of_a_process_that_died_are_forgotten),
         TEST(an_aborted_transaction_leaves_nothing),
+        TEST(only_records_in_a_row_are_taken_to_share_pages),
         TEST(the_facts_are_saved_with_the_data),
         TEST(a_reader_sees_one_moment_until_it_begins_anew),
         TEST(more_readers_than_agreed_are_refused_and_may_come_later),
