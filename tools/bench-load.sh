@@ -12,8 +12,15 @@ cases=(
     'stale get, 64 clients|stale-get|stale-get|64'
 )
 
+# The disk of the data has written so many sectors of 512 bytes, for anybody; 0 if it is no block device.
+sectors_written() {
+    local file
+    file=/sys/dev/block/$(stat -c %Hd:%Ld "$work")/stat
+    if [ -r "$file" ]; then awk '{print $7}' "$file"; else echo 0; fi
+}
+
 # What the three nodes have used, and the load generators that have ended:
-# "MICROSECONDS CONTEXT_SWITCHES MICROSECONDS_IN_THE_KERNEL MICROSECONDS_OF_GENERATORS".
+# "MICROSECONDS CONTEXT_SWITCHES MICROSECONDS_IN_THE_KERNEL MICROSECONDS_OF_GENERATORS BYTES_TO_THE_DISK".
 effort() {
     local pid ticks=0 kernel=0 switches=0 tick_us
     local -a stat
@@ -26,7 +33,7 @@ effort() {
         switches=$((switches + $({ grep -hs ctxt_switches "/proc/$pid/task/"*/status || true; } | awk '{n += $2} END {print n}')))
     done
     read -ra stat <"/proc/$$/stat"
-    echo "$((ticks * tick_us)) $switches $((kernel * tick_us)) $(((stat[15] + stat[16]) * tick_us))"
+    echo "$((ticks * tick_us)) $switches $((kernel * tick_us)) $(((stat[15] + stat[16]) * tick_us)) $((512 * $(sectors_written)))"
 }
 
 figures='"rate_per_s":([0-9.eE+]*).*"latency_ms":\{"p50":([0-9.eE+-]*),.*"p99":([0-9.eE+-]*),"p99.9".*"latency_ms_by_op"'
@@ -67,7 +74,7 @@ measure() {
     result=$("load_$1" "$2" "$3" "$seconds" "${@:5}")
     after=$(effort)
     say "$1: $2 x $3: ${result%% *}/s"
-    awk -v seconds="$seconds" '{n = $1 * seconds; print $1, $2, $3, ($8 - $4) / n, ($9 - $5) / n, ($10 - $6) / n, ($11 - $7) / n}' \
+    awk -v seconds="$seconds" '{printf "%s %s %s", $1, $2, $3; for (i = 4; i <= 8; i++) printf " %f", ($(i + 5) - $i) / ($1 * seconds); print ""}' \
         <<<"$result $before $after" >>"$4"
 }
 
@@ -198,9 +205,9 @@ run_load() {
 even_rate=1000
 
 # Column $3 for way $1 and case $2 as a share of what it is when all is plain: the median of the rounds' own shares, as the
-# machine changes less within a round than between rounds.
+# machine changes less within a round than between rounds. With "-" as $4, the difference instead.
 beside_plain() {
-    paste "$work/$1.$2" "$work/plain.$2" | awk -v column="$3" '{print $column / $(column + NF / 2)}' | median |
+    paste "$work/$1.$2" "$work/plain.$2" | awk "{print \$$3 ${4:-/} \$($3 + NF / 2)}" | median |
         awk '{printf "%.2f", $1}'
 }
 
@@ -231,8 +238,8 @@ run_tls() {
         ways=("${ways[2]}" "${ways[1]}" "${ways[0]}")
     done
     describe_machine
-    printf '\n| encrypted | load | rate | p50 | p99 | processor time of the three nodes for each |\n'
-    printf '| --- | --- | --- | --- | --- | --- |\n'
+    printf '\n| encrypted | load | rate | p50 | p99 | processor time of the three nodes for each | of the load generator |\n'
+    printf '| --- | --- | --- | --- | --- | --- | --- |\n'
     for i in "${!cases[@]}"; do
         for way in plain nodes all; do
             case $way in
@@ -240,10 +247,10 @@ run_tls() {
             nodes) name='between the nodes' ;;
             all) name='clients, too' ;;
             esac
-            printf '| %s | %s | %.0f/s: %s | %.2f ms | %.2f ms | %.0f us: %s |\n' "$name" "${cases[i]%%|*}" \
+            printf '| %s | %s | %.0f/s: %s | %.2f ms: %s | %.2f ms | %.0f us: %s | %.0f us |\n' "$name" "${cases[i]%%|*}" \
                 "$(figure "$work/$way.$i" 1)" "$(beside_plain "$way" "$i" 1)" \
-                "$(figure "$work/$way.$i" 2)" "$(figure "$work/$way.$i" 3)" \
-                "$(figure "$work/$way.$i" 4)" "$(beside_plain "$way" "$i" 4)"
+                "$(figure "$work/$way.$i" 2)" "$(beside_plain "$way" "$i" 2 -)" "$(figure "$work/$way.$i" 3)" \
+                "$(figure "$work/$way.$i" 4)" "$(beside_plain "$way" "$i" 4)" "$(figure "$work/$way.$i" 7)"
         done
     done
     printf '\nMedians of %s rounds of %s s each, in turns, 256-byte values, a million keys.\n' "$rounds" "$seconds"
@@ -291,6 +298,7 @@ run_growth() {
     printf '| their p99 | %.2f ms | %.2f ms | %s times |\n' "$(figure "$work/few.put" 3)" "$(figure "$work/many.put" 3)" \
         "$(ratio "$(figure "$work/many.put" 3)" "$(figure "$work/few.put" 3)" 2)"
     printf '| processor time of the three nodes for each | %.0f us | %.0f us | |\n' "$(figure "$work/few.put" 4)" "$(figure "$work/many.put" 4)"
+    printf '| written to the disk for each | %.0f bytes | %.0f bytes | |\n' "$(figure "$work/few.put" 8)" "$(figure "$work/many.put" 8)"
     printf '| linearizable gets | %.0f/s | %.0f/s | %s times fewer |\n' "$(figure "$work/few.get" 1)" "$(figure "$work/many.get" 1)" \
         "$(ratio "$(figure "$work/few.get" 1)" "$(figure "$work/many.get" 1)" 2)"
     printf '| on disk for each value of 256 bytes | %.0f bytes | %.0f bytes | |\n' "$(cat "$work/few.bytes")" "$(cat "$work/many.bytes")"
