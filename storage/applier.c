@@ -10,8 +10,8 @@
  *
  * When nothing is to be flushed, the flush thread scrubs now and then (scrub.h).
  *
- * If execution is faster than flushing, it slows down (throttle.h), and waits when as much as in a
- * flush is unflushed beside the one that runs.
+ * If execution is faster than flushing, it slows down (throttle.h), and waits when the room for
+ * what is unflushed is full beside the flush that runs.
  *
  * What can go wrong: any failure of the machine or a flush is told by on_failure() once, and
  * nothing is executed, flushed or given back from then on; the process is about to end. */
@@ -200,7 +200,7 @@ static double used_room(struct applier *applier)
 static bool flush_is_due(const struct applier *applier)
 {
     return !queue_is_empty(&applier->asked) || clock_ns() >= applier->flush_due_ns ||
-           applier->used >= 1;
+           applier->used >= THROTTLE_AIM;
 }
 
 /* Freeze what is unflushed and have it flushed. Nothing is being flushed. */

@@ -9,14 +9,15 @@ uint64_t throttle_rest_ns(double added, double used, uint64_t took_ns, uint64_t 
 {
     /* If it takes longer than the one before, nobody knows how long: half as long again, say. */
     double left_ns = (double)flush_ns / 2;
+    double planned_ns = (double)expected_ns / THROTTLE_AIM;
     double room = used < 1 - LEAST_ROOM ? 1 - used : LEAST_ROOM;
     double rest_ns;
 
     if (used <= THROTTLE_FROM) {
         return 0;
     }
-    if ((double)expected_ns > (double)flush_ns + left_ns) {
-        left_ns = (double)(expected_ns - flush_ns);
+    if (planned_ns > (double)flush_ns + left_ns) {
+        left_ns = planned_ns - (double)flush_ns;
     }
     rest_ns = left_ns * added / room - (double)took_ns;
     if (rest_ns <= 0) {

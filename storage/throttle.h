@@ -3,7 +3,8 @@
  * What is executed while a flush runs goes into a memtable with limited room. If that were full
  * before the flush ends, execution would stop, on a slow disk for seconds, and clients would get no
  * answers. So from half of the room on, each entry has to take as long as makes the rest last until
- * the flush ends, as far as the one before tells.
+ * the flush ends, as far as the one before tells. Some room is kept for a flush that takes longer:
+ * without it, the last entries would get ever smaller shares, and clients would wait for those.
  *
  * Pure, any thread. */
 #ifndef HOLDFAST_STORAGE_THROTTLE_H
@@ -13,6 +14,8 @@
 
 /* Of the room. Above, the flush is in a hurry, too. */
 #define THROTTLE_FROM 0.5
+/* Of the room. With so much the next flush is due; the rest is what is kept. */
+#define THROTTLE_AIM 0.7
 
 /* How long to rest after an entry that took @added of the room, of which @used is used (both from 0
  * to 1), and ended @took_ns after the rest before it. The flush has run for @flush_ns, and the one

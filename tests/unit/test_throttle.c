@@ -58,6 +58,16 @@ static void room_lasts_if_a_flush_is_slower_than_the_one_before(void **state)
     assert_true(longest_ns <= 100 * MS);
 }
 
+/* Spread evenly, the room would give each entry 10 ms. */
+static void rests_stay_even_if_a_flush_is_a_little_late(void **state)
+{
+    uint64_t longest_ns;
+
+    (void)state;
+    assert_true(run(5000, 4000, &longest_ns) < 1);
+    assert_in_range(longest_ns, 10 * MS, 50 * MS);
+}
+
 static void the_first_flush_is_waited_for_as_well(void **state)
 {
     uint64_t longest_ns;
@@ -66,12 +76,12 @@ static void the_first_flush_is_waited_for_as_well(void **state)
     assert_true(run(1000, 0, &longest_ns) < 1);
 }
 
-/* The room that is left takes 200 entries, and the flush one more second. */
+/* The room that is left takes 200 entries, and is to last for one more second. */
 static void entries_that_come_slowly_enough_need_no_rest(void **state)
 {
     (void)state;
-    assert_int_equal(throttle_rest_ns(ENTRY, 0.6, 6 * MS, 1000 * MS, 2000 * MS), 0);
-    assert_in_range(throttle_rest_ns(ENTRY, 0.6, 3 * MS, 1000 * MS, 2000 * MS), 2 * MS - 1, 2 * MS);
+    assert_int_equal(throttle_rest_ns(ENTRY, 0.6, 6 * MS, 1000 * MS, 1400 * MS), 0);
+    assert_in_range(throttle_rest_ns(ENTRY, 0.6, 3 * MS, 1000 * MS, 1400 * MS), 2 * MS - 1, 2 * MS);
 }
 
 static void no_rest_is_longer_than_a_tenth_of_a_second(void **state)
@@ -87,6 +97,7 @@ int main(void)
         cmocka_unit_test(a_flush_that_keeps_up_slows_nobody_down),
         cmocka_unit_test(room_lasts_until_a_slow_flush_ends),
         cmocka_unit_test(room_lasts_if_a_flush_is_slower_than_the_one_before),
+        cmocka_unit_test(rests_stay_even_if_a_flush_is_a_little_late),
         cmocka_unit_test(the_first_flush_is_waited_for_as_well),
         cmocka_unit_test(entries_that_come_slowly_enough_need_no_rest),
         cmocka_unit_test(no_rest_is_longer_than_a_tenth_of_a_second),
