@@ -9,7 +9,7 @@
 
 #include "daemon/base/check.h"
 
-#define CACHED_BYTES 1024u
+#define CACHED_BYTES 1024u /* malloc() has blocks up to this size at hand for each thread. */
 
 __attribute__((noreturn, cold)) static void out_of_memory(size_t size)
 {
@@ -31,8 +31,8 @@ void *memory_new_zeroed(size_t count, size_t size)
 {
     void *p;
 
-    /* Before glibc 2.41, calloc() passes by the thread's cache of small blocks. The compiler would
-     * make a calloc() of malloc() and memset(). */
+    /* The calloc() of glibc 2.36 does not use the thread's cache of small blocks. And the compiler
+     * would make a calloc() of malloc() and memset(). */
     if (count == 1 && size <= CACHED_BYTES) {
         p = memory_new(size);
         explicit_bzero(p, size);
