@@ -235,6 +235,15 @@ static void start_what_is_down(struct chaos *chaos)
     }
 }
 
+/* A node that has met the fault in its last moment is still ending when the fault is over. */
+static bool are_all_back(void *data)
+{
+    struct chaos *chaos = data;
+
+    start_what_is_down(chaos);
+    return cluster_wait_ready(&chaos->cluster, 0);
+}
+
 static struct tally *tally_of(const struct nemesis *nemesis)
 {
     struct tally *tally = tallies;
@@ -274,7 +283,7 @@ static void suffer_once(struct chaos *chaos)
     assert_writes_go_on(chaos, 2);
     print_message("  writes went on %llu ms after it ended\n",
                   (unsigned long long)(now_ms() - healed));
-    if (!cluster_wait_ready(&chaos->cluster, CLUSTER_READY_MS)) {
+    if (!wait_until(are_all_back, chaos, CLUSTER_READY_MS)) {
         fail_msg("not all nodes were ready %u ms after it ended", CLUSTER_READY_MS);
     }
 }
