@@ -154,7 +154,6 @@ static void *run(void *data)
     struct state_transfer *transfer = data;
 
     thread_set_name("transfer");
-    thread_give_way();
     thread_ignore_broken_pipes();
     CHECK(uv_run(&transfer->loop, UV_RUN_DEFAULT) == 0); /* Until all its handles are closed. */
     CHECK(uv_loop_close(&transfer->loop) == 0);

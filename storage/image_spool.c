@@ -278,8 +278,13 @@ static void *run(void *data)
     struct image_spools *spools = data;
     struct error closed;
 
-    thread_set_name("images");
-    thread_give_way();
+    if (spools->options.fetch == NULL) {
+        /* It holds a read transaction, and a member may wait for it: only its rate slows it. */
+        thread_set_name("images");
+    } else {
+        thread_set_name("fetch");
+        thread_give_way();
+    }
     (void)error_set(&closed, STATUS_CLOSED, "the node is shutting down");
     image_spools_lock(spools);
     while (!atomic_load(&spools->is_closing)) {

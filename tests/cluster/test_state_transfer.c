@@ -1,5 +1,7 @@
 /* A node that was away for so long that the others' logs do not reach back to it: it gets the whole
  * state from one of them, whoever of them dies meanwhile, and however often it dies itself. */
+#include <glob.h>
+#include <limits.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include <cmocka.h>
 
@@ -142,6 +145,48 @@ static void it_gets_it_if_those_who_have_it_die_meanwhile(void **state)
     assert_caught_up(f, a_follower(f));
 }
 
+/* The nice value of the only thread of @process with this name. */
+static int niceness_of(const struct process *process, const char *name)
+{
+    char path[PATH_MAX];
+    glob_t threads;
+    int thread = 0;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/task/*/stat", (int)process->pid);
+    assert_int_equal(glob(path, 0, NULL, &threads), 0);
+    for (size_t i = 0; i < threads.gl_pathc; i++) {
+        FILE *file = fopen(threads.gl_pathv[i], "re");
+        char line[64] = "";
+        char *rest;
+        long id;
+
+        if (file == NULL) {
+            continue; /* It has ended. */
+        }
+        id = strtol(fgets(line, sizeof line, file) == NULL ? "" : line, &rest, 10);
+        (void)fclose(file);
+        (void)snprintf(path, sizeof path, " (%s) ", name);
+        if (strncmp(rest, path, strlen(path)) == 0) {
+            assert_int_equal(thread, 0);
+            thread = (int)id;
+        }
+    }
+    globfree(&threads);
+    assert_int_not_equal(thread, 0);
+    return getpriority(PRIO_PROCESS, (id_t)thread);
+}
+
+/* With a tenth of a share, a transfer takes ten times as long where the processors are busy. */
+static void a_transfer_has_the_priority_of_clients(void **state)
+{
+    struct under_load *f = *state;
+    const struct process *process = &f->cluster.nodes[0].process;
+
+    assert_int_equal(niceness_of(process, "images"), niceness_of(process, "apply"));
+    assert_int_equal(niceness_of(process, "transfer"), niceness_of(process, "apply"));
+    f->passed = true;
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, under_load_setup, under_load_teardown)
@@ -151,6 +196,7 @@ int main(void)
                                         setup_slow_transfer, under_load_teardown),
         TEST(it_gets_it_however_often_it_dies_meanwhile),
         TEST(it_gets_it_if_those_who_have_it_die_meanwhile),
+        TEST(a_transfer_has_the_priority_of_clients),
     };
 
     process_limit_test(PROCESS_LIMIT_S);
