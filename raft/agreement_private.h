@@ -54,6 +54,7 @@ struct agreement_changes {
 struct agreement_peer {
     uint64_t id;
     int role;
+    uint64_t known_ms; /* When this node learned of it, or started. */
     bool was_heard;
     uint64_t heard_ms;
     struct frame_status status;

@@ -74,7 +74,8 @@ static void observe_members(struct agreement *agreement)
             agreement->own_role = configuration.members[i].role;
             continue;
         }
-        *peer = (struct agreement_peer){.id = configuration.members[i].id};
+        *peer = (struct agreement_peer){.id = configuration.members[i].id,
+                                        .known_ms = agreement->now_ms};
         for (unsigned j = 0; j < n_before; j++) {
             if (before[j].id == peer->id) {
                 *peer = before[j];
@@ -636,18 +637,18 @@ static void describe_self(const struct agreement *agreement, struct node_member 
     describe_wanted(agreement, member);
 }
 
-/* Since when this node has no connection to @id; 0: it has one. */
-static uint64_t unreached_ms(const struct agreement *agreement, uint64_t id)
+/* Since when this node has no connection to @peer; 0: it has one. */
+static uint64_t unreached_ms(const struct agreement *agreement, const struct agreement_peer *peer)
 {
-    uint64_t since_ms = agreement->opened_ms;
+    uint64_t since_ms = peer->known_ms;
 
     for (unsigned i = 0; i < AGREEMENT_LINKS; i++) {
         const struct agreement_link *link = &agreement->links[i];
 
-        if (link->id == id && link->is_up) {
+        if (link->id == peer->id && link->is_up) {
             return 0;
         }
-        if (link->id == id && link->down_ms != 0) {
+        if (link->id == peer->id && link->down_ms > since_ms) {
             since_ms = link->down_ms;
         }
     }
@@ -665,8 +666,9 @@ static void describe_peer(const struct agreement *agreement, const struct agreem
                               : peer->status.last_index;
     member->applied_index = peer->status.applied_index;
     member->last_contact_ms = peer->was_heard ? agreement->now_ms - peer->heard_ms : UINT64_MAX;
+    member->watched_ms = agreement->now_ms - peer->known_ms;
     member->state_differs = peer->state_differs;
-    member->unreached_ms = unreached_ms(agreement, peer->id);
+    member->unreached_ms = unreached_ms(agreement, peer);
     member->healthy = agreement_is_fresh(agreement, peer, FRESH_MS) && member->unreached_ms == 0 &&
                       !peer->status.short_of_disk;
     member->is_short_of_disk = peer->status.short_of_disk;
@@ -720,7 +722,6 @@ void agreement_status(struct agreement *agreement, uint64_t now_ms, struct node_
     status->storage_full = agreement->storage_full;
     status->free_disk_floor_bytes = agreement->options.free_disk_floor_bytes;
     status->replace_dead_ms = agreement->options.replace_dead_ms;
-    status->watched_ms = now_ms - agreement->opened_ms;
     status->leaderless_ms = agreement->has_no_leader ? now_ms - agreement->leaderless_ms : 0;
     status->feature_level = agreement_feature_level(agreement);
     describe_counts(agreement, status);

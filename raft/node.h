@@ -299,6 +299,7 @@ struct node_member {
     uint64_t match_index;     /* As the leader knows it; elsewhere what the member reported. */
     uint64_t applied_index;   /* As the member reported it. */
     uint64_t last_contact_ms; /* Milliseconds since it was heard; UINT64_MAX: never. 0 for self. */
+    uint64_t watched_ms;      /* So long this node has listened for it. */
     bool state_differs;       /* It has another state at the same index than this node. */
     bool healthy;             /* Heard within a second, reached, and not short of disk. */
     uint64_t unreached_ms;    /* Since this node has no connection to it; 0: it has, ... */
@@ -347,7 +348,6 @@ struct node_status {
     bool storage_full;       /* A voter is short of disk: what adds is refused. */
     uint64_t free_disk_floor_bytes; /* Of this node. */
     uint64_t replace_dead_ms;       /* The same; the leader's counts. */
-    uint64_t watched_ms;            /* So long this node has listened to the others. */
     uint64_t leaderless_ms;         /* Since there is no leader that it can reach; 0: there is. */
     uint64_t elections;      /* Leader changes seen since start. */
     uint64_t pending_commands;

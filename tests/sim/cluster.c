@@ -448,12 +448,17 @@ bool cluster_needs_state(const struct cluster *cluster, unsigned number)
     return view_of(cluster, number, &view) && view.needs_state;
 }
 
+void cluster_status(const struct cluster *cluster, unsigned number, struct node_status *status)
+{
+    agreement_status(cluster->nodes[number].agreement, sim_now_ms(cluster->sim), status);
+}
+
 bool cluster_storage_full(const struct cluster *cluster, unsigned number)
 {
     struct node_status status = {.storage_full = false};
 
     if (cluster->nodes[number].is_alive) {
-        agreement_status(cluster->nodes[number].agreement, sim_now_ms(cluster->sim), &status);
+        cluster_status(cluster, number, &status);
     }
     return status.storage_full;
 }
@@ -472,7 +477,7 @@ void cluster_counts(const struct cluster *cluster, struct cluster_counts *counts
         struct node_status status = {.snapshots = 0};
 
         if (node->is_alive) {
-            agreement_status(node->agreement, sim_now_ms(cluster->sim), &status);
+            cluster_status(cluster, i, &status);
         }
         counts->resubmitted += node->resubmitted + status.resubmitted_bundles;
         counts->snapshots += node->snapshots + status.snapshots;
@@ -492,7 +497,7 @@ void cluster_describe(struct cluster *cluster)
             }
             continue;
         }
-        agreement_status(cluster->nodes[i].agreement, sim_now_ms(cluster->sim), &status);
+        cluster_status(cluster, i, &status);
         sim_trace(cluster->sim,
                   "node %u: owes %u, %" PRIu64 " commands; state %d, term %" PRIu64
                   ", leader %016" PRIx64 ", last %" PRIu64 ", stored %" PRIu64

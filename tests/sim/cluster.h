@@ -114,6 +114,9 @@ void cluster_flood(struct cluster *cluster, unsigned n, size_t size);
 void cluster_set_due(struct cluster *cluster);
 
 /* Looking. */
+/* What a node that lives tells of itself and the others. */
+struct node_status;
+void cluster_status(const struct cluster *cluster, unsigned node, struct node_status *status);
 int cluster_leader(const struct cluster *cluster); /* -1: none. */
 uint64_t cluster_term(const struct cluster *cluster, unsigned node);
 uint64_t cluster_applied(const struct cluster *cluster, unsigned node);

@@ -11,6 +11,7 @@
 
 #include "daemon/base/log.h"
 #include "raft/node.h"
+#include "raft/warnings.h"
 #include "storage/feature.h"
 #include "tests/sim/cluster.h"
 
@@ -135,6 +136,43 @@ static void empty_nodes_take_the_places_of_lost_ones(void **state)
     }
 }
 
+static void assert_no_warning_about(const struct fixture *f, unsigned observer, unsigned node)
+{
+    struct warning warnings[WARNINGS_MAX];
+    struct node_status subject = {.id = 0};
+    struct node_status status = {.id = 0};
+    unsigned n_warnings;
+
+    cluster_status(f->cluster, node, &subject);
+    cluster_status(f->cluster, observer, &status);
+    n_warnings = warnings_find(&status, warnings);
+    for (unsigned i = 0; i < n_warnings; i++) {
+        if (warnings[i].member == subject.id) {
+            fail_msg("s%u says: %s", observer, warnings[i].text);
+        }
+    }
+}
+
+/* The others have run for long when it comes, and have never heard it. */
+static void a_new_member_is_not_called_silent(void **state)
+{
+    struct fixture f = open_with(4711, 3, false);
+
+    (void)state;
+    run(&f, 2000);
+    cluster_lose_disk(f.cluster, 0);
+    while (!has_place(&f, 0)) {
+        assert_true(sim_now_ms(f.sim) < LIMIT_MS);
+        ask_for_place(&f, 0);
+        run(&f, 1);
+        if (cluster_is_alive(f.cluster, 0)) {
+            assert_no_warning_about(&f, 1, 0);
+            assert_no_warning_about(&f, 2, 0);
+        }
+    }
+    close_cluster(&f);
+}
+
 /* Who is left may be wrong about what is lost: that is for people to decide. */
 static void two_that_are_lost_at_once_are_not_replaced(void **state)
 {
@@ -176,6 +214,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(empty_nodes_take_the_places_of_lost_ones),
+        cmocka_unit_test(a_new_member_is_not_called_silent),
         cmocka_unit_test(an_invitation_is_not_enough),
         cmocka_unit_test(two_that_are_lost_at_once_are_not_replaced),
     };

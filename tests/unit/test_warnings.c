@@ -25,16 +25,16 @@ static int setup(void **state)
     struct fixture *f = calloc(1, sizeof *f);
 
     assert_non_null(f);
-    f->status = (struct node_status){.id = 1,
-                                     .leader_id = 2,
-                                     .free_disk_floor_bytes = 256 * MIB,
-                                     .watched_ms = 3600000,
-                                     .n_members = 3};
+    f->status = (struct node_status){
+        .id = 1, .leader_id = 2, .free_disk_floor_bytes = 256 * MIB, .n_members = 3};
     for (unsigned i = 0; i < 3; i++) {
         struct node_member *member = &f->status.members[i];
 
-        *member = (struct node_member){
-            .id = i + 1, .role = NODE_ROLE_VOTER, .healthy = true, .free_disk_bytes = 9000 * MIB};
+        *member = (struct node_member){.id = i + 1,
+                                       .role = NODE_ROLE_VOTER,
+                                       .healthy = true,
+                                       .watched_ms = 3600000,
+                                       .free_disk_bytes = 9000 * MIB};
         (void)snprintf(member->name, sizeof member->name, "n%u", i + 1);
         (void)snprintf(member->peer_address, sizeof member->peer_address, "h%u:7081", i + 1);
     }
@@ -125,17 +125,17 @@ static void a_standby_that_takes_the_place_of_a_dead_voter_is_named(void **state
     assert_non_null(strstr(f->list[0].text, "holdfast member remove n3"));
 }
 
-static void nobody_is_silent_for_longer_than_this_node_runs(void **state)
+static void nobody_is_silent_for_longer_than_this_node_knows_it(void **state)
 {
     struct fixture *f = *state;
 
     kill_member(f, 2, UINT64_MAX); /* Never heard. */
-    f->status.watched_ms = 3000;
+    f->status.members[2].watched_ms = 3000;
     f->status.members[2].unreached_ms = 3000;
     find(f);
     assert_int_equal(f->n, 0);
 
-    f->status.watched_ms = 8000;
+    f->status.members[2].watched_ms = 8000;
     find(f);
     assert_int_equal(f->n, 1);
     assert_non_null(strstr(f->list[0].text, "for 8 s"));
@@ -278,7 +278,7 @@ int main(void)
         TEST(a_voter_that_is_short_of_disk_is_named_with_its_space),
         TEST(a_dead_voter_is_named_and_what_to_do),
         TEST(a_standby_that_takes_the_place_of_a_dead_voter_is_named),
-        TEST(nobody_is_silent_for_longer_than_this_node_runs),
+        TEST(nobody_is_silent_for_longer_than_this_node_knows_it),
         TEST(a_lost_majority_comes_first_with_the_names_of_the_missing),
         TEST(a_missing_leader_is_told_though_all_are_there),
         TEST(states_that_differ_are_told_with_whose),
