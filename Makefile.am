@@ -224,6 +224,7 @@ libstorage_a_SOURCES = \
 
 libraftroom_a_SOURCES = \
 	raft/agreement.c raft/agreement.h \
+	raft/agreement_backlog.c \
 	raft/agreement_drafts.c \
 	raft/agreement_execution.c \
 	raft/agreement_features.c \
@@ -236,6 +237,7 @@ libraftroom_a_SOURCES = \
 	raft/agreement_states.c \
 	raft/agreement_succession.c \
 	raft/agreement_watch.c \
+	raft/backlog.c raft/backlog.h \
 	raft/batch.c raft/batch.h \
 	raft/bootstrap.c raft/bootstrap.h \
 	raft/channel.c raft/channel.h \
@@ -586,6 +588,7 @@ tests_lib_libtests_a_SOURCES = \
 
 # One program per module: tests/unit/test_NAME.c.
 unit_tests = \
+	tests/sim/test_backlog \
 	tests/sim/test_leaders \
 	tests/sim/test_leases \
 	tests/sim/test_lost_disks \
@@ -1098,6 +1101,7 @@ EXTRA_PROGRAMS += tests/sim/sim
 CLEANFILES += tests/sim/sim
 tests_sim_sim_SOURCES = tests/sim/main.c
 tests_sim_sim_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_backlog_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_leaders_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_leases_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_lost_disks_LDADD = tests/sim/libsim.a $(LDADD)

@@ -51,7 +51,8 @@ bool agreement_send_bundle(struct agreement *agreement, struct pending_bundle *b
     if (agreement->view.state == SEAM_LEADER) {
         bundle->term = agreement->view.term;
         if (!proposer_accept(&agreement->proposer, agreement_feature_level(agreement),
-                             agreement->options.self, buffer_slice(&bundle->encoded), &refusal)) {
+                             agreement->options.self, buffer_slice(&bundle->encoded),
+                             agreement->now_ms, &refusal)) {
             dissolve_refused(agreement, bundle, refusal);
             return false;
         }
@@ -251,6 +252,9 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
     case FRAME_STATUS:
         agreement_on_status(agreement, peer, &frame->status);
         return;
+    case FRAME_BACKLOG:
+        agreement_on_backlog(agreement, peer_id, frame->waited_ms);
+        return;
     case FRAME_MARKS:
         agreement_on_state(agreement, peer_id, &frame->marks);
         return;
@@ -416,6 +420,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
     agreement->free_disk_bytes = UINT64_MAX;
     batch_init(&agreement->batch, options->self, options->boot, options->answer, options->data);
     proposer_init(&agreement->proposer);
+    queue_init(&agreement->awaited);
     reads.data = agreement;
     agreement->proposer.max_bytes = agreement->options.pending_bytes;
     read_index_init(&agreement->reads, &reads);

@@ -51,6 +51,9 @@ struct pending_bundle {
 struct committed_bundles {
     uint32_t n_bundles;
     struct pending_bundle **own; /* By bundle of the entry; NULL for those of other nodes. */
+    /* Agreement's own, if clients of this node wait for the entry. */
+    struct link link;
+    uint64_t committed_ms;
 };
 
 struct agreement_options {

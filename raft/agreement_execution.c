@@ -37,6 +37,7 @@ static struct committed_bundles *find_own(struct agreement *agreement, const str
     struct committed_bundles *found = memory_new_zeroed(1, sizeof *found);
     struct slice walk = entry->bundles;
     struct bundle bundle;
+    bool is_awaited = false;
     uint32_t i = 0;
 
     found->n_bundles = entry->n_bundles;
@@ -44,6 +45,7 @@ static struct committed_bundles *find_own(struct agreement *agreement, const str
     while (entry_next_bundle(&walk, &bundle)) {
         if (bundle.origin == agreement->options.self) {
             found->own[i] = batch_take(&agreement->batch, bundle.boot, bundle.sequence);
+            is_awaited = is_awaited || (found->own[i] != NULL && found->own[i]->n_submissions > 0);
             if (found->own[i] != NULL && bundle.sequence == agreement->maintain_sequence) {
                 agreement->maintain_index = index;
             }
@@ -54,6 +56,10 @@ static struct committed_bundles *find_own(struct agreement *agreement, const str
             seam_await_commit(agreement->seam, bundle.origin, index);
         }
         i++;
+    }
+    if (is_awaited) {
+        found->committed_ms = agreement->now_ms;
+        queue_push(&agreement->awaited, &found->link);
     }
     return found;
 }
@@ -147,6 +153,9 @@ void agreement_executed(struct agreement *agreement, struct applied *work, uint6
         }
     }
     if (bundles != NULL) {
+        if (queue_first(&agreement->awaited) == &bundles->link) { /* They come back in order. */
+            queue_remove(&bundles->link);
+        }
         free(bundles->own);
         free(bundles);
     }

@@ -23,7 +23,7 @@ static bool accept_forward(struct agreement *agreement, uint64_t peer,
         return false;
     }
     return proposer_accept(&agreement->proposer, agreement_feature_level(agreement), peer,
-                           forward->bundle, refusal);
+                           forward->bundle, agreement->now_ms, refusal);
 }
 
 void agreement_on_forward(struct agreement *agreement, uint64_t peer,
@@ -164,7 +164,9 @@ void agreement_propose(struct agreement *agreement)
     }
     while (proposer_has_room(proposer) && (proposer->bytes > 0 || !proposer->has_begun ||
                                            proposer_is_idle(proposer, agreement->now_ms))) {
-        if (proposer_gathers(proposer, agreement->now_ms)) {
+        if (proposer_gathers(proposer, agreement->now_ms) ||
+            proposer_delays(proposer, backlog_delay_ms(&agreement->backlog, agreement->now_ms),
+                            agreement->now_ms)) {
             agreement->is_gathering = proposer->n_in_flight == 0; /* A commit comes by itself. */
             return;
         }

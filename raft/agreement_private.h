@@ -5,6 +5,7 @@
 
 #include "daemon/base/log.h"
 #include "raft/agreement.h"
+#include "raft/backlog.h"
 #include "raft/batch.h"
 #include "raft/cluster_time.h"
 #include "raft/comparison.h"
@@ -75,6 +76,7 @@ struct agreement {
     struct seam_view view;
     struct batch batch;
     struct proposer proposer;
+    struct backlog backlog;
     struct read_index reads;
     struct drafts drafts;
     struct cluster_time time;
@@ -110,6 +112,7 @@ struct agreement {
 
     /* Executing. */
     uint64_t executed_index;
+    struct queue awaited; /* struct committed_bundles that clients wait for, the oldest first. */
     uint64_t caught_up_index; /* This node is behind until it has executed this; 0: not known. */
     bool has_caught_up;
     bool has_genesis;        /* The state holds what the first entry of a new cluster brings. */
@@ -149,6 +152,7 @@ struct agreement {
 
     struct log_limit refused_log;
     struct log_reminder checkpoint_reminder;
+    struct log_reminder backlog_reminder;
 };
 
 struct agreement_peer *agreement_peer(struct agreement *agreement, uint64_t id);
@@ -174,6 +178,10 @@ void agreement_exit(struct agreement *agreement, enum node_exit why, const struc
 
 /* agreement_execution.c: take the seam's callbacks. */
 void agreement_listen(struct agreement *agreement);
+/* agreement_backlog.c: at each tick, tell the leader if this node's clients wait long for
+ * execution; and, as the leader, hear that of @member. */
+void agreement_watch_backlog(struct agreement *agreement);
+void agreement_on_backlog(struct agreement *agreement, uint64_t member, uint64_t waited_ms);
 /* agreement_leading.c: a bundle came from @peer; and make entries of what waits. */
 void agreement_on_forward(struct agreement *agreement, uint64_t peer,
                           const struct frame_forward *forward);

@@ -483,6 +483,7 @@ void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t wall_
     watch_writes(agreement);
     watch_checkpoint(agreement);
     watch_followers(agreement);
+    agreement_watch_backlog(agreement);
     watch_needy(agreement);
     watch_state(agreement);
     agreement_watch_states(agreement);

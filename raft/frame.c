@@ -324,6 +324,9 @@ static void code_fields(struct codec *codec, struct frame *frame)
     case FRAME_STATE_PIECE:
         code_state_piece(codec, &frame->state_piece);
         return;
+    case FRAME_BACKLOG:
+        code_u64(codec, &frame->waited_ms);
+        return;
     case FRAME_LEASES:
         code_bytes(codec, &frame->leases.epochs);
         return;

@@ -60,6 +60,8 @@ enum frame_type {
     FRAME_MESSAGE = 32,            /* Control: libraft's (messages.h). */
     FRAME_JOIN_OFFER_KEYS = 33,    /* FRAME_JOIN_OFFER with the authority, to an invited node. */
     FRAME_CHANGE_ASK_INVITED = 34, /* FRAME_CHANGE_ASK for such a node. */
+    /* Control, from feature level 2 on. */
+    FRAME_BACKLOG = 35, /* To the leader: my clients wait for what is committed (backlog.h). */
     FRAME_TYPES
 };
 
@@ -264,6 +266,7 @@ struct frame {
         struct frame_join_offer join_offer;
         struct frame_join_answer join_answer;
         struct slice message;
+        uint64_t waited_ms; /* BACKLOG. */
     };
 };
 

@@ -13,6 +13,7 @@
 struct waiting {
     struct link link;
     uint32_t n_commands;
+    uint64_t accepted_ms;
     struct buffer bundle;
 };
 
@@ -113,11 +114,12 @@ static unsigned judge_commands(const struct bundle *bundle)
     return highest;
 }
 
-static void add(struct proposer *proposer, struct slice bytes, uint32_t n_commands)
+static void add(struct proposer *proposer, struct slice bytes, uint32_t n_commands, uint64_t now_ms)
 {
     struct waiting *waiting = memory_new_zeroed(1, sizeof *waiting);
 
     waiting->n_commands = n_commands;
+    waiting->accepted_ms = now_ms;
     buffer_append_slice(&waiting->bundle, bytes);
     queue_push(&proposer->waiting, &waiting->link);
     proposer->n_waiting_commands += n_commands;
@@ -142,7 +144,7 @@ static bool is_too_new(unsigned needed_level, unsigned feature_level)
 }
 
 bool proposer_accept(struct proposer *proposer, unsigned feature_level, uint64_t peer,
-                     struct slice bytes, enum refusal *refusal)
+                     struct slice bytes, uint64_t now_ms, enum refusal *refusal)
 {
     struct proposer_origin *origin;
     struct bundle bundle;
@@ -168,7 +170,7 @@ bool proposer_accept(struct proposer *proposer, unsigned feature_level, uint64_t
     } else if (is_too_new(needed_level, feature_level) || is_full(proposer, bytes.size)) {
         *refusal = REFUSAL_BUSY;
     } else {
-        add(proposer, bytes, bundle.n_commands);
+        add(proposer, bytes, bundle.n_commands, now_ms);
         return true;
     }
     origin->refused[origin->n_refused++ % PROPOSER_REFUSED] = bundle.sequence;
@@ -201,6 +203,14 @@ bool proposer_gathers(const struct proposer *proposer, uint64_t now_ms)
     rest_ms = rest_ms < PROPOSER_LONGEST_REST_MS ? rest_ms : PROPOSER_LONGEST_REST_MS;
     return proposer->n_in_flight > 0 ||
            (now_ms < proposer->proposed_ms + rest_ms && !is_crowd_back(proposer));
+}
+
+bool proposer_delays(const struct proposer *proposer, unsigned delay_ms, uint64_t now_ms)
+{
+    struct link *first = queue_first(&proposer->waiting);
+
+    return proposer->has_begun && first != NULL &&
+           now_ms < CONTAINER_OF(first, struct waiting, link)->accepted_ms + delay_ms;
 }
 
 bool proposer_is_idle(const struct proposer *proposer, uint64_t now_ms)

@@ -59,7 +59,7 @@ void proposer_lead(struct proposer *proposer, uint64_t term);
  * this node has executed, is refused as REFUSAL_BUSY: its sender has executed more, and this node
  * will soon. */
 MUST_USE bool proposer_accept(struct proposer *proposer, unsigned feature_level, uint64_t peer,
-                              struct slice bundle, enum refusal *refusal);
+                              struct slice bundle, uint64_t now_ms, enum refusal *refusal);
 
 /* Is there room for another entry? */
 bool proposer_has_room(const struct proposer *proposer);
@@ -78,6 +78,9 @@ bool proposer_has_room(const struct proposer *proposer);
 #define PROPOSER_SHORTEST_REST_MS 3u
 #define PROPOSER_LONGEST_REST_MS  5u
 bool proposer_gathers(const struct proposer *proposer, uint64_t now_ms);
+
+/* Has no bundle waited for @delay_ms yet (backlog.h)? The first entry of a term is not delayed. */
+bool proposer_delays(const struct proposer *proposer, unsigned delay_ms, uint64_t now_ms);
 
 /* Has nobody written for so long that an empty entry is due? Old ones leave the log only while
  * there are new ones (log_age.h); after a day without a command there is nothing left to remove. */

@@ -18,6 +18,7 @@
  * - items of more than 1 MiB
  * - commands of more than 64 operations, and with some that may be skipped
  * - nodes that tell each other the time of a read
+ * - nodes that tell the leader of their backlog
  * - agents, instances and tasks (tasks/)
  * - quotas of namespaces
  * - erasing users (erasure.h)

@@ -114,8 +114,8 @@ static bool offer(struct fixture *f, uint64_t peer, uint64_t boot, uint64_t sequ
                   enum refusal *refusal)
 {
     struct buffer bundle = bundle_of(PEER, boot, sequence, size);
-    bool accepted =
-        proposer_accept(&f->proposer, FEATURE_LEVEL_FIRST, peer, buffer_slice(&bundle), refusal);
+    bool accepted = proposer_accept(&f->proposer, FEATURE_LEVEL_FIRST, peer, buffer_slice(&bundle),
+                                    NOW_MS, refusal);
 
     buffer_close(&bundle);
     return accepted;
@@ -318,13 +318,13 @@ static void a_broken_bundle_is_refused_and_stays_refused(void **state)
     enum refusal refusal = REFUSAL_TERM;
 
     memset(bundle.data + BUNDLE_HEADER_BYTES + sizeof(uint32_t), 0xff, 8); /* The command. */
-    assert_false(
-        proposer_accept(&f->proposer, FEATURE_LEVEL_FIRST, PEER, buffer_slice(&bundle), &refusal));
+    assert_false(proposer_accept(&f->proposer, FEATURE_LEVEL_FIRST, PEER, buffer_slice(&bundle),
+                                 NOW_MS, &refusal));
     assert_int_equal(refusal, REFUSAL_INVALID);
-    assert_false(
-        proposer_accept(&f->proposer, FEATURE_LEVEL_FIRST, PEER, buffer_slice(&bundle), &refusal));
+    assert_false(proposer_accept(&f->proposer, FEATURE_LEVEL_FIRST, PEER, buffer_slice(&bundle),
+                                 NOW_MS, &refusal));
     assert_false(proposer_accept(&f->proposer, FEATURE_LEVEL_FIRST, PEER, slice_of(bundle.data, 9),
-                                 &refusal));
+                                 NOW_MS, &refusal));
     assert_int_equal(refusal, REFUSAL_INVALID);
     buffer_close(&bundle);
     assert_int_equal(f->proposer.bytes, 0);
@@ -346,7 +346,7 @@ static void what_the_cluster_does_not_know_yet_is_sent_again_later(void **state)
     bundle_add_command(&bundle, buffer_slice(&encoded));
     bundle_finish(&bundle, offset, 1);
     assert_false(proposer_accept(&f->proposer, PRECONDITIONS_EPOCH_LEVEL - 1, PEER,
-                                 buffer_slice(&bundle), &refusal));
+                                 buffer_slice(&bundle), NOW_MS, &refusal));
     assert_int_equal(refusal, REFUSAL_BUSY);
     assert_int_equal(f->proposer.bytes, 0);
 
@@ -355,7 +355,7 @@ static void what_the_cluster_does_not_know_yet_is_sent_again_later(void **state)
     bundle_add_command(&bundle, buffer_slice(&encoded));
     bundle_finish(&bundle, offset, 1);
     assert_true(proposer_accept(&f->proposer, PRECONDITIONS_EPOCH_LEVEL, PEER,
-                                buffer_slice(&bundle), &refusal));
+                                buffer_slice(&bundle), NOW_MS, &refusal));
     buffer_close(&bundle);
     buffer_close(&encoded);
 }
@@ -423,6 +423,22 @@ static void a_crowd_shares_an_entry_and_a_few_clients_never_wait(void **state)
     assert_false(proposer_gathers(&f->proposer, NOW_MS + 3));
     assert_true(offer(f, PEER, BOOT, sequence++, LIMIT_ENTRY_BYTES / 2, &refusal));
     assert_false(proposer_gathers(&f->proposer, NOW_MS));
+}
+
+static void a_delay_counts_from_the_oldest_bundle_and_spares_a_new_leader(void **state)
+{
+    struct fixture *f = *state;
+    enum refusal refusal;
+
+    assert_true(offer(f, PEER, BOOT, 1, 10, &refusal));
+    assert_false(proposer_delays(&f->proposer, 50, NOW_MS));
+    propose(f, 10);
+    assert_false(proposer_delays(&f->proposer, 50, NOW_MS)); /* Nothing waits. */
+
+    assert_true(offer(f, PEER, BOOT, 2, 10, &refusal));
+    assert_false(proposer_delays(&f->proposer, 0, NOW_MS));
+    assert_true(proposer_delays(&f->proposer, 50, NOW_MS + 49));
+    assert_false(proposer_delays(&f->proposer, 50, NOW_MS + 50));
 }
 
 /* It takes that long anyway to execute it and to answer. */
@@ -539,6 +555,7 @@ int main(void)
         TEST(a_full_queue_refuses_for_good),
         TEST(entries_are_bounded_in_size_and_number),
         TEST(a_crowd_shares_an_entry_and_a_few_clients_never_wait),
+        TEST(a_delay_counts_from_the_oldest_bundle_and_spares_a_new_leader),
         TEST(behind_a_large_entry_more_gather),
         TEST(a_crowd_that_is_back_does_not_wait_for_the_clock),
         TEST(an_empty_entry_comes_now_and_then_for_a_day_after_the_last_command),

@@ -116,6 +116,9 @@ static struct frame example(enum frame_type type)
         frame.state_piece = (struct frame_state_piece){
             .piece = 1, .size = 9, .offset = 2, .bytes = slice_of_string("part")};
         break;
+    case FRAME_BACKLOG:
+        frame.waited_ms = 123;
+        break;
     case FRAME_LEASES:
         frame.leases.epochs = slice_of_string("12345678");
         break;
@@ -254,6 +257,7 @@ static void every_type_is_as_it_was(void **state)
         [FRAME_MESSAGE] = "message",
         [FRAME_JOIN_OFFER_KEYS] = "join_offer_keys",
         [FRAME_CHANGE_ASK_INVITED] = "change_ask_invited",
+        [FRAME_BACKLOG] = "backlog",
     };
 
     (void)state;

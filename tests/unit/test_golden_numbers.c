@@ -221,6 +221,7 @@ static const struct number frame_types[] = {
     NUMBER(FRAME_MESSAGE),
     NUMBER(FRAME_JOIN_OFFER_KEYS),
     NUMBER(FRAME_CHANGE_ASK_INVITED),
+    NUMBER(FRAME_BACKLOG),
 };
 
 static const struct number frame_purposes[] = {

@@ -67,9 +67,21 @@ static void large_frames_arrive_whole(void **state)
     free(bytes);
 }
 
+/* So is any type that is added, until it is named here. */
+static bool is_control(unsigned type)
+{
+    return type >= FRAME_FORWARD && type != FRAME_JOIN_OFFER_KEYS &&
+           (type < FRAME_JOIN_OFFER || type > FRAME_STATE_PIECE);
+}
+
 static bool all_types_came(struct peer_fixture *f)
 {
-    return f->nodes[1].frames == FRAME_MARKS - FRAME_FORWARD + 1;
+    unsigned n_types = 0;
+
+    for (unsigned type = 0; type < FRAME_TYPES; type++) {
+        n_types += is_control(type) ? 1 : 0;
+    }
+    return f->nodes[1].frames == n_types;
 }
 
 /* None is taken for one that ends the connection. */
@@ -79,10 +91,10 @@ static void a_control_connection_takes_frames_of_each_control_type(void **state)
 
     peer_meet(f);
     peer_run_until(f, peer_both_up);
-    for (unsigned type = FRAME_FORWARD; type <= FRAME_MARKS; type++) {
+    for (unsigned type = 0; type < FRAME_TYPES; type++) {
         struct frame frame = {.type = type};
 
-        assert_true(peers_send(f->nodes[0].peers, 2, &frame));
+        assert_true(!is_control(type) || peers_send(f->nodes[0].peers, 2, &frame));
     }
     peer_run_until(f, all_types_came);
 
