@@ -359,6 +359,26 @@ static unsigned find_mirroring(struct fixture *f)
     return comparison.node;
 }
 
+static bool knows_it_is_current(void *data)
+{
+    const struct comparison *comparison = data;
+    json_t *mirror = mirror_of(comparison->f, comparison->node);
+    bool knows = json_is_true(json_object_get(mirror, "exact")) &&
+                 json_integer_value(json_object_get(mirror, "lag_revisions")) == 0;
+
+    json_decref(mirror);
+    return knows;
+}
+
+/* Who mirrors, once it has the answer to its last commit: readers of the tables see that before. */
+static unsigned find_current(struct fixture *f)
+{
+    struct comparison comparison = {.f = f, .node = find_mirroring(f)};
+
+    assert_true(wait_until(knows_it_is_current, &comparison, MATCH_MS));
+    return comparison.node;
+}
+
 /* --- Tests --- */
 
 static void each_row_is_what_the_api_answers(void **state)
@@ -378,7 +398,7 @@ static void each_row_is_what_the_api_answers(void **state)
         n_events += f->n_events;
     }
     assert_true(n_events > 10); /* Something was compared. */
-    node = find_mirroring(f);
+    node = find_current(f);
     assert_true(cluster_metric(&f->cluster.nodes[node], "holdfast_mirror_lag_revisions", &lag));
     assert_int_equal(lag, 0);
     count = postgres_server_ask(
@@ -396,7 +416,7 @@ static void the_command_line_shows_the_mirror(void **state)
 
     need_server();
     check_tables(f, 0);
-    node = find_mirroring(f);
+    node = find_current(f);
     mirror = mirror_of(f, node);
     assert_true(json_is_true(json_object_get(mirror, "exact")));
     assert_non_null(strstr(json_string_value(json_object_get(mirror, "url")), "reader=" READER));
