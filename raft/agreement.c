@@ -412,7 +412,6 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
     agreement->seam = seam;
     agreement->now_ms = now_ms;
     agreement->ticked_ms = now_ms;
-    agreement->opened_ms = now_ms;
     agreement->leaderless_ms = now_ms;
     agreement->has_no_leader = true;
     agreement->executed_index = options->state_applied_index;

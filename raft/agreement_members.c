@@ -89,7 +89,7 @@ static void add_peer(const struct agreement *agreement, const struct agreement_p
         .needs_state = peer->status.needs_state,
         .was_heard = peer->was_heard,
         .silent_ms = agreement->now_ms - last_sign(agreement, peer),
-        .unheard_ms = agreement->now_ms - (peer->was_heard ? peer->heard_ms : agreement->opened_ms),
+        .unheard_ms = agreement->now_ms - (peer->was_heard ? peer->heard_ms : peer->known_ms),
         .feature_level = peer->status.feature_level,
         .match_index = seam_match_index(agreement->seam, peer->id),
     };

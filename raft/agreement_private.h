@@ -87,7 +87,6 @@ struct agreement {
     struct agreement_changes changes;
     struct level_age level_age;
     int own_role;
-    uint64_t opened_ms;
     uint64_t now_ms;
     bool is_resigning;
     bool has_resigned;

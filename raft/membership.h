@@ -70,7 +70,7 @@ struct membership_member {
     bool was_heard;
     unsigned feature_level; /* As it said last; 0: it has not. */
     uint64_t silent_ms;     /* Since it was heard, or since this node leads. */
-    uint64_t unheard_ms;    /* Since it was heard, or since this node started. */
+    uint64_t unheard_ms;    /* Since it was heard, or else since this node knows of it. */
     uint64_t match_index;
 };
 

@@ -45,8 +45,8 @@ bool membership_is_lost(const struct membership_table *table, const struct membe
     if (member->is_well || member->unheard_ms < LOST_MS || member->silent_ms < LED_MS) {
         (void)snprintf(
             text, size,
-            "there is already a member \"%s\", which was heard less than %u s ago: a new "
-            "node can only replace it when it has been silent for that long",
+            "there is already a member \"%s\", which was added or heard less than %u s ago: a "
+            "new node can only replace it when it has been silent for that long",
             row->name, LOST_MS / 1000); /* Fits. */
         return false;
     }

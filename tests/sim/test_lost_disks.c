@@ -173,6 +173,30 @@ static void a_new_member_is_not_called_silent(void **state)
     close_cluster(&f);
 }
 
+/* One that was just added, and has not said a word yet, may be starting. */
+static void a_new_member_has_the_same_time_to_appear(void **state)
+{
+    struct fixture f = open_with(4711, 3, false);
+
+    (void)state;
+    run(&f, 2000);
+    for (unsigned i = 0; i < 2; i++) {
+        uint64_t lost_ms = sim_now_ms(f.sim);
+
+        cluster_lose_disk(f.cluster, 0); /* The second time, just when it has got its id. */
+        run(&f, 1000);
+        f.was_asked = false;
+        while (!cluster_is_alive(f.cluster, 0)) {
+            assert_true(sim_now_ms(f.sim) - lost_ms < LIMIT_MS);
+            ask_for_place(&f, 0);
+            run(&f, 1);
+        }
+        /* Its last word was a little before its end. */
+        assert_in_range(sim_now_ms(f.sim) - lost_ms, SILENCE_MS - 500, LIMIT_MS);
+    }
+    close_cluster(&f);
+}
+
 /* Who is left may be wrong about what is lost: that is for people to decide. */
 static void two_that_are_lost_at_once_are_not_replaced(void **state)
 {
@@ -215,6 +239,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(empty_nodes_take_the_places_of_lost_ones),
         cmocka_unit_test(a_new_member_is_not_called_silent),
+        cmocka_unit_test(a_new_member_has_the_same_time_to_appear),
         cmocka_unit_test(an_invitation_is_not_enough),
         cmocka_unit_test(two_that_are_lost_at_once_are_not_replaced),
     };
