@@ -1063,7 +1063,7 @@ CLEANFILES += $(preloads)
 EXTRA_PROGRAMS += tests/holdfastd_next
 CLEANFILES += tests/holdfastd_next
 tests_holdfastd_next_SOURCES = $(holdfastd_SOURCES)
-tests_holdfastd_next_CPPFLAGS = $(AM_CPPFLAGS) -DFEATURE_LEVEL=3
+tests_holdfastd_next_CPPFLAGS = $(AM_CPPFLAGS) -DFEATURE_LEVEL=4
 tests_holdfastd_next_LDADD = $(holdfastd_LDADD)
 
 # A file system that loses what was not synced.

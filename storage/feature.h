@@ -24,7 +24,9 @@
  * - erasing users (erasure.h)
  * - tokens (token.h)
  * - issuers of users' tokens (issuer.h)
- * - shorter records of items (item_record.h) */
+ * - shorter records of items (item_record.h)
+ *
+ * Levels 1 and 2 are released and never change. Level 3 is not released yet. */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 
@@ -32,7 +34,7 @@
 
 /* What this program knows. */
 #ifndef FEATURE_LEVEL
-#define FEATURE_LEVEL 2
+#define FEATURE_LEVEL 3
 #endif
 
 /* Of a new cluster, until all have said what they know. */

@@ -13,8 +13,8 @@
 #include "tests/lib/under_load.h"
 
 #define EXIT_OUTDATED  5
-#define EARLIER_LEVEL  2
-#define LATER_LEVEL    3
+#define EARLIER_LEVEL  3
+#define LATER_LEVEL    4
 #define LEVEL_MS       60000
 #define JOINER         CLUSTER_NODES
 #define LOOKS_AT_LEVEL 20
@@ -116,7 +116,7 @@ static void a_node_that_holds_back_holds_the_cluster(void **state)
     struct under_load *f = *state;
 
     f->cluster.nodes[2].extra[0] = "--feature-level";
-    f->cluster.nodes[2].extra[1] = "2";
+    f->cluster.nodes[2].extra[1] = "3";
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f, i, later_program());
     }
@@ -198,8 +198,8 @@ static void an_earlier_program_is_not_taken_in(void **state)
     assert_true(cluster_open_more(&f->cluster, 1));
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(process_wait(&joiner->process, CLUSTER_READY_MS));
-    assert_true(cluster_log_has(joiner, "the cluster uses feature level 3, but the program of "
-                                        "\"n4\" only knows levels up to 2"));
+    assert_true(cluster_log_has(joiner, "the cluster uses feature level 4, but the program of "
+                                        "\"n4\" only knows levels up to 3"));
     joiner->daemon = later_program();
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(cluster_wait_node_ready(&f->cluster, JOINER, CLUSTER_READY_MS));

@@ -52,7 +52,6 @@ int api_setup_for_tasks(void **state)
     int rv = api_setup(state);
     struct api_fixture *f = *state;
 
-    f->node->status.feature_level = 2;
     f->thread.read_wait_ms = 0;
     f->thread.write_wait_ms = 0;
     return rv;

@@ -40,7 +40,7 @@ struct reply {
 /* cmocka's setup and teardown. */
 int api_setup(void **state);
 int api_teardown(void **state);
-/* The setup with the feature level that has tasks, and without limits of time: a poll that waits
+/* The setup for tasks. It has no limits of time: a poll that waits
  * may be served between two turns. */
 int api_setup_for_tasks(void **state);
 
