@@ -8,6 +8,9 @@
 /* Drafts that are pulled at a time: each may have LIMIT_DRAFT_BYTES. */
 #define PULLS     16u
 #define EXPIRE_MS 1000u
+/* Of the parts that the leader has not answered. More wait here, because a connection with more
+ * than LIMIT_PEER_QUEUE_BYTES is closed. */
+#define SENT_BYTES (4u << 20)
 /* So long a new leader waits for what others have. */
 #define COMPARE_MS 200u
 /* Who was told to wait for that asks again after so long. */
@@ -169,6 +172,7 @@ static void on_added(struct drafts *drafts, const struct frame_draft *added)
     }
     if (addition != NULL) {
         queue_remove(&addition->base.message.link);
+        drafts->sent_bytes -= addition->parts.size;
         answer(drafts, addition, added->status, added->n_parts);
     }
 }
@@ -198,7 +202,7 @@ static void send_additions(struct drafts *drafts)
 {
     struct draft_addition *addition;
 
-    while (drafts->now_ms >= drafts->hold_ms &&
+    while (drafts->now_ms >= drafts->hold_ms && drafts->sent_bytes < SENT_BYTES &&
            (addition = addition_of(queue_first(&drafts->waiting))) != NULL) {
         if (!give_to_leader(drafts, addition)) {
             return;
@@ -206,6 +210,7 @@ static void send_additions(struct drafts *drafts)
         if (!drafts->view.is_leader) {
             queue_remove(&addition->base.message.link);
             queue_push(&drafts->sent, &addition->base.message.link);
+            drafts->sent_bytes += addition->parts.size;
         }
     }
 }
@@ -462,6 +467,7 @@ static void begin_anew(struct drafts *drafts)
     }
     queue_append(&drafts->sent, &drafts->waiting);
     queue_append(&drafts->waiting, &drafts->sent);
+    drafts->sent_bytes = 0;
     drafts->hold_ms = 0;
     drafts->led_ms = drafts->now_ms;
     drafts->n_compared = 0;
@@ -495,6 +501,7 @@ static void answer_late(struct drafts *drafts, struct queue *queue)
     while ((addition = addition_of(queue_first(queue))) != NULL &&
            drafts->now_ms - addition->base.submitted_ms >= LIMIT_NO_LEADER_WAIT_MS) {
         queue_remove(&addition->base.message.link);
+        drafts->sent_bytes -= queue == &drafts->sent ? addition->parts.size : 0;
         answer(drafts, addition, STATUS_NO_LEADER, 0);
     }
 }

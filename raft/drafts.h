@@ -61,6 +61,7 @@ struct drafts {
     struct queue pulls;   /* Copies that others have, and are better: not asked for, ... */
     struct queue pulled;  /* ... and not here. */
     unsigned n_pulled;
+    size_t sent_bytes; /* Of the parts in sent. */
 };
 
 /* @first_number is random, so that answers to an earlier process are not taken for ours. */

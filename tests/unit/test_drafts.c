@@ -459,12 +459,43 @@ static void news_of_many_small_texts_leave_room_on_a_connection(void **state)
     draft_table_close(table);
 }
 
+/* A connection with a longer queue is closed, and all would be sent again on the next one. */
+static void large_additions_do_not_overfill_the_connection_to_the_leader(void **state)
+{
+    enum { N = LIMIT_PEER_QUEUE_BYTES / LIMIT_DRAFT_BYTES + 1 };
+    struct writer *writers = memory_new_zeroed(N, sizeof *writers);
+    struct world *world = begin_world(1);
+    uint8_t *part = memory_new(LIMIT_DRAFT_BYTES);
+
+    (void)state;
+    settle(world);
+    memset(part, '1', LIMIT_DRAFT_BYTES);
+    part[LIMIT_DRAFT_BYTES - 1] = '\n';
+    for (unsigned i = 0; i < N; i++) {
+        prepare(&writers[i], 0, 0, 0);
+        writers[i].addition.parts = slice_of(part, LIMIT_DRAFT_BYTES);
+        drafts_add(&world->nodes[1].drafts, &writers[i].addition);
+    }
+
+    flush(world, 1);
+    assert_in_range(count_on_the_way(world, FRAME_DRAFT_ADD), 1, N / 2);
+    settle(world);
+
+    for (unsigned i = 0; i < N; i++) {
+        assert_int_equal(writers[i].n_added, 1);
+    }
+    end_world(world);
+    free(writers);
+    free(part);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_text_is_fetched_once_however_fast_it_grows),
         cmocka_unit_test(news_of_many_small_texts_leave_room_on_a_connection),
         cmocka_unit_test(what_was_acknowledged_is_on_all_nodes),
+        cmocka_unit_test(large_additions_do_not_overfill_the_connection_to_the_leader),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
