@@ -1039,6 +1039,7 @@ tests_unit_test_image_import_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=mdb_env_open,--wrap=mdb_txn_begin,--wrap=mdb_txn_commit,--wrap=mdb_dbi_open \
 	-Wl,--wrap=mdb_put,--wrap=mdb_cursor_open,--wrap=mdb_cursor_put
 tests_unit_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
+tests_unit_test_drafts_api_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=draft_was_appended
 tests_unit_test_schedule_times_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=localtime_r
 tests_unit_test_task_growth_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=memtable_get,--wrap=memtable_next,--wrap=memtable_put \

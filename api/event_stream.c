@@ -72,7 +72,10 @@ static bool write_event(struct event_stream *stream, const struct event_row *row
     buffer_append_string(&frame, "\n\n");
     is_whole = live_body_write_large(&stream->body, buffer_slice(&frame));
     buffer_close(&frame);
-    stream->last = is_whole ? row->seq : stream->last;
+    if (is_whole) {
+        stream->last = row->seq;
+        draft_follower_forget(&stream->drafts, row->id);
+    }
     stream->next = row->seq;
     return is_whole;
 }
@@ -320,6 +323,7 @@ static void answer(struct request *request, struct view *view, struct slice sess
     stream->body.write = write_news;
     stream->body.close = close_stream;
     stream->watch.on_news = on_news;
+    draft_follower_init(&stream->drafts);
     stream->last = last;
     stream->has_other_log = has_other_log;
     stream->has_lost_tasks = true;

@@ -92,8 +92,8 @@ static enum body_progress read_body(struct body_source *source, size_t size, str
     if (status != STATUS_OK) {
         return BODY_END;
     }
-    if (body->is_quiet && bytes->size == before) {
-        buffer_append_string(bytes, ":\n\n");
+    if ((body->is_quiet || body->has_more) && bytes->size == before) {
+        live_body_write(body, slice_of_string(":\n\n"));
     }
     body->is_quiet = false;
     if (bytes->size > before) {

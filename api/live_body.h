@@ -25,7 +25,7 @@ struct live_body {
     /* In write(): nothing was sent for a while, so a frame would be welcome. Without one, a comment
      * shows that the connection lives. */
     bool is_quiet;
-    /* Set by write(): there is more, though the piece is not full. It has written something. */
+    /* Set by write(): there is more, though the piece is not full. */
     bool has_more;
     /* Private. */
     struct body_source source;

@@ -17,23 +17,40 @@
 
 struct entry {
     struct link place;
-    struct link session_place;
-    struct link age; /* In the order of changes. */
-    uint64_t change;
-    struct draft draft; /* Its slices borrow from below. */
+    struct link age;         /* In the order of changes. */
+    struct session *session; /* NULL: its event was appended, so followers skip it. */
+    struct draft draft;      /* Its slices borrow from below. */
     struct buffer parts;
     uint8_t names[];
 };
 
+struct slot {
+    uint64_t change;
+    struct entry *entry; /* NULL: it has changed again, or is gone. */
+};
+
+/* The drafts of one session in the order of their changes. They are in an array, so that a follower
+ * finds its position by a binary search. */
+struct session {
+    struct link place;
+    struct draft_key key; /* Without an id; it borrows from below. */
+    struct slot *slots;
+    size_t n_slots;
+    size_t n_entries; /* At least half of the slots have one. */
+    size_t capacity;
+    uint8_t name[];
+};
+
 struct draft_table {
     size_t most_bytes;
-    pthread_mutex_t mutex; /* The consensus thread reads without it, as nobody else writes. */
+    pthread_mutex_t mutex; /* The consensus thread reads entries without it. */
     size_t bytes;
     uint64_t n_changes;
+    uint64_t released; /* The highest change of an entry that is gone. */
     struct queue ages;
     struct queue listeners;
     struct queue places[PLACES];
-    struct queue session_places[PLACES]; /* Those of a session are in one. */
+    struct queue session_places[PLACES];
 };
 
 uint32_t draft_count(struct slice parts)
@@ -84,7 +101,7 @@ struct draft_table *draft_table_open(size_t most_bytes)
     return table;
 }
 
-/* --- Entries --- */
+/* --- Sessions --- */
 
 static uint64_t hash_session(const struct draft_key *key)
 {
@@ -96,17 +113,116 @@ static struct queue *session_place_of(const struct draft_table *table, const str
     return (struct queue *)&table->session_places[hash_session(key) % PLACES];
 }
 
+static bool is_of_session(const struct draft_key *key, const struct draft_key *session)
+{
+    return key->object_id == session->object_id && key->namespace_id == session->namespace_id &&
+           slice_equals(key->session_id, session->session_id);
+}
+
+static struct session *find_session(const struct draft_table *table, const struct draft_key *key)
+{
+    const struct queue *place = session_place_of(table, key);
+
+    for (struct link *link = queue_first(place); link != NULL; link = queue_next(place, link)) {
+        struct session *session = CONTAINER_OF(link, struct session, place);
+
+        if (is_of_session(key, &session->key)) {
+            return session;
+        }
+    }
+    return NULL;
+}
+
+static struct session *add_session(struct draft_table *table, const struct draft_key *key)
+{
+    struct session *session = memory_new_zeroed(1, sizeof *session + key->session_id.size);
+
+    memcpy(session->name, key->session_id.data, key->session_id.size);
+    session->key.namespace_id = key->namespace_id;
+    session->key.object_id = key->object_id;
+    session->key.session_id = slice_of(session->name, key->session_id.size);
+    queue_push(session_place_of(table, key), &session->place);
+    return session;
+}
+
+static size_t first_slot_after(const struct session *session, uint64_t change)
+{
+    size_t low = 0;
+    size_t high = session->n_slots;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (session->slots[middle].change <= change) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static void resize_slots(struct session *session)
+{
+    session->capacity = 2 * session->n_slots + 2;
+    session->slots = memory_resize(session->slots, session->capacity * sizeof *session->slots);
+}
+
+static void remove_empty_slots(struct session *session)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < session->n_slots; i++) {
+        if (session->slots[i].entry != NULL) {
+            session->slots[n++] = session->slots[i];
+        }
+    }
+    session->n_slots = n;
+    resize_slots(session);
+}
+
+/* Does nothing if @entry is in no session. */
+static void leave_session(struct entry *entry)
+{
+    struct session *session = entry->session;
+
+    if (session == NULL) {
+        return;
+    }
+    entry->session = NULL;
+    session->slots[first_slot_after(session, entry->draft.change - 1)].entry = NULL;
+    if (--session->n_entries == 0) {
+        queue_remove(&session->place);
+        free(session->slots);
+        free(session);
+    } else if (session->n_slots > 2 * session->n_entries) {
+        remove_empty_slots(session);
+    }
+}
+
+/* @entry has the newest change. */
+static void enter_session(struct draft_table *table, struct entry *entry)
+{
+    struct session *session = find_session(table, &entry->draft.key);
+
+    if (session == NULL) {
+        session = add_session(table, &entry->draft.key);
+    }
+    if (session->n_slots == session->capacity) {
+        resize_slots(session);
+    }
+    session->slots[session->n_slots++] = (struct slot){entry->draft.change, entry};
+    session->n_entries++;
+    entry->session = session;
+}
+
+/* --- Entries --- */
+
 static struct queue *place_of(const struct draft_table *table, const struct draft_key *key)
 {
     uint64_t hash = XXH3_64bits_withSeed(key->id.data, key->id.size, hash_session(key));
 
     return (struct queue *)&table->places[hash % PLACES];
-}
-
-static bool is_of_session(const struct draft_key *key, const struct draft_key *session)
-{
-    return key->object_id == session->object_id && key->namespace_id == session->namespace_id &&
-           slice_equals(key->session_id, session->session_id);
 }
 
 static struct entry *find(const struct draft_table *table, const struct draft_key *key)
@@ -141,7 +257,6 @@ static struct entry *add(struct draft_table *table, const struct draft_key *key)
     entry->draft.key.session_id = slice_of(entry->names, key->session_id.size);
     entry->draft.key.id = slice_of(entry->names + key->session_id.size, key->id.size);
     queue_push(place_of(table, key), &entry->place);
-    queue_push(session_place_of(table, key), &entry->session_place);
     queue_push(&table->ages, &entry->age);
     table->bytes += size_of(entry);
     return entry;
@@ -150,8 +265,11 @@ static struct entry *add(struct draft_table *table, const struct draft_key *key)
 static void release(struct draft_table *table, struct entry *entry)
 {
     table->bytes -= size_of(entry);
+    if (entry->draft.change > table->released) {
+        table->released = entry->draft.change;
+    }
+    leave_session(entry);
     queue_remove(&entry->place);
-    queue_remove(&entry->session_place);
     queue_remove(&entry->age);
     buffer_close(&entry->parts);
     free(entry);
@@ -169,8 +287,7 @@ void draft_table_close(struct draft_table *table)
         struct entry *entry = CONTAINER_OF(link, struct entry, age);
 
         link = queue_next(&table->ages, link);
-        buffer_close(&entry->parts);
-        free(entry);
+        release(table, entry);
     }
     CHECK(pthread_mutex_destroy(&table->mutex) == 0);
     free(table);
@@ -180,7 +297,9 @@ void draft_table_close(struct draft_table *table)
 
 static void note_change(struct draft_table *table, struct entry *entry, uint64_t now_ms)
 {
-    entry->change = ++table->n_changes;
+    leave_session(entry);
+    entry->draft.change = ++table->n_changes;
+    enter_session(table, entry);
     entry->draft.changed_ms = now_ms;
     entry->draft.parts = buffer_slice(&entry->parts);
     queue_remove(&entry->age);
@@ -288,18 +407,45 @@ void draft_table_walk(const struct draft_table *table, draft_cb cb, void *data)
     }
 }
 
-void draft_table_of_session(struct draft_table *table, const struct draft_key *session,
-                            draft_of_session_cb cb, void *data)
+bool draft_table_follow(struct draft_table *table, const struct draft_key *key,
+                        struct draft_position *position, draft_follow_cb cb, void *data)
 {
-    const struct queue *place = session_place_of(table, session);
-    const struct link *link;
-    bool goes_on = true;
+    const struct session *session;
+    bool is_at_end = true;
 
     lock(table);
-    for (link = queue_first(place); link != NULL && goes_on; link = queue_next(place, link)) {
-        const struct entry *entry = CONTAINER_OF(link, struct entry, session_place);
+    position->has_missed = position->has_missed || table->released > position->seen;
+    session = find_session(table, key);
+    for (size_t i = session == NULL ? 0 : first_slot_after(session, position->seen);
+         session != NULL && i < session->n_slots && is_at_end; i++) {
+        const struct slot *slot = &session->slots[i];
 
-        goes_on = !is_of_session(&entry->draft.key, session) || cb(data, &entry->draft);
+        is_at_end = slot->entry == NULL || cb(data, &slot->entry->draft);
+        position->seen = is_at_end ? slot->change : position->seen;
+    }
+    position->seen = is_at_end ? table->n_changes : position->seen;
+    unlock(table);
+    return is_at_end;
+}
+
+bool draft_table_has(struct draft_table *table, const struct draft_key *key)
+{
+    bool has;
+
+    lock(table);
+    has = find(table, key) != NULL;
+    unlock(table);
+    return has;
+}
+
+void draft_table_hide(struct draft_table *table, const struct draft_key *key, uint64_t change)
+{
+    struct entry *entry;
+
+    lock(table);
+    entry = find(table, key);
+    if (entry != NULL && entry->draft.change == change) {
+        leave_session(entry);
     }
     unlock(table);
 }
@@ -326,7 +472,7 @@ void draft_table_news(struct draft_table *table, struct draft_listener *listener
 
     lock(table);
     while (first->prev != &table->ages.head &&
-           CONTAINER_OF(first->prev, struct entry, age)->change > listener->seen) {
+           CONTAINER_OF(first->prev, struct entry, age)->draft.change > listener->seen) {
         first = first->prev;
     }
     for (; first != &table->ages.head; first = first->next) {

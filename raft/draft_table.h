@@ -26,6 +26,7 @@ struct draft {
     uint64_t version;    /* Grows when parts were replaced; else there are only more. */
     uint32_t n_parts;    /* 0: it was dropped, or taken back. */
     uint64_t changed_ms; /* Monotonic. */
+    uint64_t change;     /* The number of its last change, among all of this table. */
     struct slice parts;  /* Compact JSON; a line feed ends each. */
 };
 
@@ -56,11 +57,27 @@ void draft_table_walk(const struct draft_table *table, draft_cb cb, void *data);
 
 /* --- Any thread --- */
 
-/* Call @cb for the drafts of a session until it gives false. It must neither wait nor use the
- * table. */
-typedef bool (*draft_of_session_cb)(void *data, const struct draft *draft);
-void draft_table_of_session(struct draft_table *table, const struct draft_key *session,
-                            draft_of_session_cb cb, void *data);
+/* How far a follower of one session has read. Zeroed, it is before all drafts. */
+struct draft_position {
+    uint64_t seen; /* The last change that it has handled. */
+    /* A draft, of any session, was removed before the follower saw its end. The follower clears
+     * this. */
+    bool has_missed;
+};
+
+/* Call @cb for the drafts of the session of @key that changed after @position, in the order of
+ * their changes. If @cb returns true, @position moves past that draft; otherwise the call stops and
+ * returns false. @cb must neither wait nor use the table. */
+typedef bool (*draft_follow_cb)(void *data, const struct draft *draft);
+bool draft_table_follow(struct draft_table *table, const struct draft_key *key,
+                        struct draft_position *position, draft_follow_cb cb, void *data);
+
+/* Is the draft in the table, with parts or without? */
+bool draft_table_has(struct draft_table *table, const struct draft_key *key);
+
+/* The event of the draft was appended: draft_table_follow() skips the draft until it changes again.
+ * Does nothing if it has changed since @change. */
+void draft_table_hide(struct draft_table *table, const struct draft_key *key, uint64_t change);
 
 /* Who gets a message when drafts have changed. */
 struct draft_listener {

@@ -9,12 +9,30 @@
 #include <cmocka.h>
 
 #include "raft/draft_table.h"
+#include "storage/draft.h"
 #include "tests/lib/api_fixture.h"
 #include "tests/lib/event_log_client.h"
 
 #define SESSION NS "/sessions/s"
 #define DRAFT   SESSION "/drafts/e1"
 #define PIECE   16000u
+
+/* More than a follower looks up for one piece of its body. */
+#define MANY 1001u
+
+static unsigned n_lookups; /* Of the events of drafts, in the last read_and_count(). */
+
+enum status __real_draft_was_appended(struct view *view, const struct session_row *session,
+                                      struct slice event_id);
+enum status __wrap_draft_was_appended(struct view *view, const struct session_row *session,
+                                      struct slice event_id);
+
+enum status __wrap_draft_was_appended(struct view *view, const struct session_row *session,
+                                      struct slice event_id)
+{
+    n_lookups++;
+    return __real_draft_was_appended(view, session, event_id);
+}
 
 static void begin_session(struct api_fixture *f)
 {
@@ -167,6 +185,145 @@ static void a_draft_is_as_large_as_an_event_may_be(void **state)
     event_log_client_close(&client);
 }
 
+/* --- Many drafts --- */
+
+static void add_to(struct api_fixture *f, unsigned number, unsigned from)
+{
+    char target[96];
+    char body[64];
+
+    (void)snprintf(target, sizeof target, SESSION "/drafts/e%u", number);
+    (void)snprintf(body, sizeof body, "{\"from\":%u,\"parts\":[%u]}", from, number);
+    (void)api_expect(f, "POST", target, "", body, 200, NULL);
+}
+
+static void append(struct api_fixture *f, unsigned number)
+{
+    char body[96];
+
+    (void)snprintf(body, sizeof body, "{\"events\":[{\"id\":\"e%u\",\"type\":\"t\",\"data\":1}]}",
+                   number);
+    (void)api_expect(f, "POST", SESSION "/events", "", body, 201, NULL);
+}
+
+/* Read all that the stream has now, and count how often @text is in it. */
+static unsigned read_and_count(struct api_fixture *f, struct reply *stream, const char *text)
+{
+    struct buffer bytes = BUFFER_EMPTY;
+    unsigned n_pieces = 0;
+    unsigned n = 0;
+
+    api_turn(f);
+    n_lookups = 0;
+    do {
+        assert_true(n_pieces++ < 100); /* It does not repeat itself. */
+        assert_true(api_read(stream, PIECE, &bytes));
+    } while (stream->is_resumed);
+    buffer_append_byte(&bytes, 0);
+    for (const char *at = (const char *)bytes.data; (at = strstr(at, text)) != NULL; at++) {
+        n++;
+    }
+    buffer_close(&bytes);
+    return n;
+}
+
+static void each_drafted_answer_costs_a_follower_the_same(void **state)
+{
+    struct api_fixture *f = *state;
+    struct reply *stream;
+
+    begin_session(f);
+    stream = follow(f);
+    for (unsigned i = 0; i < 100; i++) {
+        add_to(f, i, 0);
+        assert_int_equal(read_and_count(f, stream, "event: draft"), 1);
+        assert_int_equal(n_lookups, 1);
+        append(f, i);
+        assert_int_equal(read_and_count(f, stream, "event: draft"), 0);
+        assert_int_equal(n_lookups, 0);
+    }
+    /* It has forgotten them, or it would tell of their end now. */
+    draft_table_expire(f->node->draft_table, f->node->state->now_ms + DRAFT_LIFE_MS);
+    assert_int_equal(read_and_count(f, stream, "event: draft"), 0);
+    api_free(stream);
+}
+
+static void many_open_drafts_are_each_sent_once(void **state)
+{
+    struct api_fixture *f = *state;
+    struct reply *stream;
+
+    begin_session(f);
+    stream = follow(f);
+    for (unsigned i = 0; i < MANY; i++) {
+        add_to(f, i, 0);
+    }
+    assert_int_equal(read_and_count(f, stream, "\"from\":0,"), MANY);
+    for (unsigned i = 0; i < MANY; i++) {
+        add_to(f, MANY - 1 - i, 1);
+    }
+    assert_int_equal(read_and_count(f, stream, "\"from\":1,"), MANY);
+    add_to(f, 7, 2);
+    assert_int_equal(read_and_count(f, stream, "{\"id\":\"e7\",\"from\":2,\"parts\":[7]}"), 1);
+    assert_int_equal(n_lookups, 1);
+    api_free(stream);
+}
+
+static void ended_drafts_are_looked_up_once_for_all_followers(void **state)
+{
+    struct api_fixture *f = *state;
+
+    begin_session(f);
+    for (unsigned i = 0; i < 2 * MANY; i++) {
+        add_to(f, i, 0);
+        append(f, i);
+    }
+    add_to(f, 2 * MANY, 0);
+    for (unsigned i = 0; i < 2; i++) {
+        struct reply *stream = follow(f);
+
+        assert_int_equal(read_and_count(f, stream, "event: draft"), 1);
+        assert_int_equal(n_lookups, i == 0 ? 2 * MANY + 1 : 1);
+        api_free(stream);
+    }
+}
+
+static void a_draft_ends_when_its_event_was_rewound_before_it_was_sent(void **state)
+{
+    struct api_fixture *f = *state;
+    struct reply *stream;
+
+    begin_session(f);
+    stream = follow(f);
+    add_to(f, 1, 0);
+    assert_int_equal(read_and_count(f, stream, "event: draft"), 1);
+    append(f, 1);
+    (void)api_expect(f, "DELETE", SESSION "/events?after_seq=0", "", NULL, 200, NULL);
+    draft_table_expire(f->node->draft_table, f->node->state->now_ms + DRAFT_LIFE_MS);
+    assert_int_equal(read_and_count(f, stream, "{\"id\":\"e1\",\"from\":0,\"parts\":[]}"), 1);
+    api_free(stream);
+}
+
+static void a_slow_follower_is_told_of_drafts_that_the_table_has_removed(void **state)
+{
+    struct api_fixture *f = *state;
+    struct reply *stream;
+
+    begin_session(f);
+    stream = follow(f);
+    for (unsigned i = 0; i < MANY; i++) {
+        add_to(f, i, 0);
+    }
+    assert_int_equal(read_and_count(f, stream, "event: draft"), MANY);
+    draft_table_expire(f->node->draft_table, f->node->state->now_ms + DRAFT_LIFE_MS);
+    draft_table_expire(f->node->draft_table, f->node->state->now_ms + 2 * DRAFT_LIFE_MS);
+    add_to(f, MANY, 0);
+    assert_int_equal(read_and_count(f, stream, "\"parts\":[]"), MANY);
+    api_free(stream);
+}
+
+/* --- The table --- */
+
 static struct draft_key key_of(const char *id)
 {
     return (struct draft_key){.namespace_id = 1,
@@ -213,6 +370,11 @@ int main(void)
         TEST(a_writer_goes_on_where_the_draft_ends),
         TEST(who_may_not_append_the_event_may_not_draft_it),
         TEST(a_draft_is_as_large_as_an_event_may_be),
+        TEST(each_drafted_answer_costs_a_follower_the_same),
+        TEST(many_open_drafts_are_each_sent_once),
+        TEST(ended_drafts_are_looked_up_once_for_all_followers),
+        TEST(a_draft_ends_when_its_event_was_rewound_before_it_was_sent),
+        TEST(a_slow_follower_is_told_of_drafts_that_the_table_has_removed),
         cmocka_unit_test(old_drafts_go),
     };
 
