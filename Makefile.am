@@ -20,7 +20,7 @@ endif
 noinst_LIBRARIES = libapi.a libbase.a libraftroom.a libstorage.a libtools.a
 EXTRA_PROGRAMS =
 EXTRA_DIST = .clang-format .clang-tidy LICENSE README.md api/README.md daemon/README.md deploy docs \
-	raft/README.md storage/README.md storage/archive/README.md storage/tasks/README.md tools/README.md \
+	raft/README.md ruff.toml storage/README.md storage/archive/README.md storage/tasks/README.md tools/README.md \
 	tools/bench-compare tools/bench-load.sh tools/bench-recovery tools/check-includes tools/configure-in tools/dev tools/free-ports.sh tools/lint tools/run-nodes tools/run-tests
 CLEANFILES =
 
@@ -878,7 +878,9 @@ cluster_scripts = \
 	tests/deploy/test_package \
 	tests/deploy/test_package_on_debian_13 \
 	tests/deploy/test_proxies \
-	tests/deploy/test_runbooks
+	tests/deploy/test_runbooks \
+	tests/platform/test_long_chat \
+	tests/platform/test_platform
 
 # What all targets for tests say without it.
 NO_CMOCKA = { echo '$@: cmocka is missing: install it (Debian: libcmocka-dev; "tools/dev setup --tests" \
@@ -1054,7 +1056,7 @@ EXTRA_DIST += $(cluster_scripts) tests/cluster/README.md tests/golden tests/lib/
 	tests/lib/archive_servers tests/lib/booted_machines tests/lib/debian tests/lib/die_at_step.c \
 	tests/lib/interpose.c tests/lib/kubernetes \
 	tests/lib/machines tests/lib/manual tests/lib/nosync.c \
-	tests/deploy/alerts.yml tests/lib/silent_resolver.c tests/released tests/services
+	tests/deploy/alerts.yml tests/lib/silent_resolver.c tests/platform tests/released tests/services
 CLEANFILES += $(preloads)
 .c.so:
 	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -D_GNU_SOURCE $(HOLDFAST_CFLAGS) $(CFLAGS) -shared -fPIC \

@@ -1,0 +1,40 @@
+"""Tokens are created and deleted. Each opens its own namespace only, and only while it exists."""
+
+import asyncio
+import functools
+
+from client import Client
+from harness import eventually
+from tenants import Tenant, create_token
+
+
+class Access(Tenant):
+    namespace = "access"
+    required = ("tokens revoked", "requests refused for lack of rights")
+
+    async def prepare(self):
+        await super().prepare()
+        await self.admit_users()
+
+    async def round(self, name):
+        token = await create_token(self.admin, name, [f"write:{self.namespace}"])
+        holder = Client(self.cluster, name, self.namespace, token)
+        anonymous = Client(self.cluster, f"{name}-anonymous", self.namespace)
+        user = Client(self.cluster, f"{name}-user", self.namespace, await self.user_token(name))
+
+        await holder.put(f"sessions/{name}.other", {"user_id": "other"})
+        await user.put(f"sessions/{name}.own")
+        await holder.get(f"sessions/{name}.own")
+        await holder.put(f"/v1/namespaces/default/items/{name}", 1, expect=(403,))
+        await anonymous.get(f"sessions/{name}.own", expect=(401,))
+        await user.get(f"sessions/{name}.other", expect=(404,))
+        self.run.count("requests refused for lack of rights", 3)
+
+        async def is_refused(node):
+            return (await holder.get("stats", expect=(200, 401), node=node)).status == 401
+
+        await self.admin.delete(f"/v1/tokens/{name}", expect=(204, 404))
+        for node in self.cluster.nodes:
+            await eventually(functools.partial(is_refused, node), f"{node.name} refuses {name}")
+        self.run.count("tokens revoked")
+        await asyncio.sleep(1)

@@ -1,0 +1,144 @@
+"""One holdfastd process. The test fails if it exits by itself or leaves a request unanswered."""
+
+import asyncio
+import os
+import signal
+import subprocess
+
+from connection import LOST, Connection, encode_request
+from harness import Failure, eventually, require
+
+# A node that runs answers every request in this time. The longest legitimate wait is 5 s.
+ANSWER_LIMIT_S = 30
+# More than a node of these tests has API threads, so that probes reach all of them.
+PROBES = 6
+
+
+class Node:
+    def __init__(self, run, name, port, command, tls):
+        self.name = name
+        self.port = port
+        self.command = command
+        self.tls = tls
+        self.log = run.directory / f"{name}.log"
+        self.pid = None
+        self.is_frozen = False
+        self._run = run
+        self._process = None  # None if another program started the node.
+        self._pidfd = None
+        self._exited = None
+        self._may_exit = False
+        self._idle = []
+        run.cleanups.append(self._clean_up)
+
+    def start(self):
+        self._run.record(f"{self.name} starts")
+        with self.log.open("a") as log:
+            command = ["setpriv", "--pdeathsig", "KILL", *self.command]
+            self._process = subprocess.Popen(command, stderr=log, start_new_session=True)
+        self.attach(self._process.pid)
+
+    def attach(self, pid):
+        loop = asyncio.get_running_loop()
+        self.pid = pid
+        self._may_exit = False
+        self._exited = loop.create_future()
+        self._pidfd = os.pidfd_open(pid)
+        loop.add_reader(self._pidfd, self._on_exit)
+
+    def _on_exit(self):
+        asyncio.get_running_loop().remove_reader(self._pidfd)
+        os.close(self._pidfd)
+        status = self._process.wait() if self._process else None
+        self.pid = self._process = None
+        self._close_idle()
+        self._exited.set_result(status)
+        if not self._may_exit:
+            tail = self.log.read_text().splitlines()[-5:] if self.log.exists() else []
+            self._run.fail(Failure("\n".join([f"{self.name} exited with status {status}", *tail])))
+
+    def _signal(self, number):
+        self._run.record(f"{self.name} gets {number.name}")
+        signal.pidfd_send_signal(self._pidfd, number)
+
+    async def _end(self, number):
+        self._may_exit = True
+        self._signal(number)
+        done, _ = await asyncio.wait([self._exited], timeout=ANSWER_LIMIT_S)
+        require(done, f"{self.name} did not exit after {number.name}")
+        return self._exited.result()
+
+    async def kill(self):
+        await self._end(signal.SIGKILL)
+
+    async def stop(self):
+        status = await self._end(signal.SIGTERM)
+        require(status == 0, f"{self.name} exited with status {status} after SIGTERM")
+
+    def freeze(self):
+        self.is_frozen = True
+        self._signal(signal.SIGSTOP)
+
+    def thaw(self):
+        self._signal(signal.SIGCONT)
+        self.is_frozen = False
+
+    def _close_idle(self):
+        while self._idle:
+            self._idle.pop().close()
+
+    def _clean_up(self):
+        self._close_idle()
+        if self.pid is not None:
+            asyncio.get_running_loop().remove_reader(self._pidfd)
+            os.close(self._pidfd)
+        if self._process is not None:
+            self._process.kill()
+            self._process.wait()
+
+    async def connect(self):
+        return await Connection.open(self.port, self.tls)
+
+    async def _exchange(self, request, is_probe):
+        connection = None
+        try:
+            connection = self._idle.pop() if self._idle and not is_probe else await self.connect()
+            response = await connection.read_body(await connection.send(request))
+            if not is_probe and response.headers.get("connection") != "close":
+                self._idle.append(connection)
+                connection = None
+            return response
+        except LOST:
+            return None
+        finally:
+            if connection is not None:
+                connection.close()
+
+    async def exchange(self, request, is_probe=False):
+        """The response to an encoded request, or None if the connection was refused or lost."""
+        task = self._run.spawn(self._exchange(request, is_probe))
+        waited_s = 0
+        while not (await asyncio.wait([task], timeout=1))[0]:
+            waited_s += not self.is_frozen
+            require(
+                waited_s < ANSWER_LIMIT_S,
+                f"{self.name} hangs: no answer in {ANSWER_LIMIT_S} s to "
+                + request[: request.index(b" HTTP/")].decode(),
+            )
+        return task.result()
+
+    async def _answers(self, path):
+        response = await self.exchange(encode_request("GET", path, {}), is_probe=True)
+        return response is not None and response.status == 200
+
+    async def wait_ready(self):
+        await eventually(lambda: self._answers("/readyz"), f"{self.name} is ready")
+
+    async def probe(self):
+        """Require answers on several new connections, so that a kill cannot hide a hung thread."""
+
+        async def all_answer():
+            return all(await asyncio.gather(*(self._answers("/livez") for _ in range(PROBES))))
+
+        await eventually(all_answer, f"{self.name} answers /livez")
+        self._run.count("probes of live nodes answered", PROBES)
