@@ -576,6 +576,7 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/sample_data.c tests/lib/sample_data.h \
 	tests/lib/scratch.c tests/lib/scratch.h \
 	tests/lib/served_cluster.c tests/lib/served_cluster.h \
+	tests/lib/split_key_update.c tests/lib/split_key_update.h \
 	tests/lib/state.c tests/lib/state.h \
 	tests/lib/task_fixture.c tests/lib/task_fixture.h \
 	tests/lib/state_work.c tests/lib/state_work.h \

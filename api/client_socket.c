@@ -256,17 +256,24 @@ static void on_written(uv_write_t *write, int rv)
     socket->shared->on_sent(socket, rv);
 }
 
-/* Gives where @bytes are as they are sent. */
+/* Gives where @bytes are as they are sent; NULL: the connection is broken. */
 static struct buffer *seal(struct client_socket *socket, struct buffer *bytes)
 {
     struct buffer *wire = &socket->shared->wire;
+    struct error error;
+    enum status status;
 
     if (socket->tls == NULL) {
         return bytes;
     }
     (void)buffer_reserve(wire, bytes->size + (bytes->size / RECORD_BYTES + 1) * RECORD_EXTRA);
-    tls_seal(socket->tls, buffer_slice(bytes), wire);
+    status = tls_seal(socket->tls, buffer_slice(bytes), wire, &error);
     clear(bytes);
+    if (status != STATUS_OK) {
+        tell_failure(socket, &error);
+        clear(wire);
+        return NULL;
+    }
     return wire;
 }
 
@@ -274,9 +281,14 @@ enum status client_socket_send(struct client_socket *socket, struct buffer *byte
 {
     uv_stream_t *stream = (uv_stream_t *)&socket->tcp;
     struct buffer *wire = seal(socket, bytes);
-    uv_buf_t buf = uv_buf_init((char *)wire->data, (unsigned)wire->size);
-    int sent = is_later ? UV_EAGAIN : uv_try_write(stream, &buf, 1);
+    uv_buf_t buf;
+    int sent;
 
+    if (wire == NULL) {
+        return STATUS_IO;
+    }
+    buf = uv_buf_init((char *)wire->data, (unsigned)wire->size);
+    sent = is_later ? UV_EAGAIN : uv_try_write(stream, &buf, 1);
     socket->has_begun = true; /* Who is answered before it has said a word hears it in plain. */
     if (sent < 0 && sent != UV_EAGAIN) {
         clear(wire);

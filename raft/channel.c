@@ -604,7 +604,11 @@ void channel_flush(struct channel *channel)
         return;
     }
     if (channel->frames.size > 0 && tls_is_ready(channel->tls)) {
-        tls_seal(channel->tls, buffer_slice(&channel->frames), &channel->pending);
+        if (tls_seal(channel->tls, buffer_slice(&channel->frames), &channel->pending, &error) !=
+            STATUS_OK) {
+            break_later(channel, &error);
+            return;
+        }
         clear_output(&channel->frames);
     }
     if (channel->pending.size == 0) {

@@ -196,15 +196,18 @@ static void on_written(uv_write_t *write, int rv)
     }
 }
 
-/* In place. */
-static void seal(struct bench_connection *connection)
+/* In place. False: the connection is broken. */
+static bool seal(struct bench_connection *connection)
 {
     struct buffer *wire = &connection->all->wire;
 
     buffer_clear(wire);
-    tls_seal(connection->tls, buffer_slice(&connection->out), wire);
+    if (tls_seal(connection->tls, buffer_slice(&connection->out), wire, NULL) != STATUS_OK) {
+        return false;
+    }
     buffer_clear(&connection->out);
     buffer_append_slice(&connection->out, buffer_slice(wire));
+    return true;
 }
 
 bool bench_connection_send(struct bench_connection *connection)
@@ -215,8 +218,9 @@ bool bench_connection_send(struct bench_connection *connection)
     if (connection->is_writing || connection->out.size == 0) {
         return true;
     }
-    if (connection->tls != NULL) {
-        seal(connection);
+    if (connection->tls != NULL && !seal(connection)) {
+        break_off(connection, BENCH_LOST);
+        return false;
     }
     rest = uv_buf_init((char *)connection->out.data, (unsigned)connection->out.size);
     rv = uv_try_write((uv_stream_t *)&connection->tcp, &rest, 1);

@@ -311,6 +311,13 @@ static void forget_errors(void)
     }
 }
 
+static const char *last_reason(void)
+{
+    const char *reason = ERR_reason_error_string(ERR_peek_last_error());
+
+    return reason == NULL ? "no reason was given" : reason;
+}
+
 /* Why a call gave @result; STATUS_OK: it needs more from the other side. */
 static enum status explain(struct tls *tls, int result, struct error *error)
 {
@@ -324,22 +331,17 @@ static enum status explain(struct tls *tls, int result, struct error *error)
         return error_set(error, STATUS_END, "the other side has closed the connection");
     }
     tls->is_broken = true;
-    reason = ERR_reason_error_string(ERR_peek_last_error());
-    reason = reason == NULL ? "no reason was given" : reason;
+    reason = last_reason();
     if (!tls->is_ready) {
         return error_set(error, STATUS_PERMISSION, "no secure connection was made (%s)", reason);
     }
     return error_set(error, STATUS_CORRUPT, "the secure connection was broken (%s)", reason);
 }
 
-enum status tls_take(struct tls *tls, struct slice received, struct buffer *plain,
-                     struct buffer *wire, struct error *error)
+static enum status take_received(struct tls *tls, struct buffer *plain, struct error *error)
 {
     int result;
 
-    forget_errors();
-    tls->received = received;
-    tls->wire = wire;
     if (!tls->is_ready) {
         result = SSL_do_handshake(tls->ssl);
         if (result != 1) {
@@ -359,16 +361,35 @@ enum status tls_take(struct tls *tls, struct slice received, struct buffer *plai
     return STATUS_OK;
 }
 
-void tls_seal(struct tls *tls, struct slice plain, struct buffer *wire)
+enum status tls_take(struct tls *tls, struct slice received, struct buffer *plain,
+                     struct buffer *wire, struct error *error)
+{
+    enum status status;
+
+    forget_errors();
+    tls->received = received;
+    tls->wire = wire;
+    status = take_received(tls, plain, error);
+    tls->received = slice_of(NULL, 0); /* It was borrowed, and OpenSSL may read while it writes. */
+    return status;
+}
+
+enum status tls_seal(struct tls *tls, struct slice plain, struct buffer *wire, struct error *error)
 {
     size_t written;
 
     CHECK(tls->is_ready);
     forget_errors();
     tls->wire = wire;
-    if (plain.size > 0 && !tls->is_broken) {
-        CHECK(SSL_write_ex(tls->ssl, plain.data, plain.size, &written) == 1);
+    if (plain.size == 0 || tls->is_broken ||
+        SSL_write_ex(tls->ssl, plain.data, plain.size, &written) == 1) {
+        return STATUS_OK;
     }
+    tls->is_broken = true;
+    /* OpenSSL writes nothing while it has a part of a handshake message, such as a KeyUpdate. */
+    return error_set(error, STATUS_CORRUPT, "could not write to the secure connection (%s)",
+                     SSL_want_read(tls->ssl) ? "the other side has sent an incomplete TLS message"
+                                             : last_reason());
 }
 
 void tls_finish(struct tls *tls, struct buffer *wire)

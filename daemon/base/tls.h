@@ -49,9 +49,11 @@ MUST_USE enum status tls_take(struct tls *tls, struct slice received, struct buf
                               struct buffer *wire, struct error *error);
 /* Is the handshake over? */
 bool tls_is_ready(const struct tls *tls);
-/* Append @plain to @wire, sealed; nothing after tls_take() has failed, as nobody could read it.
- * Only when it is ready. */
-void tls_seal(struct tls *tls, struct slice plain, struct buffer *wire);
+/* Append @plain to @wire, sealed; nothing after a call has failed, as nobody could read it. Only
+ * when it is ready. STATUS_CORRUPT: it cannot be sealed, which the other side can cause; close the
+ * connection. */
+MUST_USE enum status tls_seal(struct tls *tls, struct slice plain, struct buffer *wire,
+                              struct error *error);
 /* Append to @wire that this was all. */
 void tls_finish(struct tls *tls, struct buffer *wire);
 

@@ -1,4 +1,5 @@
 /* Two nodes on loopback that have the keys of a cluster, or not, or others. */
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,6 +17,7 @@
 #include "raft/peer.h"
 #include "tests/lib/peer_fixture.h"
 #include "tests/lib/scratch.h"
+#include "tests/lib/split_key_update.h"
 
 #define ENDS_S 4000000000u
 
@@ -312,8 +314,8 @@ static void a_changed_record_ends_its_connection_alone(void **state)
     tls = peer_keys_connect(&all[1].keys, "", 0);
     shake_hands(f, fd, tls, &wire);
     frame_encode(&frame, &hello);
-    tls_seal(tls, buffer_slice(&hello), &wire);
-    tls_seal(tls, buffer_slice(&hello), &wire);
+    assert_int_equal(tls_seal(tls, buffer_slice(&hello), &wire, NULL), STATUS_OK);
+    assert_int_equal(tls_seal(tls, buffer_slice(&hello), &wire, NULL), STATUS_OK);
     wire.data[wire.size - 1] ^= 1;
     peer_raw_write(fd, wire.data, wire.size);
     peer_raw_read_to_end(f, fd, &said);
@@ -324,6 +326,60 @@ static void a_changed_record_ends_its_connection_alone(void **state)
     buffer_close(&hello);
     buffer_close(&wire);
     buffer_close(&said);
+    authority_release(authority);
+}
+
+/* The key of node 1, for a client of OpenSSL's own. */
+static int on_use_key(SSL *ssl, const EVP_MD *hash, const unsigned char **identity, size_t *size,
+                      SSL_SESSION **session)
+{
+    static const uint8_t suite[] = {0x13, 0x01};
+    const char *id = SSL_get_app_data(ssl);
+    uint8_t secret[TLS_SECRET_BYTES];
+
+    (void)hash;
+    assert_true(peer_keys_find(&all[1].keys, slice_of_string(id), secret));
+    *identity = (const unsigned char *)id;
+    *size = strlen(id);
+    *session = SSL_SESSION_new();
+    return SSL_SESSION_set1_master_key(*session, secret, sizeof secret) &&
+           SSL_SESSION_set_cipher(*session, SSL_CIPHER_find(ssl, suite)) &&
+           SSL_SESSION_set_protocol_version(*session, TLS1_3_VERSION);
+}
+
+/* The node has to answer while it has only the first record of the KeyUpdate. */
+static void a_split_key_update_ends_only_its_connection(void **state)
+{
+    struct peer_fixture *f = *state;
+    struct authority *authority = authority_new();
+    struct frame frame = peer_good_hello(PURPOSE_BOOTSTRAP);
+    struct buffer bytes = BUFFER_EMPTY;
+    struct buffer wire = BUFFER_EMPTY;
+    SSL *ssl;
+    int result;
+    int fd;
+
+    restart_with(f, 0, authority, false);
+    restart_with(f, 1, authority, false);
+    fd = peer_raw_connect(&f->nodes[0]);
+    assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);
+    ssl = split_key_update_client(fd);
+    assert_int_equal(SSL_set_app_data(ssl, (char *)authority_id(authority, 0)), 1);
+    SSL_set_psk_use_session_callback(ssl, on_use_key);
+    while ((result = SSL_do_handshake(ssl)) != 1) {
+        assert_int_equal(SSL_get_error(ssl, result), SSL_ERROR_WANT_READ);
+        (void)uv_run(&f->loop, UV_RUN_ONCE);
+    }
+    frame_encode(&frame, &bytes);
+    split_key_update_begin(buffer_slice(&bytes), &wire);
+    peer_raw_write(fd, wire.data, wire.size);
+    peer_raw_read_to_end(f, fd, &bytes);
+    assert_int_equal(f->nodes[0].hellos, 1);
+    peer_meet(f);
+    peer_run_until(f, peer_both_up);
+    SSL_free(ssl);
+    buffer_close(&bytes);
+    buffer_close(&wire);
     authority_release(authority);
 }
 
@@ -480,6 +536,7 @@ int main(void)
         TEST(a_connection_that_leads_back_to_its_sender_is_refused),
         TEST(a_plain_greeting_of_any_length_is_taken_for_one),
         TEST(a_changed_record_ends_its_connection_alone),
+        TEST(a_split_key_update_ends_only_its_connection),
         TEST(an_invitation_lets_a_leader_in_and_nobody_else),
         TEST(an_open_cluster_becomes_an_encrypted_one),
         TEST(one_that_has_no_authority_yet_is_reached_meanwhile),

@@ -20,6 +20,7 @@
 #include "tests/lib/client.h"
 #include "tests/lib/secure_client.h"
 #include "tests/lib/server_fixture.h"
+#include "tests/lib/split_key_update.h"
 #include "tests/lib/test_authority.h"
 
 static pthread_mutex_t held = PTHREAD_MUTEX_INITIALIZER;
@@ -104,6 +105,27 @@ static void what_is_no_handshake_ends_its_connection(void **state)
     server_stop(server);
 }
 
+/* The server has to answer while it has only the first record of the KeyUpdate. */
+static void a_split_key_update_ends_only_its_connection(void **state)
+{
+    struct server *server = server_start_plain();
+    int other = cover(client_connect(server_port(server)), 0);
+    int fd = client_connect(server_port(server));
+    SSL *ssl = split_key_update_client(fd);
+    struct buffer wire = BUFFER_EMPTY;
+
+    (void)state;
+    assert_int_equal(SSL_do_handshake(ssl), 1);
+    split_key_update_begin(
+        slice_of_string("GET /livez HTTP/1.1\r\n" HOST "Connection: close\r\n\r\n"), &wire);
+    client_send_bytes(fd, wire.data, wire.size);
+    await_end(fd);
+    assert_served(other);
+    SSL_free(ssl);
+    buffer_close(&wire);
+    server_stop(server);
+}
+
 /* As headers that do not end. Nobody else is cut off by it. */
 static void an_unfinished_handshake_is_cut_off(void **state)
 {
@@ -158,6 +180,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(old_and_new_clients_are_served),
         TEST(what_is_no_handshake_ends_its_connection),
+        TEST(a_split_key_update_ends_only_its_connection),
         TEST(an_unfinished_handshake_is_cut_off),
         TEST(handshakes_that_wait_for_their_turn_are_finished),
     };

@@ -135,7 +135,7 @@ static void what_is_said_arrives_in_any_pieces(void **state)
     for (unsigned i = 0; i < 100000; i++) {
         buffer_append_byte(&text, (uint8_t)(i * 7 % 251));
     }
-    tls_seal(client.tls, buffer_slice(&text), &client.wire);
+    assert_int_equal(tls_seal(client.tls, buffer_slice(&text), &client.wire, NULL), STATUS_OK);
     assert_true(client.wire.size > text.size);
     for (size_t at = 0; at < client.wire.size; at += 1000) {
         size_t size = client.wire.size - at < 1000 ? client.wire.size - at : 1000;
@@ -149,7 +149,7 @@ static void what_is_said_arrives_in_any_pieces(void **state)
     tls_finish(client.tls, &client.wire);
     give(&client, &server);
     assert_int_equal(server.status, STATUS_END);
-    tls_seal(server.tls, slice_of_string("x"), &server.wire);
+    assert_int_equal(tls_seal(server.tls, slice_of_string("x"), &server.wire, NULL), STATUS_OK);
     server.wire.data[server.wire.size - 1] ^= 1;
     give(&server, &client);
     assert_int_equal(client.status, STATUS_CORRUPT);
@@ -168,14 +168,16 @@ static void a_broken_connection_says_nothing_more(void **state)
 
     (void)state;
     assert_true(shake(&client, &server));
-    tls_seal(client.tls, slice_of_string("question"), &client.wire);
-    tls_seal(client.tls, slice_of_string("x"), &client.wire);
+    assert_int_equal(tls_seal(client.tls, slice_of_string("question"), &client.wire, NULL),
+                     STATUS_OK);
+    assert_int_equal(tls_seal(client.tls, slice_of_string("x"), &client.wire, NULL), STATUS_OK);
     client.wire.data[client.wire.size - 1] ^= 1;
     give(&client, &server);
     assert_true(slice_equals_string(buffer_slice(&server.plain), "question"));
     assert_int_equal(server.status, STATUS_CORRUPT);
     buffer_clear(&server.wire);
-    tls_seal(server.tls, slice_of_string("answer"), &server.wire);
+    assert_int_equal(tls_seal(server.tls, slice_of_string("answer"), &server.wire, NULL),
+                     STATUS_OK);
     tls_finish(server.tls, &server.wire);
     assert_int_equal(server.wire.size, 0);
     close_end(&client);
