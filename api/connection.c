@@ -384,27 +384,22 @@ static void on_answer(struct request *request, struct response *response)
     }
 }
 
+/* The request is set as a whole, so nothing of the previous one is left in it. */
 static void begin_request(struct connection *c)
 {
-    struct request *request = &c->request;
-
     c->all->requests++;
     connection_move(c, WORKING);
-    request->thread = c->all->thread;
-    request->right = RIGHT_FREE;
-    request->caller_size = 0;
-    request->link = client_socket_is_encrypted(&c->socket) ? LINK_PRIVATE : c->privacy;
-    request->address = c->address;
-    request->respond = on_answer;
-    request->owner = c;
-    request->on_gone = NULL;
-    request->is_long_poll = false;
-    request->started_ns = uv_hrtime();
-    request->route = NULL;
-    request->route_number = ROUTE_NONE;
-    request->ns = slice_of(NULL, 0);
-    request->n_captures = 0;
-    request->n_parameters = 0;
+    buffer_close(&c->request.decoded);
+    c->request = (struct request){
+        .thread = c->all->thread,
+        .right = RIGHT_FREE,
+        .link = client_socket_is_encrypted(&c->socket) ? LINK_PRIVATE : c->privacy,
+        .address = c->address,
+        .respond = on_answer,
+        .owner = c,
+        .started_ns = uv_hrtime(),
+        .route_number = ROUTE_NONE,
+    };
 }
 
 static void serve(struct connection *c)
@@ -435,8 +430,6 @@ void connection_refuse(struct connection *c, enum problem problem, const char *d
     c->keep_alive = false;
     c->http.end = c->in.size - c->start;
     c->request.method = has_head ? c->http.method : METHOD_OTHER;
-    c->request.target = slice_of(NULL, 0);
-    c->request.body = slice_of(NULL, 0);
     c->request.http = has_head ? &c->http : NULL;
     c->request.message = c->in.data + c->start;
     request_fail(&c->request, problem, "%s", detail);

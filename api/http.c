@@ -429,28 +429,14 @@ static const llhttp_settings_t settings = {
 
 void http_init(struct http *http)
 {
-    *http = (struct http){0};
     http_next(http);
 }
 
 void http_next(struct http *http)
 {
+    *http = (struct http){.stage = HTTP_STAGE_START, .problem = PROBLEMS};
     llhttp_init(&http->parser, HTTP_REQUEST, &settings);
     http->parser.data = http;
-    http->stage = HTTP_STAGE_START;
-    http->expects_continue = false;
-    http->has_length = false;
-    http->length_bytes = 0;
-    http->target = (struct http_span){0};
-    http->n_fields = 0;
-    http->body = (struct http_span){0};
-    http->problem = PROBLEMS;
-    http->detail = NULL;
-    http->fed = 0;
-    http->checked = 0;
-    http->overhead = 0;
-    http->previous = 0;
-    http->in_value = false;
 }
 
 /* What the callbacks see only at the end of a part. */
