@@ -391,17 +391,18 @@ libapi_a_SOURCES = \
 	api/server.c api/server.h \
 	api/schedule_fields.c api/schedule_fields.h \
 	api/schedules.c \
-	api/session_watch.c api/session_watch.h \
 	api/sessions.c \
 	api/snapshot.c \
 	api/subscription.c api/subscription.h \
 	api/task_fields.c api/task_fields.h \
+	api/task_follower.c api/task_follower.h \
 	api/tasks.c \
 	api/token_fields.c api/token_fields.h \
 	api/tokens.c \
 	api/transaction_reads.c api/transaction_reads.h \
 	api/transactions.c \
 	api/user_tokens.c api/user_tokens.h \
+	api/watches.c api/watches.h \
 	api/words.c api/words.h \
 	api/worker_fields.c api/worker_fields.h \
 	api/write.c api/write.h \
@@ -811,6 +812,7 @@ unit_tests = \
 	tests/unit/test_usage \
 	tests/unit/test_user_tokens \
 	tests/unit/test_volume \
+	tests/unit/test_watches \
 	tests/unit/test_warnings
 
 # Real processes under real faults: tests/cluster/README.md.
@@ -825,6 +827,7 @@ cluster_tests = \
 	tests/cluster/test_durability \
 	tests/cluster/test_encryption \
 	tests/cluster/test_erasure \
+	tests/cluster/test_cut_off \
 	tests/cluster/test_drafts \
 	tests/cluster/test_event_streams \
 	tests/cluster/test_feature_level \
@@ -930,6 +933,7 @@ tests_unit_test_cors_SOURCES = tests/unit/test_cors.c $(FAKE_NODE)
 tests_unit_test_erasures_api_SOURCES = tests/unit/test_erasures_api.c $(FAKE_NODE)
 tests_unit_test_drafts_api_SOURCES = tests/unit/test_drafts_api.c $(FAKE_NODE)
 tests_unit_test_event_stream_SOURCES = tests/unit/test_event_stream.c $(FAKE_NODE)
+tests_unit_test_watches_SOURCES = tests/unit/test_watches.c $(FAKE_NODE)
 tests_unit_test_host_SOURCES = tests/unit/test_host.c $(FAKE_NODE)
 tests_unit_test_items_api_SOURCES = tests/unit/test_items_api.c $(FAKE_NODE)
 tests_unit_test_members_api_SOURCES = \
@@ -986,6 +990,10 @@ tests_unit_test_server_open_bodies_tls_SOURCES = \
 	$(tests_unit_test_server_open_bodies_SOURCES) $(SECURE_COVER)
 tests_unit_test_server_streams_tls_SOURCES = \
 	$(tests_unit_test_server_streams_SOURCES) $(SECURE_COVER)
+tests_cluster_test_cut_off_SOURCES = \
+	tests/lib/client.c tests/lib/client.h \
+	tests/lib/stream_client.c tests/lib/stream_client.h \
+	tests/cluster/test_cut_off.c
 tests_cluster_test_drafts_SOURCES = \
 	tests/lib/client.c tests/lib/client.h \
 	tests/lib/stream_client.c tests/lib/stream_client.h \
@@ -1047,6 +1055,7 @@ tests_unit_test_schedule_times_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=localtime_r
 tests_unit_test_task_growth_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=memtable_get,--wrap=memtable_next,--wrap=memtable_put \
 	-Wl,--wrap=memtable_seek,--wrap=mdb_cursor_get,--wrap=mdb_get
+tests_unit_test_watches_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=change_read,--wrap=look_task
 tests_unit_test_user_tokens_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=jwt_verify
 tests_unit_test_replay_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit
 

@@ -1,6 +1,9 @@
 /* What changes in a namespace, as it changes: a frame for each revision, which names the resources
  * and not their contents. A client lists them, and follows from the revision of the list.
  *
+ * A feed reads the change log itself until it has reached the newest revision. Then it is idle, and
+ * skips all revisions until its watch reports a change that fits.
+ *
  * What can go wrong: the change log does not reach back to where the client was, as it keeps an
  * hour and a million revisions, and a restore makes it begin again. Then a "reset" frame asks the
  * client to list once more. */
@@ -13,6 +16,7 @@
 #include "api/reads.h"
 #include "api/render.h"
 #include "api/scope.h"
+#include "api/watches.h"
 #include "daemon/base/memory.h"
 #include "storage/change.h"
 
@@ -21,11 +25,12 @@
 
 struct change_feed {
     struct live_body body;
-    struct subscriber subscriber;
+    struct watch watch;
     uint64_t namespace_id;
     uint64_t seen;        /* The revision up to which changes were looked at, ... */
     uint64_t told;        /* ... and the last one that the client was told. */
     bool is_new;          /* The client knows no revision yet. */
+    bool is_idle;         /* The watch has reported nothing above seen. */
     struct buffer prefix; /* Of resources; empty: any. So are the next two. */
     struct buffer agent_id;
     struct buffer user_id;
@@ -33,36 +38,22 @@ struct change_feed {
 
 /* --- Frames --- */
 
-/* "items/web/title", as behind the namespace in a path, but not encoded. */
-static void append_resource(struct buffer *text, const struct change *change)
-{
-    static const char *const bases[] = {
-        [RESOURCE_ITEM] = "items/",      [RESOURCE_SESSION] = "sessions/",
-        [RESOURCE_EVENTS] = "sessions/", [RESOURCE_NAMESPACE] = "",
-        [RESOURCE_AGENT] = "agents/",    [RESOURCE_INSTANCE] = "agents/",
-        [RESOURCE_TASK] = "tasks/",      [RESOURCE_SCHEDULE] = "schedules/",
-    };
-    struct slice name = change->name;
-
-    buffer_append_string(text, bases[change->resource]);
-    if (change->resource == RESOURCE_INSTANCE) { /* AGENT/INSTANCE */
-        buffer_append_slice(text, change->agent_id);
-        buffer_append_string(text, "/instances/");
-        name = slice_from(name, change->agent_id.size + 1);
-    }
-    buffer_append_slice(text, name);
-    buffer_append_string(text, change->resource == RESOURCE_EVENTS ? "/events" : "");
-}
-
 static bool fits(const struct buffer *wanted, struct slice value)
 {
     return wanted->size == 0 || slice_equals(buffer_slice(wanted), value);
 }
 
-static bool is_wanted(const struct change_feed *feed, const struct change *change)
+/* If so, @resource is its name. */
+static bool is_wanted(const struct change_feed *feed, const struct change *change,
+                      struct buffer *resource)
 {
-    return change->namespace_id == feed->namespace_id && change->resource != RESOURCE_NAMESPACE &&
-           fits(&feed->agent_id, change->agent_id) && fits(&feed->user_id, change->user_id);
+    if (change->namespace_id != feed->namespace_id || change->resource == RESOURCE_NAMESPACE ||
+        !fits(&feed->agent_id, change->agent_id) || !fits(&feed->user_id, change->user_id)) {
+        return false;
+    }
+    buffer_clear(resource);
+    watch_append_resource(resource, change);
+    return slice_starts_with(buffer_slice(resource), buffer_slice(&feed->prefix));
 }
 
 static void begin_frame(const struct change_set *set, struct buffer *frame)
@@ -87,12 +78,7 @@ static void render_frame(const struct change_feed *feed, const struct change_set
     struct change change;
 
     while (change_next(&walk, &change)) {
-        if (!is_wanted(feed, &change)) {
-            continue;
-        }
-        buffer_clear(&resource);
-        append_resource(&resource, &change);
-        if (!slice_starts_with(buffer_slice(&resource), buffer_slice(&feed->prefix))) {
+        if (!is_wanted(feed, &change, &resource)) {
             continue;
         }
         if (frame->size == 0) {
@@ -156,6 +142,15 @@ static enum status write_revision(struct change_feed *feed, struct view *view)
     return status;
 }
 
+/* Nothing up to @revision fits, if the feed is idle. It is not idle afterwards. */
+static void wake(struct change_feed *feed, uint64_t revision)
+{
+    if (feed->is_idle && revision > feed->seen) {
+        feed->seen = revision;
+    }
+    feed->is_idle = false;
+}
+
 static enum status write_news(struct live_body *body, struct view *view)
 {
     struct change_feed *feed = CONTAINER_OF(body, struct change_feed, body);
@@ -163,6 +158,7 @@ static enum status write_news(struct live_body *body, struct view *view)
     enum status status = STATUS_OK;
     unsigned n = 0;
 
+    wake(feed, watches_revision(body->thread->watches));
     if (feed->seen > newest) {
         reset(feed, view);
     }
@@ -177,22 +173,37 @@ static enum status write_news(struct live_body *body, struct view *view)
         write_position(feed, "mark");
         body->has_more = feed->seen < newest;
     }
-    if (!body->has_more && !feed->subscriber.is_waiting) {
-        subscription_wait(&body->thread->subscription, &feed->subscriber, feed->seen);
-    }
+    feed->is_idle = feed->seen == newest;
     return STATUS_OK;
 }
 
-static void on_change(struct subscriber *subscriber)
+static bool is_news(const struct change_feed *feed, const struct watch_news *news)
 {
-    live_body_resume(&CONTAINER_OF(subscriber, struct change_feed, subscriber)->body);
+    struct buffer resource = BUFFER_EMPTY;
+    bool is_new = news->cause != WATCH_CHANGE ||
+                  (news->revision > feed->seen && is_wanted(feed, news->change, &resource));
+
+    buffer_close(&resource);
+    return is_new;
+}
+
+static void on_news(struct watch *watch, const struct watch_news *news)
+{
+    struct change_feed *feed = CONTAINER_OF(watch, struct change_feed, watch);
+
+    if (news->cause == WATCH_NO_LEADER) {
+        live_body_end(&feed->body);
+    } else if (feed->is_idle && is_news(feed, news)) {
+        wake(feed, news->revision - 1);
+        live_body_resume(&feed->body);
+    }
 }
 
 static void close_feed(struct live_body *body)
 {
     struct change_feed *feed = CONTAINER_OF(body, struct change_feed, body);
 
-    subscriber_cancel(&feed->subscriber);
+    watch_end(body->thread->watches, &feed->watch);
     buffer_close(&feed->prefix);
     buffer_close(&feed->agent_id);
     buffer_close(&feed->user_id);
@@ -230,6 +241,21 @@ static enum status read_request(struct input *input, struct feed_request *asked)
     return status;
 }
 
+/* By one of its filters; on_news() checks the others. */
+static void begin_watch(struct watches *watches, struct change_feed *feed, const struct view *view,
+                        const struct feed_request *asked)
+{
+    uint64_t namespace_id = feed->namespace_id;
+
+    if (asked->user_id.size > 0) {
+        watch_begin(watches, &feed->watch, view, WATCH_USER, namespace_id, asked->user_id);
+    } else if (asked->agent_id.size > 0) {
+        watch_begin(watches, &feed->watch, view, WATCH_AGENT, namespace_id, asked->agent_id);
+    } else {
+        watch_begin(watches, &feed->watch, view, WATCH_PREFIX, namespace_id, asked->prefix);
+    }
+}
+
 static void answer(struct request *request, struct view *view, const struct feed_request *asked)
 {
     struct change_feed *feed;
@@ -241,7 +267,7 @@ static void answer(struct request *request, struct view *view, const struct feed
     feed = memory_new_zeroed(1, sizeof *feed);
     feed->body.write = write_news;
     feed->body.close = close_feed;
-    feed->subscriber.on_change = on_change;
+    feed->watch.on_news = on_news;
     feed->namespace_id = ns.id;
     feed->seen = asked->has_after ? asked->after : view->state->revision;
     feed->told = feed->seen;
@@ -249,6 +275,7 @@ static void answer(struct request *request, struct view *view, const struct feed
     buffer_append_slice(&feed->prefix, asked->prefix);
     buffer_append_slice(&feed->agent_id, asked->agent_id);
     buffer_append_slice(&feed->user_id, asked->user_id);
+    begin_watch(request->thread->watches, feed, view, asked);
     live_body_respond(&feed->body, request);
 }
 

@@ -21,7 +21,7 @@ struct metrics;
 struct polls;
 struct poll_turns;
 struct client_rates;
-struct session_watches;
+struct watches;
 struct issuer_origins;
 struct user_tokens;
 
@@ -39,7 +39,7 @@ struct api_thread {
     struct reads *reads;      /* Linearizable rounds and waits (reads.h). */
     struct writes *writes;    /* Submissions and their time-outs (write.h). */
     struct polls *polls;      /* Instances that wait for tasks (polls.h). */
-    struct session_watches *watches; /* Event streams (session_watch.h). */
+    struct watches *watches;  /* Streams, feeds and waiting requests (watches.h). */
     struct issuer_origins *issuer_origins; /* NULL: none, in tests. */
     struct certificates *certificates; /* Shared; thread-safe. NULL: none, in tests. */
     struct client_rates *client_rates; /* Shared; NULL: there is no limit. */

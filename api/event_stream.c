@@ -6,8 +6,10 @@
  * the last one that was sent, the log was rewound, trimmed or restored in between: a "rewind" frame
  * says from where on the client has to drop what it has.
  *
- * What can go wrong: an event is rewound of which the client has got a part. Then the body ends,
- * and the client returns without it. */
+ * What can go wrong:
+ * - An event is rewound of which the client has got a part. Then the body ends, and the client
+ *   returns without it.
+ * - The change log no longer says which tasks have changed. The body ends, too. */
 #include <stdlib.h>
 
 #include "api/draft_follower.h"
@@ -17,24 +19,20 @@
 #include "api/params.h"
 #include "api/reads.h"
 #include "api/render.h"
-#include "api/render_tasks.h"
 #include "api/scope.h"
-#include "api/session_watch.h"
+#include "api/task_follower.h"
+#include "api/watches.h"
 #include "daemon/base/memory.h"
 #include "storage/origin.h"
-#include "storage/tasks/look.h"
-
-/* Tasks of which news are kept; beyond it, only the newest one is told. */
-#define MOST_TASKS_BYTES 4096u
 
 struct event_stream {
     struct live_body body;
-    struct session_watch watch;
-    uint64_t last;       /* The event that the client has got last; 0: it has none. */
-    uint64_t next;       /* The one of which it has got a part, if it has. */
-    bool has_other_log;  /* What the client has is of another log than this one. */
-    struct buffer tasks; /* Of which there are news: the size of each id, and the id. */
-    bool has_lost_tasks; /* There are other news: tell the newest task. */
+    struct watch watch; /* Its name is the id of the session. */
+    uint64_t namespace_id;
+    uint64_t last;      /* The event that the client has got last; 0: it has none. */
+    uint64_t next;      /* The one of which it has got a part, if it has. */
+    bool has_other_log; /* What the client has is of another log than this one. */
+    struct task_follower tasks;
     struct draft_follower drafts;
     struct buffer user_id; /* Whose session it has to be; empty: anybody's. */
 };
@@ -135,63 +133,6 @@ static enum status write_events(struct event_stream *stream, struct view *view,
     return scan.is_broken ? STATUS_END : status;
 }
 
-/* --- Tasks --- */
-
-static void write_task(struct event_stream *stream, const struct task_row *row)
-{
-    struct buffer frame = BUFFER_EMPTY;
-
-    buffer_append_string(&frame, "event: task\ndata: ");
-    render_task_status(&frame, row);
-    buffer_append_string(&frame, "\n\n");
-    live_body_write(&stream->body, buffer_slice(&frame));
-    buffer_close(&frame);
-}
-
-static bool take_newest(void *data, const struct task_row *row)
-{
-    write_task(data, row);
-    return false;
-}
-
-static enum status write_newest_task(struct event_stream *stream, struct view *view)
-{
-    const struct session_watch *watch = &stream->watch;
-    const struct task_filter filter = {.session_id = session_watch_id(watch), .order = ORDER_DESC};
-    struct buffer position = BUFFER_EMPTY;
-    enum status status =
-        look_tasks(view, watch->namespace_id, &filter, &position, take_newest, stream);
-
-    buffer_close(&position);
-    return status;
-}
-
-static enum status write_tasks(struct event_stream *stream, struct view *view)
-{
-    struct buffer tasks = buffer_take(&stream->tasks);
-    struct slice rest = buffer_slice(&tasks);
-    enum status status = STATUS_OK;
-    struct task_row row;
-
-    if (stream->has_lost_tasks) {
-        stream->has_lost_tasks = false;
-        status = write_newest_task(stream, view);
-    }
-    while (status == STATUS_OK && rest.size > 0 && !live_body_is_full(&stream->body)) {
-        struct slice id = slice_of(rest.data + 1, rest.data[0]);
-
-        rest = slice_from(rest, 1 + id.size);
-        status = look_task(view, stream->watch.namespace_id, id, &row);
-        if (status == STATUS_OK) {
-            write_task(stream, &row);
-        }
-        status = status == STATUS_NOT_FOUND ? STATUS_OK : status;
-    }
-    buffer_append_slice(&stream->tasks, rest);
-    buffer_close(&tasks);
-    return status;
-}
-
 /* --- The body --- */
 
 static bool may_follow(const struct event_stream *stream, const struct session_row *session)
@@ -205,7 +146,7 @@ static enum status write_news(struct live_body *body, struct view *view)
     struct event_stream *stream = CONTAINER_OF(body, struct event_stream, body);
     struct session_row session;
     enum status status =
-        view_session(view, stream->watch.namespace_id, session_watch_id(&stream->watch), &session);
+        view_session(view, stream->namespace_id, watch_name(&stream->watch), &session);
 
     if (status == STATUS_OK && !may_follow(stream, &session)) {
         status = STATUS_NOT_FOUND;
@@ -216,33 +157,35 @@ static enum status write_news(struct live_body *body, struct view *view)
         write_rewind(stream, 0); /* It is gone; the client hears that when it returns. */
     }
     if (status == STATUS_OK && !live_body_is_full(body)) {
-        status =
-            draft_follower_write(&stream->drafts, body, view, stream->watch.namespace_id, &session);
+        status = draft_follower_write(&stream->drafts, body, view, stream->namespace_id, &session);
     }
-    return status == STATUS_OK && !live_body_is_full(body) ? write_tasks(stream, view) : status;
+    if (status == STATUS_OK && !live_body_is_full(body)) {
+        status = task_follower_write(&stream->tasks, body, view, stream->namespace_id, session.id);
+    }
+    return status;
 }
 
 static void close_stream(struct live_body *body)
 {
     struct event_stream *stream = CONTAINER_OF(body, struct event_stream, body);
 
-    session_watch_end(body->thread->watches, &stream->watch);
-    buffer_close(&stream->tasks);
+    watch_end(body->thread->watches, &stream->watch);
+    task_follower_close(&stream->tasks);
     buffer_close(&stream->user_id);
     draft_follower_close(&stream->drafts);
     free(stream);
 }
 
-static void on_news(struct session_watch *watch, enum session_news news, struct slice task)
+static void on_news(struct watch *watch, const struct watch_news *news)
 {
     struct event_stream *stream = CONTAINER_OF(watch, struct event_stream, watch);
 
-    if (news == SESSION_LOST || stream->tasks.size > MOST_TASKS_BYTES) {
-        stream->has_lost_tasks = true;
-        buffer_close(&stream->tasks);
-    } else if (news == SESSION_TASK) {
-        buffer_append_byte(&stream->tasks, (uint8_t)task.size);
-        buffer_append_slice(&stream->tasks, task);
+    if (news->cause == WATCH_LOST || news->cause == WATCH_NO_LEADER) {
+        live_body_end(&stream->body);
+        return;
+    }
+    if (news->cause == WATCH_CHANGE && news->change->resource == RESOURCE_TASK) {
+        task_follower_note(&stream->tasks, news->revision, news->change->name);
     }
     live_body_resume(&stream->body);
 }
@@ -326,9 +269,9 @@ static void answer(struct request *request, struct view *view, struct slice sess
     draft_follower_init(&stream->drafts);
     stream->last = last;
     stream->has_other_log = has_other_log;
-    stream->has_lost_tasks = true;
+    stream->namespace_id = ns.id;
     scope_remember_user(request, &stream->user_id);
-    session_watch_begin(request->thread->watches, &stream->watch, view, ns.id, session_id);
+    watch_begin(request->thread->watches, &stream->watch, view, WATCH_SESSION, ns.id, session_id);
     live_body_respond(&stream->body, request);
 }
 

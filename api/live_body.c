@@ -77,7 +77,7 @@ static enum body_progress read_body(struct body_source *source, size_t size, str
     size_t before = bytes->size;
     enum status status = STATUS_OK;
 
-    if (body->thread->is_draining || body->is_refused) {
+    if (body->thread->is_draining || body->is_ended) {
         buffer_close(&rest);
         return BODY_END; /* A part of a frame counts for nothing. */
     }
@@ -138,14 +138,19 @@ static void on_look(struct deadline *deadline)
     if (access_lasts(body->thread, &body->grant)) {
         look_later(body);
     } else {
-        body->is_refused = true;
-        live_body_resume(body);
+        live_body_end(body);
     }
 }
 
 void live_body_resume(struct live_body *body)
 {
     body_source_resume(&body->source);
+}
+
+void live_body_end(struct live_body *body)
+{
+    body->is_ended = true;
+    live_body_resume(body);
 }
 
 /* --- Beginning --- */

@@ -33,7 +33,7 @@ struct live_body {
     struct deadline alive;
     struct deadline look; /* At the rights, again. */
     struct access_grant grant;
-    bool is_refused;
+    bool is_ended;
     struct buffer rest;   /* Of a frame that did not fit. */
     size_t begun_bytes;   /* Of a frame that is rendered again. */
     struct buffer *bytes; /* The piece that is written now, ... */
@@ -57,6 +57,9 @@ bool live_body_has_begun(const struct live_body *body);
 
 /* There is news: write() is called soon. Not from within write(). */
 void live_body_resume(struct live_body *body);
+
+/* End the body soon, so that the client reconnects. Not from within write(). */
+void live_body_end(struct live_body *body);
 
 /* Answer @request with the body. */
 void live_body_respond(struct live_body *body, struct request *request);

@@ -29,8 +29,8 @@
 #include "api/polls.h"
 #include "api/proxies.h"
 #include "api/reads.h"
-#include "api/session_watch.h"
 #include "api/user_tokens.h"
+#include "api/watches.h"
 #include "api/write.h"
 #include "daemon/base/acceptor.h"
 #include "daemon/base/address.h"
@@ -105,7 +105,7 @@ static void end(struct server_thread *thread)
     thread->phase = ENDING;
     if (thread->api.reads != NULL) {
         polls_free(thread->api.polls);
-        session_watches_free(thread->api.watches);
+        watches_free(thread->api.watches);
         issuer_origins_free(thread->api.issuer_origins);
         user_tokens_destroy(thread->api.user_tokens);
         recent_tokens_close(&thread->api.recent_tokens);
@@ -340,7 +340,7 @@ static enum status add_thread(struct server *server, const struct server_options
         thread->api.reads = reads_new(&thread->api);
         thread->api.writes = writes_new(&thread->api);
         thread->api.polls = polls_new(&thread->api);
-        thread->api.watches = session_watches_new(&thread->api);
+        thread->api.watches = watches_new(&thread->api);
         thread->api.issuer_origins = issuer_origins_new();
     }
     server->metrics[server->n_threads] = thread->api.metrics;

@@ -95,6 +95,15 @@ void subscription_wait(struct subscription *subscription, struct subscriber *sub
     }
 }
 
+void subscription_call_soon(struct subscription *subscription, struct subscriber *subscriber)
+{
+    if (!subscriber->is_waiting) {
+        subscriber->is_waiting = true;
+        queue_push(&subscription->ready, &subscriber->link);
+        post_next_turn(subscription);
+    }
+}
+
 void subscriber_cancel(struct subscriber *subscriber)
 {
     if (subscriber->is_waiting) {

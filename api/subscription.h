@@ -1,5 +1,5 @@
 /* Waiting for the state to change: one subscription per api thread, with any number of subscribers
- * (event streams, change feeds, long polls).
+ * (watches.h, polls.h).
  *
  * The apply thread posts one message to the thread when a newer revision is visible, however many
  * subscribers wait, and no other one before that was delivered. Subscribers are called in the order
@@ -44,6 +44,9 @@ void subscription_init(struct subscription *subscription, struct applier *applie
  * @subscriber is not waiting. */
 void subscription_wait(struct subscription *subscription, struct subscriber *subscriber,
                        uint64_t seen);
+
+/* Call on_change(), once, without waiting for a revision. Does nothing if it is waiting already. */
+void subscription_call_soon(struct subscription *subscription, struct subscriber *subscriber);
 
 /* Does nothing if it is not waiting. on_change() does not run after this. */
 void subscriber_cancel(struct subscriber *subscriber);

@@ -12,6 +12,7 @@
 #include "api/render.h"
 #include "api/render_tasks.h"
 #include "api/task_fields.h"
+#include "api/watches.h"
 #include "api/write.h"
 #include "daemon/base/grammar.h"
 #include "daemon/base/memory.h"
@@ -130,7 +131,8 @@ void task_retry(struct request *request)
 /* A request that waits for the end of its task; it is the request's state. */
 struct awaited {
     struct request *request;
-    struct subscriber subscriber;
+    struct watch watch;
+    struct subscriber subscriber; /* After news: for its turn to look again. */
     struct deadline deadline;
     uint64_t until_ms; /* By the loop's clock. */
 };
@@ -139,6 +141,7 @@ static void get_from(struct request *request, struct view *view);
 
 static void stop_waiting(struct awaited *awaited)
 {
+    watch_end(awaited->request->thread->watches, &awaited->watch);
     subscriber_cancel(&awaited->subscriber);
     deadline_disarm(&awaited->deadline);
     awaited->request->on_gone = NULL;
@@ -161,6 +164,15 @@ static void look_again(struct awaited *awaited)
     reads_view_end(request->thread->reads);
 }
 
+static void on_news(struct watch *watch, const struct watch_news *news)
+{
+    struct awaited *awaited = CONTAINER_OF(watch, struct awaited, watch);
+
+    if (news->cause != WATCH_NO_LEADER) {
+        subscription_call_soon(&awaited->request->thread->subscription, &awaited->subscriber);
+    }
+}
+
 static void on_change(struct subscriber *subscriber)
 {
     look_again(CONTAINER_OF(subscriber, struct awaited, subscriber));
@@ -181,7 +193,8 @@ static void on_gone(struct request *request)
 }
 
 /* False if the time is over, or the server stops. */
-static bool wait_for_end(struct request *request, const struct view *view, uint64_t wait_ms)
+static bool wait_for_end(struct request *request, const struct view *view, uint64_t namespace_id,
+                         struct slice id, uint64_t wait_ms)
 {
     struct api_thread *thread = request->thread;
     struct awaited *awaited = request->state;
@@ -189,6 +202,7 @@ static bool wait_for_end(struct request *request, const struct view *view, uint6
     if (awaited == NULL) {
         awaited = memory_new_zeroed(1, sizeof *awaited);
         awaited->request = request;
+        awaited->watch.on_news = on_news;
         awaited->subscriber.on_change = on_change;
         awaited->deadline.on_due = on_due;
         awaited->until_ms = api_now_ms(thread) + wait_ms;
@@ -200,7 +214,7 @@ static bool wait_for_end(struct request *request, const struct view *view, uint6
     request->is_long_poll = true;
     request->on_gone = on_gone;
     deadlines_arm(&thread->deadlines, &awaited->deadline, awaited->until_ms - api_now_ms(thread));
-    subscription_wait(&thread->subscription, &awaited->subscriber, view->state->revision);
+    watch_begin(thread->watches, &awaited->watch, view, WATCH_TASK, namespace_id, id);
     return true;
 }
 
@@ -219,7 +233,7 @@ static void look_up_task(struct request *request, struct view *view, struct slic
     status = look_task(view, ns.id, id, &row);
     if (status == STATUS_OK && wait_ms > 0 &&
         (row.status == TASK_QUEUED || row.status == TASK_RUNNING) &&
-        wait_for_end(request, view, wait_ms)) {
+        wait_for_end(request, view, ns.id, id, wait_ms)) {
         return;
     }
     if (status == STATUS_OK) {

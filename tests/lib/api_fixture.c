@@ -13,8 +13,8 @@
 #include "api/polls.h"
 #include "api/reads.h"
 #include "api/router.h"
-#include "api/session_watch.h"
 #include "api/user_tokens.h"
+#include "api/watches.h"
 #include "api/write.h"
 #include "daemon/base/check.h"
 #include "daemon/base/memory.h"
@@ -41,7 +41,7 @@ int api_setup(void **state)
     f->thread.reads = reads_new(&f->thread);
     f->thread.writes = writes_new(&f->thread);
     f->thread.polls = polls_new(&f->thread);
-    f->thread.watches = session_watches_new(&f->thread);
+    f->thread.watches = watches_new(&f->thread);
     f->thread.issuer_origins = issuer_origins_new();
     *state = f;
     return 0;
@@ -99,7 +99,7 @@ int api_teardown(void **state)
     mailbox_drain(&f->thread.mailbox);
     CHECK(f->thread.outstanding == 0);
     polls_free(f->thread.polls);
-    session_watches_free(f->thread.watches);
+    watches_free(f->thread.watches);
     issuer_origins_free(f->thread.issuer_origins);
     user_tokens_destroy(f->thread.user_tokens);
     recent_tokens_close(&f->thread.recent_tokens);

@@ -12,8 +12,8 @@
 #include "api/polls.h"
 #include "api/reads.h"
 #include "api/recent_tokens.h"
-#include "api/session_watch.h"
 #include "api/user_tokens.h"
+#include "api/watches.h"
 #include "api/write.h"
 #include "daemon/base/memory.h"
 #include "raft/node.h"
@@ -228,13 +228,13 @@ void polls_free(struct polls *polls)
     (void)polls;
 }
 
-struct session_watches *session_watches_new(struct api_thread *thread)
+struct watches *watches_new(struct api_thread *thread)
 {
     (void)thread;
     return NULL;
 }
 
-void session_watches_free(struct session_watches *watches)
+void watches_free(struct watches *watches)
 {
     (void)watches;
 }
