@@ -33,6 +33,7 @@ libbase_a_SOURCES = \
 	daemon/base/authority_file.c daemon/base/authority_file.h \
 	daemon/base/backoff.c daemon/base/backoff.h \
 	daemon/base/buffer.c daemon/base/buffer.h \
+	daemon/base/calendar.c daemon/base/calendar.h \
 	daemon/base/certificate.c daemon/base/certificate.h \
 	daemon/base/check.c daemon/base/check.h \
 	daemon/base/clock.c daemon/base/clock.h \
@@ -69,7 +70,9 @@ libbase_a_SOURCES = \
 	daemon/base/uuid.c daemon/base/uuid.h \
 	daemon/base/wakeup.c daemon/base/wakeup.h \
 	daemon/base/wire.c daemon/base/wire.h \
-	daemon/base/word_list.c daemon/base/word_list.h
+	daemon/base/word_list.c daemon/base/word_list.h \
+	daemon/base/zone.c daemon/base/zone.h \
+	daemon/base/zone_rule.c daemon/base/zone_rule.h
 
 # --- storage: the state ---------------------------------------------------------------------------
 
@@ -812,8 +815,9 @@ unit_tests = \
 	tests/unit/test_usage \
 	tests/unit/test_user_tokens \
 	tests/unit/test_volume \
+	tests/unit/test_warnings \
 	tests/unit/test_watches \
-	tests/unit/test_warnings
+	tests/unit/test_zone
 
 # Real processes under real faults: tests/cluster/README.md.
 cluster_tests = \
@@ -1051,7 +1055,8 @@ tests_unit_test_image_import_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=mdb_put,--wrap=mdb_cursor_open,--wrap=mdb_cursor_put
 tests_unit_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
 tests_unit_test_drafts_api_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=draft_was_appended
-tests_unit_test_schedule_times_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=localtime_r
+tests_unit_test_schedule_times_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open
+tests_unit_test_zone_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open
 tests_unit_test_task_growth_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=memtable_get,--wrap=memtable_next,--wrap=memtable_put \
 	-Wl,--wrap=memtable_seek,--wrap=mdb_cursor_get,--wrap=mdb_get
@@ -1160,7 +1165,8 @@ fuzz_targets = \
 	tests/fuzz/fuzz_pointers \
 	tests/fuzz/fuzz_postgres_url \
 	tests/fuzz/fuzz_s3 \
-	tests/fuzz/fuzz_segments
+	tests/fuzz/fuzz_segments \
+	tests/fuzz/fuzz_zone
 EXTRA_PROGRAMS += $(fuzz_targets)
 CLEANFILES += $(fuzz_targets)
 EXTRA_DIST += tests/fuzz/credentials.dict tests/fuzz/input.dict tests/fuzz/jwt.dict tests/fuzz/jwt_keys.dict \

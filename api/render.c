@@ -4,10 +4,9 @@
 #include "api/render_issuers.h"
 #include "api/render_tasks.h"
 #include "api/render_tokens.h"
+#include "daemon/base/calendar.h"
 #include "storage/document.h"
 #include "storage/erasure.h"
-
-#define MS_PER_DAY 86400000u
 
 static void render_literal(struct buffer *text, const char *literal)
 {
@@ -27,44 +26,23 @@ static void put_digits(char *at, unsigned digits, unsigned value)
     }
 }
 
-/* Year, month and day of a day counted from 1970-01-01 in the Gregorian calendar. Years are taken
- * to begin in March, so that the leap day is the last day of one; 719468 days lie between
- * 0000-03-01 and 1970-01-01. */
-static void civil_date(uint64_t day, unsigned *year, unsigned *month, unsigned *day_of_month)
-{
-    uint64_t shifted = day + 719468;
-    unsigned era = (unsigned)(shifted / 146097);
-    unsigned of_era = (unsigned)(shifted % 146097);
-    unsigned of_400 = (of_era - of_era / 1460 + of_era / 36524 - of_era / 146096) / 365;
-    unsigned of_year = of_era - (365 * of_400 + of_400 / 4 - of_400 / 100);
-    unsigned march_month = (5 * of_year + 2) / 153;
-
-    *day_of_month = of_year - (153 * march_month + 2) / 5 + 1;
-    *month = march_month < 10 ? march_month + 3 : march_month - 9;
-    *year = era * 400 + of_400 + (*month <= 2 ? 1 : 0);
-}
-
 /* 9999-12-31T23:59:59.999Z is the last moment that RFC 3339 can say. */
 #define LAST_TIME_MS 253402300799999u
 
 void render_time(struct buffer *text, uint64_t time_ms)
 {
     char out[] = "0000-00-00T00:00:00.000Z";
-    unsigned year;
-    unsigned month;
-    unsigned day;
-    unsigned of_day;
+    struct calendar_time time;
 
     time_ms = time_ms > LAST_TIME_MS ? LAST_TIME_MS : time_ms;
-    of_day = (unsigned)(time_ms % MS_PER_DAY);
-    civil_date(time_ms / MS_PER_DAY, &year, &month, &day);
-    put_digits(out, 4, year);
-    put_digits(out + 5, 2, month);
-    put_digits(out + 8, 2, day);
-    put_digits(out + 11, 2, of_day / 3600000);
-    put_digits(out + 14, 2, of_day / 60000 % 60);
-    put_digits(out + 17, 2, of_day / 1000 % 60);
-    put_digits(out + 20, 3, of_day % 1000);
+    time = calendar_split((int64_t)(time_ms / 1000));
+    put_digits(out, 4, (unsigned)time.year);
+    put_digits(out + 5, 2, time.month);
+    put_digits(out + 8, 2, time.day);
+    put_digits(out + 11, 2, time.hour);
+    put_digits(out + 14, 2, time.minute);
+    put_digits(out + 17, 2, time.second);
+    put_digits(out + 20, 3, (unsigned)(time_ms % 1000));
     buffer_append(text, out, sizeof(out) - 1);
 }
 

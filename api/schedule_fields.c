@@ -39,11 +39,8 @@ static enum status take_timing(const struct place *place, struct schedule_operat
         schedule->time_zone = slice_of_string("UTC");
     }
     if (status == STATUS_OK && schedule->time_zone.size > 0 &&
-        !cron_knows_zone(schedule->time_zone)) {
-        return place_refuse(
-            place, "time_zone",
-            "this node does not know the time zone; names are like Europe/Berlin, and "
-            "come with the package tzdata");
+        cron_check_zone(schedule->time_zone, &error) != STATUS_OK) {
+        return place_refuse(place, "time_zone", error.text);
     }
     return status;
 }

@@ -1,18 +1,12 @@
-/* Local times come from the C library, which knows one time zone per process: the variable TZ. It
- * is changed here and nowhere else, under a mutex, and no other part of the program asks for a
- * local time. Only "which local time is it at this moment" is asked; the way back is computed here,
- * as mktime() leaves open what it makes of a time that the clocks skip or repeat. */
+/* A time zone tells which local time it is at a moment. The way back is computed here, with the
+ * rules of cron.h for times that the clocks skip or repeat. */
 #include "daemon/base/cron.h"
 
-#include <pthread.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/stat.h>
-#include <time.h>
 
-#include "daemon/base/check.h"
+#include "daemon/base/calendar.h"
+#include "daemon/base/zone.h"
 
 #define MINUTE 60
 #define HOUR   3600
@@ -20,8 +14,6 @@
 
 /* February 29 that has to be a certain weekday can be 40 years away. */
 #define HORIZON (41ll * 366 * DAY)
-
-#define ZONES "/usr/share/zoneinfo/"
 
 /* --- Reading a field --- */
 
@@ -230,99 +222,61 @@ enum status cron_parse(struct slice text, struct cron *cron, struct error *error
 
 /* --- Time zones --- */
 
-#define MAX_ZONE 64
+/* The zones below this prefix are those of the same names, for clocks that count leap seconds. */
+#define LEAP_SECONDS "right/"
 
-/* Letters, digits and _ + - in parts with a slash between them: nothing that leads elsewhere. */
-static bool is_zone_name(struct slice zone)
+/* The file is read for each question, so that an update of tzdata counts at once. */
+static enum status open_zone(struct slice name, struct zone *zone)
 {
-    bool follows_slash = true;
-
-    for (size_t i = 0; i < zone.size; i++) {
-        uint8_t c = zone.data[i];
-        bool is_slash = c == '/';
-        bool is_good = (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ||
-                       c == '_' || c == '+' || c == '-' || is_slash;
-
-        if (!is_good || (is_slash && follows_slash)) {
-            return false;
-        }
-        follows_slash = is_slash;
+    /* Stored schedules may have such a name. The cluster time does not count leap seconds. */
+    if (slice_starts_with(name, slice_of_string(LEAP_SECONDS))) {
+        name = slice_from(name, strlen(LEAP_SECONDS));
     }
-    return !follows_slash && zone.size <= MAX_ZONE;
+    return zone_open(ZONE_DIRECTORY, name, zone);
 }
 
-static bool is_utc(struct slice zone)
+enum status cron_check_zone(struct slice name, struct error *error)
 {
-    return slice_equals_string(zone, "UTC");
-}
+    struct zone zone;
 
-bool cron_knows_zone(struct slice zone)
-{
-    char path[sizeof ZONES + MAX_ZONE];
-    struct stat found;
-
-    if (is_utc(zone)) {
-        return true;
+    if (slice_starts_with(name, slice_of_string(LEAP_SECONDS))) {
+        return error_set(error, STATUS_INVALID,
+                         "time zones that count leap seconds are not supported; leave out "
+                         "\"" LEAP_SECONDS "\"");
     }
-    if (!is_zone_name(zone)) {
-        return false;
+    if (slice_equals_string(name, "localtime") || slice_equals_string(name, "posixrules")) {
+        return error_set(error, STATUS_INVALID,
+                         "this time zone can differ from node to node; use a name like "
+                         "Europe/Berlin");
     }
-    (void)snprintf(path, sizeof path, "%s%.*s", ZONES, (int)zone.size, (const char *)zone.data);
-    return stat(path, &found) == 0 && S_ISREG(found.st_mode);
-}
-
-static pthread_mutex_t zone_mutex = PTHREAD_MUTEX_INITIALIZER;
-
-/* The process is in @zone until leave_zone(). */
-static void enter_zone(struct slice zone)
-{
-    static char
-        variable[sizeof "TZ=:" ZONES + MAX_ZONE]; /* It is the environment's from then on. */
-    bool is_new;
-
-    CHECK(pthread_mutex_lock(&zone_mutex) == 0);
-    is_new = variable[0] == '\0';
-    (void)snprintf(variable, sizeof variable, "TZ=:%s%.*s", ZONES, (int)zone.size,
-                   (const char *)zone.data);
-    if (is_new) {
-        CHECK(putenv(variable) == 0);
+    if (open_zone(name, &zone) != STATUS_OK) {
+        return error_set(error, STATUS_INVALID,
+                         "this node does not know the time zone; names are like Europe/Berlin, and "
+                         "come with the package tzdata");
     }
-    tzset();
-}
-
-static void leave_zone(void)
-{
-    CHECK(pthread_mutex_unlock(&zone_mutex) == 0);
-}
-
-/* Seconds that local time is ahead of UTC at @time. */
-static int64_t offset_at(int64_t time)
-{
-    time_t moment = (time_t)time;
-    struct tm parts;
-
-    return localtime_r(&moment, &parts) == NULL ? 0 : parts.tm_gmtoff;
+    zone_close(&zone);
+    return STATUS_OK;
 }
 
 /* When the clocks show @local, which is counted as if it were UTC. The first time of a repeated
  * one, and the end of the jump for one that is skipped. */
-static int64_t moment_of(int64_t local)
+static int64_t moment_of(const struct zone *zone, int64_t local)
 {
-    int64_t before = offset_at(local - DAY);
-    int64_t after = offset_at(local + DAY);
+    int64_t before = zone_offset(zone, local - DAY);
+    int64_t after = zone_offset(zone, local + DAY);
     int64_t low = local - after;
     int64_t high = local - before;
 
-    if (offset_at(high) == before) {
+    if (zone_offset(zone, high) == before) {
         return high;
     }
-    if (offset_at(low) == after) {
+    if (zone_offset(zone, low) == after) {
         return low;
     }
     while (high - low > 1) {
         int64_t middle = low + (high - low) / 2;
 
-        if (offset_at(middle) == before) {
+        if (zone_offset(zone, middle) == before) {
             low = middle;
         } else {
             high = middle;
@@ -333,12 +287,12 @@ static int64_t moment_of(int64_t local)
 
 /* --- The next time --- */
 
-static bool fits_day(const struct cron *cron, const struct tm *parts)
+static bool fits_day(const struct cron *cron, const struct calendar_time *parts)
 {
-    bool day = (cron->days >> parts->tm_mday & 1) != 0;
-    bool weekday = (cron->weekdays >> parts->tm_wday & 1) != 0;
+    bool day = (cron->days >> parts->day & 1) != 0;
+    bool weekday = (cron->weekdays >> parts->weekday & 1) != 0;
 
-    if ((cron->months >> (parts->tm_mon + 1) & 1) == 0) {
+    if ((cron->months >> parts->month & 1) == 0) {
         return false;
     }
     return cron->has_days && cron->has_weekdays ? day || weekday : day && weekday;
@@ -347,23 +301,21 @@ static bool fits_day(const struct cron *cron, const struct tm *parts)
 /* How many seconds after @local, a whole minute, it is worth to look again; 0: it fits. */
 static int64_t misses_by(const struct cron *cron, int64_t local)
 {
-    time_t moment = (time_t)local;
-    struct tm parts;
+    struct calendar_time parts = calendar_split(local);
 
-    CHECK(gmtime_r(&moment, &parts) != NULL);
     if (!fits_day(cron, &parts)) {
-        return DAY - (parts.tm_hour * HOUR + parts.tm_min * MINUTE);
+        return DAY - (parts.hour * HOUR + parts.minute * MINUTE);
     }
-    if ((cron->hours >> parts.tm_hour & 1) == 0) {
-        return HOUR - parts.tm_min * MINUTE;
+    if ((cron->hours >> parts.hour & 1) == 0) {
+        return HOUR - parts.minute * MINUTE;
     }
-    return (cron->minutes >> parts.tm_min & 1) == 0 ? MINUTE : 0;
+    return (cron->minutes >> parts.minute & 1) == 0 ? MINUTE : 0;
 }
 
 /* By the clock on the wall. */
-static int64_t next_by_clock(const struct cron *cron, int64_t after)
+static int64_t next_by_clock(const struct cron *cron, const struct zone *zone, int64_t after)
 {
-    int64_t local = after + offset_at(after);
+    int64_t local = after + zone_offset(zone, after);
     int64_t end = local + HORIZON;
 
     local -= local % MINUTE;
@@ -371,7 +323,7 @@ static int64_t next_by_clock(const struct cron *cron, int64_t after)
         int64_t missed = misses_by(cron, local);
 
         if (missed == 0) {
-            int64_t moment = moment_of(local);
+            int64_t moment = moment_of(zone, local);
 
             if (moment > after) {
                 return moment;
@@ -384,13 +336,13 @@ static int64_t next_by_clock(const struct cron *cron, int64_t after)
 }
 
 /* By the time that passes: what the clocks show twice comes twice. */
-static int64_t next_by_hours(const struct cron *cron, int64_t after)
+static int64_t next_by_hours(const struct cron *cron, const struct zone *zone, int64_t after)
 {
     int64_t moment = after - after % MINUTE + MINUTE;
     int64_t end = moment + HORIZON;
 
     while (moment < end) {
-        int64_t missed = misses_by(cron, moment + offset_at(moment));
+        int64_t missed = misses_by(cron, moment + zone_offset(zone, moment));
 
         if (missed == 0) {
             return moment;
@@ -401,54 +353,57 @@ static int64_t next_by_hours(const struct cron *cron, int64_t after)
     return 0;
 }
 
-enum status cron_next(const struct cron *cron, struct slice zone, uint64_t after_ms,
-                      uint64_t *next_ms)
+static enum status next_in(const struct cron *cron, const struct zone *zone, uint64_t after_ms,
+                           uint64_t *next_ms)
 {
     int64_t after = (int64_t)(after_ms / 1000);
-    int64_t next;
+    int64_t next =
+        cron->is_hourly ? next_by_hours(cron, zone, after) : next_by_clock(cron, zone, after);
+
+    *next_ms = (uint64_t)next * 1000;
+    return next == 0 ? STATUS_END : STATUS_OK;
+}
+
+enum status cron_next(const struct cron *cron, struct slice zone_name, uint64_t after_ms,
+                      uint64_t *next_ms)
+{
+    struct zone zone;
+    enum status status;
 
     if (cron->every_ms != 0) {
         *next_ms = after_ms + cron->every_ms;
         return STATUS_OK;
     }
-    if (!cron_knows_zone(zone)) {
-        return STATUS_NOT_FOUND;
+    status = open_zone(zone_name, &zone);
+    if (status == STATUS_OK) {
+        status = next_in(cron, &zone, after_ms, next_ms);
+        zone_close(&zone);
     }
-    enter_zone(zone);
-    next = cron->is_hourly ? next_by_hours(cron, after) : next_by_clock(cron, after);
-    leave_zone();
-    *next_ms = (uint64_t)next * 1000;
-    return next == 0 ? STATUS_END : STATUS_OK;
+    return status;
 }
 
 /* The time after @time_ms, which is done. If that is none by the files of this machine, another one
  * found it by other clock changes, and the same local time may come here within an hour. */
-static enum status next_behind(const struct cron *cron, struct slice zone, uint64_t time_ms,
+static enum status next_behind(const struct cron *cron, const struct zone *zone, uint64_t time_ms,
                                uint64_t *next_ms)
 {
     uint64_t own_ms;
-    enum status status = cron_next(cron, zone, time_ms - 1000, &own_ms);
+    enum status status = next_in(cron, zone, time_ms - 1000, &own_ms);
 
     if (status != STATUS_OK) {
         return status;
     }
-    return cron_next(cron, zone,
-                     own_ms == time_ms || cron->is_hourly ? time_ms : time_ms + HOUR * 1000,
-                     next_ms);
+    return next_in(cron, zone,
+                   own_ms == time_ms || cron->is_hourly ? time_ms : time_ms + HOUR * 1000, next_ms);
 }
 
-enum status cron_catch_up(const struct cron *cron, struct slice zone, uint64_t due_ms,
-                          uint64_t now_ms, uint64_t *run_ms, uint64_t *next_ms)
+static enum status catch_up_in(const struct cron *cron, const struct zone *zone, uint64_t due_ms,
+                               uint64_t now_ms, uint64_t *run_ms, uint64_t *next_ms)
 {
     static const uint64_t spans[] = {HOUR, DAY, 32 * DAY, 366 * DAY};
     enum status status = STATUS_OK;
 
     *run_ms = due_ms;
-    if (cron->every_ms != 0) {
-        *run_ms += (now_ms - due_ms) / cron->every_ms * cron->every_ms;
-        *next_ms = *run_ms + cron->every_ms;
-        return STATUS_OK;
-    }
     /* Look back as far as one of them has come, so that few are counted after years. */
     for (size_t i = 0; i < sizeof spans / sizeof *spans && *run_ms == due_ms; i++) {
         uint64_t from_ms = now_ms - spans[i] * 1000;
@@ -457,7 +412,7 @@ enum status cron_catch_up(const struct cron *cron, struct slice zone, uint64_t d
         if (from_ms <= due_ms || from_ms > now_ms) {
             break;
         }
-        status = cron_next(cron, zone, from_ms, &found_ms);
+        status = next_in(cron, zone, from_ms, &found_ms);
         if (status == STATUS_OK && found_ms <= now_ms) {
             *run_ms = found_ms;
         }
@@ -466,6 +421,25 @@ enum status cron_catch_up(const struct cron *cron, struct slice zone, uint64_t d
     while (status == STATUS_OK && *next_ms <= now_ms) {
         *run_ms = *next_ms;
         status = next_behind(cron, zone, *run_ms, next_ms);
+    }
+    return status;
+}
+
+enum status cron_catch_up(const struct cron *cron, struct slice zone_name, uint64_t due_ms,
+                          uint64_t now_ms, uint64_t *run_ms, uint64_t *next_ms)
+{
+    struct zone zone;
+    enum status status;
+
+    if (cron->every_ms != 0) {
+        *run_ms = due_ms + (now_ms - due_ms) / cron->every_ms * cron->every_ms;
+        *next_ms = *run_ms + cron->every_ms;
+        return STATUS_OK;
+    }
+    status = open_zone(zone_name, &zone);
+    if (status == STATUS_OK) {
+        status = catch_up_in(cron, &zone, due_ms, now_ms, run_ms, next_ms);
+        zone_close(&zone);
     }
     return status;
 }

@@ -27,17 +27,18 @@ struct cron {
 /* STATUS_INVALID: @error says what is wrong. */
 MUST_USE enum status cron_parse(struct slice text, struct cron *cron, struct error *error);
 
-/* Does this machine know the time zone, like Europe/Berlin? */
-bool cron_knows_zone(struct slice zone);
+/* May a new schedule have this time zone, like Europe/Berlin? STATUS_INVALID: @error says why not.
+ * The functions below also work with the zones that only stored schedules can have. */
+MUST_USE enum status cron_check_zone(struct slice name, struct error *error);
 
 /* The first time after @after_ms. STATUS_END: there is none for years; STATUS_NOT_FOUND: the time
  * zone is unknown here. */
-MUST_USE enum status cron_next(const struct cron *cron, struct slice zone, uint64_t after_ms,
+MUST_USE enum status cron_next(const struct cron *cron, struct slice zone_name, uint64_t after_ms,
                                uint64_t *next_ms);
 
 /* What is to be done at @now_ms about something that was to happen at @due_ms: the last time that
  * has come (*run_ms), and the next one. Statuses as above. */
-MUST_USE enum status cron_catch_up(const struct cron *cron, struct slice zone, uint64_t due_ms,
+MUST_USE enum status cron_catch_up(const struct cron *cron, struct slice zone_name, uint64_t due_ms,
                                    uint64_t now_ms, uint64_t *run_ms, uint64_t *next_ms);
 
 #endif

@@ -1,8 +1,8 @@
 #include "storage/tasks/schedule.h"
 
-#include <stdio.h>
-#include <time.h>
+#include <inttypes.h>
 
+#include "daemon/base/calendar.h"
 #include "storage/keys.h"
 #include "storage/tasks/life.h"
 
@@ -204,20 +204,17 @@ enum status schedule_abandon(struct execution *execution, uint64_t namespace_id,
 static enum status create_task(struct execution *execution, const struct schedule_row *row,
                                uint64_t run_ms)
 {
-    time_t seconds = (time_t)(run_ms / 1000);
+    struct calendar_time time = calendar_split((int64_t)(run_ms / 1000));
     struct buffer id = BUFFER_EMPTY;
     struct new_task task;
-    struct tm parts;
-    char text[32];
-    size_t size;
     enum status status = new_task_decode(row->task, &task);
 
     if (status != STATUS_OK) {
         return status;
     }
-    size = strftime(text, sizeof text, "@%Y-%m-%dT%H:%M:%SZ", gmtime_r(&seconds, &parts));
     buffer_append_slice(&id, row->id);
-    buffer_append(&id, text, size);
+    buffer_append_format(&id, "@%" PRId64 "-%02u-%02uT%02u:%02u:%02uZ", time.year, time.month,
+                         time.day, time.hour, time.minute, time.second);
     task.id = buffer_slice(&id);
     status = life_create(execution, &task);
     buffer_close(&id);

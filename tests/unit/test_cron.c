@@ -149,7 +149,8 @@ static void what_is_no_schedule_is_refused(void **state)
                                         "/etc/passwd",
                                         "Europe//Berlin",
                                         "Europe/Berlin\n",
-                                        "EST;"};
+                                        "EST;",
+                                        "leapseconds"};
     struct error error;
     struct cron cron;
     uint64_t next_ms;
@@ -163,7 +164,7 @@ static void what_is_no_schedule_is_refused(void **state)
     cron = parse("0 0 31 2 *");
     assert_int_equal(cron_next(&cron, slice_of_string("UTC"), 0, &next_ms), STATUS_END);
     for (size_t i = 0; i < sizeof zones / sizeof *zones; i++) {
-        assert_false(cron_knows_zone(slice_of_string(zones[i])));
+        assert_int_equal(cron_check_zone(slice_of_string(zones[i]), NULL), STATUS_INVALID);
     }
     assert_int_equal(cron_next(&cron, slice_of_string("Mars"), 0, &next_ms), STATUS_NOT_FOUND);
 }

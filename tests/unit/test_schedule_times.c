@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "daemon/base/zone.h"
 #include "raft/timekeeper.h"
 #include "storage/tasks/look.h"
 #include "tests/lib/state.h"
@@ -31,18 +32,11 @@ struct nodes {
 /* The files of time zones on this node are old: they know of no summer time. */
 static bool has_old_zones;
 
-struct tm *__real_localtime_r(const time_t *moment, struct tm *parts);
-struct tm *__wrap_localtime_r(const time_t *moment, struct tm *parts);
-struct tm *__wrap_localtime_r(const time_t *moment, struct tm *parts)
+enum status __real_zone_open(const char *directory, struct slice name, struct zone *zone);
+enum status __wrap_zone_open(const char *directory, struct slice name, struct zone *zone);
+enum status __wrap_zone_open(const char *directory, struct slice name, struct zone *zone)
 {
-    time_t winter = *moment + 3600;
-
-    if (!has_old_zones) {
-        return __real_localtime_r(moment, parts);
-    }
-    (void)gmtime_r(&winter, parts);
-    parts->tm_gmtoff = 3600;
-    return parts;
+    return __real_zone_open(directory, has_old_zones ? slice_of_string("Etc/GMT-1") : name, zone);
 }
 
 /* --- Nodes --- */
@@ -298,6 +292,20 @@ static void each_day_has_one_task_though_nodes_know_other_clock_changes(void **s
     expect_equal_states(nodes);
 }
 
+/* With such a zone in TZ, the C library's times in UTC are 27 s early. */
+static void ids_of_tasks_do_not_count_leap_seconds(void **state)
+{
+    struct nodes *nodes = *state;
+
+    assert_int_equal(setenv("TZ", "right/UTC", 1), 0);
+    tzset();
+    put(nodes, "0 9 * * *", "right/Europe/Berlin");
+    pass(nodes, HOUR_MS);
+    pass(nodes, 12 * HOUR_MS);
+    assert_int_equal(unsetenv("TZ"), 0);
+    expect_times(nodes, "2023-11-15T08:00:00Z ");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -307,6 +315,7 @@ int main(void)
         TEST(a_leader_that_dies_at_its_time_leaves_one_task),
         TEST(after_two_weeks_off_the_last_time_is_made_up),
         TEST(each_day_has_one_task_though_nodes_know_other_clock_changes),
+        TEST(ids_of_tasks_do_not_count_leap_seconds),
     };
 
     return cmocka_run_group_tests_name("schedule_times", tests, NULL, NULL);
