@@ -182,6 +182,7 @@ libstorage_a_SOURCES = \
 	storage/operation_codec.c storage/operation_codec.h \
 	storage/outline.c storage/outline.h \
 	storage/paced_writes.c storage/paced_writes.h \
+	storage/patch.c storage/patch.h \
 	storage/preconditions.c storage/preconditions.h \
 	storage/origin.c storage/origin.h \
 	storage/quota.c storage/quota.h \
@@ -585,6 +586,7 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/task_fixture.c tests/lib/task_fixture.h \
 	tests/lib/state_work.c tests/lib/state_work.h \
 	tests/lib/stub_server.c tests/lib/stub_server.h \
+	tests/lib/tree_merge.c tests/lib/tree_merge.h \
 	tests/lib/two_addresses.c tests/lib/two_addresses.h \
 	tests/lib/under_load.c tests/lib/under_load.h \
 	tests/lib/users_fixture.c tests/lib/users_fixture.h \
@@ -1160,6 +1162,7 @@ fuzz_targets = \
 	tests/fuzz/fuzz_jsontext \
 	tests/fuzz/fuzz_jwt \
 	tests/fuzz/fuzz_jwt_keys \
+	tests/fuzz/fuzz_merge \
 	tests/fuzz/fuzz_messages \
 	tests/fuzz/fuzz_options \
 	tests/fuzz/fuzz_pointers \
@@ -1170,7 +1173,7 @@ fuzz_targets = \
 EXTRA_PROGRAMS += $(fuzz_targets)
 CLEANFILES += $(fuzz_targets)
 EXTRA_DIST += tests/fuzz/credentials.dict tests/fuzz/input.dict tests/fuzz/jwt.dict tests/fuzz/jwt_keys.dict \
-	tests/fuzz/options.dict tests/fuzz/postgres_url.dict tests/fuzz/run tests/fuzz/s3.dict
+	tests/fuzz/merge.dict tests/fuzz/options.dict tests/fuzz/postgres_url.dict tests/fuzz/run tests/fuzz/s3.dict
 tests_fuzz_fuzz_client_tls_SOURCES = \
 	tests/fuzz/fuzz_client_tls.c tests/lib/test_authority.c tests/lib/test_authority.h
 tests_fuzz_fuzz_input_SOURCES = tests/fuzz/fuzz_input.c $(FAKE_NODE)

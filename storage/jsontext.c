@@ -1,7 +1,6 @@
 #include "storage/jsontext.h"
 
 #include <endian.h>
-#include <stdlib.h>
 
 #include <xxhash.h>
 
@@ -226,7 +225,7 @@ static const char *why_no_value(const struct jsontext *reader)
 
 /* --- Names --- */
 
-#define FEW_NAMES 16 /* Quicker to compare each with each than to sort. */
+#define FEW_NAMES 32 /* Quicker to compare each with each than to sort. */
 
 static void note_name(struct jsontext *reader, struct slice name)
 {
@@ -238,23 +237,10 @@ static void note_name(struct jsontext *reader, struct slice name)
     buffer_close(&decoded);
 }
 
-static int compare_hashes(const void *a, const void *b)
+static bool has_twins_among_few(const uint64_t *hashes, size_t n)
 {
-    uint64_t left = *(const uint64_t *)a;
-    uint64_t right = *(const uint64_t *)b;
-
-    return left < right ? -1 : left > right;
-}
-
-static bool has_twins(uint64_t *hashes, size_t n)
-{
-    bool is_sorted = n > FEW_NAMES;
-
-    if (is_sorted) {
-        qsort(hashes, n, sizeof *hashes, compare_hashes);
-    }
     for (size_t i = 1; i < n; i++) {
-        for (size_t k = is_sorted ? i - 1 : 0; k < i; k++) {
+        for (size_t k = 0; k < i; k++) {
             if (hashes[i] == hashes[k]) {
                 return true;
             }
@@ -263,12 +249,54 @@ static bool has_twins(uint64_t *hashes, size_t n)
     return false;
 }
 
+/* Deals @hashes, whose lowest @shift bits are equal, into @spare by their next byte, and goes on
+ * with each pile. So the time is linear, whichever names a client chooses. */
+static bool has_twins(uint64_t *hashes, uint64_t *spare, size_t n, unsigned shift)
+{
+    size_t places[UINT8_MAX + 2] = {0};
+    size_t first = 0;
+
+    if (shift == 64) {
+        return true;
+    }
+    for (size_t i = 0; i < n; i++) {
+        places[(uint8_t)(hashes[i] >> shift) + 1]++;
+    }
+    for (size_t pile = 1; pile <= UINT8_MAX; pile++) {
+        places[pile] += places[pile - 1];
+    }
+    for (size_t i = 0; i < n; i++) {
+        spare[places[(uint8_t)(hashes[i] >> shift)]++] = hashes[i];
+    }
+    for (size_t pile = 0; pile <= UINT8_MAX; first = places[pile++]) {
+        size_t size = places[pile] - first;
+
+        if (size <= FEW_NAMES ? has_twins_among_few(spare + first, size)
+                              : has_twins(spare + first, hashes + first, size, shift + 8)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Are two of the @n hashes from the byte @first of @names on equal? */
+static bool has_name_twice(struct buffer *names, size_t first, size_t n)
+{
+    uint64_t *spare;
+
+    if (n <= FEW_NAMES) {
+        return has_twins_among_few((uint64_t *)(void *)(names->data + first), n);
+    }
+    spare = (uint64_t *)(void *)buffer_reserve(names, n * sizeof *spare);
+    return has_twins(spare - n, spare, n, 0);
+}
+
 /* An object ends: forget its names. */
 static void check_names(struct jsontext *reader, size_t first)
 {
     size_t n = (reader->names.size - first) / sizeof(uint64_t);
 
-    if (n > 1 && has_twins((uint64_t *)(void *)(reader->names.data + first), n)) {
+    if (n > 1 && has_name_twice(&reader->names, first, n)) {
         refuse(reader, reader->at, "the object that ends here has a name twice");
     }
     reader->names.size = first;

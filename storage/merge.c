@@ -1,125 +1,134 @@
 #include "storage/merge.h"
 
-#include "daemon/base/check.h"
 #include "storage/document.h"
 #include "storage/feature.h"
 #include "storage/jsontext.h"
 #include "storage/outline.h"
+#include "storage/patch.h"
 
-/* The memory for what is rewritten while a document is read. */
-struct scratch {
-    struct buffer name;
-    struct buffer text;
+/* --- Text into text --- */
+
+/* The target is read once, and the result is written meanwhile. Members keep their place, and new
+ * ones follow in the order of the patch. */
+struct merger {
+    struct jsontext target;
+    struct patch patch;
+    struct buffer scratch;
+    struct buffer *merged;
 };
 
-/* What a merge looks into: objects, and which values are null. All else is a string that holds its
- * text. NULL: refused. */
-static json_t *read_tree(struct jsontext *reader, struct scratch *scratch)
+/* Begin a member of the object whose members begin at @start. */
+static void write_name(struct buffer *merged, size_t start, struct slice name)
 {
-    uint8_t first = jsontext_peek(reader);
+    if (merged->size > start) {
+        buffer_append_byte(merged, ',');
+    }
+    document_write_string(name, merged);
+    buffer_append_byte(merged, ':');
+}
+
+static void write_new(struct patch_member *change, struct buffer *merged);
+
+/* End an object with the members of @change that the target did not have. */
+static void end_object(struct patch_member *change, size_t start, struct buffer *merged)
+{
+    for (struct patch_member *member = change + 1; member < patch_after(change);
+         member = patch_after(member)) {
+        if (!member->is_merged && !patch_is_null(member)) {
+            write_name(merged, start, member->name);
+            write_new(member, merged);
+        }
+    }
+    buffer_append_byte(merged, '}');
+}
+
+/* @change, where the target has nothing to merge it with. */
+static void write_new(struct patch_member *change, struct buffer *merged)
+{
+    if (patch_is_object(change)) {
+        buffer_append_byte(merged, '{');
+        end_object(change, merged->size, merged);
+    } else {
+        buffer_append_slice(merged, change->value);
+    }
+}
+
+/* The next value of the target, changed by @change. Calls itself for what is inside, and
+ * jsontext_enter() limits how deep. */
+static void merge_value(struct merger *merger, struct patch_member *change)
+{
+    struct jsontext *target = &merger->target;
     struct jsontext_inside inside;
     struct slice name;
-    struct slice text;
-    json_t *object;
+    size_t start;
 
-    if (first != '{') {
-        text = jsontext_take(reader, &scratch->text);
-        if (text.size == 0) {
-            return NULL;
-        }
-        return first == 'n' ? json_null()
-                            : json_stringn_nocheck((const char *)text.data, text.size);
-    }
-    object = json_object();
-    inside = jsontext_enter(reader);
-    while (jsontext_next(reader, &inside, &name)) {
-        json_t *value = read_tree(reader, scratch);
-        struct slice key = jsontext_decode(name, &scratch->name);
-
-        /* Without a value, the reader has refused it and ends the loop. */
-        if (value != NULL) {
-            CHECK(json_object_setn_new_nocheck(object, (const char *)key.data, key.size, value) ==
-                  0);
-        }
-    }
-    return object;
-}
-
-static enum status read_document(struct slice text, json_t **tree)
-{
-    struct scratch scratch = {0};
-    struct jsontext reader;
-    enum status status;
-
-    jsontext_begin(&reader, text);
-    *tree = read_tree(&reader, &scratch);
-    status = jsontext_finish(&reader, NULL);
-    buffer_close(&scratch.name);
-    buffer_close(&scratch.text);
-    if (status != STATUS_OK) {
-        json_decref(*tree);
-    }
-    return status;
-}
-
-static void write_tree(const json_t *tree, struct buffer *text)
-{
-    json_t *walked = (json_t *)tree; /* Walking does not change it. */
-    const char *lead = "{";
-
-    if (!json_is_object(tree)) {
-        if (json_is_null(tree)) {
-            buffer_append_string(text, "null");
-        } else {
-            buffer_append(text, json_string_value(tree), json_string_length(tree));
-        }
+    if (!patch_is_object(change) || jsontext_peek(target) != '{') {
+        (void)jsontext_skip(target); /* It is replaced. */
+        write_new(change, merger->merged);
         return;
     }
-    for (void *iter = json_object_iter(walked); iter != NULL;
-         iter = json_object_iter_next(walked, iter)) {
-        buffer_append_string(text, lead);
-        lead = ",";
-        document_write_string(slice_of(json_object_iter_key(iter), json_object_iter_key_len(iter)),
-                              text);
-        buffer_append_byte(text, ':');
-        write_tree(json_object_iter_value(iter), text);
+    buffer_append_byte(merger->merged, '{');
+    start = merger->merged->size;
+    inside = jsontext_enter(target);
+    while (jsontext_next(target, &inside, &name)) {
+        struct slice key = jsontext_decode(name, &merger->scratch);
+        struct patch_member *member = patch_find(&merger->patch, change, key);
+
+        if (member == NULL) {
+            write_name(merger->merged, start, key);
+            buffer_append_slice(merger->merged, jsontext_take(target, &merger->scratch));
+        } else if (member->is_merged || patch_is_null(member)) {
+            /* It is removed; or the target has the name twice, and will be refused. */
+            (void)jsontext_skip(target);
+        } else {
+            member->is_merged = true;
+            write_name(merger->merged, start, key);
+            merge_value(merger, member);
+        }
     }
-    buffer_append_string(text, json_object_size(tree) == 0 ? "{}" : "}");
+    end_object(change, start, merger->merged);
 }
 
-/* Read both by @read, merge them, and write the result by @write. */
-static enum status merge(struct slice target, struct slice patch,
-                         enum status (*read)(struct slice text, json_t **tree),
-                         void (*write)(const json_t *tree, struct buffer *text),
-                         struct buffer *merged)
+enum status merge_patch_text(struct slice target, struct slice patch, struct buffer *merged)
+{
+    struct merger merger = {.merged = merged};
+    size_t size_before = merged->size;
+
+    if (patch_open(&merger.patch, patch) != STATUS_OK) {
+        return jsontext_check(&target, NULL) == STATUS_OK ? STATUS_INVALID : STATUS_CORRUPT;
+    }
+    jsontext_begin(&merger.target, target);
+    merge_value(&merger, merger.patch.root);
+    patch_close(&merger.patch);
+    buffer_close(&merger.scratch);
+    if (jsontext_finish(&merger.target, NULL) != STATUS_OK) {
+        merged->size = size_before;
+        return STATUS_CORRUPT; /* It was JSON when it was stored. */
+    }
+    return STATUS_OK;
+}
+
+/* --- As the programs of the first feature level merge --- */
+
+static enum status merge_trees(struct slice target, struct slice patch, struct buffer *merged)
 {
     json_t *target_tree;
     json_t *patch_tree;
-    json_t *merged_tree;
-    enum status status = read(target, &target_tree);
+    enum status status = document_parse(target, &target_tree, NULL);
 
     if (status != STATUS_OK) {
         return STATUS_CORRUPT; /* It was JSON when it was stored. */
     }
-    status = read(patch, &patch_tree);
+    status = document_parse(patch, &patch_tree, NULL);
     if (status == STATUS_OK) {
-        merged_tree = document_merge(target_tree, patch_tree);
-        write(merged_tree, merged);
+        json_t *merged_tree = document_merge(target_tree, patch_tree);
+
+        document_write(merged_tree, merged);
         json_decref(merged_tree);
         json_decref(patch_tree);
     }
     json_decref(target_tree);
     return status;
-}
-
-enum status merge_patch_text(struct slice target, struct slice patch, struct buffer *merged)
-{
-    return merge(target, patch, read_document, write_tree, merged);
-}
-
-static enum status parse_document(struct slice text, json_t **tree)
-{
-    return document_parse(text, tree, NULL);
 }
 
 enum status merge_patch(struct txn *txn, struct slice target, struct slice patch,
@@ -137,8 +146,7 @@ enum status merge_patch(struct txn *txn, struct slice target, struct slice patch
     }
     /* Below that level, items were stored that jansson takes for JSON: it passes over zero bytes.
      */
-    return status == STATUS_CORRUPT ? merge(target, patch, parse_document, document_write, merged)
-                                    : status;
+    return status == STATUS_CORRUPT ? merge_trees(target, patch, merged) : status;
 }
 
 enum status merge_metadata(struct txn *txn, struct slice target, struct slice patch,

@@ -13,7 +13,7 @@
 MUST_USE enum status merge_patch(struct txn *txn, struct slice target, struct slice patch,
                                  struct buffer *merged);
 
-/* The same at JSONTEXT_LEVEL. */
+/* The same at JSONTEXT_LEVEL, in one pass over the target and without a tree of it. */
 MUST_USE enum status merge_patch_text(struct slice target, struct slice patch,
                                       struct buffer *merged);
 
