@@ -192,6 +192,7 @@ libstorage_a_SOURCES = \
 	storage/record.c storage/record.h \
 	storage/replay.c storage/replay.h \
 	storage/result.c storage/result.h \
+	storage/rewrite.c storage/rewrite.h \
 	storage/rights.c storage/rights.h \
 	storage/row_format.c storage/row_format.h \
 	storage/rows.c storage/rows.h \

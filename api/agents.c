@@ -42,7 +42,7 @@ static enum status agent_operation(struct input *input, enum operation_kind kind
     enum status status = begin_agent(input, kind, operation);
 
     if (status == STATUS_OK) {
-        status = input_object(input, !needs_body, NULL, &object);
+        status = input_object(input, !needs_body, worker_fields_outline, &object);
     }
     return status == STATUS_OK ? worker_fields_agent(input, object, &operation->agent) : status;
 }
@@ -175,7 +175,7 @@ static enum status register_operation(struct input *input, struct operation *ope
         begin_instance(input, OPERATION_INSTANCE_REGISTER, no_parameters, operation);
 
     if (status == STATUS_OK) {
-        status = input_object(input, true, NULL, &object);
+        status = input_object(input, true, worker_fields_outline, &object);
     }
     return status == STATUS_OK ? worker_fields_instance(input, object, &operation->instance)
                                : status;

@@ -36,7 +36,7 @@ struct post {
 
 static enum status take_body(struct input *input, struct wanted *wanted)
 {
-    static const struct outline outline[] = {{"parts", NULL}, {0}};
+    static const struct outline outline[] = {OUTLINE_TEXT("parts"), {0}};
     static const char *const names[] = {"from", "parts", NULL};
     const json_t *object;
     const json_t *from;

@@ -6,7 +6,7 @@
 #include "api/params.h"
 #include "daemon/base/grammar.h"
 #include "daemon/base/limits.h"
-#include "storage/document.h"
+#include "storage/merge.h"
 
 /* Long names of a client are cut in what we answer. */
 #define MAX_POINTER 256
@@ -117,29 +117,16 @@ enum status fields_ttl(struct input *input, const json_t *object, const char *po
     return STATUS_OK;
 }
 
-/* A merge patch of metadata: what it adds has to follow the rules, what it removes is null. */
-static enum status check_metadata_patch(const json_t *patch, struct buffer *pointer,
-                                        struct error *error)
-{
-    json_t *walked = (json_t *)patch;
-    json_t *added;
-    enum status status;
+/* What an outline leaves as text: */
 
-    if (!json_is_object(patch)) {
-        return document_check_metadata(patch, pointer, error);
-    }
-    added = json_object();
-    for (void *iter = json_object_iter(walked); iter != NULL;
-         iter = json_object_iter_next(walked, iter)) {
-        if (!json_is_null(json_object_iter_value(iter))) {
-            (void)json_object_setn_nocheck(added, json_object_iter_key(iter),
-                                           json_object_iter_key_len(iter),
-                                           json_object_iter_value(iter)); /* Fails never: a copy. */
-        }
-    }
-    status = document_check_metadata(added, pointer, error);
-    json_decref(added);
-    return status;
+static bool is_null(const json_t *text)
+{
+    return slice_equals_string(string_of(text), "null");
+}
+
+static bool is_object(const json_t *text)
+{
+    return string_of(text).data[0] == '{'; /* It is compact, and so not empty. */
 }
 
 static enum status take_metadata(struct input *input, const json_t *object, const char *pointer,
@@ -154,12 +141,12 @@ static enum status take_metadata(struct input *input, const json_t *object, cons
     if (value == NULL) {
         return STATUS_OK;
     }
-    if (json_is_null(value)) {
+    if (is_null(value)) {
         field->kind = FIELD_NULL;
         return STATUS_OK;
     }
-    status = use == FIELDS_PATCH ? check_metadata_patch(value, &inside, &error)
-                                 : document_check_metadata(value, &inside, &error);
+    status = use == FIELDS_PATCH ? merge_check_metadata_patch(string_of(value), &inside, &error)
+                                 : merge_check_metadata(string_of(value), &inside, &error);
     if (status != STATUS_OK) {
         buffer_append_byte(&inside, 0);
         (void)snprintf(place, sizeof(place), "%s/metadata%.128s", pointer,
@@ -167,22 +154,10 @@ static enum status take_metadata(struct input *input, const json_t *object, cons
         status = input_refuse_body(input, PROBLEM_INVALID_FIELD, place, "%s", error.text);
     } else {
         field->kind = FIELD_SET;
-        field->value = input_keep(input, input_compact(input, value));
+        field->value = input_keep(input, string_of(value));
     }
     buffer_close(&inside);
     return status;
-}
-
-/* What an outline leaves as text: */
-
-static bool is_null(const json_t *text)
-{
-    return slice_equals_string(string_of(text), "null");
-}
-
-static bool is_object(const json_t *text)
-{
-    return string_of(text).data[0] == '{'; /* It is compact, and so not empty. */
 }
 
 static enum status too_large(struct input *input, const char *place, size_t limit)
@@ -281,7 +256,8 @@ static enum status take_write_policy(struct input *input, const json_t *object, 
     return STATUS_OK;
 }
 
-const struct outline fields_session_outline[] = {{"state", NULL}, {0}};
+const struct outline fields_session_outline[] = {
+    OUTLINE_TEXT("metadata"), OUTLINE_TEXT("state"), {0}};
 
 enum status fields_session(struct input *input, const json_t *object, const char *pointer,
                            enum fields_use use, struct session_fields *fields)
@@ -467,9 +443,12 @@ static enum status take_create(struct input *input, const json_t *object,
     return fields_session(input, create, "/create", FIELDS_PUT, &append->create);
 }
 
-static const struct outline event_outline[] = {{"data", NULL}, {0}};
+static const struct outline event_outline[] = {OUTLINE_TEXT("data"), {0}};
 const struct outline fields_append_outline[] = {
-    {"events", event_outline}, {"state_patch", NULL}, {"create", fields_session_outline}, {0}};
+    OUTLINE_ARRAY("events", LIMIT_APPEND_EVENTS, event_outline),
+    OUTLINE_TEXT("state_patch"),
+    OUTLINE_OBJECT("create", fields_session_outline),
+    {0}};
 
 enum status fields_append(struct input *input, const json_t *object,
                           struct append_operation *append)
@@ -545,6 +524,9 @@ static enum status take_quotas(struct input *input, const json_t *object, enum f
     }
     return status;
 }
+
+const struct outline fields_namespace_outline[] = {
+    OUTLINE_TEXT("metadata"), OUTLINE_OBJECT("quotas", NULL), {0}};
 
 enum status fields_namespace(struct input *input, const json_t *object, enum fields_use use,
                              struct namespace_operation *ns)

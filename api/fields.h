@@ -17,6 +17,7 @@ enum fields_use {
  * fields_append() are to be read with these. */
 extern const struct outline fields_session_outline[];
 extern const struct outline fields_append_outline[];
+extern const struct outline fields_namespace_outline[];
 
 /* Refuses names in @object that are not among @names, which ends with NULL. @pointer is where
  * @object is in the body: "" for the body itself. */

@@ -8,9 +8,9 @@
 #include "api/reads.h"
 #include "api/write.h"
 #include "daemon/base/check.h"
-#include "storage/document.h"
 #include "storage/feature.h"
 #include "storage/jsontext.h"
+#include "storage/rewrite.h"
 
 #define MAX_HEADER_NAME 64
 
@@ -339,30 +339,18 @@ enum status input_object(struct input *input, bool may_be_absent, const struct o
     return STATUS_OK;
 }
 
-struct slice input_compact(struct input *input, const json_t *value)
-{
-    struct buffer text = BUFFER_EMPTY;
-    struct slice copy;
-
-    document_write(value, &text);
-    copy = arena_copy(&input->arena, buffer_slice(&text));
-    buffer_close(&text);
-    return copy;
-}
-
 struct slice input_keep(struct input *input, struct slice text)
 {
-    struct slice rewritten;
-    json_t *value;
+    struct buffer rewritten = BUFFER_EMPTY;
 
     if (write_feature_level(input->request->thread) >= JSONTEXT_LEVEL) {
         return text;
     }
-    if (document_parse(text, &value, NULL) != STATUS_OK) {
+    if (rewrite_document(text, &rewritten)) {
+        text = arena_copy(&input->arena, buffer_slice(&rewritten));
+    } else {
         input->feature_level = JSONTEXT_LEVEL;
-        return text;
     }
-    rewritten = input_compact(input, value);
-    json_decref(value);
-    return rewritten;
+    buffer_close(&rewritten);
+    return text;
 }

@@ -63,8 +63,8 @@ bool input_parameter(const struct input *input, const char *name, struct slice *
 /* Refuses parameters that are not among @names, which ends with NULL. */
 MUST_USE enum status input_allow(struct input *input, const char *const *names);
 
-/* The body as a JSON object, of which parts may stay text as @outline says; NULL: none. Without a
- * body: an empty one if @may_be_absent, else refused. */
+/* The body as a JSON object, as outline_parse() builds it; without @outline it has no arrays, objects
+ * or text. Without a body: an empty one if @may_be_absent, else refused. */
 MUST_USE enum status input_object(struct input *input, bool may_be_absent,
                                   const struct outline *outline, const json_t **object);
 /* The body as the text of any JSON value. */
@@ -73,9 +73,6 @@ MUST_USE enum status input_text(struct input *input, struct slice *text);
 enum input_content { INPUT_JSON, INPUT_MERGE_PATCH, INPUT_BYTES, INPUT_OTHER };
 /* What the body is by its Content-Type; INPUT_OTHER also without one. */
 enum input_content input_content(const struct input *input);
-
-/* @value as compact text in the arena. */
-struct slice input_compact(struct input *input, const json_t *value);
 
 /* JSON @text of a client as the cluster can take it: as it is, unless some member is of a version
  * that cannot merge it. Then it is rewritten; or if that version refuses it, feature_level says so.

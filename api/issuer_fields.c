@@ -5,9 +5,13 @@
 #include "api/cors.h"
 #include "api/jwt_keys.h"
 #include "api/words.h"
+#include "daemon/base/utf8.h"
 #include "storage/rights.h"
 
-const struct outline issuer_outline[] = {{"keys", NULL}, {0}};
+const struct outline issuer_outline[] = {OUTLINE_TEXT("keys"),
+                                         OUTLINE_ARRAY("rights", RIGHTS_BYTES, NULL),
+                                         OUTLINE_ARRAY("origins", LIMIT_ORIGINS_BYTES, NULL),
+                                         {0}};
 
 /* As tokens can have it: a line of text. */
 static bool is_claim(const json_t *value)
@@ -19,7 +23,7 @@ static bool is_claim(const json_t *value)
             return false;
         }
     }
-    return text.size > 0 && text.size <= LIMIT_ISSUER_TEXT_BYTES;
+    return text.size > 0 && text.size <= LIMIT_ISSUER_TEXT_BYTES && utf8_is_valid(text);
 }
 
 static enum status take_claim(const struct place *place, const char *name, const char *meaning,

@@ -29,12 +29,13 @@ static enum status read_keys(struct input *input, const json_t **keys)
 {
     static const char *const names[] = {"consistency", "min_revision", NULL};
     static const char *const fields[] = {"keys", NULL};
+    static const struct outline outline[] = {OUTLINE_ARRAY("keys", LIMIT_PAGE_ROWS, NULL), {0}};
     const json_t *object;
     enum status status = input_allow(input, names);
     char pointer[32];
 
     if (status == STATUS_OK) {
-        status = input_object(input, false, NULL, &object);
+        status = input_object(input, false, outline, &object);
     }
     if (status == STATUS_OK) {
         status = fields_allow(input, object, "", fields);

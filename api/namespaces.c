@@ -26,7 +26,7 @@ static enum status put_operation(struct input *input, struct operation *operatio
     const json_t *object;
 
     if (status == STATUS_OK) {
-        status = input_object(input, true, NULL, &object);
+        status = input_object(input, true, fields_namespace_outline, &object);
     }
     return status == STATUS_OK ? fields_namespace(input, object, FIELDS_PUT, &operation->ns)
                                : status;
@@ -38,7 +38,7 @@ static enum status patch_operation(struct input *input, struct operation *operat
     const json_t *object;
 
     if (status == STATUS_OK) {
-        status = input_object(input, false, NULL, &object);
+        status = input_object(input, false, fields_namespace_outline, &object);
     }
     return status == STATUS_OK ? fields_namespace(input, object, FIELDS_PATCH, &operation->ns)
                                : status;

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "daemon/base/grammar.h"
-#include "storage/document.h"
+#include "storage/merge.h"
 
 #define MAX_PLACE 256
 
@@ -85,18 +85,18 @@ enum status place_metadata(const struct place *place, struct slice *metadata)
     if (value == NULL) {
         return STATUS_OK;
     }
-    if (!json_is_null(value) && !json_is_object(value)) {
-        return place_refuse(place, "metadata", "metadata must be an object of strings");
-    }
-    if (json_is_null(value)) {
+    if (slice_equals_string(place_string(value), "null")) {
         *metadata = slice_of_string("{}");
         return STATUS_OK;
     }
+    if (json_string_value(value)[0] != '{') {
+        return place_refuse(place, "metadata", "metadata must be an object of strings");
+    }
     if (place->input->request->method != METHOD_PATCH &&
-        document_check_metadata(value, NULL, &error) != STATUS_OK) {
+        merge_check_metadata(place_string(value), NULL, &error) != STATUS_OK) {
         return place_refuse(place, "metadata", error.text);
     }
-    *metadata = input_compact(place->input, value);
+    *metadata = place_string(value);
     return STATUS_OK;
 }
 

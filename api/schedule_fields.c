@@ -4,7 +4,8 @@
 #include "api/task_fields.h"
 #include "daemon/base/cron.h"
 
-const struct outline schedule_fields_outline[] = {{"task", task_fields_one_outline}, {0}};
+const struct outline schedule_fields_outline[] = {OUTLINE_OBJECT("task", task_fields_one_outline),
+                                                  {0}};
 
 /* A text that is given, or empty. */
 static enum status take_text(const struct place *place, const char *name, struct slice *text)

@@ -11,9 +11,13 @@
 #define DEFAULT_BACKOFF_MS   1000u
 #define DEFAULT_RETENTION_MS (24ull * 3600 * 1000)
 
-const struct outline task_fields_one_outline[] = {{"payload", NULL}, {0}};
+const struct outline task_fields_one_outline[] = {OUTLINE_TEXT("payload"), {0}};
 const struct outline task_fields_outline[] = {
-    {"tasks", task_fields_one_outline}, {"progress", NULL}, {"result", NULL}, {0}};
+    OUTLINE_ARRAY("tasks", LIMIT_CREATED_TASKS, task_fields_one_outline),
+    OUTLINE_OBJECT("error", NULL),
+    OUTLINE_TEXT("progress"),
+    OUTLINE_TEXT("result"),
+    {0}};
 
 static enum status take_when_busy(const struct place *place, struct new_task *task)
 {
@@ -35,12 +39,17 @@ static enum status take_run_at(const struct place *place, uint64_t *run_at_ms)
 {
     const json_t *value = place_get(place, "run_at");
 
-    if (value == NULL ||
-        (json_is_string(value) && timestamp_parse(json_string_value(value), run_at_ms))) {
+    if (value == NULL) {
         return STATUS_OK;
     }
-    return place_refuse(place, "run_at",
-                        "run_at must be a time with its offset from UTC, like " TIMESTAMP_EXAMPLE);
+    if (!json_is_string(value) || !timestamp_parse(json_string_value(value), run_at_ms)) {
+        return place_refuse(
+            place, "run_at",
+            "run_at must be a time with its offset from UTC, like " TIMESTAMP_EXAMPLE);
+    }
+    return *run_at_ms <= LIMIT_TIME_MS
+               ? STATUS_OK
+               : place_refuse(place, "run_at", "run_at must be before the year 10000 in UTC");
 }
 
 static struct slice make_id(struct input *input)

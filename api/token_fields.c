@@ -7,6 +7,9 @@
 #include "storage/rights.h"
 #include "storage/token.h"
 
+const struct outline token_outline[] = {
+    OUTLINE_ARRAY("rights", RIGHTS_BYTES, NULL), OUTLINE_ARRAY("sha256", TOKEN_HASHES, NULL), {0}};
+
 /* The element @index of the list @name, or the list itself if that is no element. */
 static enum status refuse_at(const struct place *place, const char *name, size_t index,
                              const char *detail)

@@ -34,7 +34,7 @@ static enum status change_operation(struct input *input, enum operation_kind kin
     const json_t *object;
 
     if (status == STATUS_OK) {
-        status = input_object(input, false, NULL, &object);
+        status = input_object(input, false, token_outline, &object);
     }
     return status == STATUS_OK ? token_fields(input, object, use, &operation->token) : status;
 }

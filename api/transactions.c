@@ -386,8 +386,10 @@ static enum status take_ops(struct transaction *transaction, const json_t *objec
 static enum status read_transaction(struct transaction *transaction)
 {
     static const char *const names[] = {"consistency", "min_revision", NULL};
-    static const struct outline op_outline[] = {{"body", NULL}, {0}};
-    static const struct outline outline[] = {{"ops", op_outline}, {0}};
+    static const struct outline op_outline[] = {
+        OUTLINE_OBJECT("headers", NULL), OUTLINE_TEXT("body"), {0}};
+    static const struct outline outline[] = {
+        OUTLINE_ARRAY("ops", LIMIT_TRANSACTION_OPS, op_outline), {0}};
     struct input *input = transaction->input;
     const json_t *object;
     struct slice value;

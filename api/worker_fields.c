@@ -10,6 +10,8 @@
 #define LEAST_LEASE_MS   1000u
 #define MOST_WAIT_MS     30000u
 
+const struct outline worker_fields_outline[] = {OUTLINE_TEXT("metadata"), {0}};
+
 enum status worker_fields_agent(struct input *input, const json_t *object,
                                 struct agent_operation *agent)
 {
@@ -84,8 +86,11 @@ static enum status take_holding(const struct place *place, struct poll_operation
     return STATUS_OK;
 }
 
-static const struct outline done_outline[] = {{"result", NULL}, {0}};
-const struct outline worker_fields_poll_outline[] = {{"complete", done_outline}, {0}};
+static const struct outline done_outline[] = {OUTLINE_TEXT("result"), {0}};
+const struct outline worker_fields_poll_outline[] = {
+    OUTLINE_MAP("holding", LIMIT_HELD_TASKS),
+    OUTLINE_ARRAY("complete", LIMIT_HELD_TASKS, done_outline),
+    {0}};
 
 static enum status take_one_done(const struct place *place, struct task_operation *done)
 {

@@ -11,6 +11,7 @@ MUST_USE enum status worker_fields_instance(struct input *input, const json_t *o
                                             struct instance_operation *instance);
 /* {epoch, holding, complete?, take?, wait_ms?}. Results stay text. */
 extern const struct outline worker_fields_poll_outline[];
+extern const struct outline worker_fields_outline[]; /* Of an agent, and of an instance. */
 MUST_USE enum status worker_fields_poll(struct input *input, const json_t *object,
                                         struct poll_operation *poll, uint64_t *wait_ms);
 /* {holder, holder_epoch, takeover?}, and {epoch} to release. */

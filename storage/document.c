@@ -1,12 +1,28 @@
 #include "storage/document.h"
 
 #include <float.h>
+#include <locale.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "daemon/base/check.h"
 #include "daemon/base/limits.h"
+
+/* The C library and jansson read and write numbers with the decimal point of the locale. Gives the
+ * locale that the thread had, for leave_plain_locale(). */
+static locale_t enter_plain_locale(void)
+{
+    locale_t plain = newlocale(LC_ALL_MASK, "C", (locale_t)0);
+
+    CHECK(plain != (locale_t)0); /* This one is built in. */
+    return uselocale(plain);
+}
+
+static void leave_plain_locale(locale_t before)
+{
+    freelocale(uselocale(before));
+}
 
 /* Is @text deeper than LIMIT_JSON_DEPTH? Looked at before parsing, so that no depth that a client
  * chose becomes depth of our stack. Text that is not JSON gives either answer. */
@@ -41,19 +57,31 @@ enum status document_parse(struct slice text, json_t **value, struct error *erro
 {
     json_error_t problem;
     json_t *parsed;
+    locale_t locale;
 
     if (is_too_deep(text)) {
         return error_set(error, STATUS_INVALID, "the JSON is nested more than %u levels deep",
                          LIMIT_JSON_DEPTH);
     }
+    locale = enter_plain_locale();
     parsed = json_loadb(text.size == 0 ? "" : (const char *)text.data, text.size,
                         JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_ANY, &problem);
+    leave_plain_locale(locale);
     if (parsed == NULL) {
         return error_set(error, STATUS_INVALID, "not JSON at line %d, column %d: %s", problem.line,
                          problem.column, problem.text);
     }
     *value = parsed;
     return STATUS_OK;
+}
+
+double document_read_real(const char *number)
+{
+    locale_t locale = enter_plain_locale();
+    double real = strtod(number, NULL);
+
+    leave_plain_locale(locale);
+    return real;
 }
 
 /* Take what C writes and JSON does not need out of an exponent: "1e+05" becomes "1e5". */
@@ -81,6 +109,7 @@ static void shorten_exponent(char *number)
 
 static void write_real(double real, struct buffer *text)
 {
+    locale_t locale = enter_plain_locale();
     char number[40];
 
     /* 17 digits always read back as the same number; most numbers need no more than 15, and the
@@ -91,6 +120,7 @@ static void write_real(double real, struct buffer *text)
             break;
         }
     }
+    leave_plain_locale(locale);
     shorten_exponent(number);
     buffer_append_string(text, number);
     if (strpbrk(number, ".e") == NULL) {

@@ -15,6 +15,9 @@
  * duplicate names, deeper than LIMIT_JSON_DEPTH, numbers out of range. */
 MUST_USE enum status document_parse(struct slice text, json_t **value, struct error *error);
 
+/* The JSON number @number, whatever the locale is; infinite if it is too large. */
+double document_read_real(const char *number);
+
 /* Append @value as compact text. */
 void document_write(const json_t *value, struct buffer *text);
 

@@ -1,5 +1,6 @@
 #include "storage/merge.h"
 
+#include "daemon/base/limits.h"
 #include "storage/document.h"
 #include "storage/feature.h"
 #include "storage/jsontext.h"
@@ -149,18 +150,38 @@ enum status merge_patch(struct txn *txn, struct slice target, struct slice patch
     return status == STATUS_CORRUPT ? merge_trees(target, patch, merged) : status;
 }
 
+/* --- Metadata --- */
+
+_Static_assert(OUTLINE_FIELDS >= LIMIT_METADATA_PAIRS, "too many pairs must be seen as too many");
+
+enum status merge_check_metadata(struct slice text, struct buffer *pointer, struct error *error)
+{
+    json_t *value;
+    enum status status = outline_parse(text, NULL, &value, error);
+
+    if (status == STATUS_OK) {
+        status = document_check_metadata(value, pointer, error);
+        json_decref(value);
+    }
+    return status;
+}
+
+enum status merge_check_metadata_patch(struct slice patch, struct buffer *pointer,
+                                       struct error *error)
+{
+    struct buffer added = BUFFER_EMPTY;
+    enum status status = merge_patch_text(slice_of_string("{}"), patch, &added);
+
+    status = status == STATUS_OK ? merge_check_metadata(buffer_slice(&added), pointer, error)
+                                 : error_set(error, status, "metadata must be JSON");
+    buffer_close(&added);
+    return status;
+}
+
 enum status merge_metadata(struct txn *txn, struct slice target, struct slice patch,
                            struct buffer *merged, struct buffer *pointer)
 {
-    json_t *value = NULL;
     enum status status = merge_patch(txn, target, patch, merged);
 
-    if (status == STATUS_OK) {
-        status = outline_parse(buffer_slice(merged), NULL, &value, NULL);
-    }
-    if (status == STATUS_OK) {
-        status = document_check_metadata(value, pointer, NULL);
-    }
-    json_decref(value);
-    return status;
+    return status == STATUS_OK ? merge_check_metadata(buffer_slice(merged), pointer, NULL) : status;
 }

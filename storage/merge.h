@@ -17,7 +17,15 @@ MUST_USE enum status merge_patch(struct txn *txn, struct slice target, struct sl
 MUST_USE enum status merge_patch_text(struct slice target, struct slice patch,
                                       struct buffer *merged);
 
-/* The same for metadata, of which the result must be as document_check_metadata() says.
+/* document_check_metadata() for @text, in bounded memory. */
+MUST_USE enum status merge_check_metadata(struct slice text, struct buffer *pointer,
+                                          struct error *error);
+
+/* The same for what @patch adds. It may remove any number of names. */
+MUST_USE enum status merge_check_metadata_patch(struct slice patch, struct buffer *pointer,
+                                                struct error *error);
+
+/* merge_patch() for metadata, of which the result must be as document_check_metadata() says.
  * STATUS_INVALID: it is not, and the place is appended to @pointer; or the patch is not JSON. */
 MUST_USE enum status merge_metadata(struct txn *txn, struct slice target, struct slice patch,
                                     struct buffer *merged, struct buffer *pointer);

@@ -2,7 +2,6 @@
 
 #include <float.h>
 #include <math.h>
-#include <stdlib.h>
 
 #include "daemon/base/check.h"
 #include "storage/document.h"
@@ -13,10 +12,14 @@ struct parser {
     struct jsontext reader;
     struct buffer name;
     struct buffer text;
+    bool is_bounded;
 };
 
 static const struct outline *find(const struct outline *outline, struct slice name)
 {
+    if (outline == NULL) {
+        return NULL;
+    }
     while (outline->name != NULL && !slice_equals_string(name, outline->name)) {
         outline++;
     }
@@ -48,7 +51,7 @@ static json_t *real_of(struct slice number, struct buffer *text)
     buffer_clear(text);
     buffer_append_slice(text, number);
     buffer_append_byte(text, 0);
-    real = strtod((const char *)text->data, NULL);
+    real = document_read_real((const char *)text->data);
     return json_real(isfinite(real) ? real : copysign(DBL_MAX, real));
 }
 
@@ -76,21 +79,17 @@ static json_t *parse_token(struct parser *parser)
     }
 }
 
-static json_t *parse(struct parser *parser, const struct outline *outline);
+static json_t *parse(struct parser *parser, const struct outline *expected);
 
 /* Put the next value into @object. @name has its quotes. False: refused. */
 static bool parse_member(struct parser *parser, const struct outline *outline, struct slice name,
                          json_t *object)
 {
     struct slice key = jsontext_decode(name, &parser->name);
-    const struct outline *member = outline == NULL ? NULL : find(outline, key);
-    json_t *value;
+    const struct outline *member = find(outline, key);
+    json_t *value = member != NULL && member->kind == OUTLINE_IS_TEXT ? parse_text(parser)
+                                                                      : parse(parser, member);
 
-    if (member != NULL && member->inside == NULL) {
-        value = parse_text(parser);
-    } else {
-        value = parse(parser, member == NULL ? NULL : member->inside);
-    }
     if (value == NULL) {
         return false;
     }
@@ -99,10 +98,24 @@ static bool parse_member(struct parser *parser, const struct outline *outline, s
     return true;
 }
 
-/* Calls itself for what is inside, and jsontext_enter() limits how deep. */
-static json_t *parse(struct parser *parser, const struct outline *outline)
+/* How many members are built of an object or array that begins with @first. */
+static size_t room_of(const struct parser *parser, const struct outline *expected, uint8_t first)
 {
+    enum outline_kind kind = first == '{' ? OUTLINE_IS_OBJECT : OUTLINE_IS_ARRAY;
+
+    if (!parser->is_bounded) {
+        return SIZE_MAX;
+    }
+    return expected != NULL && expected->kind == kind ? expected->most + 1 : 0;
+}
+
+/* The next value, for which the outline has @expected, or NULL. Calls itself for what is inside,
+ * and jsontext_enter() limits how deep. */
+static json_t *parse(struct parser *parser, const struct outline *expected)
+{
+    const struct outline element = OUTLINE_OBJECT("", expected == NULL ? NULL : expected->inside);
     uint8_t first = jsontext_peek(&parser->reader);
+    size_t room = room_of(parser, expected, first);
     struct jsontext_inside inside;
     struct slice name;
     json_t *whole;
@@ -113,11 +126,16 @@ static json_t *parse(struct parser *parser, const struct outline *outline)
     }
     whole = first == '{' ? json_object() : json_array();
     inside = jsontext_enter(&parser->reader);
-    while (is_good && jsontext_next(&parser->reader, &inside, &name)) {
-        if (first == '{') {
-            is_good = parse_member(parser, outline, name, whole);
+    for (size_t n = 0; is_good && jsontext_next(&parser->reader, &inside, &name); n++) {
+        if (n >= room) {
+            is_good = jsontext_skip(&parser->reader).size > 0;
+        } else if (first == '{') {
+            is_good = parse_member(parser, element.inside, name, whole);
         } else {
-            is_good = json_array_append_new(whole, parse(parser, outline)) == 0;
+            /* Without an outline for its elements, an array has no objects. */
+            json_t *value = parse(parser, element.inside == NULL ? NULL : &element);
+
+            is_good = json_array_append_new(whole, value) == 0;
         }
     }
     if (!is_good) {
@@ -127,15 +145,16 @@ static json_t *parse(struct parser *parser, const struct outline *outline)
     return whole;
 }
 
-enum status outline_parse(struct slice text, const struct outline *outline, json_t **value,
-                          struct error *error)
+static enum status parse_document(struct parser parser, struct slice text,
+                                  const struct outline *outline, json_t **value,
+                                  struct error *error)
 {
-    struct parser parser = {0};
+    const struct outline whole = OUTLINE_OBJECT("", outline);
     enum status status;
     json_t *parsed;
 
     jsontext_begin(&parser.reader, text);
-    parsed = parse(&parser, outline);
+    parsed = parse(&parser, &whole);
     status = jsontext_finish(&parser.reader, error);
     if (status == STATUS_OK) {
         *value = parsed;
@@ -145,6 +164,18 @@ enum status outline_parse(struct slice text, const struct outline *outline, json
     buffer_close(&parser.name);
     buffer_close(&parser.text);
     return status;
+}
+
+enum status outline_parse(struct slice text, const struct outline *outline, json_t **value,
+                          struct error *error)
+{
+    return parse_document((struct parser){.is_bounded = true}, text, outline, value, error);
+}
+
+enum status outline_parse_all(struct slice text, const struct outline *outline, json_t **value,
+                              struct error *error)
+{
+    return parse_document((struct parser){.is_bounded = false}, text, outline, value, error);
 }
 
 /* --- Writing --- */
@@ -164,7 +195,7 @@ static void write_members(const json_t *object, const struct outline *outline, s
         lead = ",";
         document_write_string(name, text);
         buffer_append_byte(text, ':');
-        if (member != NULL && member->inside == NULL) {
+        if (member != NULL && member->kind == OUTLINE_IS_TEXT) {
             buffer_append(text, json_string_value(value), json_string_length(value));
         } else {
             outline_write(value, member == NULL ? NULL : member->inside, text);

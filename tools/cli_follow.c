@@ -89,7 +89,7 @@ static void print_revision(struct follower *follower, const json_t *revision)
 
 static void print_news(struct follower *follower, struct slice data)
 {
-    static const struct outline outline[] = {{"data", NULL}, {0}}; /* Which stays text. */
+    static const struct outline outline[] = {OUTLINE_TEXT("data"), {0}};
     struct buffer line = BUFFER_EMPTY;
     json_t *news = NULL;
 
@@ -97,7 +97,7 @@ static void print_news(struct follower *follower, struct slice data)
         text_append_escaped(&line, data, TEXT_JSON);
         print_line(follower, &line);
         buffer_close(&line);
-    } else if (outline_parse(data, outline, &news, NULL) != STATUS_OK) {
+    } else if (outline_parse_all(data, outline, &news, NULL) != STATUS_OK) {
         (void)fprintf(stderr, "holdfast: a frame is not the expected JSON\n");
     } else if (follower->cli->options->command == COMMAND_WATCH) {
         print_revision(follower, news);

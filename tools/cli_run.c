@@ -119,14 +119,19 @@ static void dump(const json_t *json, size_t flags, struct buffer *out)
 
 /* What users keep in the cluster stays text on its way to them and from them (storage/outline.h).
  */
-static const struct outline task_outline[] = {{"payload", NULL}, {0}};
+static const struct outline task_outline[] = {OUTLINE_TEXT("payload"), {0}};
 static const struct outline row_outline[] = {
-    {"data", NULL},     {"state", NULL},  {"value", NULL},        {"payload", NULL},
-    {"progress", NULL}, {"result", NULL}, {"task", task_outline}, {0}};
-static const struct outline outline[] = {
-    {"items", row_outline}, {"events", row_outline}, {"tasks", row_outline},
-    {"task", task_outline}, {"state", NULL},         {"payload", NULL},
-    {"progress", NULL},     {"result", NULL},        {0}};
+    OUTLINE_TEXT("data"),     OUTLINE_TEXT("state"),  OUTLINE_TEXT("value"), OUTLINE_TEXT("payload"),
+    OUTLINE_TEXT("progress"), OUTLINE_TEXT("result"), OUTLINE_OBJECT("task", task_outline), {0}};
+static const struct outline outline[] = {OUTLINE_ARRAY("items", LIMIT_PAGE_ROWS, row_outline),
+                                         OUTLINE_ARRAY("events", LIMIT_PAGE_ROWS, row_outline),
+                                         OUTLINE_ARRAY("tasks", LIMIT_PAGE_ROWS, row_outline),
+                                         OUTLINE_OBJECT("task", task_outline),
+                                         OUTLINE_TEXT("state"),
+                                         OUTLINE_TEXT("payload"),
+                                         OUTLINE_TEXT("progress"),
+                                         OUTLINE_TEXT("result"),
+                                         {0}};
 
 void cli_set_json(struct client_request *request, json_t *json)
 {
@@ -156,7 +161,7 @@ enum cli_exit cli_send_for_json(struct cli *cli, struct client_request *request,
         return code;
     }
     *json = NULL;
-    if (outline_parse(buffer_slice(&answer.body), outline, json, NULL) != STATUS_OK ||
+    if (outline_parse_all(buffer_slice(&answer.body), outline, json, NULL) != STATUS_OK ||
         !json_is_object(*json)) {
         json_decref(*json);
         client_answer_close(&answer);
@@ -378,7 +383,8 @@ enum cli_exit cli_read_document(struct cli *cli, const char *what, const char *t
     enum cli_exit code = cli_read_json(cli, what, text, false, &json);
 
     *document = NULL;
-    if (code == CLI_OK && outline_parse(buffer_slice(&json), outline, document, &why) != STATUS_OK) {
+    if (code == CLI_OK &&
+        outline_parse_all(buffer_slice(&json), outline, document, &why) != STATUS_OK) {
         code = cli_fail(cli, CLI_USAGE, "the %s cannot be used: %s", what, why.text);
     }
     buffer_close(&json);
@@ -547,7 +553,7 @@ void cli_add_cell(struct table *table, const json_t *object, const char *name)
 static bool is_text(const char *name)
 {
     for (const struct outline *member = outline; member->name != NULL; member++) {
-        if (member->inside == NULL && strcmp(member->name, name) == 0) {
+        if (member->kind == OUTLINE_IS_TEXT && strcmp(member->name, name) == 0) {
             return true;
         }
     }

@@ -8,14 +8,18 @@
 
 #include "storage/outline.h"
 
-static const struct outline row[] = {{"data", NULL}, {0}};
-static const struct outline outline[] = {{"rows", row}, {"state", NULL}, {0}};
+static const struct outline row[] = {OUTLINE_TEXT("data"), {0}};
+static const struct outline outline[] = {OUTLINE_ARRAY("rows", 2, row),
+                                         OUTLINE_ARRAY("words", 2, NULL),
+                                         OUTLINE_MAP("map", 1),
+                                         OUTLINE_TEXT("state"),
+                                         {0}};
 
 static json_t *parse(const char *text)
 {
     json_t *value = NULL;
 
-    assert_int_equal(outline_parse(slice_of_string(text), outline, &value, NULL), STATUS_OK);
+    assert_int_equal(outline_parse_all(slice_of_string(text), outline, &value, NULL), STATUS_OK);
     return value;
 }
 
@@ -102,6 +106,39 @@ static void what_is_not_json_is_refused(void **state)
     assert_refused("", "the text ends where a value is missing");
 }
 
+static void assert_built(const char *text, const char *expected)
+{
+    struct buffer written = BUFFER_EMPTY;
+    json_t *value = NULL;
+
+    assert_int_equal(outline_parse(slice_of_string(text), outline, &value, NULL), STATUS_OK);
+    outline_write(value, outline, &written);
+    buffer_append_byte(&written, 0);
+    assert_string_equal((const char *)written.data, expected);
+    json_decref(value);
+    buffer_close(&written);
+}
+
+static void one_member_more_than_allowed_is_built(void **state)
+{
+    (void)state;
+    assert_built("{\"rows\":[{\"data\":[1],\"n\":1},2,3,4,5]}",
+                 "{\"rows\":[{\"data\":[1],\"n\":1},2,3]}");
+    assert_built("{\"map\":{\"a\":1,\"b\":2,\"c\":3}}", "{\"map\":{\"a\":1,\"b\":2}}");
+    assert_refused("{\"rows\":[1,2,3,4,{\"a\":1,\"a\":2}]}", "has a name twice");
+}
+
+static void nothing_is_built_inside_of_what_is_unknown_or_mistyped(void **state)
+{
+    (void)state;
+    assert_built("[1]", "[]");
+    assert_built("{\"a\":[1],\"b\":{\"c\":1}}", "{\"a\":[],\"b\":{}}");
+    assert_built("{\"rows\":{\"a\":1},\"map\":[1]}", "{\"rows\":{},\"map\":[]}");
+    assert_built("{\"rows\":[[1],{\"n\":[1]}]}", "{\"rows\":[[],{\"n\":[]}]}");
+    assert_built("{\"words\":[{\"a\":1}],\"map\":{\"a\":[1]}}",
+                 "{\"words\":[{}],\"map\":{\"a\":[]}}");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -110,6 +147,8 @@ int main(void)
         cmocka_unit_test(what_is_not_in_it_is_read),
         cmocka_unit_test(what_no_type_holds_is_left_to_the_reader),
         cmocka_unit_test(what_is_not_json_is_refused),
+        cmocka_unit_test(one_member_more_than_allowed_is_built),
+        cmocka_unit_test(nothing_is_built_inside_of_what_is_unknown_or_mistyped),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
