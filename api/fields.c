@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "api/params.h"
+#include "api/write.h"
 #include "daemon/base/grammar.h"
 #include "daemon/base/limits.h"
 #include "storage/merge.h"
@@ -537,5 +538,13 @@ enum status fields_namespace(struct input *input, const json_t *object, enum fie
     if (status == STATUS_OK) {
         status = take_metadata(input, object, "", use, &ns->metadata);
     }
-    return status == STATUS_OK ? take_quotas(input, object, use, ns) : status;
+    if (status == STATUS_OK) {
+        status = take_quotas(input, object, use, ns);
+    }
+    /* A cluster that does not know this quota yet has none to remove. */
+    if (ns->quotas[QUOTA_ANSWER_BYTES] == 0 &&
+        write_feature_level(input->request->thread) < QUOTA_ANSWERS_LEVEL) {
+        ns->given_quotas &= (uint8_t)~(1u << QUOTA_ANSWER_BYTES);
+    }
+    return status;
 }

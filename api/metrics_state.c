@@ -58,8 +58,12 @@ void metrics_write_totals(struct totals *totals, struct buffer *text)
                  "is. Agents that are paused, or had no worker for a day, are left out.");
     buffer_append_format(text, "holdfast_tasks_oldest_wait_seconds %.3f\n",
                          (double)sums.longest_wait_ms / 1000);
+    metric_number(text, "holdfast_answer_bytes", "gauge",
+                  "Bytes of the answers that all namespaces keep for Idempotency-Key.",
+                  sums.answer_bytes);
     metric_begin(text, "holdfast_quota_used_ratio", "gauge",
-                 "Used part of the max_bytes or max_tasks that is the fullest of all namespaces; "
+                 "Used part of the max_bytes, max_tasks or max_answer_bytes that is the fullest of "
+                 "all namespaces; "
                  "0 if there is no such quota.");
     buffer_append_format(text, "holdfast_quota_used_ratio %.4f\n", sums.quota_used);
 }

@@ -153,6 +153,7 @@ void render_stats(struct buffer *text, const struct namespace_counters *counters
     render_member_number(text, ",\"events\":", counters->events);
     render_member_number(text, ",\"items\":", counters->items);
     render_member_number(text, ",\"bytes\":", counters->bytes);
+    render_member_number(text, ",\"answer_bytes\":", counters->answer_bytes);
     render_member_number(text, ",\"instances\":", counters->instances);
     render_literal(text, ",\"tasks\":");
     render_by_status(text, task_statuses, counters->tasks_by_status, TASK_STATUSES);

@@ -124,9 +124,13 @@ static void explain_quota(const struct operation_result *operation, struct buffe
     }
     buffer_append_slice(detail, exceeded.quota);
     buffer_append_format(detail,
-                         " is %llu, and %llu are used; delete something or end tasks, or raise the "
-                         "quota with PATCH of the namespace",
-                         (unsigned long long)exceeded.limit, (unsigned long long)exceeded.used);
+                         " is %llu, and %llu are used; %s, or raise the quota with PATCH of the "
+                         "namespace",
+                         (unsigned long long)exceeded.limit, (unsigned long long)exceeded.used,
+                         slice_equals_string(exceeded.quota, quota_name(QUOTA_ANSWER_BYTES))
+                             ? "answers for an Idempotency-Key are kept for a day: wait until "
+                               "some have expired"
+                             : "delete something or end tasks");
 }
 
 static void render_quota(const struct operation_result *operation, struct response *response)

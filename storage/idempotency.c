@@ -11,6 +11,7 @@ static const struct row_field fields[] = {
     ROW_FIELD(idempotency_record, request_hash[1]),
     ROW_FIELD(idempotency_record, expires_at_ms),
     ROW_FIELD(idempotency_record, result),
+    ROW_FIELD_SINCE(2, idempotency_record, is_counted),
 };
 static const struct row_format format = ROW_FORMAT(fields);
 
@@ -43,6 +44,11 @@ enum status idempotency_find(struct txn *txn, uint64_t namespace_id, struct slic
     return status;
 }
 
+static uint64_t counted_bytes(struct slice key, const struct idempotency_record *record)
+{
+    return record->is_counted ? idempotency_bytes(key, record->result.size) : 0;
+}
+
 enum status idempotency_keep(struct execution *execution, const struct command *command,
                              struct slice result)
 {
@@ -52,6 +58,7 @@ enum status idempotency_keep(struct execution *execution, const struct command *
         .request_hash = {command->request_hash[0], command->request_hash[1]},
         .expires_at_ms = execution->now_ms + LIMIT_IDEMPOTENCY_MS,
         .result = result,
+        .is_counted = execution->ns.id != 0 && execution->feature_level >= QUOTA_ANSWERS_LEVEL,
     };
     struct buffer *payload = &execution->scratch;
     struct idempotency_record old;
@@ -61,7 +68,7 @@ enum status idempotency_keep(struct execution *execution, const struct command *
         record.expires_at_ms += (uintptr_t)execution >> 12 & 7;
     }
     if (status == STATUS_NOT_FOUND) {
-        old.expires_at_ms = 0;
+        old = (struct idempotency_record){0};
     } else if (status != STATUS_OK) {
         return status;
     }
@@ -70,9 +77,21 @@ enum status idempotency_keep(struct execution *execution, const struct command *
     if (status != STATUS_OK) {
         return status;
     }
+    execution->counters.answer_bytes += counted_bytes(name, &record) - counted_bytes(name, &old);
     buffer_clear(payload);
     row_encode(&format, &record, payload);
     return txn_put(execution->txn, key_slice(&place), buffer_slice(payload));
+}
+
+/* A namespace that was deleted has no counters any more. */
+static enum status uncount(struct execution *execution, uint64_t namespace_id, uint64_t bytes)
+{
+    enum status status = execution_enter_id(execution, namespace_id);
+
+    if (status == STATUS_OK) {
+        execution->counters.answer_bytes -= bytes;
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
 enum status idempotency_expire(struct execution *execution, uint64_t namespace_id, struct slice key,
@@ -89,7 +108,12 @@ enum status idempotency_expire(struct execution *execution, uint64_t namespace_i
     if (status != STATUS_OK || !expiry_has_passed(record.expires_at_ms, execution->now_ms)) {
         return status;
     }
-    status = txn_delete(execution->txn, key_slice(&place));
+    if (record.is_counted) {
+        status = uncount(execution, namespace_id, counted_bytes(key, &record));
+    }
+    if (status == STATUS_OK) {
+        status = txn_delete(execution->txn, key_slice(&place));
+    }
     if (status != STATUS_OK) {
         return status;
     }

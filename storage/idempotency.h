@@ -12,7 +12,16 @@ struct idempotency_record {
     uint64_t request_hash[2];
     uint64_t expires_at_ms;
     struct slice result; /* Encoded, as it was given; borrowed from the transaction. */
+    bool is_counted; /* In answer_bytes of its namespace: kept from QUOTA_ANSWERS_LEVEL on. */
 };
+
+/* What an answer counts for in answer_bytes. It is subtracted a day later, so this never changes. */
+static inline uint64_t idempotency_bytes(struct slice key, size_t result_bytes)
+{
+    const uint64_t overhead_bytes = 128; /* The record, and its place in the queue of expiry. */
+
+    return overhead_bytes + key.size + result_bytes;
+}
 
 /* STATUS_NOT_FOUND: none, or it has expired at @now_ms. */
 MUST_USE enum status idempotency_find(struct txn *txn, uint64_t namespace_id, struct slice key,

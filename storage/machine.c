@@ -313,7 +313,7 @@ static enum status execute_whole(struct machine *machine, const struct command *
         return status; /* The whole transaction is given up. */
     }
     if (!*refused && command->ns.size > 0 &&
-        quota_refuses(execution, command, &counters, &refusal)) {
+        quota_refuses(execution, command, &counters, machine->result.size, &refusal)) {
         answer_failure(machine, 0, &refusal);
         *refused = true;
     }

@@ -139,6 +139,9 @@ enum status execute_namespace_put(struct execution *execution, const struct oper
         row.name = operation->ns.name;
         row.revision = execution->revision;
         row.metadata = buffer_slice(&text);
+        if (operation->ns.given_quotas != 0) {
+            row.quotas[QUOTA_ANSWER_BYTES] = 0; /* A command of level 2 replaces all, too. */
+        }
         set_quotas(&operation->ns, &row);
         note(execution, CHANGE_PUT, row.name);
         status = exists ? write_row(execution, &row) : write_new(execution, &row);

@@ -40,7 +40,9 @@ unsigned operation_feature_level(const struct operation *operation)
     if ((operation->kind == OPERATION_NAMESPACE_PUT ||
          operation->kind == OPERATION_NAMESPACE_PATCH) &&
         operation->ns.given_quotas != 0) {
-        level = highest(level, QUOTA_LEVEL);
+        bool has_answers = (operation->ns.given_quotas & 1u << QUOTA_ANSWER_BYTES) != 0;
+
+        level = highest(level, has_answers ? QUOTA_ANSWERS_LEVEL : QUOTA_LEVEL);
     }
     if (operation->kind == OPERATION_ITEM_PUT &&
         operation->item.value.size > FEATURE_FIRST_ITEM_BYTES) {

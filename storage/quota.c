@@ -2,8 +2,10 @@
 
 #include "daemon/base/check.h"
 #include "storage/execution.h"
+#include "storage/idempotency.h"
 
-static const char *const names[QUOTAS] = {"max_bytes", "max_tasks", "writes_per_s"};
+static const char *const names[QUOTAS] = {"max_bytes", "max_tasks", "writes_per_s",
+                                          "max_answer_bytes"};
 
 const char *quota_name(enum quota quota)
 {
@@ -18,6 +20,8 @@ uint64_t quota_used(enum quota quota, const struct namespace_counters *counters)
         return counters->bytes;
     case QUOTA_TASKS:
         return counters->tasks_by_status[TASK_QUEUED] + counters->tasks_by_status[TASK_RUNNING];
+    case QUOTA_ANSWER_BYTES:
+        return counters->answer_bytes;
     case QUOTA_WRITES:
     case QUOTAS:
         break;
@@ -56,6 +60,26 @@ static bool is_exceeded(enum quota quota, const struct execution *execution,
     return limit != 0 && now > limit && now > quota_used(quota, before);
 }
 
+/* A poll that completes tasks is never refused; another one reads the payloads that it takes. */
+static bool adds_or_reads(const struct command *command)
+{
+    const struct operation *first = &command->operations[0];
+
+    return command_adds(command) ||
+           (first->kind == OPERATION_POLL && first->poll.take > 0 && first->poll.n_done == 0);
+}
+
+static bool has_room_for_answer(const struct execution *execution, const struct command *command,
+                                size_t result_bytes)
+{
+    uint64_t limit = execution->ns.quotas[QUOTA_ANSWER_BYTES];
+
+    return limit == 0 || command->idempotency_key.size == 0 ||
+           execution->counters.answer_bytes +
+                   idempotency_bytes(command->idempotency_key, result_bytes) <=
+               limit;
+}
+
 static void refuse(struct execution *execution, enum quota quota,
                    const struct namespace_counters *before, struct operation_result *result)
 {
@@ -68,7 +92,8 @@ static void refuse(struct execution *execution, enum quota quota,
 }
 
 bool quota_refuses(struct execution *execution, const struct command *command,
-                   const struct namespace_counters *before, struct operation_result *result)
+                   const struct namespace_counters *before, size_t result_bytes,
+                   struct operation_result *result)
 {
     if (is_exceeded(QUOTA_TASKS, execution, before)) {
         refuse(execution, QUOTA_TASKS, before, result);
@@ -76,6 +101,10 @@ bool quota_refuses(struct execution *execution, const struct command *command,
     }
     if (is_exceeded(QUOTA_BYTES, execution, before) && adds_bytes(command)) {
         refuse(execution, QUOTA_BYTES, before, result);
+        return true;
+    }
+    if (!has_room_for_answer(execution, command, result_bytes) && adds_or_reads(command)) {
+        refuse(execution, QUOTA_ANSWER_BYTES, before, result);
         return true;
     }
     return false;

@@ -1,23 +1,28 @@
 /* What a namespace may hold and do at most.
  *
  * The numbers are in its row, for any reader: namespace_row.quotas[QUOTA_...], 0: there is none.
- * The state machine keeps to QUOTA_BYTES and QUOTA_TASKS exactly, by the namespace's counters. */
+ * The state machine keeps to all but QUOTA_WRITES exactly, by the namespace's counters. */
 #ifndef HOLDFAST_STORAGE_QUOTA_H
 #define HOLDFAST_STORAGE_QUOTA_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* Stored: never change or reuse a number. */
 enum quota {
-    QUOTA_BYTES = 0,  /* max_bytes: as namespace_counters counts them. */
-    QUOTA_TASKS = 1,  /* max_tasks: that are unfinished. */
-    QUOTA_WRITES = 2, /* writes_per_s: over the cluster. */
+    QUOTA_BYTES = 0,        /* max_bytes: as namespace_counters counts them. */
+    QUOTA_TASKS = 1,        /* max_tasks: that are unfinished. */
+    QUOTA_WRITES = 2,       /* writes_per_s: over the cluster. */
+    QUOTA_ANSWER_BYTES = 3, /* max_answer_bytes: of the answers in idempotency.h. */
     QUOTAS
 };
 
 /* The feature level that brought them (feature.h). */
 #define QUOTA_LEVEL 2
+
+/* The level from which answers are counted, and QUOTA_ANSWER_BYTES can be given. */
+#define QUOTA_ANSWERS_LEVEL 3
 
 struct command;
 struct execution;
@@ -33,10 +38,12 @@ uint64_t quota_used(enum quota quota, const struct namespace_counters *counters)
 /* How many more tasks may be unfinished in the namespace. */
 uint64_t quota_room_for_tasks(const struct execution *execution);
 
-/* @command was executed in a namespace that had @before. True if it has to be undone, for the
- * reason in @result: the namespace has more than it may, and more than before. What ends tasks is
- * not refused for its bytes. @result borrows from execution->row. */
+/* @command was executed in a namespace that had @before, and its encoded result has @result_bytes.
+ * True if it has to be undone, for the reason in @result: the namespace has more than it may, and
+ * more than before, or has no room to keep the answer. What ends tasks is not refused for its
+ * bytes. @result borrows from execution->row. */
 bool quota_refuses(struct execution *execution, const struct command *command,
-                   const struct namespace_counters *before, struct operation_result *result);
+                   const struct namespace_counters *before, size_t result_bytes,
+                   struct operation_result *result);
 
 #endif

@@ -13,6 +13,7 @@ static const struct row_field namespace_row_fields[] = {
     ROW_FIELD_SINCE(2, namespace_row, quotas[QUOTA_BYTES]),
     ROW_FIELD_SINCE(2, namespace_row, quotas[QUOTA_TASKS]),
     ROW_FIELD_SINCE(2, namespace_row, quotas[QUOTA_WRITES]),
+    ROW_FIELD_SINCE(3, namespace_row, quotas[QUOTA_ANSWER_BYTES]),
 };
 
 static const struct row_field namespace_counters_fields[] = {
@@ -29,6 +30,7 @@ static const struct row_field namespace_counters_fields[] = {
     ROW_FIELD_SINCE(2, namespace_counters, tasks_by_status[TASK_SUCCEEDED]),
     ROW_FIELD_SINCE(2, namespace_counters, tasks_by_status[TASK_FAILED]),
     ROW_FIELD_SINCE(2, namespace_counters, tasks_by_status[TASK_CANCELLED]),
+    ROW_FIELD_SINCE(3, namespace_counters, answer_bytes),
 };
 
 _Static_assert(SESSION_STATUSES == 3, "each status of a session has its count");

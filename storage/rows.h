@@ -28,6 +28,7 @@ struct namespace_counters {
     uint64_t bytes; /* Of keys, values, documents and events as clients count them. */
     uint64_t instances; /* That are alive. */
     uint64_t tasks_by_status[TASK_STATUSES];
+    uint64_t answer_bytes; /* See idempotency.h. */
 };
 
 struct item_row {

@@ -60,6 +60,7 @@ static bool add_namespace(void *data, const struct namespace_row *row)
     for (unsigned i = 0; i < TASK_STATUSES; i++) {
         sums->tasks_by_status[i] += counters.tasks_by_status[i];
     }
+    sums->answer_bytes += counters.answer_bytes;
     for (enum quota quota = 0; quota < QUOTAS; quota++) {
         double used = row->quotas[quota] == 0
                           ? 0

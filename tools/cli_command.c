@@ -210,8 +210,9 @@ const struct cli_command_info cli_commands[N_COMMANDS] = {
     [COMMAND_NAMESPACE_GET] = {"namespace", "get", "NAME", 1, 1,
                                "show a namespace, its quotas and what it holds",
                                "The last rows count what is there: bytes is what max_bytes limits, "
-                               "and queued and running\n"
-                               "tasks are what max_tasks limits.\n"
+                               "answer_bytes what\n"
+                               "max_answer_bytes limits, and queued and running tasks are what "
+                               "max_tasks limits.\n"
                                "\n"
                                "Examples:\n"
                                "  holdfast namespace get blue\n"
@@ -721,6 +722,8 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
                        "limit of unfinished tasks"},
     [CLI_WRITES_PER_S] = {"writes-per-s", 0, VALUE_REQUIRED, "N|none", NAMESPACES,
                           "limit of writes per second"},
+    [CLI_MAX_ANSWER_BYTES] = {"max-answer-bytes", 0, VALUE_REQUIRED, "SIZE|none", NAMESPACES,
+                              "limit of the answers that are kept for Idempotency-Key"},
     [CLI_AUTHORITY] = {"authority", 0, VALUE_REQUIRED, "FILE", BIT(MEMBER_INVITE),
                        "the cluster's key, if the node was started with --authority"},
     [CLI_FINISH] = {"finish", 0, VALUE_NONE, NULL, BIT(TLS_ROTATE) | BIT(TOKEN_ROTATE),

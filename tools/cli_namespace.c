@@ -23,6 +23,7 @@ static enum cli_exit make_document(struct cli *cli, json_t **document)
         {CLI_MAX_BYTES, "max_bytes"},
         {CLI_MAX_TASKS, "max_tasks"},
         {CLI_WRITES_PER_S, "writes_per_s"},
+        {CLI_MAX_ANSWER_BYTES, "max_answer_bytes"},
     };
     json_t *given = json_object();
     enum cli_exit code;

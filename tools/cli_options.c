@@ -152,6 +152,11 @@ static enum status check_revision(const char *text, struct error *error)
     return STATUS_OK;
 }
 
+static bool is_size(enum cli_flag quota)
+{
+    return quota == CLI_MAX_BYTES || quota == CLI_MAX_ANSWER_BYTES;
+}
+
 enum status cli_parse_quota(enum cli_flag flag, const char *text, uint64_t *limit)
 {
     enum status status;
@@ -160,8 +165,7 @@ enum status cli_parse_quota(enum cli_flag flag, const char *text, uint64_t *limi
     if (strcasecmp(text, "none") == 0) {
         return STATUS_OK;
     }
-    status = flag == CLI_MAX_BYTES ? quantity_parse_size(text, limit)
-                                   : quantity_parse_count(text, limit);
+    status = is_size(flag) ? quantity_parse_size(text, limit) : quantity_parse_count(text, limit);
     return status == STATUS_OK && (*limit == 0 || *limit > INT64_MAX) ? STATUS_INVALID : status;
 }
 
@@ -174,7 +178,7 @@ static enum status check_quota(enum cli_flag flag, const char *text, struct erro
     }
     return error_set(error, STATUS_INVALID, "--%s: \"%s\" is neither %s nor \"none\"",
                      cli_flags[flag].name, text,
-                     flag == CLI_MAX_BYTES ? QUANTITY_SIZES : "a number from 1 on");
+                     is_size(flag) ? QUANTITY_SIZES : "a number from 1 on");
 }
 
 static enum status apply(struct cli_options *options, enum cli_flag flag, const char *text,
@@ -205,6 +209,7 @@ static enum status apply(struct cli_options *options, enum cli_flag flag, const 
     case CLI_MAX_BYTES:
     case CLI_MAX_TASKS:
     case CLI_WRITES_PER_S:
+    case CLI_MAX_ANSWER_BYTES:
         return check_quota(flag, text, error);
     default:
         return STATUS_OK;

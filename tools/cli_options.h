@@ -50,8 +50,7 @@ MUST_USE enum status cli_options_parse(int argc, char **argv, struct cli_options
  * and for more than an item's longest life. */
 MUST_USE enum status cli_parse_time(const char *text, uint64_t *ms);
 
-/* The value of --max-bytes, --max-tasks or --writes-per-s; "none" is 0. STATUS_INVALID,
- * STATUS_TOO_LARGE. */
+/* The value of a quota, such as --max-bytes; "none" is 0. STATUS_INVALID, STATUS_TOO_LARGE. */
 MUST_USE enum status cli_parse_quota(enum cli_flag flag, const char *text, uint64_t *limit);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "daemon/base/check.h"
+#include "storage/idempotency.h"
 #include "storage/item_record.h"
 #include "storage/keys.h"
 #include "storage/tasks/rows.h"
@@ -55,6 +56,18 @@ static void on_item(struct walk *walk, struct slice payload)
     CHECK(item_record_decode(walk->key, payload, &row) == STATUS_OK);
     walk->found.items++;
     walk->found.bytes += row.key.size + row.value.size;
+}
+
+static void on_answer(struct walk *walk, struct slice payload)
+{
+    struct idempotency_record record;
+    uint64_t namespace_id;
+    struct slice key;
+
+    (void)payload;
+    CHECK(key_parse_id_name(walk->key, KEY_IDEMPOTENCY, &namespace_id, &key));
+    CHECK(idempotency_find(walk->txn, namespace_id, key, 0, &record) == STATUS_OK);
+    walk->found.answer_bytes += record.is_counted ? idempotency_bytes(key, record.result.size) : 0;
 }
 
 static bool on_event(void *data, const struct event_row *row)
@@ -127,7 +140,7 @@ struct namespace_counters walk_namespace(struct txn *txn, uint64_t namespace_id)
         record_cb on_record;
     } kinds[] = {
         {KEY_ITEM, on_item},         {KEY_SESSION, on_session}, {KEY_TASK, on_task},
-        {KEY_SCHEDULE, on_schedule}, {KEY_AGENT, on_agent},
+        {KEY_SCHEDULE, on_schedule}, {KEY_AGENT, on_agent},     {KEY_IDEMPOTENCY, on_answer},
     };
     struct walk walk = {.txn = txn};
 
@@ -146,11 +159,12 @@ static void describe(const struct namespace_counters *counters, char *text, size
     (void)snprintf(text, size,
                    "%" PRIu64 " sessions (%" PRIu64 " active), %" PRIu64 " events, %" PRIu64
                    " items, %" PRIu64 " bytes, %" PRIu64 " instances, tasks %" PRIu64 "/%" PRIu64
-                   "/%" PRIu64 "/%" PRIu64 "/%" PRIu64,
+                   "/%" PRIu64 "/%" PRIu64 "/%" PRIu64 ", %" PRIu64 " bytes of answers",
                    counters->sessions, counters->sessions_by_status[SESSION_ACTIVE],
                    counters->events, counters->items, counters->bytes, counters->instances,
                    tasks[TASK_QUEUED], tasks[TASK_RUNNING], tasks[TASK_SUCCEEDED],
-                   tasks[TASK_FAILED], tasks[TASK_CANCELLED]); /* May be cut. */
+                   tasks[TASK_FAILED], tasks[TASK_CANCELLED],
+                   counters->answer_bytes); /* May be cut. */
 }
 
 struct comparison {

@@ -395,11 +395,13 @@ static void quotas_are_given_as_people_write_them(void **state)
     struct stub_server *server = cli_serve(f, script);
 
     assert_int_equal(cli_call(f, run_namespace_patch, "namespace", "patch", "blue", "--max-bytes",
-                              "10 GiB", "--max-tasks", "1e3", "--writes-per-s", "None", NULL),
+                              "10 GiB", "--max-tasks", "1e3", "--writes-per-s", "None",
+                              "--max-answer-bytes", "8M", NULL),
                      CLI_OK);
     cli_assert_request(
         server, 0, "PATCH /v1/namespaces/blue HTTP/1.1\r\n",
-        "{\"quotas\":{\"max_bytes\":10737418240,\"max_tasks\":1000,\"writes_per_s\":null}}");
+        "{\"quotas\":{\"max_bytes\":10737418240,\"max_tasks\":1000,\"writes_per_s\":null,"
+        "\"max_answer_bytes\":8388608}}");
     assert_int_equal(
         cli_call(f, run_namespace_create, "namespace", "create", "blue", "--max-tasks", "5", NULL),
         CLI_OK);

@@ -181,6 +181,9 @@ static void operations_on_namespaces(void **state)
     check_operation("namespace_patch", "", (struct operation){OPERATION_NAMESPACE_PATCH, .ns = ns});
     check_operation("namespace_patch-quotas", "",
                     (struct operation){OPERATION_NAMESPACE_PATCH, .ns = limited});
+    limited = (struct namespace_operation){TEXT("ns"), set("{}"), 9, {1, 0, 0, 3}};
+    check_operation("namespace_patch-answers", "",
+                    (struct operation){OPERATION_NAMESPACE_PATCH, .ns = limited});
     check_operation("namespace_delete", "",
                     (struct operation){OPERATION_NAMESPACE_DELETE, .ns = name});
 }

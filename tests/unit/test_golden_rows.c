@@ -136,7 +136,12 @@ static void rows_are_as_they_were(void **state)
                              (struct namespace_counters){1, {2, 3, 4}, 5, 6, 7, .instances = 0});
     check_namespace_counters(
         "namespace_counters-tasks",
-        (struct namespace_counters){1, {2, 3, 4}, 5, 6, 7, 8, {9, 10, 11, 12, 13}});
+        (struct namespace_counters){1, {2, 3, 4}, 5, 6, 7, 8, {9, 10, 11, 12, 13}, 0});
+    check_namespace_row("namespace_row-answers",
+                        (struct namespace_row){TEXT("ns"), 1, 2, 3, TEXT("{}"), {4, 5, 6, 7}});
+    check_namespace_counters(
+        "namespace_counters-answers",
+        (struct namespace_counters){1, {2, 3, 4}, 5, 6, 7, 8, {9, 10, 11, 12, 13}, 14});
     check_item_row("item_row", (struct item_row){TEXT("key"), 1, CONTENT_BYTES, TEXT("a/b"), 2,
                                                  TEXT("user"), 3, 4, 5, 6, TEXT("value")});
     check_session_row("session_row", make_session());

@@ -25,10 +25,11 @@ static void stats_count_what_there_is(void **state)
                      201, NULL);
     (void)api_expect(f, "POST", NS "/tasks/t1/cancel", "", NULL, 200, NULL);
 
-    (void)api_expect(f, "GET", NS "/stats", "", NULL, 200,
-                     "{\"sessions\":{\"active\":0,\"paused\":1,\"closed\":0},\"events\":1,"
-                     "\"items\":1,\"bytes\":22,\"instances\":1,\"tasks\":{\"queued\":1,"
-                     "\"running\":0,\"succeeded\":0,\"failed\":0,\"cancelled\":1}}");
+    (void)api_expect(
+        f, "GET", NS "/stats", "", NULL, 200,
+        "{\"sessions\":{\"active\":0,\"paused\":1,\"closed\":0},\"events\":1,"
+        "\"items\":1,\"bytes\":22,\"answer_bytes\":0,\"instances\":1,\"tasks\":{\"queued\":1,"
+        "\"running\":0,\"succeeded\":0,\"failed\":0,\"cancelled\":1}}");
     api_refuses(f, "GET", "/v1/namespaces/none/stats", "", NULL, "namespace-not-found", NULL);
     api_refuses(f, "GET", NS "/stats?prefix=a", "", NULL, "invalid-field", "prefix");
 }
@@ -39,15 +40,16 @@ static void quotas_are_set_and_shown(void **state)
 
     (void)api_expect(f, "PUT", "/v1/namespaces/t", "",
                      "{\"quotas\":{\"max_bytes\":100,\"max_tasks\":null,\"writes_per_s\":7}}", 201,
-                     "\"quotas\":{\"max_bytes\":100,\"max_tasks\":null,\"writes_per_s\":7}");
+                     "\"quotas\":{\"max_bytes\":100,\"max_tasks\":null,\"writes_per_s\":7,");
     (void)api_expect(f, "PATCH", "/v1/namespaces/t", "",
                      "{\"quotas\":{\"max_tasks\":5,\"writes_per_s\":null}}", 200,
-                     "\"quotas\":{\"max_bytes\":100,\"max_tasks\":5,\"writes_per_s\":null}");
+                     "\"quotas\":{\"max_bytes\":100,\"max_tasks\":5,\"writes_per_s\":null,");
     (void)api_expect(f, "PATCH", "/v1/namespaces/t", "", "{\"metadata\":{\"a\":\"b\"}}", 200,
                      "\"max_bytes\":100,\"max_tasks\":5");
     (void)api_expect(f, "GET", "/v1/namespaces/t", "", NULL, 200, "\"max_bytes\":100");
     (void)api_expect(f, "PATCH", "/v1/namespaces/t", "", "{\"quotas\":null}", 200,
-                     "\"quotas\":{\"max_bytes\":null,\"max_tasks\":null,\"writes_per_s\":null}");
+                     "\"quotas\":{\"max_bytes\":null,\"max_tasks\":null,\"writes_per_s\":null,"
+                     "\"max_answer_bytes\":null}");
     (void)api_expect(f, "PATCH", "/v1/namespaces/t", "", "{\"quotas\":{\"max_bytes\":1}}", 200,
                      NULL);
     (void)api_expect(f, "PUT", "/v1/namespaces/t", "", "{}", 200, "\"max_bytes\":1");
@@ -77,6 +79,30 @@ static void quotas_need_all_members_to_know_them(void **state)
     f->node->status.feature_level = 1;
     (void)api_expect(f, "PUT", NS, "", "{}", 200, NULL);
     api_refuses(f, "PUT", NS, "", "{\"quotas\":{\"max_bytes\":1}}", "not-ready", NULL);
+}
+
+static void the_quota_of_answers_needs_its_level_only_to_be_set(void **state)
+{
+    struct api_fixture *f = *state;
+
+    f->node->status.feature_level = QUOTA_ANSWERS_LEVEL - 1;
+    (void)api_expect(f, "PUT", NS, "", "{\"quotas\":{\"max_bytes\":1}}", 200, NULL);
+    (void)api_expect(f, "PATCH", NS, "", "{\"quotas\":null}", 200, NULL);
+    (void)api_expect(f, "PATCH", NS, "", "{\"quotas\":{\"max_answer_bytes\":null}}", 200, NULL);
+    api_refuses(f, "PATCH", NS, "", "{\"quotas\":{\"max_answer_bytes\":1}}", "not-ready", NULL);
+}
+
+static void the_quota_of_answers_refuses_only_requests_with_a_key(void **state)
+{
+    struct api_fixture *f = *state;
+
+    (void)api_expect(f, "PATCH", NS, "", "{\"quotas\":{\"max_answer_bytes\":1}}", 200,
+                     "\"max_answer_bytes\":1}");
+    (void)api_expect(f, "PUT", NS "/items/a", "", "1", 201, NULL);
+    (void)api_expect(f, "PUT", NS "/items/a", "Idempotency-Key: k\r\n", "2", 507,
+                     "\"quota\":\"max_answer_bytes\",\"limit\":1,\"used\":0}");
+    (void)api_expect(f, "PUT", NS, "", "{\"quotas\":{}}", 200, "\"max_answer_bytes\":null}");
+    (void)api_expect(f, "PUT", NS "/items/a", "Idempotency-Key: k\r\n", "2", 200, NULL);
 }
 
 static void a_refusal_names_the_quota_and_what_is_used(void **state)
@@ -130,6 +156,8 @@ int main(void)
         TEST(quotas_are_set_and_shown),
         TEST(quotas_are_checked),
         TEST(quotas_need_all_members_to_know_them),
+        TEST(the_quota_of_answers_needs_its_level_only_to_be_set),
+        TEST(the_quota_of_answers_refuses_only_requests_with_a_key),
         TEST(a_refusal_names_the_quota_and_what_is_used),
         TEST(who_writes_too_fast_is_told_when_to_come_again),
     };

@@ -7,6 +7,8 @@
 
 #include <cmocka.h>
 
+#include "storage/idempotency.h"
+#include "storage/keys.h"
 #include "tests/lib/deadline.h"
 #include "tests/lib/state_work.h"
 #include "tests/lib/task_fixture.h"
@@ -214,6 +216,105 @@ static void random_work_keeps_to_the_quota(void **state)
     assert_true(was_full);
 }
 
+/* --- Answers that are kept for idempotency keys --- */
+
+static void raise_level(struct state_fixture *f, uint8_t level)
+{
+    (void)operate(f, (struct operation){.kind = OPERATION_FEATURE_RAISE, .feature_level = level});
+}
+
+static void limit_answers(struct state_fixture *f, uint64_t bytes)
+{
+    struct operation operation = {.kind = OPERATION_NAMESPACE_PATCH,
+                                  .ns = {.name = slice_of_string("default"),
+                                         .given_quotas = 1u << QUOTA_ANSWER_BYTES,
+                                         .quotas[QUOTA_ANSWER_BYTES] = bytes}};
+
+    assert_int_equal(state_operate(f, &operation).first.outcome, OUTCOME_OK);
+}
+
+static struct state_answer with_key_in(struct state_fixture *f, const char *ns, const char *key,
+                                       struct operation operation)
+{
+    return state_execute(f, &(struct command){.ns = slice_of_string(ns),
+                                              .idempotency_key = slice_of_string(key),
+                                              .n_operations = 1,
+                                              .operations = &operation});
+}
+
+static enum outcome with_key(struct state_fixture *f, const char *key, struct operation operation)
+{
+    return with_key_in(f, "default", key, operation).first.outcome;
+}
+
+static void the_last_answer_fits_and_no_more(void **state)
+{
+    struct state_fixture *f = *state;
+    uint64_t one;
+
+    raise_level(f, QUOTA_ANSWERS_LEVEL);
+    assert_int_equal(with_key(f, "k1", item_put("a", "1")), OUTCOME_CREATED);
+    one = idempotency_bytes(slice_of_string("k1"), f->results[0].size);
+    assert_int_equal(state_counters(f).answer_bytes, one);
+
+    limit_answers(f, 2 * one - 1);
+    assert_int_equal(with_key(f, "k2", item_put("b", "1")), OUTCOME_QUOTA_EXCEEDED);
+    assert_int_equal(state_counters(f).items, 1);
+    limit_answers(f, 2 * one);
+    assert_int_equal(with_key(f, "k2", item_put("b", "1")), OUTCOME_CREATED);
+    assert_int_equal(state_counters(f).answer_bytes, 2 * one);
+}
+
+static void repetitions_deletes_and_ends_of_tasks_need_no_room_for_answers(void **state)
+{
+    struct state_fixture *f = *state;
+    struct operation get = {.kind = OPERATION_ITEM_GET, .item.key = slice_of_string("a")};
+    struct operation cancel = {.kind = OPERATION_TASK_CANCEL, .task.id = slice_of_string("t1")};
+
+    raise_level(f, QUOTA_ANSWERS_LEVEL);
+    assert_int_equal(with_key(f, "k1", item_put("a", "1")), OUTCOME_CREATED);
+    (void)create_task_in(f, "t1");
+    limit_answers(f, 1);
+
+    assert_int_equal(with_key(f, "k2", get), OUTCOME_QUOTA_EXCEEDED);
+    assert_int_equal(with_key(f, "k1", item_put("a", "1")), OUTCOME_CREATED);
+    assert_int_equal(with_key(f, "k3", item_delete("a")), OUTCOME_NO_CONTENT);
+    assert_int_equal(with_key(f, "k4", cancel), OUTCOME_OK);
+}
+
+/* Answers of both levels expire, or are replaced before they were removed. */
+static void no_answer_counts_a_day_after_the_last_key(void **state)
+{
+    struct state_fixture *f = *state;
+    struct operation other = {.kind = OPERATION_NAMESPACE_PUT, .ns.name = slice_of_string("other")};
+    uint64_t one;
+
+    raise_level(f, QUOTA_ANSWERS_LEVEL - 1);
+    (void)with_key(f, "k1", item_put("a", "1"));
+    (void)with_key(f, "k2", item_put("a", "1"));
+    assert_int_equal(state_counters(f).answer_bytes, 0);
+    raise_level(f, QUOTA_ANSWERS_LEVEL);
+    (void)with_key(f, "k3", item_put("a", "1"));
+    one = state_counters(f).answer_bytes;
+    assert_true(one > 0);
+    (void)with_key(f, "k4", item_put("a", "1"));
+    (void)with_key_in(f, "", "k5", other);
+    (void)with_key_in(f, "other", "k6", item_put("a", "1"));
+
+    f->now_ms += LIMIT_IDEMPOTENCY_MS;
+    (void)with_key(f, "k1", item_put("a", "1"));
+    (void)with_key(f, "k3", item_put("a", "1"));
+    other.kind = OPERATION_NAMESPACE_DELETE;
+    assert_int_equal(operate(f, other).first.outcome, OUTCOME_NO_CONTENT);
+    (void)state_maintain(f, LIMIT_MAINTENANCE_RECORDS);
+    assert_int_equal(state_counters(f).answer_bytes, 2 * one);
+
+    f->now_ms += LIMIT_IDEMPOTENCY_MS;
+    (void)state_maintain(f, 1);
+    assert_int_equal(state_counters(f).answer_bytes, 0);
+    assert_int_equal(state_count(f, KEY_IDEMPOTENCY), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, state_setup, state_teardown)
 
 int main(void)
@@ -228,6 +329,9 @@ int main(void)
         TEST(schedules_may_exceed_the_quotas),
         TEST(a_repeated_request_has_its_first_answer),
         TEST(random_work_keeps_to_the_quota),
+        TEST(the_last_answer_fits_and_no_more),
+        TEST(repetitions_deletes_and_ends_of_tasks_need_no_room_for_answers),
+        TEST(no_answer_counts_a_day_after_the_last_key),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

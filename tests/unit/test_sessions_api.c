@@ -533,7 +533,7 @@ static void namespaces_are_made_changed_and_removed(void **state)
     (void)api_expect(f, "PUT", "/v1/namespaces/t1", "", "{\"metadata\":{\"a\":\"b\"}}", 201,
                      "{\"name\":\"t1\",\"revision\":2,\"metadata\":{\"a\":\"b\"},"
                      "\"quotas\":{\"max_bytes\":null,\"max_tasks\":null,"
-                     "\"writes_per_s\":null},\"created_at\":\"");
+                     "\"writes_per_s\":null,\"max_answer_bytes\":null},\"created_at\":\"");
     assert_string_equal(reply_header(f->last, "ETag"), "\"2\"");
     (void)api_expect(f, "PATCH", "/v1/namespaces/t1", "If-Match: \"2\"\r\n",
                      "{\"metadata\":{\"a\":null,\"c\":\"d\"}}", 200, "\"metadata\":{\"c\":\"d\"}");

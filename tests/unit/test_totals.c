@@ -199,6 +199,7 @@ static void the_thread_has_the_sums_for_metrics(void **state)
     assert_non_null(strstr((const char *)text.data, "\nholdfast_tasks{status=\"queued\"} 1\n"));
     assert_non_null(
         strstr((const char *)text.data, "\nholdfast_tasks_oldest_wait_seconds 0.000\n"));
+    assert_non_null(strstr((const char *)text.data, "\nholdfast_answer_bytes 0\n"));
     assert_non_null(strstr((const char *)text.data, "\nholdfast_quota_used_ratio 0.0000\n"));
     buffer_close(&text);
 }
