@@ -709,6 +709,7 @@ unit_tests = \
 	tests/unit/test_keys \
 	tests/unit/test_known_places \
 	tests/unit/test_lanes \
+	tests/unit/test_large_writes \
 	tests/unit/test_layers \
 	tests/unit/test_lease_table \
 	tests/unit/test_leases \
@@ -841,6 +842,7 @@ cluster_tests = \
 	tests/cluster/test_http \
 	tests/cluster/test_invitations \
 	tests/cluster/test_kill \
+	tests/cluster/test_large_requests \
 	tests/cluster/test_lost_disks \
 	tests/cluster/test_lost_workers \
 	tests/cluster/test_many_streams \
@@ -943,6 +945,7 @@ tests_unit_test_event_stream_SOURCES = tests/unit/test_event_stream.c $(FAKE_NOD
 tests_unit_test_watches_SOURCES = tests/unit/test_watches.c $(FAKE_NODE)
 tests_unit_test_host_SOURCES = tests/unit/test_host.c $(FAKE_NODE)
 tests_unit_test_items_api_SOURCES = tests/unit/test_items_api.c $(FAKE_NODE)
+tests_unit_test_large_writes_SOURCES = tests/unit/test_large_writes.c $(FAKE_NODE)
 tests_unit_test_members_api_SOURCES = \
 	tests/lib/test_authority.c tests/lib/test_authority.h \
 	tests/unit/test_members_api.c $(FAKE_NODE)

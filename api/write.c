@@ -7,6 +7,8 @@
  *
  * What can go wrong:
  * - The node's queue is full, or a disk is: 503 or 507 at once.
+ * - The command is too large for the log: 413 at once.
+ * - Its entry had too much other work: step 3 hands it to the node again.
  * - No leader: 503, certainly not executed.
  * - No outcome within LIMIT_OUTCOME_WAIT_MS: on_due() answers 504; step 3 only releases memory.
  * - The client goes away: on_gone() says so, and what was not sent yet never is. */
@@ -128,7 +130,45 @@ static void hash_request(const struct request *request, uint64_t hash[2])
     hash[1] = sum.high64;
 }
 
-static void submit(const struct input *input, const struct command *command,
+/* The leader would refuse a command that cannot be decoded, however often it is sent, and with it
+ * the commands of other clients in the same bundle. False: the request was answered. */
+static bool is_acceptable(struct request *request, struct slice encoded)
+{
+    struct command command;
+    struct error error;
+
+    if (encoded.size > LIMIT_COMMAND_BYTES) {
+        request_fail(request, PROBLEM_TOO_LARGE,
+                     "the request takes %zu bytes in the log, and at most %u are allowed; split it "
+                     "into smaller requests",
+                     encoded.size, LIMIT_COMMAND_BYTES);
+        return false;
+    }
+    if (command_decode(encoded, &command, &error) != STATUS_OK) {
+        request_fail(request, PROBLEM_INVALID_FIELD, "%s", error.text);
+        return false;
+    }
+    command_close(&command);
+    return true;
+}
+
+static enum status enqueue(struct write *write)
+{
+    struct api_thread *thread = write->thread;
+    enum status status;
+
+    write->submission.base =
+        (struct node_request){.message.deliver = on_submission, .home = &thread->mailbox};
+    status = node_enqueue(thread->node, &write->submission);
+    if (status == STATUS_OK) {
+        thread->writes->has_enqueued = true;
+        thread->outstanding++;
+    }
+    return status;
+}
+
+/* Takes @encoded. */
+static void submit(const struct input *input, const struct command *command, struct buffer *encoded,
                    enum write_answer answer, const struct rates_ticket *ticket)
 {
     struct request *request = input->request;
@@ -141,19 +181,15 @@ static void submit(const struct input *input, const struct command *command,
     write->answer = answer;
     write->ticket = *ticket;
     write->deadline.on_due = on_due;
-    write->submission.base.message.deliver = on_submission;
-    write->submission.base.home = &thread->mailbox;
     atomic_init(&write->submission.abandoned, false);
     write->submission.feature_level = command_feature_level(command);
     if (write->submission.feature_level < input->feature_level) {
         write->submission.feature_level = input->feature_level;
     }
-    command_encode(command, &write->submission.command);
+    write->submission.command = buffer_take(encoded);
 
-    status = node_enqueue(thread->node, &write->submission);
+    status = enqueue(write);
     if (status == STATUS_OK) {
-        thread->writes->has_enqueued = true;
-        thread->outstanding++;
         deadlines_arm(&thread->deadlines, &write->deadline,
                       thread->write_wait_ms == 0 ? LIMIT_OUTCOME_WAIT_MS : thread->write_wait_ms);
         request->on_gone = on_gone;
@@ -190,6 +226,7 @@ static bool is_in_rate(struct request *request, const struct command *command,
 void write_command(struct input *input, struct command *command, enum write_answer answer)
 {
     struct request *request = input->request;
+    struct buffer encoded = BUFFER_EMPTY;
     struct buffer why = BUFFER_EMPTY;
     struct rates_ticket ticket;
 
@@ -209,9 +246,11 @@ void write_command(struct input *input, struct command *command, enum write_answ
         buffer_close(&why);
         return;
     }
-    if (is_in_rate(request, command, &ticket)) {
-        submit(input, command, answer, &ticket);
+    command_encode(command, &encoded);
+    if (is_acceptable(request, buffer_slice(&encoded)) && is_in_rate(request, command, &ticket)) {
+        submit(input, command, &encoded, answer, &ticket);
     }
+    buffer_close(&encoded);
 }
 
 void write_operation(struct input *input, struct operation *operation, enum write_answer answer)
@@ -300,6 +339,16 @@ void write_answer_failure(struct request *request, enum status status)
     }
 }
 
+static bool was_deferred(const struct submission *submission)
+{
+    struct operation_result first;
+    struct result result;
+
+    return submission->base.status == STATUS_OK &&
+           result_decode(buffer_slice(&submission->result), &result) == STATUS_OK &&
+           result_next(&result.operations, &first) && first.outcome == OUTCOME_DEFERRED;
+}
+
 static void on_submission(struct message *message)
 {
     struct submission *submission = CONTAINER_OF(message, struct submission, base.message);
@@ -307,6 +356,13 @@ static void on_submission(struct message *message)
     struct request *request = write->request;
 
     write->thread->outstanding--;
+    if (!atomic_load(&submission->abandoned) && was_deferred(submission)) {
+        buffer_clear(&submission->result);
+        if (enqueue(write) == STATUS_OK) {
+            return;
+        }
+        submission->base.status = STATUS_BUSY;
+    }
     deadline_disarm(&write->deadline);
     if (request != NULL && submission->base.status != STATUS_OK) {
         write_answer_failure(request, submission->base.status);

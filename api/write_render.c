@@ -71,6 +71,8 @@ static const char *detail_of(const struct request *request,
     case OUTCOME_PRECONDITION_REQUIRED:
         return "only the owner may write to this session; claim it, and send the epoch as "
                "Session-Epoch";
+    case OUTCOME_DEFERRED:
+        return "too many writes of large values are waiting; this request was not executed";
     default:
         return "could not execute the operation; see the log of this node";
     }
@@ -187,7 +189,8 @@ static void render_failure_facts(const struct operation_result *operation, const
 static bool is_of_operation(enum outcome outcome)
 {
     return outcome != OUTCOME_IDEMPOTENCY_KEY_REUSED && outcome != OUTCOME_NAMESPACE_NOT_FOUND &&
-           outcome != OUTCOME_STORAGE_FULL && outcome != OUTCOME_QUOTA_EXCEEDED;
+           outcome != OUTCOME_STORAGE_FULL && outcome != OUTCOME_QUOTA_EXCEEDED &&
+           outcome != OUTCOME_DEFERRED;
 }
 
 static void render_failure(const struct request *request, enum write_answer answer,

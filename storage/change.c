@@ -21,6 +21,7 @@ void execution_note_change(struct execution *execution, enum change_resource res
     wire_put_bytes(changes, agent_id);
     wire_put_bytes(changes, user_id);
     execution->n_changes++;
+    execution->work_bytes += EXECUTION_CHANGE_BYTES;
     execution->took_revision = true;
     if (MUTATION(revision_not_taken)) {
         execution->took_revision = false;

@@ -40,6 +40,16 @@ struct agent_tally {
     struct agent_counts stored; /* To see whether they changed. */
 };
 
+/* Small commands can read and write large values, and all that an entry writes stays in memory
+ * until its end. So execution counts the work of an entry: the items that it reads and writes, the
+ * states of sessions that it merges, its results, and a fixed amount for each change. Beyond
+ * EXECUTION_WORK_BYTES, the remaining commands of clients are not executed but get
+ * OUTCOME_DEFERRED, and their nodes send them again. All nodes must count alike: a change to what
+ * is counted needs a feature level. */
+#define EXECUTION_WORK_LEVEL   3
+#define EXECUTION_WORK_BYTES   (32u << 20)
+#define EXECUTION_CHANGE_BYTES 1024u
+
 struct execution {
     struct txn *txn;
     uint64_t now_ms;        /* The entry's time. */
@@ -65,6 +75,7 @@ struct execution {
     struct buffer changes; /* Encoded change records of this command. */
     uint32_t n_changes;
     size_t written_bytes;                /* Of items, by this command. */
+    uint64_t work_bytes;                 /* Of this entry, also by commands that were undone. */
     uint64_t tasks_ended[TASK_STATUSES]; /* Since the machine was opened, by how they ended. */
 
     /* Private. */

@@ -26,7 +26,10 @@
  * - issuers of users' tokens (issuer.h)
  * - shorter records of items (item_record.h)
  *
- * Levels 1 and 2 are released and never change. Level 3 is not released yet. */
+ * Levels 1 and 2 are released and never change. Level 3 is not released yet. It brings:
+ *
+ * - answers for idempotency keys are counted, and have a quota (quota.h)
+ * - commands are deferred when their entry has done enough work (execution.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 

@@ -48,6 +48,7 @@ static enum status find(struct execution *execution, struct slice key, struct fo
         return status;
     }
     found->is_stored = status == STATUS_OK;
+    execution->work_bytes += found->is_stored ? found->row.size_bytes : 0;
     found->is_live =
         found->is_stored && !expiry_has_passed(found->row.expires_at_ms, execution->now_ms);
     return STATUS_OK;
@@ -135,6 +136,7 @@ static enum status write(struct execution *execution, const struct found *found,
     buffer_clear(&execution->scratch);
     item_record_encode(row, execution->feature_level, &execution->scratch);
     execution->written_bytes += execution->scratch.size;
+    execution->work_bytes += row->size_bytes;
     status = txn_put(execution->txn, key_slice(&place), buffer_slice(&execution->scratch));
     if (status != STATUS_OK) {
         return status;

@@ -275,6 +275,7 @@ static enum status execute_operations(struct machine *machine, const struct comm
         if (status != STATUS_OK) {
             return status;
         }
+        execution->work_bytes += result.row.size;
         if (is_skipped(&command->operations[i], result.outcome)) {
             result.row_kind = ROW_SKIPPED;
         }
@@ -394,7 +395,15 @@ static enum status find_answer(struct machine *machine, const struct command *co
     buffer_clear(&machine->result);
     buffer_append_slice(&machine->result, record.result);
     result_set_replayed(&machine->result);
+    execution->work_bytes += record.result.size;
     return STATUS_OK;
+}
+
+/* Commands outside of namespaces are small, or the cluster's own, which nobody sends again. */
+static bool must_defer(const struct execution *execution, const struct command *command)
+{
+    return execution->feature_level >= EXECUTION_WORK_LEVEL &&
+           execution->work_bytes > EXECUTION_WORK_BYTES && command->ns.size > 0;
 }
 
 /* Leaves the encoded result in machine->result. */
@@ -405,6 +414,10 @@ static enum status execute_command(struct machine *machine, const struct entry *
     bool answered;
     enum status status;
 
+    if (must_defer(&machine->execution, command)) {
+        answer_refusal(machine, OUTCOME_DEFERRED);
+        return STATUS_OK;
+    }
     begin_command(machine, command);
     status = enter(machine, command);
     if (status == STATUS_NOT_FOUND) {
@@ -567,6 +580,7 @@ static enum status execute_new(struct machine *machine, const struct executed *e
     state->time_ms = entry.time_ms > state->time_ms ? entry.time_ms : state->time_ms;
     machine->execution.now_ms = state->time_ms;
     machine->execution.term = entry.term;
+    machine->execution.work_bytes = 0;
     status = lay_foundation(machine, &entry);
     if (status == STATUS_OK) {
         status = feature_level_read(machine->txn, &machine->execution.feature_level);

@@ -488,6 +488,7 @@ enum status session_merge_state(struct execution *execution, const struct sessio
             return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
         }
     }
+    execution->work_bytes += state.size;
     status = patch.size > 0 && patch.data[0] == '{'
                  ? merge_patch(execution->txn, state, patch, merged)
                  : STATUS_INVALID;

@@ -144,7 +144,12 @@ static void execute(struct node *node, struct submission *submission)
 
     submission->base.status =
         submission->feature_level > node->status.feature_level ? STATUS_UNSUPPORTED : node->outcome;
-    if (submission->base.status == STATUS_OK) {
+    if (submission->base.status == STATUS_OK && node->n_deferrals > 0) {
+        node->n_deferrals--;
+        result_begin(&submission->result, 0, 0);
+        result_add(&submission->result, &(struct operation_result){.outcome = OUTCOME_DEFERRED});
+        result_finish(&submission->result, 1);
+    } else if (submission->base.status == STATUS_OK) {
         CHECK(command_decode(buffer_slice(&submission->command), &command, NULL) == STATUS_OK);
         (void)state_execute(node->state, &command);
         buffer_append_slice(&submission->result, buffer_slice(&node->state->results[0]));

@@ -22,6 +22,7 @@ struct node {
     /* Writes. */
     enum status submit_status; /* STATUS_OK: taken. */
     enum status outcome;       /* STATUS_OK: executed. */
+    unsigned n_deferrals;      /* So many of the next ones get OUTCOME_DEFERRED. */
     bool holds_submissions;
     struct queue submissions; /* Executed when they are released. */
     unsigned n_submissions;
