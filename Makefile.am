@@ -21,7 +21,8 @@ noinst_LIBRARIES = libapi.a libbase.a libraftroom.a libstorage.a libtools.a
 EXTRA_PROGRAMS =
 EXTRA_DIST = .clang-format .clang-tidy LICENSE README.md api/README.md daemon/README.md deploy docs \
 	raft/README.md ruff.toml storage/README.md storage/archive/README.md storage/tasks/README.md tools/README.md \
-	tools/bench-compare tools/bench-load.sh tools/bench-recovery tools/check-includes tools/configure-in tools/dev tools/free-ports.sh tools/lint tools/run-nodes tools/run-tests
+	tools/bench-compare tools/bench-load.sh tools/bench-patches.sh tools/bench-recovery \
+	tools/check-execution tools/check-includes tools/configure-in tools/dev tools/free-ports.sh tools/lint tools/run-nodes tools/run-tests
 CLEANFILES =
 
 # --- daemon/base: the floor -----------------------------------------------------------------------
@@ -873,6 +874,7 @@ cluster_tests = \
 	tests/cluster/test_users
 
 cluster_scripts = \
+	tests/cluster/test_check_execution \
 	tests/cluster/test_encrypted_nodes \
 	tests/cluster/test_manual \
 	tests/cluster/test_manual_archive \
@@ -1216,7 +1218,10 @@ clean-local:
 check-includes:
 	$(AM_V_at)$(top_srcdir)/tools/check-includes $(top_srcdir)
 
-check-local: check-includes
+check-execution: libbase.a libstorage.a
+	$(AM_V_at)$(top_srcdir)/tools/check-execution $(top_srcdir) $(libbase_a_OBJECTS) $(libstorage_a_OBJECTS)
+
+check-local: check-execution check-includes
 if !HAVE_CMOCKA
 	$(AM_V_at)$(NO_CMOCKA)
 endif
@@ -1235,4 +1240,4 @@ chaos:
 	$(AM_V_at)$(NO_CMOCKA)
 endif
 
-.PHONY: chaos check-cluster check-includes check-unit fuzzers lint sim sim-mutations
+.PHONY: chaos check-cluster check-execution check-includes check-unit fuzzers lint sim sim-mutations

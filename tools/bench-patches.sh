@@ -1,0 +1,42 @@
+#!/usr/bin/env bash
+# For tools/bench-compare, which reads this file: what merge patches of large documents cost.
+# shellcheck disable=SC2154 # The variables are set there.
+
+# send_file METHOD PATH FILE: print the status, which is 504 if the nodes take long.
+send_file() {
+    curl -s -m 120 -o /dev/null -w '%{http_code}' -X "$1" -H 'Content-Type: application/json' \
+        --data-binary "@$work/$3" "http://127.0.0.1:${api[1]}/v1/namespaces/default/$2"
+}
+
+is_written() { [[ $(send_file "$@") == 20? ]]; }
+
+# Print the milliseconds until a transaction of 24 patches, and a write after it, are executed; and the most memory of a node.
+measure_patches() {
+    local begin status
+    start_fresh holdfast
+    await 'the item was not written' "$work/n1.log" is_written PUT items/large large.json
+    begin=$(date +%s%N)
+    status=$(send_file POST transactions patches.json)
+    [ "$status" = 200 ] || [ "$status" = 504 ] || die "the transaction was answered with $status"
+    await 'the patches were not executed' "$work/n1.log" is_written PUT items/small small.json
+    echo "$(milliseconds "$begin") $(awk '/^VmHWM/ {print int($2 / 1024)}' "/proc/${pids[1]}/status")"
+    end_nodes KILL
+}
+
+run_patches() {
+    local round name
+    awk 'BEGIN {for (i = 0; i < 380000; i++) printf "%s\"%x\":{}", i ? "," : "{", i; print "}"}' >"$work/large.json"
+    seq 24 | sed 's|.*|{"method":"PATCH","path":"items/large","body":{"n":&}}|' | paste -sd, |
+        sed 's/.*/{"ops":[&]}/' >"$work/patches.json"
+    echo 1 >"$work/small.json"
+    for round in $(seq "$rounds"); do
+        say "round $round of $rounds"
+        measure_patches >>"$work/Holdfast"
+        [ -z "$earlier" ] || build=$earlier measure_patches >>"$work/earlier"
+    done
+    describe_machine
+    printf '\n| 24 patches of an item of 4 MB, medians of %s rounds | time | most memory of a node |\n| --- | --- | --- |\n' "$rounds"
+    for name in Holdfast ${earlier:+earlier}; do
+        printf '| %s | %.0f ms | %.0f MiB |\n' "$name" "$(figure "$work/$name" 1)" "$(figure "$work/$name" 2)"
+    done
+}
