@@ -11,6 +11,7 @@
 #include "storage/issuer.h"
 #include "storage/token.h"
 #include "tests/lib/api_fixture.h"
+#include "tests/lib/deadline.h"
 #include "tests/lib/jwt_issuer.h"
 #include "tests/lib/state.h"
 
@@ -190,9 +191,10 @@ static void an_idempotency_key_belongs_to_one_user(void **state)
 static bool turn_until_the_end(struct api_fixture *f, struct reply *reply)
 {
     struct buffer bytes = BUFFER_EMPTY;
+    uint64_t end_ms = now_ms() + 20000;
     bool is_open = true;
 
-    for (unsigned i = 0; i < 1000 && is_open; i++) {
+    while (is_open && now_ms() < end_ms) {
         api_turn(f);
         is_open = api_read(reply, 4096, &bytes);
     }
