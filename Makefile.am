@@ -33,6 +33,7 @@ libbase_a_SOURCES = \
 	daemon/base/authority.c daemon/base/authority.h \
 	daemon/base/authority_file.c daemon/base/authority_file.h \
 	daemon/base/backoff.c daemon/base/backoff.h \
+	daemon/base/backtrace.c daemon/base/backtrace.h \
 	daemon/base/buffer.c daemon/base/buffer.h \
 	daemon/base/calendar.c daemon/base/calendar.h \
 	daemon/base/certificate.c daemon/base/certificate.h \
@@ -70,6 +71,7 @@ libbase_a_SOURCES = \
 	daemon/base/utf8.c daemon/base/utf8.h \
 	daemon/base/uuid.c daemon/base/uuid.h \
 	daemon/base/wakeup.c daemon/base/wakeup.h \
+	daemon/base/watchdog.c daemon/base/watchdog.h \
 	daemon/base/wire.c daemon/base/wire.h \
 	daemon/base/word_list.c daemon/base/word_list.h \
 	daemon/base/zone.c daemon/base/zone.h \
@@ -871,6 +873,7 @@ cluster_tests = \
 	tests/cluster/test_tokens \
 	tests/cluster/test_upgrade \
 	tests/cluster/test_user_pages \
+	tests/cluster/test_watchdog \
 	tests/cluster/test_users
 
 cluster_scripts = \
@@ -920,6 +923,7 @@ AM_TESTS_ENVIRONMENT = \
 	HOLDFAST_DIE_AT_STEP='$(abs_builddir)/tests/lib/die_at_step.so'; export HOLDFAST_DIE_AT_STEP; \
 	HOLDFAST_NOSYNC='$(abs_builddir)/tests/lib/nosync.so'; export HOLDFAST_NOSYNC; \
 	HOLDFAST_SILENT_RESOLVER='$(abs_builddir)/tests/lib/silent_resolver.so'; export HOLDFAST_SILENT_RESOLVER; \
+	HOLDFAST_STALL='$(abs_builddir)/tests/lib/stall.so'; export HOLDFAST_STALL; \
 	HOLDFAST_POWERCUT_FS='$(abs_builddir)/tests/lib/powercut_fs'; export HOLDFAST_POWERCUT_FS; \
 	HOLDFAST_CEPH_RGW='$(abs_top_srcdir)/tests/services/ceph-rgw'; export HOLDFAST_CEPH_RGW;
 
@@ -1074,11 +1078,11 @@ tests_unit_test_replay_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit
 
 # Loaded into daemons.
 preloads = tests/lib/clock_shift.so tests/lib/die_at_step.so tests/lib/interpose.so \
-	tests/lib/nosync.so tests/lib/silent_resolver.so
+	tests/lib/nosync.so tests/lib/silent_resolver.so tests/lib/stall.so
 EXTRA_DIST += $(cluster_scripts) tests/cluster/README.md tests/golden tests/lib/clock_shift.c \
 	tests/lib/archive_servers tests/lib/booted_machines tests/lib/debian tests/lib/die_at_step.c \
 	tests/lib/interpose.c tests/lib/kubernetes \
-	tests/lib/machines tests/lib/manual tests/lib/nosync.c \
+	tests/lib/machines tests/lib/manual tests/lib/nosync.c tests/lib/stall.c \
 	tests/deploy/alerts.yml tests/lib/silent_resolver.c tests/platform tests/released tests/services
 CLEANFILES += $(preloads)
 .c.so:

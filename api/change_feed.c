@@ -22,6 +22,8 @@
 
 /* Revisions that one piece looks at. A filter may fit none of millions. */
 #define MOST_REVISIONS 2000u
+/* A revision counts once more for each so many of its changes. */
+#define CHANGES_PER_REVISION 32u
 
 struct change_feed {
     struct live_body body;
@@ -43,17 +45,11 @@ static bool fits(const struct buffer *wanted, struct slice value)
     return wanted->size == 0 || slice_equals(buffer_slice(wanted), value);
 }
 
-/* If so, @resource is its name. */
-static bool is_wanted(const struct change_feed *feed, const struct change *change,
-                      struct buffer *resource)
+/* By all filters but the prefix. */
+static bool is_wanted(const struct change_feed *feed, const struct change *change)
 {
-    if (change->namespace_id != feed->namespace_id || change->resource == RESOURCE_NAMESPACE ||
-        !fits(&feed->agent_id, change->agent_id) || !fits(&feed->user_id, change->user_id)) {
-        return false;
-    }
-    buffer_clear(resource);
-    watch_append_resource(resource, change);
-    return slice_starts_with(buffer_slice(resource), buffer_slice(&feed->prefix));
+    return change->namespace_id == feed->namespace_id && change->resource != RESOURCE_NAMESPACE &&
+           fits(&feed->agent_id, change->agent_id) && fits(&feed->user_id, change->user_id);
 }
 
 static void begin_frame(const struct change_set *set, struct buffer *frame)
@@ -78,7 +74,12 @@ static void render_frame(const struct change_feed *feed, const struct change_set
     struct change change;
 
     while (change_next(&walk, &change)) {
-        if (!is_wanted(feed, &change, &resource)) {
+        if (!is_wanted(feed, &change)) {
+            continue;
+        }
+        buffer_clear(&resource);
+        watch_append_resource(&resource, &change);
+        if (!slice_starts_with(buffer_slice(&resource), buffer_slice(&feed->prefix))) {
             continue;
         }
         if (frame->size == 0) {
@@ -116,7 +117,7 @@ static void reset(struct change_feed *feed, const struct view *view)
     write_position(feed, "reset");
 }
 
-static enum status write_revision(struct change_feed *feed, struct view *view)
+static enum status write_revision(struct change_feed *feed, struct view *view, unsigned *n)
 {
     struct buffer frame = BUFFER_EMPTY;
     struct change_set set;
@@ -132,6 +133,7 @@ static enum status write_revision(struct change_feed *feed, struct view *view)
     }
     if (status == STATUS_OK) {
         render_frame(feed, &set, &frame);
+        *n += set.n_changes / CHANGES_PER_REVISION;
     }
     if (frame.size > 0) {
         is_whole = live_body_write_large(&feed->body, buffer_slice(&frame));
@@ -164,7 +166,7 @@ static enum status write_news(struct live_body *body, struct view *view)
     }
     while (status == STATUS_OK && feed->seen < newest && !live_body_is_full(body) &&
            n++ < MOST_REVISIONS) {
-        status = write_revision(feed, view);
+        status = write_revision(feed, view, &n);
     }
     if (status != STATUS_OK || live_body_is_full(body)) {
         return status;
@@ -179,19 +181,16 @@ static enum status write_news(struct live_body *body, struct view *view)
 
 static bool is_news(const struct change_feed *feed, const struct watch_news *news)
 {
-    struct buffer resource = BUFFER_EMPTY;
-    bool is_new = news->cause != WATCH_CHANGE ||
-                  (news->revision > feed->seen && is_wanted(feed, news->change, &resource));
-
-    buffer_close(&resource);
-    return is_new;
+    return news->cause != WATCH_CHANGE ||
+           (news->revision > feed->seen && is_wanted(feed, news->change) &&
+            slice_starts_with(news->resource, buffer_slice(&feed->prefix)));
 }
 
 static void on_news(struct watch *watch, const struct watch_news *news)
 {
     struct change_feed *feed = CONTAINER_OF(watch, struct change_feed, watch);
 
-    if (news->cause == WATCH_NO_LEADER) {
+    if (news->cause == WATCH_STALLED) {
         live_body_end(&feed->body);
     } else if (feed->is_idle && is_news(feed, news)) {
         wake(feed, news->revision - 1);

@@ -30,6 +30,7 @@
 #include "daemon/base/address.h"
 #include "daemon/base/check.h"
 #include "daemon/base/memory.h"
+#include "daemon/base/watchdog.h"
 
 #define READ_BYTES     8192  /* The first buffer of a connection. */
 #define READ_MAX_BYTES 65536 /* Room made for one read of a body. */
@@ -360,6 +361,7 @@ static void on_answer(struct request *request, struct response *response)
     struct connection *c = request->owner;
 
     CHECK(c != NULL); /* A request is answered once. */
+    watchdog_progress();
     audit(c, response);
     connection_limit_answer(c, response);
     metrics_request(
@@ -387,6 +389,7 @@ static void on_answer(struct request *request, struct response *response)
 /* The request is set as a whole, so nothing of the previous one is left in it. */
 static void begin_request(struct connection *c)
 {
+    watchdog_progress(); /* One turn of the loop may serve thousands. */
     c->all->requests++;
     connection_move(c, WORKING);
     buffer_close(&c->request.decoded);

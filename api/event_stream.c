@@ -180,7 +180,7 @@ static void on_news(struct watch *watch, const struct watch_news *news)
 {
     struct event_stream *stream = CONTAINER_OF(watch, struct event_stream, watch);
 
-    if (news->cause == WATCH_LOST || news->cause == WATCH_NO_LEADER) {
+    if (news->cause == WATCH_LOST || news->cause == WATCH_STALLED) {
         live_body_end(&stream->body);
         return;
     }

@@ -9,6 +9,7 @@
 #include "api/mirrors.h"
 #include "api/problem.h"
 #include "api/server.h"
+#include "daemon/base/watchdog.h"
 
 static const char *const no_parameters[] = {NULL};
 
@@ -37,7 +38,7 @@ static unsigned causes_of(uint32_t bits, const char **causes)
         {NODE_CAUSE_FORMING, "forming"},     {NODE_CAUSE_NO_LEADER, "no-leader"},
         {NODE_CAUSE_BEHIND, "behind"},       {NODE_CAUSE_NEEDS_STATE, "needs-state"},
         {NODE_CAUSE_SLOW_DISK, "slow-disk"}, {NODE_CAUSE_CLOSING, "closing"},
-        {NODE_CAUSE_JOINING, "joining"},
+        {NODE_CAUSE_JOINING, "joining"},     {NODE_CAUSE_APPLY_STUCK, "apply-stuck"},
     };
     unsigned count = 0;
 
@@ -116,9 +117,16 @@ void readyz_get(struct request *request)
         return;
     }
     n_causes = causes_of(status.causes, causes);
-    problem_begin(&response, PROBLEM_NOT_READY,
-                  "node %s cannot serve all requests at the moment; see causes",
-                  request->thread->name);
+    if (status.causes & NODE_CAUSE_APPLY_STUCK) {
+        problem_begin(&response, PROBLEM_NOT_READY,
+                      "the apply thread of node %s has used more than %u s of processor time for "
+                      "one log entry; the node's log has a backtrace",
+                      request->thread->name, WATCHDOG_LIMIT_S);
+    } else {
+        problem_begin(&response, PROBLEM_NOT_READY,
+                      "node %s cannot serve all requests at the moment; see causes",
+                      request->thread->name);
+    }
     problem_texts(&response, "causes", causes, n_causes);
     if (cluster_warnings_append(&details, &status, request->thread->certificates, false) > 0) {
         buffer_append_string(&response.body, ",\"details\":");

@@ -24,6 +24,7 @@
 #include "api/params.h"
 #include "daemon/base/check.h"
 #include "daemon/base/memory.h"
+#include "daemon/base/watchdog.h"
 
 #define MAX_SPARE 1024 /* Rounds and reads kept for the next ones. */
 
@@ -193,6 +194,7 @@ static void serve_read(struct reads *reads, struct read *read, struct view *view
 {
     struct request *request = read->request;
 
+    watchdog_progress(); /* A round may have thousands of reads. */
     view->now_ms = read->time_ms;
     view->awaited_ms = 0;
     reads->served = read;

@@ -40,6 +40,7 @@
 #include "daemon/base/memory.h"
 #include "daemon/base/thread.h"
 #include "daemon/base/usage.h"
+#include "daemon/base/watchdog.h"
 
 #define BACKLOG     4096 /* The system's own limit is usually smaller. */
 #define MAX_THREADS 64
@@ -89,6 +90,7 @@ static void end_turn(struct server_thread *thread)
 {
     uint64_t before;
 
+    watchdog_progress();
     do {
         before = thread->connections.requests;
         if (thread->api.reads != NULL) {
@@ -203,7 +205,9 @@ static void *run(void *data)
     struct server_thread *thread = data;
 
     thread_set_name("api");
+    watchdog_enter("api", WATCHDOG_EXIT);
     (void)uv_run(&thread->api.loop, UV_RUN_DEFAULT); /* Tells whether handles are left. */
+    watchdog_leave();
     if (!thread->is_given_up) {
         CHECK(uv_loop_close(&thread->api.loop) == 0);
         view_close(&thread->api.view);

@@ -168,7 +168,7 @@ static void on_news(struct watch *watch, const struct watch_news *news)
 {
     struct awaited *awaited = CONTAINER_OF(watch, struct awaited, watch);
 
-    if (news->cause != WATCH_NO_LEADER) {
+    if (news->cause != WATCH_STALLED) {
         subscription_call_soon(&awaited->request->thread->subscription, &awaited->subscriber);
     }
 }

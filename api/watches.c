@@ -3,7 +3,7 @@
  * 1. on_revision() reads the new records of the change log, a limited number per turn of the loop.
  * 2. For each change it looks up the groups that fit, and calls their watches.
  *
- * on_drafts() does the same for drafts, and on_look() notices when there is no leader.
+ * on_drafts() does the same for drafts, and on_look() notices when the node is stalled.
  *
  * What can go wrong: the state cannot be read, or the change log no longer has the next revision.
  * Then all watches get WATCH_LOST. */
@@ -16,11 +16,13 @@
 #include "api/reads.h"
 #include "daemon/base/check.h"
 #include "daemon/base/memory.h"
+#include "daemon/base/watchdog.h"
 #include "storage/tasks/look.h"
 
-#define MOST_REVISIONS 2000u /* In one turn of the loop. */
-#define PREFIX_BYTES   255u  /* Longer prefixes are grouped by their beginning. */
-#define LOOK_MS        250u  /* Between two looks for a leader. */
+#define MOST_STEPS   2000u /* Revisions and changes, after which a turn of the loop ends. */
+#define PREFIX_BYTES 255u  /* Longer prefixes are grouped by their beginning. */
+#define NO_LEADER_MS 5000u /* Then the node counts as stalled. */
+#define LOOK_MS      250u  /* Between two looks at the status of the node. */
 
 struct group_key {
     enum watch_kind kind;
@@ -170,14 +172,10 @@ void watch_append_resource(struct buffer *text, const struct change *change)
 
 static void tell_prefixes(struct watches *watches, const struct watch_news *news)
 {
-    struct buffer *resource = &watches->resource;
-
-    buffer_clear(resource);
-    watch_append_resource(resource, news->change);
-    for (size_t size = 0; size <= resource->size && size <= PREFIX_BYTES; size++) {
+    for (size_t size = 0; size <= news->resource.size && size <= PREFIX_BYTES; size++) {
         if (watches->n_prefixes[size] > 0) {
-            tell(watches, WATCH_PREFIX, news->change->namespace_id, slice_of(resource->data, size),
-                 news);
+            tell(watches, WATCH_PREFIX, news->change->namespace_id,
+                 slice_of(news->resource.data, size), news);
         }
     }
 }
@@ -203,7 +201,8 @@ static enum status tell_of_task(struct watches *watches, struct view *view,
 static enum status tell_of_change(struct watches *watches, struct view *view,
                                   const struct change *change)
 {
-    const struct watch_news news = {WATCH_CHANGE, watches->seen + 1, change};
+    struct watch_news news = {
+        .cause = WATCH_CHANGE, .revision = watches->seen + 1, .change = change};
 
     if (change->resource == RESOURCE_NAMESPACE) {
         if (change->action == CHANGE_DELETE) { /* The change does not have the namespace's id. */
@@ -212,6 +211,9 @@ static enum status tell_of_change(struct watches *watches, struct view *view,
         }
         return STATUS_OK;
     }
+    buffer_clear(&watches->resource);
+    watch_append_resource(&watches->resource, change);
+    news.resource = buffer_slice(&watches->resource);
     tell(watches, WATCH_USER, change->namespace_id, change->user_id, &news);
     tell(watches, WATCH_AGENT, change->namespace_id, change->agent_id, &news);
     if (has_kind(watches, WATCH_PREFIX)) {
@@ -223,7 +225,8 @@ static enum status tell_of_change(struct watches *watches, struct view *view,
     return change->resource == RESOURCE_TASK ? tell_of_task(watches, view, &news) : STATUS_OK;
 }
 
-static enum status tell_of_next_revision(struct watches *watches, struct view *view)
+static enum status tell_of_next_revision(struct watches *watches, struct view *view,
+                                         unsigned *n_steps)
 {
     struct change_set set;
     struct change change;
@@ -235,7 +238,9 @@ static enum status tell_of_next_revision(struct watches *watches, struct view *v
         tell_kind(watches, WATCH_TASK, WATCH_OTHER);
     }
     while (status == STATUS_OK && change_next(&set.changes, &change)) {
+        watchdog_progress();
         status = tell_of_change(watches, view, &change);
+        ++*n_steps;
     }
     return status;
 }
@@ -257,8 +262,8 @@ static void on_revision(struct subscriber *subscriber)
         tell_all(watches, WATCH_LOST); /* on_look() subscribes again. */
         return;
     }
-    for (unsigned i = 0; i < MOST_REVISIONS && watches->seen < view->state->revision; i++) {
-        if (tell_of_next_revision(watches, view) == STATUS_OK) {
+    for (unsigned n = 0; n < MOST_STEPS && watches->seen < view->state->revision; n++) {
+        if (tell_of_next_revision(watches, view, &n) == STATUS_OK) {
             watches->seen++;
         } else {
             tell_all(watches, WATCH_LOST);
@@ -269,7 +274,7 @@ static void on_revision(struct subscriber *subscriber)
     wait_for_revision(watches);
 }
 
-/* --- Drafts, and the leader --- */
+/* --- Drafts, and the status of the node --- */
 
 static void tell_of_draft(void *data, const struct draft *draft)
 {
@@ -292,8 +297,8 @@ static void on_look(struct deadline *deadline)
     struct node_status status;
 
     node_status(watches->thread->node, &status);
-    if (status.leaderless_ms >= WATCHES_NO_LEADER_MS) {
-        tell_all(watches, WATCH_NO_LEADER);
+    if (status.leaderless_ms >= NO_LEADER_MS || (status.causes & NODE_CAUSE_APPLY_STUCK) != 0) {
+        tell_all(watches, WATCH_STALLED);
     }
     wait_for_revision(watches);
     deadlines_arm(&watches->thread->deadlines, deadline, LOOK_MS);

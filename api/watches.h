@@ -10,9 +10,6 @@
 #include "storage/change.h"
 #include "storage/view.h"
 
-/* After this long without a leader, watches get WATCH_NO_LEADER. */
-#define WATCHES_NO_LEADER_MS 5000u
-
 struct api_thread;
 struct watches;
 struct watch_group;
@@ -28,16 +25,17 @@ enum watch_kind {
 };
 
 enum watch_cause {
-    WATCH_CHANGE,    /* A change that fits the watch. */
-    WATCH_OTHER,     /* Look again: a draft has changed, or a token, or a namespace was deleted. */
-    WATCH_LOST,      /* Changes from the revision on may be left out, or the server stops. */
-    WATCH_NO_LEADER, /* This node gets no changes; another node may. It is repeated. */
+    WATCH_CHANGE,  /* A change that fits the watch. */
+    WATCH_OTHER,   /* Look again: a draft has changed, or a token, or a namespace was deleted. */
+    WATCH_LOST,    /* Changes from the revision on may be left out, or the server stops. */
+    WATCH_STALLED, /* No leader for 5 s, or a stuck apply thread. It is repeated. */
 };
 
 struct watch_news {
     enum watch_cause cause;
     uint64_t revision;           /* With WATCH_CHANGE and WATCH_LOST. */
-    const struct change *change; /* With WATCH_CHANGE. */
+    const struct change *change; /* With WATCH_CHANGE, ... */
+    struct slice resource;       /* ... as is its watch_append_resource(). */
 };
 
 /* Embedded in its owner. */

@@ -31,6 +31,7 @@
 #include "daemon/base/files.h"
 #include "daemon/base/log.h"
 #include "daemon/base/saved_text.h"
+#include "daemon/base/watchdog.h"
 #include "daemon/encryption.h"
 #include "daemon/join.h"
 #include "daemon/options.h"
@@ -47,6 +48,7 @@ enum exit_status {
     EXIT_DAMAGED = 3,  /* The data directory cannot be trusted: a restart does not cure it. */
     EXIT_REMOVED = 4,  /* No member any more, or of another cluster: a restart does not cure it. */
     EXIT_OUTDATED = 5, /* The cluster has features that only a later version knows. */
+    EXIT_STUCK = 6,    /* The watchdog found a thread in an endless loop: a restart cures it. */
 };
 
 /* Requests in flight get this long to be answered when the process is asked to end. */
@@ -443,7 +445,8 @@ static int start(struct options *options, char **argv)
         log_error("daemon", "%s", error.text);
         return exit_status_of_error(&error, EXIT_USAGE);
     }
-    if (encryption_make_authority(options, &error) != STATUS_OK) {
+    if (encryption_make_authority(options, &error) != STATUS_OK ||
+        watchdog_start(EXIT_STUCK, &error) != STATUS_OK) {
         log_error("daemon", "%s", error.text);
         return exit_status_of_error(&error, EXIT_FAILED);
     }

@@ -22,6 +22,7 @@
 #include "daemon/base/log.h"
 #include "daemon/base/memory.h"
 #include "daemon/base/thread.h"
+#include "daemon/base/watchdog.h"
 #include "daemon/base/wire.h"
 #include "storage/archive/archive.h"
 #include "storage/archive/mirror.h"
@@ -178,6 +179,10 @@ void node_status(struct node *node, struct node_status *status)
     CHECK(pthread_mutex_lock(&node->status_mutex) == 0);
     *status = node->status;
     CHECK(pthread_mutex_unlock(&node->status_mutex) == 0);
+    /* Not in publish_status(): the consensus thread may wait for a lock of the apply thread. */
+    if (watchdog_has_stuck_thread()) {
+        status->causes |= NODE_CAUSE_APPLY_STUCK;
+    }
 }
 
 /* --- The loop --- */
@@ -229,6 +234,7 @@ static void end_turn(struct node *node)
 {
     unsigned wait_ms;
 
+    watchdog_progress();
     if (node->agreement != NULL) {
         agreement_flush(node->agreement, node_now_ms(node));
         wait_ms = agreement_next_turn_ms(node->agreement);
@@ -359,7 +365,9 @@ static void *run(void *data)
 
     thread_set_name("consensus");
     thread_ignore_broken_pipes();
+    watchdog_enter("consensus", WATCHDOG_EXIT);
     (void)uv_run(&node->loop, UV_RUN_DEFAULT); /* Until uv_stop(). */
+    watchdog_leave();
     finish(node);
     return NULL;
 }

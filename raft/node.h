@@ -321,6 +321,7 @@ struct node_member {
 #define NODE_CAUSE_SLOW_DISK   16u /* A log write is pending for over a second. */
 #define NODE_CAUSE_CLOSING     32u
 #define NODE_CAUSE_JOINING     64u /* It waits to be taken in, or for its first state. */
+#define NODE_CAUSE_APPLY_STUCK 128u /* The apply thread spins (daemon/base/watchdog.h). */
 
 /* What is wrong though it may serve; bits. */
 #define NODE_WARNING_STATE_DIFFERS 1u /* A member has another state than this node. */

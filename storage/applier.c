@@ -27,6 +27,7 @@
 #include "daemon/base/limits.h"
 #include "daemon/base/memory.h"
 #include "daemon/base/thread.h"
+#include "daemon/base/watchdog.h"
 #include "storage/paced_writes.h"
 #include "storage/rates.h"
 #include "storage/scrub.h"
@@ -503,6 +504,7 @@ static void run_taken(struct applier *applier, struct queue *taken)
     while ((link = queue_pop(taken)) != NULL) {
         struct applied *work = CONTAINER_OF(link, struct applied, link);
 
+        watchdog_progress();
         if (work->kind == APPLIED_DURABLE) {
             ask_for_durability(applier, work);
         } else {
@@ -519,8 +521,11 @@ static void *run(void *data)
     bool closing;
 
     thread_set_name("apply");
+    /* An exit would not help: each node executes the same entry, and again after a restart. */
+    watchdog_enter("apply", WATCHDOG_REPORT);
     queue_init(&taken);
     do {
+        watchdog_progress();
         lock(applier);
         wait_for_work(applier);
         queue_append(&taken, &applier->work);
@@ -530,6 +535,7 @@ static void *run(void *data)
         run_taken(applier, &taken);
         keep_flushing(applier);
     } while (!closing);
+    watchdog_leave();
 
     wait_for_flush(applier);
     if (!applier->failed) {

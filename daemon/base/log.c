@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "daemon/base/calendar.h"
 #include "daemon/base/utf8.h"
 
 /* A pipe takes so much at once or not at all. */
@@ -167,17 +168,16 @@ static size_t append_escaped(char *line, size_t used, const char *text)
     return used;
 }
 
-/* The time as RFC 3339 in UTC with milliseconds. */
+/* The time as RFC 3339 in UTC with milliseconds. gmtime_r() would take a lock. */
 static void format_time(char *text, size_t size)
 {
     struct timespec now;
-    struct tm parts;
-    char seconds[32];
+    struct calendar_time parts;
 
     (void)clock_gettime(CLOCK_REALTIME, &now); /* Cannot fail for this clock. */
-    (void)gmtime_r(&now.tv_sec, &parts);
-    (void)strftime(seconds, sizeof seconds, "%Y-%m-%dT%H:%M:%S", &parts);
-    (void)snprintf(text, size, "%s.%03ldZ", seconds, now.tv_nsec / 1000000);
+    parts = calendar_split(now.tv_sec);
+    (void)snprintf(text, size, "%04d-%02u-%02uT%02u:%02u:%02u.%03ldZ", (int)parts.year, parts.month,
+                   parts.day, parts.hour, parts.minute, parts.second, now.tv_nsec / 1000000);
 }
 
 static size_t format_json(char *line, const char *when, const char *level, const char *subject,
@@ -218,10 +218,10 @@ static size_t format_text(char *line, const char *when, const char *level, const
     return used;
 }
 
-static bool write_message(enum log_level level, const char *subject, const char *message)
+static size_t format_line(char line[MAX_LINE], enum log_level level, const char *subject,
+                          const char *message)
 {
-    char line[MAX_LINE];
-    char when[64];
+    char when[96];
     size_t used;
 
     format_time(when, sizeof when);
@@ -231,7 +231,14 @@ static bool write_message(enum log_level level, const char *subject, const char 
         used = format_json(line, when, level_names[level], subject, message);
     }
     line[used++] = '\n';
-    return put(line, used);
+    return used;
+}
+
+static bool write_message(enum log_level level, const char *subject, const char *message)
+{
+    char line[MAX_LINE];
+
+    return put(line, format_line(line, level, subject, message));
 }
 
 /* The place where lines are missing is marked once there is room again. */
@@ -263,6 +270,23 @@ void log_write(enum log_level level, const char *subject, const char *format, ..
     va_end(args);
     tell_of_dropped();
     if (!write_message(level, subject, message)) {
+        atomic_fetch_add(&dropped, 1);
+    }
+}
+
+void log_write_without_lock(enum log_level level, const char *subject, const char *format, ...)
+{
+    char message[MAX_LINE];
+    char line[MAX_LINE];
+    va_list args;
+
+    if (!log_enabled(level)) {
+        return;
+    }
+    va_start(args, format);
+    (void)vsnprintf(message, sizeof message, format, args); /* Cut is fine. */
+    va_end(args);
+    if (!write_now(line, format_line(line, level, subject, message))) {
         atomic_fetch_add(&dropped, 1);
     }
 }

@@ -31,6 +31,10 @@ bool log_enabled(enum log_level level);
 void log_write(enum log_level level, const char *subject, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* The same when another thread may be stuck with any lock. It may wait for a full pipe. */
+void log_write_without_lock(enum log_level level, const char *subject, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
 /* A whole line as it is, from a signal handler. */
 void log_write_in_handler(const char *line);
 

@@ -231,6 +231,30 @@ static void a_gap_in_the_change_log_resets_feeds_and_ends_streams(void **state)
     api_free(feed);
 }
 
+/* Otherwise one piece could take seconds. */
+static void a_feed_that_is_behind_reads_fewer_large_revisions_at_once(void **state)
+{
+    enum { N = 2000 / (1 + LIMIT_TRANSACTION_OPS / 32) + 2 };
+    struct api_fixture *f = *state;
+    struct buffer body = BUFFER_EMPTY;
+    struct reply *feed;
+
+    for (unsigned i = 0; i < LIMIT_TRANSACTION_OPS; i++) {
+        buffer_append_format(&body, "%s{\"method\":\"PUT\",\"path\":\"items/%u\",\"body\":1}",
+                             i == 0 ? "{\"ops\":[" : ",", i);
+    }
+    buffer_append(&body, "]}", 3);
+    for (unsigned i = 0; i < N; i++) {
+        (void)api_expect(f, "POST", NS "/transactions", "", (const char *)body.data, 200, NULL);
+    }
+    feed = api_start(f, "GET", NS "/changes?prefix=tasks/&after=0", "", slice_of(NULL, 0));
+    api_finish(f, feed);
+
+    assert_int_equal(take(feed, "event: mark"), 1); /* At the end of the first piece. */
+    buffer_close(&body);
+    api_free(feed);
+}
+
 /* --- Waiting for a task --- */
 
 static void only_the_request_of_a_changed_task_looks_again(void **state)
@@ -325,7 +349,7 @@ static void a_follower_gets_each_task_when_the_thread_is_far_behind(void **state
     api_free(stream);
 }
 
-/* --- No leader --- */
+/* --- A node that gets no changes --- */
 
 static void streams_and_feeds_end_after_five_seconds_without_a_leader(void **state)
 {
@@ -352,6 +376,21 @@ static void streams_and_feeds_end_after_five_seconds_without_a_leader(void **sta
     api_free(bodies[1]);
 }
 
+static void a_feed_ends_when_the_apply_thread_is_stuck(void **state)
+{
+    struct api_fixture *f = *state;
+    struct reply *feed = follow(f, NS "/changes");
+
+    f->node->status.causes = NODE_CAUSE_APPLY_STUCK;
+    while (!feed->is_resumed) {
+        (void)uv_run(&f->thread.loop, UV_RUN_ONCE);
+    }
+
+    assert_int_equal(take(feed, "data: "), 0);
+    assert_null(feed->source);
+    api_free(feed);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, api_teardown)
@@ -361,11 +400,13 @@ int main(void)
         TEST(a_long_prefix_is_compared_whole),
         TEST(an_idle_feed_keeps_up_without_reading),
         TEST(a_gap_in_the_change_log_resets_feeds_and_ends_streams),
+        TEST(a_feed_that_is_behind_reads_fewer_large_revisions_at_once),
         TEST(only_the_request_of_a_changed_task_looks_again),
         TEST(a_waiting_request_is_answered_when_the_server_stops),
         TEST(a_follower_gets_each_task_however_many_change),
         TEST(a_follower_gets_each_task_when_the_thread_is_far_behind),
         TEST(streams_and_feeds_end_after_five_seconds_without_a_leader),
+        TEST(a_feed_ends_when_the_apply_thread_is_stuck),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
