@@ -99,6 +99,12 @@ static void change_members(struct cluster *cluster)
     member_remove(cluster, REMOVED_NODE);
 }
 
+/* Each format so far came with the feature level of the same number. */
+static void write_data(struct sample_data *data, const char *ns, const struct cluster_node *node)
+{
+    sample_data_write(data, ns, node, released.release.format);
+}
+
 static int setup(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
@@ -122,7 +128,7 @@ static int setup(void **state)
     f->new = (struct command_line){.directory = cluster->directory};
     assert_true(cluster_start(cluster));
     change_members(cluster);
-    sample_data_write(&f->data, "released", &cluster->nodes[0]);
+    write_data(&f->data, "released", &cluster->nodes[0]);
     return 0;
 }
 
@@ -230,14 +236,14 @@ static void assert_released_command_line_works(struct fixture *f, unsigned port)
     }
 }
 
-/* Its clients may call it whatever they did, also where it is reached over loopback. */
-static void assert_any_host_is_good(const struct cluster_node *node)
+/* Over loopback, a cluster of the first release accepts any name in Host, and later ones do not. */
+static void assert_host_rule_is_kept(const struct cluster_node *node)
 {
     struct http_client client = cluster_client(node);
     struct answer answer = {0};
 
     client.host = "holdfast.example.com";
-    expect(&answer, &client, 200, "GET", "/v1/cluster", NULL, NULL);
+    expect(&answer, &client, released.release.format == 1 ? 200 : 403, "GET", "/v1/cluster", NULL, NULL);
     answer_close(&answer);
     http_client_close(&client);
 }
@@ -294,8 +300,8 @@ static void nodes_are_upgraded_one_by_one_and_may_go_back(void **state)
 
     under_load_install(f->load, 0, NULL);
     sample_data_check(&f->data, &cluster->nodes[0]);
-    sample_data_write(&f->mixed[0], "through-new", &cluster->nodes[0]);
-    sample_data_write(&f->mixed[1], "through-old", &cluster->nodes[1]);
+    write_data(&f->mixed[0], "through-new", &cluster->nodes[0]);
+    write_data(&f->mixed[1], "through-old", &cluster->nodes[1]);
     under_load_install(f->load, 0, released.daemon);
     f->mixed[0].may_lack_nulls = true;
     check_data(f, 0);
@@ -311,7 +317,7 @@ static void nodes_are_upgraded_one_by_one_and_may_go_back(void **state)
     after = describe(&cluster->nodes[0]);
     assert_names_kept("n1", before, after);
     assert_released_command_line_works(f, cluster->nodes[1].api_port);
-    assert_any_host_is_good(&cluster->nodes[1]);
+    assert_host_rule_is_kept(&cluster->nodes[1]);
     assert_archive_is_whole(f, &cluster->nodes[0]);
     /* It waits until the nodes know that all others know tasks. */
     assert_true(command_line_run(&f->new, "task create a 1 -t 60s -e http://127.0.0.1:%u",
@@ -326,7 +332,7 @@ static void nodes_are_upgraded_one_by_one_and_may_go_back(void **state)
     f->load->passed = true;
 }
 
-/* The released program does not know the setting, and takes no notice of a variable. */
+/* The first release does not know the setting, but it ignores a variable. */
 static void within_the_feature_delay_all_nodes_may_go_back(void **state)
 {
     struct fixture *f = *state;
@@ -340,7 +346,7 @@ static void within_the_feature_delay_all_nodes_may_go_back(void **state)
         under_load_install(f->load, i, NULL);
     }
     for (unsigned i = 0; i < 2; i++) {
-        sample_data_write(&f->mixed[i], i == 0 ? "all-new" : "all-new-too", &cluster->nodes[i]);
+        write_data(&f->mixed[i], i == 0 ? "all-new" : "all-new-too", &cluster->nodes[i]);
         f->mixed[i].may_lack_nulls = true;
     }
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
@@ -383,7 +389,6 @@ static long long revision_of(const struct cluster_node *node)
     return revision;
 }
 
-/* @source becomes the data of a node, which is a cluster of its own now. */
 /* All that an operator does to an open cluster of the released version. No write fails that has its
  * token when the cluster is closed. */
 static void it_is_encrypted_and_closed_while_clients_write(void **state)
@@ -421,6 +426,7 @@ static void it_is_encrypted_and_closed_while_clients_write(void **state)
     f->load->passed = true;
 }
 
+/* @source becomes the data of a node, which is a cluster of its own now. */
 static void restore(struct fixture *f, unsigned number, const char *source)
 {
     struct cluster *cluster = &f->load->cluster;
@@ -485,8 +491,8 @@ static void its_snapshot_and_its_archive_are_restored(void **state)
 
     sample_data_check(&f->data, &cluster->nodes[0]);
     sample_data_check(&f->data, &cluster->nodes[1]);
-    assert_any_host_is_good(&cluster->nodes[0]);
-    assert_any_host_is_good(&cluster->nodes[1]);
+    assert_host_rule_is_kept(&cluster->nodes[0]);
+    assert_host_rule_is_kept(&cluster->nodes[1]);
     f->load->passed = true;
 }
 

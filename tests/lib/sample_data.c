@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "tests/lib/deadline.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/mirror_rows.h"
 
@@ -97,7 +98,45 @@ static const struct request requests[] = {
      "{\"type\":\"t\",\"data\":\"by transaction\"}]}}]}"},
 };
 
-#define N_REQUESTS (sizeof requests / sizeof requests[0])
+/* What feature level 2 added. The GET requests read what the lists of mirror_rows.h leave out. */
+static const struct request level_2_requests[] = {
+    {200, "PATCH", "", NULL, JSON, "{\"quotas\":{\"max_bytes\":1073741824,\"max_tasks\":1000}}"},
+    {201, "POST", "/items/many/counter?add=-7&user_id=u-8", NULL, NULL, NULL},
+    {200, "PATCH", "/items/changed", NULL, JSON, "{\"f\":0.10}"},
+
+    /* Tasks: waiting, in a lane, joined, and ended in each way. */
+    {201, "PUT", "/agents/idle", NULL, JSON, "{\"max_running\":2,\"metadata\":{\"a\":\"1\"}}"},
+    {201, "POST", "/tasks", NULL, JSON,
+     "{\"tasks\":[{\"id\":\"sum\",\"agent_id\":\"idle\",\"payload\":{\"n\":0.10},\"priority\":3},"
+     "{\"id\":\"done\",\"agent_id\":\"idle\",\"blocks\":\"sum\",\"user_id\":\"u-7\"},"
+     "{\"id\":\"failed\",\"agent_id\":\"idle\",\"type\":\"t\"},"
+     "{\"id\":\"cancelled\",\"agent_id\":\"idle\",\"session_id\":\"log\"},"
+     "{\"id\":\"later\",\"agent_id\":\"idle\",\"blocks\":\"sum\",\"lane\":\"l\","
+     "\"delay_ms\":86400000,\"timeout_ms\":5000}]}"},
+    {200, "POST", "/tasks/done/complete", NULL, JSON, "{\"epoch\":0,\"result\":[1,\"two\"]}"},
+    {200, "POST", "/tasks/failed/fail", NULL, JSON,
+     "{\"epoch\":0,\"retry\":false,\"error\":{\"type\":\"e\",\"message\":\"m\"}}"},
+    {200, "POST", "/tasks/cancelled/cancel", NULL, NULL, NULL},
+    {201, "PUT", "/schedules/daily", NULL, JSON,
+     "{\"cron\":\"0 9 * * mon-fri\",\"time_zone\":\"Europe/Berlin\",\"paused\":true,"
+     "\"task\":{\"agent_id\":\"idle\",\"payload\":{\"kind\":\"daily\"}}}"},
+
+    {200, "GET", "/tasks?blocks=sum&values", NULL, NULL, NULL},
+    {200, "GET", "/schedules/daily", NULL, NULL, NULL},
+};
+
+#define N_LEVEL_1 (sizeof requests / sizeof requests[0])
+#define N_LEVEL_2 (sizeof level_2_requests / sizeof level_2_requests[0])
+
+static size_t count_requests(const struct sample_data *data)
+{
+    return data->level < 2 ? N_LEVEL_1 : N_LEVEL_1 + N_LEVEL_2;
+}
+
+static const struct request *request_at(size_t number)
+{
+    return number < N_LEVEL_1 ? &requests[number] : &level_2_requests[number - N_LEVEL_1];
+}
 
 /* --- Comparing --- */
 
@@ -141,7 +180,7 @@ static void assert_kept(const struct sample_data *data, const char *place, const
 static json_t *send(struct http_client *client, const char *ns, size_t number)
 {
     static const char *const seen[] = {"ETag", "Location", "Holdfast-Revision"};
-    const struct request *request = &requests[number];
+    const struct request *request = request_at(number);
     char target[256];
     char headers[128];
     char value[512];
@@ -166,6 +205,9 @@ static json_t *send(struct http_client *client, const char *ns, size_t number)
         if (http_find_header(&answer.response, seen[i], value, sizeof value)) {
             assert_int_equal(json_object_set_new(kept, seen[i], json_string(value)), 0);
         }
+    }
+    if (strcmp(request->method, "GET") == 0) { /* It is read anew, at the current revision. */
+        assert_int_equal(json_object_del(kept, "Holdfast-Revision"), 0);
     }
     answer_close(&answer);
     return kept;
@@ -226,20 +268,38 @@ static json_t *read_rows(struct http_client *client, const char *ns)
     return places;
 }
 
-void sample_data_write(struct sample_data *data, const char *ns, const struct cluster_node *node)
+struct awaited_level {
+    const struct cluster_node *node;
+    unsigned level;
+};
+
+static bool has_level(void *data)
+{
+    const struct awaited_level *awaited = data;
+    json_t *view = cluster_view(awaited->node);
+    bool has = json_integer_value(json_object_get(view, "feature_level")) >= awaited->level;
+
+    json_decref(view);
+    return has;
+}
+
+void sample_data_write(struct sample_data *data, const char *ns, const struct cluster_node *node,
+                       unsigned level)
 {
     struct http_client client = cluster_client(node);
 
+    assert_true(wait_until(has_level, &(struct awaited_level){node, level}, CLUSTER_READY_MS));
     data->ns = ns;
+    data->level = level;
     data->answers = json_array();
-    for (size_t i = 0; i < N_REQUESTS; i++) {
+    for (size_t i = 0; i < count_requests(data); i++) {
         assert_int_equal(json_array_append_new(data->answers, send(&client, ns, i)), 0);
     }
     write_much(&client, ns);
     data->rows = read_rows(&client, ns);
     assert_int_equal(mirror_rows_count(data->rows, "namespaces"), 2);
     assert_int_equal(mirror_rows_count(data->rows, "sessions"), 6);
-    assert_int_equal(mirror_rows_count(data->rows, "items"), 9);
+    assert_int_equal(mirror_rows_count(data->rows, "items"), level < 2 ? 9 : 10);
     assert_true(mirror_rows_count(data->rows, "events") > APPENDS * MANY_EVENTS);
     http_client_close(&client);
 }
@@ -260,10 +320,10 @@ void sample_data_check(const struct sample_data *data, const struct cluster_node
     struct http_client client = cluster_client(node);
     json_t *rows;
 
-    for (size_t i = 0; i < N_REQUESTS; i++) {
+    for (size_t i = 0; i < count_requests(data); i++) {
         json_t *again = send(&client, data->ns, i);
 
-        assert_kept(data, requests[i].target, json_array_get(data->answers, i), again,
+        assert_kept(data, request_at(i)->target, json_array_get(data->answers, i), again,
                     ANSWER_DEPTH);
         json_decref(again);
     }
