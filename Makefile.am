@@ -34,6 +34,7 @@ libbase_a_SOURCES = \
 	daemon/base/authority_file.c daemon/base/authority_file.h \
 	daemon/base/backoff.c daemon/base/backoff.h \
 	daemon/base/backtrace.c daemon/base/backtrace.h \
+	daemon/base/budget.c daemon/base/budget.h \
 	daemon/base/buffer.c daemon/base/buffer.h \
 	daemon/base/calendar.c daemon/base/calendar.h \
 	daemon/base/certificate.c daemon/base/certificate.h \
@@ -62,6 +63,7 @@ libbase_a_SOURCES = \
 	daemon/base/quantity.c daemon/base/quantity.h \
 	daemon/base/queue.h \
 	daemon/base/saved_text.c daemon/base/saved_text.h \
+	daemon/base/shortage.c daemon/base/shortage.h \
 	daemon/base/slice.h \
 	daemon/base/suggestion.c daemon/base/suggestion.h \
 	daemon/base/thread.c daemon/base/thread.h \
@@ -245,6 +247,7 @@ libraftroom_a_SOURCES = \
 	raft/agreement_states.c \
 	raft/agreement_succession.c \
 	raft/agreement_watch.c \
+	raft/allocator.c raft/allocator.h \
 	raft/backlog.c raft/backlog.h \
 	raft/batch.c raft/batch.h \
 	raft/bootstrap.c raft/bootstrap.h \
@@ -455,6 +458,7 @@ holdfastd_SOURCES = \
 	daemon/join.c daemon/join.h \
 	daemon/main.c \
 	daemon/options_help.c \
+	daemon/resources.c daemon/resources.h \
 	daemon/signals.c daemon/signals.h \
 	daemon/start.c daemon/start.h \
 	daemon/supervisor.c daemon/supervisor.h \
@@ -632,6 +636,7 @@ unit_tests = \
 	tests/unit/test_bench_load \
 	tests/unit/test_bench_work \
 	tests/unit/test_bootstrap \
+	tests/unit/test_budget \
 	tests/unit/test_certificates \
 	tests/unit/test_change \
 	tests/unit/test_change_feed \
@@ -898,7 +903,8 @@ cluster_scripts = \
 	tests/deploy/test_proxies \
 	tests/deploy/test_runbooks \
 	tests/platform/test_long_chat \
-	tests/platform/test_platform
+	tests/platform/test_platform \
+	tests/platform/test_resource_limits
 
 # What all targets for tests say without it.
 NO_CMOCKA = { echo '$@: cmocka is missing: install it (Debian: libcmocka-dev; "tools/dev setup --tests" \

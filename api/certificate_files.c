@@ -208,12 +208,14 @@ enum status certificate_files_open(const struct certificate_files_options *optio
     CHECK(pthread_mutex_init(&opened->mutex, NULL) == 0);
     clock_condition_init(&opened->condition);
     status = look(opened, error);
+    if (status == STATUS_OK) {
+        status = thread_start(&opened->thread, "certificates", run, opened, error);
+    }
     if (status != STATUS_OK) {
         opened->is_closing = true; /* There is no thread. */
         certificate_files_close(opened);
         return status;
     }
-    CHECK(pthread_create(&opened->thread, NULL, run, opened) == 0);
     *files = opened;
     return STATUS_OK;
 }

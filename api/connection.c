@@ -451,7 +451,7 @@ static void go_on_with_body(struct connection *c)
     }
     if (c->large_bytes > 0 &&
         atomic_load_explicit(&c->all->shared->large_bytes, memory_order_relaxed) >
-            LIMIT_LARGE_BODIES_BYTES) {
+            c->all->shared->max_body_bytes) {
         connection_refuse(c, PROBLEM_OVERLOADED,
                           "this node is receiving too many large requests at the moment");
     }

@@ -42,6 +42,7 @@ struct connections_shared {
     /* The system gives out the lowest descriptor that is free. So a connection that gets this one
      * or a higher one leaves less than the node itself may need. */
     unsigned max_descriptor;
+    size_t max_body_bytes;
     size_t max_answer_bytes;
     atomic_uint open;
     atomic_size_t large_bytes;  /* Memory of buffers above LIMIT_AHEAD_BYTES. */

@@ -62,6 +62,7 @@ struct server_thread {
     enum phase phase;
     bool is_given_up; /* Others still point into it. */
     pthread_t thread;
+    bool is_started;
 };
 
 struct server {
@@ -200,11 +201,8 @@ static void on_close(struct message *message)
     /* on_check() follows in this turn, and ends the thread if nothing is left. */
 }
 
-static void *run(void *data)
+static void run_loop(struct server_thread *thread)
 {
-    struct server_thread *thread = data;
-
-    thread_set_name("api");
     watchdog_enter("api", WATCHDOG_EXIT);
     (void)uv_run(&thread->api.loop, UV_RUN_DEFAULT); /* Tells whether handles are left. */
     watchdog_leave();
@@ -212,6 +210,12 @@ static void *run(void *data)
         CHECK(uv_loop_close(&thread->api.loop) == 0);
         view_close(&thread->api.view);
     }
+}
+
+static void *run(void *data)
+{
+    thread_set_name("api");
+    run_loop(data);
     return NULL;
 }
 
@@ -266,6 +270,19 @@ static unsigned descriptors_for_clients(void)
     CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
     kept = limit.rlim_cur / 3 < LIMIT_OWN_DESCRIPTORS ? limit.rlim_cur / 3 : LIMIT_OWN_DESCRIPTORS;
     return limit.rlim_cur - kept > INT_MAX ? INT_MAX : (unsigned)(limit.rlim_cur - kept);
+}
+
+/* A node opens about this many files soon after its start: log, journal, members. */
+#define LATER_DESCRIPTORS 16u
+
+static enum status check_descriptors(const struct server *server, struct error *error)
+{
+    if (usage_descriptors() + LATER_DESCRIPTORS >= server->shared.max_descriptor) {
+        return error_set(error, STATUS_IO,
+                         "could not serve clients: the node itself has too many open files for its "
+                         "limit; raise that limit (ulimit -n, LimitNOFILE)");
+    }
+    return STATUS_OK;
 }
 
 static void init_hooks(struct server_thread *thread)
@@ -404,13 +421,17 @@ static enum status add_metrics_thread(struct server *server, const struct server
 /* --- The server, on the thread of its owner
  * ------------------------------------------------------*/
 
-static void start_threads(struct server *server)
+static enum status start_threads(struct server *server, struct error *error)
 {
-    for (unsigned i = 0; i < server->n_threads; i++) {
+    enum status status = STATUS_OK;
+
+    for (unsigned i = 0; i < server->n_threads && status == STATUS_OK; i++) {
         struct server_thread *thread = server->threads[i];
 
-        CHECK(pthread_create(&thread->thread, NULL, run, thread) == 0);
+        status = thread_start(&thread->thread, "api", run, thread, error);
+        thread->is_started = status == STATUS_OK;
     }
+    return status;
 }
 
 static enum status open_certificates(struct server *server, const struct server_options *options,
@@ -441,6 +462,8 @@ enum status server_open(const struct server_options *options, struct server **se
     opened->shared.max_open =
         options->max_connections == 0 ? LIMIT_CONNECTIONS : options->max_connections;
     opened->shared.max_descriptor = descriptors_for_clients();
+    opened->shared.max_body_bytes =
+        options->max_body_bytes == 0 ? LIMIT_LARGE_BODIES_BYTES : options->max_body_bytes;
     opened->shared.max_answer_bytes =
         options->max_answer_bytes == 0 ? LIMIT_LARGE_ANSWERS_BYTES : options->max_answer_bytes;
     status = options->cors_origin == NULL
@@ -458,8 +481,12 @@ enum status server_open(const struct server_options *options, struct server **se
     if (status == STATUS_OK && options->metrics_address != NULL) {
         status = add_metrics_thread(opened, options, error);
     }
-    /* Also after a failure: a loop that was set up is ended by its own turns. */
-    start_threads(opened);
+    if (status == STATUS_OK && opened->node != NULL) {
+        status = check_descriptors(opened, error);
+    }
+    if (status == STATUS_OK) {
+        status = start_threads(opened, error);
+    }
     if (status != STATUS_OK) {
         server_drain(opened);
         server_close(opened, 0);
@@ -533,7 +560,11 @@ void server_close(struct server *server, unsigned timeout_ms)
     for (unsigned i = 0; i < server->n_threads; i++) {
         struct server_thread *thread = server->threads[i];
 
-        CHECK(pthread_join(thread->thread, NULL) == 0);
+        if (thread->is_started) {
+            CHECK(pthread_join(thread->thread, NULL) == 0);
+        } else {
+            run_loop(thread); /* A loop that was set up is ended by its own turns. */
+        }
         if (thread->is_given_up) {
             is_given_up = true;
         } else {

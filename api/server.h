@@ -38,8 +38,8 @@ struct server_options {
     struct node *node; /* NULL, in tests: handlers that need it must not be called. */
     struct store *store;
     const struct connection_times *times; /* NULL: the defaults. */
-    size_t
-        max_answer_bytes; /* Of large answers that are being sent; 0: LIMIT_LARGE_ANSWERS_BYTES. */
+    size_t max_body_bytes;   /* Of large requests being received; 0: LIMIT_LARGE_BODIES_BYTES. */
+    size_t max_answer_bytes; /* Of large answers being sent; 0: LIMIT_LARGE_ANSWERS_BYTES. */
 };
 
 /* Listen and serve. STATUS_BUSY: the address is in use. STATUS_NOT_FOUND: it cannot be resolved

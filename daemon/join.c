@@ -418,7 +418,6 @@ enum status join_open(const struct join_options *options, struct join **join, st
     struct join *opened = memory_new_zeroed(1, sizeof *opened);
     enum status status = address_parse_urls(options->members, opened->members, LIMIT_JOIN_ADDRESSES,
                                             &opened->n_members, error);
-    int rv;
 
     if (status != STATUS_OK) {
         free(opened);
@@ -429,11 +428,10 @@ enum status join_open(const struct join_options *options, struct join **join, st
     clock_condition_init(&opened->wake);
     opened->client = exchange_open(&(struct exchange_options){
         .connect_ms = CONNECT_MS, .is_direct = true, .is_canceled = is_closing, .data = opened});
-    rv = pthread_create(&opened->thread, NULL, run, opened);
-    if (rv != 0) {
+    status = thread_start(&opened->thread, "join", run, opened, error);
+    if (status != STATUS_OK) {
         release(opened);
-        return error_set(error, STATUS_IO, "could not start the thread that joins the cluster: %s",
-                         strerror(rv));
+        return status;
     }
     *join = opened;
     return STATUS_OK;

@@ -1,7 +1,6 @@
 /* The process: settings, log, signals, and the parts put together.
  *
- * 1. Settings are read and checked, and the process is prepared (signals, descriptors, libuv's
- *    pool).
+ * 1. Settings are read and checked, and the process is prepared (signals, resources.h).
  * 2. The node opens its data directory and joins or forms the cluster, on threads of its own.
  * 3. The server opens its port; from now on clients are answered.
  * 4. The main thread waits for a signal, or for the node's word that it cannot go on.
@@ -14,14 +13,12 @@
  * through a map of its file: where the disk cannot read a page, there is no error but SIGBUS, which
  * is told like one. */
 #include <errno.h>
-#include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -35,6 +32,7 @@
 #include "daemon/encryption.h"
 #include "daemon/join.h"
 #include "daemon/options.h"
+#include "daemon/resources.h"
 #include "daemon/signals.h"
 #include "daemon/start.h"
 #include "daemon/supervisor.h"
@@ -61,6 +59,7 @@ enum exit_status {
 
 struct process {
     pthread_t main_thread;
+    struct budget budget;
     atomic_bool ending; /* The node said that it cannot go on. */
     enum node_exit why; /* Written before ending is set. */
 };
@@ -135,51 +134,6 @@ static int exit_status_of(enum node_exit why)
     return EXIT_FAILED;
 }
 
-/* By default, what is free at the end of a thread's memory goes back to the system from 128 KiB on,
- * and blocks of that size come from it one by one. Log entries, records and what is archived would
- * ask for new pages again and again, which in a virtual machine cost some microseconds each. The
- * C library takes 64 MiB at a time for a thread, most of which it does not touch. */
-#define KEPT_BYTES        (64 << 20)
-#define OWN_MAPPING_BYTES (1 << 20)
-
-/* Not before the state is open: LMDB asks for tables of zeros, of which it needs little, and only
- * new pages need not be cleared. */
-static void keep_memory(void)
-{
-    (void)mallopt(M_TOP_PAD, KEPT_BYTES); /* That of a sanitizer takes no options. */
-    (void)mallopt(M_MMAP_THRESHOLD, OWN_MAPPING_BYTES);
-}
-
-#define FEW_FILES 1024
-
-/* Each client and peer is a descriptor; take as many as the system gives. */
-static void raise_descriptor_limit(void)
-{
-    struct rlimit limit;
-
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0) {
-        log_warn("daemon", "could not read the limit of open files: %s", strerror(errno));
-        return;
-    }
-    limit.rlim_cur = limit.rlim_max;
-    if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
-        log_warn("daemon", "could not raise the limit of open files: %s", strerror(errno));
-    } else if (limit.rlim_max < FEW_FILES) {
-        log_warn("daemon",
-                 "this process may open only %llu files, and each client is one: raise that limit "
-                 "(ulimit -n, LimitNOFILE)",
-                 (unsigned long long)limit.rlim_max);
-    }
-}
-
-/* libraft flushes on libuv's pool, which is sized at its first use. */
-static void size_thread_pool(void)
-{
-    if (setenv("UV_THREADPOOL_SIZE", "8", 0) != 0) {
-        log_warn("daemon", "could not set the size of the thread pool: %s", strerror(errno));
-    }
-}
-
 static enum status open_parts(const struct options *options, struct process *process,
                               struct node **node, struct server **server, struct error *error)
 {
@@ -216,6 +170,7 @@ static enum status open_parts(const struct options *options, struct process *pro
         .archive_retention_days = (unsigned)options->archive_retention_days,
         .archive_local_bytes = options->archive_local_bytes,
         .mirror = options->mirror,
+        .budget = process->budget,
         .data = process,
         .on_exit = on_node_exit,
     };
@@ -225,6 +180,8 @@ static enum status open_parts(const struct options *options, struct process *pro
         .threads = (unsigned)options->api_threads,
         .max_connections = (unsigned)options->max_connections,
         .idle_timeout_ms = (unsigned)options->idle_timeout_s * 1000,
+        .max_body_bytes = process->budget.body_bytes,
+        .max_answer_bytes = process->budget.answer_bytes,
         .cors_origin = options->cors_origin,
         .client_rate = options->client_rate,
         .proxies = options->proxies,
@@ -240,7 +197,7 @@ static enum status open_parts(const struct options *options, struct process *pro
     if (status != STATUS_OK) {
         return status;
     }
-    keep_memory();
+    resources_keep_memory(&process->budget);
     local_socket = files_join(options->data_directory, "/api.sock");
     server_options.local_socket = local_socket;
     server_options.node = *node;
@@ -333,9 +290,9 @@ static void end_at_once(const struct process *process, char **argv)
     _exit(exit_status_of(process->why));
 }
 
-static int run(const struct options *options, char **argv)
+static int run(const struct options *options, const struct budget *budget, char **argv)
 {
-    struct process process = {.main_thread = pthread_self()};
+    struct process process = {.main_thread = pthread_self(), .budget = *budget};
     struct signals_guard guard;
     struct server *server;
     struct join *join = NULL;
@@ -343,8 +300,8 @@ static int run(const struct options *options, char **argv)
     struct error error;
     int received;
 
-    signals_guard_start(&guard);
-    if (open_parts(options, &process, &node, &server, &error) != STATUS_OK) {
+    if (signals_guard_start(&guard, &error) != STATUS_OK ||
+        open_parts(options, &process, &node, &server, &error) != STATUS_OK) {
         log_error("daemon", "%s", error.text);
         return exit_status_of_error(&error, EXIT_FAILED);
     }
@@ -426,6 +383,7 @@ static int check(struct options *options)
 static int start(struct options *options, char **argv)
 {
     struct error error;
+    struct budget budget;
     struct slice warnings;
     struct slice line;
     enum status status;
@@ -434,8 +392,7 @@ static int start(struct options *options, char **argv)
     log_set_node(options->name);
     signals_block();
     catch_bus_errors();
-    raise_descriptor_limit();
-    size_thread_pool();
+    budget = resources_prepare();
     status = start_prepare(options, &error);
     warnings = buffer_slice(&options->warnings);
     while (saved_text_next_line(&warnings, &line)) {
@@ -450,7 +407,7 @@ static int start(struct options *options, char **argv)
         log_error("daemon", "%s", error.text);
         return exit_status_of_error(&error, EXIT_FAILED);
     }
-    return run(options, argv);
+    return run(options, &budget, argv);
 }
 
 int main(int argc, char **argv)

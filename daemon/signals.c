@@ -53,10 +53,10 @@ static void *guard(void *data)
     return NULL;
 }
 
-void signals_guard_start(struct signals_guard *started)
+enum status signals_guard_start(struct signals_guard *started, struct error *error)
 {
     atomic_store(&is_guarded, true);
-    CHECK(pthread_create(&started->thread, NULL, guard, NULL) == 0);
+    return thread_start(&started->thread, "guard", guard, NULL, error);
 }
 
 void signals_guard_stop(struct signals_guard *started)

@@ -9,6 +9,8 @@
 #include <pthread.h>
 #include <stdbool.h>
 
+#include "daemon/base/error.h"
+
 /* Before other threads start: from now on, signals wait for the next functions, and what the parent
  * blocked does not matter. */
 void signals_block(void);
@@ -19,7 +21,7 @@ struct signals_guard {
     /* Private. */
     pthread_t thread;
 };
-void signals_guard_start(struct signals_guard *guard);
+MUST_USE enum status signals_guard_start(struct signals_guard *guard, struct error *error);
 void signals_guard_stop(struct signals_guard *guard);
 
 #define SIGNALS_FOREVER UINT_MAX

@@ -12,8 +12,8 @@ static void unlock(struct inbox *inbox)
     CHECK(pthread_mutex_unlock(&inbox->mutex) == 0);
 }
 
-enum status inbox_init(struct inbox *inbox, uv_loop_t *loop, wakeup_cb on_mail, void *data,
-                       struct error *error)
+enum status inbox_init(struct inbox *inbox, uv_loop_t *loop, uint64_t max_bytes,
+                       wakeup_cb on_mail, void *data, struct error *error)
 {
     enum status status = wakeup_init(&inbox->wakeup, loop, on_mail, data, error);
 
@@ -26,6 +26,7 @@ enum status inbox_init(struct inbox *inbox, uv_loop_t *loop, wakeup_cb on_mail, 
     for (unsigned i = 0; i < INBOX_HOMES; i++) {
         queue_init(&inbox->answers[i]);
     }
+    inbox->max_bytes = max_bytes;
     inbox->n_homes = 0;
     inbox->is_closed = false;
     inbox->is_woken = false;
@@ -67,8 +68,8 @@ static bool count(struct inbox *inbox, struct node_request *request)
     if (request->kind == NODE_REQUEST_WRITE) {
         size_t bytes = submission_of(request)->command.size;
 
-        has_room = atomic_fetch_add(&inbox->pending_bytes, bytes) + bytes <= LIMIT_PENDING_BYTES &&
-                   has_room;
+        has_room =
+            atomic_fetch_add(&inbox->pending_bytes, bytes) + bytes <= inbox->max_bytes && has_room;
     }
     return has_room;
 }

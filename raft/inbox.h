@@ -30,15 +30,17 @@ struct inbox {
     unsigned n_executed;
     atomic_uint_least64_t pending[NODE_REQUEST_KINDS]; /* Requests without an answer. */
     atomic_uint_least64_t pending_bytes;               /* Of their commands. */
+    uint64_t max_bytes;
     /* The apply thread's: answers of the entry in execution. */
     unsigned n_homes;
     struct mailbox *homes[INBOX_HOMES];
     struct queue answers[INBOX_HOMES];
 };
 
-/* The loop's thread. @on_mail runs on the loop when something came. STATUS_IO. */
-MUST_USE enum status inbox_init(struct inbox *inbox, uv_loop_t *loop, wakeup_cb on_mail, void *data,
-                                struct error *error);
+/* The loop's thread. @max_bytes: of the commands without an answer. @on_mail runs on the loop when
+ * something came. STATUS_IO. */
+MUST_USE enum status inbox_init(struct inbox *inbox, uv_loop_t *loop, uint64_t max_bytes,
+                                wakeup_cb on_mail, void *data, struct error *error);
 
 /* Any thread: hand @request, which is of @kind, to the consensus thread. STATUS_BUSY: there are too
  * many of this kind, or the inbox is closed; it was not taken. */

@@ -435,6 +435,9 @@ static enum status copy_options(struct node *node, const struct node_options *op
     if (options->shown_level == 0) {
         node->options.shown_level = options->feature_level;
     }
+    if (options->budget.pending_bytes == 0) {
+        node->options.budget = budget_of(UINT64_MAX);
+    }
     if (options->heartbeat_ms == 0) {
         node->options.heartbeat_ms = HEARTBEAT_MS;
     }
@@ -497,6 +500,7 @@ static enum status open_state(struct node *node, struct error *error)
     applier_options.journal = node->journal;
     node->rates = rates_new();
     applier_options.rates = node->rates;
+    applier_options.budget = node->options.budget;
     applier_options.feature_level = node->options.feature_level;
     applier_options.scrub_interval_s = node->options.scrub_interval_s;
     status = applier_open(&applier_options, &node->applier, error);
@@ -512,7 +516,7 @@ static enum status open_loop(struct node *node, struct error *error)
     if (rv != 0) {
         return error_set(error, STATUS_IO, "could not create an event loop: %s", uv_strerror(rv));
     }
-    status = inbox_init(&node->inbox, &node->loop, on_mail, node, error);
+    status = inbox_init(&node->inbox, &node->loop, node->options.budget.pending_bytes, on_mail, node, error);
     if (status == STATUS_OK) {
         status = mailbox_init(&node->home, &node->loop, error);
     }
@@ -534,17 +538,6 @@ static enum status open_loop(struct node *node, struct error *error)
     node->places = known_places_open(path);
     free(path);
     return node_open_peers(node, error);
-}
-
-static enum status start_thread(struct node *node, struct error *error)
-{
-    int rv = pthread_create(&node->thread, NULL, run, node);
-
-    if (rv != 0) {
-        return error_set(error, STATUS_IO, "could not start the consensus thread: %s",
-                         strerror(rv));
-    }
-    return STATUS_OK;
 }
 
 enum status node_open(const struct node_options *options, struct node **node, struct error *error)
@@ -588,7 +581,7 @@ enum status node_open(const struct node_options *options, struct node **node, st
         status = totals_open(opened->store, &opened->totals, error);
     }
     if (status == STATUS_OK) {
-        status = start_thread(opened, error);
+        status = thread_start(&opened->thread, "consensus", run, opened, error);
     }
     if (status == STATUS_OK) {
         *node = opened;

@@ -8,6 +8,7 @@
 
 #include <stdatomic.h>
 
+#include "daemon/base/budget.h"
 #include "daemon/base/buffer.h"
 #include "daemon/base/error.h"
 #include "daemon/base/limits.h"
@@ -65,6 +66,7 @@ struct node_options {
     unsigned heartbeat_ms;          /* 0: 30. */
     uint64_t free_disk_floor_bytes; /* Below it: storage-full. 0: 256 MiB. */
     uint64_t scrub_interval_s;      /* storage/scrub.h; 0: never. */
+    struct budget budget;           /* Of memory; all zeros: the limits of limits.h. */
     /* storage/archive/archive.h. */
     const char *archive;          /* Repositories; NULL: none. */
     const char *archive_key_file; /* NULL: nothing is encrypted. */

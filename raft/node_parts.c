@@ -462,6 +462,7 @@ static enum status open_log(struct node *node, struct error *error)
         .heartbeat_ms = node->options.heartbeat_ms,
         .state_applied_index = node->position.applied_index,
         .state_stored = node->position.stored,
+        .apply_bytes = node->options.budget.apply_bytes,
         .send = node_send_message,
         .send_data = node,
     };
@@ -485,6 +486,7 @@ static enum status open_agreement(struct node *node, struct error *error)
         .boot = identity_draw_id(),
         .cluster_id = node->identity.cluster_id,
         .feature_level = node->options.shown_level,
+        .pending_bytes = node->options.budget.pending_bytes,
         .free_disk_floor_bytes = node->options.free_disk_floor_bytes,
         .election_timeout_ms = node->options.election_timeout_ms,
         .state_applied_index = node->position.applied_index,

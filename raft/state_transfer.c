@@ -235,10 +235,8 @@ enum status state_transfer_open(const struct state_transfer_options *options,
     opened->end.deliver = on_end;
     CHECK(pthread_mutex_init(&opened->mutex, NULL) == 0);
     open_parts(opened);
-    rv = pthread_create(&opened->thread, NULL, run, opened);
-    if (rv != 0) {
-        status =
-            error_set(error, STATUS_IO, "could not start the transfer thread: %s", strerror(rv));
+    status = thread_start(&opened->thread, "transfer", run, opened, error);
+    if (status != STATUS_OK) {
         on_end(&opened->end);
         (void)run(opened); /* Releases what is open. */
         free(opened);

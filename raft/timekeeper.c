@@ -344,14 +344,10 @@ struct timekeeper *timekeeper_open(struct store *store)
 
 enum status timekeeper_start(struct timekeeper *keeper, struct error *error)
 {
-    int rv = pthread_create(&keeper->thread, NULL, run, keeper);
+    enum status status = thread_start(&keeper->thread, "leases", run, keeper, error);
 
-    if (rv != 0) {
-        return error_set(error, STATUS_IO, "could not start the thread that watches leases: %s",
-                         strerror(rv));
-    }
-    keeper->has_thread = true;
-    return STATUS_OK;
+    keeper->has_thread = status == STATUS_OK;
+    return status;
 }
 
 void timekeeper_close(struct timekeeper *keeper)

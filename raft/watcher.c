@@ -206,7 +206,7 @@ enum status watcher_open(const struct watcher_options *options, struct watcher *
                          struct error *error)
 {
     struct watcher *opened = memory_new_zeroed(1, sizeof *opened);
-    int rv;
+    enum status status;
 
     opened->options = *options;
     copy_self(opened);
@@ -215,11 +215,11 @@ enum status watcher_open(const struct watcher_options *options, struct watcher *
     opened->presence = presence_open(options->files);
     CHECK(pthread_mutex_init(&opened->mutex, NULL) == 0);
     clock_condition_init(&opened->wake);
-    rv = pthread_create(&opened->thread, NULL, run, opened);
-    if (rv != 0) {
+    status = thread_start(&opened->thread, "watcher", run, opened, error);
+    if (status != STATUS_OK) {
         opened->stopped = true;
         watcher_close(opened);
-        return error_set(error, STATUS_IO, "could not start the watcher thread: %s", strerror(rv));
+        return status;
     }
     *watcher = opened;
     return STATUS_OK;

@@ -193,8 +193,8 @@ static double used_room(struct applier *applier)
     double pages;
 
     store_unflushed(applier->options.store, &unflushed);
-    bytes = (double)unflushed.bytes / LIMIT_FLUSH_BYTES;
-    pages = (double)unflushed.pages / LIMIT_FLUSH_PAGES;
+    bytes = (double)unflushed.bytes / (double)applier->options.budget.flush_bytes;
+    pages = (double)unflushed.pages / (double)applier->options.budget.flush_pages;
     return bytes > pages ? bytes : pages;
 }
 
@@ -275,6 +275,16 @@ static void slow_down(struct applier *applier, double added)
     applier->resumed_ns = clock_ns();
 }
 
+/* A flush holds its records twice, in the memtable and in LMDB's dirty pages. Where memory is short,
+ * the next large transaction must not add a third copy. */
+static bool is_flush_too_large(struct applier *applier)
+{
+    struct store_unflushed unflushed;
+
+    store_unflushed(applier->options.store, &unflushed);
+    return applier->options.budget.waits_for_large_flush && unflushed.bytes > LIMIT_FLUSH_BYTES;
+}
+
 /* Start a flush if one is due; wait for the one that runs if it is due even so. */
 static void keep_flushing(struct applier *applier)
 {
@@ -301,7 +311,12 @@ static void keep_flushing(struct applier *applier)
         wait_for_flush(applier);
     }
     if (!applier->failed) {
+        bool is_too_large = is_flush_too_large(applier);
+
         start_flush(applier);
+        if (is_too_large) {
+            wait_for_flush(applier);
+        }
     }
 }
 
@@ -572,7 +587,6 @@ enum status applier_open(const struct applier_options *options, struct applier *
     struct applier *a = memory_new_zeroed(1, sizeof *a);
     struct machine_position position;
     enum status status;
-    int rv;
 
     a->options = *options;
     status = machine_position(options->store, &position, error);
@@ -585,6 +599,9 @@ enum status applier_open(const struct applier_options *options, struct applier *
     }
     if (options->rates != NULL) {
         machine_watch(a->machine, on_command, a);
+    }
+    if (options->budget.flush_bytes == 0) {
+        a->options.budget = budget_of(UINT64_MAX);
     }
     a->random = (unsigned)clock_ns();
     a->flush_due_ns = UINT64_MAX;
@@ -605,14 +622,12 @@ enum status applier_open(const struct applier_options *options, struct applier *
     if (status != STATUS_OK) {
         goto err_after_machine;
     }
-    rv = pthread_create(&a->flusher, NULL, run_flusher, a);
-    if (rv != 0) {
-        status = error_set(error, status_from_errno(rv), "could not start the flush thread");
+    status = thread_start(&a->flusher, "flush", run_flusher, a, error);
+    if (status != STATUS_OK) {
         goto err_after_machine;
     }
-    rv = pthread_create(&a->thread, NULL, run, a);
-    if (rv != 0) {
-        status = error_set(error, status_from_errno(rv), "could not start the apply thread");
+    status = thread_start(&a->thread, "apply", run, a, error);
+    if (status != STATUS_OK) {
         goto err_after_flusher;
     }
     *applier = a;

@@ -10,6 +10,7 @@
 #ifndef HOLDFAST_STORAGE_APPLIER_H
 #define HOLDFAST_STORAGE_APPLIER_H
 
+#include "daemon/base/budget.h"
 #include "daemon/base/buffer.h"
 #include "daemon/base/mailbox.h"
 #include "storage/journal.h"
@@ -49,6 +50,7 @@ struct applier_options {
     uint64_t scrub_interval_s; /* 0: never. */
     struct journal *journal;   /* Of what is executed, the caller's; NULL: none. */
     struct rates *rates;       /* Likewise: counts what is executed. */
+    struct budget budget;      /* Sizes the memtable; all zeros: the limits of limits.h. */
     void *data;
     /* Apply thread: the result of one command, borrowed during the call. */
     void (*on_result)(void *data, struct applied *work, uint32_t bundle, uint32_t command,

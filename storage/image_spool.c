@@ -348,7 +348,6 @@ enum status image_spools_open(const struct image_spools_options *options,
 {
     enum status status = prepare_directory(options->directory, error);
     struct image_spools *opened;
-    int rv;
 
     if (status != STATUS_OK) {
         return status;
@@ -366,11 +365,10 @@ enum status image_spools_open(const struct image_spools_options *options,
     queue_init(&opened->list);
     queue_init(&opened->dead);
     init_locks(opened);
-    rv = pthread_create(&opened->thread, NULL, run, opened);
-    if (rv != 0) {
+    status = thread_start(&opened->thread, "snapshot", run, opened, error);
+    if (status != STATUS_OK) {
         release_spools(opened);
-        return error_set(error, STATUS_IO, "could not start the thread that writes snapshots: %s",
-                         strerror(rv));
+        return status;
     }
     *spools = opened;
     return STATUS_OK;

@@ -240,7 +240,6 @@ enum status journal_open(const struct journal_options *options, struct journal *
     struct journal *opened = memory_new_zeroed(1, sizeof *opened);
     struct journal_options complete = *options;
     enum status status;
-    int rv;
 
     complete.max_bytes = options->max_bytes == 0 ? LIMIT_JOURNAL_BYTES : options->max_bytes;
     complete.file_bytes = options->file_bytes == 0 ? LIMIT_JOURNAL_FILE_BYTES : options->file_bytes;
@@ -252,10 +251,7 @@ enum status journal_open(const struct journal_options *options, struct journal *
         opened->statistics.last_index = journal_files_last_index(opened->files);
         opened->statistics.bytes = journal_files_bytes(opened->files);
         opened->statistics.files = journal_files_count(opened->files);
-        rv = pthread_create(&opened->thread, NULL, run, opened);
-        if (rv != 0) {
-            status = error_set(error, status_from_errno(rv), "could not start a thread");
-        }
+        status = thread_start(&opened->thread, "journal", run, opened, error);
     }
     if (status != STATUS_OK) {
         release(opened);

@@ -13,12 +13,15 @@
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "daemon/base/budget.h"
 #include "daemon/base/check.h"
 #include "daemon/base/files.h"
 #include "daemon/base/limits.h"
 #include "daemon/base/memory.h"
+#include "daemon/base/shortage.h"
 #include "daemon/base/usage.h"
 #include "storage/store_private.h"
 
@@ -92,20 +95,19 @@ static int correct(const struct store *store, int rv)
                : rv;
 }
 
-static const char *why(int rv)
-{
-    if (rv == MDB_MAP_FULL || rv == ENOMEM) {
-        return "the state is larger than the addresses that this process may use; raise the limit "
-               "of virtual memory (\"ulimit -v\"), and start the node again";
-    }
-    return mdb_strerror(rv);
-}
-
 enum status store_fail(struct store *store, int rv, const char *what, struct error *error)
 {
+    struct shortage shortage = {"the state is larger than the addresses that this process may use; "
+                                "raise the limit of virtual memory (\"ulimit -v\"), and start the "
+                                "node again"};
+
+    if (rv == ENOMEM) {
+        shortage = shortage_of_memory();
+    }
     rv = correct(store, rv);
     return error_set(error, store_status(store, rv), "could not %s \"%s\": %s", what,
-                     store->directory, why(rv));
+                     store->directory,
+                     rv == MDB_MAP_FULL || rv == ENOMEM ? shortage.text : mdb_strerror(rv));
 }
 
 /* --- Opening --- */
@@ -145,9 +147,25 @@ static bool is_free(uint64_t size)
     return place != MAP_FAILED && munmap(place, (size_t)size) == 0;
 }
 
+/* The map gets what the budget of memory leaves of @free_bytes. A state that needs more gets room
+ * to double, up to three quarters. */
+static uint64_t share_addresses(const struct store *store, uint64_t free_bytes)
+{
+    uint64_t size = free_bytes - budget_unmapped_bytes(free_bytes);
+    uint64_t most = free_bytes / 4 * 3;
+    char *path = files_join(store->directory, "/data.mdb");
+    struct stat file;
+
+    if (stat(path, &file) == 0 && 2 * (uint64_t)file.st_size > size) {
+        size = 2 * (uint64_t)file.st_size < most ? 2 * (uint64_t)file.st_size : most;
+    }
+    free(path);
+    return size;
+}
+
 /* The map is only address space: the file grows as it is written. So the map is far larger than any
- * disk, which may grow while the node runs. Where addresses are few (ulimit -v, 32 bits), three
- * quarters of them are for the map, and the rest for everything else. */
+ * disk, which may grow while the node runs. Where addresses are few (ulimit -v, 32 bits), the
+ * map shares them with everything else. */
 static uint64_t choose_map_size(const struct store *store)
 {
     uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
@@ -160,7 +178,7 @@ static uint64_t choose_map_size(const struct store *store)
         for (uint64_t step = MAP_SIZE_LARGEST / 2; step >= MAP_SIZE_SMALLEST; step /= 2) {
             size += is_free(size + step) ? step : 0;
         }
-        size = size / 4 * 3;
+        size = share_addresses(store, size);
         size = size < MAP_SIZE_SMALLEST ? MAP_SIZE_SMALLEST : size;
     }
     return (size + page - 1) / page * page;

@@ -303,17 +303,17 @@ static void *run(void *data)
 enum status totals_open(struct store *store, struct totals **totals, struct error *error)
 {
     struct totals *opened = memory_new_zeroed(1, sizeof *opened);
-    int rv;
+    enum status status;
 
     opened->store = store;
     CHECK(pthread_mutex_init(&opened->mutex, NULL) == 0);
     clock_condition_init(&opened->wake);
-    rv = pthread_create(&opened->thread, NULL, run, opened);
-    if (rv != 0) {
+    status = thread_start(&opened->thread, "totals", run, opened, error);
+    if (status != STATUS_OK) {
         CHECK(pthread_cond_destroy(&opened->wake) == 0);
         CHECK(pthread_mutex_destroy(&opened->mutex) == 0);
         free(opened);
-        return error_set(error, STATUS_IO, "could not start the totals thread: %s", strerror(rv));
+        return status;
     }
     *totals = opened;
     return STATUS_OK;

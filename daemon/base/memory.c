@@ -2,19 +2,21 @@
 
 #include <stdatomic.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "daemon/base/check.h"
+#include "daemon/base/log.h"
+#include "daemon/base/shortage.h"
 
 #define CACHED_BYTES 1024u /* malloc() has blocks up to this size at hand for each thread. */
 
 __attribute__((noreturn, cold)) static void out_of_memory(size_t size)
 {
-    (void)fprintf(stderr, "could not allocate %zu bytes: out of memory\n", size);
-    abort();
+    log_error("memory", "could not allocate %zu bytes: %s", size, shortage_of_memory().text);
+    _exit(EXIT_FAILURE);
 }
 
 void *memory_new(size_t size)
@@ -39,6 +41,16 @@ void *memory_new_zeroed(size_t count, size_t size)
         return p;
     }
     p = calloc(count == 0 ? 1 : count, size == 0 ? 1 : size);
+    if (p == NULL) {
+        out_of_memory(size);
+    }
+    return p;
+}
+
+void *memory_new_aligned(size_t alignment, size_t size)
+{
+    void *p = aligned_alloc(alignment, size == 0 ? alignment : size);
+
     if (p == NULL) {
         out_of_memory(size);
     }

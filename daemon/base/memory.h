@@ -1,5 +1,5 @@
 /* Allocation that cannot fail: what holds unbounded amounts is bounded by limits.h, so running out
- * is the machine's trouble, and the process ends with a clear message. Any thread. */
+ * is the machine's trouble, and the process logs the cause and exits with status 1. Any thread. */
 #ifndef HOLDFAST_BASE_MEMORY_H
 #define HOLDFAST_BASE_MEMORY_H
 
@@ -10,6 +10,9 @@ void *memory_new(size_t size) __attribute__((malloc, returns_nonnull));
 
 /* @count times @size zeroed bytes. Ends the process if the product overflows. */
 void *memory_new_zeroed(size_t count, size_t size) __attribute__((malloc, returns_nonnull));
+
+/* As aligned_alloc(), but never gives NULL. */
+void *memory_new_aligned(size_t alignment, size_t size) __attribute__((malloc, returns_nonnull));
 
 /* As realloc(), but never gives NULL; @size may not be 0. */
 void *memory_resize(void *old, size_t size) __attribute__((returns_nonnull));

@@ -1,16 +1,29 @@
 #include "daemon/base/thread.h"
 
-#include <pthread.h>
+#include <errno.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include "daemon/base/check.h"
+#include "daemon/base/shortage.h"
 
 #define NAME_BYTES 16 /* Of Linux, with NUL. */
 /* Each step is a factor of about 1.25 in the share of a processor. */
 #define NICE_STEPS 10
+
+enum status thread_start(pthread_t *thread, const char *name, void *(*run)(void *), void *data,
+                         struct error *error)
+{
+    int rv = pthread_create(thread, NULL, run, data);
+
+    if (rv != 0) {
+        return error_set(error, STATUS_IO, "could not start the %s thread: %s", name,
+                         rv == EAGAIN ? shortage_of_threads().text : strerror(rv));
+    }
+    return STATUS_OK;
+}
 
 void thread_set_name(const char *name)
 {

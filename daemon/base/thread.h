@@ -1,6 +1,15 @@
-/* What a thread says of itself to the operating system. */
+/* Starting a thread, and what a thread tells the operating system about itself. */
 #ifndef HOLDFAST_BASE_THREAD_H
 #define HOLDFAST_BASE_THREAD_H
+
+#include <pthread.h>
+
+#include "daemon/base/error.h"
+
+/* Run @run(@data) in a new thread, which a message calls "the @name thread". STATUS_IO: a limit of
+ * the process does not allow it, and @error says which. */
+MUST_USE enum status thread_start(pthread_t *thread, const char *name, void *(*run)(void *),
+                                  void *data, struct error *error);
 
 /* How this thread is called by those who look at threads (top, ps, debuggers); at most 15
  * characters. */

@@ -8,7 +8,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdint.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -17,6 +16,7 @@
 #include "daemon/base/clock.h"
 #include "daemon/base/log.h"
 #include "daemon/base/queue.h"
+#include "daemon/base/shortage.h"
 #include "daemon/base/thread.h"
 
 #define SECOND_NS 1000000000ull
@@ -179,10 +179,8 @@ enum status watchdog_start(int exit_status, struct error *error)
     rv = pthread_create(&thread, &attributes, run, NULL);
     CHECK(pthread_attr_destroy(&attributes) == 0);
     if (rv != 0) {
-        return error_set(error, STATUS_IO,
-                         "could not start the watchdog thread: %s; check the limits of threads and "
-                         "memory (ulimit -u, -v and -d)",
-                         strerror(rv));
+        return error_set(error, STATUS_IO, "could not start the watchdog thread: %s",
+                         shortage_of_threads().text);
     }
     return STATUS_OK;
 }

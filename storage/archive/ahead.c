@@ -348,10 +348,10 @@ static enum status start(struct ahead *ahead, struct error *error)
 {
     for (unsigned i = 0; i < ahead->n_fetchers; i++) {
         struct fetcher *fetcher = &ahead->fetchers[i];
-        int rv = pthread_create(&fetcher->thread, NULL, run, fetcher);
+        enum status status = thread_start(&fetcher->thread, "read-ahead", run, fetcher, error);
 
-        if (rv != 0) {
-            return error_set(error, status_from_errno(rv), "could not start a thread");
+        if (status != STATUS_OK) {
+            return status;
         }
         fetcher->is_running = true;
     }

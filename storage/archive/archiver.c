@@ -422,7 +422,6 @@ static enum status start(struct archiver *archiver, struct error *error)
                                                .is_canceled = archiver_gives_up,
                                                .on_retry = on_retry};
     enum status status = repository_open(&options, &archiver->repository, error);
-    int rv;
 
     if (status != STATUS_OK) {
         return status;
@@ -433,9 +432,7 @@ static enum status start(struct archiver *archiver, struct error *error)
     archiver->status.forgets_after_ms = forgets_after_ms(&archiver->options);
     (void)snprintf(archiver->status.url, sizeof archiver->status.url, "%s",
                    repository_url(archiver->repository)); /* Cut, it still says which. */
-    rv = pthread_create(&archiver->thread, NULL, run, archiver);
-    return rv == 0 ? STATUS_OK
-                   : error_set(error, status_from_errno(rv), "could not start a thread");
+    return thread_start(&archiver->thread, "archive", run, archiver, error);
 }
 
 enum status archiver_open(const struct archiver_options *options, struct archiver **archiver,

@@ -406,7 +406,6 @@ enum status mirror_open(const struct mirror_options *options, struct mirror **mi
 {
     struct mirror *opened;
     enum status status = mirror_check(options->url, error);
-    int rv;
 
     if (status != STATUS_OK) {
         return status;
@@ -415,10 +414,10 @@ enum status mirror_open(const struct mirror_options *options, struct mirror **mi
     status = postgres_url_parse(&opened->url, options->url, MIRROR_SCHEMA, error);
     CHECK(status == STATUS_OK);
     fill(opened, options);
-    rv = pthread_create(&opened->thread, NULL, run, opened);
-    if (rv != 0) {
+    status = thread_start(&opened->thread, "mirror", run, opened, error);
+    if (status != STATUS_OK) {
         release(opened);
-        return error_set(error, status_from_errno(rv), "could not start a thread");
+        return status;
     }
     *mirror = opened;
     return STATUS_OK;

@@ -32,7 +32,8 @@ static int setup(void **state)
 
     assert_non_null(f);
     assert_int_equal(uv_loop_init(&f->loop), 0);
-    assert_int_equal(inbox_init(&f->inbox, &f->loop, on_mail, f, NULL), STATUS_OK);
+    assert_int_equal(inbox_init(&f->inbox, &f->loop, LIMIT_PENDING_BYTES, on_mail, f, NULL),
+                     STATUS_OK);
     *state = f;
     return 0;
 }

@@ -17,7 +17,8 @@ storage:
   size: 20Gi
   class: ""             # empty: the default of your platform. Local disks are best, and NFS damages the state
 
-# What each node is sure to have.
+# What each node is sure to have. A node sizes its buffers for limits.memory, which must be at least 512Mi. Without that
+# limit, large requests can take up to about 2Gi.
 resources:
   requests:
     cpu: 250m

@@ -1,0 +1,177 @@
+#include "daemon/resources.h"
+
+#include <errno.h>
+#include <malloc.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <jansson.h>
+#include <uv.h>
+
+#include "daemon/base/check.h"
+#include "daemon/base/log.h"
+#include "daemon/base/memory.h"
+#include "daemon/base/shortage.h"
+#include "daemon/base/usage.h"
+#include "raft/allocator.h"
+
+#define FEW_FILES 1024
+/* Far fewer than a node needs. With even fewer, libuv aborts when it creates the first loop. */
+#define LEAST_FILES 16
+
+/* "ulimit -v" and "ulimit -d" count memory that is only reserved: stacks, and the heaps of
+ * malloc(). Under these limits the node reserves less. The small stack is what the C library gives
+ * a thread when the size of stacks is unlimited. */
+#define STACK_BYTES       (8u << 20)
+#define SMALL_STACK_BYTES (2u << 20)
+#define ALL_STACKS_BYTES  (96u << 20) /* Ours, and those of libuv's pool, which stay large. */
+/* A heap reserves 64 MiB of addresses. There is one for each this many bytes of memory. */
+#define BYTES_PER_HEAP (512u << 20)
+
+/* Blocks of this size get a mapping of their own, which returns to the system when they are freed.
+ * With the default of 128 KiB, log entries and records would take new pages all the time. */
+#define OWN_MAPPING_BYTES (1 << 20)
+
+/* --- Open files --- */
+
+/* Each client and peer is a descriptor; take as many as the system gives. */
+static void raise_descriptor_limit(void)
+{
+    struct rlimit limit;
+
+    CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
+    limit.rlim_cur = limit.rlim_max;
+    if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
+        log_warn("daemon", "could not raise the limit of open files: %s", strerror(errno));
+    } else if (limit.rlim_max < FEW_FILES) {
+        log_warn("daemon",
+                 "this process may open only %llu files, and each client is one: raise that limit "
+                 "(ulimit -n, LimitNOFILE)",
+                 (unsigned long long)limit.rlim_max);
+    }
+}
+
+/* --- Memory --- */
+
+static bool counts_reserved_memory(void)
+{
+    return usage_resource_limit(RLIMIT_AS) != UINT64_MAX ||
+           usage_resource_limit(RLIMIT_DATA) != UINT64_MAX;
+}
+
+/* The memory that the node can fill. */
+static uint64_t usable_memory_bytes(void)
+{
+    uint64_t unmapped = budget_unmapped_bytes(usage_resource_limit(RLIMIT_AS));
+    uint64_t data = usage_resource_limit(RLIMIT_DATA);
+    uint64_t reservable = unmapped < data ? unmapped : data;
+    uint64_t usable = reservable > ALL_STACKS_BYTES ? reservable - ALL_STACKS_BYTES : 0;
+    uint64_t resident = usage_memory_limit_bytes("");
+
+    return usable < resident ? usable : resident;
+}
+
+static void size_stacks(size_t size)
+{
+    pthread_attr_t attributes;
+
+    CHECK(pthread_attr_init(&attributes) == 0);
+    CHECK(pthread_attr_setstacksize(&attributes, size) == 0);
+    CHECK(pthread_setattr_default_np(&attributes) == 0);
+    CHECK(pthread_attr_destroy(&attributes) == 0);
+}
+
+static void tell_of_budget(uint64_t memory_bytes)
+{
+    unsigned long long mib = memory_bytes >> 20;
+
+    if (memory_bytes < BUDGET_LEAST_BYTES) {
+        log_warn("daemon",
+                 "this node can use only %llu MiB of memory, and large requests can need %llu MiB: "
+                 "raise the limit of its container or service, or ulimit -v and ulimit -d",
+                 mib, BUDGET_LEAST_BYTES >> 20);
+    } else if (memory_bytes < BUDGET_FULL_BYTES) {
+        log_info("daemon", "queues and buffers are sized for %llu MiB of memory", mib);
+    }
+}
+
+static struct budget plan_memory(void)
+{
+    uint64_t memory_bytes = usable_memory_bytes();
+    struct budget budget = budget_of(memory_bytes);
+
+    /* If an allocation fails, jansson blames the text that it reads, and libuv may abort. */
+    json_set_alloc_funcs(memory_new, free);
+    CHECK(uv_replace_allocator(memory_new, memory_resize, memory_new_zeroed, free) == 0);
+    allocator_install();
+    size_stacks(counts_reserved_memory() ? SMALL_STACK_BYTES : STACK_BYTES);
+    if (counts_reserved_memory()) {
+        budget.kept_bytes = budget_of(0).kept_bytes;
+    }
+    if (usage_resource_limit(RLIMIT_AS) != UINT64_MAX) {
+        /* The malloc() of a sanitizer takes no options. */
+        (void)mallopt(M_ARENA_MAX, (int)(1 + memory_bytes / BYTES_PER_HEAP));
+    }
+    tell_of_budget(memory_bytes);
+    return budget;
+}
+
+void resources_keep_memory(const struct budget *budget)
+{
+    (void)mallopt(M_TOP_PAD, (int)budget->kept_bytes); /* As above. */
+    (void)mallopt(M_MMAP_THRESHOLD, OWN_MAPPING_BYTES);
+}
+
+/* --- The thread pool of libuv --- */
+
+/* The main thread has called abort() inside libuv, so it holds no lock that the log needs. */
+static void on_pool_abort(int number)
+{
+    (void)number;
+    log_error("daemon", "could not start the thread pool: %s", shortage_of_threads().text);
+    _exit(EXIT_FAILURE);
+}
+
+static void do_nothing(uv_work_t *work)
+{
+    (void)work;
+}
+
+/* libraft flushes on this pool. libuv starts all its threads at the first use, and calls abort()
+ * without a message if one cannot be started. So the first use is here, where the cause is known.
+ */
+static void start_thread_pool(void)
+{
+    const struct sigaction explain = {.sa_handler = on_pool_abort};
+    struct sigaction before;
+    uv_loop_t loop;
+    uv_work_t work;
+    int rv = usage_resource_limit(RLIMIT_NOFILE) < LEAST_FILES ? UV_EMFILE : uv_loop_init(&loop);
+
+    if (rv != 0) {
+        log_error("daemon", "could not create an event loop: %s", uv_strerror(rv));
+        _exit(EXIT_FAILURE);
+    }
+    if (setenv("UV_THREADPOOL_SIZE", "8", 0) != 0) {
+        log_warn("daemon", "could not set the size of the thread pool: %s", strerror(errno));
+    }
+    CHECK(sigaction(SIGABRT, &explain, &before) == 0);
+    CHECK(uv_queue_work(&loop, &work, do_nothing, NULL) == 0);
+    CHECK(sigaction(SIGABRT, &before, NULL) == 0);
+    CHECK(uv_run(&loop, UV_RUN_DEFAULT) == 0);
+    CHECK(uv_loop_close(&loop) == 0);
+}
+
+struct budget resources_prepare(void)
+{
+    struct budget budget;
+
+    raise_descriptor_limit();
+    budget = plan_memory();
+    start_thread_pool();
+    return budget;
+}
