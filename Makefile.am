@@ -903,6 +903,7 @@ cluster_scripts = \
 	tests/deploy/test_proxies \
 	tests/deploy/test_runbooks \
 	tests/platform/test_long_chat \
+	tests/platform/test_memory_limit \
 	tests/platform/test_platform \
 	tests/platform/test_resource_limits
 
