@@ -18,7 +18,10 @@ measure_patches() {
     begin=$(date +%s%N)
     status=$(send_file POST transactions patches.json)
     [ "$status" = 200 ] || [ "$status" = 504 ] || die "the transaction was answered with $status"
-    await 'the patches were not executed' "$work/n1.log" is_written PUT items/small small.json
+    until is_written PUT items/small small.json; do
+        [ "$(milliseconds "$begin")" -lt 600000 ] || die 'the patches were not executed within 10 minutes'
+        sleep 0.1
+    done
     echo "$(milliseconds "$begin") $(awk '/^VmHWM/ {print int($2 / 1024)}' "/proc/${pids[1]}/status")"
     end_nodes KILL
 }

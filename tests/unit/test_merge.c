@@ -67,6 +67,7 @@ static void what_is_no_json_is_told_apart(void **state)
     assert_int_equal(merge_patch_text(bad, good, &merged), STATUS_CORRUPT);
     assert_int_equal(merge_patch_text(good, bad, &merged), STATUS_INVALID);
     assert_int_equal(merged.size, 0);
+    buffer_close(&merged);
 }
 
 /* Of what jansson can read, both ways make the same. */
