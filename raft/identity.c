@@ -318,6 +318,11 @@ static enum status refuse_if_marked(const struct identity_directory *directory, 
         status = STATUS_OK;
         goto out;
     }
+    /* Without a free descriptor, say, open() fails whether the file is there or not. */
+    if (status != STATUS_OK && faccessat(directory->fd, file, F_OK, 0) != 0) {
+        status = error_set(error, status, "%s", read_error.text);
+        goto out;
+    }
     if (status != STATUS_OK) {
         buffer_clear(&reason);
         buffer_append_string(&reason, read_error.text);

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/inotify.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -338,6 +339,22 @@ static void a_damaged_directory_refuses_and_says_why(void **state)
     assert_non_null(strstr(f->error.text, "remove the directory"));
 }
 
+static void a_lack_of_descriptors_is_not_taken_for_damage_or_removal(void **state)
+{
+    struct fixture *f = *state;
+    enum status status = STATUS_IO;
+    struct rlimit before;
+
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
+    for (rlim_t files = 3; status == STATUS_IO && files < before.rlim_cur; files++) {
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){files, before.rlim_max}), 0);
+        status = open_as(f, "n1");
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
+    }
+
+    assert_int_equal(status, STATUS_OK);
+}
+
 static enum status open_offline(struct fixture *f, const char *command,
                                 struct identity_unfinished *unfinished)
 {
@@ -647,6 +664,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_rename_that_did_not_happen_leaves_the_old_identity, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_damaged_directory_refuses_and_says_why, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_lack_of_descriptors_is_not_taken_for_damage_or_removal,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(
             nodes_and_offline_commands_wait_for_the_end_of_a_killed_process, setup, teardown),
         cmocka_unit_test_setup_teardown(an_offline_command_makes_it_another_node_s, setup,
