@@ -516,7 +516,8 @@ static enum status open_loop(struct node *node, struct error *error)
     if (rv != 0) {
         return error_set(error, STATUS_IO, "could not create an event loop: %s", uv_strerror(rv));
     }
-    status = inbox_init(&node->inbox, &node->loop, node->options.budget.pending_bytes, on_mail, node, error);
+    status = inbox_init(&node->inbox, &node->loop, node->options.budget.pending_bytes, on_mail,
+                        node, error);
     if (status == STATUS_OK) {
         status = mailbox_init(&node->home, &node->loop, error);
     }

@@ -275,8 +275,8 @@ static void slow_down(struct applier *applier, double added)
     applier->resumed_ns = clock_ns();
 }
 
-/* A flush holds its records twice, in the memtable and in LMDB's dirty pages. Where memory is short,
- * the next large transaction must not add a third copy. */
+/* A flush holds its records twice, in the memtable and in LMDB's dirty pages. Where memory is
+ * short, the next large transaction must not add a third copy. */
 static bool is_flush_too_large(struct applier *applier)
 {
     struct store_unflushed unflushed;

@@ -243,7 +243,8 @@ static void assert_host_rule_is_kept(const struct cluster_node *node)
     struct answer answer = {0};
 
     client.host = "holdfast.example.com";
-    expect(&answer, &client, released.release.format == 1 ? 200 : 403, "GET", "/v1/cluster", NULL, NULL);
+    expect(&answer, &client, released.release.format == 1 ? 200 : 403, "GET", "/v1/cluster", NULL,
+           NULL);
     answer_close(&answer);
     http_client_close(&client);
 }
