@@ -700,6 +700,7 @@ unit_tests = \
 	tests/unit/test_image_spool \
 	tests/unit/test_inbox \
 	tests/unit/test_initial_cluster \
+	tests/unit/test_invalid_names \
 	tests/unit/test_invitation \
 	tests/unit/test_invited_node \
 	tests/unit/test_issuer \
@@ -966,6 +967,7 @@ tests_unit_test_params_SOURCES = tests/unit/test_params.c $(FAKE_NODE)
 tests_unit_test_poll_turns_SOURCES = tests/unit/test_poll_turns.c $(FAKE_NODE)
 tests_unit_test_reads_SOURCES = tests/unit/test_reads.c $(FAKE_NODE)
 tests_unit_test_namespaces_api_SOURCES = tests/unit/test_namespaces_api.c $(FAKE_NODE)
+tests_unit_test_invalid_names_SOURCES = tests/unit/test_invalid_names.c $(FAKE_NODE)
 tests_unit_test_issuers_api_SOURCES = tests/unit/test_issuers_api.c $(FAKE_NODE)
 tests_unit_test_tokens_api_SOURCES = tests/unit/test_tokens_api.c $(FAKE_NODE)
 tests_unit_test_totals_SOURCES = tests/unit/test_totals.c $(FAKE_NODE)

@@ -263,6 +263,10 @@ static void answer_list(struct request *request, struct view *view, void *data)
     if (!page_namespace(request, view, &ns)) {
         return;
     }
+    if (request->n_captures > 0 && !grammar_is_id(request->captures[0])) {
+        page_fail(request, view, STATUS_NOT_FOUND); /* No agent has such an id. */
+        return;
+    }
     page_begin(&list->page, query);
     status = request->n_captures == 0
                  ? look_agents(view, ns.id, query->order, &query->position, add_agent, list)
