@@ -52,6 +52,9 @@
 /* The first that knows the short records of items. */
 #define FEATURE_LEVEL_SHORT_ITEMS 2
 
+/* The first at which a task that waits in its lane keeps its place when it is queued again. */
+#define FEATURE_LEVEL_LANE_PLACES 3
+
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)
 #define FEATURE_FIRST_OPERATIONS 64u

@@ -3,6 +3,7 @@
 #include "daemon/base/check.h"
 #include "daemon/base/mutation.h"
 #include "storage/expiry.h"
+#include "storage/feature.h"
 
 #define PRIORITY_MS         3600000ull /* A step of priority counts like an hour of waiting. */
 #define MAX_BACKOFF_MS      3600000ull
@@ -29,6 +30,27 @@ uint64_t life_ready_since_ms(const struct task_row *row)
     return row->place_number + row->priority * PRIORITY_MS;
 }
 
+/* Below FEATURE_LEVEL_LANE_PLACES, a task that entered its lane twice took next_number without
+ * raising it. That task may still have the number, or have started and moved first_number past it.
+ */
+static enum status skip_used_number(struct execution *execution, const struct lane_row *lane,
+                                    struct task_row *row)
+{
+    struct key key = key_lane_task(row->agent_object_id, row->lane, false, row->place_number);
+    struct slice id;
+    enum status status;
+
+    if (row->place_number < lane->first_number) {
+        row->place_number = lane->first_number;
+        return STATUS_OK;
+    }
+    status = txn_get(execution->txn, key_slice(&key), &id);
+    if (status == STATUS_OK) {
+        row->place_number++;
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 /* Its lane's place, or the end of the lane. */
 static enum status enter_lane(struct execution *execution, struct task_row *row)
 {
@@ -46,16 +68,28 @@ static enum status enter_lane(struct execution *execution, struct task_row *row)
     if (lane.waiting == 0 && lane.active < row->parallel) {
         row->is_active = true;
         make_ready(execution, row);
-    } else {
-        row->place = PLACE_LANE;
-        row->place_number = lane.next_number;
+        return STATUS_OK;
     }
-    return STATUS_OK;
+    row->place = PLACE_LANE;
+    row->place_number = lane.next_number;
+    return execution->feature_level >= FEATURE_LEVEL_LANE_PLACES
+               ? skip_used_number(execution, &lane, row)
+               : STATUS_OK;
+}
+
+/* A task that already waits in its lane stays there, unless it now waits for something else. */
+static bool keeps_place(const struct execution *execution, const struct task_row *row)
+{
+    return execution->feature_level >= FEATURE_LEVEL_LANE_PLACES && row->place == PLACE_LANE &&
+           row->run_at_ms <= execution->now_ms && row->blocked_by == 0;
 }
 
 enum status life_wait(struct execution *execution, struct task_row *row)
 {
     CHECK(row->status == TASK_QUEUED);
+    if (keeps_place(execution, row)) {
+        return STATUS_OK;
+    }
     row->place = PLACE_NONE;
     row->place_number = 0;
     row->due_ms = 0;

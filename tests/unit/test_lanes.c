@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "storage/feature.h"
 #include "storage/tasks/task.h"
 #include "tests/lib/task_fixture.h"
 
@@ -226,6 +227,78 @@ static void a_task_that_was_cancelled_is_not_the_newest_of_its_lane(void **state
     assert_true(slice_equals_string(f->result.text, "first"));
 }
 
+/* A worker gets the tasks with these one-letter ids in this order, and completes each. */
+static void run_in_order(struct execution_fixture *f, const char *letters)
+{
+    uint64_t epoch = worker_register(f, "i");
+
+    for (const char *letter = letters; *letter != '\0'; letter++) {
+        const char id[] = {*letter, '\0'};
+        struct hands hands = {0};
+        uint64_t task_epoch = worker_take(f, "i", epoch, &hands, id);
+
+        assert_int_equal(task_step(f, OPERATION_TASK_COMPLETE, id, task_epoch), OUTCOME_OK);
+    }
+    tasks_check_records(f);
+}
+
+/* Task "b" waits behind "a". It has never started, so its epoch is 0. */
+static void release_a_waiting_task(struct execution_fixture *f, unsigned feature_level)
+{
+    f->execution.feature_level = feature_level;
+    create_task(f, task_in_lane("a", "s"));
+    create_task(f, task_in_lane("b", "s"));
+    assert_int_equal(task_step(f, OPERATION_TASK_RELEASE, "b", 0), OUTCOME_OK);
+}
+
+static void a_waiting_task_that_is_released_keeps_its_place(void **state)
+{
+    struct execution_fixture *f = *state;
+
+    release_a_waiting_task(f, FEATURE_LEVEL_LANE_PLACES);
+    create_task(f, task_in_lane("c", "s"));
+
+    run_in_order(f, "abc");
+}
+
+static void a_task_that_is_replaced_within_a_join_keeps_its_place(void **state)
+{
+    struct execution_fixture *f = *state;
+    struct new_task tasks[] = {task_new("j"), task_in_lane("a", "s"), task_in_lane("b", "s"),
+                               task_in_lane("replacement", "s"), task_in_lane("c", "s")};
+
+    f->execution.feature_level = FEATURE_LEVEL_LANE_PLACES;
+    tasks[3].when_busy = WHEN_BUSY_REPLACE;
+    tasks[4].blocks = tasks[0].id;
+    assert_int_equal(create_tasks(f, tasks, sizeof tasks / sizeof *tasks), OUTCOME_CREATED);
+
+    run_in_order(f, "abcj");
+}
+
+static void a_place_that_was_taken_at_an_earlier_level_is_skipped(void **state)
+{
+    struct execution_fixture *f = *state;
+
+    release_a_waiting_task(f, FEATURE_LEVEL_LANE_PLACES - 1);
+    assert_int_equal(task_row_of(f, "b").place_number, 1); /* As released programs execute it. */
+    f->execution.feature_level = FEATURE_LEVEL_LANE_PLACES;
+    create_task(f, task_in_lane("c", "s"));
+
+    run_in_order(f, "abc");
+}
+
+static void a_place_that_was_passed_at_an_earlier_level_is_skipped(void **state)
+{
+    struct execution_fixture *f = *state;
+
+    release_a_waiting_task(f, FEATURE_LEVEL_LANE_PLACES - 1);
+    assert_int_equal(task_step(f, OPERATION_TASK_CANCEL, "a", 0), OUTCOME_OK);
+    f->execution.feature_level = FEATURE_LEVEL_LANE_PLACES;
+    create_task(f, task_in_lane("c", "s"));
+
+    run_in_order(f, "bc");
+}
+
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
 
@@ -240,6 +313,10 @@ int main(void)
         TEST(an_interrupted_lane_goes_on_when_its_worker_has_stopped),
         TEST(a_busy_lane_may_refuse),
         TEST(a_task_that_was_cancelled_is_not_the_newest_of_its_lane),
+        TEST(a_waiting_task_that_is_released_keeps_its_place),
+        TEST(a_task_that_is_replaced_within_a_join_keeps_its_place),
+        TEST(a_place_that_was_taken_at_an_earlier_level_is_skipped),
+        TEST(a_place_that_was_passed_at_an_earlier_level_is_skipped),
     };
 
     return cmocka_run_group_tests_name("lanes", tests, NULL, NULL);
