@@ -719,6 +719,7 @@ unit_tests = \
 	tests/unit/test_known_places \
 	tests/unit/test_lanes \
 	tests/unit/test_large_writes \
+	tests/unit/test_large_changes \
 	tests/unit/test_layers \
 	tests/unit/test_lease_table \
 	tests/unit/test_leases \

@@ -6,6 +6,7 @@
 #include "storage/keys.h"
 
 #define CHANGE_VERSION 1
+#define HEADER_BYTES   13u /* The version, the time and the number of changes. */
 #define TRIM_DELAY_MS  10000u
 
 void execution_note_change(struct execution *execution, enum change_resource resource,
@@ -76,6 +77,11 @@ bool change_next(struct slice *walk, struct change *change)
     *change = next;
     *walk = reader.rest;
     return true;
+}
+
+bool change_set_fits(const struct execution *execution)
+{
+    return HEADER_BYTES + execution->changes.size <= LIMIT_RECORD_BYTES;
 }
 
 enum status change_append(struct execution *execution)

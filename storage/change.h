@@ -26,6 +26,9 @@ struct change_set {
     struct slice changes; /* Borrowed; walk it with change_next(). */
 };
 
+/* Whether the changes that were noted for this command fit into one record of a snapshot. */
+bool change_set_fits(const struct execution *execution);
+
 /* Append the record of execution->revision, and drop the one that LIMIT_CHANGES pushes out. */
 MUST_USE enum status change_append(struct execution *execution);
 

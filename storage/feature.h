@@ -55,6 +55,9 @@
 /* The first at which a task that waits in its lane keeps its place when it is queued again. */
 #define FEATURE_LEVEL_LANE_PLACES 3
 
+/* The first that refuses a client's command whose changes do not fit into one record. */
+#define FEATURE_LEVEL_CHANGE_LIMIT 3
+
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)
 #define FEATURE_FIRST_OPERATIONS 64u

@@ -21,9 +21,8 @@
 #define MAX_CONTENT_BYTES (IMAGE_MAX_PIECE_BYTES - IMAGE_HEAD_BYTES)
 #define COMPRESSION_LEVEL 1 /* Three times as fast as level 3, and a few percent larger. */
 #define POSITION_VERSION  1
-#define LARGEST_RECORD    (LIMIT_COMMAND_BYTES + (64u << 10)) /* Each comes from one command. */
 
-_Static_assert(IMAGE_BLOCK_BYTES + LARGEST_RECORD <= MAX_CONTENT_BYTES,
+_Static_assert(IMAGE_BLOCK_BYTES + LIMIT_RECORD_BYTES <= MAX_CONTENT_BYTES,
                "a block holds what was short of full and the largest record");
 
 /* Stored: never change or reuse a number. */
@@ -219,7 +218,7 @@ void image_writer_add(struct image_writer *writer, struct slice key, struct slic
                       struct buffer *out)
 {
     CHECK(key.size > 0 && key.size <= LIMIT_STATE_KEY_BYTES);
-    CHECK(payload.size <= LARGEST_RECORD);
+    CHECK(payload.size <= LIMIT_RECORD_BYTES);
     CHECK(slice_compare(key, slice_of(writer->last_key, writer->last_key_size)) > 0);
     wire_put_u16(&writer->block, (uint16_t)key.size);
     wire_put_u32(&writer->block, (uint32_t)payload.size);

@@ -2,6 +2,7 @@
 
 #include "daemon/base/check.h"
 #include "daemon/base/files.h"
+#include "daemon/base/limits.h"
 
 #define WRITE_BYTES (1u << 20)
 /* Whoever keeps a rate rests so often, and shortly, and others get the processor meanwhile. */
@@ -54,6 +55,20 @@ static enum status flush(struct walk *walk, size_t least)
     return status;
 }
 
+static enum status add_record(struct walk *walk, struct image_writer *writer, struct slice key,
+                              struct slice payload)
+{
+    if (payload.size > LIMIT_RECORD_BYTES) {
+        return error_set(walk->error, STATUS_TOO_LARGE,
+                         "could not write a snapshot: a record has %zu bytes, and the limit is %u; "
+                         "if it lists the changes of a very large write, it expires within an hour",
+                         payload.size, LIMIT_RECORD_BYTES);
+    }
+    image_writer_add(writer, key, payload, &walk->out);
+    walk->unreported += key.size + payload.size;
+    return flush(walk, WRITE_BYTES);
+}
+
 static enum status walk_records(struct walk *walk, struct txn *txn, struct image_writer *writer)
 {
     static const uint8_t first[] = {1}; /* No key begins with a zero byte. */
@@ -68,9 +83,7 @@ static enum status walk_records(struct walk *walk, struct txn *txn, struct image
     }
     step = cursor_seek(cursor, slice_of(first, sizeof first), &key, &payload);
     while (step == STATUS_OK && status == STATUS_OK) {
-        image_writer_add(writer, key, payload, &walk->out);
-        walk->unreported += key.size + payload.size;
-        status = flush(walk, WRITE_BYTES);
+        status = add_record(walk, writer, key, payload);
         if (status == STATUS_OK) {
             step = cursor_next(cursor, &key, &payload);
         }

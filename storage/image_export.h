@@ -21,7 +21,8 @@ struct image_export {
 };
 
 /* STATUS_CORRUPT: a record is damaged, and the store's on_damage() was called. STATUS_DISK_FULL,
- * STATUS_IO: the file could not be written; what is in it is of no use. */
+ * STATUS_IO: the file could not be written; what is in it is of no use. STATUS_TOO_LARGE: a record
+ * exceeds LIMIT_RECORD_BYTES. */
 MUST_USE enum status image_export(const struct image_export *options, struct image_facts *facts,
                                   struct image_totals *totals, struct error *error);
 

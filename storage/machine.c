@@ -257,6 +257,13 @@ static enum status execute_operation(struct execution *execution, const struct o
     return operation_type(operation->kind)->execute(execution, operation, result);
 }
 
+/* The cluster's own commands are exempt: they would be proposed again for ever. */
+static bool changes_too_much(const struct execution *execution, const struct command *command)
+{
+    return execution->feature_level >= FEATURE_LEVEL_CHANGE_LIMIT && command->ns.size > 0 &&
+           !change_set_fits(execution);
+}
+
 /* Execute in order until one is refused, and put together the result. */
 static enum status execute_operations(struct machine *machine, const struct command *command,
                                       bool *refused)
@@ -280,7 +287,8 @@ static enum status execute_operations(struct machine *machine, const struct comm
             result.row_kind = ROW_SKIPPED;
         }
         if (machine->result.size + result.row.size > LIMIT_COMMAND_BYTES ||
-            execution->written_bytes > LIMIT_TRANSACTION_WRITES) {
+            execution->written_bytes > LIMIT_TRANSACTION_WRITES ||
+            changes_too_much(execution, command)) {
             /* What is read may have to be stored with an idempotency key, and small patches write
              * large items again. At feature level 1, no command comes to so much. */
             result = (struct operation_result){.outcome = OUTCOME_TOO_LARGE};

@@ -123,6 +123,9 @@
 #define LIMIT_ADDRESS_BYTES     261u        /* HOST:PORT, with a host name of 255 bytes. */
 #define LIMIT_STATE_KEY_BYTES   511u        /* LMDB's own limit. */
 
+/* One record of the state: what a command brings, and its envelope. Snapshots hold none larger. */
+#define LIMIT_RECORD_BYTES (LIMIT_COMMAND_BYTES + (64u << 10))
+
 /* The archive. */
 #define LIMIT_JOURNAL_BYTES           (4ull << 30) /* What is not archived yet: hours of writes. */
 #define LIMIT_JOURNAL_FILE_BYTES      (8u << 20)   /* Removed as a whole. */
