@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include "daemon/base/check.h"
+#include "daemon/base/utf8.h"
 #include "daemon/base/wire.h"
 
 /* The checksum covers what stands behind it; the size counts that as well. */
@@ -93,9 +94,25 @@ static void code_text(struct codec *codec, struct slice *text, size_t max)
     }
 }
 
+/* Names and addresses are stored as JSON strings (identity.h), so they have to be UTF-8. Messages
+ * need not be: they may have been cut in the middle of a character. */
+static void code_name(struct codec *codec, struct slice *name, size_t max)
+{
+    code_text(codec, name, max);
+    if (!utf8_is_valid(*name)) {
+        codec->reader.failed = true;
+    }
+}
+
+/* What a struct error holds, without its NUL. */
+static void code_message(struct codec *codec, struct slice *message)
+{
+    code_text(codec, message, ERROR_MAX_TEXT - 1);
+}
+
 static void code_cluster_id(struct codec *codec, struct slice *id)
 {
-    code_text(codec, id, UUID_BYTES);
+    code_name(codec, id, UUID_BYTES);
     if (id->size != 0 && id->size != UUID_BYTES) {
         codec->reader.failed = true;
     }
@@ -109,9 +126,9 @@ static void code_hello(struct codec *codec, struct frame_hello *hello)
     code_cluster_id(codec, &hello->cluster_id);
     code_u64(codec, &hello->id);
     code_u64(codec, &hello->expected_id);
-    code_text(codec, &hello->name, LIMIT_NAME_BYTES);
-    code_text(codec, &hello->peer_address, LIMIT_ADDRESS_BYTES);
-    code_text(codec, &hello->api_address, LIMIT_ADDRESS_BYTES);
+    code_name(codec, &hello->name, LIMIT_NAME_BYTES);
+    code_name(codec, &hello->peer_address, LIMIT_ADDRESS_BYTES);
+    code_name(codec, &hello->api_address, LIMIT_ADDRESS_BYTES);
     code_text(codec, &hello->version, VERSION_BYTES);
     code_u8(codec, &hello->feature_level);
 }
@@ -119,7 +136,7 @@ static void code_hello(struct codec *codec, struct frame_hello *hello)
 static void code_refused(struct codec *codec, struct frame_refused *refused)
 {
     refused->status = code_choice(codec, refused->status, STATUS_OK, STATUS_END);
-    code_text(codec, &refused->reason, ERROR_MAX_TEXT);
+    code_message(codec, &refused->reason);
 }
 
 static void code_members(struct codec *codec, uint32_t *n_members,
@@ -128,9 +145,9 @@ static void code_members(struct codec *codec, uint32_t *n_members,
     *n_members = code_choice(codec, *n_members, 0, LIMIT_MEMBERS);
     for (uint32_t i = 0; i < *n_members; i++) {
         code_u64(codec, &members[i].id);
-        code_text(codec, &members[i].name, LIMIT_NAME_BYTES);
-        code_text(codec, &members[i].peer_address, LIMIT_ADDRESS_BYTES);
-        code_text(codec, &members[i].api_address, LIMIT_ADDRESS_BYTES);
+        code_name(codec, &members[i].name, LIMIT_NAME_BYTES);
+        code_name(codec, &members[i].peer_address, LIMIT_ADDRESS_BYTES);
+        code_name(codec, &members[i].api_address, LIMIT_ADDRESS_BYTES);
     }
 }
 
@@ -178,7 +195,7 @@ static void code_status(struct codec *codec, struct frame_status *status)
 static void code_state_offer(struct codec *codec, struct frame_state_offer *offer)
 {
     offer->status = code_choice(codec, offer->status, STATUS_OK, STATUS_END);
-    code_text(codec, &offer->reason, ERROR_MAX_TEXT);
+    code_message(codec, &offer->reason);
     code_u64(codec, &offer->index);
     code_u64(codec, &offer->sum[0]);
     code_u64(codec, &offer->sum[1]);
@@ -216,10 +233,10 @@ static void code_change_ask(struct codec *codec, struct frame_change_ask *ask)
     code_u64(codec, &ask->from);
     ask->wanted = code_choice(codec, ask->wanted, 0, MEMBER_WANTED_KINDS - 1);
     code_flag(codec, &ask->is_forced);
-    code_text(codec, &ask->name, LIMIT_NAME_BYTES);
-    code_text(codec, &ask->peer_address, LIMIT_ADDRESS_BYTES);
-    code_text(codec, &ask->api_address, LIMIT_ADDRESS_BYTES);
-    code_text(codec, &ask->zone, LIMIT_NAME_BYTES);
+    code_name(codec, &ask->name, LIMIT_NAME_BYTES);
+    code_name(codec, &ask->peer_address, LIMIT_ADDRESS_BYTES);
+    code_name(codec, &ask->api_address, LIMIT_ADDRESS_BYTES);
+    code_name(codec, &ask->zone, LIMIT_NAME_BYTES);
 }
 
 static void code_change_answer(struct codec *codec, struct frame_change_answer *answer)
@@ -228,7 +245,7 @@ static void code_change_answer(struct codec *codec, struct frame_change_answer *
     answer->verdict = code_choice(codec, answer->verdict, 0, FRAME_VERDICTS - 1);
     answer->reason = code_choice(codec, answer->reason, 0, MEMBER_REASONS - 1);
     code_u64(codec, &answer->id);
-    code_text(codec, &answer->text, ERROR_MAX_TEXT);
+    code_message(codec, &answer->text);
 }
 
 static void code_join_offer(struct codec *codec, struct frame_join_offer *offer)
@@ -242,7 +259,7 @@ static void code_join_offer(struct codec *codec, struct frame_join_offer *offer)
 static void code_join_answer(struct codec *codec, struct frame_join_answer *answer)
 {
     answer->reason = code_choice(codec, answer->reason, 0, MEMBER_REASONS - 1);
-    code_text(codec, &answer->text, ERROR_MAX_TEXT);
+    code_message(codec, &answer->text);
 }
 
 static void code_draft(struct codec *codec, enum frame_type type, struct frame_draft *draft)

@@ -448,6 +448,53 @@ static void names_beyond_their_limit_are_refused(void **state)
     buffer_close(&bytes);
 }
 
+static enum status encode_and_decode(const struct frame *frame)
+{
+    struct buffer bytes = BUFFER_EMPTY;
+    struct frame decoded;
+    enum status status;
+
+    frame_encode(frame, &bytes);
+    status = frame_decode(buffer_slice(&bytes), &decoded, NULL);
+    buffer_close(&bytes);
+    return status;
+}
+
+/* A node stores them as JSON before it has joined or formed a cluster. */
+static void names_that_are_not_utf8_are_refused(void **state)
+{
+    const struct slice invalid = slice_of_string("0b0ff1ce-0000-4000-8000-00000000000\xff");
+    struct frame hello = example(FRAME_WELCOME);
+    struct frame offer = example(FRAME_JOIN_OFFER);
+    struct slice *const names[] = {&offer.join_offer.cluster_id, &offer.join_offer.members[0].name,
+                                   &offer.join_offer.members[0].peer_address,
+                                   &offer.join_offer.members[0].api_address};
+
+    (void)state;
+    hello.hello.api_address = invalid;
+    assert_int_equal(encode_and_decode(&hello), STATUS_CORRUPT);
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        offer = example(FRAME_JOIN_OFFER);
+        *names[i] = invalid;
+        assert_int_equal(encode_and_decode(&offer), STATUS_CORRUPT);
+    }
+}
+
+static void a_message_leaves_room_for_its_nul(void **state)
+{
+    struct frame frame = example(FRAME_CHANGE_ANSWER);
+    char text[ERROR_MAX_TEXT];
+
+    (void)state;
+    memset(text, 0xc3, sizeof text); /* It need not be UTF-8. */
+    frame.change_answer.text = slice_of(text, sizeof text - 1);
+    assert_int_equal(encode_and_decode(&frame), STATUS_OK);
+
+    frame.change_answer.text = slice_of(text, sizeof text);
+    assert_int_equal(encode_and_decode(&frame), STATUS_CORRUPT);
+}
+
 static void a_flag_is_zero_or_one(void **state)
 {
     struct frame frame = example(FRAME_READ_ANSWER);
@@ -495,6 +542,8 @@ int main(void)
         cmocka_unit_test(a_frame_beyond_the_limit_is_too_large),
         cmocka_unit_test(a_part_lies_within_its_piece),
         cmocka_unit_test(names_beyond_their_limit_are_refused),
+        cmocka_unit_test(names_that_are_not_utf8_are_refused),
+        cmocka_unit_test(a_message_leaves_room_for_its_nul),
         cmocka_unit_test(a_flag_is_zero_or_one),
         cmocka_unit_test(frames_can_follow_each_other_in_one_buffer),
     };
