@@ -536,7 +536,12 @@ enum status channel_send(struct channel *channel, const struct frame *frame)
     if (channel->state != CHANNEL_OPEN) {
         return STATUS_CLOSED;
     }
-    frame_encode(frame, channel->tls != NULL ? &channel->frames : &channel->pending);
+    if (!frame_encode(frame, channel->tls != NULL ? &channel->frames : &channel->pending)) {
+        (void)error_set(&error, STATUS_TOO_LARGE, "a frame of type %u is too large to send",
+                        (unsigned)frame->type);
+        break_later(channel, &error);
+        return STATUS_TOO_LARGE;
+    }
     if (channel_queued_bytes(channel) <= LIMIT_PEER_QUEUE_BYTES) {
         return STATUS_OK;
     }

@@ -72,8 +72,9 @@ bool channel_is_loopback(const struct channel *channel);
 /* The handshake is over: take frames up to LIMIT_FRAME_BYTES. */
 void channel_lift_limit(struct channel *channel);
 
-/* Queue a frame, copied. STATUS_BUSY: too much waits. STATUS_CLOSED: broken. on_broken() tells of
- * both, so that the status may be ignored. */
+/* Queue a frame, copied. STATUS_BUSY: too much waits. STATUS_TOO_LARGE: the frame exceeds
+ * LIMIT_FRAME_BYTES. STATUS_CLOSED: broken. on_broken() tells of all three, so that the status may
+ * be ignored. */
 enum status channel_send(struct channel *channel, const struct frame *frame);
 /* Give what is queued to the system, as far as it takes it; the rest follows by itself. */
 void channel_flush(struct channel *channel);

@@ -389,7 +389,7 @@ static void code_fields(struct codec *codec, struct frame *frame)
     CHECK(frame->type != FRAME_NONE && frame->type != FRAME_TYPES);
 }
 
-void frame_encode(const struct frame *frame, struct buffer *buffer)
+bool frame_encode(const struct frame *frame, struct buffer *buffer)
 {
     struct codec codec = {.buffer = buffer};
     struct frame fields = *frame;
@@ -400,10 +400,14 @@ void frame_encode(const struct frame *frame, struct buffer *buffer)
     wire_put_u64(buffer, 0);
     wire_put_u8(buffer, (uint8_t)frame->type);
     code_fields(&codec, &fields);
-    CHECK(buffer->size - start <= LIMIT_FRAME_BYTES);
+    if (buffer->size - start > LIMIT_FRAME_BYTES) {
+        buffer->size = start;
+        return false;
+    }
     wire_set_u32(buffer, start, (uint32_t)(buffer->size - body));
     wire_set_u64(buffer, start + CHECKSUM_OFFSET,
                  XXH3_64bits(buffer->data + body, buffer->size - body));
+    return true;
 }
 
 enum status frame_size(struct slice bytes, size_t *size)

@@ -270,8 +270,9 @@ struct frame {
     };
 };
 
-/* Append the encoded frame. */
-void frame_encode(const struct frame *frame, struct buffer *buffer);
+/* Append the encoded frame. False, with nothing appended, if it exceeds LIMIT_FRAME_BYTES. That
+ * takes a field without a limit of its own, such as a bundle: a greeting always fits. */
+bool frame_encode(const struct frame *frame, struct buffer *buffer);
 
 /* How many bytes the frame at the start of @bytes has, header included; 0 if that is not known yet.
  * STATUS_TOO_LARGE beyond LIMIT_FRAME_BYTES. */

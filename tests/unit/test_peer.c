@@ -188,6 +188,30 @@ static void a_peer_that_does_not_read_is_reset(void **state)
     free(bytes);
 }
 
+static bool sender_went_down(struct peer_fixture *f)
+{
+    return f->nodes[0].downs > 0;
+}
+
+static void a_frame_that_is_too_large_ends_only_its_connection(void **state)
+{
+    struct peer_fixture *f = *state;
+    struct frame frame = {.type = FRAME_FORWARD};
+    uint8_t *bytes = calloc(1, LIMIT_FRAME_BYTES);
+
+    assert_non_null(bytes);
+    peer_meet(f);
+    peer_run_until(f, peer_both_up);
+    frame.forward.bundle = slice_of(bytes, LIMIT_FRAME_BYTES);
+
+    assert_false(peers_send(f->nodes[0].peers, 2, &frame));
+    peer_run_until(f, sender_went_down);
+
+    peer_run_until(f, peer_both_up);
+    assert_int_equal(f->nodes[1].frames, 0);
+    free(bytes);
+}
+
 static void who_is_not_meant_is_refused(void **state)
 {
     struct peer_fixture *f = *state;
@@ -474,6 +498,7 @@ int main(void)
         TEST(without_a_connection_a_frame_is_lost),
         TEST(a_lost_connection_is_made_again),
         TEST(a_peer_that_does_not_read_is_reset),
+        TEST(a_frame_that_is_too_large_ends_only_its_connection),
         TEST(who_is_not_meant_is_refused),
         TEST(members_are_refused_until_the_cluster_is_formed),
         cmocka_unit_test_setup_teardown(a_member_alone_tells_others_that_it_is_of_another_cluster,
