@@ -678,6 +678,7 @@ unit_tests = \
 	tests/unit/test_expiry \
 	tests/unit/test_file_systems \
 	tests/unit/test_flush_faults \
+	tests/unit/test_foreign_keys \
 	tests/unit/test_frame \
 	tests/unit/test_front \
 	tests/unit/test_full_due \

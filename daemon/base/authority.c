@@ -111,6 +111,15 @@ static void add_names(X509 *certificate, const char *const *names, unsigned n)
     ERR_clear_error(); /* Of what is no address. */
 }
 
+/* A certificate that was made with other tools may have none. OpenSSL takes an identifier of up to
+ * two bytes for none, too. */
+static bool has_key_id(X509 *certificate)
+{
+    const ASN1_OCTET_STRING *id = X509_get0_subject_key_id(certificate);
+
+    return id != NULL && ASN1_STRING_length(id) > 2;
+}
+
 struct certificate *authority_certify(const struct authority *authority, const char *const *names,
                                       unsigned n, int64_t now_s)
 {
@@ -124,7 +133,9 @@ struct certificate *authority_certify(const struct authority *authority, const c
     add_extension(certificate, signer->certificate, NID_key_usage, "critical,digitalSignature");
     add_extension(certificate, signer->certificate, NID_ext_key_usage, "serverAuth");
     add_extension(certificate, signer->certificate, NID_subject_key_identifier, "hash");
-    add_extension(certificate, signer->certificate, NID_authority_key_identifier, "keyid");
+    if (has_key_id(signer->certificate)) {
+        add_extension(certificate, signer->certificate, NID_authority_key_identifier, "keyid");
+    }
     add_names(certificate, names, n);
     CHECK(X509_sign(certificate, signer->key, EVP_sha256()) > 0);
     CHECK(EVP_PKEY_up_ref(authority->server_key) == 1);
@@ -243,6 +254,16 @@ void authority_release(struct authority *authority)
 
 /* --- The file --- */
 
+/* Reading a key does not check that its private number is in range and matches its public point. */
+static bool is_intact(EVP_PKEY *key)
+{
+    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
+    bool is_valid = context != NULL && EVP_PKEY_check(context) == 1;
+
+    EVP_PKEY_CTX_free(context);
+    return is_valid;
+}
+
 /* A key and its certificate. False: there is no other one. */
 static bool read_one(BIO *bio, struct authority *authority, struct error *error)
 {
@@ -253,9 +274,10 @@ static bool read_one(BIO *bio, struct authority *authority, struct error *error)
         return false;
     }
     if (certificate == NULL || X509_check_private_key(certificate, key) != 1 ||
-        !EVP_PKEY_is_a(key, "EC") || EVP_PKEY_get_bits(key) != 256) {
-        (void)error_set(error, STATUS_INVALID,
-                        "a key in it has no certificate, or is of another kind"); /* Told below. */
+        !EVP_PKEY_is_a(key, "EC") || EVP_PKEY_get_bits(key) != 256 || !is_intact(key)) {
+        (void)error_set(
+            error, STATUS_INVALID,
+            "a key in it has no certificate, is damaged, or is of another kind"); /* Told below. */
         EVP_PKEY_free(key);
         X509_free(certificate);
         return false;

@@ -98,6 +98,9 @@ enum status certificate_parse(struct slice chain, struct slice key,
     } else if (X509_check_private_key(read->leaf, read->key) != 1) {
         status = error_set(error, STATUS_INVALID,
                            "the private key is not that of the first certificate in the file");
+    } else if (ASN1_TIME_check(X509_get0_notAfter(read->leaf)) != 1) {
+        status = error_set(error, STATUS_INVALID,
+                           "the first certificate in the file has an invalid expiry date");
     }
     ERR_clear_error();
     if (status != STATUS_OK) {
