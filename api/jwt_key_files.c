@@ -29,7 +29,8 @@ static void set_bytes(json_t *jwk, const char *name, struct slice bytes)
     struct buffer text = BUFFER_EMPTY;
 
     base64_encode(BASE64_URL, bytes, &text);
-    CHECK(json_object_set_new(jwk, name, json_stringn((const char *)text.data, text.size)) == 0);
+    buffer_append_byte(&text, 0); /* The number 0 has no bytes, and jansson refuses NULL. */
+    CHECK(json_object_set_new(jwk, name, json_string((const char *)text.data)) == 0);
     buffer_close(&text);
 }
 
@@ -172,7 +173,8 @@ static enum status add_block(struct conversion *conversion, const char *name, st
 static enum status read_pem(struct conversion *conversion, struct slice pem, const char *id,
                             struct error *error)
 {
-    BIO *bio = BIO_new_mem_buf(pem.data, (int)pem.size);
+    /* OpenSSL refuses NULL, which is what an empty answer of a server has. */
+    BIO *bio = BIO_new_mem_buf(pem.size == 0 ? (const void *)"" : pem.data, (int)pem.size);
     enum status status = STATUS_OK;
     uint8_t *der;
     char *header;

@@ -232,10 +232,9 @@ static void take_task(struct actor *actor, struct slice answer)
         actor->task_id[0] = '\0';
     }
     end = id.size == 0 ? NULL : memchr(id.data, '"', id.size);
-    if (end == NULL) {
-        return;
+    if (end == NULL || (size_t)(end - id.data) >= sizeof actor->task_id) {
+        return; /* The answer has no valid task. */
     }
-    CHECK((size_t)(end - id.data) < sizeof actor->task_id);
     memcpy(actor->task_id, id.data, (size_t)(end - id.data));
     actor->task_id[end - id.data] = '\0';
     actor->task_epoch = number_behind(answer, "\"epoch\":");

@@ -206,8 +206,8 @@ static void name_keys(json_t *issuer)
         buffer_append_format(&text, "%s%s%s%s", i == 0 ? "" : ", ", type == NULL ? "?" : type,
                              id == NULL ? "" : " ", id == NULL ? "" : id);
     }
-    CHECK(json_object_set_new(issuer, "keys",
-                              json_stringn_nocheck((const char *)text.data, text.size)) == 0);
+    buffer_append_byte(&text, 0); /* The list may be empty, and jansson refuses NULL. */
+    CHECK(json_object_set_new(issuer, "keys", json_string_nocheck((const char *)text.data)) == 0);
     buffer_close(&text);
 }
 

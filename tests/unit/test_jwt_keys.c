@@ -311,6 +311,22 @@ static void other_files_say_what_to_give(void **state)
                         "damaged");
 }
 
+static void an_empty_answer_is_refused(void **state)
+{
+    struct buffer json = BUFFER_EMPTY;
+
+    (void)state;
+    assert_int_equal(jwt_keys_convert(slice_of(NULL, 0), &json, &(struct error){0}),
+                     STATUS_INVALID);
+}
+
+static void an_rsa_key_with_the_modulus_0_is_refused(void **state)
+{
+    (void)state;
+    expect_file_refused(
+        "-----BEGIN RSA PUBLIC KEY-----\nMAYCAQACAQM=\n-----END RSA PUBLIC KEY-----\n", "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -325,6 +341,8 @@ int main(void)
         cmocka_unit_test(of_a_chain_only_the_first_certificate_signs_tokens),
         cmocka_unit_test(a_set_stays_as_it_is),
         cmocka_unit_test(other_files_say_what_to_give),
+        cmocka_unit_test(an_empty_answer_is_refused),
+        cmocka_unit_test(an_rsa_key_with_the_modulus_0_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
