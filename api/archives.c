@@ -20,6 +20,10 @@
 
 #define ID_BYTES (LIMIT_NAME_BYTES + NAMES_BYTES + 16)
 
+_Static_assert(sizeof "http:///v1/archives//content" + LIMIT_ADDRESS_BYTES + ID_BYTES <=
+                   IMAGE_SOURCE_BYTES,
+               "a source holds the URL of any id that a client names, at any member");
+
 static const char *const no_parameters[] = {NULL};
 
 /* --- Rendering --- */

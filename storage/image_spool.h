@@ -41,7 +41,7 @@ MUST_USE enum status image_spools_open(const struct image_spools_options *option
 void image_spools_close(struct image_spools *spools); /* Accepts NULL. */
 
 /* With NUL. */
-#define IMAGE_SOURCE_BYTES 512
+#define IMAGE_SOURCE_BYTES 640
 
 /* Ask for an image. Zero it and set the first part. */
 struct image_spool_request {

@@ -191,8 +191,11 @@ enum status object_writer_add(struct object_writer *writer, struct slice content
 {
     enum status status = STATUS_OK;
 
+    if (content.size > OBJECT_CONTENT_BYTES - writer->content_bytes) {
+        return error_set(error, STATUS_TOO_LARGE, "an object of an archive holds at most %u MiB",
+                         OBJECT_CONTENT_BYTES >> 20);
+    }
     writer->content_bytes += content.size;
-    CHECK(writer->content_bytes <= OBJECT_CONTENT_BYTES);
     while (content.size > 0 && status == STATUS_OK) {
         size_t room = OBJECT_BLOCK_BYTES - writer->content.size;
         size_t size = content.size < room ? content.size : room;

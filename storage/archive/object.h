@@ -48,7 +48,7 @@ struct object_writer;
 MUST_USE enum status object_writer_open(const struct object_head *head,
                                         const struct master_keys *keys, int fd,
                                         struct object_writer **writer, struct error *error);
-/* At most OBJECT_CONTENT_BYTES in all. STATUS_IO, STATUS_DISK_FULL. */
+/* STATUS_TOO_LARGE above OBJECT_CONTENT_BYTES in all. STATUS_IO, STATUS_DISK_FULL. */
 MUST_USE enum status object_writer_add(struct object_writer *writer, struct slice content,
                                        struct error *error);
 /* What the repository is to be given. */

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "daemon/base/check.h"
 #include "daemon/base/clock.h"
 #include "storage/archive/repository_private.h"
 
@@ -90,31 +89,52 @@ enum status repository_look(struct repository *repository, struct error *error)
     return repository->kind->look == NULL ? STATUS_OK : repository->kind->look(repository, error);
 }
 
+/* Names and prefixes also come from listings and from the command line. */
+static enum status refuse_name(const char *name, struct error *error)
+{
+    return error_set(error, STATUS_INVALID,
+                     "\"%s\" is not a valid name in a repository: it may have up to %u letters, "
+                     "digits or - _ . /, and no part may be empty or begin with a dot",
+                     name, REPOSITORY_NAME_BYTES);
+}
+
 enum status repository_create(struct repository *repository, const char *name,
                               const struct repository_content *content, struct error *error)
 {
-    CHECK(repository_is_name(name, false));
-    CHECK(content->size_bytes <= REPOSITORY_OBJECT_BYTES);
+    if (!repository_is_name(name, false)) {
+        return refuse_name(name, error);
+    }
+    if (content->size_bytes > REPOSITORY_OBJECT_BYTES) {
+        return error_set(error, STATUS_TOO_LARGE,
+                         "could not create \"%s\": no object of an archive is larger than %u MiB",
+                         name, REPOSITORY_OBJECT_BYTES >> 20);
+    }
     return repository->kind->create(repository, name, content, error);
 }
 
 enum status repository_read(struct repository *repository, const char *name, uint64_t offset,
                             size_t size, struct buffer *bytes, struct error *error)
 {
-    CHECK(repository_is_name(name, false));
+    if (!repository_is_name(name, false)) {
+        return refuse_name(name, error);
+    }
     return repository->kind->read(repository, name, offset, size, bytes, error);
 }
 
 enum status repository_list(struct repository *repository, const char *prefix, const char *after,
                             repository_list_cb cb, void *data, struct error *error)
 {
-    CHECK(repository_is_name(prefix, true));
+    if (!repository_is_name(prefix, true)) {
+        return refuse_name(prefix, error);
+    }
     return repository->kind->list(repository, prefix, after, cb, data, error);
 }
 
 enum status repository_remove(struct repository *repository, const char *name, struct error *error)
 {
-    CHECK(repository_is_name(name, false));
+    if (!repository_is_name(name, false)) {
+        return refuse_name(name, error);
+    }
     return repository->kind->remove(repository, name, error);
 }
 

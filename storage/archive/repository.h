@@ -52,6 +52,9 @@ bool repository_is_local(const struct repository *repository);
  * STATUS_OK for a server. */
 MUST_USE enum status repository_look(struct repository *repository, struct error *error);
 
+/* The functions below return STATUS_INVALID for a name or prefix that no object can have, and
+ * STATUS_TOO_LARGE for content above REPOSITORY_OBJECT_BYTES. */
+
 /* What an object is created from: a file, from its beginning on. */
 struct repository_content {
     int fd;

@@ -180,10 +180,31 @@ static void check_long_list(struct repository *repository)
     buffer_close(&expected);
 }
 
+static void check_refusals(struct repository *repository)
+{
+    static const char *const names[] = {"a b", "../a", "a//b", "\xff"};
+    const struct repository_content large = {.fd = -1, .size_bytes = REPOSITORY_OBJECT_BYTES + 1};
+    struct buffer bytes = BUFFER_EMPTY;
+    struct error error;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const char *name = names[i];
+
+        assert_int_equal(repository_put(repository, name, slice_of_string("x"), &error),
+                         STATUS_INVALID);
+        assert_int_equal(repository_read(repository, name, 0, 1, &bytes, &error), STATUS_INVALID);
+        assert_int_equal(repository_list(repository, name, NULL, add_line, &bytes, &error),
+                         STATUS_INVALID);
+        assert_int_equal(repository_remove(repository, name, &error), STATUS_INVALID);
+    }
+    assert_int_equal(repository_create(repository, "large", &large, &error), STATUS_TOO_LARGE);
+}
+
 void repository_contract(struct repository *repository)
 {
     check_objects_of_all_sizes(repository);
     check_names_are_taken_once(repository);
+    check_refusals(repository);
     check_lists(repository);
     check_long_list(repository);
 }
