@@ -87,7 +87,14 @@ static enum status wait_for(struct postgres_connection *connection, short events
             return error_set(error, STATUS_TIMEOUT, "the server did not answer in time");
         }
     }
-    CHECK(n > 0);
+    if (n < 0) {
+        enum status status =
+            error_set(error, STATUS_IO, "could not wait for the server: %s", strerror(errno));
+
+        postgres_connection_close(connection);
+        connection->remedy = POSTGRES_RETRY;
+        return status;
+    }
     *happened = polled.revents;
     return STATUS_OK;
 }

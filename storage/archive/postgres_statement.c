@@ -270,7 +270,10 @@ enum status postgres_copy(struct postgres_connection *connection, const char *sq
     }
     if (PQresultStatus(begun) != PGRES_COPY_IN) {
         status = check_result(connection, begun, error);
-        CHECK(status != STATUS_OK); /* @sql is a COPY. */
+        if (status == STATUS_OK) {
+            postgres_connection_close(connection);
+            status = error_set(error, STATUS_IO, "the server did not ask for the data of COPY");
+        }
         PQclear(begun);
         return status; /* The connection may be gone, and what is left of it is ended with it. */
     }
