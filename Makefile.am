@@ -797,6 +797,7 @@ unit_tests = \
 	tests/unit/test_server_handshakes \
 	tests/unit/test_server_health \
 	tests/unit/test_server_health_tls \
+	tests/unit/test_server_memory \
 	tests/unit/test_server_open_bodies \
 	tests/unit/test_server_open_bodies_tls \
 	tests/unit/test_server_streams \
@@ -993,6 +994,8 @@ tests_unit_test_acceptor_SOURCES = \
 tests_unit_test_server_SOURCES = tests/unit/test_server.c $(SERVER_FIXTURE)
 tests_unit_test_server_clients_SOURCES = tests/unit/test_server_clients.c $(SERVER_FIXTURE)
 tests_unit_test_server_health_SOURCES = tests/unit/test_server_health.c $(SERVER_FIXTURE)
+tests_unit_test_server_memory_SOURCES = tests/unit/test_server_memory.c $(SERVER_FIXTURE)
+tests_unit_test_server_memory_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=realloc
 tests_unit_test_server_open_bodies_SOURCES = \
 	tests/lib/stream_client.c tests/lib/stream_client.h \
 	tests/unit/test_server_open_bodies.c $(SERVER_FIXTURE)

@@ -229,6 +229,10 @@ uv_buf_t connection_on_room(struct client_socket *socket)
 
         room = missing > READ_MAX_BYTES ? READ_MAX_BYTES : missing < 1024 ? 1024 : (size_t)missing;
     }
+    if (c->state == READING && !buffer_try_reserve(&c->in, room)) {
+        /* connection_on_read() refuses the request. */
+        return uv_buf_init((char *)c->all->discarded, sizeof(c->all->discarded));
+    }
     (void)buffer_reserve(&c->in, room);
     connection_count_memory(c);
     return uv_buf_init((char *)c->in.data + c->in.size, (unsigned)(c->in.capacity - c->in.size));
@@ -265,7 +269,10 @@ void connection_on_read(struct client_socket *socket, ssize_t size, const uv_buf
         }
         return;
     }
-    if (may_parse(c)) {
+    if (room->base == (char *)c->all->discarded) {
+        connection_refuse(c, PROBLEM_OVERLOADED,
+                          "this node does not have enough memory for the request at the moment");
+    } else if (may_parse(c)) {
         CHECK(room->base == (char *)c->in.data + c->in.size);
         c->in.size += (size_t)size;
         connection_process(c);

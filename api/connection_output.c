@@ -11,6 +11,7 @@
 
 /* Leaves room for the frame of a chunk, so that the buffer is not larger than the limit. */
 #define OPEN_PIECE_BYTES (LIMIT_OPEN_BODY_BYTES - 64)
+#define HEAD_BYTES       512u /* For the status line and the header fields of every answer. */
 #define BODIES_NS        1000000u
 
 void connection_flush_soon(struct connection *c)
@@ -121,14 +122,25 @@ void connection_count_answers(struct connection *c)
     }
 }
 
+/* False if large answers already take all that they may, or there is no memory for this one. */
+static bool make_room_for(struct connection *c, const struct response *response)
+{
+    const struct connections_shared *shared = c->all->shared;
+    size_t size = response->body.size;
+
+    if (atomic_load_explicit(&shared->answer_bytes, memory_order_relaxed) + size >
+        shared->max_answer_bytes) {
+        return false;
+    }
+    return c->request.method == METHOD_HEAD ||
+           buffer_try_reserve(&c->out, HEAD_BYTES + response->headers.size + size);
+}
+
 /* Clients that ask for much and take it slowly must not fill the memory. */
 void connection_limit_answer(struct connection *c, struct response *response)
 {
-    size_t size = response->body.size;
-
-    if (!response->is_of_read || size <= LIMIT_UNSENT_BYTES ||
-        atomic_load_explicit(&c->all->shared->answer_bytes, memory_order_relaxed) + size <=
-            c->all->shared->max_answer_bytes) {
+    if (!response->is_of_read || response->body.size <= LIMIT_UNSENT_BYTES ||
+        make_room_for(c, response)) {
         return;
     }
     response_close(response);

@@ -9,7 +9,7 @@
 
 #define SMALLEST 64
 
-void buffer_grow(struct buffer *buffer, size_t more)
+static size_t capacity_for(const struct buffer *buffer, size_t more)
 {
     size_t capacity = buffer->capacity < SMALLEST ? SMALLEST : buffer->capacity;
 
@@ -17,8 +17,26 @@ void buffer_grow(struct buffer *buffer, size_t more)
     while (capacity < buffer->size + more) {
         capacity *= 2;
     }
-    buffer->data = memory_resize(buffer->data, capacity);
+    return capacity;
+}
+
+void buffer_grow(struct buffer *buffer, size_t more)
+{
+    buffer->capacity = capacity_for(buffer, more);
+    buffer->data = memory_resize(buffer->data, buffer->capacity);
+}
+
+bool buffer_try_reserve(struct buffer *buffer, size_t more)
+{
+    size_t capacity = capacity_for(buffer, more);
+    uint8_t *data = capacity == buffer->capacity ? buffer->data : realloc(buffer->data, capacity);
+
+    if (data == NULL) {
+        return false;
+    }
+    buffer->data = data;
     buffer->capacity = capacity;
+    return true;
 }
 
 void buffer_append_string(struct buffer *buffer, const char *string)

@@ -4,6 +4,7 @@
 #ifndef HOLDFAST_BASE_BUFFER_H
 #define HOLDFAST_BASE_BUFFER_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "daemon/base/slice.h"
@@ -29,6 +30,10 @@ static inline uint8_t *buffer_reserve(struct buffer *buffer, size_t more)
     }
     return buffer->data + buffer->size;
 }
+
+/* As buffer_reserve(), for sizes that a client chooses: if there is not enough memory, it returns
+ * false and leaves the buffer as it is. */
+bool buffer_try_reserve(struct buffer *buffer, size_t more);
 
 /* Append @size bytes that the caller fills in; gives the place. */
 static inline uint8_t *buffer_extend(struct buffer *buffer, size_t size)
