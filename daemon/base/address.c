@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "daemon/base/check.h"
+#include "daemon/base/utf8.h"
 #include "daemon/base/word_list.h"
 
 #define PORT_BYTES 6
@@ -59,7 +60,9 @@ static const char *copy_host(struct slice host, struct address *address)
     memcpy(address->host, host.data, host.size);
     address->host[host.size] = '\0';
     if (is_ipv6) {
-        return strlen(address->host) == host.size && uv_ip6_addr(address->host, 0, &ignored) == 0
+        /* libuv accepts any bytes as the zone after "%". */
+        return strlen(address->host) == host.size && utf8_is_valid(host) &&
+                       uv_ip6_addr(address->host, 0, &ignored) == 0
                    ? NULL
                    : "the host is not a valid IPv6 address";
     }

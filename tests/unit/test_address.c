@@ -73,6 +73,7 @@ static const struct {
     {"::1:80", {"!in brackets", "!in brackets", "!in brackets"}},
     {"[::1:80", {"!not closed", "!not closed", "!not closed"}},
     {"[::x]:80", {"!not a valid IPv6", "!not a valid IPv6", "!not a valid IPv6"}},
+    {"[::1%\xff]:80", {"!not a valid IPv6", "!not a valid IPv6", "!not a valid IPv6"}},
     {"a b:80", {"!only letters", "!only letters", "!only letters"}},
     {"user@n1:80", {"!only letters", "!only letters", "!only letters"}},
     {"n1\n:80", {"!only letters", "!only letters", "!only letters"}},
