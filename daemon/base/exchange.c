@@ -245,7 +245,6 @@ static void set_up(struct run *run, struct curl_slist *fields)
     CURL *curl = run->client->curl;
 
     curl_easy_reset(curl); /* Keeps the connections. */
-    SET(curl, CURLOPT_URL, run->request->url);
     SET(curl, CURLOPT_PATH_AS_IS, 1L);
     SET(curl, CURLOPT_PROTOCOLS_STR, "http,https");
     SET(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
@@ -365,7 +364,10 @@ enum status exchange_run(struct exchange_client *client, const struct exchange_r
 
     *answer = (struct exchange_answer){0};
     set_up(&run, fields);
-    if (on_progress(&run, 0, 0, 0, 0) != 0) { /* libcurl asks only once it waits. */
+    /* libcurl refuses more than 8 MB, and a server may have supplied a part of the URL. */
+    if (curl_easy_setopt(client->curl, CURLOPT_URL, request->url) != CURLE_OK) {
+        status = error_set(error, STATUS_INVALID, "the URL is too long");
+    } else if (on_progress(&run, 0, 0, 0, 0) != 0) { /* libcurl asks only once it waits. */
         status = run.status;
     } else {
         status = settle(&run, curl_easy_perform(client->curl));

@@ -298,6 +298,23 @@ static void who_is_not_there_was_sent_nothing(void **state)
     assert_int_equal(f->answer.n_sent, 0);
 }
 
+static void a_url_that_is_too_long_is_refused(void **state)
+{
+    static const struct stub_step script[] = {{STUB_SILENT, 0, NULL, NULL}, STUB_LAST};
+    const size_t path_bytes = 8u << 20;
+    struct fixture *f = *state;
+    struct buffer url = BUFFER_EMPTY;
+
+    buffer_append_format(&url, "%s/", stub_server_url(serve(f, script)));
+    memset(buffer_extend(&url, path_bytes), 'a', path_bytes);
+    buffer_append_byte(&url, 0);
+    f->request.url = (const char *)url.data;
+
+    assert_int_equal(run(f), STATUS_INVALID);
+    assert_int_equal(f->answer.n_sent, 0);
+    buffer_close(&url);
+}
+
 static bool is_canceled(void *data)
 {
     struct fixture *f = data;
@@ -354,6 +371,7 @@ int main(void)
         TEST(nobody_is_followed_elsewhere),
         TEST(the_environment_names_no_proxy_for_direct_requests),
         TEST(who_is_not_there_was_sent_nothing),
+        TEST(a_url_that_is_too_long_is_refused),
         TEST(a_stop_does_not_wait_for_an_answer),
         TEST(a_stop_does_not_wait_for_the_resolver),
     };
