@@ -14,6 +14,9 @@
 #include "storage/tasks/life.h"
 #include "storage/tasks/result.h"
 
+/* From this feature level on, LIMIT_POLL_BYTES also holds for the tasks that come again. */
+#define LIMITED_REPEAT_LEVEL 3
+
 struct poll {
     struct execution *execution;
     const struct poll_operation *given;
@@ -22,9 +25,17 @@ struct poll {
     struct buffer *list; /* The result: execution->row. */
     uint32_t n_tasks;    /* In it, to be done. */
     size_t bytes;        /* Of their payloads. */
+    bool is_full;        /* Tasks that have to come again are left for the next poll. */
 };
 
 /* --- The answer --- */
+
+/* The first task always fits. */
+static bool fits(const struct poll *poll, const struct task_row *row)
+{
+    return poll->n_tasks == 0 ||
+           poll->bytes + row->payload_bytes + row->progress_bytes <= LIMIT_POLL_BYTES;
+}
 
 static enum status add_task(struct poll *poll, const struct task_row *row)
 {
@@ -112,9 +123,14 @@ static enum status give_again(struct poll *poll)
             continue;
         }
         status = task_read(txn, poll->execution->ns.id, id, &row);
-        if (status == STATUS_OK && row.cancelled_at_ms == 0) {
-            status = add_task(poll, &row);
+        if (status != STATUS_OK || row.cancelled_at_ms != 0) {
+            continue;
         }
+        if (poll->execution->feature_level >= LIMITED_REPEAT_LEVEL && !fits(poll, &row)) {
+            poll->is_full = true;
+            break;
+        }
+        status = add_task(poll, &row);
     }
     return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
 }
@@ -164,9 +180,7 @@ static enum status take(struct poll *poll)
             status = task_read(execution->txn, execution->ns.id, id, &row);
             status = status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
         }
-        if (status != STATUS_OK ||
-            (poll->n_tasks > 0 &&
-             poll->bytes + row.payload_bytes + row.progress_bytes > LIMIT_POLL_BYTES)) {
+        if (status != STATUS_OK || !fits(poll, &row)) {
             break;
         }
         place_number = row.place_number;
@@ -226,7 +240,7 @@ static enum status run(struct poll *poll)
     if (status == STATUS_OK) {
         status = give_again(poll);
     }
-    return status == STATUS_OK ? take(poll) : status;
+    return status == STATUS_OK && !poll->is_full ? take(poll) : status;
 }
 
 enum status execute_poll(struct execution *execution, const struct operation *operation,

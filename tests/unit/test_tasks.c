@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "storage/feature.h"
 #include "tests/lib/task_fixture.h"
 
 #define HOUR_MS 3600000ull
@@ -312,6 +313,64 @@ static void an_agent_may_run_only_so_many(void **state)
     (void)worker_take(f, "i", epoch, &hands, "c");
 }
 
+#define LARGE_PER_POLL (LIMIT_POLL_BYTES / LIMIT_TASK_BYTES)
+#define LARGE_TASKS    (LIMIT_COMMAND_BYTES / LIMIT_TASK_BYTES + 1) /* Too many for one result. */
+
+/* Create LARGE_TASKS tasks with the largest payload, and let the worker "i" take them all. */
+static void take_large_tasks(struct execution_fixture *f, uint64_t epoch)
+{
+    struct buffer payload = BUFFER_EMPTY;
+    struct hands hands = {0};
+    struct polled_ids polled;
+    char id[16];
+
+    memset(buffer_extend(&payload, LIMIT_TASK_BYTES), '1', LIMIT_TASK_BYTES);
+    for (unsigned i = 0; i < LARGE_TASKS; i++) {
+        struct new_task task;
+
+        (void)snprintf(id, sizeof id, "t%u", i);
+        task = task_new(id);
+        task.payload = buffer_slice(&payload);
+        create_task(f, task);
+    }
+    buffer_close(&payload);
+    while (hands.n < LARGE_TASKS) {
+        assert_int_equal(worker_poll(f, "i", epoch, &hands, LIMIT_TAKEN_TASKS, false, &polled),
+                         OUTCOME_OK);
+        assert_in_range(polled.n_tasks, 1, LARGE_PER_POLL);
+    }
+}
+
+static void large_tasks_come_again_in_several_polls(void **state)
+{
+    struct execution_fixture *f = *state;
+    uint64_t epoch = worker_register(f, "i");
+    struct hands hands = {0};
+    struct polled_ids polled;
+
+    f->execution.feature_level = FEATURE_LEVEL;
+    take_large_tasks(f, epoch);
+
+    while (hands.n < LARGE_TASKS) {
+        assert_int_equal(worker_poll(f, "i", epoch, &hands, 0, false, &polled), OUTCOME_OK);
+        assert_in_range(polled.n_tasks, 1, LARGE_PER_POLL);
+    }
+}
+
+static void large_tasks_come_again_all_at_once_at_level_2(void **state)
+{
+    struct execution_fixture *f = *state;
+    uint64_t epoch = worker_register(f, "i");
+    struct hands hands = {0};
+    struct polled_ids polled;
+
+    f->execution.feature_level = 2;
+    take_large_tasks(f, epoch);
+
+    assert_int_equal(worker_poll(f, "i", epoch, &hands, 0, false, &polled), OUTCOME_OK);
+    assert_int_equal(polled.n_tasks, LARGE_TASKS);
+}
+
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
 
@@ -319,6 +378,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_task_whose_answer_was_lost_comes_again),
+        TEST(large_tasks_come_again_in_several_polls),
+        TEST(large_tasks_come_again_all_at_once_at_level_2),
         TEST(a_worker_that_restarts_frees_its_tasks_at_once),
         TEST(a_worker_that_stalled_keeps_what_nobody_took),
         TEST(a_lease_that_ended_for_a_moment_costs_nothing),
