@@ -773,6 +773,7 @@ unit_tests = \
 	tests/unit/test_released_interface \
 	tests/unit/test_removal \
 	tests/unit/test_render \
+	tests/unit/test_renewals \
 	tests/unit/test_read_ahead \
 	tests/unit/test_replay \
 	tests/unit/test_replicas \

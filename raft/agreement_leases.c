@@ -5,6 +5,9 @@
  * - The leader hears of it before the read that confirms it.
  * - If the end of the lease is in the log by then, that read waits for it. The poll sees the end,
  *   and takes the lease up again. */
+#include <stdlib.h>
+#include <string.h>
+
 #include "daemon/base/wire.h"
 #include "raft/agreement_private.h"
 
@@ -13,6 +16,29 @@
 #define MAX_UNTOLD_BYTES (1u << 20)
 /* What was told so long ago, or twice as long, a new leader need not hear. */
 #define LATE_MS 5000u
+/* Of one renewal, and of those in one frame. */
+#define EPOCH_BYTES sizeof(uint64_t)
+#define PIECE_BYTES (1u << 20)
+
+static int compare_epochs(const void *a, const void *b)
+{
+    return memcmp(a, b, EPOCH_BYTES);
+}
+
+/* Keep one renewal of each lease. @epochs is not empty. */
+static void remove_repeats(struct buffer *epochs)
+{
+    size_t kept = EPOCH_BYTES;
+
+    qsort(epochs->data, epochs->size / EPOCH_BYTES, EPOCH_BYTES, compare_epochs);
+    for (size_t at = EPOCH_BYTES; at < epochs->size; at += EPOCH_BYTES) {
+        if (compare_epochs(epochs->data + at, epochs->data + kept - EPOCH_BYTES) != 0) {
+            memmove(epochs->data + kept, epochs->data + at, EPOCH_BYTES);
+            kept += EPOCH_BYTES;
+        }
+    }
+    epochs->size = kept;
+}
 
 /* Somebody else may have led already when they were sent, or the connection broke, and they are
  * answered for all that. */
@@ -27,6 +53,10 @@ static void tell_again(struct agreement *agreement)
             buffer_append_slice(&agreement->untold_leases,
                                 buffer_slice(&agreement->told_leases[i]));
             buffer_clear(&agreement->told_leases[i]);
+        }
+        /* They count as newly told, so none of them expires while connections keep breaking. */
+        if (agreement->untold_leases.size > MAX_UNTOLD_BYTES) {
+            remove_repeats(&agreement->untold_leases);
         }
     }
 }
@@ -47,26 +77,36 @@ static void note_told(struct agreement *agreement)
     buffer_clear(&agreement->untold_leases);
 }
 
+/* False: there is no connection to the leader. */
+static bool send_renewals(struct agreement *agreement, struct slice epochs)
+{
+    struct frame frame = {.type = FRAME_LEASES};
+
+    while (epochs.size > 0) {
+        frame.leases.epochs =
+            slice_of(epochs.data, epochs.size < PIECE_BYTES ? epochs.size : PIECE_BYTES);
+        epochs = slice_from(epochs, frame.leases.epochs.size);
+        if (agreement->view.state == SEAM_LEADER) {
+            agreement_on_leases(agreement, &frame.leases);
+        } else if (!agreement->options.send(agreement->options.data, agreement->view.leader_id,
+                                            &frame)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void tell_leader(struct agreement *agreement)
 {
     struct buffer *untold = &agreement->untold_leases;
-    struct frame frame = {.type = FRAME_LEASES};
 
     if (!agreement_can_reach_leader(agreement)) {
         return;
     }
     tell_again(agreement);
-    if (untold->size == 0) {
-        return;
+    if (untold->size > 0 && send_renewals(agreement, buffer_slice(untold))) {
+        note_told(agreement);
     }
-    frame.leases.epochs = buffer_slice(untold);
-    if (agreement->view.state == SEAM_LEADER) {
-        agreement_on_leases(agreement, &frame.leases);
-    } else if (!agreement->options.send(agreement->options.data, agreement->view.leader_id,
-                                        &frame)) {
-        return; /* When it is connected again. */
-    }
-    note_told(agreement);
 }
 
 static void propose_due(struct agreement *agreement)
@@ -88,10 +128,10 @@ void agreement_flush_leases(struct agreement *agreement)
         return;
     }
     agreement->options.take_renewals(agreement->options.data, &agreement->untold_leases);
+    tell_leader(agreement);
     if (agreement->untold_leases.size > MAX_UNTOLD_BYTES) {
         buffer_clear(&agreement->untold_leases);
     }
-    tell_leader(agreement);
     if (agreement->view.state == SEAM_LEADER) {
         propose_due(agreement);
     }
