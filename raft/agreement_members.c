@@ -57,7 +57,7 @@ struct agreement_link *agreement_link(struct agreement *agreement, uint64_t id)
             unused = link;
         }
     }
-    CHECK(unused != NULL); /* There are twice as many as there are members. */
+    CHECK(unused != NULL); /* There is one more than can be up. */
     *unused = (struct agreement_link){.id = id};
     return unused;
 }

@@ -26,7 +26,7 @@ struct agreement_link {
     uint64_t heard_ms;
     uint64_t applied_index; /* 0: not heard, or it needs state itself. */
 };
-#define AGREEMENT_LINKS (2u * LIMIT_MEMBERS)
+#define AGREEMENT_LINKS (LIMIT_KNOWN_MEMBERS + 1u)
 
 /* Changes of the members that this node was asked for (struct member_change, by base.message.link),
  * and what it does for them as the leader. */

@@ -21,7 +21,7 @@ struct known {
 struct members {
     pthread_mutex_t mutex;
     unsigned n_known;
-    struct known known[LIMIT_MEMBERS];
+    struct known known[LIMIT_KNOWN_MEMBERS];
     bool has_configuration;
     uint64_t configuration_as_of; /* Log index. */
     unsigned n_configuration;
@@ -84,7 +84,7 @@ static struct known *find_or_add(struct members *members, uint64_t id)
 {
     struct known *known = find(members, id);
 
-    if (known == NULL && members->n_known < LIMIT_MEMBERS) {
+    if (known == NULL && members->n_known < LIMIT_KNOWN_MEMBERS) {
         known = &members->known[members->n_known++];
         *known = (struct known){.id = id};
     }
@@ -350,7 +350,7 @@ bool members_address(struct members *members, uint64_t id, char address[LIMIT_AD
     return found;
 }
 
-unsigned members_others(struct members *members, uint64_t self, uint64_t ids[LIMIT_MEMBERS])
+unsigned members_others(struct members *members, uint64_t self, uint64_t ids[LIMIT_KNOWN_MEMBERS])
 {
     unsigned n = 0;
 

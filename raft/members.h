@@ -47,7 +47,7 @@ bool members_meet(struct members *members, const struct frame_hello *hello);
 bool members_address(struct members *members, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1]);
 
 /* The ids of all but @self. */
-unsigned members_others(struct members *members, uint64_t self, uint64_t ids[LIMIT_MEMBERS]);
+unsigned members_others(struct members *members, uint64_t self, uint64_t ids[LIMIT_KNOWN_MEMBERS]);
 
 /* Fill in names, addresses and versions of the members in @status, by id, and whether their API
  * needs a token. */

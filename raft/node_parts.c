@@ -247,7 +247,7 @@ static void on_bulk_connection(void *data, uint64_t peer, struct tls_socket *soc
 
 static void update_peers(struct node *node)
 {
-    uint64_t ids[LIMIT_MEMBERS];
+    uint64_t ids[LIMIT_KNOWN_MEMBERS];
     unsigned n_ids = members_others(node->members, node->identity.id, ids);
 
     peers_set(node->peers, ids, n_ids);

@@ -482,7 +482,7 @@ static bool contains(const uint64_t *ids, unsigned n_ids, uint64_t id)
 
 void peers_set(struct peers *peers, const uint64_t *ids, unsigned n_ids)
 {
-    CHECK(n_ids <= LIMIT_MEMBERS);
+    CHECK(n_ids <= LIMIT_KNOWN_MEMBERS);
     for (unsigned i = peers->n_members; i > 0; i--) {
         struct member *member = peers->members[i - 1];
 

@@ -38,7 +38,7 @@ struct peers {
     struct queue guests;
     unsigned n_guests;
     unsigned n_members;
-    struct member *members[LIMIT_MEMBERS];
+    struct member *members[LIMIT_KNOWN_MEMBERS];
     uint64_t random;
     uint64_t resets;
     struct log_limit refused_limit;

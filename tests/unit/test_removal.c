@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -88,6 +89,30 @@ static void a_configuration_from_before_the_table_removes_nobody(void **state)
     assert_true(members_was_removed(f->members, 2));
 }
 
+/* All other members of a full cluster were replaced while this node was away. */
+static void a_node_with_a_full_and_outdated_table_accepts_all_new_members(void **state)
+{
+    struct fixture *f = *state;
+    struct frame_hello hello = {.name = slice_of_string("new"),
+                                .peer_address = slice_of_string("new:7081")};
+    uint64_t ids[LIMIT_KNOWN_MEMBERS];
+    char address[32];
+
+    for (unsigned id = 1; id <= LIMIT_MEMBERS; id++) {
+        (void)snprintf(address, sizeof address, "n%u:7081", id);
+        operate(f, OPERATION_MEMBER_ADD, id, address);
+    }
+    assert_int_equal(members_read(f->members, &f->state->view, f->state->store, &f->state->error),
+                     STATUS_OK);
+
+    for (hello.id = LIMIT_MEMBERS + 1; hello.id < 2 * LIMIT_MEMBERS; hello.id++) {
+        assert_true(members_meet(f->members, &hello));
+    }
+
+    assert_false(members_meet(f->members, &hello));
+    assert_int_equal(members_others(f->members, 1, ids), 2 * (LIMIT_MEMBERS - 1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -95,6 +120,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_configuration_from_before_the_table_removes_nobody, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(
+            a_node_with_a_full_and_outdated_table_accepts_all_new_members, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
