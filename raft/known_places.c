@@ -18,13 +18,14 @@
 struct place {
     uint64_t id;
     char address[LIMIT_ADDRESS_BYTES + 1]; /* IP:PORT */
+    uint64_t used;                         /* When it was last noted or kept; 0: it is free. */
 };
 
 struct known_places {
     char *path;
     char *new_path;
     pthread_mutex_t mutex;
-    unsigned next; /* Where the next one is noted: over the oldest. */
+    uint64_t uses; /* The clock of place.used. */
     struct place places[LIMIT_MEMBERS];
     bool is_changed;
 };
@@ -47,15 +48,28 @@ static struct place *find(struct known_places *places, uint64_t id)
     return NULL;
 }
 
+static struct place *least_recently_used(struct known_places *places)
+{
+    struct place *oldest = &places->places[0];
+
+    for (unsigned i = 1; i < LIMIT_MEMBERS; i++) {
+        if (places->places[i].used < oldest->used) {
+            oldest = &places->places[i];
+        }
+    }
+    return oldest;
+}
+
 static void set(struct known_places *places, uint64_t id, const char *address)
 {
     struct place *place = find(places, id);
 
-    if (place != NULL && strcmp(place->address, address) == 0) {
-        return;
-    }
     if (place == NULL) {
-        place = &places->places[places->next++ % LIMIT_MEMBERS];
+        place = least_recently_used(places);
+    }
+    place->used = ++places->uses;
+    if (place->id == id && strcmp(place->address, address) == 0) {
+        return;
     }
     place->id = id;
     (void)snprintf(place->address, sizeof place->address, "%s", address); /* Fits. */
@@ -114,6 +128,18 @@ void known_places_note(struct known_places *places, uint64_t id,
     address_format_socket((const struct sockaddr *)socket, address);
     CHECK(pthread_mutex_lock(&places->mutex) == 0);
     set(places, id, address);
+    CHECK(pthread_mutex_unlock(&places->mutex) == 0);
+}
+
+void known_places_keep(struct known_places *places, uint64_t id)
+{
+    struct place *place;
+
+    CHECK(pthread_mutex_lock(&places->mutex) == 0);
+    place = find(places, id);
+    if (place != NULL) {
+        place->used = ++places->uses;
+    }
     CHECK(pthread_mutex_unlock(&places->mutex) == 0);
 }
 

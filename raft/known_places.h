@@ -17,6 +17,9 @@ void known_places_close(struct known_places *places); /* Accepts NULL. */
 
 void known_places_note(struct known_places *places, uint64_t id,
                        const struct sockaddr_storage *socket);
+/* @id is still a member. There is room for LIMIT_MEMBERS addresses; a new one replaces the address
+ * that was noted or kept longest ago. */
+void known_places_keep(struct known_places *places, uint64_t id);
 bool known_places_find(struct known_places *places, uint64_t id, struct sockaddr_storage *socket);
 
 /* Write the file if something is new. A failure is logged; what is lost is only convenient. */

@@ -492,6 +492,9 @@ void peers_set(struct peers *peers, const uint64_t *ids, unsigned n_ids)
         }
     }
     for (unsigned i = 0; i < n_ids; i++) {
+        if (peers->options.places != NULL) {
+            known_places_keep(peers->options.places, ids[i]);
+        }
         if (peer_find(peers, ids[i]) == NULL) {
             struct member *member = memory_new_zeroed(1, sizeof *member);
 

@@ -120,6 +120,21 @@ static void damaged_lines_are_ignored(void **state)
     assert_known(f, 8, "");
 }
 
+static void a_member_keeps_its_place_while_others_are_replaced(void **state)
+{
+    struct fixture *f = *state;
+
+    note(f, 1, "10.0.0.1:7081");
+    for (uint64_t id = 2; id <= LIMIT_MEMBERS + 1; id++) {
+        known_places_keep(f->places, 1);
+        note(f, id, "10.0.0.2:7081");
+    }
+
+    assert_known(f, 1, "10.0.0.1:7081");
+    assert_known(f, 2, "");
+    assert_known(f, LIMIT_MEMBERS + 1, "10.0.0.2:7081");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -127,6 +142,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(what_was_saved_is_known_to_the_next_process),
         TEST(members_that_come_take_the_places_of_the_oldest),
+        TEST(a_member_keeps_its_place_while_others_are_replaced),
         TEST(damaged_lines_are_ignored),
     };
 
