@@ -42,9 +42,8 @@
 #include "daemon/base/usage.h"
 #include "daemon/base/watchdog.h"
 
-#define BACKLOG     4096 /* The system's own limit is usually smaller. */
-#define MAX_THREADS 64
-#define GRACE_MS    100
+#define BACKLOG  4096 /* The system's own limit is usually smaller. */
+#define GRACE_MS 100
 
 enum phase { SERVING, DRAINING, CLOSING, CUTTING, ENDING };
 
@@ -72,8 +71,8 @@ struct server {
     unsigned metrics_port;
     struct connections_shared shared;
     unsigned n_threads; /* The last one serves the metrics address, if there is one. */
-    struct server_thread *threads[MAX_THREADS + 1];
-    struct metrics *metrics[MAX_THREADS + 1];
+    struct server_thread *threads[SERVER_MAX_THREADS + 1];
+    struct metrics *metrics[SERVER_MAX_THREADS + 1];
     struct poll_turns *turns;
     struct client_rates *client_rates; /* NULL: no limit. */
     struct certificates *certificates;
@@ -393,7 +392,7 @@ static enum status add_threads(struct server *server, const struct server_option
         return status;
     }
     server->port = address_port((const struct sockaddr *)&addresses.addresses[0]);
-    for (unsigned i = 0; i < n_threads && i < MAX_THREADS && status == STATUS_OK; i++) {
+    for (unsigned i = 0; i < n_threads && i < SERVER_MAX_THREADS && status == STATUS_OK; i++) {
         status = add_thread(server, options, &addresses, false, error);
     }
     if (status == STATUS_OK && options->local_socket != NULL) {

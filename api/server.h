@@ -18,6 +18,9 @@ struct connection_times; /* connection.h */
 struct node;
 struct store;
 
+/* No more threads than this serve clients, whatever the options say. */
+#define SERVER_MAX_THREADS 64u
+
 struct server_options {
     const char *address;         /* HOST:PORT to listen on; all addresses of a host name. */
     const char *metrics_address; /* A second one for the local routes alone, or NULL. */

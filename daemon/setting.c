@@ -58,7 +58,7 @@ static const struct setting settings[] = {
      "silence after which a standby takes over the vote of a dead voter, as long as all other "
      "voters are healthy (0: never)"},
     {"api-threads", SETTING_COUNT, FIELD(api_threads), "0", 0, 256, 0, "N",
-     "threads that serve clients (0: depends on the number of cores)"},
+     "threads that serve clients, up to 64 (0: depends on the number of cores)"},
     {"max-connections", SETTING_COUNT, FIELD(max_connections), "65536", 1, 1000000, 0, "N",
      "maximum number of client connections"},
     {"client-rate", SETTING_COUNT, FIELD(client_rate), "0", 0, 1000000000, 0, "N",

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/certificate_files.h"
+#include "api/server.h"
 #include "daemon/base/address.h"
 #include "daemon/base/memory.h"
 #include "daemon/encryption.h"
@@ -256,6 +257,14 @@ static enum status read_directory(struct options *options, struct identity *iden
     return STATUS_OK;
 }
 
+static void warn_of_threads(struct options *options)
+{
+    if (options->api_threads > SERVER_MAX_THREADS) {
+        buffer_append_format(&options->warnings, "--api-threads: only %u threads are started\n",
+                             SERVER_MAX_THREADS);
+    }
+}
+
 enum status start_prepare(struct options *options, struct error *error)
 {
     struct identity *identity = memory_new_zeroed(1, sizeof *identity);
@@ -283,6 +292,7 @@ enum status start_prepare(struct options *options, struct error *error)
     if (status == STATUS_OK) {
         status = check_cluster(options, identity, allows_remote, error);
     }
+    warn_of_threads(options);
     free(identity);
     return status;
 }

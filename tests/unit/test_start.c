@@ -297,6 +297,19 @@ static void an_archive_that_cannot_be_written_is_warned_of(void **state)
                            "file:///nowhere/else/archive?shared now: the directory above"));
 }
 
+static void more_api_threads_than_are_started_are_warned_of(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(prepare(f, "--api-threads", "64", NULL), STATUS_OK);
+    buffer_append_byte(&f->options.warnings, '\0');
+    assert_null(strstr((const char *)f->options.warnings.data, "--api-threads"));
+
+    assert_int_equal(prepare(f, "--api-threads", "65", NULL), STATUS_OK);
+    buffer_append_byte(&f->options.warnings, '\0');
+    assert_non_null(strstr((const char *)f->options.warnings.data, "only 64 threads"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -310,6 +323,7 @@ int main(void)
         TEST(an_invitation_is_for_one_node_and_one_hour),
         TEST(the_manuals_file_is_valid),
         TEST(a_node_without_a_cluster_is_warned_of),
+        TEST(more_api_threads_than_are_started_are_warned_of),
         TEST(an_archive_that_cannot_be_written_is_warned_of),
     };
 
