@@ -726,6 +726,7 @@ unit_tests = \
 	tests/unit/test_leases \
 	tests/unit/test_level_age \
 	tests/unit/test_linearizability \
+	tests/unit/test_listener \
 	tests/unit/test_log_submitter \
 	tests/unit/test_long_tasks \
 	tests/unit/test_lookup \

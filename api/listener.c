@@ -11,6 +11,7 @@
 
 #include "daemon/base/address.h"
 #include "daemon/base/check.h"
+#include "daemon/base/log.h"
 
 static socklen_t size_of(const struct sockaddr_storage *address)
 {
@@ -28,6 +29,44 @@ static bool is_known(const struct listener_addresses *addresses, const struct ad
 {
     for (unsigned i = 0; i < addresses->count; i++) {
         if (memcmp(&addresses->addresses[i], info->ai_addr, info->ai_addrlen) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_of_this_machine(const struct sockaddr_storage *address)
+{
+    struct sockaddr_storage any_port = *address;
+    int fd = socket(address->ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool is_bound;
+
+    if (fd < 0) {
+        return false;
+    }
+    *port_of(&any_port) = 0;
+    is_bound = bind(fd, (const struct sockaddr *)&any_port, size_of(address)) == 0;
+    (void)close(fd); /* It held nothing. */
+    return is_bound;
+}
+
+/* A name may stand for many machines. When the list is full, an address of this machine replaces
+ * one of another. False: all in the list and the new one are of this machine. */
+static bool add_address(struct listener_addresses *addresses, const struct addrinfo *info)
+{
+    struct sockaddr_storage address = {0};
+
+    memcpy(&address, info->ai_addr, info->ai_addrlen);
+    if (addresses->count < LISTENER_MAX_ADDRESSES) {
+        addresses->addresses[addresses->count++] = address;
+        return true;
+    }
+    if (!is_of_this_machine(&address)) {
+        return true;
+    }
+    for (unsigned i = 0; i < addresses->count; i++) {
+        if (!is_of_this_machine(&addresses->addresses[i])) {
+            addresses->addresses[i] = address;
             return true;
         }
     }
@@ -56,10 +95,13 @@ enum status listener_resolve(const char *text, struct listener_addresses *addres
     }
     *addresses = (struct listener_addresses){0};
     for (const struct addrinfo *info = found; info != NULL; info = info->ai_next) {
-        if (addresses->count < LISTENER_MAX_ADDRESSES &&
-            (info->ai_family == AF_INET || info->ai_family == AF_INET6) &&
-            !is_known(addresses, info)) {
-            memcpy(&addresses->addresses[addresses->count++], info->ai_addr, info->ai_addrlen);
+        if ((info->ai_family == AF_INET || info->ai_family == AF_INET6) &&
+            !is_known(addresses, info) && !add_address(addresses, info)) {
+            log_warn("api",
+                     "\"%s\" has more than %d addresses on this machine, and the node listens only "
+                     "on that many: use 0.0.0.0 or [::] to listen on all",
+                     text, LISTENER_MAX_ADDRESSES);
+            break;
         }
     }
     freeaddrinfo(found);
