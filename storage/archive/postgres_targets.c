@@ -54,15 +54,15 @@ void postgres_targets_close(struct postgres_targets *targets)
     for (unsigned i = 0; i < targets->n; i++) {
         postgres_target_close(&targets->list[i]);
     }
-    targets->n = 0;
+    free(targets->list);
+    *targets = (struct postgres_targets){.list = NULL};
 }
 
 static void add(struct postgres_targets *targets, const struct postgres_target *target)
 {
-    if (targets->n < POSTGRES_MAX_TARGETS) {
-        targets->list[targets->n] = (struct postgres_target){.host = NULL};
-        postgres_target_copy(&targets->list[targets->n++], target);
-    }
+    targets->list = memory_resize(targets->list, (targets->n + 1) * sizeof *targets->list);
+    targets->list[targets->n] = (struct postgres_target){.host = NULL};
+    postgres_target_copy(&targets->list[targets->n++], target);
 }
 
 /* --- Names --- */
@@ -227,7 +227,7 @@ enum status postgres_targets_find(const PQconninfoOption *options, uint64_t limi
     unsigned n = count(addresses == NULL ? hosts : addresses);
     enum status status = STATUS_OK;
 
-    targets->n = 0;
+    *targets = (struct postgres_targets){.list = NULL};
     for (unsigned i = 0; i < n && status == STATUS_OK; i++) {
         struct postgres_target target = {.host = nth(hosts, i, false),
                                          .address = nth(addresses, i, false),

@@ -8,8 +8,6 @@
 #include "daemon/base/error.h"
 #include "storage/archive/repository.h"
 
-#define POSTGRES_MAX_TARGETS 32u
-
 /* What libpq is given for one server; NULL: as libpq finds it by itself. */
 struct postgres_target {
     char *host;
@@ -19,7 +17,7 @@ struct postgres_target {
 };
 
 struct postgres_targets {
-    struct postgres_target list[POSTGRES_MAX_TARGETS];
+    struct postgres_target *list;
     unsigned n;
 };
 

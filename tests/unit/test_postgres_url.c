@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "storage/archive/postgres_errors.h"
+#include "storage/archive/postgres_targets.h"
 #include "storage/archive/postgres_url.h"
 #include "storage/archive/repository.h"
 
@@ -204,6 +205,31 @@ static void the_code_in_a_message_is_found(void **state)
     assert_null(postgres_error_sqlstate(""));
 }
 
+static void every_server_of_a_long_list_is_a_target(void **state)
+{
+    const struct repository_options repository = {.url = NULL};
+    struct buffer text = BUFFER_EMPTY;
+    struct postgres_targets targets;
+    PQconninfoOption *options;
+
+    (void)state;
+    buffer_append_string(&text, "hostaddr=127.0.0.1");
+    for (unsigned i = 2; i <= 33; i++) {
+        buffer_append_format(&text, ",127.0.0.%u", i);
+    }
+    buffer_append_byte(&text, 0);
+    options = PQconninfoParse((const char *)text.data, NULL);
+    assert_non_null(options);
+
+    assert_int_equal(postgres_targets_find(options, 0, 0, &repository, &targets, NULL), STATUS_OK);
+
+    assert_int_equal(targets.n, 33);
+    assert_string_equal(targets.list[32].address, "127.0.0.33");
+    postgres_targets_close(&targets);
+    PQconninfoFree(options);
+    buffer_close(&text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -215,6 +241,7 @@ int main(void)
         cmocka_unit_test(a_password_that_is_not_encoded_is_refused_and_not_shown),
         cmocka_unit_test(settings_that_are_not_known_are_refused),
         cmocka_unit_test(lists_are_taken_apart),
+        cmocka_unit_test(every_server_of_a_long_list_is_a_target),
         cmocka_unit_test(what_the_server_says_becomes_a_status),
         cmocka_unit_test(the_code_in_a_message_is_found),
     };
