@@ -44,6 +44,18 @@ void aws_endpoints_close(struct aws_endpoints *endpoints)
     exchange_close(endpoints->outside);
 }
 
+/* A URL that was cut to fit its buffer would name another resource. */
+static enum status check_length(const char *variable, size_t most_bytes, struct error *error)
+{
+    const char *value = aws_environment(variable);
+
+    if (value != NULL && strlen(value) > most_bytes) {
+        return error_set(error, STATUS_PERMISSION, "%s is longer than %zu bytes", variable,
+                         most_bytes);
+    }
+    return STATUS_OK;
+}
+
 /* The body of the answer to a request, if that is 200. */
 static enum status ask(struct exchange_client *client, const char *method, const char *url,
                        const struct name_value *field, struct buffer *body, struct error *error)
@@ -159,6 +171,10 @@ static enum status ask_sts(struct aws_endpoints *endpoints, const char *role, co
     char host[MAX_URL];
     enum status status;
 
+    status = check_length("AWS_ENDPOINT_URL_STS", sizeof host - 1, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
     write_sts_host(host);
     if (!may_ask(host)) {
         return error_set(
@@ -245,6 +261,13 @@ static enum status find_in_container(struct aws_endpoints *endpoints, struct aws
 
     if (relative == NULL && full == NULL) {
         return STATUS_NOT_FOUND;
+    }
+    status = relative != NULL
+                 ? check_length("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+                                sizeof url - sizeof ECS_HOST, error)
+                 : check_length("AWS_CONTAINER_CREDENTIALS_FULL_URI", sizeof url - 1, error);
+    if (status != STATUS_OK) {
+        return status;
     }
     (void)snprintf(url, sizeof url, "%s%s", relative != NULL ? ECS_HOST : "",
                    relative != NULL ? relative : full);
@@ -333,6 +356,10 @@ static enum status find_in_instance(struct aws_endpoints *endpoints, struct aws_
 
     if (disabled != NULL && strcmp(disabled, "true") == 0) {
         return STATUS_NOT_FOUND;
+    }
+    status = check_length("AWS_EC2_METADATA_SERVICE_ENDPOINT", sizeof host - 1, error);
+    if (status != STATUS_OK) {
+        return status;
     }
     (void)snprintf(host, sizeof host, "%s", given == NULL ? IMDS_HOST : given);
     size = strlen(host);

@@ -356,6 +356,45 @@ static void answers_without_good_keys_are_refused(void **state)
     }
 }
 
+/* Set @variable to a URL of the test's server that has @size bytes. */
+static void set_long_url(struct fixture *f, const char *variable, size_t size)
+{
+    struct buffer url = BUFFER_EMPTY;
+
+    buffer_append_format(&url, "%s/", stub_server_url(f->server));
+    while (url.size < size) {
+        buffer_append_byte(&url, 'x');
+    }
+    buffer_append_byte(&url, 0);
+    assert_int_equal(setenv(variable, (const char *)url.data, 1), 0);
+    buffer_close(&url);
+}
+
+/* Each source that is added comes before the earlier ones. */
+static void a_url_that_is_too_long_is_refused_and_not_cut(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 500, NULL, NULL}, STUB_LAST};
+    struct fixture *f = *state;
+
+    serve(f, script, "AWS_EC2_METADATA_SERVICE_ENDPOINT", "/");
+    set_long_url(f, "AWS_EC2_METADATA_SERVICE_ENDPOINT", 512);
+    assert_int_equal(get(f, 0), STATUS_PERMISSION);
+    assert_told(f, "AWS_EC2_METADATA_SERVICE_ENDPOINT is longer than 511 bytes");
+
+    set_long_url(f, "AWS_CONTAINER_CREDENTIALS_FULL_URI", 1024);
+    assert_int_equal(get(f, 0), STATUS_PERMISSION);
+    assert_told(f, "AWS_CONTAINER_CREDENTIALS_FULL_URI is longer than 1023 bytes");
+
+    write_file(f, "hush");
+    (void)setenv("AWS_WEB_IDENTITY_TOKEN_FILE", f->path, 1);
+    (void)setenv("AWS_ROLE_ARN", "role", 1);
+    set_long_url(f, "AWS_ENDPOINT_URL_STS", 1024);
+    assert_int_equal(get(f, 0), STATUS_PERMISSION);
+    assert_told(f, "AWS_ENDPOINT_URL_STS is longer than 1023 bytes");
+
+    assert_int_equal(stub_server_count(f->server), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -372,6 +411,7 @@ int main(void)
         TEST(an_instance_is_asked_with_a_session),
         TEST(an_instance_without_a_role_is_told),
         TEST(answers_without_good_keys_are_refused),
+        TEST(a_url_that_is_too_long_is_refused_and_not_cut),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
