@@ -423,6 +423,11 @@ static enum status refuse(const struct jwt_signature *signature, unsigned n_mean
         return error_set(error, STATUS_PERMISSION,
                          "it has no \"kid\", and the issuer has too many keys to try them all");
     }
+    if (n_fitting > MAX_TRIES) {
+        return error_set(error, STATUS_PERMISSION,
+                         "the issuer has too many keys to try them all: give each key its own "
+                         "\"kid\"");
+    }
     return error_set(error, STATUS_PERMISSION, "its signature is wrong");
 }
 
@@ -430,19 +435,21 @@ enum status jwt_keys_verify(const struct jwt_keys *keys, const struct jwt_signat
                             struct error *error)
 {
     unsigned n_meant = 0;
-    unsigned n_fitting = 0;
+    unsigned n_named = 0; /* Fitting keys that have the token's "kid", ... */
+    unsigned n_other = 0; /* ... and those that may be meant without that. */
 
     for (unsigned i = 0; i < keys->n; i++) {
         const struct key *key = &keys->keys[i];
+        unsigned *n_fitting = key->has_id && signature->has_key_id ? &n_named : &n_other;
 
         if (!may_be_meant(key, signature)) {
             continue;
         }
         n_meant++;
-        if (is_called(key->algorithm, signature->algorithm) && ++n_fitting <= MAX_TRIES &&
+        if (is_called(key->algorithm, signature->algorithm) && ++*n_fitting <= MAX_TRIES &&
             is_signed_by(key, signature)) {
             return STATUS_OK;
         }
     }
-    return refuse(signature, n_meant, n_fitting, error);
+    return refuse(signature, n_meant, n_named > n_other ? n_named : n_other, error);
 }

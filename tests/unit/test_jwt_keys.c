@@ -79,6 +79,36 @@ static void a_key_is_found_by_its_id(void **state)
     assert_int_equal(verify_example("{" ED25519 "}", "EdDSA", "b"), STATUS_OK);
 }
 
+/* A set of @n keys without a "kid" that have not signed the example, and then @last. */
+static const char *set_of_many(struct buffer *json, unsigned n, const char *last)
+{
+    buffer_clear(json);
+    buffer_append_string(json, "{\"keys\":[");
+    for (unsigned i = 0; i < n; i++) {
+        buffer_append_string(json, "{\"kty\":\"OKP\",\"crv\":\"Ed25519\",\"x\":\"PUAXw-"
+                                   "hDiVqStwqnTRt-vJyYLM8uxJaMwM1V8Sr0Zgw\"},");
+    }
+    buffer_append_format(json, "%s]}", last);
+    buffer_append_byte(json, 0);
+    return (const char *)json->data;
+}
+
+static void a_named_key_is_found_after_any_number_of_unnamed_ones(void **state)
+{
+    static const char named[] = "{" ED25519 ",\"kid\":\"a\"}";
+    static const char unnamed[] = "{" ED25519 "}";
+    struct buffer json = BUFFER_EMPTY;
+
+    (void)state;
+    assert_int_equal(verify_example(set_of_many(&json, 63, named), "EdDSA", "a"), STATUS_OK);
+    expect_refused(set_of_many(&json, 64, named), "more than 64 keys");
+
+    assert_int_equal(verify_example(set_of_many(&json, 7, unnamed), "EdDSA", "a"), STATUS_OK);
+    assert_int_equal(verify_example(set_of_many(&json, 8, unnamed), "EdDSA", "a"),
+                     STATUS_PERMISSION);
+    buffer_close(&json);
+}
+
 static void keys_for_other_purposes_are_skipped(void **state)
 {
     (void)state;
@@ -332,6 +362,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_set_and_a_single_key_are_read),
         cmocka_unit_test(a_key_is_found_by_its_id),
+        cmocka_unit_test(a_named_key_is_found_after_any_number_of_unnamed_ones),
         cmocka_unit_test(keys_for_other_purposes_are_skipped),
         cmocka_unit_test(secret_keys_are_refused_with_all_that_is_beside_them),
         cmocka_unit_test(what_is_no_set_says_why),
