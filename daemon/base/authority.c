@@ -316,6 +316,11 @@ enum status authority_parse(struct slice pem, struct authority **authority, stru
         return STATUS_OK;
     }
     authority_release(read);
+    if (why.status == STATUS_OK && count_parts(pem) > 2 * AUTHORITY_KEYS) {
+        return error_set(error, STATUS_INVALID,
+                         "authority.pem may have at most %u keys, each with its certificate",
+                         AUTHORITY_KEYS);
+    }
     return error_set(error, STATUS_INVALID,
                      "this is no whole authority.pem (%s); make one with "
                      "\"holdfast tls new\", or copy another member's",

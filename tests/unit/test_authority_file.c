@@ -103,11 +103,31 @@ static void its_group_may_read_it_and_nobody_else(void **state)
     scratch_remove(directory);
 }
 
+static void a_file_with_too_many_keys_says_so(void **state)
+{
+    struct buffer pem = BUFFER_EMPTY;
+    struct authority *authority;
+    struct error error;
+
+    (void)state;
+    for (unsigned i = 0; i <= AUTHORITY_KEYS; i++) {
+        authority = authority_new();
+        authority_write(authority, &pem);
+        authority_release(authority);
+    }
+
+    assert_int_equal(authority_parse(buffer_slice(&pem), &authority, &error), STATUS_INVALID);
+
+    assert_non_null(strstr(error.text, "at most 4 keys"));
+    buffer_close(&pem);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(its_group_may_read_it_and_nobody_else),
         cmocka_unit_test(it_comes_and_changes_while_the_node_runs),
+        cmocka_unit_test(a_file_with_too_many_keys_says_so),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
