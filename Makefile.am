@@ -725,6 +725,7 @@ unit_tests = \
 	tests/unit/test_lease_table \
 	tests/unit/test_leases \
 	tests/unit/test_level_age \
+	tests/unit/test_limits_api \
 	tests/unit/test_linearizability \
 	tests/unit/test_listener \
 	tests/unit/test_log_submitter \
@@ -965,6 +966,7 @@ tests_unit_test_watches_SOURCES = tests/unit/test_watches.c $(FAKE_NODE)
 tests_unit_test_host_SOURCES = tests/unit/test_host.c $(FAKE_NODE)
 tests_unit_test_items_api_SOURCES = tests/unit/test_items_api.c $(FAKE_NODE)
 tests_unit_test_large_writes_SOURCES = tests/unit/test_large_writes.c $(FAKE_NODE)
+tests_unit_test_limits_api_SOURCES = tests/unit/test_limits_api.c $(FAKE_NODE)
 tests_unit_test_members_api_SOURCES = \
 	tests/lib/test_authority.c tests/lib/test_authority.h \
 	tests/unit/test_members_api.c $(FAKE_NODE)
