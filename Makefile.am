@@ -787,6 +787,7 @@ unit_tests = \
 	tests/unit/test_s3_reads \
 	tests/unit/test_s3_refusals \
 	tests/unit/test_saved_text \
+	tests/unit/test_schedule_interrupts \
 	tests/unit/test_scrub \
 	tests/unit/test_segments \
 	tests/unit/test_server \

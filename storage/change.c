@@ -3,6 +3,7 @@
 #include "daemon/base/limits.h"
 #include "daemon/base/mutation.h"
 #include "daemon/base/wire.h"
+#include "storage/feature.h"
 #include "storage/keys.h"
 
 #define CHANGE_VERSION 1
@@ -82,6 +83,12 @@ bool change_next(struct slice *walk, struct change *change)
 bool change_set_fits(const struct execution *execution)
 {
     return HEADER_BYTES + execution->changes.size <= LIMIT_RECORD_BYTES;
+}
+
+bool change_set_is_half_full(const struct execution *execution)
+{
+    return execution->feature_level >= FEATURE_LEVEL_CHANGE_LIMIT &&
+           execution->changes.size > LIMIT_RECORD_BYTES / 2;
 }
 
 enum status change_append(struct execution *execution)

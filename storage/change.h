@@ -28,6 +28,9 @@ struct change_set {
 
 /* Whether the changes that were noted for this command fit into one record of a snapshot. */
 bool change_set_fits(const struct execution *execution);
+/* Whether they fill half of it. A command of the leader, which must not be refused, then leaves the
+ * rest of its work to the next command. Always false below FEATURE_LEVEL_CHANGE_LIMIT. */
+bool change_set_is_half_full(const struct execution *execution);
 
 /* Append the record of execution->revision, and drop the one that LIMIT_CHANGES pushes out. */
 MUST_USE enum status change_append(struct execution *execution);

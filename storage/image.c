@@ -24,6 +24,8 @@
 
 _Static_assert(IMAGE_BLOCK_BYTES + LIMIT_RECORD_BYTES <= MAX_CONTENT_BYTES,
                "a block holds what was short of full and the largest record");
+_Static_assert(LIMIT_COMMAND_BYTES + (64u << 10) <= LIMIT_RECORD_BYTES,
+               "a record holds what a command brings, and its envelope");
 
 /* Stored: never change or reuse a number. */
 enum codec { CODEC_NONE = 0, CODEC_ZSTD = 1 };

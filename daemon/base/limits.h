@@ -124,8 +124,9 @@
 #define LIMIT_ADDRESS_BYTES     261u        /* HOST:PORT, with a host name of 255 bytes. */
 #define LIMIT_STATE_KEY_BYTES   511u        /* LMDB's own limit. */
 
-/* One record of the state: what a command brings, and its envelope. Snapshots hold none larger. */
-#define LIMIT_RECORD_BYTES (LIMIT_COMMAND_BYTES + (64u << 10))
+/* One record of the state. Snapshots hold none larger. It is more than a command brings, and more
+ * than the changes of a step of maintenance: 128 tasks end, and each starts 100 in its lane. */
+#define LIMIT_RECORD_BYTES (7u << 20)
 
 /* The archive. */
 #define LIMIT_JOURNAL_BYTES           (4ull << 30) /* What is not archived yet: hours of writes. */

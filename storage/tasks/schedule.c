@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "daemon/base/calendar.h"
+#include "storage/change.h"
 #include "storage/keys.h"
 #include "storage/tasks/life.h"
 
@@ -250,6 +251,9 @@ enum status execute_schedules_run(struct execution *execution, const struct oper
     enum status status = STATUS_OK;
 
     for (uint32_t i = 0; i < operation->runs.n_runs && status == STATUS_OK; i++) {
+        if (change_set_is_half_full(execution)) {
+            break; /* The other schedules are still due, so the leader proposes them again. */
+        }
         status = run(execution, &operation->runs.runs[i]);
     }
     result->outcome = OUTCOME_NO_CONTENT;

@@ -16,8 +16,8 @@
 #include "tests/lib/state.h"
 #include "tests/lib/task_fixture.h"
 
-/* A join makes 767 changes of 406 bytes, so the changes of 17 joins just fit into a record. */
-#define MOST_JOINS 17u
+/* A join makes 767 changes of 406 bytes, so the changes of 23 joins just fit into a record. */
+#define MOST_JOINS 23u
 
 /* The first task waits for all others. */
 struct join {
