@@ -144,6 +144,7 @@ libstorage_a_SOURCES = \
 	storage/archive/sigv4.c storage/archive/sigv4.h \
 	storage/archive/xml.c storage/archive/xml.h \
 	storage/bulk.c storage/bulk.h \
+	storage/catch_up.c storage/catch_up.h \
 	storage/change.c storage/change.h \
 	storage/command.c storage/command.h \
 	storage/cursor.c \
@@ -256,6 +257,7 @@ libraftroom_a_SOURCES = \
 	raft/comparison.c raft/comparison.h \
 	raft/dial.c raft/dial.h \
 	raft/disk.c raft/disk.h \
+	raft/donor_link.c raft/donor_link.h \
 	raft/draft_table.c raft/draft_table.h \
 	raft/drafts.c raft/drafts.h \
 	raft/forming.c raft/forming.h \
@@ -311,6 +313,7 @@ libraftroom_a_SOURCES = \
 	raft/state_receiver.c raft/state_receiver.h \
 	raft/state_sender.c raft/state_sender.h \
 	raft/state_transfer.c raft/state_transfer.h \
+	raft/step_receiver.c raft/step_receiver.h \
 	raft/temporary_file.c raft/temporary_file.h \
 	raft/transport.c raft/transport.h \
 	raft/warnings.c raft/warnings.h \
@@ -712,6 +715,7 @@ unit_tests = \
 	tests/unit/test_join \
 	tests/unit/test_joining \
 	tests/unit/test_journal \
+	tests/unit/test_journal_hold \
 	tests/unit/test_joins \
 	tests/unit/test_jsontext \
 	tests/unit/test_jwt \
@@ -846,6 +850,7 @@ cluster_tests = \
 	tests/cluster/test_archive_soak \
 	tests/cluster/test_bootstrap \
 	tests/cluster/test_browser \
+	tests/cluster/test_catch_up \
 	tests/cluster/test_chaos \
 	tests/cluster/test_disk \
 	tests/cluster/test_durability \
@@ -1088,6 +1093,7 @@ tests_unit_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
 tests_unit_test_drafts_api_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=draft_was_appended
 tests_unit_test_schedule_times_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open
 tests_unit_test_zone_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open
+tests_unit_test_journal_hold_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=files_space
 tests_unit_test_task_growth_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=memtable_get,--wrap=memtable_next,--wrap=memtable_put \
 	-Wl,--wrap=memtable_seek,--wrap=mdb_cursor_get,--wrap=mdb_get

@@ -85,6 +85,7 @@ static void append_receiving(struct buffer *text, const struct node_status *stat
     render_member_number(text, ",\"bytes\":", receiving->bytes);
     render_member_number(text, ",\"total_bytes\":", receiving->total_bytes);
     render_member_number(text, ",\"bytes_per_second\":", receiving->bytes_per_second);
+    render_member_number(text, ",\"missing_steps\":", receiving->missing_steps);
     buffer_append_byte(text, '}');
 }
 

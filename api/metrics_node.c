@@ -76,6 +76,10 @@ static void write_raft(const struct node_status *status, struct buffer *text)
     metric_number(text, "holdfast_state_receiving_bytes", "gauge",
                   "Total bytes of the state transfer to this node; 0 if there is none.",
                   status->receiving.total_bytes);
+    metric_number(text, "holdfast_state_missing_steps", "gauge",
+                  "Steps that this node still has to execute from the journal of another member "
+                  "after a state transfer; 0 if it is not doing that.",
+                  status->receiving.missing_steps);
     metric_number(text, "holdfast_feature_level", "gauge",
                   "Feature level of the cluster, which rises when every member's program supports "
                   "a higher one.",

@@ -227,7 +227,7 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
     struct agreement_peer *peer = agreement_peer(agreement, peer_id);
 
     agreement->now_ms = now_ms;
-    if (frame->type == FRAME_STATUS) {
+    if (frame->type == FRAME_STATUS || frame->type == FRAME_STATUS_STEPS) {
         agreement_on_any_status(agreement, peer_id, &frame->status);
     }
     if (peer == NULL) {
@@ -250,6 +250,7 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
         read_index_frame(&agreement->reads, peer_id, frame, now_ms);
         return;
     case FRAME_STATUS:
+    case FRAME_STATUS_STEPS:
         agreement_on_status(agreement, peer, &frame->status);
         return;
     case FRAME_BACKLOG:

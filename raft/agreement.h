@@ -152,6 +152,8 @@ unsigned agreement_next_turn_ms(const struct agreement *agreement);
 uint64_t agreement_needed_index(const struct agreement *agreement);
 /* Somebody gets a state, and half of the log that is kept for it until then is written. */
 bool agreement_is_state_urgent(const struct agreement *agreement);
+/* Somebody gets a state, or did a moment ago, and may need the journal of this node. */
+bool agreement_holds_journal(const struct agreement *agreement);
 /* The members that may have it, the best to ask first. */
 unsigned agreement_donors(const struct agreement *agreement, uint64_t ids[LIMIT_MEMBERS]);
 

@@ -61,6 +61,7 @@ struct agreement_peer {
     struct frame_status status;
     struct clock_low clock;
     uint64_t needed_state_ms; /* When it last said that it needs state; 0: never. */
+    bool needs_journal;       /* It has not been without that need for long yet. */
     bool state_differs;       /* The log says so. */
 
     /* Of the leader of match_term: where its log is known to agree, and since when. */
@@ -126,6 +127,7 @@ struct agreement {
     uint64_t status_ms;   /* When the last status was sent. */
     uint64_t transfer_ms; /* When handing over was last tried. */
     uint64_t stuck_ms;    /* When leadership was last handed over because a follower was stuck. */
+    uint64_t unled_ms;    /* For so long this node has needed the state, and heard no leader. */
     struct state_progress receiving;
     bool cannot_transfer;
     bool is_told_of_clocks; /* The log says that this leader lacks the clocks of a majority. */

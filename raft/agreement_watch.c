@@ -18,7 +18,8 @@
 #define STUCK_MATCH_MS     5000u  /* A follower answers, and its log does not move. */
 #define STUCK_PERIOD_MS    60000u /* Between two times that this costs the leadership. */
 #define STATELESS_WAIT_MS  5000u  /* A node without state waits for a leader. */
-#define HOLD_LOG_MS        30000u /* After a node had its state: it starts with it, and catches up. */
+/* Longer than the log: a member that loses the log when its hold ends can use the journal again. */
+#define HOLD_JOURNAL_MS (LIMIT_HOLD_MS + 10000u)
 
 struct agreement_peer *agreement_peer(struct agreement *agreement, uint64_t id)
 {
@@ -150,6 +151,9 @@ void agreement_on_status(struct agreement *agreement, struct agreement_peer *pee
     clock_low_hear(&peer->clock, status->wall_ms, agreement->now_ms);
     if (status->needs_state) {
         peer->needed_state_ms = agreement->now_ms;
+        peer->needs_journal = true;
+    } else if (agreement->now_ms - peer->needed_state_ms >= HOLD_JOURNAL_MS) {
+        peer->needs_journal = false;
     }
     if (is_leader) {
         agreement->storage_full = status->storage_full;
@@ -162,7 +166,9 @@ void agreement_on_status(struct agreement *agreement, struct agreement_peer *pee
 static void send_status(struct agreement *agreement)
 {
     const struct seam_view *view = &agreement->view;
-    struct frame frame = {.type = FRAME_STATUS};
+    /* A node executes steps only at a feature level at which all members know that frame. */
+    struct frame frame = {.type = agreement->receiving.missing_steps > 0 ? FRAME_STATUS_STEPS
+                                                                         : FRAME_STATUS};
 
     frame.status.wall_ms = agreement->wall_ms;
     frame.status.free_disk_bytes = agreement->free_disk_bytes;
@@ -437,18 +443,24 @@ static void watch_needy(struct agreement *agreement)
         const struct agreement_peer *peer = &agreement->peers[i];
 
         hold = hold || (peer->needed_state_ms != 0 &&
-                        agreement->now_ms - peer->needed_state_ms < HOLD_LOG_MS);
+                        agreement->now_ms - peer->needed_state_ms < LIMIT_HOLD_MS);
     }
     seam_hold_log(agreement->seam, hold);
 }
 
 /* Its log on disk is intact and may be needed to elect somebody, but not before it is loaded. */
-static void watch_state(struct agreement *agreement)
+static void watch_state(struct agreement *agreement, uint64_t passed_ms)
 {
+    uint64_t most_ms = agreement->options.election_timeout_ms;
     struct error error;
 
-    if (!agreement->view.needs_state ||
-        agreement->now_ms - agreement->view.heard_ms < STATELESS_WAIT_MS) {
+    if (!agreement->view.needs_state || agreement->now_ms - agreement->view.heard_ms < most_ms) {
+        agreement->unled_ms = 0;
+        return;
+    }
+    /* While this process stood still, it could not read what the leader sent. */
+    agreement->unled_ms += passed_ms < most_ms ? passed_ms : most_ms;
+    if (agreement->unled_ms < STATELESS_WAIT_MS) {
         return;
     }
     error_set(
@@ -485,7 +497,7 @@ void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t wall_
     watch_followers(agreement);
     agreement_watch_backlog(agreement);
     watch_needy(agreement);
-    watch_state(agreement);
+    watch_state(agreement, passed_ms);
     agreement_watch_states(agreement);
     agreement_members_tick(agreement);
     read_index_tick(&agreement->reads, now_ms);
@@ -549,6 +561,19 @@ unsigned agreement_donors(const struct agreement *agreement, uint64_t ids[LIMIT_
 bool agreement_is_state_urgent(const struct agreement *agreement)
 {
     return agreement->view.is_log_long;
+}
+
+/* A member that fell silent may be restarting: it can continue as long as its image is kept. */
+bool agreement_holds_journal(const struct agreement *agreement)
+{
+    for (unsigned i = 0; i < agreement->n_peers; i++) {
+        const struct agreement_peer *peer = &agreement->peers[i];
+
+        if (peer->needs_journal && agreement_is_fresh(agreement, peer, LIMIT_SPOOL_KEEP_MS)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 uint64_t agreement_needed_index(const struct agreement *agreement)

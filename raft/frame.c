@@ -215,6 +215,15 @@ static void code_state_piece(struct codec *codec, struct frame_state_piece *piec
     }
 }
 
+static void code_steps(struct codec *codec, struct frame_steps *steps)
+{
+    code_u64(codec, &steps->after);
+    steps->status = code_choice(codec, steps->status, STATUS_OK, STATUS_END);
+    code_text(codec, &steps->reason, ERROR_MAX_TEXT);
+    code_u64(codec, &steps->last_index);
+    code_bytes(codec, &steps->steps);
+}
+
 static void code_marks(struct codec *codec, struct frame_marks *state)
 {
     state->n_marks = code_choice(codec, state->n_marks, 0, FRAME_MAX_MARKS);
@@ -331,6 +340,21 @@ static void code_fields(struct codec *codec, struct frame *frame)
         return;
     case FRAME_STATE_ASK:
         code_u64(codec, &frame->state_ask.min_index);
+        return;
+    case FRAME_STATUS_STEPS:
+        code_status(codec, &frame->status);
+        code_u64(codec, &frame->status.receiving.missing_steps);
+        code_flag(codec, &frame->status.receiving.is_falling_behind);
+        return;
+    case FRAME_STATE_RESUME:
+        code_u64(codec, &frame->state_ask.min_index);
+        code_u64(codec, &frame->state_ask.index);
+        return;
+    case FRAME_STEPS_ASK:
+        code_u64(codec, &frame->steps.after);
+        return;
+    case FRAME_STEPS:
+        code_steps(codec, &frame->steps);
         return;
     case FRAME_STATE_OFFER:
         code_state_offer(codec, &frame->state_offer);

@@ -62,6 +62,12 @@ enum frame_type {
     FRAME_CHANGE_ASK_INVITED = 34, /* FRAME_CHANGE_ASK for such a node. */
     /* Control, from feature level 2 on. */
     FRAME_BACKLOG = 35, /* To the leader: my clients wait for what is committed (backlog.h). */
+    /* State transfer, from feature level 3 on. */
+    FRAME_STATE_RESUME = 36, /* Receiver: offer me this image again, if your journal continues it. */
+    FRAME_STEPS_ASK = 37,    /* Receiver: I need the steps after this index. */
+    FRAME_STEPS = 38,        /* Sender: these, or none. */
+    /* Control, from feature level 3 on. */
+    FRAME_STATUS_STEPS = 39, /* FRAME_STATUS of a member that catches up from a journal. */
     FRAME_TYPES
 };
 
@@ -164,7 +170,8 @@ struct frame_marks {
 #define FRAME_STATE_BYTES (256u << 10)
 
 struct frame_state_ask {
-    uint64_t min_index; /* The state must have executed this. */
+    uint64_t min_index; /* The state must have executed this, ... */
+    uint64_t index;     /* RESUME: ... unless it is this one, and the journal continues it. */
 };
 
 struct frame_state_offer {
@@ -185,6 +192,18 @@ struct frame_state_piece {
     uint32_t size;   /* Of the whole piece. */
     uint32_t offset; /* Of these bytes in it. */
     struct slice bytes;
+};
+
+/* Steps are added to a frame while it has less than this. */
+#define FRAME_STEPS_BYTES (2u << 20)
+
+struct frame_steps {
+    uint64_t after; /* The first step follows this index. */
+    /* The rest is of FRAME_STEPS. STATUS_OK, or why there are none; then @reason is a sentence. */
+    enum status status;
+    struct slice reason;
+    uint64_t last_index; /* Of the sender's journal, when it was asked. */
+    struct slice steps;  /* Encoded (storage/step.h); empty if the sender has executed no more. */
 };
 
 /* What of struct member_change (node.h) goes to the leader. Asked again and again until the answer
@@ -259,6 +278,7 @@ struct frame {
         struct frame_state_offer state_offer;
         struct frame_state_pull state_pull;
         struct frame_state_piece state_piece;
+        struct frame_steps steps;
         struct frame_change_ask change_ask;
         struct frame_change_answer change_answer;
         struct frame_leases leases;

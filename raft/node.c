@@ -287,6 +287,7 @@ static void on_tick(uv_timer_t *ticker)
         }
         atomic_store(&node->is_state_urgent, agreement_is_state_urgent(node->agreement));
         node_update_members(node);
+        node_hold_journal(node);
     }
     node_watch_joining(node);
     if (atomic_load(&node->is_closing)) {

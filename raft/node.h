@@ -288,6 +288,9 @@ struct state_progress {
     uint64_t bytes;            /* Received of this image, and ... */
     uint64_t total_bytes;      /* ... so many there are; 0: not known. */
     uint64_t bytes_per_second; /* Over the last seconds. */
+    /* After the image, it executes the steps of the donor's journal. Then @bytes counts these. */
+    uint64_t missing_steps;
+    bool is_falling_behind; /* More are missing than some seconds ago. */
 };
 
 struct node_member {

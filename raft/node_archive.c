@@ -8,17 +8,21 @@
 #include "storage/archive/archive.h"
 #include "storage/archive/mirror.h"
 
+static bool has_archive(const struct node *node)
+{
+    return node->options.archive != NULL && !archive_is_off(node->options.archive);
+}
+
 enum status node_open_journal(struct node *node, struct error *error)
 {
     const struct journal_options options = {
         .directory = identity_journal_directory(node->directory),
-        .kept_bytes = LIMIT_JOURNAL_KEPT_BYTES,
+        .kept_bytes = has_archive(node) ? LIMIT_JOURNAL_KEPT_BYTES : 0,
         .reserve_bytes = 2 * node->options.free_disk_floor_bytes,
+        .is_on_demand = !has_archive(node),
+        .first_hold_ms = LIMIT_HOLD_MS,
     };
 
-    if (node->options.archive == NULL || archive_is_off(node->options.archive)) {
-        return STATUS_OK;
-    }
     return journal_open(&options, &node->journal, error);
 }
 
@@ -123,7 +127,7 @@ enum status node_open_archive(struct node *node, struct error *error)
             },
     };
 
-    return node->journal == NULL ? STATUS_OK : archive_open(&options, &node->archive, error);
+    return has_archive(node) ? archive_open(&options, &node->archive, error) : STATUS_OK;
 }
 
 enum status node_open_mirror(struct node *node, struct error *error)

@@ -40,7 +40,7 @@ struct node {
     struct applier *applier;
     struct rates *rates;
     struct image_spools *spools;
-    struct journal *journal; /* NULL without an archive. */
+    struct journal *journal;
     struct archive *archive; /* Or NULL. */
     struct mirror *mirror;   /* Or NULL. */
     struct totals *totals;
@@ -82,6 +82,10 @@ struct node {
     bool is_leaving;
     uint64_t leave_until_ms;
     unsigned ticks;
+    uint64_t had_state_ms;  /* When it last needed no state. */
+    uint64_t held_since_ms; /* Since when the journal is held; 0: it is not. */
+    /* As in struct state_sender_options; UINT64_MAX: whatever is executed when that is asked. */
+    atomic_uint_least64_t held_after;
 
     atomic_bool is_resigning;    /* node_resign() was called. */
     atomic_bool is_closing;      /* node_close() was called. */
@@ -119,7 +123,7 @@ MUST_USE enum status node_begin(struct node *node, struct error *error);
 /* A state that was received and is further than the own one takes its place. Before the store is
  * open. */
 MUST_USE enum status node_install_received(struct node *node, struct error *error);
-/* Keep what is executed for the archive; before it is executed. */
+/* Keep what is executed for the archive and for state transfers; before it is executed. */
 MUST_USE enum status node_open_journal(struct node *node, struct error *error);
 /* Archive it. */
 MUST_USE enum status node_open_archive(struct node *node, struct error *error);
@@ -131,6 +135,8 @@ MUST_USE enum status node_open_transfer(struct node *node, struct error *error);
 bool node_is_state_urgent(void *node);
 /* The consensus thread, every now and then: have state brought if it is needed. */
 void node_want_state(struct node *node);
+/* The same, at each tick: hold the journal while another member needs the state. */
+void node_hold_journal(struct node *node);
 /* Who this node says it is. */
 void node_describe(const struct node *node, struct frame_hello *hello);
 

@@ -1,74 +1,98 @@
 /* 1. state_receiver_want() says from when on the state must be, and who may have it.
- * 2. connect_next() dials one of them; on_dialled() asks for an image.
+ * 2. on_connected() asks a donor for an image: the one that was begun, if there is one.
  * 3. on_offer() looks whether that is the one which was begun, and pulls the first pieces.
  * 4. on_piece() puts parts together; a whole piece is imported, and the next one pulled.
  * 5. With the last one the directory is a store: on_done().
  *
+ * A state that came from an image catches up instead: on_connected() asks for steps, and on_steps()
+ * executes them until a donor has no more.
+ *
  * What can go wrong:
  * - The member does not answer, has no image, or gets silent: another one is asked, RETRY_MS later.
+ * - No member has the image that was begun, or the next step: a new image is requested.
  * - A piece is damaged, or belongs elsewhere: what was begun is removed; another one is asked.
+ * - A step gives another hash than it gave the donor: a new image is requested from another one.
  * - The disk is full or fails: it is told, and tried again DISK_RETRY_MS later. */
 #include "raft/state_receiver.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <unistd.h>
 
-#include "daemon/base/check.h"
 #include "daemon/base/files.h"
 #include "daemon/base/log.h"
 #include "daemon/base/memory.h"
-#include "raft/dial.h"
 #include "raft/member_name.h"
+#include "raft/step_receiver.h"
 #include "storage/image_import.h"
 
 #define RETRY_MS      500u
 #define DISK_RETRY_MS 5000u
 #define SILENCE_MS    30000u  /* While pieces are awaited. */
 #define OFFER_MS      900000u /* A large image is made in minutes. */
-#define WATCH_MS      1000u
+#define NO_DONOR_MS   5000u   /* Then the log says that there is none. */
+
+/* How long the donors are asked in vain before what this node has is given up. The one that has the
+ * rest may be away for a moment. */
+#define STEPS_PATIENCE_MS       5000u
+#define LEAST_IMAGE_PATIENCE_MS 2000u
+#define MOST_IMAGE_PATIENCE_MS  60000u
+
+/* IDLE -> STEPS -> IMAGE -> DONE; STEPS or IMAGE may be skipped. */
+enum stage { STAGE_IDLE, STAGE_STEPS, STAGE_IMAGE, STAGE_DONE };
 
 struct state_receiver {
     struct state_receiver_options options;
-    uv_timer_t timer; /* The next try, or to watch a transfer. */
-    uint64_t min_index;
-    unsigned n_donors;
-    struct state_donor donors[LIMIT_MEMBERS];
-    unsigned turn;
-    uint64_t donor; /* Who is asked. */
-
-    struct dial *dial;
-    struct channel *channel;
-    bool is_pulling;
-    uint64_t heard_ms;
+    enum stage stage;
+    struct donor_link *link;
+    uint64_t wanted_index; /* That the leader's log continues. */
+    uint64_t spoiled_index; /* Of this node's state, when it was given up; an image is newer. */
     uint64_t began_ms;
+    uint64_t had_donor_ms;
+    struct log_reminder no_donor;
+    unsigned n_failures; /* Since something arrived last, ... */
+    uint64_t failed_ms;  /* ... and when the first one was. */
+
+    struct step_receiver steps;
 
     struct image_import *import;
+    uint64_t resumed_index;         /* Of the image that was asked for again; 0: any was. */
     struct frame_state_offer offer; /* Without the reason. */
+    bool is_pulling;
     uint64_t next_pull;
     struct buffer piece; /* As far as it came. */
     uint64_t bytes;
-    bool is_done;
     void (*closed)(void *data);
     void *closed_data;
 };
 
-static void connect_next(struct state_receiver *receiver);
-
-static void on_timer(uv_timer_t *timer);
-
-static void again_in(struct state_receiver *receiver, uint64_t ms)
+static uint64_t now_ms(const struct state_receiver *receiver)
 {
-    CHECK(uv_timer_start(&receiver->timer, on_timer, ms, WATCH_MS) == 0);
+    return uv_now(receiver->options.loop);
+}
+
+static uint64_t donor_of(const struct state_receiver *receiver)
+{
+    return donor_link_donor(receiver->link);
+}
+
+static uint64_t min_index(const struct state_receiver *receiver)
+{
+    return receiver->wanted_index > receiver->spoiled_index ? receiver->wanted_index
+                                                            : receiver->spoiled_index + 1;
+}
+
+/* Of the image that was begun; NULL: none was. */
+static const struct image_facts *begun_facts(const struct state_receiver *receiver)
+{
+    return receiver->import == NULL ? NULL : image_import_facts(receiver->import);
 }
 
 /* --- Ending --- */
 
-static void disconnect(struct state_receiver *receiver)
+static void stop_pulling(struct state_receiver *receiver)
 {
-    channel_close(receiver->channel);
-    receiver->channel = NULL;
     receiver->is_pulling = false;
-    receiver->donor = 0;
     buffer_close(&receiver->piece);
     receiver->piece = BUFFER_EMPTY;
 }
@@ -79,10 +103,28 @@ static void close_import(struct state_receiver *receiver)
     receiver->import = NULL;
 }
 
+static void stop(struct state_receiver *receiver)
+{
+    receiver->stage = STAGE_DONE;
+    stop_pulling(receiver);
+    close_import(receiver);
+    donor_link_stop(receiver->link);
+}
+
 static void give_up(struct state_receiver *receiver, uint64_t retry_ms)
 {
-    disconnect(receiver);
-    again_in(receiver, retry_ms);
+    if (receiver->n_failures++ == 0) {
+        receiver->failed_ms = now_ms(receiver);
+    }
+    stop_pulling(receiver);
+    donor_link_retry(receiver->link, retry_ms);
+}
+
+/* Has every donor failed, for @patience_ms? */
+static bool has_failed_for(const struct state_receiver *receiver, uint64_t patience_ms)
+{
+    return receiver->n_failures > 0 && receiver->n_failures >= donor_link_count(receiver->link) &&
+           now_ms(receiver) - receiver->failed_ms >= patience_ms;
 }
 
 /* What was received is of no use, or could not be written. */
@@ -91,7 +133,7 @@ static void on_import_failure(struct state_receiver *receiver, const struct erro
     struct error other;
 
     log_error("state", "could not store the state that was received from=%s: %s",
-              MEMBER_NAME(receiver->donor), error->text);
+              MEMBER_NAME(donor_of(receiver)), error->text);
     close_import(receiver);
     give_up(receiver, error->status == STATUS_CORRUPT ? RETRY_MS : DISK_RETRY_MS);
     if (error->status == STATUS_CORRUPT &&
@@ -100,7 +142,7 @@ static void on_import_failure(struct state_receiver *receiver, const struct erro
     }
 }
 
-/* --- Receiving --- */
+/* --- The image --- */
 
 static void pull(struct state_receiver *receiver)
 {
@@ -110,26 +152,23 @@ static void pull(struct state_receiver *receiver)
     while (receiver->next_pull < receiver->offer.pieces &&
            receiver->next_pull < next + LIMIT_STATE_PULLS) {
         frame.state_pull.piece = receiver->next_pull++;
-        (void)channel_send(receiver->channel, &frame); /* A failure is told by on_broken(). */
+        donor_link_send(receiver->link, &frame);
     }
-    channel_flush(receiver->channel);
+    donor_link_await(receiver->link, SILENCE_MS);
 }
 
 static void finish(struct state_receiver *receiver)
 {
     const struct image_totals *totals = image_import_totals(receiver->import);
     struct image_facts facts = *image_import_facts(receiver->import);
-    uint64_t passed_ms = uv_now(receiver->options.loop) - receiver->began_ms;
+    uint64_t passed_ms = now_ms(receiver) - receiver->began_ms;
 
     log_info("state",
              "received the state from=%s index=%" PRIu64 " records=%" PRIu64 " bytes=%" PRIu64
              " ms=%" PRIu64,
-             MEMBER_NAME(receiver->donor), facts.state.applied_index, totals->records,
+             MEMBER_NAME(donor_of(receiver)), facts.state.applied_index, totals->records,
              totals->file_bytes, passed_ms);
-    receiver->is_done = true;
-    close_import(receiver);
-    disconnect(receiver);
-    CHECK(uv_timer_stop(&receiver->timer) == 0);
+    stop(receiver);
     receiver->options.on_done(receiver->options.data, &facts);
 }
 
@@ -154,7 +193,7 @@ static void on_piece(struct state_receiver *receiver, const struct frame_state_p
     if (!receiver->is_pulling || part->piece != image_import_next(receiver->import) ||
         part->offset != receiver->piece.size || part->size > IMAGE_MAX_PIECE_BYTES) {
         log_warn("state", "ended a transfer: received data that was not requested from=%s",
-                 MEMBER_NAME(receiver->donor));
+                 MEMBER_NAME(donor_of(receiver)));
         give_up(receiver, RETRY_MS);
         return;
     }
@@ -168,6 +207,7 @@ static void on_piece(struct state_receiver *receiver, const struct frame_state_p
         return;
     }
     buffer_clear(&receiver->piece);
+    receiver->n_failures = 0;
     if (image_import_is_done(receiver->import)) {
         finish(receiver);
     } else {
@@ -198,20 +238,26 @@ static enum status open_import(struct state_receiver *receiver, struct error *er
                                &receiver->import, error);
 }
 
+/* A donor offers an image again only if it is new enough, or its journal continues it. */
+static bool is_new_enough(const struct state_receiver *receiver, uint64_t index)
+{
+    return index >= min_index(receiver) || (index != 0 && index == receiver->resumed_index);
+}
+
 static void on_offer(struct state_receiver *receiver, const struct frame_state_offer *offer)
 {
     struct error error;
 
     if (receiver->is_pulling || (offer->status == STATUS_OK &&
-                                 (offer->index < receiver->min_index || offer->pieces == 0))) {
+                                 (!is_new_enough(receiver, offer->index) || offer->pieces == 0))) {
         log_warn("state", "ended a transfer: received an unusable offer from=%s",
-                 MEMBER_NAME(receiver->donor));
+                 MEMBER_NAME(donor_of(receiver)));
         give_up(receiver, RETRY_MS);
         return;
     }
     if (offer->status != STATUS_OK) {
         log_info("state", "a member cannot send its state from=%s: %.*s",
-                 MEMBER_NAME(receiver->donor), (int)offer->reason.size,
+                 MEMBER_NAME(donor_of(receiver)), (int)offer->reason.size,
                  (const char *)offer->reason.data);
         give_up(receiver, RETRY_MS);
         return;
@@ -228,106 +274,148 @@ static void on_offer(struct state_receiver *receiver, const struct frame_state_o
     log_info("state",
              "receiving the state from=%s index=%" PRIu64 " bytes=%" PRIu64 " pieces=%" PRIu64
              " have=%" PRIu64,
-             MEMBER_NAME(receiver->donor), offer->index, offer->bytes, offer->pieces,
+             MEMBER_NAME(donor_of(receiver)), offer->index, offer->bytes, offer->pieces,
              receiver->next_pull);
     pull(receiver);
 }
 
-static void on_frame(void *data, struct channel *channel, const struct frame *frame)
+/* About as long as it would take to receive again what is here. */
+static uint64_t image_patience_ms(const struct state_receiver *receiver)
 {
-    struct state_receiver *receiver = data;
+    uint64_t ms = image_import_totals(receiver->import)->file_bytes / (LIMIT_TRANSFER_RATE / 1000);
 
-    (void)channel;
-    receiver->heard_ms = uv_now(receiver->options.loop);
-    if (frame->type == FRAME_STATE_OFFER) {
-        on_offer(receiver, &frame->state_offer);
-    } else if (frame->type == FRAME_STATE_PIECE) {
-        on_piece(receiver, &frame->state_piece);
+    return ms < LEAST_IMAGE_PATIENCE_MS  ? LEAST_IMAGE_PATIENCE_MS
+           : ms > MOST_IMAGE_PATIENCE_MS ? MOST_IMAGE_PATIENCE_MS
+                                         : ms;
+}
+
+static void ask_for_image(struct state_receiver *receiver, bool can_resume)
+{
+    const struct image_facts *begun = begun_facts(receiver);
+    struct frame frame = {.type = FRAME_STATE_ASK, .state_ask.min_index = min_index(receiver)};
+
+    if (can_resume && begun != NULL && !has_failed_for(receiver, image_patience_ms(receiver))) {
+        frame.type = FRAME_STATE_RESUME;
+        frame.state_ask.index = begun->state.applied_index;
     } else {
-        log_warn("state", "ended a transfer: received an unexpected frame from=%s type=%d",
-                 MEMBER_NAME(receiver->donor), (int)frame->type);
-        give_up(receiver, RETRY_MS);
+        log_info("state", "waiting for a member to write a snapshot from=%s index=%" PRIu64,
+                 MEMBER_NAME(donor_of(receiver)), frame.state_ask.min_index);
+    }
+    receiver->resumed_index = frame.state_ask.index;
+    receiver->began_ms = now_ms(receiver);
+    donor_link_send(receiver->link, &frame);
+    donor_link_await(receiver->link, OFFER_MS);
+}
+
+/* --- Steps --- */
+
+static void finish_steps(struct state_receiver *receiver)
+{
+    uint64_t index = catch_up_index(receiver->steps.catch_up);
+
+    stop(receiver);
+    /* The applier reports a failure, and the process ends. */
+    if (catch_up_flush(receiver->steps.catch_up, NULL) == STATUS_OK) {
+        receiver->options.on_caught_up(receiver->options.data, index);
     }
 }
 
-static void on_broken(void *data, struct channel *channel, const struct error *error)
+static void replace_state(struct state_receiver *receiver, const char *reason)
 {
-    struct state_receiver *receiver = data;
-
-    (void)channel;
-    log_warn("state", "a transfer was interrupted from=%s: %s", MEMBER_NAME(receiver->donor),
-             error->text);
-    give_up(receiver, RETRY_MS);
+    receiver->spoiled_index = catch_up_index(receiver->steps.catch_up);
+    log_warn("state", "could not catch up, and needs another snapshot index=%" PRIu64 ": %s",
+             receiver->spoiled_index, reason);
+    receiver->stage = STAGE_IMAGE;
+    receiver->n_failures = 0;
+    donor_link_retry(receiver->link, 0);
 }
 
-static const struct channel_events events = {.on_frame = on_frame, .on_broken = on_broken};
-
-/* --- Connecting --- */
-
-static void on_dialled(void *data, struct channel *channel, const struct frame_hello *welcome,
-                       const struct error *error)
+static bool has_wanted_index(const struct state_receiver *receiver)
 {
-    struct state_receiver *receiver = data;
-    struct frame frame = {.type = FRAME_STATE_ASK};
+    return catch_up_index(receiver->steps.catch_up) >= receiver->wanted_index;
+}
 
-    receiver->dial = NULL;
-    if (channel == NULL || welcome->id != receiver->donor) {
-        log_info("state", "could not connect to a member for its state from=%s: %s",
-                 MEMBER_NAME(receiver->donor),
-                 channel == NULL ? error->text : "another node has that address");
-        channel_close(channel);
-        give_up(receiver, RETRY_MS);
+/* This donor brings no steps. */
+static void give_up_steps(struct state_receiver *receiver)
+{
+    give_up(receiver, RETRY_MS);
+    if (!has_failed_for(receiver, STEPS_PATIENCE_MS)) {
         return;
     }
-    receiver->channel = channel;
-    channel_set_owner(channel, &events, receiver);
-    channel_lift_limit(channel);
-    receiver->heard_ms = uv_now(receiver->options.loop);
-    frame.state_ask.min_index = receiver->min_index;
-    (void)channel_send(channel, &frame); /* A failure is told by on_broken(). */
-    channel_flush(channel);
+    if (has_wanted_index(receiver)) {
+        finish_steps(receiver); /* The leader's log may have the rest. */
+    } else {
+        replace_state(receiver, "no member has the next entry in its journal");
+    }
 }
 
-static void connect_next(struct state_receiver *receiver)
+static void ask_for_steps(struct state_receiver *receiver)
 {
-    const struct state_donor *donor = &receiver->donors[receiver->turn++ % receiver->n_donors];
-    struct frame_hello hello = *receiver->options.hello;
-    struct dial_options options = {.address = donor->address,
-                                   .hello = &hello,
-                                   .keys = receiver->options.keys,
-                                   .data = receiver,
-                                   .cb = on_dialled};
-    struct error error;
+    log_info("state", "catching up from the journal of a member from=%s index=%" PRIu64,
+             MEMBER_NAME(donor_of(receiver)), catch_up_index(receiver->steps.catch_up));
+    step_receiver_ask(&receiver->steps);
+}
 
-    hello.protocol = FRAME_PROTOCOL;
-    hello.purpose = PURPOSE_BULK;
-    hello.expected_id = donor->id;
-    receiver->donor = donor->id;
-    receiver->began_ms = uv_now(receiver->options.loop);
-    if (dial_start(receiver->options.loop, &options, &receiver->dial, &error) != STATUS_OK) {
-        log_warn("state", "could not connect to a member for its state from=%s: %s",
-                 MEMBER_NAME(donor->id), error.text);
-        receiver->dial = NULL;
+static void on_steps(struct state_receiver *receiver, const struct frame_steps *steps)
+{
+    struct error error = {.text = "it has not executed them yet"};
+    enum status status = step_receiver_take(&receiver->steps, steps, now_ms(receiver), &error);
+
+    if (status == STATUS_OK) {
+        receiver->n_failures = 0;
+    } else if (status == STATUS_END && has_wanted_index(receiver)) {
+        finish_steps(receiver);
+    } else if (status == STATUS_CANCELED) {
+        stop(receiver); /* The applier has reported why, and the process ends. */
+    } else if (status == STATUS_MISMATCH) {
+        (void)error_prefix(&error, "%s", MEMBER_NAME(donor_of(receiver))); /* Logged below. */
+        replace_state(receiver, error.text);
+    } else {
+        log_info("state", "a member cannot send the next entries from=%s: %s",
+                 MEMBER_NAME(donor_of(receiver)), error.text);
+        give_up_steps(receiver);
+    }
+}
+
+/* --- The link --- */
+
+static void on_failed(void *data)
+{
+    struct state_receiver *receiver = data;
+
+    if (receiver->stage == STAGE_STEPS) {
+        give_up_steps(receiver);
+    } else {
         give_up(receiver, RETRY_MS);
     }
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_connected(void *data, const struct frame_hello *welcome)
 {
-    struct state_receiver *receiver = timer->data;
-    uint64_t silent_ms = uv_now(receiver->options.loop) - receiver->heard_ms;
+    struct state_receiver *receiver = data;
 
-    if (receiver->dial != NULL) {
-        return; /* It has limits of its own. */
+    /* A state catches up only at a level that all members know. */
+    if (receiver->stage == STAGE_STEPS) {
+        ask_for_steps(receiver);
+    } else {
+        ask_for_image(receiver, welcome->feature_level >= FEATURE_LEVEL_CATCH_UP);
     }
-    if (receiver->channel == NULL) {
-        if (receiver->n_donors > 0) {
-            connect_next(receiver);
-        }
-    } else if (silent_ms > (receiver->is_pulling ? SILENCE_MS : OFFER_MS)) {
-        log_warn("state", "ended a transfer: received nothing for %" PRIu64 " ms from=%s",
-                 silent_ms, MEMBER_NAME(receiver->donor));
-        give_up(receiver, RETRY_MS);
+}
+
+static void on_frame(void *data, const struct frame *frame)
+{
+    struct state_receiver *receiver = data;
+
+    if (receiver->stage == STAGE_IMAGE && frame->type == FRAME_STATE_OFFER) {
+        on_offer(receiver, &frame->state_offer);
+    } else if (receiver->stage == STAGE_IMAGE && frame->type == FRAME_STATE_PIECE) {
+        on_piece(receiver, &frame->state_piece);
+    } else if (receiver->stage == STAGE_STEPS && frame->type == FRAME_STEPS) {
+        on_steps(receiver, &frame->steps);
+    } else {
+        log_warn("state", "ended a transfer: received an unexpected frame from=%s type=%d",
+                 MEMBER_NAME(donor_of(receiver)), (int)frame->type);
+        on_failed(receiver);
     }
 }
 
@@ -336,67 +424,99 @@ static void on_timer(uv_timer_t *timer)
 struct state_receiver *state_receiver_open(const struct state_receiver_options *options)
 {
     struct state_receiver *receiver = memory_new_zeroed(1, sizeof *receiver);
+    const struct donor_link_options link = {
+        .loop = options->loop,
+        .hello = options->hello,
+        .keys = options->keys,
+        .data = receiver,
+        .on_connected = on_connected,
+        .on_frame = on_frame,
+        .on_failed = on_failed,
+    };
 
     receiver->options = *options;
     receiver->options.directory = memory_copy_string(options->directory);
-    CHECK(uv_timer_init(options->loop, &receiver->timer) == 0);
-    receiver->timer.data = receiver;
+    receiver->link = donor_link_open(&link);
+    receiver->steps.link = receiver->link;
+    receiver->steps.catch_up = options->applier == NULL ? NULL : catch_up_open(options->applier);
     return receiver;
 }
 
-void state_receiver_want(struct state_receiver *receiver, uint64_t min_index,
+/* Continue with an image that an earlier process began. */
+static void begin(struct state_receiver *receiver)
+{
+    if (access(receiver->options.directory, F_OK) == 0 &&
+        image_import_open(receiver->options.directory, &receiver->import, NULL) != STATUS_OK) {
+        receiver->import = NULL; /* open_import() removes what is there, or says why not. */
+    }
+    receiver->stage = receiver->steps.catch_up != NULL && begun_facts(receiver) == NULL
+                          ? STAGE_STEPS
+                          : STAGE_IMAGE;
+    receiver->had_donor_ms = now_ms(receiver);
+}
+
+static void watch_donors(struct state_receiver *receiver)
+{
+    if (donor_link_count(receiver->link) > 0 || donor_of(receiver) != 0) {
+        receiver->had_donor_ms = now_ms(receiver);
+    }
+    if (log_reminder_is_due(&receiver->no_donor,
+                            now_ms(receiver) - receiver->had_donor_ms >= NO_DONOR_MS,
+                            now_ms(receiver))) {
+        log_warn("state",
+                 "no member can send the state: none that has executed index %" PRIu64
+                 " is connected to this node in both directions",
+                 receiver->wanted_index);
+    }
+}
+
+void state_receiver_want(struct state_receiver *receiver, uint64_t wanted_index,
                          const struct state_donor *donors, unsigned n_donors)
 {
-    bool is_idle = receiver->n_donors == 0;
-
-    CHECK(n_donors <= LIMIT_MEMBERS);
-    if (receiver->is_done || receiver->closed != NULL) {
+    if (receiver->stage == STAGE_DONE) {
         return;
     }
-    if (receiver->is_pulling && receiver->offer.index < min_index) {
+    if (receiver->stage == STAGE_IDLE) {
+        begin(receiver);
+    }
+    receiver->wanted_index = wanted_index;
+    if (receiver->is_pulling && !is_new_enough(receiver, receiver->offer.index)) {
         log_info("state",
-                 "the state that is being received is too old by now index=%" PRIu64
+                 "the leader's log no longer reaches the state that is being received index=%" PRIu64
                  " wanted=%" PRIu64,
-                 receiver->offer.index, min_index);
+                 receiver->offer.index, wanted_index);
         give_up(receiver, RETRY_MS);
     }
-    receiver->min_index = min_index;
-    receiver->n_donors = n_donors;
-    memcpy(receiver->donors, donors, n_donors * sizeof *donors);
-    if (is_idle && n_donors > 0) {
-        receiver->turn = 0;
-        again_in(receiver, 0);
-    }
+    donor_link_set_donors(receiver->link, donors, n_donors);
+    watch_donors(receiver);
 }
 
 void state_receiver_progress(const struct state_receiver *receiver, struct state_progress *progress)
 {
     *progress = (struct state_progress){0};
-    if (receiver->is_pulling) {
-        progress->donor = receiver->donor;
+    if (receiver->stage == STAGE_STEPS) {
+        step_receiver_progress(&receiver->steps, progress);
+    } else if (receiver->is_pulling) {
+        progress->donor = donor_of(receiver);
         progress->bytes = receiver->bytes;
         progress->total_bytes = receiver->offer.bytes;
     }
 }
 
-static void on_closed(uv_handle_t *handle)
+static void on_closed(void *data)
 {
-    struct state_receiver *receiver = handle->data;
+    struct state_receiver *receiver = data;
 
     receiver->closed(receiver->closed_data);
+    catch_up_close(receiver->steps.catch_up);
     free((char *)receiver->options.directory);
     free(receiver);
 }
 
 void state_receiver_close(struct state_receiver *receiver, void (*closed)(void *data), void *data)
 {
-    if (receiver->dial != NULL) {
-        dial_cancel(receiver->dial);
-        receiver->dial = NULL;
-    }
-    disconnect(receiver);
-    close_import(receiver);
+    stop(receiver);
     receiver->closed = closed;
     receiver->closed_data = data;
-    uv_close((uv_handle_t *)&receiver->timer, on_closed);
+    donor_link_close(receiver->link, on_closed, receiver);
 }

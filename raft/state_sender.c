@@ -3,6 +3,8 @@
  * 3. on_pull() notes which piece is wanted; pump() sends parts of it while the connection takes
  *    them and the rate allows, and goes on from a timer.
  *
+ * on_resume() offers the image that a receiver has begun; on_steps_ask() answers from the journal.
+ *
  * What can go wrong:
  * - There is no room for an image, or too many are in use: the offer says so, and the receiver
  *   tries another member.
@@ -24,6 +26,10 @@
 #define QUEUED_BYTES     (1u << 20)
 #define PUMP_MS          5u
 #define GUEST_SILENCE_MS 60000u
+
+_Static_assert(FRAME_STEPS_BYTES + LIMIT_ENTRY_BYTES + LIMIT_COMMAND_BYTES + (64u << 10) <=
+                   LIMIT_FRAME_BYTES,
+               "a frame of steps has room for the largest entry at its end");
 
 struct guest {
     struct link link;
@@ -131,15 +137,13 @@ static void on_ask(struct guest *guest, const struct frame_state_ask *ask)
 {
     struct state_sender *sender = guest->sender;
     struct image_spool_request *request = &guest->request;
+    uint64_t held_after = sender->options.held_after(sender->options.data);
 
-    if (guest->is_waiting) {
-        log_warn("state", "ended a transfer: the receiver sent a second request peer=%s",
-                 MEMBER_NAME(guest->peer));
-        drop(guest);
-        return;
-    }
     *request = (struct image_spool_request){
-        .message.deliver = on_image, .home = sender->options.home, .min_index = ask->min_index};
+        .message.deliver = on_image,
+        .home = sender->options.home,
+        .min_index = ask->min_index > held_after ? ask->min_index : held_after,
+    };
     memcpy(request->cluster_id, sender->options.cluster_id, sizeof request->cluster_id);
     if (!sender->options.has_executed(sender->options.data, ask->min_index)) {
         request->status =
@@ -154,6 +158,80 @@ static void on_ask(struct guest *guest, const struct frame_state_ask *ask)
     if (image_spools_request(sender->options.spools, request)) {
         on_image(&request->message);
     }
+}
+
+/* --- The journal --- */
+
+/* Append the steps after @after: none if this node has not executed any. STATUS_NOT_FOUND,
+ * STATUS_IO. */
+static enum status read_steps(const struct state_sender *sender, uint64_t after, size_t max_bytes,
+                              struct buffer *steps, struct error *error)
+{
+    /* Asked first: a step is in the journal before it counts as executed. */
+    bool has_next =
+        after < UINT64_MAX && sender->options.has_executed(sender->options.data, after + 1);
+    enum status status = journal_read(sender->options.journal, after, max_bytes, steps, error);
+
+    if (status == STATUS_END && has_next) {
+        return error_set(error, STATUS_NOT_FOUND, "its journal has no entries after %" PRIu64,
+                         after);
+    }
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static enum status check_continued(const struct state_sender *sender, uint64_t index,
+                                   struct error *error)
+{
+    struct buffer steps = BUFFER_EMPTY;
+    enum status status;
+
+    if (sender->options.held_after(sender->options.data) == 0) {
+        return error_set(error, STATUS_NOT_FOUND, "the snapshot of index %" PRIu64 " is too old",
+                         index);
+    }
+    status = read_steps(sender, index, 1, &steps, error);
+    buffer_close(&steps);
+    return status;
+}
+
+static void on_resume(struct guest *guest, const struct frame_state_ask *ask)
+{
+    struct image_spool_request *request = &guest->request;
+
+    image_spool_release(guest->spool);
+    guest->spool = image_spools_find_index(guest->sender->options.spools, ask->index);
+    if (guest->spool == NULL) {
+        request->status = error_set(&request->error, STATUS_NOT_FOUND,
+                                    "it has no snapshot of index %" PRIu64, ask->index);
+    } else if (ask->index < ask->min_index) {
+        request->status = check_continued(guest->sender, ask->index, &request->error);
+    } else {
+        request->status = STATUS_OK;
+    }
+    offer(guest);
+}
+
+static void on_steps_ask(struct guest *guest, uint64_t after)
+{
+    struct state_sender *sender = guest->sender;
+    struct frame frame = {.type = FRAME_STEPS, .steps.after = after};
+    struct journal_statistics journal;
+    struct buffer steps = BUFFER_EMPTY;
+    struct error error;
+
+    /* Before they are read, or a receiver under load would never be at the end. */
+    journal_statistics(sender->options.journal, &journal);
+    frame.steps.last_index = journal.last_index;
+    frame.steps.status = read_steps(sender, after, FRAME_STEPS_BYTES, &steps, &error);
+    if (frame.steps.status == STATUS_OK) {
+        frame.steps.steps = buffer_slice(&steps);
+    } else {
+        frame.steps.reason = slice_of_string(error.text);
+    }
+    (void)channel_send(guest->channel, &frame); /* A failure is told by on_broken(). */
+    channel_flush(guest->channel);
+    sender->bytes += steps.size;
+    buffer_close(&steps);
 }
 
 /* --- Sending --- */
@@ -299,10 +377,18 @@ static void on_frame(void *data, struct channel *channel, const struct frame *fr
 
     (void)channel;
     guest->active_ms = uv_now(guest->sender->options.loop);
-    if (frame->type == FRAME_STATE_ASK) {
-        on_ask(guest, &frame->state_ask);
-    } else if (frame->type == FRAME_STATE_PULL) {
+    if (frame->type == FRAME_STATE_PULL) {
         on_pull(guest, &frame->state_pull);
+    } else if (guest->is_waiting || guest->n_pulls > 0) {
+        log_warn("state", "ended a transfer: the receiver sent a second request peer=%s",
+                 MEMBER_NAME(guest->peer));
+        drop(guest);
+    } else if (frame->type == FRAME_STATE_ASK) {
+        on_ask(guest, &frame->state_ask);
+    } else if (frame->type == FRAME_STATE_RESUME) {
+        on_resume(guest, &frame->state_ask);
+    } else if (frame->type == FRAME_STEPS_ASK) {
+        on_steps_ask(guest, frame->steps.after);
     } else {
         log_warn("state", "ended a transfer: received an unexpected frame peer=%s type=%d",
                  MEMBER_NAME(guest->peer), (int)frame->type);

@@ -190,18 +190,22 @@ static void open_parts(struct state_transfer *transfer)
         .directory = options->directory,
         .hello = options->hello,
         .keys = options->keys,
+        .applier = options->applier,
         .data = options->data,
         .on_done = options->on_state,
+        .on_caught_up = options->on_caught_up,
     };
     const struct state_sender_options sender = {
         .loop = &transfer->loop,
         .home = &transfer->home,
         .spools = options->spools,
+        .journal = options->journal,
         .keys = options->keys,
         .cluster_id = transfer->cluster_id,
         .bytes_per_second = options->bytes_per_second,
         .data = options->data,
         .has_executed = options->has_executed,
+        .held_after = options->held_after,
         .is_urgent = options->is_urgent,
     };
 

@@ -6,11 +6,14 @@
 #include "raft/channel.h"
 #include "raft/state_receiver.h"
 #include "storage/image_spool.h"
+#include "storage/journal.h"
 
 struct state_transfer;
 
 struct state_transfer_options {
     struct image_spools *spools;     /* Outlive the transfer. */
+    struct journal *journal;         /* The same. */
+    struct applier *applier;         /* The same; see struct state_receiver_options. */
     const struct frame_hello *hello; /* Who this node is; borrowed for the transfer's life. */
     const char *directory;           /* Where a state is put together. */
     const struct peer_keys *keys;    /* As in struct peers_options. */
@@ -18,10 +21,14 @@ struct state_transfer_options {
     void *data;
     /* The transfer's thread: has this node executed @index? */
     bool (*has_executed)(void *data, uint64_t index);
+    /* The same; see struct state_sender_options. */
+    uint64_t (*held_after)(void *data);
     /* The same: the rate is not to be kept for now. May be NULL. */
     bool (*is_urgent)(void *data);
     /* The transfer's thread, once: the state is in the directory, durably. */
     void (*on_state)(void *data, const struct image_facts *facts);
+    /* Or that: this node's own state has caught up to @index, durably. */
+    void (*on_caught_up)(void *data, uint64_t index);
 };
 
 /* STATUS_IO: no thread or loop could be had. */

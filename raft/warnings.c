@@ -166,6 +166,12 @@ static void look_at_member(struct search *search, const struct node_member *memb
     if (member->is_short_of_disk) {
         look_at_disk(search, member);
     }
+    if (member->needs_state && member->receiving.is_falling_behind) {
+        add(search, WARNING_FALLS_BEHIND, member->id,
+            "%s catches up more slowly than clients write, and lacks %" PRIu64
+            " steps: reduce the writes, or give it a faster disk or processor",
+            name_of(member, (char[MEMBER_NAME_BYTES]){0}), member->receiving.missing_steps);
+    }
     if (search->status->has_authority && member->link == NODE_LINK_PLAIN) {
         add(search, WARNING_PLAIN, member->id,
             "%s is reached without encryption: copy authority.pem to its data directory",
@@ -277,6 +283,7 @@ const char *warning_code(enum warning_kind kind)
         [WARNING_DISK] = "disk-nearly-full",
         [WARNING_PLAIN] = "member-not-encrypted",
         [WARNING_OPEN] = "api-open",
+        [WARNING_FALLS_BEHIND] = "member-falls-behind",
     };
 
     return codes[kind];
@@ -296,6 +303,8 @@ static void tell_end(const struct node_status *status, enum warning_kind kind, u
         }
         if (kind == WARNING_DISK) {
             log_info("cluster", "%s has enough free disk space again", MEMBER_NAME(id));
+        } else if (kind == WARNING_FALLS_BEHIND) {
+            log_info("cluster", "%s does not fall further behind any more", MEMBER_NAME(id));
         } else if (kind == WARNING_PLAIN) {
             log_info("cluster", "%s is not reached without encryption any more", MEMBER_NAME(id));
         } else {

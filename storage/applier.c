@@ -115,6 +115,15 @@ static void fail(struct applier *applier, const struct error *error)
     }
 }
 
+static void give_to_owner(const struct applier *applier, struct applied *work)
+{
+    if (work->on_done != NULL) {
+        work->on_done(work);
+    } else {
+        applier->options.on_done(applier->options.data, work);
+    }
+}
+
 /* --- Visibility --- */
 
 static bool is_visible(const struct applier *applier, const struct visibility_wait *wait)
@@ -179,8 +188,7 @@ static void give_back(struct applier *applier, struct queue *queue)
     while ((link = queue_pop(queue)) != NULL) {
         atomic_fetch_sub(&applier->queued_entries, 1);
         if (!applier->failed) {
-            applier->options.on_done(applier->options.data,
-                                     CONTAINER_OF(link, struct applied, link));
+            give_to_owner(applier, CONTAINER_OF(link, struct applied, link));
         }
     }
 }
@@ -404,7 +412,10 @@ static void on_result(void *data, uint32_t bundle, uint32_t command, struct slic
     struct applier *applier = data;
 
     atomic_fetch_add_explicit(&applier->commands, 1, memory_order_relaxed);
-    applier->options.on_result(applier->options.data, applier->current, bundle, command, result);
+    if (applier->current->on_done == NULL) {
+        applier->options.on_result(applier->options.data, applier->current, bundle, command,
+                                   result);
+    }
 }
 
 static void on_command(void *data, const struct command *command, uint64_t writes_per_s,
@@ -488,7 +499,7 @@ static void run_one(struct applier *applier, struct applied *work)
     atomic_fetch_sub(&applier->queued_bytes, bytes);
     atomic_fetch_sub(&applier->queued_entries, 1);
     if (!applier->failed) {
-        applier->options.on_done(applier->options.data, work);
+        give_to_owner(applier, work);
     }
 }
 
@@ -657,6 +668,11 @@ void applier_push(struct applier *applier, struct applied *work)
 size_t applier_queued_bytes(const struct applier *applier)
 {
     return atomic_load(&applier->queued_bytes);
+}
+
+bool applier_has_failed(const struct applier *applier)
+{
+    return atomic_load(&applier->failed);
 }
 
 void applier_visible(const struct applier *applier, struct applier_visible *visible)

@@ -42,6 +42,8 @@ struct applied {
     uint64_t state_index;
     uint64_t state_hash[2];
     void *data; /* The consensus thread's. */
+    /* Set by another owner: the apply thread calls this instead of the callbacks of the options. */
+    void (*on_done)(struct applied *work);
 };
 
 struct applier_options {
@@ -69,6 +71,8 @@ MUST_USE enum status applier_open(const struct applier_options *options, struct 
 /* Any thread: queue work, in order. */
 void applier_push(struct applier *applier, struct applied *work);
 size_t applier_queued_bytes(const struct applier *applier);
+/* Any thread: on_failure() was called, so no work is given back any more. */
+bool applier_has_failed(const struct applier *applier);
 
 /* Any thread: what readers can see. */
 struct applier_visible {

@@ -29,7 +29,11 @@
  * Levels 1 and 2 are released and never change. Level 3 is not released yet. It brings:
  *
  * - answers for idempotency keys are counted, and have a quota (quota.h)
- * - commands are deferred when their entry has done enough work (execution.h) */
+ * - commands are deferred when their entry has done enough work (execution.h)
+ * - a task that waits in its lane keeps its place when it is queued again (tasks/life.c)
+ * - tasks that a poll gets again count for LIMIT_POLL_BYTES (tasks/poll.c)
+ * - the changes of a command fit into one record (change.h)
+ * - nodes catch up from the journals of others after a state transfer (catch_up.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 
@@ -57,6 +61,9 @@
 
 /* The first that refuses a client's command whose changes do not fit into one record. */
 #define FEATURE_LEVEL_CHANGE_LIMIT 3
+
+/* The first at which a node catches up from the journals of others after a state transfer. */
+#define FEATURE_LEVEL_CATCH_UP 3
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

@@ -460,8 +460,9 @@ void image_spools_cancel(struct image_spools *spools, struct image_spool_request
     image_spools_unlock(spools);
 }
 
-struct image_spool *image_spools_find(struct image_spools *spools, const char *source,
-                                      struct slice tag)
+/* By @tag if that is not NULL, else by @index. */
+static struct image_spool *find(struct image_spools *spools, const char *source,
+                                const struct slice *tag, uint64_t index)
 {
     struct image_spool *found = NULL;
     struct link *link;
@@ -470,13 +471,27 @@ struct image_spool *image_spools_find(struct image_spools *spools, const char *s
     (void)sweep(spools);
     for (link = queue_first(&spools->list); link != NULL && found == NULL;
          link = queue_next(&spools->list, link)) {
-        if (slice_equals_string(tag, spool_of(link)->tag) &&
-            strcmp(source, spool_of(link)->source) == 0) {
-            found = ref(spool_of(link));
+        struct image_spool *spool = spool_of(link);
+        bool is_it = tag != NULL ? slice_equals_string(*tag, spool->tag)
+                                 : spool->facts.state.applied_index == index;
+
+        if (is_it && strcmp(source, spool->source) == 0) {
+            found = ref(spool);
         }
     }
     image_spools_unlock(spools);
     return found;
+}
+
+struct image_spool *image_spools_find(struct image_spools *spools, const char *source,
+                                      struct slice tag)
+{
+    return find(spools, source, &tag, 0);
+}
+
+struct image_spool *image_spools_find_index(struct image_spools *spools, uint64_t index)
+{
+    return find(spools, "", NULL, index);
 }
 
 /* --- One image --- */

@@ -70,6 +70,9 @@ void image_spools_cancel(struct image_spools *spools, struct image_spool_request
 struct image_spool *image_spools_find(struct image_spools *spools, const char *source,
                                       struct slice tag);
 
+/* The same for the image of this node's state at @index. */
+struct image_spool *image_spools_find_index(struct image_spools *spools, uint64_t index);
+
 /* Of the image: its revision and the first half of its digest. */
 #define IMAGE_TAG_BYTES 64
 const char *image_spool_tag(const struct image_spool *spool);

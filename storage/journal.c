@@ -1,6 +1,9 @@
 /* 1. journal_append() copies a step into memory, and wakes the thread when there is enough.
  * 2. The thread, or whoever wants to sync or read, takes what is there and writes it to the files.
  *
+ * The archive's threads remove what they have released. Without an archive, the journal's own
+ * thread removes what is not held.
+ *
  * Two locks: one for what is in memory, held for moments, and one for the files, held while the
  * disk is waited for. Who wants both takes that of the files first.
  *
@@ -19,10 +22,12 @@
 #include "daemon/base/thread.h"
 #include "storage/journal_files.h"
 
-#define WRITE_BYTES (256u << 10)
+#define WRITE_BYTES   (256u << 10)
+#define TRIM_PAUSE_MS 1u /* Between removals, so that others get the lock of the files. */
 
 struct journal {
     pthread_t thread;
+    bool is_on_demand;
 
     pthread_mutex_t files_mutex; /* Guards the next four. */
     struct journal_files *files;
@@ -34,6 +39,9 @@ struct journal {
     pthread_cond_t wake;
     struct buffer pending;
     struct journal_statistics statistics; /* Of the files: as of the last write. */
+    bool is_held;
+    uint64_t first_hold_ns; /* When the hold of the start ends; UINT64_MAX: there is none. */
+    bool is_trim_due;
     bool closing;
 };
 
@@ -45,6 +53,12 @@ static void lock(pthread_mutex_t *mutex)
 static void unlock(pthread_mutex_t *mutex)
 {
     CHECK(pthread_mutex_unlock(mutex) == 0);
+}
+
+/* With the mutex held. */
+static bool has_hold(const struct journal *journal)
+{
+    return journal->is_held || journal->first_hold_ns != UINT64_MAX;
 }
 
 /* --- Appending --- */
@@ -70,7 +84,7 @@ void journal_append(struct journal *journal, const struct step *step)
     struct journal_statistics *statistics = &journal->statistics;
 
     lock(&journal->mutex);
-    if (is_new(journal, &new_step)) {
+    if ((!journal->is_on_demand || has_hold(journal)) && is_new(journal, &new_step)) {
         if (statistics->last_index > 0 && new_step.first_index != statistics->last_index + 1) {
             statistics->gaps++;
         }
@@ -96,11 +110,13 @@ void journal_append(struct journal *journal, const struct step *step)
 static void note_outcome(struct journal *journal, enum status status, const struct error *error)
 {
     if (status != STATUS_OK && !journal->has_failed) {
-        log_warn("journal",
-                 "the archive of this node will lack the entries that are executed now: %s",
+        log_warn("journal", "%s will lack the entries that are executed now: %s",
+                 journal->is_on_demand ? "members that receive the state"
+                                       : "the archive of this node",
                  error->text);
     } else if (status == STATUS_OK && journal->has_failed) {
-        log_info("journal", "entries are kept for the archive again");
+        log_info("journal", "entries are kept %s again",
+                 journal->is_on_demand ? "for state transfers" : "for the archive");
     }
     journal->has_failed = status != STATUS_OK;
     journal->has_written = false;
@@ -124,6 +140,7 @@ static void write_pending(struct journal *journal)
 
     buffer_clear(&journal->writing);
     lock(&journal->mutex);
+    journal_files_hold(journal->files, has_hold(journal));
     if (journal->pending.size > 0) {
         struct buffer taken = journal->pending;
 
@@ -144,24 +161,61 @@ static void write_pending(struct journal *journal)
     }
 }
 
+/* --- Removing, and the thread. With no lock held. --- */
+
+static void trim(struct journal *journal)
+{
+    bool has_more = true;
+
+    while (has_more) {
+        bool is_closing;
+
+        lock(&journal->files_mutex);
+        lock(&journal->mutex);
+        journal_files_hold(journal->files, has_hold(journal));
+        is_closing = journal->closing;
+        unlock(&journal->mutex);
+        has_more = journal_files_trim(journal->files) && !is_closing;
+        note_files(journal);
+        unlock(&journal->files_mutex);
+        if (has_more) {
+            clock_sleep_ms(TRIM_PAUSE_MS);
+        }
+    }
+}
+
+/* False: the journal is closing. */
+static bool wait_for_work(struct journal *journal)
+{
+    bool is_open;
+
+    lock(&journal->mutex);
+    while (!journal->closing && !journal->is_trim_due && journal->pending.size < WRITE_BYTES) {
+        (void)clock_condition_wait(&journal->wake, &journal->mutex, journal->first_hold_ns);
+        if (clock_ns() >= journal->first_hold_ns) {
+            journal->first_hold_ns = UINT64_MAX;
+            journal->is_trim_due = journal->is_on_demand;
+        }
+    }
+    journal->is_trim_due = false;
+    is_open = !journal->closing;
+    unlock(&journal->mutex);
+    return is_open;
+}
+
 static void *run(void *data)
 {
     struct journal *journal = data;
 
     thread_set_name("journal");
-    lock(&journal->mutex);
-    while (!journal->closing) {
-        if (journal->pending.size < WRITE_BYTES) {
-            CHECK(pthread_cond_wait(&journal->wake, &journal->mutex) == 0);
-            continue;
-        }
-        unlock(&journal->mutex);
+    while (wait_for_work(journal)) {
         lock(&journal->files_mutex);
         write_pending(journal);
         unlock(&journal->files_mutex);
-        lock(&journal->mutex);
+        if (journal->is_on_demand) {
+            trim(journal);
+        }
     }
-    unlock(&journal->mutex);
     return NULL;
 }
 
@@ -179,6 +233,12 @@ void journal_sync(struct journal *journal)
         note_outcome(journal, status, &error);
     }
     unlock(&journal->files_mutex);
+    if (journal->is_on_demand) { /* Steps get old while few are written, too. */
+        lock(&journal->mutex);
+        journal->is_trim_due = true;
+        CHECK(pthread_cond_signal(&journal->wake) == 0);
+        unlock(&journal->mutex);
+    }
 }
 
 enum status journal_read(struct journal *journal, uint64_t after, size_t max_bytes,
@@ -197,11 +257,19 @@ void journal_release(struct journal *journal, uint64_t index)
 {
     lock(&journal->files_mutex);
     journal_files_release(journal->files, index);
-    lock(&journal->mutex);
-    journal->statistics.bytes = journal_files_bytes(journal->files);
-    journal->statistics.files = journal_files_count(journal->files);
-    unlock(&journal->mutex);
     unlock(&journal->files_mutex);
+    trim(journal);
+}
+
+void journal_hold(struct journal *journal, bool is_held)
+{
+    lock(&journal->mutex);
+    if (journal->is_held && !is_held && journal->is_on_demand) {
+        journal->is_trim_due = true;
+        CHECK(pthread_cond_signal(&journal->wake) == 0);
+    }
+    journal->is_held = is_held;
+    unlock(&journal->mutex);
 }
 
 void journal_statistics(struct journal *journal, struct journal_statistics *statistics)
@@ -245,12 +313,18 @@ enum status journal_open(const struct journal_options *options, struct journal *
     complete.file_bytes = options->file_bytes == 0 ? LIMIT_JOURNAL_FILE_BYTES : options->file_bytes;
     CHECK(pthread_mutex_init(&opened->files_mutex, NULL) == 0);
     CHECK(pthread_mutex_init(&opened->mutex, NULL) == 0);
-    CHECK(pthread_cond_init(&opened->wake, NULL) == 0);
+    clock_condition_init(&opened->wake);
+    opened->is_on_demand = options->is_on_demand;
+    opened->first_hold_ns = UINT64_MAX;
     status = journal_files_open(&complete, &opened->files, error);
     if (status == STATUS_OK) {
         opened->statistics.last_index = journal_files_last_index(opened->files);
         opened->statistics.bytes = journal_files_bytes(opened->files);
         opened->statistics.files = journal_files_count(opened->files);
+        if (opened->statistics.files > 0 && options->first_hold_ms > 0) {
+            opened->first_hold_ns = clock_ns() + options->first_hold_ms * 1000000;
+        }
+        opened->is_trim_due = options->is_on_demand;
         status = thread_start(&opened->thread, "journal", run, opened, error);
     }
     if (status != STATUS_OK) {

@@ -1,5 +1,6 @@
 /* What this node has executed of late, in order, on its disk: steps (step.h) in files, for the
- * archive, which is behind by seconds, and by hours while a repository is away.
+ * archive, which is behind by seconds, and by hours while a repository is away; and for members
+ * that catch up after a state transfer.
  *
  * The state never gets ahead of it on disk: journal_sync() goes before each flush of the state, so
  * that what a crash takes from here is executed again from the log, and written again. What cannot
@@ -24,6 +25,11 @@ struct journal_options {
     uint64_t kept_bytes;
     /* Free space of the file system: the oldest goes if less is free. */
     uint64_t reserve_bytes;
+    /* No archive reads the journal: steps are written only during a hold, and removed after it. */
+    bool is_on_demand;
+    /* The steps that an earlier process left are held for so long, because a member may need them
+     * and has not said so to this process yet. */
+    uint64_t first_hold_ms;
 };
 
 /* Reads what an earlier process left in its last file. STATUS_IO, STATUS_PERMISSION: the directory
@@ -47,6 +53,11 @@ MUST_USE enum status journal_read(struct journal *journal, uint64_t after, size_
 
 /* Any thread: steps up to @index are archived, and may go but for the last kept_bytes. */
 void journal_release(struct journal *journal, uint64_t index);
+
+/* Any thread; does not wait for the disk. During a hold, steps stay although they were released or
+ * exceed max_bytes. A hold does not protect steps that are older than LIMIT_LOG_AGE_MS, and it lets
+ * go of all that it has when free space falls below reserve_bytes. */
+void journal_hold(struct journal *journal, bool is_held);
 
 struct journal_statistics {
     uint64_t last_index;   /* That was appended; 0: none is known. */

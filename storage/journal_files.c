@@ -25,6 +25,10 @@
 #define READ_BYTES       (256u << 10)
 #define LEAST_READ_BYTES (32u << 10)
 
+/* Files that are removed at a time. A hold can leave thousands, and a flush of the state waits for
+ * whoever uses the files. */
+#define TRIMMED_FILES 8u
+
 struct file {
     uint64_t first_index;
     uint64_t last_index;
@@ -43,6 +47,10 @@ struct journal_files {
     size_t n;
     size_t capacity;
     uint64_t bytes; /* Of all of them. */
+
+    uint64_t released_index;
+    bool is_held;
+    uint64_t unheld_index; /* The hold let go of the steps up to here, for lack of disk space. */
 
     int fd; /* The open file; -1: there is none. */
     /* Of the open file: what a failure goes back to. */
@@ -223,6 +231,7 @@ enum status journal_files_open(const struct journal_options *options, struct jou
     opened->options = *options;
     opened->directory = memory_copy_string(options->directory);
     opened->fd = -1;
+    opened->released_index = options->is_on_demand ? UINT64_MAX : 0;
     if (mkdir(options->directory, 0700) != 0 && errno != EEXIST) {
         status = files_error("make directory", options->directory, error);
     }
@@ -339,15 +348,46 @@ static bool is_short_of_disk(const struct journal_files *files)
            space.free_bytes < files->options.reserve_bytes;
 }
 
+static bool is_old(const struct journal_files *files, const struct file *file)
+{
+    return files->now_ms >= file->last_ms + LIMIT_LOG_AGE_MS;
+}
+
+static bool is_held(const struct journal_files *files, const struct file *file)
+{
+    return files->is_held && file->last_index > files->unheld_index && !is_old(files, file);
+}
+
+/* The hold lets go of all files, not only of the oldest: the member will need another snapshot, and
+ * there must be room for that. */
+static void end_hold_for_space(struct journal_files *files)
+{
+    files->unheld_index = journal_files_last_index(files);
+    log_warn("journal",
+             "stopped keeping entries up to %" PRIu64
+             " for a state transfer: not enough free disk space for \"%s\"",
+             files->unheld_index, files->directory);
+}
+
 static void keep_in_bounds(struct journal_files *files)
 {
-    while (n_closed(files) > 0 &&
-           (files->bytes + files->options.file_bytes > files->options.max_bytes ||
-            is_short_of_disk(files))) {
-        log_warn("journal",
-                 "dropped entries up to %" PRIu64
-                 " although some may not be archived: \"%s\" has reached its size limit",
-                 files->list[0].last_index, files->directory);
+    for (unsigned n = 0; n_closed(files) > 0; n++) {
+        const struct file *first = &files->list[0];
+        bool is_full = files->bytes + files->options.file_bytes > files->options.max_bytes;
+
+        if (is_short_of_disk(files)) {
+            if (is_held(files, first)) {
+                end_hold_for_space(files);
+            }
+        } else if (!is_full || is_held(files, first) || n >= TRIMMED_FILES) {
+            return;
+        }
+        if (first->last_index > files->released_index) {
+            log_warn("journal",
+                     "dropped entries up to %" PRIu64
+                     " although some may not be archived: \"%s\" has reached its size limit",
+                     first->last_index, files->directory);
+        }
         drop_first(files);
     }
 }
@@ -601,13 +641,43 @@ enum status journal_files_read(struct journal_files *files, uint64_t after, size
     return steps->size > before ? STATUS_OK : status; /* The rest is told when it is asked for. */
 }
 
+/* --- Removing --- */
+
 void journal_files_release(struct journal_files *files, uint64_t index)
 {
-    while (n_closed(files) > 0 && files->list[0].last_index <= index &&
-           (files->bytes - files->list[0].bytes >= files->options.kept_bytes ||
-            files->now_ms >= files->list[0].last_ms + LIMIT_LOG_AGE_MS)) {
+    files->released_index = index;
+}
+
+void journal_files_hold(struct journal_files *files, bool is_held)
+{
+    files->is_held = is_held;
+}
+
+static bool may_drop_first(const struct journal_files *files)
+{
+    const struct file *first = files->list;
+
+    return n_closed(files) > 0 && first->last_index <= files->released_index &&
+           !is_held(files, first) &&
+           (files->bytes - first->bytes >= files->options.kept_bytes || is_old(files, first));
+}
+
+bool journal_files_trim(struct journal_files *files)
+{
+    struct error error;
+
+    /* No more steps will come to fill the open file. It is about to be removed, so it is not
+     * synced. */
+    if (files->options.is_on_demand && !files->is_held && files->fd >= 0) {
+        files->is_unsynced = false;
+        if (close_file(files, &error) != STATUS_OK) {
+            log_warn("journal", "%s", error.text);
+        }
+    }
+    for (unsigned n = 0; n < TRIMMED_FILES && may_drop_first(files); n++) {
         drop_first(files);
     }
+    return may_drop_first(files);
 }
 
 uint64_t journal_files_last_index(const struct journal_files *files)

@@ -24,8 +24,12 @@ MUST_USE enum status journal_files_read(struct journal_files *files, uint64_t af
                                         size_t max_bytes, struct buffer *steps,
                                         struct error *error);
 
-/* See journal_release(). */
+/* See journal_release() and journal_hold(). Neither removes anything. */
 void journal_files_release(struct journal_files *files, uint64_t index);
+void journal_files_hold(struct journal_files *files, bool is_held);
+
+/* Remove a few of the files that are released and not held. True: there may be more. */
+bool journal_files_trim(struct journal_files *files);
 
 /* Of the last step; 0: there is none. */
 uint64_t journal_files_last_index(const struct journal_files *files);

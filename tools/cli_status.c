@@ -181,7 +181,14 @@ static void warn_of_state(struct cli *cli, const json_t *member)
              "has");
         return;
     }
-    buffer_append_format(&text, "receives the state of %s: ", text_of(receiving, "from"));
+    if (number_of(receiving, "missing_steps") > 0) {
+        buffer_append_format(&text,
+                             "catches up from the journal of %s: %" JSON_INTEGER_FORMAT
+                             " steps missing, received ",
+                             text_of(receiving, "from"), number_of(receiving, "missing_steps"));
+    } else {
+        buffer_append_format(&text, "receives the state of %s: ", text_of(receiving, "from"));
+    }
     progress_amounts(&text, (uint64_t)number_of(receiving, "bytes"),
                      (uint64_t)number_of(receiving, "total_bytes"),
                      (uint64_t)number_of(receiving, "bytes_per_second"));

@@ -134,6 +134,10 @@
 #define LIMIT_JOURNAL_KEPT_BYTES      (64u << 20)  /* Archived, in case the archive loses it. */
 #define LIMIT_JOURNAL_UNWRITTEN_BYTES (32u << 20)  /* In memory: a slow disk makes a gap beyond. */
 
+/* Members keep their logs for so long after another one has needed the state: it restarts, and
+ * catches up. A member that starts keeps its journal for as long. */
+#define LIMIT_HOLD_MS 30000u
+
 /* Images of the state in files of this node. */
 #define LIMIT_SPOOL_FILES    4u               /* Each may be as large as the state. */
 #define LIMIT_SPOOL_KEEP_MS  (5u * 60 * 1000) /* Unused: a broken download can go on until then. */

@@ -29,6 +29,7 @@ static void describe(void *data, struct frame_hello *hello)
     const struct peer_node *node = data;
 
     hello->identity = node->identity;
+    hello->feature_level = node->feature_level;
     hello->cluster_id = slice_of_string(node->cluster_id);
     hello->id = node->id;
     hello->name = slice_of_string("n");

@@ -20,6 +20,7 @@ struct peer_node {
     const char *looks_up;                  /* The host by which it knows the other; NULL: its IP. */
     const char *cluster_id;
     enum frame_identity identity;
+    uint8_t feature_level; /* That it says it knows. */
     bool is_up;
     unsigned ups;
     unsigned downs;

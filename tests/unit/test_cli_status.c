@@ -298,6 +298,10 @@ static void status_tells_how_far_a_state_transfer_is(void **state)
          "{\"name\":\"n2\",\"role\":\"standby\",\"healthy\":true,\"needs_state\":true,"
          "\"receiving\":{\"from\":\"n1\",\"bytes\":10485760,\"total_bytes\":104857600,"
          "\"bytes_per_second\":5242880}}]}"},
+        {STUB_ANSWER, 200, JSON,
+         "{\"leader\":\"n1\",\"members\":[{\"name\":\"n2\",\"healthy\":true,\"needs_state\":true,"
+         "\"receiving\":{\"from\":\"n1\",\"bytes\":10485760,\"total_bytes\":0,"
+         "\"bytes_per_second\":5242880,\"missing_steps\":7000}}]}"},
         STUB_LAST};
     struct cli_fixture *f = *state;
 
@@ -305,6 +309,9 @@ static void status_tells_how_far_a_state_transfer_is(void **state)
     assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "warning: n2 receives the state of n1: 10.0 MiB of 100.0 "
                                           "MiB, 5.0 MiB/s, 18 s left\n"));
+    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_non_null(strstr(cli_output(f), "warning: n2 catches up from the journal of n1: 7000 "
+                                          "steps missing, received 10.0 MiB, 5.0 MiB/s\n"));
 }
 
 static void status_tells_who_holds_the_feature_level(void **state)

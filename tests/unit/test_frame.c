@@ -85,6 +85,7 @@ static struct frame example(enum frame_type type)
             (struct frame_read){.round = 1, .term = 2, .index = 3, .accepted = true, .time_ms = 4};
         break;
     case FRAME_STATUS:
+    case FRAME_STATUS_STEPS:
         frame.status = (struct frame_status){.wall_ms = 1,
                                              .free_disk_bytes = 2,
                                              .short_of_disk = true,
@@ -95,11 +96,22 @@ static struct frame example(enum frame_type type)
                                              .storage_full = true,
                                              .time_ms = 7,
                                              .needs_state = true,
-                                             .receiving = {8, 9, 10, 11},
+                                             .receiving = {8, 9, 10, 11, 13, true},
                                              .feature_level = 12};
         break;
     case FRAME_STATE_ASK:
         frame.state_ask.min_index = 7;
+        break;
+    case FRAME_STATE_RESUME:
+        frame.state_ask = (struct frame_state_ask){.min_index = 7, .index = 5};
+        break;
+    case FRAME_STEPS_ASK:
+    case FRAME_STEPS:
+        frame.steps = (struct frame_steps){.after = 1,
+                                           .status = STATUS_NOT_FOUND,
+                                           .reason = slice_of_string("a gap"),
+                                           .last_index = 2,
+                                           .steps = slice_of_string("steps")};
         break;
     case FRAME_STATE_OFFER:
         frame.state_offer = (struct frame_state_offer){.status = STATUS_BUSY,
@@ -258,6 +270,10 @@ static void every_type_is_as_it_was(void **state)
         [FRAME_JOIN_OFFER_KEYS] = "join_offer_keys",
         [FRAME_CHANGE_ASK_INVITED] = "change_ask_invited",
         [FRAME_BACKLOG] = "backlog",
+        [FRAME_STATE_RESUME] = "state_resume",
+        [FRAME_STEPS_ASK] = "steps_ask",
+        [FRAME_STEPS] = "steps",
+        [FRAME_STATUS_STEPS] = "status_steps",
     };
 
     (void)state;

@@ -222,6 +222,10 @@ static const struct number frame_types[] = {
     NUMBER(FRAME_JOIN_OFFER_KEYS),
     NUMBER(FRAME_CHANGE_ASK_INVITED),
     NUMBER(FRAME_BACKLOG),
+    NUMBER(FRAME_STATE_RESUME),
+    NUMBER(FRAME_STEPS_ASK),
+    NUMBER(FRAME_STEPS),
+    NUMBER(FRAME_STATUS_STEPS),
 };
 
 static const struct number frame_purposes[] = {

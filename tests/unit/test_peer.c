@@ -71,7 +71,8 @@ static void large_frames_arrive_whole(void **state)
 static bool is_control(unsigned type)
 {
     return type >= FRAME_FORWARD && type != FRAME_JOIN_OFFER_KEYS &&
-           (type < FRAME_JOIN_OFFER || type > FRAME_STATE_PIECE);
+           (type < FRAME_JOIN_OFFER || type > FRAME_STATE_PIECE) &&
+           (type < FRAME_STATE_RESUME || type > FRAME_STEPS);
 }
 
 static bool all_types_came(struct peer_fixture *f)

@@ -17,6 +17,7 @@
 #include "daemon/base/files.h"
 #include "raft/state_receiver.h"
 #include "raft/state_sender.h"
+#include "raft/step_receiver.h"
 #include "storage/image_import.h"
 #include "tests/lib/peer_fixture.h"
 #include "tests/lib/state.h"
@@ -42,6 +43,15 @@ struct fixture {
     bool is_closing;
     unsigned n_done;
     struct image_facts facts;
+
+    struct journal *journal; /* The donor's. It has steps while it is held. */
+    char steps[128];
+    uint64_t held_after;
+    bool has_wrong_hashes; /* In the steps. */
+    struct store *own;     /* Of the receiver, after install(). */
+    struct applier *applier;
+    char installed[128];
+    uint64_t caught_up_index;
 };
 
 static struct fixture *current;
@@ -58,6 +68,11 @@ static bool is_urgent(void *data)
     return ((const struct fixture *)data)->is_urgent;
 }
 
+static uint64_t held_after(void *data)
+{
+    return ((const struct fixture *)data)->held_after;
+}
+
 static void open_sender(struct fixture *f)
 {
     const struct state_sender_options options = {
@@ -67,7 +82,9 @@ static void open_sender(struct fixture *f)
         .keys = &f->keys,
         .cluster_id = PEER_UUID,
         .bytes_per_second = f->rate,
+        .journal = f->journal,
         .has_executed = has_executed,
+        .held_after = held_after,
         .is_urgent = is_urgent,
         .data = f,
     };
@@ -110,6 +127,11 @@ static void on_done(void *data, const struct image_facts *facts)
     f->facts = *facts;
 }
 
+static void on_caught_up(void *data, uint64_t index)
+{
+    ((struct fixture *)data)->caught_up_index = index;
+}
+
 static void open_receiver(struct fixture *f)
 {
     const struct state_receiver_options options = {
@@ -117,7 +139,9 @@ static void open_receiver(struct fixture *f)
         .directory = f->received,
         .hello = &f->hello,
         .data = f,
+        .applier = f->applier,
         .on_done = on_done,
+        .on_caught_up = on_caught_up,
     };
 
     f->receiver = state_receiver_open(&options);
@@ -138,6 +162,18 @@ static void close_receiver(struct fixture *f)
     }
 }
 
+static void note_step(struct fixture *f)
+{
+    struct step step = {.first_index = f->state->index,
+                        .index = f->state->index,
+                        .term = 1,
+                        .entry = buffer_slice(&f->state->entry)};
+
+    state_hash(f->state, step.hash);
+    step.hash[1] += f->has_wrong_hashes ? 1 : 0;
+    journal_append(f->journal, &step);
+}
+
 static void put_item(struct fixture *f, unsigned i)
 {
     static char value[ITEM_BYTES + 3];
@@ -154,6 +190,25 @@ static void put_item(struct fixture *f, unsigned i)
     (void)snprintf(key, sizeof key, "item/%06u", i);
     operation = item_put(key, value);
     assert_true(outcome_is_success(state_operate(f->state, &operation).first.outcome));
+    note_step(f);
+}
+
+static void open_journal(struct fixture *f)
+{
+    const struct journal_options options = {.directory = f->steps, .is_on_demand = true};
+
+    (void)snprintf(f->steps, sizeof f->steps, "%s/journal", f->state->directory);
+    assert_int_equal(journal_open(&options, &f->journal, NULL), STATUS_OK);
+}
+
+static void close_own(struct fixture *f)
+{
+    if (f->applier != NULL) {
+        applier_close(f->applier);
+        f->applier = NULL;
+    }
+    store_close(f->own);
+    f->own = NULL;
 }
 
 static int setup(void **state)
@@ -165,7 +220,10 @@ static int setup(void **state)
     assert_int_equal(peer_setup((void **)&f->peer), 0);
     peer_meet(f->peer);
     f->peer->nodes[0].on_bulk = on_bulk;
+    f->peer->nodes[0].feature_level = FEATURE_LEVEL;
     f->state = state_new();
+    open_journal(f);
+    (void)snprintf(f->installed, sizeof f->installed, "%s/installed", f->state->directory);
     for (unsigned i = 0; i < N_ITEMS; i++) {
         put_item(f, i);
     }
@@ -192,6 +250,10 @@ static int teardown(void **state)
     if (f->sender != NULL) {
         close_sender(f);
     }
+    close_own(f);
+    journal_close(f->journal);
+    assert_int_equal(files_remove_directory(f->steps, NULL), STATUS_OK);
+    assert_int_equal(files_remove_directory(f->installed, NULL), STATUS_OK);
     image_spools_close(f->spools);
     mailbox_close(&f->home, NULL);
     assert_int_equal(files_remove_directory(f->received, NULL), STATUS_OK);
@@ -404,6 +466,197 @@ static void a_member_that_is_behind_too_gives_nothing(void **state)
     assert_received(f);
 }
 
+/* --- Catching up from the journal --- */
+
+static void hold(struct fixture *f)
+{
+    journal_hold(f->journal, true);
+    f->held_after = f->state->index;
+}
+
+static void put_items(struct fixture *f, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++) {
+        put_item(f, N_ITEMS - 10 + i);
+    }
+    state_flush(f->state);
+}
+
+static void on_applier_failure(void *data, const struct error *error)
+{
+    (void)data;
+    print_error("%s\n", error->text);
+    abort(); /* It is another thread. */
+}
+
+/* Receive the image, and start with it as a node does. */
+static void install(struct fixture *f)
+{
+    const struct store_options store = {.directory = f->installed};
+    struct applier_options applier = {.feature_level = FEATURE_LEVEL,
+                                      .on_failure = on_applier_failure};
+
+    want(f, f->state->index);
+    peer_run_until(f->peer, is_done);
+    close_receiver(f);
+    f->n_done = 0;
+    assert_int_equal(rename(f->received, f->installed), 0);
+    assert_int_equal(store_open(&store, &f->own, NULL), STATUS_OK);
+    applier.store = f->own;
+    assert_int_equal(applier_open(&applier, &f->applier, NULL), STATUS_OK);
+    open_receiver(f);
+}
+
+static bool has_caught_up(struct peer_fixture *peer)
+{
+    (void)peer;
+    return current->caught_up_index > 0;
+}
+
+static struct state_progress progress_of(const struct fixture *f)
+{
+    struct state_progress progress;
+
+    state_receiver_progress(f->receiver, &progress);
+    return progress;
+}
+
+static bool has_first_piece(struct peer_fixture *peer)
+{
+    (void)peer;
+    return progress_of(current).bytes > IMAGE_BLOCK_BYTES;
+}
+
+static bool lacks_steps(struct peer_fixture *peer)
+{
+    (void)peer;
+    return progress_of(current).missing_steps > 0;
+}
+
+static void an_image_that_the_journal_continues_stays_wanted(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t index = f->state->index;
+
+    hold(f);
+    want(f, index);
+    peer_run_until(f->peer, has_first_piece);
+    put_items(f, 2);
+    want(f, f->state->index);
+    peer_run_until(f->peer, is_done);
+
+    assert_int_equal(f->facts.state.applied_index, index);
+}
+
+static void an_image_from_before_the_hold_is_not_offered(void **state)
+{
+    struct fixture *f = *state;
+
+    want(f, f->state->index);
+    run_until_sent(f, 1);
+    close_receiver(f);
+    assert_int_equal(files_remove_directory(f->received, NULL), STATUS_OK);
+    put_items(f, 2);
+    hold(f);
+    open_receiver(f);
+    want(f, 1);
+    peer_run_until(f->peer, is_done);
+
+    assert_received(f);
+}
+
+static void steps_come_free_of_the_rate_and_are_flushed(void **state)
+{
+    struct fixture *f = *state;
+    struct store_unflushed unflushed;
+    struct machine_position position;
+    uint64_t hash[2];
+
+    hold(f);
+    install(f);
+    f->rate = 1;
+    close_sender(f);
+    open_sender(f);
+    put_items(f, 100); /* Three frames. */
+    want(f, f->state->index - 99);
+    peer_run_until(f->peer, lacks_steps);
+    assert_in_range(progress_of(f).missing_steps, 1, 100);
+    peer_run_until(f->peer, has_caught_up);
+
+    assert_int_equal(f->caught_up_index, f->state->index);
+    store_unflushed(f->own, &unflushed);
+    assert_true(unflushed.is_empty && !unflushed.is_flushing);
+    assert_int_equal(machine_position(f->own, &position, NULL), STATUS_OK);
+    state_hash(f->state, hash);
+    assert_memory_equal(position.hash, hash, sizeof hash);
+    assert_int_equal(position.stored, 0); /* None of it is in the node's own log. */
+    assert_int_equal(f->n_done, 0);
+}
+
+static void a_gap_in_the_journal_takes_another_image(void **state)
+{
+    struct fixture *f = *state;
+
+    install(f);
+    put_items(f, 1);
+    hold(f);
+    put_items(f, 1);
+    want(f, f->state->index);
+    peer_run_until(f->peer, is_done);
+
+    assert_received(f);
+    assert_int_equal(f->caught_up_index, 0);
+}
+
+static void a_step_with_another_hash_takes_another_image(void **state)
+{
+    struct fixture *f = *state;
+
+    hold(f);
+    install(f);
+    put_items(f, 3);
+    f->has_wrong_hashes = true;
+    put_items(f, 1);
+    f->has_wrong_hashes = false;
+    put_items(f, 100);
+    want(f, f->state->index - 101);
+    peer_run_until(f->peer, is_done);
+
+    assert_received(f);
+    assert_int_equal(f->caught_up_index, 0);
+}
+
+static void steps_that_are_cut_or_do_not_follow_are_refused(void **state)
+{
+    struct buffer steps = BUFFER_EMPTY;
+    uint64_t last = 0;
+
+    (void)state;
+    step_append(&steps, &(struct step){.first_index = 5, .index = 7});
+    assert_int_equal(catch_up_check(buffer_slice(&steps), 4, &last, NULL), STATUS_OK);
+    assert_int_equal(last, 7);
+    assert_int_equal(catch_up_check(buffer_slice(&steps), 3, &last, NULL), STATUS_CORRUPT);
+    assert_int_equal(catch_up_check(slice_of(steps.data, steps.size - 1), 4, &last, NULL),
+                     STATUS_CORRUPT);
+    step_append(&steps, &(struct step){.first_index = 9, .index = 9});
+    assert_int_equal(catch_up_check(buffer_slice(&steps), 4, &last, NULL), STATUS_CORRUPT);
+    buffer_close(&steps);
+}
+
+static void missing_steps_that_grow_are_noticed(void **state)
+{
+    struct step_trend trend = {0};
+
+    (void)state;
+    step_trend_note(&trend, 100, 5000);
+    step_trend_note(&trend, 101, 5000 + STEP_TREND_MS - 1);
+    assert_false(trend.is_growing);
+    step_trend_note(&trend, 101, 5000 + STEP_TREND_MS);
+    assert_true(trend.is_growing);
+    step_trend_note(&trend, 101, 5000 + 2 * STEP_TREND_MS);
+    assert_false(trend.is_growing);
+}
+
 /* --- Receivers out of order --- */
 
 struct rude {
@@ -547,6 +800,13 @@ int main(void)
         TEST(what_was_begun_of_an_older_image_is_replaced),
         TEST(another_member_is_asked_if_one_has_nothing),
         TEST(a_member_that_is_behind_too_gives_nothing),
+        TEST(an_image_that_the_journal_continues_stays_wanted),
+        TEST(an_image_from_before_the_hold_is_not_offered),
+        TEST(steps_come_free_of_the_rate_and_are_flushed),
+        TEST(a_gap_in_the_journal_takes_another_image),
+        TEST(a_step_with_another_hash_takes_another_image),
+        cmocka_unit_test(steps_that_are_cut_or_do_not_follow_are_refused),
+        cmocka_unit_test(missing_steps_that_grow_are_noticed),
         TEST(receivers_that_are_out_of_order_are_cut_off),
         TEST(who_has_only_the_last_key_gets_nothing_more),
     };

@@ -247,6 +247,23 @@ static void a_member_that_is_reached_without_encryption_is_named(void **state)
     assert_non_null(strstr(f->list[0].text, "n3 is reached without encryption"));
 }
 
+static void a_member_that_catches_up_too_slowly_is_named(void **state)
+{
+    struct fixture *f = *state;
+
+    f->status.members[2].needs_state = true;
+    f->status.members[2].receiving = (struct state_progress){.donor = 2, .missing_steps = 7000};
+    find(f);
+    assert_int_equal(f->n, 0);
+
+    f->status.members[2].receiving.is_falling_behind = true;
+    find(f);
+    assert_int_equal(f->n, 1);
+    assert_string_equal(warning_code(f->list[0].kind), "member-falls-behind");
+    assert_non_null(strstr(f->list[0].text, "n3 catches up more slowly than clients write, and "
+                                            "lacks 7000 steps"));
+}
+
 /* Nobody has to repeat what may be meant so. */
 static void an_api_that_is_open_to_other_machines_is_told_once(void **state)
 {
@@ -284,6 +301,7 @@ int main(void)
         TEST(states_that_differ_are_told_with_whose),
         TEST(a_member_with_a_wrong_address_is_told_with_it),
         TEST(a_member_that_is_reached_without_encryption_is_named),
+        TEST(a_member_that_catches_up_too_slowly_is_named),
         TEST(an_api_that_is_open_to_other_machines_is_told_once),
         TEST(every_kind_has_a_word_for_programs),
         TEST(what_lasts_is_logged_once_a_minute),
