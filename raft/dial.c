@@ -15,6 +15,7 @@
 #include "raft/dial.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "daemon/base/address.h"
 #include "daemon/base/check.h"
@@ -34,6 +35,7 @@ struct dial {
     dial_recall_cb recall; /* May be NULL. */
     void *recall_data;
     uint64_t expected_id;
+    const struct sockaddr_storage *listener; /* Not tried; may be NULL. */
     const struct peer_keys *keys;
     char invitation[TLS_IDENTITY_BYTES + 1];
     enum dial_way way;
@@ -175,8 +177,68 @@ static const struct channel_events events = {
 
 /* --- Connecting --- */
 
+static bool has_same_host(const struct sockaddr_storage *a, const struct sockaddr_storage *b)
+{
+    struct in6_addr first = address_as_ipv6((const struct sockaddr *)a);
+    struct in6_addr second = address_as_ipv6((const struct sockaddr *)b);
+
+    return memcmp(&first, &second, sizeof first) == 0;
+}
+
+/* The system chooses an address of this machine as the source of packets to that same address.
+ * Connecting a datagram socket sends nothing. */
+static bool is_of_this_machine(const struct sockaddr_storage *address)
+{
+    struct sockaddr_storage source = {.ss_family = AF_UNSPEC};
+    socklen_t size = sizeof source;
+    bool is_local;
+    int fd;
+
+    if (address_is_loopback((const struct sockaddr *)address)) {
+        return true;
+    }
+    fd = socket(address->ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) {
+        return false; /* Then the handshake tells. */
+    }
+    is_local = connect(fd, (const struct sockaddr *)address, sizeof *address) == 0 &&
+               getsockname(fd, (struct sockaddr *)&source, &size) == 0 &&
+               has_same_host(&source, address);
+    (void)close(fd); /* Nothing was written. */
+    return is_local;
+}
+
+static bool is_own(const struct dial *dial, const struct sockaddr_storage *socket)
+{
+    const struct sockaddr_storage *listener = dial->listener;
+    struct sockaddr_storage any = {.ss_family = AF_UNSPEC};
+
+    if (listener == NULL || address_port((const struct sockaddr *)listener) !=
+                                address_port((const struct sockaddr *)socket)) {
+        return false;
+    }
+    any.ss_family = listener->ss_family;
+    if (!has_same_host(listener, &any)) {
+        return has_same_host(listener, socket);
+    }
+    return (listener->ss_family == AF_INET6 || socket->ss_family == AF_INET) &&
+           is_of_this_machine(socket);
+}
+
+static void note_own_address(struct dial *dial)
+{
+    if (dial->n == 0) {
+        (void)error_set(&dial->error, STATUS_EXISTS,
+                        "this node has that address now"); /* Told by fail(). */
+    }
+}
+
 static void add(struct dial *dial, const struct sockaddr_storage *socket)
 {
+    if (is_own(dial, socket)) {
+        note_own_address(dial);
+        return;
+    }
     for (unsigned i = 0; i < dial->n; i++) {
         if (address_is_same(&dial->sockets[i], socket)) {
             return;
@@ -306,7 +368,7 @@ static void on_looked_up(void *data, const struct sockaddr_storage *sockets, uns
     }
 }
 
-static enum status start(struct dial *dial, struct error *error)
+static enum status start(struct dial *dial, const struct frame_hello *hello, struct error *error)
 {
     struct address address;
     struct sockaddr_storage literal;
@@ -317,7 +379,9 @@ static enum status start(struct dial *dial, struct error *error)
         return status;
     }
     recall(dial);
-    if (address_is_literal(&address, &literal)) {
+    if (hello->expected_id != 0 && slice_equals_string(hello->peer_address, dial->address)) {
+        note_own_address(dial); /* It may lead here through a NAT. */
+    } else if (address_is_literal(&address, &literal)) {
         add(dial, &literal);
     } else {
         status = lookup_start(dial->loop, &address, dial, on_looked_up, &dial->lookup, error);
@@ -349,12 +413,13 @@ enum status dial_start(uv_loop_t *loop, const struct dial_options *options, stru
     started->recall = options->recall;
     started->recall_data = options->recall_data;
     started->expected_id = options->hello->expected_id;
+    started->listener = started->expected_id != 0 ? options->listener : NULL;
     (void)error_set(&started->error, STATUS_NOT_FOUND,
                     "found no address"); /* Until one is tried. */
     frame_encode(&frame, &started->hello);
     size = size > LIMIT_ADDRESS_BYTES ? LIMIT_ADDRESS_BYTES : size;
     memcpy(started->address, options->address, size);
-    status = start(started, error);
+    status = start(started, options->hello, error);
     if (status != STATUS_OK) {
         end(started);
         return status;

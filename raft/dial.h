@@ -2,7 +2,8 @@
  *
  * Where the node was reached before is tried at once, while its name is looked up, and then each IP
  * address of the name in turn; at each, one key after the other, and then, if that is allowed, a
- * plain connection. The loop's thread alone. */
+ * plain connection. A node never dials itself in search of a member: a removed member may have had
+ * its address. The loop's thread alone. */
 #ifndef HOLDFAST_RAFT_DIAL_H
 #define HOLDFAST_RAFT_DIAL_H
 
@@ -22,7 +23,7 @@ enum dial_way {
 /* Exactly once, from the loop. On success @channel is the callee's, who sets its owner at once, and
  * @welcome borrows from it during the call; else both are NULL and @error says why:
  * STATUS_NOT_FOUND, STATUS_IO, STATUS_TIMEOUT; STATUS_PERMISSION: there is no common key, and no
- * plain connection is allowed; or the status with which the other side refused. */
+ * plain connection is allowed; STATUS_EXISTS: the address is this node's own; or the status with which the other side refused. */
 typedef void (*dial_cb)(void *data, struct channel *channel, const struct frame_hello *welcome,
                         const struct error *error);
 
@@ -36,6 +37,7 @@ struct dial_options {
     const struct frame_hello *hello; /* Copied. */
     const struct peer_keys *keys;    /* Borrowed; see there what NULL means. */
     const char *invitation;          /* As for peer_keys_connect(); copied. NULL: "". */
+    const struct sockaddr_storage *listener; /* Where this node listens; borrowed. May be NULL. */
     enum dial_way way;
     void *data;
     dial_cb cb;

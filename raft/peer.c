@@ -194,6 +194,12 @@ static void on_dialled(void *data, struct channel *channel, const struct frame_h
     if (channel == NULL && error->status == STATUS_ABSENT && peers->options.on_absent != NULL) {
         peers->options.on_absent(peers->options.data, member->id);
     }
+    if (channel == NULL && error->status == STATUS_EXISTS) {
+        /* Usual while a new node executes the old entries that name its predecessor. */
+        log_debug("peer", "did not connect peer=%s: %s", MEMBER_NAME(member->id), error->text);
+        retry_later(member, RETRY_REFUSED_MS);
+        return;
+    }
     is_refused = channel != NULL || error->status == STATUS_CLOSED ||
                  error->status == STATUS_MISMATCH || error->status == STATUS_PERMISSION ||
                  error->status == STATUS_NOT_FOUND || error->status == STATUS_UNSUPPORTED;
@@ -439,6 +445,8 @@ enum status peers_open(uv_loop_t *loop, const struct peers_options *options, str
         peers_close(opened, NULL);
         goto err;
     }
+    opened->listened = socket;
+    address_set_port(&opened->listened, (uint16_t)peers_port(opened));
     CHECK(uv_timer_start(&opened->timer, on_tick, 0, TICK_MS) == 0);
     CHECK(uv_check_start(&opened->turn, on_turn) == 0);
     *peers = opened;
@@ -553,6 +561,7 @@ enum status peers_dial(struct peers *peers, const struct peers_call *call, struc
         .hello = &hello,
         .keys = peers->options.keys,
         .invitation = call->invitation,
+        .listener = &peers->listened,
         .way = call->way,
         .data = call->data,
         .cb = call->cb,

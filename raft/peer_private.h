@@ -30,6 +30,7 @@ struct peers {
     uv_loop_t *loop;
     struct acceptor listener;
     bool has_listener;
+    struct sockaddr_storage listened; /* Its address. */
     uv_timer_t timer;
     uv_check_t turn;
     unsigned handles;    /* Listener, timer and check, if not yet closed. */

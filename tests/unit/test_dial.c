@@ -123,6 +123,37 @@ static void dialling_tells_why_it_failed(void **state)
     assert_int_equal(begin(f, "nowhere", PURPOSE_CONTROL, &started), STATUS_INVALID);
 }
 
+/* Without the guard, the node would answer itself with STATUS_MISMATCH. */
+static void a_member_is_not_dialled_at_the_own_address(void **state)
+{
+    struct peer_fixture *f = *state;
+    struct peer_node *own = &f->nodes[1];
+    char address[48];
+
+    assert_int_equal(dial(f, own->address, PURPOSE_CONTROL), STATUS_EXISTS);
+    (void)snprintf(address, sizeof address, "[::ffff:127.0.0.1]:%u", peers_port(own->peers));
+    assert_int_equal(dial(f, address, PURPOSE_RAFT), STATUS_EXISTS);
+    (void)snprintf(address, sizeof address, "127.0.0.2:%u", peers_port(own->peers));
+    assert_int_equal(dial(f, address, PURPOSE_CONTROL), STATUS_ABSENT); /* It listens elsewhere. */
+    (void)snprintf(own->address, sizeof own->address, "advertised.invalid:7081");
+    assert_int_equal(dial(f, own->address, PURPOSE_CONTROL), STATUS_EXISTS);
+}
+
+static void a_node_that_listens_on_all_addresses_dials_none_of_them(void **state)
+{
+    static const struct peer_keys insecure = {.allows_insecure = true};
+    struct peer_fixture *f = *state;
+    char address[32];
+
+    peer_close_node(&f->nodes[1]);
+    f->nodes[1].keys = &insecure;
+    peer_open_node(&f->nodes[1], "0.0.0.0:0");
+    (void)snprintf(address, sizeof address, "127.0.0.2:%u", peers_port(f->nodes[1].peers));
+
+    assert_int_equal(dial(f, address, PURPOSE_CONTROL), STATUS_EXISTS);
+    assert_int_equal(dial(f, f->nodes[0].address, PURPOSE_CONTROL), STATUS_BUSY);
+}
+
 static void a_canceled_dial_says_nothing(void **state)
 {
     static const char *const addresses[] = {"127.0.0.1:1", "localhost:1"};
@@ -148,6 +179,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_node_that_forms_is_answered_on_its_own_connection),
         TEST(dialling_tells_why_it_failed),
+        TEST(a_member_is_not_dialled_at_the_own_address),
+        TEST(a_node_that_listens_on_all_addresses_dials_none_of_them),
         TEST(a_canceled_dial_says_nothing),
     };
 

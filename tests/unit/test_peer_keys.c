@@ -242,11 +242,14 @@ static void a_connection_that_leads_back_to_its_sender_is_refused(void **state)
 {
     struct peer_fixture *f = *state;
     struct authority *authority = authority_new();
+    struct peer_node alias; /* As behind a NAT: the node does not know that address as its own. */
 
     restart_with(f, 1, authority, false);
     peer_meet(f);
-    assert_int_equal(dial(f, &f->nodes[1], PURPOSE_CONTROL, NULL), STATUS_MISMATCH);
-    assert_int_equal(dial(f, &f->nodes[1], PURPOSE_BULK, NULL), STATUS_MISMATCH);
+    (void)snprintf(alias.address, sizeof alias.address, "0.0.0.0:%u",
+                   peers_port(f->nodes[1].peers));
+    assert_int_equal(dial(f, &alias, PURPOSE_CONTROL, NULL), STATUS_MISMATCH);
+    assert_int_equal(dial(f, &alias, PURPOSE_BULK, NULL), STATUS_MISMATCH);
     authority_release(authority);
 }
 
