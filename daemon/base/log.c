@@ -274,19 +274,11 @@ void log_write(enum log_level level, const char *subject, const char *format, ..
     }
 }
 
-void log_write_without_lock(enum log_level level, const char *subject, const char *format, ...)
+void log_write_without_lock(enum log_level level, const char *subject, const char *message)
 {
-    char message[MAX_LINE];
     char line[MAX_LINE];
-    va_list args;
 
-    if (!log_enabled(level)) {
-        return;
-    }
-    va_start(args, format);
-    (void)vsnprintf(message, sizeof message, format, args); /* Cut is fine. */
-    va_end(args);
-    if (!write_now(line, format_line(line, level, subject, message))) {
+    if (log_enabled(level) && !write_now(line, format_line(line, level, subject, message))) {
         atomic_fetch_add(&dropped, 1);
     }
 }

@@ -32,8 +32,7 @@ void log_write(enum log_level level, const char *subject, const char *format, ..
     __attribute__((format(printf, 3, 4)));
 
 /* The same when another thread may be stuck with any lock. It may wait for a full pipe. */
-void log_write_without_lock(enum log_level level, const char *subject, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+void log_write_without_lock(enum log_level level, const char *subject, const char *message);
 
 /* A whole line as it is, from a signal handler. */
 void log_write_in_handler(const char *line);

@@ -8,6 +8,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -26,7 +27,7 @@
 #define MOST_SAMPLE_NS SECOND_NS
 #define LOG_WAIT_S     2u /* For the watchdog to log, before the stuck thread exits by itself. */
 #define STACK_BYTES    (256u << 10)
-#define TRACE_BYTES    3000u
+#define MESSAGE_BYTES  3500u
 
 struct watched {
     atomic_uint progress; /* Only the thread itself writes it. */
@@ -114,15 +115,16 @@ static void exit_later(void)
 static void report(const struct watched *watched)
 {
     bool exits = watched->action == WATCHDOG_EXIT;
-    char trace[TRACE_BYTES];
+    char message[MESSAGE_BYTES];
+    int size = snprintf(message, sizeof message,
+                        "the %s thread is stuck: it has used %u s of processor time without "
+                        "returning to its loop; %s; backtrace: ",
+                        watched->name, WATCHDOG_LIMIT_S,
+                        exits ? "the node exits" : "the node is not ready until it continues");
 
-    backtrace_of(watched->thread, exits ? exit_later : NULL, trace, sizeof trace);
-    log_write_without_lock(LOG_ERROR, "watchdog",
-                           "the %s thread is stuck: it has used %u s of processor time without "
-                           "returning to its loop; %s; backtrace: %s",
-                           watched->name, WATCHDOG_LIMIT_S,
-                           exits ? "the node exits" : "the node is not ready until it continues",
-                           trace);
+    backtrace_of(watched->thread, exits ? exit_later : NULL, message + size,
+                 sizeof message - (size_t)size);
+    log_write_without_lock(LOG_ERROR, "watchdog", message);
     if (exits) {
         _exit(stuck_exit_status);
     }
@@ -146,7 +148,7 @@ static void sample(struct watched *watched)
         report(watched);
     } else if (was_stuck && !is_stuck(watched)) {
         atomic_fetch_sub(&n_stuck, 1);
-        log_write_without_lock(LOG_INFO, "watchdog", "the %s thread continues", watched->name);
+        log_write_without_lock(LOG_INFO, "watchdog", "the stuck thread continues");
     }
 }
 
