@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/served_cluster.h"
+#include "tests/lib/expect.h"
 #include "tests/lib/stream_client.h"
 
 #define NS     "/v1/namespaces/default"
@@ -14,20 +14,23 @@
 #define REST   " HTTP/1.1\r\nHost: 127.0.0.1\r\n" ACCEPT "\r\n"
 
 static struct cluster cluster;
-static struct http_client clients[CLUSTER_NODES];
+static struct http_client client;
 static struct answer answer;
-static unsigned survivor;
 static unsigned n_passed;
 static struct stream_client streams[2];
 
 /* The leader is left alone, with a stream and a feed open. */
 static int setup(void **state)
 {
+    unsigned survivor;
+
     (void)state;
-    served_cluster_start(&cluster, clients);
+    assert_true(cluster_open(&cluster) && cluster_start(&cluster));
     survivor = cluster_find_leader(&cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
     assert_int_not_equal(survivor, CLUSTER_NOBODY);
-    expect(&answer, &clients[survivor], 201, "POST", NS "/sessions/s/events", NULL,
+    client = cluster_client(&cluster.nodes[survivor]);
+    client.timeout_ms = CLUSTER_READY_MS;
+    expect(&answer, &client, 201, "POST", NS "/sessions/s/events", NULL,
            "{\"create\":{},\"events\":[{\"type\":\"t\",\"data\":1}]}");
     stream_open(&streams[0], cluster.nodes[survivor].api_port, "GET " NS "/sessions/s/events" REST);
     stream_open(&streams[1], cluster.nodes[survivor].api_port, "GET " NS "/changes" REST);
@@ -43,15 +46,17 @@ static int teardown(void **state)
     (void)state;
     stream_close(&streams[0]);
     stream_close(&streams[1]);
-    served_cluster_end(&cluster, clients, &answer, n_passed == 2);
+    http_client_close(&client);
+    answer_close(&answer);
+    cluster_close(&cluster, n_passed == 2);
     return 0;
 }
 
 static void a_read_is_refused_on_a_connection_that_asked_for_a_stream(void **state)
 {
     (void)state;
-    expect(&answer, &clients[survivor], 200, "GET", NS "/sessions/s/events", ACCEPT, NULL);
-    expect(&answer, &clients[survivor], 503, "GET", NS "/sessions/s", NULL, NULL);
+    expect(&answer, &client, 200, "GET", NS "/sessions/s/events", ACCEPT, NULL);
+    expect(&answer, &client, 503, "GET", NS "/sessions/s", NULL, NULL);
     expect_problem(&answer, "no-leader");
     n_passed++;
 }
