@@ -27,6 +27,8 @@
 #define BURST_NS  2000000
 #define SPEED     10
 #define HOUR_S    3600
+/* A sanitizer calls malloc() before it is ready for instrumented code. */
+#define UNSANITIZED __attribute__((no_sanitize("address", "undefined")))
 
 static atomic_bool holds_locks;
 static atomic_bool holds_log;
@@ -49,7 +51,7 @@ static bool is_asked(const char *suffix, const char *name)
     return access(path, F_OK) == 0;
 }
 
-static void block_while(const atomic_bool *is_held)
+UNSANITIZED static void block_while(const atomic_bool *is_held)
 {
     while (atomic_load(is_held)) {
         (void)usleep(1000);
@@ -129,7 +131,7 @@ ssize_t write(int fd, const void *data, size_t size)
     return syscall(SYS_write, fd, data, size);
 }
 
-void *malloc(size_t size)
+UNSANITIZED void *malloc(size_t size)
 {
     static void *(*real)(size_t); /* Found before there is a second thread. */
 
