@@ -21,7 +21,7 @@ noinst_LIBRARIES = libapi.a libbase.a libraftroom.a libstorage.a libtools.a
 EXTRA_PROGRAMS =
 EXTRA_DIST = .clang-format .clang-tidy LICENSE README.md api/README.md daemon/README.md deploy docs \
 	raft/README.md ruff.toml storage/README.md storage/archive/README.md storage/tasks/README.md tools/README.md \
-	tools/bench-compare tools/bench-feeds.sh tools/bench-load.sh tools/bench-patches.sh tools/bench-recovery \
+	tools/bench-compare tools/bench-feeds.sh tools/bench-load.sh tools/bench-patches.sh tools/bench-recovery tools/bench-replace.sh \
 	tools/check-execution tools/check-includes tools/configure-in tools/dev tools/free-ports.sh tools/lint tools/run-nodes tools/run-tests
 CLEANFILES =
 
