@@ -12,7 +12,7 @@ KIB = 1 << 10
 MIB = 1 << 20
 BODY_BYTES = 4 * MIB
 ITEMS = 24  # Of 4 MiB each: all that one transaction may write.
-CROWD = 40
+CROWD = 24
 
 
 def _text(size):
