@@ -266,6 +266,7 @@ libraftroom_a_SOURCES = \
 	raft/inbox.c raft/inbox.h \
 	raft/initial_cluster.c raft/initial_cluster.h \
 	raft/joining.c raft/joining.h \
+	raft/journal_need.c raft/journal_need.h \
 	raft/known_places.c raft/known_places.h \
 	raft/lease_table.c raft/lease_table.h \
 	raft/due_schedules.c raft/due_schedules.h \
@@ -716,6 +717,7 @@ unit_tests = \
 	tests/unit/test_joining \
 	tests/unit/test_journal \
 	tests/unit/test_journal_hold \
+	tests/unit/test_journal_need \
 	tests/unit/test_joins \
 	tests/unit/test_jsontext \
 	tests/unit/test_jwt \

@@ -10,6 +10,7 @@
 #include "raft/cluster_time.h"
 #include "raft/comparison.h"
 #include "raft/drafts.h"
+#include "raft/journal_need.h"
 #include "raft/level_age.h"
 #include "raft/proposer.h"
 #include "raft/read_index.h"
@@ -60,8 +61,8 @@ struct agreement_peer {
     uint64_t heard_ms;
     struct frame_status status;
     struct clock_low clock;
+    struct journal_need journal_need;
     uint64_t needed_state_ms; /* When it last said that it needs state; 0: never. */
-    bool needs_journal;       /* It has not been without that need for long yet. */
     bool state_differs;       /* The log says so. */
 
     /* Of the leader of match_term: where its log is known to agree, and since when. */

@@ -18,8 +18,6 @@
 #define STUCK_MATCH_MS     5000u  /* A follower answers, and its log does not move. */
 #define STUCK_PERIOD_MS    60000u /* Between two times that this costs the leadership. */
 #define STATELESS_WAIT_MS  5000u  /* A node without state waits for a leader. */
-/* Longer than the log: a member that loses the log when its hold ends can use the journal again. */
-#define HOLD_JOURNAL_MS (LIMIT_HOLD_MS + 10000u)
 
 struct agreement_peer *agreement_peer(struct agreement *agreement, uint64_t id)
 {
@@ -151,10 +149,8 @@ void agreement_on_status(struct agreement *agreement, struct agreement_peer *pee
     clock_low_hear(&peer->clock, status->wall_ms, agreement->now_ms);
     if (status->needs_state) {
         peer->needed_state_ms = agreement->now_ms;
-        peer->needs_journal = true;
-    } else if (agreement->now_ms - peer->needed_state_ms >= HOLD_JOURNAL_MS) {
-        peer->needs_journal = false;
     }
+    journal_need_hear(&peer->journal_need, status->needs_state, agreement->now_ms);
     if (is_leader) {
         agreement->storage_full = status->storage_full;
     }
@@ -563,13 +559,10 @@ bool agreement_is_state_urgent(const struct agreement *agreement)
     return agreement->view.is_log_long;
 }
 
-/* A member that fell silent may be restarting: it can continue as long as its image is kept. */
 bool agreement_holds_journal(const struct agreement *agreement)
 {
     for (unsigned i = 0; i < agreement->n_peers; i++) {
-        const struct agreement_peer *peer = &agreement->peers[i];
-
-        if (peer->needs_journal && agreement_is_fresh(agreement, peer, LIMIT_SPOOL_KEEP_MS)) {
+        if (journal_need_exists(&agreement->peers[i].journal_need, agreement->now_ms)) {
             return true;
         }
     }
