@@ -45,6 +45,9 @@ uint64_t donor_link_donor(const struct donor_link *link);
 void donor_link_send(struct donor_link *link, const struct frame *frame);
 /* Send what is queued. From now on, the donor has failed if it sends nothing for @silence_ms. */
 void donor_link_await(struct donor_link *link, uint64_t silence_ms);
+/* The same for an answer that may take up to @limit_ms: the silence counts only while the donor is
+ * not among those of donor_link_set_donors(). */
+void donor_link_await_work(struct donor_link *link, uint64_t silence_ms, uint64_t limit_ms);
 
 /* Close the connection, and connect to the next donor after @delay_ms. */
 void donor_link_retry(struct donor_link *link, uint64_t delay_ms);

@@ -28,9 +28,8 @@
 
 #define RETRY_MS      500u
 #define DISK_RETRY_MS 5000u
-#define SILENCE_MS    30000u  /* While pieces are awaited. */
-#define OFFER_MS      900000u /* A large image is made in minutes. */
-#define NO_DONOR_MS   5000u   /* Then the log says that there is none. */
+#define SILENCE_MS    30000u
+#define NO_DONOR_MS   5000u /* Then the log says that there is none. */
 
 /* How long the donors are asked in vain before what this node has is given up. The one that has the
  * rest may be away for a moment. */
@@ -304,7 +303,7 @@ static void ask_for_image(struct state_receiver *receiver, bool can_resume)
     receiver->resumed_index = frame.state_ask.index;
     receiver->began_ms = now_ms(receiver);
     donor_link_send(receiver->link, &frame);
-    donor_link_await(receiver->link, OFFER_MS);
+    donor_link_await_work(receiver->link, SILENCE_MS, LIMIT_SPOOL_AGE_MS);
 }
 
 /* --- Steps --- */

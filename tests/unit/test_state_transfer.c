@@ -657,6 +657,69 @@ static void missing_steps_that_grow_are_noticed(void **state)
     assert_false(trend.is_growing);
 }
 
+/* --- A donor that needs long for its image --- */
+
+#define SHORT_SILENCE_MS 900 /* The link checks it once a second. */
+
+static struct slow {
+    struct donor_link *link;
+    bool has_failed;
+} slow;
+
+static void on_slow_connected(void *data, const struct frame_hello *welcome)
+{
+    (void)welcome;
+    donor_link_await_work(slow.link, SHORT_SILENCE_MS, *(const uint64_t *)data);
+}
+
+static void on_slow_failed(void *data)
+{
+    (void)data;
+    slow.has_failed = true;
+    donor_link_stop(slow.link);
+}
+
+static void on_slow_closed(void *data)
+{
+    (void)data;
+    slow.link = NULL;
+}
+
+/* Does the link give up a donor that says nothing, while @listed is named as a donor? */
+static bool gives_up(struct fixture *f, uint64_t listed, uint64_t limit_ms, unsigned turns)
+{
+    const struct donor_link_options options = {.loop = &f->peer->loop,
+                                               .hello = &f->hello,
+                                               .data = &limit_ms,
+                                               .on_connected = on_slow_connected,
+                                               .on_failed = on_slow_failed};
+    struct state_donor named = donor(f, 1);
+
+    slow = (struct slow){.link = donor_link_open(&options)};
+    donor_link_set_donors(slow.link, &named, 1);
+    peer_run_until(f->peer, has_guest);
+    named = donor(f, listed);
+    for (unsigned i = 0; i < turns && !slow.has_failed; i++) {
+        uv_sleep(10);
+        uv_update_time(&f->peer->loop);
+        donor_link_set_donors(slow.link, &named, 1);
+        (void)uv_run(&f->peer->loop, UV_RUN_NOWAIT);
+    }
+    donor_link_close(slow.link, on_slow_closed, NULL);
+    while (slow.link != NULL) {
+        (void)uv_run(&f->peer->loop, UV_RUN_ONCE);
+    }
+    peer_run_until(f->peer, was_refused);
+    return slow.has_failed;
+}
+
+static void a_donor_that_writes_its_image_is_awaited_while_it_is_heard(void **state)
+{
+    assert_false(gives_up(*state, 1, UINT32_MAX, 250));
+    assert_true(gives_up(*state, 9, UINT32_MAX, 3000));
+    assert_true(gives_up(*state, 1, 1, 3000));
+}
+
 /* --- Receivers out of order --- */
 
 struct rude {
@@ -807,6 +870,7 @@ int main(void)
         TEST(a_step_with_another_hash_takes_another_image),
         cmocka_unit_test(steps_that_are_cut_or_do_not_follow_are_refused),
         cmocka_unit_test(missing_steps_that_grow_are_noticed),
+        TEST(a_donor_that_writes_its_image_is_awaited_while_it_is_heard),
         TEST(receivers_that_are_out_of_order_are_cut_off),
         TEST(who_has_only_the_last_key_gets_nothing_more),
     };
