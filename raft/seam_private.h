@@ -97,6 +97,7 @@ struct seam {
     bool needs_state;
     uint64_t needed_index;
     struct pace replay; /* Of entries that the state has executed before this node began. */
+    uint64_t n_replayed; /* Of those entries, so far. */
     bool holds_log;
 };
 

@@ -5,6 +5,9 @@
 #include "daemon/base/mutation.h"
 #include "raft/messages.h"
 
+/* Old entries that a node takes at least, for each that is committed after its state. */
+#define REPLAY_SPEEDUP 4u
+
 static void release_entries(struct raft_append_entries *append)
 {
     if (append->n_entries > 0) {
@@ -28,13 +31,19 @@ static bool is_full(const struct seam *seam)
 }
 
 /* A node that began with a state from elsewhere is sent the log that led to it as well. It needs
- * that only to give it to others one day: it is not to keep the disks busy with it. */
+ * that only to give it to others one day: it is not to keep the disks busy with it. But it has to
+ * be faster than the leader, or the log is cut before it has caught up. */
 static bool is_hasty(struct seam *seam, const struct raft_append_entries *append)
 {
+    uint64_t state_index = seam->options.state_applied_index;
+    uint64_t lead = append->leader_commit > state_index ? append->leader_commit - state_index : 0;
     size_t bytes = 0;
 
-    if (append->n_entries == 0 ||
-        append->prev_log_index + append->n_entries > seam->options.state_applied_index) {
+    if (append->n_entries == 0 || append->prev_log_index + append->n_entries > state_index) {
+        return false;
+    }
+    if (seam->n_replayed < REPLAY_SPEEDUP * lead) {
+        seam->n_replayed += append->n_entries;
         return false;
     }
     if (!pace_allows(&seam->replay, seam->io->time(seam->io))) {
@@ -44,6 +53,7 @@ static bool is_hasty(struct seam *seam, const struct raft_append_entries *append
         bytes += append->entries[i].buf.len;
     }
     pace_spend(&seam->replay, bytes);
+    seam->n_replayed += append->n_entries;
     return false;
 }
 

@@ -129,7 +129,7 @@ static void bootstrap(struct seam *seam, const int roles[3])
     assert_int_equal(seam_bootstrap(seam, &configuration, NULL), STATUS_OK);
 }
 
-static int set_up_as(void **state, const int roles[3])
+static int set_up_at(void **state, const int roles[3], uint64_t state_index)
 {
     static struct fixture f;
     struct seam_options options = {.io = &f.io.io,
@@ -137,6 +137,7 @@ static int set_up_as(void **state, const int roles[3])
                                    .cluster_id = "00000000-0000-4000-8000-000000000001",
                                    .election_timeout_ms = ELECTION_MS,
                                    .heartbeat_ms = HEARTBEAT_MS,
+                                   .state_applied_index = state_index,
                                    .on_commit = on_commit,
                                    .on_skip = on_skip,
                                    .on_need_durable = on_need_durable,
@@ -154,6 +155,21 @@ static int set_up_as(void **state, const int roles[3])
     assert_int_equal(seam_start(f.seam, NULL), STATUS_OK);
     *state = &f;
     return 0;
+}
+
+static int set_up_as(void **state, const int roles[3])
+{
+    return set_up_at(state, roles, 0);
+}
+
+#define RECEIVED_INDEX 1000u
+
+/* A standby with a state that it has received. */
+static int set_up_received(void **state)
+{
+    const int roles[] = {NODE_ROLE_STANDBY, NODE_ROLE_VOTER, NODE_ROLE_VOTER};
+
+    return set_up_at(state, roles, RECEIVED_INDEX);
 }
 
 /* A voter of three. */
@@ -505,6 +521,39 @@ static void entries_that_were_cut_off_are_not_taken_again(void **state)
     assert_int_equal(view_of(f).last_index, 10);
 }
 
+/* Offers entries of 1 MiB, while no time passes, until one is not taken. Gives how many were. */
+static uint64_t offer_large_entries(struct fixture *f, uint64_t leader_commit)
+{
+    uint64_t first = view_of(f).last_index;
+    uint64_t last;
+
+    do {
+        struct raft_entry *entry = raft_calloc(1, sizeof *entry);
+        struct raft_message message = {.type = RAFT_APPEND_ENTRIES};
+
+        last = view_of(f).last_index;
+        *entry = (struct raft_entry){.term = 1, .type = RAFT_COMMAND, .buf.len = 1u << 20};
+        entry->batch = entry->buf.base = raft_calloc(1, entry->buf.len);
+        message.append_entries = (struct raft_append_entries){.term = 1,
+                                                              .prev_log_index = last,
+                                                              .prev_log_term = 1,
+                                                              .leader_commit = leader_commit,
+                                                              .entries = entry,
+                                                              .n_entries = 1};
+        receive(f, message);
+    } while (view_of(f).last_index > last);
+    return last - first;
+}
+
+static void the_log_before_a_received_state_comes_slowly_but_faster_than_new_entries(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t n_paced = offer_large_entries(f, RECEIVED_INDEX);
+
+    assert_in_range(n_paced, 0, 4);
+    assert_int_equal(n_paced + offer_large_entries(f, RECEIVED_INDEX + 5), 4 * 5);
+}
+
 /* libraft releases what entries share when the first of them goes, be the other under way still. */
 static void entries_that_are_loaded_share_no_memory(void **state)
 {
@@ -697,6 +746,9 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_refusal_that_comes_late_takes_nobody_back, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(
+            the_log_before_a_received_state_comes_slowly_but_faster_than_new_entries,
+            set_up_received, tear_down),
         cmocka_unit_test_setup_teardown(entries_that_are_loaded_share_no_memory, set_up, tear_down),
         cmocka_unit_test_setup_teardown(entries_leave_the_log_within_a_day, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_without_a_vote_does_not_wait_for_a_leader_that_is_gone,
