@@ -674,6 +674,9 @@ bool journal_files_trim(struct journal_files *files)
             log_warn("journal", "%s", error.text);
         }
     }
+    if (n_closed(files) > 0 && is_held(files, files->list) && is_short_of_disk(files)) {
+        end_hold_for_space(files);
+    }
     for (unsigned n = 0; n < TRIMMED_FILES && may_drop_first(files); n++) {
         drop_first(files);
     }

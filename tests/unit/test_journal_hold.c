@@ -189,6 +189,19 @@ static void a_low_disk_ends_the_hold_of_what_is_there(void **state)
     assert_true(has_step(f, 21));
 }
 
+static void a_low_disk_ends_the_hold_while_nothing_is_written(void **state)
+{
+    struct fixture *f = *state;
+
+    start(f);
+    journal_hold(f->journal, true);
+    execute(f, 20);
+    atomic_store(&is_disk_low, true);
+    journal_release(f->journal, f->index);
+
+    assert_false(has_step(f, 19));
+}
+
 static void a_journal_that_starts_releases_nothing_at_first(void **state)
 {
     struct fixture *f = *state;
@@ -249,6 +262,7 @@ int main(void)
         TEST(a_step_is_held_for_14_hours),
         TEST(a_step_is_held_for_14_hours_without_an_archive),
         TEST(a_low_disk_ends_the_hold_of_what_is_there),
+        TEST(a_low_disk_ends_the_hold_while_nothing_is_written),
         TEST(a_journal_that_starts_releases_nothing_at_first),
         TEST(without_an_archive_steps_are_written_only_during_a_hold),
         TEST(without_an_archive_a_hold_continues_after_a_restart),
