@@ -98,8 +98,8 @@ static int correct(const struct store *store, int rv)
 enum status store_fail(struct store *store, int rv, const char *what, struct error *error)
 {
     struct shortage shortage = {"the state is larger than the addresses that this process may use; "
-                                "raise the limit of virtual memory (\"ulimit -v\"), and start the "
-                                "node again"};
+                                "start the node again, and if that is not enough, raise the limit "
+                                "of virtual memory (\"ulimit -v\")"};
 
     if (rv == ENOMEM) {
         shortage = shortage_of_memory();
