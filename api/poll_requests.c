@@ -59,6 +59,22 @@ void poll_go(struct request *request)
     }
 }
 
+bool poll_is_outdated(struct request *request, struct view *view, uint64_t namespace_id)
+{
+    struct poll_operation given = {0};
+    struct poll_view found;
+    struct input input;
+    uint64_t wait_ms;
+    bool is_outdated;
+
+    input_init(&input, request);
+    is_outdated = read_poll(&input, &given, &wait_ms) != STATUS_OK ||
+                  look_poll(view, namespace_id, &given, &found) != STATUS_OK ||
+                  (found.outlook != POLL_WAITS && !found.can_take);
+    input_close(&input);
+    return is_outdated;
+}
+
 /* --- Answers --- */
 
 void poll_answer_nothing(struct request *request)

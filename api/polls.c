@@ -20,7 +20,7 @@
 #include "storage/change.h"
 #include "storage/tasks/look.h"
 
-/* Beyond it, all agents are looked at instead of the changes. */
+/* Beyond it, all agents and polls are looked at instead of the changes. */
 #define MOST_CHANGES 2000u
 /* After which a thread looks whether those tasks are still there that it left to other nodes, ...
  */
@@ -334,16 +334,36 @@ static void note_change(void *data, const struct change *change)
     }
 }
 
+/* Without the changes, each poll is compared with the state. This may free @agent. */
+static void tell_outdated(struct polls *polls, struct view *view, struct polled_agent *agent)
+{
+    struct link *link = queue_first(&agent->waiting);
+
+    while (link != NULL) {
+        struct poll *poll = CONTAINER_OF(link, struct poll, link);
+
+        link = queue_next(&agent->waiting, link);
+        if (poll_is_outdated(poll->request, view, agent->namespace_id)) {
+            go_on(polls, poll);
+        }
+    }
+}
+
 static void note_changes(struct polls *polls, struct view *view)
 {
     uint64_t newest = view->state->revision;
+    struct link *link;
 
     if (change_catch_up(view->txn, &polls->seen, newest, MOST_CHANGES, note_change, polls)) {
         return;
     }
-    for (struct link *link = queue_first(&polls->agents); link != NULL;
-         link = queue_next(&polls->agents, link)) {
-        note_news(CONTAINER_OF(link, struct polled_agent, link), newest);
+    link = queue_first(&polls->agents);
+    while (link != NULL) {
+        struct polled_agent *agent = CONTAINER_OF(link, struct polled_agent, link);
+
+        link = queue_next(&polls->agents, link);
+        note_news(agent, newest);
+        tell_outdated(polls, view, agent);
     }
 }
 

@@ -39,6 +39,9 @@ void polls_wait(struct poll *poll, const struct view *view, uint64_t namespace_i
 /* The same for one that went through the log in vain: before the others. */
 void polls_wait_again(struct poll *poll, const struct view *view, uint64_t namespace_id);
 
+/* Would the waiting poll @request be told to stop a task, or that its registration has ended? */
+bool poll_is_outdated(struct request *request, struct view *view, uint64_t namespace_id);
+
 /* Send the poll through the log. */
 void poll_go(struct request *request);
 void poll_answer_nothing(struct request *request);

@@ -32,6 +32,7 @@
  * - commands are deferred when their entry has done enough work (execution.h)
  * - a task that waits in its lane keeps its place when it is queued again (tasks/life.c)
  * - tasks that a poll gets again count for LIMIT_POLL_BYTES (tasks/poll.c)
+ * - an instance adopts tasks only up to LIMIT_HELD_TASKS (tasks/poll.c)
  * - the changes of a command fit into one record (change.h)
  * - nodes catch up from the journals of others after a state transfer (catch_up.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H

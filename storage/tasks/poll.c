@@ -16,6 +16,8 @@
 
 /* From this feature level on, LIMIT_POLL_BYTES also holds for the tasks that come again. */
 #define LIMITED_REPEAT_LEVEL 3
+/* From this one on, LIMIT_HELD_TASKS also holds for the tasks that an instance adopts. */
+#define LIMITED_ADOPTION_LEVEL 3
 
 struct poll {
     struct execution *execution;
@@ -85,6 +87,27 @@ static bool is_done(const struct poll_operation *given, struct slice id)
 
 /* --- What it holds --- */
 
+/* May the instance hold @row? It may already run tasks that it has left out of this poll. */
+static enum status may_hold(const struct poll *poll, const struct task_row *row, bool *may)
+{
+    struct held_tasks held;
+    struct slice id;
+    uint32_t n = 0;
+    enum status status;
+
+    *may = true;
+    if (poll->execution->feature_level < LIMITED_ADOPTION_LEVEL ||
+        (row->status == TASK_RUNNING && row->holder_epoch == poll->instance.epoch)) {
+        return STATUS_OK;
+    }
+    status = held_read(poll->execution->txn, poll->instance.epoch, &held);
+    while (status == STATUS_OK && held_next(&held.ids, &id)) {
+        n++;
+    }
+    *may = n < LIMIT_HELD_TASKS;
+    return status;
+}
+
 static enum status keep_one(struct poll *poll, const struct held_task *held)
 {
     struct execution *execution = poll->execution;
@@ -101,6 +124,11 @@ static enum status keep_one(struct poll *poll, const struct held_task *held)
                  row.holder.size > 0;
     if (is_current && row.cancelled_at_ms != 0) {
         stop.kind = POLLED_CANCELLED;
+    } else if (is_current) {
+        status = may_hold(poll, &row, &is_current);
+        if (status != STATUS_OK) {
+            return status;
+        }
     }
     if (!is_current || row.cancelled_at_ms != 0) {
         polled_add(poll->list, &stop);
