@@ -770,6 +770,7 @@ unit_tests = \
 	tests/unit/test_promise \
 	tests/unit/test_quantity \
 	tests/unit/test_quotas \
+	tests/unit/test_random_requests \
 	tests/unit/test_ranges \
 	tests/unit/test_rates \
 	tests/unit/test_reach \
@@ -985,6 +986,9 @@ tests_unit_test_namespaces_api_SOURCES = tests/unit/test_namespaces_api.c $(FAKE
 tests_unit_test_invalid_names_SOURCES = tests/unit/test_invalid_names.c $(FAKE_NODE)
 tests_unit_test_issuers_api_SOURCES = tests/unit/test_issuers_api.c $(FAKE_NODE)
 tests_unit_test_tokens_api_SOURCES = tests/unit/test_tokens_api.c $(FAKE_NODE)
+tests_unit_test_random_requests_SOURCES = \
+	tests/lib/random_requests.c tests/lib/random_requests.h \
+	tests/unit/test_random_requests.c $(FAKE_NODE)
 tests_unit_test_totals_SOURCES = tests/unit/test_totals.c $(FAKE_NODE)
 tests_unit_test_restored_twice_SOURCES = tests/unit/test_restored_twice.c $(FAKE_NODE)
 tests_unit_test_own_sessions_SOURCES = tests/unit/test_own_sessions.c $(FAKE_NODE)

@@ -64,6 +64,14 @@ void fake_node_free(struct node *node)
     free(node);
 }
 
+void fake_node_reopen(struct node *node)
+{
+    CHECK(node->spools == NULL);
+    state_flush(node->state);
+    state_reopen(node->state);
+    machine_watch(node->state->machine, on_command, node->rates);
+}
+
 void fake_node_pass(struct node *node, uint64_t ms)
 {
     struct operation maintain = {.kind = OPERATION_MAINTAIN,

@@ -52,6 +52,9 @@ struct node {
 struct node *fake_node_new(void);
 void fake_node_free(struct node *node);
 
+/* Flush, close the store and open it again. No view of it may be open. */
+void fake_node_reopen(struct node *node);
+
 /* Let go what is held, and hold no more. */
 void fake_node_release(struct node *node);
 

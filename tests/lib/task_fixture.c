@@ -258,45 +258,23 @@ static void expect_task(struct expected *expected, const struct task_row *row)
                 (row->status != TASK_RUNNING && row->place != PLACE_READY));
 }
 
-/* Whoever looks from there on finds the first one. */
-static void check_first_ready(struct execution_fixture *f, const struct agent_counts *counts)
-{
-    struct agent_row agent;
-    struct slice payload;
-    struct slice key;
-    struct key prefix;
-    struct key first;
+/* Call @cb, unless it is NULL, for each record of @kind. Returns how many there are. */
+typedef void (*record_cb)(struct txn *txn, struct slice key, struct slice payload, void *data);
 
-    assert_int_equal(
-        agent_read(f->execution.txn, FIXTURE_NAMESPACE_ID, slice_of_string(TASK_AGENT), &agent),
-        STATUS_OK);
-    prefix = key_prefix_of_id(KEY_TASK_READY, agent.object_id);
-    first = agent_first_ready(agent.object_id, counts);
-    if (txn_seek(f->execution.txn, key_slice(&prefix), key_slice(&prefix), &key, &payload) ==
-        STATUS_OK) {
-        assert_true(memcmp(key.data, first.data, first.size) >= 0);
-    }
-}
-
-/* Tasks in the records of all registrations. */
-static unsigned count_held(struct execution_fixture *f)
+static unsigned each_record(struct txn *txn, enum key_kind kind, record_cb cb, void *data)
 {
-    struct key prefix = key_prefix(KEY_HELD_TASKS);
-    struct held_tasks held;
+    struct key prefix = key_prefix(kind);
     struct cursor *cursor;
     struct slice payload;
     struct slice key;
-    struct slice id;
     unsigned n = 0;
-    uint64_t epoch;
     enum status status;
 
-    assert_int_equal(cursor_open(f->execution.txn, &cursor), STATUS_OK);
+    assert_int_equal(cursor_open(txn, &cursor), STATUS_OK);
     status = cursor_seek(cursor, key_slice(&prefix), &key, &payload);
-    while (status == STATUS_OK && key_parse_id(key, KEY_HELD_TASKS, &epoch)) {
-        assert_int_equal(held_read(f->execution.txn, epoch, &held), STATUS_OK);
-        while (held_next(&held.ids, &id)) {
-            n++;
+    for (; status == STATUS_OK && slice_starts_with(key, key_slice(&prefix)); n++) {
+        if (cb != NULL) {
+            cb(txn, key, payload, data);
         }
         status = cursor_next(cursor, &key, &payload);
     }
@@ -304,36 +282,78 @@ static unsigned count_held(struct execution_fixture *f)
     return n;
 }
 
-void tasks_check_records(struct execution_fixture *f)
+static void on_task(struct txn *txn, struct slice key, struct slice payload, void *data)
 {
-    struct key prefix = key_prefix(KEY_TASK);
-    struct agent_counts counts = agent_counts_of(f);
+    struct task_row row;
+
+    (void)txn;
+    (void)key;
+    assert_int_equal(task_row_decode(payload, &row), STATUS_OK);
+    expect_task(data, &row);
+}
+
+/* Adds its counts to those in @data. */
+static void on_agent(struct txn *txn, struct slice key, struct slice payload, void *data)
+{
+    struct agent_counts *sum = data;
+    struct agent_counts counts;
+    struct agent_row agent;
+    struct key prefix;
+    struct key first;
+
+    assert_int_equal(agent_row_decode(payload, &agent), STATUS_OK);
+    assert_int_equal(agent_read_counts(txn, agent.object_id, &counts), STATUS_OK);
+    sum->tasks += counts.tasks;
+    sum->queued += counts.queued;
+    sum->running += counts.running;
+    /* Whoever looks from there on finds the first one. */
+    prefix = key_prefix_of_id(KEY_TASK_READY, agent.object_id);
+    first = agent_first_ready(agent.object_id, &counts);
+    if (txn_seek(txn, key_slice(&prefix), key_slice(&prefix), &key, &payload) == STATUS_OK) {
+        assert_true(memcmp(key.data, first.data, first.size) >= 0);
+    }
+}
+
+/* Adds the tasks of a registration to the number in @data. */
+static void on_held(struct txn *txn, struct slice key, struct slice payload, void *data)
+{
+    unsigned *n = data;
+    struct held_tasks held;
+    struct slice id;
+    uint64_t epoch;
+
+    (void)payload;
+    assert_true(key_parse_id(key, KEY_HELD_TASKS, &epoch));
+    assert_int_equal(held_read(txn, epoch, &held), STATUS_OK);
+    while (held_next(&held.ids, &id)) {
+        (*n)++;
+    }
+}
+
+void tasks_check_all_records(struct txn *txn)
+{
+    struct agent_counts counts = {0};
     struct expected expected = {0};
     char difference[700];
-    struct cursor *cursor;
-    struct task_row row;
-    struct slice payload;
-    struct slice key;
-    enum status status;
+    unsigned n_held = 0;
 
-    assert_int_equal(cursor_open(f->execution.txn, &cursor), STATUS_OK);
-    status = cursor_seek(cursor, key_slice(&prefix), &key, &payload);
-    while (status == STATUS_OK && slice_starts_with(key, key_slice(&prefix))) {
-        assert_int_equal(task_row_decode(payload, &row), STATUS_OK);
-        expect_task(&expected, &row);
-        status = cursor_next(cursor, &key, &payload);
-    }
-    cursor_close(cursor);
-    assert_int_equal(execution_count(f, KEY_TASK_INDEX), expected.index);
-    assert_int_equal(execution_count(f, KEY_TASK_READY), expected.ready);
-    check_first_ready(f, &counts);
-    assert_int_equal(execution_count(f, KEY_LANE_TASK), expected.lane_tasks);
-    assert_int_equal(count_held(f), expected.held);
-    assert_int_equal(execution_count(f, KEY_TASK_TEXT), expected.texts);
+    (void)each_record(txn, KEY_TASK, on_task, &expected);
+    (void)each_record(txn, KEY_AGENT, on_agent, &counts);
+    (void)each_record(txn, KEY_HELD_TASKS, on_held, &n_held);
+    assert_int_equal(each_record(txn, KEY_TASK_INDEX, NULL, NULL), expected.index);
+    assert_int_equal(each_record(txn, KEY_TASK_READY, NULL, NULL), expected.ready);
+    assert_int_equal(each_record(txn, KEY_LANE_TASK, NULL, NULL), expected.lane_tasks);
+    assert_int_equal(n_held, expected.held);
+    assert_int_equal(each_record(txn, KEY_TASK_TEXT, NULL, NULL), expected.texts);
     assert_int_equal(counts.tasks, expected.tasks);
     assert_int_equal(counts.queued, expected.queued);
     assert_int_equal(counts.running, expected.running);
-    if (!counters_are_exact(f->execution.txn, difference, sizeof difference)) {
+    if (!counters_are_exact(txn, difference, sizeof difference)) {
         fail_msg("%s", difference);
     }
+}
+
+void tasks_check_records(struct execution_fixture *f)
+{
+    tasks_check_all_records(f->execution.txn);
 }

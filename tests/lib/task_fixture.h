@@ -63,5 +63,7 @@ void task_wait_ms(struct execution_fixture *f, uint64_t ms);
 
 /* All records are there that follow from the tasks, and no others. */
 void tasks_check_records(struct execution_fixture *f);
+/* The same for any state in which maintenance has removed the deleted namespaces. */
+void tasks_check_all_records(struct txn *txn);
 
 #endif
