@@ -10,11 +10,15 @@ send_file() {
 
 is_written() { [[ $(send_file "$@") == 20? ]]; }
 
-# Print the milliseconds until a transaction of 24 patches, and a write after it, are executed; and the most memory of a node.
+processor_ms() { awk -v ticks="$(getconf CLK_TCK)" '{print int(($14 + $15) * 1000 / ticks)}' "/proc/${pids[1]}/stat"; }
+most_memory_mib() { awk '/^VmHWM/ {print int($2 / 1024)}' "/proc/${pids[1]}/status"; }
+
+# Print the time until a transaction of 24 patches and a write after it are executed, and what that takes of one node.
 measure_patches() {
-    local begin status
+    local begin before status
     start_fresh holdfast
     await 'the item was not written' "$work/n1.log" is_written PUT items/large large.json
+    before=$(processor_ms)
     begin=$(date +%s%N)
     status=$(send_file POST transactions patches.json)
     [ "$status" = 200 ] || [ "$status" = 504 ] || die "the transaction was answered with $status"
@@ -22,7 +26,7 @@ measure_patches() {
         [ "$(milliseconds "$begin")" -lt 600000 ] || die 'the patches were not executed within 10 minutes'
         sleep 0.1
     done
-    echo "$(milliseconds "$begin") $(awk '/^VmHWM/ {print int($2 / 1024)}' "/proc/${pids[1]}/status")"
+    echo "$(milliseconds "$begin") $(($(processor_ms) - before)) $(most_memory_mib)"
     end_nodes KILL
 }
 
@@ -38,8 +42,10 @@ run_patches() {
         [ -z "$earlier" ] || build=$earlier measure_patches >>"$work/earlier"
     done
     describe_machine
-    printf '\n| 24 patches of an item of 4 MB, medians of %s rounds | time | most memory of a node |\n| --- | --- | --- |\n' "$rounds"
+    printf '\n| 24 patches of an item of 4 MB, medians of %s rounds | time | processor time of a node | its most memory |\n' "$rounds"
+    echo '| --- | --- | --- | --- |'
     for name in Holdfast ${earlier:+earlier}; do
-        printf '| %s | %.0f ms | %.0f MiB |\n' "$name" "$(figure "$work/$name" 1)" "$(figure "$work/$name" 2)"
+        printf '| %s | %.0f ms | %.0f ms | %.0f MiB |\n' "$name" "$(figure "$work/$name" 1)" "$(figure "$work/$name" 2)" \
+            "$(figure "$work/$name" 3)"
     done
 }
