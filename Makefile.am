@@ -1099,6 +1099,7 @@ tests_unit_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
 tests_unit_test_drafts_api_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=draft_was_appended
 tests_unit_test_schedule_times_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open
 tests_unit_test_zone_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open
+tests_unit_test_cron_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_offset
 tests_unit_test_journal_hold_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=files_space
 tests_unit_test_task_growth_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=memtable_get,--wrap=memtable_next,--wrap=memtable_put \

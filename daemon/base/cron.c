@@ -298,11 +298,30 @@ static bool fits_day(const struct cron *cron, const struct calendar_time *parts)
     return cron->has_days && cron->has_weekdays ? day || weekday : day && weekday;
 }
 
+/* Not for the 30th of February, say. Such a search would go through the whole horizon. */
+static bool has_any_day(const struct cron *cron)
+{
+    static const unsigned longest[] = {31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
+
+    for (unsigned month = 1; month <= 12; month++) {
+        uint64_t days = (2ull << longest[month - 1]) - 1;
+
+        if ((cron->months >> month & 1) != 0 && (cron->days & days) != 0) {
+            return true;
+        }
+    }
+    return cron->has_days && cron->has_weekdays;
+}
+
 /* How many seconds after @local, a whole minute, it is worth to look again; 0: it fits. */
 static int64_t misses_by(const struct cron *cron, int64_t local)
 {
     struct calendar_time parts = calendar_split(local);
 
+    /* To two days before the month ends: clocks have been set forward by a whole day. */
+    if ((cron->months >> parts.month & 1) == 0 && parts.day < 26) {
+        return calendar_month_start(parts.year, parts.month + 1) - 2 * DAY - local;
+    }
     if (!fits_day(cron, &parts)) {
         return DAY - (parts.hour * HOUR + parts.minute * MINUTE);
     }
@@ -357,9 +376,12 @@ static enum status next_in(const struct cron *cron, const struct zone *zone, uin
                            uint64_t *next_ms)
 {
     int64_t after = (int64_t)(after_ms / 1000);
-    int64_t next =
-        cron->is_hourly ? next_by_hours(cron, zone, after) : next_by_clock(cron, zone, after);
+    int64_t next = 0;
 
+    if (has_any_day(cron)) {
+        next =
+            cron->is_hourly ? next_by_hours(cron, zone, after) : next_by_clock(cron, zone, after);
+    }
     *next_ms = (uint64_t)next * 1000;
     return next == 0 ? STATUS_END : STATUS_OK;
 }

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "daemon/base/cron.h"
+#include "daemon/base/zone.h"
 
 static uint64_t ms_of(const char *text)
 {
@@ -169,6 +170,34 @@ static void what_is_no_schedule_is_refused(void **state)
     assert_int_equal(cron_next(&cron, slice_of_string("Mars"), 0, &next_ms), STATUS_NOT_FOUND);
 }
 
+static unsigned n_offsets;
+
+int32_t __real_zone_offset(const struct zone *zone, int64_t time_s);
+int32_t __wrap_zone_offset(const struct zone *zone, int64_t time_s);
+
+int32_t __wrap_zone_offset(const struct zone *zone, int64_t time_s)
+{
+    n_offsets++;
+    return __real_zone_offset(zone, time_s);
+}
+
+/* The leader does this for many schedules at a time. */
+static void a_time_that_is_far_or_never_comes_takes_few_steps(void **state)
+{
+    struct cron never = parse("0 * 31 2,4,6,9,11 *");
+    uint64_t next_ms;
+
+    (void)state;
+    n_offsets = 0;
+    assert_int_equal(cron_next(&never, slice_of_string("Europe/Berlin"), 0, &next_ms), STATUS_END);
+    assert_int_equal(n_offsets, 0);
+
+    expect("0 * 29 2 *", "Europe/Berlin", "2028-03-01T00:00:00Z", "2032-02-28T23:00:00Z");
+    assert_in_range(n_offsets, 1, 1500);
+    expect("0 0 30 2 1", "UTC", "2026-03-01T00:00:00Z", "2027-02-01T00:00:00Z"); /* Or Monday. */
+    expect("0 * 1 1 *", "Pacific/Apia", "2011-12-01T00:00:00Z", "2011-12-31T10:00:00Z");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -177,6 +206,7 @@ int main(void)
         cmocka_unit_test(a_time_that_is_repeated_comes_once),
         cmocka_unit_test(each_hour_counts_if_all_do),
         cmocka_unit_test(of_what_was_missed_the_last_one_is_made_up),
+        cmocka_unit_test(a_time_that_is_far_or_never_comes_takes_few_steps),
         cmocka_unit_test(what_is_no_schedule_is_refused),
     };
 
