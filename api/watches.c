@@ -46,7 +46,9 @@ struct watches {
     void *tree;           /* Of all groups (tsearch()); NULL: there are none. */
     struct queue groups[WATCH_KINDS];
     unsigned n_prefixes[PREFIX_BYTES + 1]; /* Groups of WATCH_PREFIX, by the size of their name. */
-    struct buffer resource;                /* Of the change that is being reported. */
+    /* Empty revisions since the last look: the first is reported at once, the others then. */
+    unsigned n_empty;
+    struct buffer resource; /* Of the change that is being reported. */
 };
 
 /* --- Groups --- */
@@ -233,8 +235,8 @@ static enum status tell_of_next_revision(struct watches *watches, struct view *v
     enum status status = change_read(view->txn, watches->seen + 1, &set);
 
     /* The record of a changed token or issuer is empty. A waiting request may have lost its right.
-     * Streams and feeds check theirs by a timer. */
-    if (status == STATUS_OK && set.n_changes == 0) {
+     * Streams and feeds check theirs by a timer. Any client can write empty records, too. */
+    if (status == STATUS_OK && set.n_changes == 0 && watches->n_empty++ == 0) {
         tell_kind(watches, WATCH_TASK, WATCH_OTHER);
     }
     while (status == STATUS_OK && change_next(&set.changes, &change)) {
@@ -300,6 +302,10 @@ static void on_look(struct deadline *deadline)
     if (status.leaderless_ms >= NO_LEADER_MS || (status.causes & NODE_CAUSE_APPLY_STUCK) != 0) {
         tell_all(watches, WATCH_STALLED);
     }
+    if (watches->n_empty > 1) {
+        tell_kind(watches, WATCH_TASK, WATCH_OTHER);
+    }
+    watches->n_empty = 0;
     wait_for_revision(watches);
     deadlines_arm(&watches->thread->deadlines, deadline, LOOK_MS);
 }

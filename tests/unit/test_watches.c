@@ -282,6 +282,31 @@ static void only_the_request_of_a_changed_task_looks_again(void **state)
     }
 }
 
+/* They look like the change of a token, after which a waiting request checks its rights. */
+static void writes_without_changes_wake_waiting_requests_only_now_and_then(void **state)
+{
+    struct api_fixture *f = *state;
+    struct reply *wait;
+    char target[96];
+
+    create_tasks(f, "s", 0, 1);
+    (void)snprintf(target, sizeof target, NS "/tasks/%031u?wait_ms=30000", 0u);
+    wait = api_start(f, "GET", target, "", slice_of(NULL, 0));
+    turn(f);
+
+    n_reads = 0;
+    for (unsigned i = 0; i < IDLE; i++) {
+        (void)api_expect(f, "DELETE", NS "/items?prefix=none/", "", NULL, 200, NULL);
+        turn(f);
+    }
+    assert_in_range(n_reads, IDLE + 1, 2 * IDLE - 1); /* Each revision, and sometimes the task. */
+
+    (void)snprintf(target, sizeof target, NS "/tasks/%031u/cancel", 0u);
+    (void)api_expect(f, "POST", target, "", "{}", 200, NULL);
+    api_finish(f, wait);
+    api_free(wait);
+}
+
 static void a_waiting_request_is_answered_when_the_server_stops(void **state)
 {
     struct api_fixture *f = *state;
@@ -402,6 +427,7 @@ int main(void)
         TEST(a_gap_in_the_change_log_resets_feeds_and_ends_streams),
         TEST(a_feed_that_is_behind_reads_fewer_large_revisions_at_once),
         TEST(only_the_request_of_a_changed_task_looks_again),
+        TEST(writes_without_changes_wake_waiting_requests_only_now_and_then),
         TEST(a_waiting_request_is_answered_when_the_server_stops),
         TEST(a_follower_gets_each_task_however_many_change),
         TEST(a_follower_gets_each_task_when_the_thread_is_far_behind),
