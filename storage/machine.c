@@ -316,6 +316,8 @@ static enum status execute_whole(struct machine *machine, const struct command *
     enum status status;
 
     memcpy(tasks_ended, execution->tasks_ended, sizeof tasks_ended);
+    execution->has_no_room_for_answer =
+        command->ns.size > 0 && quota_has_no_room_for_answer(execution, command);
     txn_mark(machine->txn);
     status = execute_operations(machine, command, refused);
     if (status != STATUS_OK) {

@@ -60,13 +60,12 @@ static bool is_exceeded(enum quota quota, const struct execution *execution,
     return limit != 0 && now > limit && now > quota_used(quota, before);
 }
 
-/* A poll that completes tasks is never refused; another one reads the payloads that it takes. */
+/* A poll that completes tasks is never refused; another one reads the payloads that it gets. */
 static bool adds_or_reads(const struct command *command)
 {
     const struct operation *first = &command->operations[0];
 
-    return command_adds(command) ||
-           (first->kind == OPERATION_POLL && first->poll.take > 0 && first->poll.n_done == 0);
+    return command_adds(command) || (first->kind == OPERATION_POLL && first->poll.n_done == 0);
 }
 
 static bool has_room_for_answer(const struct execution *execution, const struct command *command,
@@ -78,6 +77,11 @@ static bool has_room_for_answer(const struct execution *execution, const struct 
            execution->counters.answer_bytes +
                    idempotency_bytes(command->idempotency_key, result_bytes) <=
                limit;
+}
+
+bool quota_has_no_room_for_answer(const struct execution *execution, const struct command *command)
+{
+    return !has_room_for_answer(execution, command, 0);
 }
 
 static void refuse(struct execution *execution, enum quota quota,

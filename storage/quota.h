@@ -38,6 +38,9 @@ uint64_t quota_used(enum quota quota, const struct namespace_counters *counters)
 /* How many more tasks may be unfinished in the namespace. */
 uint64_t quota_room_for_tasks(const struct execution *execution);
 
+/* Before @command is executed: its answer would exceed QUOTA_ANSWER_BYTES, however small it is. */
+bool quota_has_no_room_for_answer(const struct execution *execution, const struct command *command);
+
 /* @command was executed in a namespace that had @before, and its encoded result has @result_bytes.
  * True if it has to be undone, for the reason in @result: the namespace has more than it may, and
  * more than before, or has no room to keep the answer. What ends tasks is not refused for its

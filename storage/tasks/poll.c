@@ -265,9 +265,11 @@ static enum status run(struct poll *poll)
             status = keep_one(poll, &poll->given->held[i]);
         }
     }
-    if (status == STATUS_OK) {
-        status = give_again(poll);
+    /* A poll that completes tasks is not refused for the quota, so it must not bring payloads. */
+    if (status != STATUS_OK || poll->execution->has_no_room_for_answer) {
+        return status;
     }
+    status = give_again(poll);
     return status == STATUS_OK && !poll->is_full ? take(poll) : status;
 }
 

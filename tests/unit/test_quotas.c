@@ -282,6 +282,48 @@ static void repetitions_deletes_and_ends_of_tasks_need_no_room_for_answers(void 
     assert_int_equal(with_key(f, "k4", cancel), OUTCOME_OK);
 }
 
+static unsigned count_polled_tasks(struct state_answer answer)
+{
+    struct polled polled;
+    unsigned n = 0;
+
+    assert_int_equal(answer.first.outcome, OUTCOME_OK);
+    while (polled_next(&answer.first.row, &polled)) {
+        n += polled.kind == POLLED_TASK ? 1 : 0;
+    }
+    return n;
+}
+
+/* A task that the worker does not hold comes again with each poll. */
+static void polls_store_no_payloads_beyond_the_quota(void **state)
+{
+    struct state_fixture *f = *state;
+    struct operation enter = {.kind = OPERATION_INSTANCE_REGISTER,
+                              .instance = {.agent_id = slice_of_string(TASK_AGENT),
+                                           .id = slice_of_string("i"),
+                                           .ttl_ms = TASK_LEASE_MS,
+                                           .metadata = slice_of_string("{}")}};
+    struct operation poll = {
+        .kind = OPERATION_POLL,
+        .poll = {.agent_id = enter.instance.agent_id, .instance_id = enter.instance.id, .take = 1}};
+    struct task_operation unknown = {.id = slice_of_string("unknown"), .epoch = 1};
+    struct instance_row instance;
+
+    raise_level(f, QUOTA_ANSWERS_LEVEL);
+    (void)create_task_in(f, "t1");
+    assert_int_equal(instance_row_decode(operate(f, enter).first.row, &instance), STATUS_OK);
+    poll.poll.epoch = instance.epoch;
+    assert_int_equal(count_polled_tasks(with_key_in(f, "default", "k1", poll)), 1);
+    limit_answers(f, 1);
+
+    poll.poll.take = 0;
+    assert_int_equal(with_key(f, "k2", poll), OUTCOME_QUOTA_EXCEEDED);
+    poll.poll.n_done = 1;
+    poll.poll.done = &unknown;
+    assert_int_equal(count_polled_tasks(with_key_in(f, "default", "k3", poll)), 0);
+    assert_int_equal(count_polled_tasks(operate(f, poll)), 1); /* Without a key, nothing is kept. */
+}
+
 /* Answers of both levels expire, or are replaced before they were removed. */
 static void no_answer_counts_a_day_after_the_last_key(void **state)
 {
@@ -331,6 +373,7 @@ int main(void)
         TEST(random_work_keeps_to_the_quota),
         TEST(the_last_answer_fits_and_no_more),
         TEST(repetitions_deletes_and_ends_of_tasks_need_no_room_for_answers),
+        TEST(polls_store_no_payloads_beyond_the_quota),
         TEST(no_answer_counts_a_day_after_the_last_key),
     };
 
