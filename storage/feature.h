@@ -31,6 +31,7 @@
  * - answers for idempotency keys are counted, and have a quota (quota.h)
  * - commands are deferred when their entry has done enough work (execution.h)
  * - a task that waits in its lane keeps its place when it is queued again (tasks/life.c)
+ * - a task of another lane that reuses an id is not the newest of a lane (tasks/create.c)
  * - tasks that a poll gets again count for LIMIT_POLL_BYTES (tasks/poll.c)
  * - an instance adopts tasks only up to LIMIT_HELD_TASKS (tasks/poll.c)
  * - the changes of a command fit into one record (change.h)
@@ -59,6 +60,9 @@
 
 /* The first at which a task that waits in its lane keeps its place when it is queued again. */
 #define FEATURE_LEVEL_LANE_PLACES 3
+
+/* The first that checks that the newest task of a lane is still in that lane. */
+#define FEATURE_LEVEL_LANE_NEWEST 3
 
 /* The first that refuses a client's command whose changes do not fit into one record. */
 #define FEATURE_LEVEL_CHANGE_LIMIT 3

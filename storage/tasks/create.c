@@ -7,6 +7,7 @@
  *
  * The machine takes back what was written if one is refused. */
 #include "daemon/base/check.h"
+#include "storage/feature.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/result.h"
@@ -59,6 +60,14 @@ static enum status find_last(struct execution *execution, uint64_t agent, struct
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+/* A lane remembers its newest task by id. After that task is removed, any other can get the id. */
+static bool is_elsewhere(const struct execution *execution, const struct task_row *row,
+                         uint64_t agent, struct slice lane)
+{
+    return execution->feature_level >= FEATURE_LEVEL_LANE_NEWEST &&
+           (row->agent_object_id != agent || !slice_equals(row->lane, lane));
+}
+
 /* The newest task of the lane that has not ended. Only if that one was cancelled, others have to be
  * looked at; of these, those that wait for a time or a task are not found. */
 static enum status find_newest(struct execution *execution, uint64_t agent, struct slice lane,
@@ -67,8 +76,12 @@ static enum status find_newest(struct execution *execution, uint64_t agent, stru
     struct task_row row;
     enum status status = task_read(execution->txn, execution->ns.id, *newest, &row);
 
-    if (status != STATUS_NOT_FOUND && (status != STATUS_OK || task_is_unfinished(&row))) {
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
+    }
+    if (status == STATUS_OK && task_is_unfinished(&row) &&
+        !is_elsewhere(execution, &row, agent, lane)) {
+        return STATUS_OK;
     }
     status = find_last(execution, agent, lane, true, newest);
     return status == STATUS_OK ? find_last(execution, agent, lane, false, newest) : status;
@@ -107,7 +120,7 @@ static enum status interrupt(struct execution *execution, uint64_t agent, struct
 }
 
 /* If the newest task of the lane has not started, it gets the content of the new one. */
-static enum status replace(struct execution *execution, struct slice newest,
+static enum status replace(struct execution *execution, uint64_t agent, struct slice newest,
                            const struct new_task *given, bool *replaced)
 {
     struct task_row was;
@@ -118,7 +131,8 @@ static enum status replace(struct execution *execution, struct slice newest,
         return STATUS_OK;
     }
     *replaced = status == STATUS_OK && was.status == TASK_QUEUED && was.attempt == 0 &&
-                slice_equals(was.type, given->type);
+                slice_equals(was.type, given->type) &&
+                !is_elsewhere(execution, &was, agent, given->lane);
     if (!*replaced) {
         return status;
     }
@@ -159,7 +173,7 @@ static enum status meet_lane(struct creation *creation, uint64_t agent,
         return status;
     }
     if (status == STATUS_OK) {
-        status = replace(execution, lane.newest, given, &replaced);
+        status = replace(execution, agent, lane.newest, given, &replaced);
     }
     *stand_in = replaced ? lane.newest : slice_of(NULL, 0);
     return status;

@@ -227,6 +227,27 @@ static void a_task_that_was_cancelled_is_not_the_newest_of_its_lane(void **state
     assert_true(slice_equals_string(f->result.text, "first"));
 }
 
+/* The newest task of lane "s" is removed, and a task of another lane gets its id. */
+static void a_task_with_the_id_of_the_newest_is_not_replaced(void **state)
+{
+    struct execution_fixture *f = *state;
+    struct new_task first = task_in_lane("first", "s");
+    struct new_task second = task_in_lane("second", "s");
+    char now[32];
+
+    f->execution.feature_level = FEATURE_LEVEL_LANE_NEWEST;
+    first.delay_ms = 60000; /* It keeps the lane, but is not found in it. */
+    second.retention_ms = 0;
+    create_task(f, first);
+    create_task(f, second);
+    assert_int_equal(task_step(f, OPERATION_TASK_CANCEL, "second", 0), OUTCOME_OK);
+    task_wait_ms(f, 1000);
+    create_task(f, task_in_lane("second", "other"));
+
+    assert_int_equal(send_newest(f, 1, WHEN_BUSY_REPLACE, now), OUTCOME_CREATED);
+    expect_payload(f, "r1", "1");
+}
+
 /* A worker gets the tasks with these one-letter ids in this order, and completes each. */
 static void run_in_order(struct execution_fixture *f, const char *letters)
 {
@@ -313,6 +334,7 @@ int main(void)
         TEST(an_interrupted_lane_goes_on_when_its_worker_has_stopped),
         TEST(a_busy_lane_may_refuse),
         TEST(a_task_that_was_cancelled_is_not_the_newest_of_its_lane),
+        TEST(a_task_with_the_id_of_the_newest_is_not_replaced),
         TEST(a_waiting_task_that_is_released_keeps_its_place),
         TEST(a_task_that_is_replaced_within_a_join_keeps_its_place),
         TEST(a_place_that_was_taken_at_an_earlier_level_is_skipped),
