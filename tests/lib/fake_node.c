@@ -72,6 +72,13 @@ void fake_node_reopen(struct node *node)
     machine_watch(node->state->machine, on_command, node->rates);
 }
 
+void fake_node_restore(struct node *node)
+{
+    state_flush(node->state);
+    state_rebase(node->state, machine_revision(node->state->machine) + 1000);
+    machine_watch(node->state->machine, on_command, node->rates);
+}
+
 void fake_node_pass(struct node *node, uint64_t ms)
 {
     struct operation maintain = {.kind = OPERATION_MAINTAIN,

@@ -55,6 +55,9 @@ void fake_node_free(struct node *node);
 /* Flush, close the store and open it again. No view of it may be open. */
 void fake_node_reopen(struct node *node);
 
+/* Make its state that of a new cluster, as a restore does. */
+void fake_node_restore(struct node *node);
+
 /* Let go what is held, and hold no more. */
 void fake_node_release(struct node *node);
 

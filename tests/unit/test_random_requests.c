@@ -165,8 +165,12 @@ static void run_schedules(struct run *run)
 
 static void reopen(struct run *run)
 {
-    trace(run, "reopen at", run->state->index);
     view_close(&run->f->thread.view);
+    if (below(run, 3) == 0) {
+        trace(run, "restore at", run->state->index);
+        fake_node_restore(run->f->node);
+    }
+    trace(run, "reopen at", run->state->index);
     fake_node_reopen(run->f->node);
     run->f->thread.store = run->state->store;
 }
@@ -255,6 +259,7 @@ static void run_seed(struct run *run, uint64_t seed)
     strcpy(run->f->node->status.cluster_id, "01234567-89ab-cdef-0123-456789abcdef");
     run->lease = 0;
     random_requests_seed(&run->requests, seed);
+    fake_node_restore(run->f->node); /* It leaves a record, which is counted next. */
     empty(run);
     count_records(run, before);
     for (unsigned i = 0; i < STEPS; i++) {
