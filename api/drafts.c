@@ -14,6 +14,7 @@
 #include "api/render.h"
 #include "api/scope.h"
 #include "api/write.h"
+#include "daemon/base/check.h"
 #include "daemon/base/memory.h"
 #include "storage/draft.h"
 #include "storage/jsontext.h"
@@ -127,7 +128,7 @@ static void on_added(struct message *message)
     free(post);
 }
 
-/* Each part of @array becomes a line. */
+/* Each part of @array becomes a line. The parser of the body has checked @array. */
 static void append_lines(struct buffer *lines, struct slice array)
 {
     struct buffer scratch = BUFFER_EMPTY;
@@ -142,6 +143,7 @@ static void append_lines(struct buffer *lines, struct slice array)
         buffer_append_byte(lines, '\n');
     }
     buffer_close(&scratch);
+    CHECK(jsontext_finish(&reader, NULL) == STATUS_OK);
 }
 
 static void add_parts(struct request *request, const struct wanted *wanted, uint64_t namespace_id,

@@ -109,8 +109,8 @@ static const struct kind {
     {2, "POST", "<in>/sessions/<session>/release", "<once><fence>", "{'epoch':<session_epoch>}"},
     {8, "POST", "<in>/sessions/<session>/events", "<owner>", "<append>"},
     {4, "DELETE", "<in>/sessions/<session>/events?<cut>", "<owner>", ""},
-    {1, "POST", "<in>/sessions/<session>/drafts/e<n>", "<fence>",
-     "{'from':(0|<n>),'parts':[<value>]}"},
+    {3, "POST", "<in>/sessions/<session>/drafts/e<n>", "<fence>",
+     "{'from':(0|<n>),'parts':([<value>]|[ <object> , <value> ]|'[{')}"},
     {4, "GET",
      "<in>/sessions(/<session>|/<session>/events?<page>(|&after_seq=<seq>)(|&before_seq=<seq>)|"
      "?<page>(|&agent_id=<agent>)(|&user_id=<user>)(|&status=active))",
