@@ -14,12 +14,12 @@
 
 #include <cmocka.h>
 
-#include "storage/feature.h"
 #include "tests/lib/deadline.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/under_load.h"
 
-#define JOINER CLUSTER_NODES
+#define JOINER  CLUSTER_NODES
+#define REQUEST "a member requests the state peer=n4"
 
 #define ITEMS      8
 #define ITEM_BYTES (1u << 20)
@@ -96,19 +96,15 @@ static bool leader_sees_missing_steps(void *data)
 
 static bool is_too_far_to_replay(void *data)
 {
-    const struct cluster_node *node = data;
     uint64_t index = 0;
-    uint64_t level = 0;
 
-    return cluster_metric(node, "holdfast_raft_commit_index", &index) && index > REPLAYED_ENTRIES &&
-           cluster_metric(node, "holdfast_feature_level", &level) &&
-           level >= FEATURE_LEVEL_CATCH_UP;
+    return cluster_metric(data, "holdfast_raft_commit_index", &index) && index > REPLAYED_ENTRIES;
 }
 
 static unsigned find_sender(const struct fixture *f)
 {
     for (unsigned node = 0; node < CLUSTER_NODES; node++) {
-        if (cluster_log_has(&f->cluster->nodes[node], "a member requests the state")) {
+        if (cluster_log_has(&f->cluster->nodes[node], REQUEST)) {
             return node;
         }
     }
@@ -142,10 +138,10 @@ static bool journals_are_empty(void *data)
 
 /* --- What is done to them --- */
 
-/* @noise 0: the values compress well, which spares the archive. */
+/* Through the founders in turn, so that none of them falls behind the log. @noise 0: the values
+ * compress well, which spares the archive. */
 static void write_items(const struct fixture *f, unsigned n, uint64_t noise)
 {
-    struct http_client client = cluster_client(&f->cluster->nodes[0]);
     struct http_response response = {0};
     char *value = calloc(1, ITEM_BYTES + 1);
     uint64_t until_ms = now_ms() + WAIT_MS;
@@ -157,6 +153,8 @@ static void write_items(const struct fixture *f, unsigned n, uint64_t noise)
     }
     value[0] = value[ITEM_BYTES - 1] = '"';
     for (unsigned written = 0; written < n;) {
+        struct http_client client = cluster_client(&f->cluster->nodes[written % CLUSTER_NODES]);
+
         (void)snprintf(target, sizeof target, "/v1/namespaces/default/items/large/%u",
                        written % ITEMS);
         /* Elections and back pressure refuse some. */
@@ -164,11 +162,11 @@ static void write_items(const struct fixture *f, unsigned n, uint64_t noise)
             response.status < 300) {
             written++;
         }
+        http_client_close(&client);
         assert_true(now_ms() < until_ms);
     }
     free(value);
     http_response_close(&response);
-    http_client_close(&client);
 }
 
 static bool has_first_pieces(void *data)
@@ -199,7 +197,7 @@ static void assert_joined(struct fixture *f, unsigned n_snapshots)
     assert_true(cluster_wait_node_ready(f->cluster, JOINER, WAIT_MS));
     assert_true(cluster_start(f->cluster));
     for (unsigned node = 0; node < CLUSTER_NODES; node++) {
-        n_requests += count_in_log(&f->cluster->nodes[node], "a member requests the state");
+        n_requests += count_in_log(&f->cluster->nodes[node], REQUEST);
     }
     assert_int_equal(n_requests, n_snapshots);
     assert_int_equal(count_in_log(f->joiner, "replacing this node's state"), n_snapshots);
