@@ -436,7 +436,7 @@ static void the_cluster_is_told_without_a_leader(void **state)
         (struct state_progress){.donor = status->members[0].id, 10, 100, 5};
     (void)api_expect(f, "GET", "/v1/cluster", "", NULL, 200,
                      "\"receiving\":{\"from\":\"n1\",\"bytes\":10,\"total_bytes\":100,"
-                     "\"bytes_per_second\":5}");
+                     "\"bytes_per_second\":5,\"missing_steps\":0}");
     (void)api_expect(f, "GET", "/v1/cluster", "", NULL, 200, "\"feature_level\":2,\"match_index\"");
     api_refuses(f, "GET", "/v1/cluster?x=1", "", NULL, "invalid-field", "x");
 }
