@@ -7,8 +7,8 @@
 #include "api/problem.h"
 #include "daemon/base/check.h"
 
-/* Longer header lines than this are ours to avoid: tags, times, ids and targets are far shorter. */
-#define MAX_HEADER_LINE 1024
+/* Most values of header fields are shorter, and are formatted only once. */
+#define USUAL_VALUE_BYTES 128
 
 const char *method_name(enum method method)
 {
@@ -106,26 +106,33 @@ bool request_is_gone(const struct request *request)
 
 void response_header(struct response *response, const char *name, const char *format, ...)
 {
-    char value[MAX_HEADER_LINE];
-    va_list args;
+    struct buffer *headers = &response->headers;
+    size_t room = USUAL_VALUE_BYTES;
+    char *value;
     int size;
 
-    va_start(args, format);
-    size = vsnprintf(value, sizeof(value), format, args);
-    va_end(args);
-    CHECK(size >= 0);
-    if ((size_t)size >= sizeof(value)) {
-        size = (int)sizeof(value) - 1;
+    buffer_append_string(headers, name);
+    buffer_append(headers, ": ", 2);
+    for (;;) {
+        va_list args;
+
+        value = (char *)buffer_reserve(headers, room);
+        va_start(args, format);
+        size = vsnprintf(value, room, format, args);
+        va_end(args);
+        CHECK(size >= 0);
+        if ((size_t)size < room) {
+            break;
+        }
+        room = (size_t)size + 1;
     }
     for (int i = 0; i < size; i++) {
         if (value[i] == '\r' || value[i] == '\n' || value[i] == '\0') {
             value[i] = ' ';
         }
     }
-    buffer_append_string(&response->headers, name);
-    buffer_append(&response->headers, ": ", 2);
-    buffer_append(&response->headers, value, (size_t)size);
-    buffer_append(&response->headers, "\r\n", 2);
+    (void)buffer_extend(headers, (size_t)size); /* The bytes are there already. */
+    buffer_append(headers, "\r\n", 2);
 }
 
 void response_close(struct response *response)

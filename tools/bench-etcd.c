@@ -248,7 +248,10 @@ static unsigned read_ports(char *text, uint16_t ports[MOST_PORTS])
 {
     unsigned n = 0;
 
-    for (char *port = strtok(text, ","); port != NULL && n < MOST_PORTS; port = strtok(NULL, ",")) {
+    for (char *port = strtok(text, ","); port != NULL; port = strtok(NULL, ",")) {
+        if (n == MOST_PORTS) {
+            return 0; /* The usage is printed. */
+        }
         ports[n++] = (uint16_t)strtoul(port, NULL, 10);
     }
     return n;

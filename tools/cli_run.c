@@ -224,9 +224,10 @@ enum cli_exit cli_fetch_list(struct cli *cli, struct client_request *request, js
             break;
         }
         if (i == MAX_PAGES) {
-            code = cli_fail(
-                cli, CLI_FAILURE,
-                "the list has more pages than any list can have: the server keeps sending pages");
+            code = cli_fail(cli, CLI_FAILURE,
+                            "--all reads at most %d pages: ask for larger pages with --limit, or "
+                            "for a part of the list",
+                            MAX_PAGES);
             break;
         }
     }

@@ -23,7 +23,11 @@ static int give(int parent, const char *name, const struct stat *owner, unsigned
     if (fstatat(parent, name, &facts, AT_SYMLINK_NOFOLLOW) != 0) {
         return errno == ENOENT ? 0 : -1;
     }
-    if (S_ISDIR(facts.st_mode) && depth < MAX_DEPTH) {
+    if (S_ISDIR(facts.st_mode) && depth == MAX_DEPTH) {
+        errno = ENAMETOOLONG;
+        return -1;
+    }
+    if (S_ISDIR(facts.st_mode)) {
         fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         return fd < 0 ? -1 : give_all(fd, owner, depth + 1);
     }

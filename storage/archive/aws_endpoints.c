@@ -301,10 +301,13 @@ static enum status ask_role(struct aws_endpoints *endpoints, const char *url,
     enum status status = ask(endpoints->inside, "GET", url, field, &body, error);
 
     if (status == STATUS_OK) {
+        int size;
+
         buffer_append_byte(&body, 0);
-        (void)snprintf(role, MAX_ROLE, "%.*s", (int)strcspn((const char *)body.data, "\r\n"),
-                       (const char *)body.data);
-        if (role[0] == '\0' || !aws_is_plain(role) || strpbrk(role, "/?#") != NULL) {
+        size = snprintf(role, MAX_ROLE, "%.*s", (int)strcspn((const char *)body.data, "\r\n"),
+                        (const char *)body.data);
+        if (size <= 0 || size >= (int)MAX_ROLE || !aws_is_plain(role) ||
+            strpbrk(role, "/?#") != NULL) {
             status = error_set(error, STATUS_PERMISSION, "the instance has no role");
         }
     }

@@ -104,6 +104,20 @@ static void files_of_others_stay_theirs(void **state)
     assert_owner("data/identity", NODE_UID + 7, NODE_GID + 7);
 }
 
+static void directories_that_are_nested_too_deeply_are_reported(void **state)
+{
+    char path[64] = "data";
+
+    (void)state;
+    skip_unless_root();
+    for (unsigned depth = 1; depth <= 17; depth++) {
+        memcpy(path + strlen(path), "/d", sizeof "/d");
+        assert_int_equal(mkdir(path, 0700), 0);
+
+        assert_int_equal(data_owner_restore("data", NULL) == STATUS_OK, depth <= 16);
+    }
+}
+
 static void a_directory_that_is_missing_needs_nothing(void **state)
 {
     (void)state;
@@ -118,6 +132,7 @@ int main(void)
         TEST(files_of_root_get_the_owner_of_their_directory),
         TEST(files_elsewhere_stay_with_root),
         TEST(files_of_others_stay_theirs),
+        TEST(directories_that_are_nested_too_deeply_are_reported),
         TEST(a_directory_that_is_missing_needs_nothing),
     };
 

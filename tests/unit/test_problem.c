@@ -96,6 +96,22 @@ static void a_header_cannot_be_split(void **state)
     response_close(&response);
 }
 
+static void a_header_is_never_cut(void **state)
+{
+    static const int sizes[] = {127, 128, 1024, 9000};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
+        struct response response = {0};
+
+        response_header(&response, "A", "%0*d", sizes[i], 7);
+
+        assert_int_equal(response.headers.size, strlen("A: \r\n") + (size_t)sizes[i]);
+        assert_memory_equal(response.headers.data + response.headers.size - 4, "07\r\n", 4);
+        response_close(&response);
+    }
+}
+
 static void outcomes_and_problems_agree(void **state)
 {
     static const struct {
@@ -148,6 +164,7 @@ int main(void)
         cmocka_unit_test(a_client_learns_when_to_try_again),
         cmocka_unit_test(text_is_escaped_and_made_valid),
         cmocka_unit_test(a_header_cannot_be_split),
+        cmocka_unit_test(a_header_is_never_cut),
         cmocka_unit_test(outcomes_and_problems_agree),
         cmocka_unit_test(each_problem_has_a_page_that_explains_it),
     };
