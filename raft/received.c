@@ -77,7 +77,9 @@ enum status received_install(const char *received, const char *own, struct error
     if (status != STATUS_OK) {
         return status;
     }
-    if (from.applied_index <= to.applied_index) {
+    if (from.applied_index < to.applied_index ||
+        (from.applied_index == to.applied_index &&
+         memcmp(from.hash, to.hash, sizeof to.hash) == 0)) {
         return files_remove_directory(received, error);
     }
     log_info("state",

@@ -10,8 +10,8 @@
 MUST_USE enum status received_look(const char *received, const char *own, bool *is_newer,
                                    struct machine_position *position, struct error *error);
 
-/* Put it in the place of @own if it is newer; remove it if it is whole and not. One that is not
- * whole stays, to be gone on with. */
+/* Put it in the place of @own if it is newer, or differs at the same index; else remove it if it is
+ * whole. One that is not whole stays, to be gone on with. */
 MUST_USE enum status received_install(const char *received, const char *own, struct error *error);
 
 #endif

@@ -44,8 +44,8 @@ struct state_receiver {
     struct state_receiver_options options;
     enum stage stage;
     struct donor_link *link;
-    uint64_t wanted_index; /* That the leader's log continues. */
-    uint64_t spoiled_index; /* Of this node's state, when it was given up; an image is newer. */
+    uint64_t wanted_index;  /* That the leader's log continues. */
+    uint64_t spoiled_index; /* Of this node's state, when it was given up; no image is older. */
     uint64_t began_ms;
     uint64_t had_donor_ms;
     struct log_reminder no_donor;
@@ -78,7 +78,7 @@ static uint64_t donor_of(const struct state_receiver *receiver)
 static uint64_t min_index(const struct state_receiver *receiver)
 {
     return receiver->wanted_index > receiver->spoiled_index ? receiver->wanted_index
-                                                            : receiver->spoiled_index + 1;
+                                                            : receiver->spoiled_index;
 }
 
 /* Of the image that was begun; NULL: none was. */

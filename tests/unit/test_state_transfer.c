@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "daemon/base/files.h"
+#include "raft/received.h"
 #include "raft/state_receiver.h"
 #include "raft/state_sender.h"
 #include "raft/step_receiver.h"
@@ -626,6 +627,37 @@ static void a_step_with_another_hash_takes_another_image(void **state)
     assert_int_equal(f->caught_up_index, 0);
 }
 
+/* The cluster is idle, so no member has a newer state than the one that differs. */
+static void a_state_that_differs_at_the_last_step_is_replaced(void **state)
+{
+    const struct store_options own = {.directory = ((struct fixture *)*state)->installed};
+    struct fixture *f = *state;
+    struct operation other = item_put("other", "1");
+    struct command command = {
+        .ns = slice_of_string("default"), .n_operations = 1, .operations = &other};
+    struct machine_position position;
+    struct step step = {.term = 1};
+
+    hold(f);
+    install(f);
+    state_make_entry(f->state, &command, 1);
+    step.first_index = step.index = f->state->index + 1;
+    step.entry = buffer_slice(&f->state->entry);
+    journal_append(f->journal, &step); /* The donor executes another entry at that index. */
+    put_items(f, 1);
+    want(f, f->state->index);
+    peer_run_until(f->peer, is_done);
+    close_receiver(f);
+    close_own(f); /* Flushes. */
+    open_receiver(f);
+
+    assert_int_equal(received_install(f->received, f->installed, NULL), STATUS_OK);
+    assert_int_equal(store_open(&own, &f->own, NULL), STATUS_OK);
+    assert_int_equal(machine_position(f->own, &position, NULL), STATUS_OK);
+    state_hash(f->state, step.hash);
+    assert_memory_equal(position.hash, step.hash, sizeof step.hash);
+}
+
 static void steps_that_are_cut_or_do_not_follow_are_refused(void **state)
 {
     struct buffer steps = BUFFER_EMPTY;
@@ -868,6 +900,7 @@ int main(void)
         TEST(steps_come_free_of_the_rate_and_are_flushed),
         TEST(a_gap_in_the_journal_takes_another_image),
         TEST(a_step_with_another_hash_takes_another_image),
+        TEST(a_state_that_differs_at_the_last_step_is_replaced),
         cmocka_unit_test(steps_that_are_cut_or_do_not_follow_are_refused),
         cmocka_unit_test(missing_steps_that_grow_are_noticed),
         TEST(a_donor_that_writes_its_image_is_awaited_while_it_is_heard),
