@@ -339,7 +339,9 @@ static void each_sees_each_event_once_while_leaders_are_killed(void **state)
     for (unsigned i = 0; i < KILLS; i++) {
         unsigned leader;
 
-        live(test, KILL_MS);
+        do { /* On a busy machine an answer takes longer. */
+            live(test, KILL_MS);
+        } while (test->answer <= i + 1);
         leader = cluster_find_leader(&test->load->cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
         assert_int_not_equal(leader, CLUSTER_NOBODY);
         cluster_kill(&test->load->cluster, leader);

@@ -12,6 +12,7 @@
 
 #include "tests/lib/deadline.h"
 
+#define JOIN_WAITS   5
 #define EXIT_REMOVED 4 /* Of the daemon, in docs/operations.md. */
 
 /* The node's own word on a member: its role, "" if there is no such member; copied to @role. False
@@ -146,9 +147,18 @@ void member_set_role(struct cluster *cluster, unsigned node, const char *role)
 
 void member_join(struct cluster *cluster, unsigned node)
 {
+    uint64_t index = 0;
+
     assert_true(cluster_start_node(cluster, node));
-    if (!cluster_wait_node_ready(cluster, node, CLUSTER_READY_MS)) {
-        fail_msg("n%u did not get ready: see %s", node + 1, cluster->directory);
+    /* On a slow disk it needs minutes for the log, so the limit begins again while it advances. */
+    for (unsigned i = 1; !cluster_wait_node_ready(cluster, node, CLUSTER_READY_MS); i++) {
+        uint64_t before = index;
+
+        if (!cluster_metric(&cluster->nodes[node], "holdfast_raft_applied_index", &index) ||
+            index <= before || i == JOIN_WAITS) {
+            fail_msg("n%u did not get ready, and is at index %llu: see %s", node + 1,
+                     (unsigned long long)index, cluster->directory);
+        }
     }
     atomic_store(&cluster->nodes[node].is_absent, false);
 }
