@@ -129,7 +129,7 @@ uint64_t usage_resource_limit(int resource)
 {
     struct rlimit limit;
 
-    CHECK(getrlimit(resource, &limit) == 0);
+    CHECK(getrlimit((unsigned)resource, &limit) == 0); /* glibc has an enum there. */
     return limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : limit.rlim_cur;
 }
 
