@@ -2,8 +2,8 @@
 # For tools/bench-compare, which reads this file: can a node join while more is written than the logs hold?
 # shellcheck disable=SC2154 # The variables are set there.
 
-replace_items=20000 # Of 64 KiB.
-replace_limit_s=240
+replace_items=48000 # Of 64 KiB.
+replace_limit_s=150
 
 put_large_items() {
     exec "$build/holdfast-bench" --endpoint "$holdfast_endpoints" --workload put --value-size 65536 --keys "$replace_items" "$@"
@@ -11,13 +11,13 @@ put_large_items() {
 
 # Print a row of the table for the build that is called $1.
 measure_replace() {
-    local begin took="not within $replace_limit_s s" writer written
+    local begin took="not within $replace_limit_s s" written
     : >"$work/n4.log"
     start_fresh holdfast
     say "$1: writing $replace_items items"
-    (put_large_items --fill --duration 0 --connections 8 >&2)
+    (put_large_items --fill --duration 0 --connections 1 >&2) # More would leave a follower behind the log.
     put_large_items --connections 32 --rate "$rate" --duration $((2 * replace_limit_s)) --warmup 0 >/dev/null &
-    writer=$!
+    pids[5]=$! # It ends with the nodes.
     written=$(count_revisions)
     start_holdfast_joiner
     begin=$(date +%s%N)
@@ -32,8 +32,6 @@ measure_replace() {
     written=$((($(count_revisions) - written) / 16))
     printf '| %s | %s | %s | %s MiB, %s MiB/s |\n' "$1" "$took" "$(grep -c 'received the state' "$work/n4.log")" \
         "$written" $((written * 1000 / $(milliseconds "$begin")))
-    kill "$writer"
-    wait "$writer" || true # It was interrupted.
     end_nodes KILL
 }
 
@@ -42,6 +40,7 @@ count_revisions() {
 }
 
 run_replace() {
+    archive=${archive:-none}
     describe_machine
     printf '\n| a node joins three with %s MiB of items, under %s writes of 64 KiB per second | ready after | snapshots | written meanwhile |\n' \
         $((replace_items / 16)) "$rate"
