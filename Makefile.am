@@ -13,417 +13,417 @@ AM_LDFLAGS = $(SANITIZERS) -pthread -Wl,--as-needed
 
 bin_PROGRAMS = holdfast holdfast-bench
 sbin_PROGRAMS = holdfastd
-noinst_PROGRAMS = tools/bench-delivery tools/bench-floor tools/bench-handshakes
+noinst_PROGRAMS = tools/compare/bench-delivery tools/compare/bench-floor tools/compare/bench-handshakes
 if HAVE_NGHTTP2
-noinst_PROGRAMS += tools/bench-etcd
+noinst_PROGRAMS += tools/compare/bench-etcd
 endif
 noinst_LIBRARIES = libapi.a libbase.a libraftroom.a libstorage.a libtools.a
 EXTRA_PROGRAMS =
 EXTRA_DIST = .clang-format .clang-tidy LICENSE README.md api/README.md daemon/README.md deploy docs \
 	raft/README.md ruff.toml storage/README.md storage/archive/README.md storage/tasks/README.md tools/README.md \
-	tools/bench-compare tools/bench-feeds.sh tools/bench-load.sh tools/bench-patches.sh tools/bench-recovery tools/bench-replace.sh \
+	tools/bench-compare tools/compare/bench-compare tools/compare/bench-recovery tools/compare/bench-feeds.sh tools/compare/bench-load.sh tools/compare/bench-patches.sh tools/bench-recovery tools/compare/bench-replace.sh \
 	tools/check-execution tools/check-includes tools/configure-in tools/dev tools/free-ports.sh tools/lint tools/run-nodes tools/run-tests
 CLEANFILES =
 
-# --- daemon/base: the floor -----------------------------------------------------------------------
+# --- base: the floor ------------------------------------------------------------------------------
 
 libbase_a_SOURCES = \
-	daemon/base/acceptor.c daemon/base/acceptor.h \
-	daemon/base/address.c daemon/base/address.h \
-	daemon/base/authority.c daemon/base/authority.h \
-	daemon/base/authority_file.c daemon/base/authority_file.h \
-	daemon/base/backoff.c daemon/base/backoff.h \
-	daemon/base/backtrace.c daemon/base/backtrace.h \
-	daemon/base/budget.c daemon/base/budget.h \
-	daemon/base/buffer.c daemon/base/buffer.h \
-	daemon/base/calendar.c daemon/base/calendar.h \
-	daemon/base/certificate.c daemon/base/certificate.h \
-	daemon/base/check.c daemon/base/check.h \
-	daemon/base/clock.c daemon/base/clock.h \
-	daemon/base/cron.c daemon/base/cron.h \
-	daemon/base/error.c daemon/base/error.h \
-	daemon/base/exchange.c daemon/base/exchange.h \
-	daemon/base/files.c daemon/base/files.h \
-	daemon/base/flags.c daemon/base/flags.h \
-	daemon/base/grammar.c daemon/base/grammar.h \
-	daemon/base/heap.c daemon/base/heap.h \
-	daemon/base/hex.c daemon/base/hex.h \
-	daemon/base/interposed.c daemon/base/interposed.h \
-	daemon/base/invitation.c daemon/base/invitation.h \
-	daemon/base/limits.h \
-	daemon/base/log.c daemon/base/log.h \
-	daemon/base/lookup.c daemon/base/lookup.h \
-	daemon/base/mailbox.c daemon/base/mailbox.h \
-	daemon/base/memory.c daemon/base/memory.h \
-	daemon/base/mounts.c daemon/base/mounts.h \
-	daemon/base/mutation.c daemon/base/mutation.h \
-	daemon/base/node_token.c daemon/base/node_token.h \
-	daemon/base/pace.c daemon/base/pace.h \
-	daemon/base/percent.c daemon/base/percent.h \
-	daemon/base/quantity.c daemon/base/quantity.h \
-	daemon/base/queue.h \
-	daemon/base/saved_text.c daemon/base/saved_text.h \
-	daemon/base/shortage.c daemon/base/shortage.h \
-	daemon/base/slice.h \
-	daemon/base/suggestion.c daemon/base/suggestion.h \
-	daemon/base/thread.c daemon/base/thread.h \
-	daemon/base/timestamp.c daemon/base/timestamp.h \
-	daemon/base/tls.c daemon/base/tls.h \
-	daemon/base/usage.c daemon/base/usage.h \
-	daemon/base/utf8.c daemon/base/utf8.h \
-	daemon/base/uuid.c daemon/base/uuid.h \
-	daemon/base/wakeup.c daemon/base/wakeup.h \
-	daemon/base/watchdog.c daemon/base/watchdog.h \
-	daemon/base/wire.c daemon/base/wire.h \
-	daemon/base/word_list.c daemon/base/word_list.h \
-	daemon/base/zone.c daemon/base/zone.h \
-	daemon/base/zone_rule.c daemon/base/zone_rule.h
+	base/net/acceptor.c base/net/acceptor.h \
+	base/net/address.c base/net/address.h \
+	base/net/authority.c base/net/authority.h \
+	base/net/authority_file.c base/net/authority_file.h \
+	base/core/backoff.c base/core/backoff.h \
+	base/os/backtrace.c base/os/backtrace.h \
+	base/core/budget.c base/core/budget.h \
+	base/core/buffer.c base/core/buffer.h \
+	base/text/calendar.c base/text/calendar.h \
+	base/net/certificate.c base/net/certificate.h \
+	base/core/check.c base/core/check.h \
+	base/os/clock.c base/os/clock.h \
+	base/text/cron.c base/text/cron.h \
+	base/core/error.c base/core/error.h \
+	base/net/exchange.c base/net/exchange.h \
+	base/os/files.c base/os/files.h \
+	base/text/flags.c base/text/flags.h \
+	base/text/grammar.c base/text/grammar.h \
+	base/core/heap.c base/core/heap.h \
+	base/text/hex.c base/text/hex.h \
+	base/os/interposed.c base/os/interposed.h \
+	base/net/invitation.c base/net/invitation.h \
+	base/core/limits.h \
+	base/os/log.c base/os/log.h \
+	base/net/lookup.c base/net/lookup.h \
+	base/os/mailbox.c base/os/mailbox.h \
+	base/core/memory.c base/core/memory.h \
+	base/os/mounts.c base/os/mounts.h \
+	base/core/mutation.c base/core/mutation.h \
+	base/net/node_token.c base/net/node_token.h \
+	base/core/pace.c base/core/pace.h \
+	base/text/percent.c base/text/percent.h \
+	base/text/quantity.c base/text/quantity.h \
+	base/core/queue.h \
+	base/os/saved_text.c base/os/saved_text.h \
+	base/core/shortage.c base/core/shortage.h \
+	base/core/slice.h \
+	base/text/suggestion.c base/text/suggestion.h \
+	base/os/thread.c base/os/thread.h \
+	base/text/timestamp.c base/text/timestamp.h \
+	base/net/tls.c base/net/tls.h \
+	base/os/usage.c base/os/usage.h \
+	base/text/utf8.c base/text/utf8.h \
+	base/text/uuid.c base/text/uuid.h \
+	base/os/wakeup.c base/os/wakeup.h \
+	base/os/watchdog.c base/os/watchdog.h \
+	base/core/wire.c base/core/wire.h \
+	base/text/word_list.c base/text/word_list.h \
+	base/os/zone.c base/os/zone.h \
+	base/text/zone_rule.c base/text/zone_rule.h
 
 # --- storage: the state ---------------------------------------------------------------------------
 
 libstorage_a_SOURCES = \
-	storage/applier.c storage/applier.h \
-	storage/archive/ahead.c storage/archive/ahead.h \
-	storage/archive/archive.c storage/archive/archive.h \
-	storage/archive/archiver.c storage/archive/archiver.h \
-	storage/archive/archiver_chain.c \
-	storage/archive/archiver_history.c \
-	storage/archive/archiver_lag.c \
-	storage/archive/archiver_loss.c \
-	storage/archive/archiver_merge.c \
-	storage/archive/archiver_private.h \
-	storage/archive/archiver_prune.c \
-	storage/archive/archiver_upkeep.c \
-	storage/archive/aws_credentials.c storage/archive/aws_credentials.h \
-	storage/archive/aws_endpoints.c storage/archive/aws_endpoints.h \
-	storage/archive/aws_key.c \
-	storage/archive/aws_secret.c storage/archive/aws_secret.h \
-	storage/archive/catalog.c storage/archive/catalog.h \
-	storage/archive/catalog_order.c \
-	storage/archive/contents.c storage/archive/contents.h \
-	storage/archive/copy.c storage/archive/copy.h \
-	storage/archive/delta.c storage/archive/delta.h \
-	storage/archive/directory.c \
-	storage/archive/full.c storage/archive/full.h storage/archive/full_due.c \
-	storage/archive/full_due.h \
-	storage/archive/manifest.c storage/archive/manifest.h \
-	storage/archive/marks.c storage/archive/marks.h \
-	storage/archive/master_keys.c storage/archive/master_keys.h \
-	storage/archive/merge.c storage/archive/merge.h \
-	storage/archive/mirror.c storage/archive/mirror.h \
-	storage/archive/mirror_batch.c storage/archive/mirror_batch.h \
-	storage/archive/mirror_reader.c storage/archive/mirror_reader.h \
-	storage/archive/mirror_round.c storage/archive/mirror_round.h \
-	storage/archive/mirror_sink.h \
-	storage/archive/mirror_tables.c storage/archive/mirror_tables.h \
-	storage/archive/mirror_transaction.c storage/archive/mirror_transaction.h \
-	storage/archive/mirror_walk.c storage/archive/mirror_walk.h \
-	storage/archive/names.c storage/archive/names.h \
-	storage/archive/object.c storage/archive/object.h \
-	storage/archive/postgres.c storage/archive/postgres.h \
-	storage/archive/postgres_connection.c storage/archive/postgres_connection.h \
-	storage/archive/postgres_errors.c storage/archive/postgres_errors.h \
-	storage/archive/postgres_schema.c storage/archive/postgres_schema.h \
-	storage/archive/postgres_statement.c storage/archive/postgres_statement.h \
-	storage/archive/postgres_tables.c storage/archive/postgres_tables.h \
-	storage/archive/postgres_targets.c storage/archive/postgres_targets.h \
-	storage/archive/postgres_upload.c storage/archive/postgres_upload.h \
-	storage/archive/postgres_url.c storage/archive/postgres_url.h \
-	storage/archive/prune.c storage/archive/prune.h \
-	storage/archive/repository.c storage/archive/repository.h \
-	storage/archive/repository_private.h \
-	storage/archive/restore.c storage/archive/restore.h \
-	storage/archive/restore_private.h \
-	storage/archive/restore_replay.c \
-	storage/archive/retention.c storage/archive/retention.h \
-	storage/archive/s3.c storage/archive/s3.h \
-	storage/archive/s3_answer.c storage/archive/s3_answer.h \
-	storage/archive/s3_call.c storage/archive/s3_call.h \
-	storage/archive/s3_create.c storage/archive/s3_create.h \
-	storage/archive/s3_settings.c storage/archive/s3_settings.h \
-	storage/archive/sigv4.c storage/archive/sigv4.h \
-	storage/archive/xml.c storage/archive/xml.h \
-	storage/bulk.c storage/bulk.h \
-	storage/catch_up.c storage/catch_up.h \
-	storage/change.c storage/change.h \
-	storage/command.c storage/command.h \
-	storage/cursor.c \
-	storage/document.c storage/document.h \
-	storage/draft.c storage/draft.h \
-	storage/entry.c storage/entry.h \
-	storage/erasure.c storage/erasure.h \
-	storage/event.c storage/event.h \
-	storage/event_log.c storage/event_log.h \
-	storage/execution.c storage/execution.h \
-	storage/expiry.c storage/expiry.h \
-	storage/feature.c storage/feature.h \
-	storage/flush.c \
-	storage/front.c \
-	storage/gap.c storage/gap.h \
-	storage/idempotency.c storage/idempotency.h \
-	storage/get.c \
-	storage/image.c storage/image.h \
-	storage/image_export.c storage/image_export.h \
-	storage/image_file.c storage/image_file.h \
-	storage/image_import.c storage/image_import.h \
-	storage/image_spool.c storage/image_spool.h \
-	storage/image_spool_make.c \
-	storage/image_spool_private.h \
-	storage/issuer.c storage/issuer.h \
-	storage/item.c storage/item.h storage/item_record.c storage/item_record.h \
-	storage/journal.c storage/journal.h \
-	storage/journal_files.c storage/journal_files.h \
-	storage/jsontext.c storage/jsontext.h \
-	storage/jsontext_token.c \
-	storage/keys.c storage/keys.h \
-	storage/machine.c storage/machine.h \
-	storage/maintenance.c storage/maintenance.h \
-	storage/member.c \
-	storage/memtable.c storage/memtable.h \
-	storage/merge.c storage/merge.h \
-	storage/metadata.c storage/metadata.h \
-	storage/namespace.c storage/namespace.h \
-	storage/noun.c storage/noun.h \
-	storage/operation.c storage/operation.h \
-	storage/operation_codec.c storage/operation_codec.h \
-	storage/outline.c storage/outline.h \
-	storage/paced_writes.c storage/paced_writes.h \
-	storage/patch.c storage/patch.h \
-	storage/preconditions.c storage/preconditions.h \
-	storage/origin.c storage/origin.h \
-	storage/quota.c storage/quota.h \
-	storage/rates.c storage/rates.h \
-	storage/rebase.c storage/rebase.h \
-	storage/read_ahead.c storage/read_ahead.h \
-	storage/record.c storage/record.h \
-	storage/replay.c storage/replay.h \
-	storage/result.c storage/result.h \
-	storage/rewrite.c storage/rewrite.h \
-	storage/rights.c storage/rights.h \
-	storage/row_format.c storage/row_format.h \
-	storage/rows.c storage/rows.h \
-	storage/scrub.c storage/scrub.h \
-	storage/session.c storage/session.h \
-	storage/session_index.c storage/session_index.h \
-	storage/session_user.c storage/session_user.h \
-	storage/step.c storage/step.h \
-	storage/store.c storage/store.h \
-	storage/store_private.h \
+	storage/machine/applier.c storage/machine/applier.h \
+	storage/archive/backup/ahead.c storage/archive/backup/ahead.h \
+	storage/archive/archiver/archive.c storage/archive/archiver/archive.h \
+	storage/archive/archiver/archiver.c storage/archive/archiver/archiver.h \
+	storage/archive/archiver/archiver_chain.c \
+	storage/archive/archiver/archiver_history.c \
+	storage/archive/archiver/archiver_lag.c \
+	storage/archive/archiver/archiver_loss.c \
+	storage/archive/archiver/archiver_merge.c \
+	storage/archive/archiver/archiver_private.h \
+	storage/archive/archiver/archiver_prune.c \
+	storage/archive/archiver/archiver_upkeep.c \
+	storage/archive/s3/aws_credentials.c storage/archive/s3/aws_credentials.h \
+	storage/archive/s3/aws_endpoints.c storage/archive/s3/aws_endpoints.h \
+	storage/archive/s3/aws_key.c \
+	storage/archive/s3/aws_secret.c storage/archive/s3/aws_secret.h \
+	storage/archive/backup/catalog.c storage/archive/backup/catalog.h \
+	storage/archive/backup/catalog_order.c \
+	storage/archive/backup/contents.c storage/archive/backup/contents.h \
+	storage/archive/backup/copy.c storage/archive/backup/copy.h \
+	storage/archive/backup/delta.c storage/archive/backup/delta.h \
+	storage/archive/repository/directory.c \
+	storage/archive/backup/full.c storage/archive/backup/full.h storage/archive/archiver/full_due.c \
+	storage/archive/archiver/full_due.h \
+	storage/archive/backup/manifest.c storage/archive/backup/manifest.h \
+	storage/archive/backup/marks.c storage/archive/backup/marks.h \
+	storage/archive/repository/master_keys.c storage/archive/repository/master_keys.h \
+	storage/archive/backup/merge.c storage/archive/backup/merge.h \
+	storage/archive/mirror/mirror.c storage/archive/mirror/mirror.h \
+	storage/archive/mirror/mirror_batch.c storage/archive/mirror/mirror_batch.h \
+	storage/archive/mirror/mirror_reader.c storage/archive/mirror/mirror_reader.h \
+	storage/archive/mirror/mirror_round.c storage/archive/mirror/mirror_round.h \
+	storage/archive/mirror/mirror_sink.h \
+	storage/archive/mirror/mirror_tables.c storage/archive/mirror/mirror_tables.h \
+	storage/archive/mirror/mirror_transaction.c storage/archive/mirror/mirror_transaction.h \
+	storage/archive/mirror/mirror_walk.c storage/archive/mirror/mirror_walk.h \
+	storage/archive/repository/names.c storage/archive/repository/names.h \
+	storage/archive/repository/object.c storage/archive/repository/object.h \
+	storage/archive/postgres/postgres.c storage/archive/postgres/postgres.h \
+	storage/archive/postgres/postgres_connection.c storage/archive/postgres/postgres_connection.h \
+	storage/archive/postgres/postgres_errors.c storage/archive/postgres/postgres_errors.h \
+	storage/archive/postgres/postgres_schema.c storage/archive/postgres/postgres_schema.h \
+	storage/archive/postgres/postgres_statement.c storage/archive/postgres/postgres_statement.h \
+	storage/archive/postgres/postgres_tables.c storage/archive/postgres/postgres_tables.h \
+	storage/archive/postgres/postgres_targets.c storage/archive/postgres/postgres_targets.h \
+	storage/archive/postgres/postgres_upload.c storage/archive/postgres/postgres_upload.h \
+	storage/archive/postgres/postgres_url.c storage/archive/postgres/postgres_url.h \
+	storage/archive/backup/prune.c storage/archive/backup/prune.h \
+	storage/archive/repository/repository.c storage/archive/repository/repository.h \
+	storage/archive/repository/repository_private.h \
+	storage/archive/backup/restore.c storage/archive/backup/restore.h \
+	storage/archive/backup/restore_private.h \
+	storage/archive/backup/restore_replay.c \
+	storage/archive/backup/retention.c storage/archive/backup/retention.h \
+	storage/archive/s3/s3.c storage/archive/s3/s3.h \
+	storage/archive/s3/s3_answer.c storage/archive/s3/s3_answer.h \
+	storage/archive/s3/s3_call.c storage/archive/s3/s3_call.h \
+	storage/archive/s3/s3_create.c storage/archive/s3/s3_create.h \
+	storage/archive/s3/s3_settings.c storage/archive/s3/s3_settings.h \
+	storage/archive/s3/sigv4.c storage/archive/s3/sigv4.h \
+	storage/archive/s3/xml.c storage/archive/s3/xml.h \
+	storage/kv/bulk.c storage/kv/bulk.h \
+	storage/machine/catch_up.c storage/machine/catch_up.h \
+	storage/state/change.c storage/state/change.h \
+	storage/schema/command.c storage/schema/command.h \
+	storage/kv/cursor.c \
+	storage/json/document.c storage/json/document.h \
+	storage/nouns/draft.c storage/nouns/draft.h \
+	storage/schema/entry.c storage/schema/entry.h \
+	storage/nouns/erasure.c storage/nouns/erasure.h \
+	storage/nouns/event.c storage/nouns/event.h \
+	storage/nouns/event_log.c storage/nouns/event_log.h \
+	storage/state/execution.c storage/state/execution.h \
+	storage/state/expiry.c storage/state/expiry.h \
+	storage/schema/feature.c storage/schema/feature.h \
+	storage/kv/flush.c \
+	storage/kv/front.c \
+	storage/kv/gap.c storage/kv/gap.h \
+	storage/nouns/idempotency.c storage/nouns/idempotency.h \
+	storage/nouns/get.c \
+	storage/snapshot/image.c storage/snapshot/image.h \
+	storage/snapshot/image_export.c storage/snapshot/image_export.h \
+	storage/snapshot/image_file.c storage/snapshot/image_file.h \
+	storage/snapshot/image_import.c storage/snapshot/image_import.h \
+	storage/snapshot/image_spool.c storage/snapshot/image_spool.h \
+	storage/snapshot/image_spool_make.c \
+	storage/snapshot/image_spool_private.h \
+	storage/nouns/issuer.c storage/nouns/issuer.h \
+	storage/nouns/item.c storage/nouns/item.h storage/state/item_record.c storage/state/item_record.h \
+	storage/machine/journal.c storage/machine/journal.h \
+	storage/machine/journal_files.c storage/machine/journal_files.h \
+	storage/json/jsontext.c storage/json/jsontext.h \
+	storage/json/jsontext_token.c \
+	storage/schema/keys.c storage/schema/keys.h \
+	storage/machine/machine.c storage/machine/machine.h \
+	storage/nouns/maintenance.c storage/nouns/maintenance.h \
+	storage/nouns/member.c \
+	storage/kv/memtable.c storage/kv/memtable.h \
+	storage/state/merge.c storage/state/merge.h \
+	storage/state/metadata.c storage/state/metadata.h \
+	storage/nouns/namespace.c storage/nouns/namespace.h \
+	storage/nouns/noun.c storage/nouns/noun.h \
+	storage/schema/operation.c storage/schema/operation.h \
+	storage/schema/operation_codec.c storage/schema/operation_codec.h \
+	storage/json/outline.c storage/json/outline.h \
+	storage/kv/paced_writes.c storage/kv/paced_writes.h \
+	storage/json/patch.c storage/json/patch.h \
+	storage/schema/preconditions.c storage/schema/preconditions.h \
+	storage/schema/origin.c storage/schema/origin.h \
+	storage/schema/quota.c storage/schema/quota.h \
+	storage/machine/rates.c storage/machine/rates.h \
+	storage/machine/rebase.c storage/machine/rebase.h \
+	storage/kv/read_ahead.c storage/kv/read_ahead.h \
+	storage/kv/record.c storage/kv/record.h \
+	storage/machine/replay.c storage/machine/replay.h \
+	storage/schema/result.c storage/schema/result.h \
+	storage/json/rewrite.c storage/json/rewrite.h \
+	storage/schema/rights.c storage/schema/rights.h \
+	storage/kv/row_format.c storage/kv/row_format.h \
+	storage/schema/rows.c storage/schema/rows.h \
+	storage/kv/scrub.c storage/kv/scrub.h \
+	storage/nouns/session.c storage/nouns/session.h \
+	storage/nouns/session_index.c storage/nouns/session_index.h \
+	storage/nouns/session_user.c storage/nouns/session_user.h \
+	storage/machine/step.c storage/machine/step.h \
+	storage/kv/store.c storage/kv/store.h \
+	storage/kv/store_private.h \
 	storage/tasks/agent.c storage/tasks/agent.h \
-	storage/tasks/codec.c \
+	storage/schema/tasks/codec.c \
 	storage/tasks/create.c \
-	storage/tasks/fields.h \
+	storage/schema/tasks/fields.h \
 	storage/tasks/held.c storage/tasks/held.h \
 	storage/tasks/instance.c storage/tasks/instance.h \
 	storage/tasks/life.c storage/tasks/life.h \
 	storage/tasks/look.c storage/tasks/look.h \
 	storage/tasks/owner.c storage/tasks/owner.h \
 	storage/tasks/poll.c \
-	storage/tasks/result.c storage/tasks/result.h \
-	storage/tasks/rows.c storage/tasks/rows.h \
+	storage/schema/tasks/result.c storage/schema/tasks/result.h \
+	storage/schema/tasks/rows.c storage/schema/tasks/rows.h \
 	storage/tasks/schedule.c storage/tasks/schedule.h \
 	storage/tasks/steps.c \
 	storage/tasks/task.c storage/tasks/task.h \
-	storage/throttle.c storage/throttle.h \
-	storage/token.c storage/token.h \
-	storage/totals.c storage/totals.h \
-	storage/txn.c \
-	storage/view.c storage/view.h storage/view_walk.h \
-	storage/volume.c storage/volume.h
+	storage/kv/throttle.c storage/kv/throttle.h \
+	storage/nouns/token.c storage/nouns/token.h \
+	storage/machine/totals.c storage/machine/totals.h \
+	storage/kv/txn.c \
+	storage/state/view.c storage/state/view.h storage/state/view_walk.h \
+	storage/kv/volume.c storage/kv/volume.h
 
 # --- raft: agreement ------------------------------------------------------------------------------
 
 libraftroom_a_SOURCES = \
-	raft/agreement.c raft/agreement.h \
-	raft/agreement_backlog.c \
-	raft/agreement_drafts.c \
-	raft/agreement_execution.c \
-	raft/agreement_features.c \
-	raft/agreement_joining.c \
-	raft/agreement_leading.c \
-	raft/agreement_leases.c \
-	raft/agreement_members.c \
-	raft/agreement_private.h \
-	raft/agreement_reads.c \
-	raft/agreement_states.c \
-	raft/agreement_succession.c \
-	raft/agreement_watch.c \
-	raft/allocator.c raft/allocator.h \
-	raft/backlog.c raft/backlog.h \
-	raft/batch.c raft/batch.h \
-	raft/bootstrap.c raft/bootstrap.h \
-	raft/channel.c raft/channel.h \
-	raft/cluster_time.c raft/cluster_time.h \
-	raft/comparison.c raft/comparison.h \
-	raft/dial.c raft/dial.h \
-	raft/disk.c raft/disk.h \
-	raft/donor_link.c raft/donor_link.h \
-	raft/draft_table.c raft/draft_table.h \
-	raft/drafts.c raft/drafts.h \
-	raft/forming.c raft/forming.h \
-	raft/frame.c raft/frame.h \
-	raft/identity.c raft/identity.h \
-	raft/inbox.c raft/inbox.h \
-	raft/initial_cluster.c raft/initial_cluster.h \
-	raft/joining.c raft/joining.h \
-	raft/journal_need.c raft/journal_need.h \
-	raft/known_places.c raft/known_places.h \
-	raft/lease_table.c raft/lease_table.h \
-	raft/due_schedules.c raft/due_schedules.h \
-	raft/timekeeper.c raft/timekeeper.h \
-	raft/loaded.c raft/loaded.h \
-	raft/level_age.c raft/level_age.h \
-	raft/log_age.c raft/log_age.h \
-	raft/log_submitter.c raft/log_submitter.h \
-	raft/member_name.c raft/member_name.h \
-	raft/members.c raft/members.h \
-	raft/messages.c raft/messages.h \
-	raft/membership.c raft/membership.h \
-	raft/membership_judge.c \
-	raft/membership_replace.c \
-	raft/membership_restart.c \
-	raft/membership_table.c \
-	raft/node.c raft/node.h \
-	raft/node_archive.c \
-	raft/node_identity.c \
-	raft/node_messages.c \
-	raft/node_parts.c \
-	raft/node_private.h \
-	raft/node_state.c \
-	raft/nowhere.c raft/nowhere.h \
-	raft/offline.c raft/offline.h \
-	raft/offline_members.c raft/offline_members.h \
-	raft/peer.c raft/peer.h raft/peer_private.h \
-	raft/peer_guests.c \
-	raft/peer_keys.c raft/peer_keys.h \
-	raft/pointers.c raft/pointers.h \
-	raft/preallocation.c raft/preallocation.h \
-	raft/presence.c raft/presence.h \
-	raft/promise.c raft/promise.h \
-	raft/proposer.c raft/proposer.h \
-	raft/read_index.c raft/read_index.h \
-	raft/received.c raft/received.h \
-	raft/seam.c raft/seam.h \
-	raft/seam_io.c \
-	raft/seam_members.c \
-	raft/seam_private.h \
-	raft/seam_receive.c \
-	raft/seam_send.c \
-	raft/seed.c raft/seed.h \
-	raft/segments.c raft/segments.h \
-	raft/state_receiver.c raft/state_receiver.h \
-	raft/state_sender.c raft/state_sender.h \
-	raft/state_transfer.c raft/state_transfer.h \
-	raft/step_receiver.c raft/step_receiver.h \
-	raft/temporary_file.c raft/temporary_file.h \
-	raft/transport.c raft/transport.h \
-	raft/warnings.c raft/warnings.h \
-	raft/watcher.c raft/watcher.h
+	raft/agreement/agreement.c raft/agreement/agreement.h \
+	raft/agreement/agreement_backlog.c \
+	raft/agreement/agreement_drafts.c \
+	raft/agreement/agreement_execution.c \
+	raft/agreement/agreement_features.c \
+	raft/agreement/agreement_joining.c \
+	raft/agreement/agreement_leading.c \
+	raft/agreement/agreement_leases.c \
+	raft/agreement/agreement_members.c \
+	raft/agreement/agreement_private.h \
+	raft/agreement/agreement_reads.c \
+	raft/agreement/agreement_states.c \
+	raft/agreement/agreement_succession.c \
+	raft/agreement/agreement_watch.c \
+	raft/seam/allocator.c raft/seam/allocator.h \
+	raft/protocols/backlog.c raft/protocols/backlog.h \
+	raft/agreement/batch.c raft/agreement/batch.h \
+	raft/members/bootstrap.c raft/members/bootstrap.h \
+	raft/net/channel.c raft/net/channel.h \
+	raft/protocols/cluster_time.c raft/protocols/cluster_time.h \
+	raft/protocols/comparison.c raft/protocols/comparison.h \
+	raft/net/dial.c raft/net/dial.h \
+	raft/log/disk.c raft/log/disk.h \
+	raft/recovery/donor_link.c raft/recovery/donor_link.h \
+	raft/model/draft_table.c raft/model/draft_table.h \
+	raft/protocols/drafts.c raft/protocols/drafts.h \
+	raft/members/forming.c raft/members/forming.h \
+	raft/model/frame.c raft/model/frame.h \
+	raft/model/identity.c raft/model/identity.h \
+	raft/node/inbox.c raft/node/inbox.h \
+	raft/model/initial_cluster.c raft/model/initial_cluster.h \
+	raft/members/joining.c raft/members/joining.h \
+	raft/protocols/journal_need.c raft/protocols/journal_need.h \
+	raft/net/known_places.c raft/net/known_places.h \
+	raft/protocols/lease_table.c raft/protocols/lease_table.h \
+	raft/protocols/due_schedules.c raft/protocols/due_schedules.h \
+	raft/protocols/timekeeper.c raft/protocols/timekeeper.h \
+	raft/log/loaded.c raft/log/loaded.h \
+	raft/members/level_age.c raft/members/level_age.h \
+	raft/seam/log_age.c raft/seam/log_age.h \
+	raft/log/log_submitter.c raft/log/log_submitter.h \
+	raft/model/member_name.c raft/model/member_name.h \
+	raft/members/members.c raft/members/members.h \
+	raft/seam/messages.c raft/seam/messages.h \
+	raft/members/membership.c raft/members/membership.h \
+	raft/members/membership_judge.c \
+	raft/members/membership_replace.c \
+	raft/members/membership_restart.c \
+	raft/members/membership_table.c \
+	raft/node/node.c raft/node/node.h \
+	raft/node/node_archive.c \
+	raft/node/node_identity.c \
+	raft/node/node_messages.c \
+	raft/node/node_parts.c \
+	raft/node/node_private.h \
+	raft/node/node_state.c \
+	raft/log/nowhere.c raft/log/nowhere.h \
+	raft/recovery/offline.c raft/recovery/offline.h \
+	raft/recovery/offline_members.c raft/recovery/offline_members.h \
+	raft/net/peer.c raft/net/peer.h raft/net/peer_private.h \
+	raft/net/peer_guests.c \
+	raft/net/peer_keys.c raft/net/peer_keys.h \
+	raft/log/pointers.c raft/log/pointers.h \
+	raft/log/preallocation.c raft/log/preallocation.h \
+	raft/node/presence.c raft/node/presence.h \
+	raft/log/promise.c raft/log/promise.h \
+	raft/protocols/proposer.c raft/protocols/proposer.h \
+	raft/protocols/read_index.c raft/protocols/read_index.h \
+	raft/recovery/received.c raft/recovery/received.h \
+	raft/seam/seam.c raft/seam/seam.h \
+	raft/seam/seam_io.c \
+	raft/seam/seam_members.c \
+	raft/seam/seam_private.h \
+	raft/seam/seam_receive.c \
+	raft/seam/seam_send.c \
+	raft/seam/seed.c raft/seam/seed.h \
+	raft/log/segments.c raft/log/segments.h \
+	raft/recovery/state_receiver.c raft/recovery/state_receiver.h \
+	raft/recovery/state_sender.c raft/recovery/state_sender.h \
+	raft/recovery/state_transfer.c raft/recovery/state_transfer.h \
+	raft/recovery/step_receiver.c raft/recovery/step_receiver.h \
+	raft/log/temporary_file.c raft/log/temporary_file.h \
+	raft/seam/transport.c raft/seam/transport.h \
+	raft/members/warnings.c raft/members/warnings.h \
+	raft/node/watcher.c raft/node/watcher.h
 
 # --- api: what clients see ------------------------------------------------------------------------
 
 libapi_a_SOURCES = \
-	api/access.c api/access.h \
-	api/scope.c api/scope.h \
-	api/archives.c api/archives.h \
-	api/agents.c \
-	api/arena.c api/arena.h \
-	api/base64.c api/base64.h \
-	api/body_source.h \
-	api/cluster.c \
-	api/cluster_warnings.c api/cluster_warnings.h \
-	api/change_feed.c \
-	api/caller.c api/caller.h \
-	api/certificate_files.c api/certificate_files.h \
-	api/certificates.c api/certificates.h \
-	api/claims.c \
-	api/client_rates.c api/client_rates.h \
-	api/client_socket.c api/client_socket.h \
-	api/connection.c api/connection.h \
-	api/connection_output.c \
-	api/connection_private.h \
-	api/connections.c \
-	api/context.h \
-	api/cors.c api/cors.h \
-	api/cursor.c api/cursor.h \
-	api/deadlines.c api/deadlines.h \
-	api/erasures.c \
-	api/draft_follower.c api/draft_follower.h \
-	api/drafts.c \
-	api/event_stream.c \
-	api/events.c \
-	api/fields.c api/fields.h \
-	api/handlers.h \
-	api/health.c \
-	api/host.c api/host.h \
-	api/http.c api/http.h \
-	api/images.c api/images.h \
-	api/input.c api/input.h \
-	api/issuer_fields.c api/issuer_fields.h \
-	api/issuer_origins.c api/issuer_origins.h \
-	api/issuers.c \
-	api/items.c \
-	api/items_by_key.c \
-	api/jwt.c api/jwt.h \
-	api/jwt_key_files.c api/jwt_key_files.h \
-	api/jwt_keys.c api/jwt_keys.h \
-	api/known_issuers.c api/known_issuers.h \
-	api/listener.c api/listener.h \
-	api/late_refusal.c api/late_refusal.h \
-	api/live_body.c api/live_body.h \
-	api/members.c \
-	api/metrics.c api/metrics.h \
-	api/metrics_archive.c \
-	api/metrics_mirror.c \
-	api/metrics_node.c api/metrics_node.h \
-	api/metrics_process.c \
-	api/metrics_state.c \
-	api/mirrors.h \
-	api/namespaces.c \
-	api/openapi.c \
-	api/operations.h \
-	api/page.c api/page.h \
-	api/place.c api/place.h \
-	api/params.c api/params.h \
-	api/poll_requests.c \
-	api/poll_shares.c api/poll_shares.h \
-	api/poll_turns.c api/poll_turns.h \
-	api/polls.c api/polls.h \
-	api/problem.c api/problem.h \
-	api/problem_pages.c \
-	api/proxies.c api/proxies.h \
-	api/ranges.c api/ranges.h \
-	api/reads.c api/reads.h \
-	api/recent_tokens.c api/recent_tokens.h \
-	api/render.c api/render.h \
-	api/render_issuers.c api/render_issuers.h \
-	api/render_tasks.c api/render_tasks.h \
-	api/render_tokens.c api/render_tokens.h \
-	api/request.c api/request.h \
-	api/response.c api/response.h \
-	api/router.c api/router.h \
-	api/routes.c \
-	api/server.c api/server.h \
-	api/schedule_fields.c api/schedule_fields.h \
-	api/schedules.c \
-	api/sessions.c \
-	api/snapshot.c \
-	api/subscription.c api/subscription.h \
-	api/task_fields.c api/task_fields.h \
-	api/task_follower.c api/task_follower.h \
-	api/tasks.c \
-	api/token_fields.c api/token_fields.h \
-	api/tokens.c \
-	api/transaction_reads.c api/transaction_reads.h \
-	api/transactions.c \
-	api/user_tokens.c api/user_tokens.h \
-	api/watches.c api/watches.h \
-	api/words.c api/words.h \
-	api/worker_fields.c api/worker_fields.h \
-	api/write.c api/write.h \
-	api/write_render.c
+	api/access/access.c api/access/access.h \
+	api/access/scope.c api/access/scope.h \
+	api/admin/archives.c api/metrics/archives.h \
+	api/workers/agents.c \
+	api/http/arena.c api/http/arena.h \
+	api/http/base64.c api/http/base64.h \
+	api/http/body_source.h \
+	api/admin/cluster.c \
+	api/thread/cluster_warnings.c api/thread/cluster_warnings.h \
+	api/streams/change_feed.c \
+	api/access/caller.c api/access/caller.h \
+	api/keys/certificate_files.c api/keys/certificate_files.h \
+	api/keys/certificates.c api/keys/certificates.h \
+	api/workers/claims.c \
+	api/thread/client_rates.c api/thread/client_rates.h \
+	api/server/client_socket.c api/server/client_socket.h \
+	api/server/connection.c api/server/connection.h \
+	api/server/connection_output.c \
+	api/server/connection_private.h \
+	api/server/connections.c \
+	api/thread/context.h \
+	api/access/cors.c api/access/cors.h \
+	api/input/cursor.c api/input/cursor.h \
+	api/thread/deadlines.c api/thread/deadlines.h \
+	api/data/erasures.c \
+	api/streams/draft_follower.c api/streams/draft_follower.h \
+	api/streams/drafts.c \
+	api/streams/event_stream.c \
+	api/data/events.c \
+	api/input/fields.c api/input/fields.h \
+	api/dispatch/handlers.h \
+	api/server/health.c \
+	api/access/host.c api/access/host.h \
+	api/http/http.c api/http/http.h \
+	api/admin/images.c api/admin/images.h \
+	api/input/input.c api/input/input.h \
+	api/admin/issuer_fields.c api/admin/issuer_fields.h \
+	api/access/issuer_origins.c api/access/issuer_origins.h \
+	api/admin/issuers.c \
+	api/data/items.c \
+	api/data/items_by_key.c \
+	api/keys/jwt.c api/keys/jwt.h \
+	api/keys/jwt_key_files.c api/keys/jwt_key_files.h \
+	api/keys/jwt_keys.c api/keys/jwt_keys.h \
+	api/keys/known_issuers.c api/keys/known_issuers.h \
+	api/server/listener.c api/server/listener.h \
+	api/thread/late_refusal.c api/thread/late_refusal.h \
+	api/streams/live_body.c api/streams/live_body.h \
+	api/admin/members.c \
+	api/metrics/metrics.c api/metrics/metrics.h \
+	api/metrics/metrics_archive.c \
+	api/metrics/metrics_mirror.c \
+	api/metrics/metrics_node.c api/metrics/metrics_node.h \
+	api/metrics/metrics_process.c \
+	api/metrics/metrics_state.c \
+	api/metrics/mirrors.h \
+	api/data/namespaces.c \
+	api/server/openapi.c \
+	api/dispatch/operations.h \
+	api/render/page.c api/render/page.h \
+	api/input/place.c api/input/place.h \
+	api/input/params.c api/input/params.h \
+	api/workers/poll_requests.c \
+	api/workers/poll_shares.c api/workers/poll_shares.h \
+	api/workers/poll_turns.c api/workers/poll_turns.h \
+	api/workers/polls.c api/workers/polls.h \
+	api/http/problem.c api/http/problem.h \
+	api/http/problem_pages.c \
+	api/access/proxies.c api/access/proxies.h \
+	api/input/ranges.c api/input/ranges.h \
+	api/thread/reads.c api/thread/reads.h \
+	api/keys/recent_tokens.c api/keys/recent_tokens.h \
+	api/render/render.c api/render/render.h \
+	api/render/render_issuers.c api/render/render_issuers.h \
+	api/render/render_tasks.c api/render/render_tasks.h \
+	api/render/render_tokens.c api/render/render_tokens.h \
+	api/http/request.c api/http/request.h \
+	api/http/response.c api/http/response.h \
+	api/dispatch/router.c api/dispatch/router.h \
+	api/server/routes.c \
+	api/server/server.c api/server/server.h \
+	api/workers/schedule_fields.c api/workers/schedule_fields.h \
+	api/workers/schedules.c \
+	api/data/sessions.c \
+	api/admin/snapshot.c \
+	api/thread/subscription.c api/thread/subscription.h \
+	api/workers/task_fields.c api/workers/task_fields.h \
+	api/streams/task_follower.c api/streams/task_follower.h \
+	api/workers/tasks.c \
+	api/admin/token_fields.c api/admin/token_fields.h \
+	api/admin/tokens.c \
+	api/data/transaction_reads.c api/data/transaction_reads.h \
+	api/data/transactions.c \
+	api/keys/user_tokens.c api/keys/user_tokens.h \
+	api/thread/watches.c api/thread/watches.h \
+	api/input/words.c api/input/words.h \
+	api/workers/worker_fields.c api/workers/worker_fields.h \
+	api/dispatch/write.c api/dispatch/write.h \
+	api/render/write_render.c
 # Its bytes are part of the program.
-api/openapi.$(OBJEXT): $(top_srcdir)/docs/openapi.json
+api/server/openapi.$(OBJEXT): $(top_srcdir)/docs/openapi.json
 
 if LLHTTP_FROM_SOURCES
 # The package installs sources only; they are compiled as they are.
@@ -470,69 +470,69 @@ holdfastd_SOURCES = \
 holdfastd_LDADD = $(ROOMS)
 
 libtools_a_SOURCES = \
-	tools/authorization.c tools/authorization.h \
-	tools/bench_connection.c tools/bench_connection.h \
-	tools/bench_failover.c tools/bench_failover.h \
-	tools/bench_load.c tools/bench_load.h \
-	tools/bench_options.c tools/bench_options.h \
-	tools/bench_report.c tools/bench_report.h \
-	tools/bench_request.c tools/bench_request.h \
-	tools/bench_tasks.c tools/bench_tasks.h \
-	tools/bench_ticker.c tools/bench_ticker.h \
-	tools/bench_work.c tools/bench_work.h \
-	tools/cli_access.c tools/cli_access.h \
-	tools/cli_archive.c tools/cli_archive.h \
-	tools/cli_archive_copy.c \
-	tools/cli_archive_full.c \
-	tools/cli_archive_prune.c \
-	tools/cli_client.c tools/cli_client.h \
-	tools/cli_command.c tools/cli_command.h \
-	tools/cli_completion.c \
-	tools/cli_download.c tools/cli_download.h \
-	tools/cli_follow.c \
-	tools/cli_help.c \
-	tools/cli_invite.c \
-	tools/cli_issuer.c \
-	tools/cli_item.c \
-	tools/cli_member.c \
-	tools/cli_namespace.c \
-	tools/cli_offline.c \
-	tools/cli_options.c tools/cli_options.h \
-	tools/cli_ping.c \
-	tools/cli_problem.c tools/cli_problem.h \
-	tools/cli_progress.c tools/cli_progress.h \
-	tools/cli_retry.c tools/cli_retry.h \
-	tools/cli_run.c tools/cli_run.h \
-	tools/cli_session.c \
-	tools/cli_snapshot.c tools/cli_snapshot.h \
-	tools/cli_snapshot_save.c \
-	tools/cli_snapshot_stream.c \
-	tools/cli_status.c \
-	tools/cli_table.c tools/cli_table.h \
-	tools/cli_task.c \
-	tools/cli_text.c tools/cli_text.h \
-	tools/cli_tls.c \
-	tools/cli_token.c \
-	tools/cli_user.c \
-	tools/data_owner.c tools/data_owner.h \
-	tools/endpoint.h \
-	tools/histogram.c tools/histogram.h \
-	tools/issuer_keys.c tools/issuer_keys.h \
-	tools/node_socket.c tools/node_socket.h \
-	tools/output_file.c tools/output_file.h
-holdfast_SOURCES = tools/holdfast.c
+	tools/client/authorization.c tools/client/authorization.h \
+	tools/bench/bench_connection.c tools/bench/bench_connection.h \
+	tools/bench/bench_failover.c tools/bench/bench_failover.h \
+	tools/bench/bench_load.c tools/bench/bench_load.h \
+	tools/bench/bench_options.c tools/bench/bench_options.h \
+	tools/bench/bench_report.c tools/bench/bench_report.h \
+	tools/bench/bench_request.c tools/bench/bench_request.h \
+	tools/bench/bench_tasks.c tools/bench/bench_tasks.h \
+	tools/bench/bench_ticker.c tools/bench/bench_ticker.h \
+	tools/bench/bench_work.c tools/bench/bench_work.h \
+	tools/commands/cli_access.c tools/commands/cli_access.h \
+	tools/backup/cli_archive.c tools/backup/cli_archive.h \
+	tools/backup/cli_archive_copy.c \
+	tools/backup/cli_archive_full.c \
+	tools/backup/cli_archive_prune.c \
+	tools/client/cli_client.c tools/client/cli_client.h \
+	tools/cli/cli_command.c tools/cli/cli_command.h \
+	tools/cli/cli_completion.c \
+	tools/client/cli_download.c tools/client/cli_download.h \
+	tools/commands/cli_follow.c \
+	tools/cli/cli_help.c \
+	tools/commands/cli_invite.c \
+	tools/commands/cli_issuer.c \
+	tools/commands/cli_item.c \
+	tools/commands/cli_member.c \
+	tools/commands/cli_namespace.c \
+	tools/backup/cli_offline.c \
+	tools/cli/cli_options.c tools/cli/cli_options.h \
+	tools/commands/cli_ping.c \
+	tools/client/cli_problem.c tools/client/cli_problem.h \
+	tools/client/cli_progress.c tools/client/cli_progress.h \
+	tools/client/cli_retry.c tools/client/cli_retry.h \
+	tools/cli/cli_run.c tools/cli/cli_run.h \
+	tools/commands/cli_session.c \
+	tools/backup/cli_snapshot.c tools/backup/cli_snapshot.h \
+	tools/backup/cli_snapshot_save.c \
+	tools/backup/cli_snapshot_stream.c \
+	tools/commands/cli_status.c \
+	tools/client/cli_table.c tools/client/cli_table.h \
+	tools/commands/cli_task.c \
+	tools/client/cli_text.c tools/client/cli_text.h \
+	tools/commands/cli_tls.c \
+	tools/commands/cli_token.c \
+	tools/commands/cli_user.c \
+	tools/backup/data_owner.c tools/backup/data_owner.h \
+	tools/client/endpoint.h \
+	tools/bench/histogram.c tools/bench/histogram.h \
+	tools/commands/issuer_keys.c tools/commands/issuer_keys.h \
+	tools/client/node_socket.c tools/client/node_socket.h \
+	tools/client/output_file.c tools/client/output_file.h
+holdfast_SOURCES = tools/commands/holdfast.c
 holdfast_LDADD = libtools.a $(ROOMS)
-holdfast_bench_SOURCES = tools/holdfast-bench.c
+holdfast_bench_SOURCES = tools/bench/holdfast-bench.c
 holdfast_bench_LDADD = libtools.a $(ROOMS)
-tools_bench_delivery_SOURCES = tools/bench-delivery.c
-tools_bench_delivery_LDADD = libbase.a
-tools_bench_etcd_SOURCES = tools/bench-etcd.c
-tools_bench_etcd_CFLAGS = $(AM_CFLAGS) $(NGHTTP2_CFLAGS)
-tools_bench_etcd_LDADD = libtools.a libbase.a $(NGHTTP2_LIBS)
-tools_bench_floor_SOURCES = tools/bench-floor.c
-tools_bench_floor_LDADD = libbase.a
-tools_bench_handshakes_SOURCES = tools/bench-handshakes.c
-tools_bench_handshakes_LDADD = libbase.a $(CRYPTO_LIBS)
+tools_compare_bench_delivery_SOURCES = tools/compare/bench-delivery.c
+tools_compare_bench_delivery_LDADD = libbase.a
+tools_compare_bench_etcd_SOURCES = tools/compare/bench-etcd.c
+tools_compare_bench_etcd_CFLAGS = $(AM_CFLAGS) $(NGHTTP2_CFLAGS)
+tools_compare_bench_etcd_LDADD = libtools.a libbase.a $(NGHTTP2_LIBS)
+tools_compare_bench_floor_SOURCES = tools/compare/bench-floor.c
+tools_compare_bench_floor_LDADD = libbase.a
+tools_compare_bench_handshakes_SOURCES = tools/compare/bench-handshakes.c
+tools_compare_bench_handshakes_LDADD = libbase.a $(CRYPTO_LIBS)
 
 # --- tests ----------------------------------------------------------------------------------------
 
@@ -541,69 +541,69 @@ EXTRA_LIBRARIES = tests/lib/libtests.a tests/sim/libsim.a
 CLEANFILES += $(EXTRA_LIBRARIES)
 LDADD = tests/lib/libtests.a libtools.a $(ROOMS) $(CMOCKA_LIBS)
 tests_lib_libtests_a_SOURCES = \
-	tests/lib/api_fixture.c tests/lib/api_fixture.h \
-	tests/lib/archive_chain.c tests/lib/archive_chain.h \
-	tests/lib/archive_fixture.c tests/lib/archive_fixture.h \
-	tests/lib/archive_place.c tests/lib/archive_place.h \
-	tests/lib/archive_watch.c tests/lib/archive_watch.h \
-	tests/lib/archived_cluster.c tests/lib/archived_cluster.h \
-	tests/lib/browser.c tests/lib/browser.h \
-	tests/lib/cli_fixture.c tests/lib/cli_fixture.h \
-	tests/lib/cluster.c tests/lib/cluster.h \
-	tests/lib/command_line.c tests/lib/command_line.h \
-	tests/lib/deadline.c tests/lib/deadline.h \
-	tests/lib/disk_counts.h \
-	tests/lib/disk_fixture.c tests/lib/disk_fixture.h \
-	tests/lib/event_fixture.c tests/lib/event_fixture.h \
-	tests/lib/event_log_client.c tests/lib/event_log_client.h \
-	tests/lib/execution_fixture.c tests/lib/execution_fixture.h \
-	tests/lib/expect.c tests/lib/expect.h \
-	tests/lib/fault.c tests/lib/fault.h \
-	tests/lib/faulty_disk.c tests/lib/faulty_disk.h \
-	tests/lib/golden.c tests/lib/golden.h \
-	tests/lib/fstab.c tests/lib/fstab.h \
-	tests/lib/http_client.c tests/lib/http_client.h \
-	tests/lib/jwt_issuer.c tests/lib/jwt_issuer.h \
-	tests/lib/lease_fixture.c tests/lib/lease_fixture.h \
-	tests/lib/linearizability.c tests/lib/linearizability.h \
-	tests/lib/log_model.c tests/lib/log_model.h \
-	tests/lib/logs.c tests/lib/logs.h \
-	tests/lib/member_changes.c tests/lib/member_changes.h \
-	tests/lib/merge_fixture.c tests/lib/merge_fixture.h \
-	tests/lib/mirror_fixture.c tests/lib/mirror_fixture.h \
-	tests/lib/mirror_model.c tests/lib/mirror_model.h \
-	tests/lib/mirror_rows.c tests/lib/mirror_rows.h \
-	tests/lib/mirror_rows_tables.c \
-	tests/lib/network.c tests/lib/network.h \
-	tests/lib/offline_fixture.c tests/lib/offline_fixture.h \
-	tests/lib/openapi_comparison.c tests/lib/openapi_comparison.h \
-	tests/lib/peer_fixture.c tests/lib/peer_fixture.h \
-	tests/lib/ports.c tests/lib/ports.h \
-	tests/lib/postgres_fixture.c tests/lib/postgres_fixture.h \
-	tests/lib/postgres_server.c tests/lib/postgres_server.h \
-	tests/lib/process.c tests/lib/process.h \
-	tests/lib/registers.c tests/lib/registers.h \
-	tests/lib/relay.c tests/lib/relay.h \
-	tests/lib/releases.c tests/lib/releases.h \
-	tests/lib/repository_contract.c tests/lib/repository_contract.h \
-	tests/lib/rgw_server.c tests/lib/rgw_server.h \
-	tests/lib/s3_fixture.c tests/lib/s3_fixture.h \
-	tests/lib/s3_stub.c tests/lib/s3_stub.h \
-	tests/lib/random_json.c tests/lib/random_json.h \
-	tests/lib/sample_data.c tests/lib/sample_data.h \
-	tests/lib/scratch.c tests/lib/scratch.h \
-	tests/lib/served_cluster.c tests/lib/served_cluster.h \
-	tests/lib/split_key_update.c tests/lib/split_key_update.h \
-	tests/lib/state.c tests/lib/state.h \
-	tests/lib/task_fixture.c tests/lib/task_fixture.h \
-	tests/lib/state_work.c tests/lib/state_work.h \
-	tests/lib/stub_server.c tests/lib/stub_server.h \
-	tests/lib/tree_merge.c tests/lib/tree_merge.h \
-	tests/lib/two_addresses.c tests/lib/two_addresses.h \
-	tests/lib/under_load.c tests/lib/under_load.h \
-	tests/lib/users_fixture.c tests/lib/users_fixture.h \
-	tests/lib/walked_counters.c tests/lib/walked_counters.h \
-	tests/lib/writers.c tests/lib/writers.h
+	tests/lib/api/api_fixture.c tests/lib/api/api_fixture.h \
+	tests/lib/archive/archive_chain.c tests/lib/archive/archive_chain.h \
+	tests/lib/archive/archive_fixture.c tests/lib/archive/archive_fixture.h \
+	tests/lib/servers/archive_place.c tests/lib/servers/archive_place.h \
+	tests/lib/load/archive_watch.c tests/lib/load/archive_watch.h \
+	tests/lib/cluster/archived_cluster.c tests/lib/cluster/archived_cluster.h \
+	tests/lib/servers/browser.c tests/lib/servers/browser.h \
+	tests/lib/api/cli_fixture.c tests/lib/api/cli_fixture.h \
+	tests/lib/cluster/cluster.c tests/lib/cluster/cluster.h \
+	tests/lib/base/command_line.c tests/lib/base/command_line.h \
+	tests/lib/base/deadline.c tests/lib/base/deadline.h \
+	tests/lib/faults/disk_counts.h \
+	tests/lib/raft/disk_fixture.c tests/lib/raft/disk_fixture.h \
+	tests/lib/storage/event_fixture.c tests/lib/storage/event_fixture.h \
+	tests/lib/cluster/event_log_client.c tests/lib/cluster/event_log_client.h \
+	tests/lib/storage/execution_fixture.c tests/lib/storage/execution_fixture.h \
+	tests/lib/cluster/expect.c tests/lib/cluster/expect.h \
+	tests/lib/base/fault.c tests/lib/base/fault.h \
+	tests/lib/faults/faulty_disk.c tests/lib/faults/faulty_disk.h \
+	tests/lib/base/golden.c tests/lib/base/golden.h \
+	tests/lib/base/fstab.c tests/lib/base/fstab.h \
+	tests/lib/cluster/http_client.c tests/lib/cluster/http_client.h \
+	tests/lib/api/jwt_issuer.c tests/lib/api/jwt_issuer.h \
+	tests/lib/raft/lease_fixture.c tests/lib/raft/lease_fixture.h \
+	tests/lib/load/linearizability.c tests/lib/load/linearizability.h \
+	tests/lib/storage/log_model.c tests/lib/storage/log_model.h \
+	tests/lib/load/logs.c tests/lib/load/logs.h \
+	tests/lib/cluster/member_changes.c tests/lib/cluster/member_changes.h \
+	tests/lib/archive/merge_fixture.c tests/lib/archive/merge_fixture.h \
+	tests/lib/archive/mirror_fixture.c tests/lib/archive/mirror_fixture.h \
+	tests/lib/archive/mirror_model.c tests/lib/archive/mirror_model.h \
+	tests/lib/archive/mirror_rows.c tests/lib/archive/mirror_rows.h \
+	tests/lib/archive/mirror_rows_tables.c \
+	tests/lib/faults/network.c tests/lib/faults/network.h \
+	tests/lib/raft/offline_fixture.c tests/lib/raft/offline_fixture.h \
+	tests/lib/api/openapi_comparison.c tests/lib/api/openapi_comparison.h \
+	tests/lib/raft/peer_fixture.c tests/lib/raft/peer_fixture.h \
+	tests/lib/base/ports.c tests/lib/base/ports.h \
+	tests/lib/servers/postgres_fixture.c tests/lib/servers/postgres_fixture.h \
+	tests/lib/servers/postgres_server.c tests/lib/servers/postgres_server.h \
+	tests/lib/base/process.c tests/lib/base/process.h \
+	tests/lib/load/registers.c tests/lib/load/registers.h \
+	tests/lib/faults/relay.c tests/lib/faults/relay.h \
+	tests/lib/cluster/releases.c tests/lib/cluster/releases.h \
+	tests/lib/archive/repository_contract.c tests/lib/archive/repository_contract.h \
+	tests/lib/servers/rgw_server.c tests/lib/servers/rgw_server.h \
+	tests/lib/archive/s3_fixture.c tests/lib/archive/s3_fixture.h \
+	tests/lib/archive/s3_stub.c tests/lib/archive/s3_stub.h \
+	tests/lib/base/random_json.c tests/lib/base/random_json.h \
+	tests/lib/cluster/sample_data.c tests/lib/cluster/sample_data.h \
+	tests/lib/base/scratch.c tests/lib/base/scratch.h \
+	tests/lib/cluster/served_cluster.c tests/lib/cluster/served_cluster.h \
+	tests/lib/base/split_key_update.c tests/lib/base/split_key_update.h \
+	tests/lib/storage/state.c tests/lib/storage/state.h \
+	tests/lib/storage/task_fixture.c tests/lib/storage/task_fixture.h \
+	tests/lib/storage/state_work.c tests/lib/storage/state_work.h \
+	tests/lib/api/stub_server.c tests/lib/api/stub_server.h \
+	tests/lib/storage/tree_merge.c tests/lib/storage/tree_merge.h \
+	tests/lib/base/two_addresses.c tests/lib/base/two_addresses.h \
+	tests/lib/load/under_load.c tests/lib/load/under_load.h \
+	tests/lib/cluster/users_fixture.c tests/lib/cluster/users_fixture.h \
+	tests/lib/storage/walked_counters.c tests/lib/storage/walked_counters.h \
+	tests/lib/load/writers.c tests/lib/load/writers.h
 
 # One program per module: tests/unit/test_NAME.c.
 unit_tests = \
@@ -614,314 +614,314 @@ unit_tests = \
 	tests/sim/test_restarts \
 	tests/sim/test_seam \
 	tests/sim/test_sim \
-	tests/unit/test_acceptor \
-	tests/unit/test_access \
-	tests/unit/test_address \
-	tests/unit/test_applier \
-	tests/unit/test_archive \
-	tests/unit/test_archive_ahead \
-	tests/unit/test_archive_chain \
-	tests/unit/test_archive_damage \
-	tests/unit/test_archive_directory \
-	tests/unit/test_archive_lag \
-	tests/unit/test_archive_lessons \
-	tests/unit/test_archive_lessons_objects \
-	tests/unit/test_archive_loss \
-	tests/unit/test_archive_merge \
-	tests/unit/test_archive_merge_faults \
-	tests/unit/test_archive_no_links \
-	tests/unit/test_archive_object \
-	tests/unit/test_archive_trials \
-	tests/unit/test_archives_api \
-	tests/unit/test_authority_file \
-	tests/unit/test_aws_credentials \
-	tests/unit/test_base \
-	tests/unit/test_batch \
-	tests/unit/test_bench_load \
-	tests/unit/test_bench_work \
-	tests/unit/test_bootstrap \
-	tests/unit/test_budget \
-	tests/unit/test_certificates \
-	tests/unit/test_change \
-	tests/unit/test_change_feed \
-	tests/unit/test_client_rates \
-	tests/unit/test_cli \
-	tests/unit/test_cli_archive \
-	tests/unit/test_cli_completion \
-	tests/unit/test_cli_download \
-	tests/unit/test_cli_follow \
-	tests/unit/test_cli_issuer \
-	tests/unit/test_cli_members \
-	tests/unit/test_cli_run \
-	tests/unit/test_cli_status \
-	tests/unit/test_cli_table \
-	tests/unit/test_cli_text \
-	tests/unit/test_cli_token \
-	tests/unit/test_cli_tls \
-	tests/unit/test_cluster_time \
-	tests/unit/test_command \
-	tests/unit/test_comparison \
-	tests/unit/test_config_file \
-	tests/unit/test_cors \
-	tests/unit/test_cron \
-	tests/unit/test_cursor \
-	tests/unit/test_data_owner \
-	tests/unit/test_deadlines \
-	tests/unit/test_dial \
-	tests/unit/test_disk \
-	tests/unit/test_document \
-	tests/unit/test_entry \
-	tests/unit/test_erasure \
-	tests/unit/test_erasures_api \
-	tests/unit/test_event \
-	tests/unit/test_event_log \
-	tests/unit/test_drafts \
-	tests/unit/test_drafts_api \
-	tests/unit/test_event_stream \
-	tests/unit/test_exchange \
-	tests/unit/test_expiry \
-	tests/unit/test_file_systems \
-	tests/unit/test_flush_faults \
-	tests/unit/test_foreign_keys \
-	tests/unit/test_frame \
-	tests/unit/test_front \
-	tests/unit/test_full_due \
-	tests/unit/test_gap \
-	tests/unit/test_golden_files \
-	tests/unit/test_golden_image \
-	tests/unit/test_golden_log \
-	tests/unit/test_golden_numbers \
-	tests/unit/test_golden_results \
-	tests/unit/test_golden_rows \
-	tests/unit/test_golden_state \
-	tests/unit/test_golden_tasks \
-	tests/unit/test_grammar \
-	tests/unit/test_histogram \
-	tests/unit/test_host \
-	tests/unit/test_http \
-	tests/unit/test_identity \
-	tests/unit/test_image \
-	tests/unit/test_image_import \
-	tests/unit/test_image_spool \
-	tests/unit/test_inbox \
-	tests/unit/test_initial_cluster \
-	tests/unit/test_invalid_names \
-	tests/unit/test_invitation \
-	tests/unit/test_invited_node \
-	tests/unit/test_issuer \
-	tests/unit/test_issuers_api \
-	tests/unit/test_item \
-	tests/unit/test_item_record \
-	tests/unit/test_items_api \
-	tests/unit/test_join \
-	tests/unit/test_joining \
-	tests/unit/test_journal \
-	tests/unit/test_journal_hold \
-	tests/unit/test_journal_need \
-	tests/unit/test_joins \
-	tests/unit/test_jsontext \
-	tests/unit/test_jwt \
-	tests/unit/test_jwt_keys \
-	tests/unit/test_keys \
-	tests/unit/test_known_places \
-	tests/unit/test_lanes \
-	tests/unit/test_large_writes \
-	tests/unit/test_large_changes \
-	tests/unit/test_layers \
-	tests/unit/test_lease_table \
-	tests/unit/test_leases \
-	tests/unit/test_level_age \
-	tests/unit/test_limits_api \
-	tests/unit/test_linearizability \
-	tests/unit/test_listener \
-	tests/unit/test_log_submitter \
-	tests/unit/test_long_tasks \
-	tests/unit/test_lookup \
-	tests/unit/test_machine \
-	tests/unit/test_member \
-	tests/unit/test_members_api \
-	tests/unit/test_membership \
-	tests/unit/test_memory \
-	tests/unit/test_memtable \
-	tests/unit/test_merge \
-	tests/unit/test_messages \
-	tests/unit/test_mirror_batch \
-	tests/unit/test_mirror_source \
-	tests/unit/test_namespace \
-	tests/unit/test_namespaces_api \
-	tests/unit/test_node \
-	tests/unit/test_offline \
-	tests/unit/test_offline_faults \
-	tests/unit/test_options \
-	tests/unit/test_output_file \
-	tests/unit/test_outline \
-	tests/unit/test_own_sessions \
-	tests/unit/test_owners_api \
-	tests/unit/test_paced_writes \
-	tests/unit/test_params \
-	tests/unit/test_peer \
-	tests/unit/test_peer_keys \
-	tests/unit/test_pointers \
-	tests/unit/test_poll_turns \
-	tests/unit/test_postgres_url \
-	tests/unit/test_polls_api \
-	tests/unit/test_preconditions \
-	tests/unit/test_problem \
-	tests/unit/test_promise \
-	tests/unit/test_quantity \
-	tests/unit/test_quotas \
-	tests/unit/test_random_requests \
-	tests/unit/test_ranges \
-	tests/unit/test_rates \
-	tests/unit/test_reach \
-	tests/unit/test_read_index \
-	tests/unit/test_reads \
-	tests/unit/test_rebase \
-	tests/unit/test_recent_tokens \
-	tests/unit/test_record \
-	tests/unit/test_released_interface \
-	tests/unit/test_removal \
-	tests/unit/test_render \
-	tests/unit/test_renewals \
-	tests/unit/test_read_ahead \
-	tests/unit/test_replay \
-	tests/unit/test_replicas \
-	tests/unit/test_restored_twice \
-	tests/unit/test_result \
-	tests/unit/test_router \
-	tests/unit/test_rows \
-	tests/unit/test_s3 \
-	tests/unit/test_s3_reads \
-	tests/unit/test_s3_refusals \
-	tests/unit/test_saved_text \
-	tests/unit/test_schedule_interrupts \
-	tests/unit/test_scrub \
-	tests/unit/test_segments \
-	tests/unit/test_server \
-	tests/unit/test_server_clients \
-	tests/unit/test_proxies_setting \
-	tests/unit/test_rights \
-	tests/unit/test_server_clients_tls \
-	tests/unit/test_schedule_times \
-	tests/unit/test_schedules \
-	tests/unit/test_schedules_api \
-	tests/unit/test_server_handshakes \
-	tests/unit/test_server_health \
-	tests/unit/test_server_health_tls \
-	tests/unit/test_server_memory \
-	tests/unit/test_server_open_bodies \
-	tests/unit/test_server_open_bodies_tls \
-	tests/unit/test_server_streams \
-	tests/unit/test_server_streams_tls \
-	tests/unit/test_server_tls \
-	tests/unit/test_session \
-	tests/unit/test_scope \
-	tests/unit/test_session_user \
-	tests/unit/test_sessions_api \
-	tests/unit/test_sigv4 \
-	tests/unit/test_snapshot_api \
-	tests/unit/test_start \
-	tests/unit/test_state_transfer \
-	tests/unit/test_statistics \
-	tests/unit/test_store \
-	tests/unit/test_subscription \
-	tests/unit/test_suggestion \
-	tests/unit/test_task_growth \
-	tests/unit/test_task_patterns_api \
-	tests/unit/test_tasks \
-	tests/unit/test_tasks_api \
-	tests/unit/test_tasks_model \
-	tests/unit/test_throttle \
-	tests/unit/test_timestamp \
-	tests/unit/test_tls \
-	tests/unit/test_token \
-	tests/unit/test_tokens_api \
-	tests/unit/test_totals \
-	tests/unit/test_transactions_api \
-	tests/unit/test_transport \
-	tests/unit/test_usage \
-	tests/unit/test_user_tokens \
-	tests/unit/test_volume \
-	tests/unit/test_warnings \
-	tests/unit/test_watches \
-	tests/unit/test_zone
+	tests/unit/base/net/test_acceptor \
+	tests/unit/api/access/test_access \
+	tests/unit/base/net/test_address \
+	tests/unit/storage/machine/test_applier \
+	tests/unit/storage/archive/archiver/test_archive \
+	tests/unit/storage/archive/backup/test_archive_ahead \
+	tests/unit/storage/archive/backup/test_archive_chain \
+	tests/unit/storage/archive/backup/test_archive_damage \
+	tests/unit/storage/archive/repository/test_archive_directory \
+	tests/unit/storage/archive/archiver/test_archive_lag \
+	tests/unit/storage/archive/archiver/test_archive_lessons \
+	tests/unit/storage/archive/archiver/test_archive_lessons_objects \
+	tests/unit/storage/archive/archiver/test_archive_loss \
+	tests/unit/storage/archive/backup/test_archive_merge \
+	tests/unit/storage/archive/backup/test_archive_merge_faults \
+	tests/unit/storage/archive/repository/test_archive_no_links \
+	tests/unit/storage/archive/repository/test_archive_object \
+	tests/unit/storage/archive/archiver/test_archive_trials \
+	tests/unit/api/admin/test_archives_api \
+	tests/unit/base/net/test_authority_file \
+	tests/unit/storage/archive/s3/test_aws_credentials \
+	tests/unit/base/core/test_base \
+	tests/unit/raft/agreement/test_batch \
+	tests/unit/tools/bench/test_bench_load \
+	tests/unit/tools/bench/test_bench_work \
+	tests/unit/raft/members/test_bootstrap \
+	tests/unit/base/core/test_budget \
+	tests/unit/api/keys/test_certificates \
+	tests/unit/storage/state/test_change \
+	tests/unit/api/streams/test_change_feed \
+	tests/unit/api/thread/test_client_rates \
+	tests/unit/tools/cli/test_cli \
+	tests/unit/tools/backup/test_cli_archive \
+	tests/unit/tools/cli/test_cli_completion \
+	tests/unit/tools/client/test_cli_download \
+	tests/unit/tools/commands/test_cli_follow \
+	tests/unit/tools/commands/test_cli_issuer \
+	tests/unit/tools/commands/test_cli_members \
+	tests/unit/tools/cli/test_cli_run \
+	tests/unit/tools/commands/test_cli_status \
+	tests/unit/tools/client/test_cli_table \
+	tests/unit/tools/client/test_cli_text \
+	tests/unit/tools/commands/test_cli_token \
+	tests/unit/tools/commands/test_cli_tls \
+	tests/unit/raft/protocols/test_cluster_time \
+	tests/unit/storage/schema/test_command \
+	tests/unit/raft/protocols/test_comparison \
+	tests/unit/daemon/test_config_file \
+	tests/unit/api/access/test_cors \
+	tests/unit/base/text/test_cron \
+	tests/unit/api/input/test_cursor \
+	tests/unit/tools/backup/test_data_owner \
+	tests/unit/api/thread/test_deadlines \
+	tests/unit/raft/net/test_dial \
+	tests/unit/raft/log/test_disk \
+	tests/unit/storage/json/test_document \
+	tests/unit/storage/schema/test_entry \
+	tests/unit/storage/nouns/test_erasure \
+	tests/unit/api/data/test_erasures_api \
+	tests/unit/storage/nouns/test_event \
+	tests/unit/storage/nouns/test_event_log \
+	tests/unit/raft/protocols/test_drafts \
+	tests/unit/api/streams/test_drafts_api \
+	tests/unit/api/streams/test_event_stream \
+	tests/unit/base/net/test_exchange \
+	tests/unit/storage/state/test_expiry \
+	tests/unit/raft/log/test_file_systems \
+	tests/unit/storage/kv/test_flush_faults \
+	tests/unit/base/net/test_foreign_keys \
+	tests/unit/raft/model/test_frame \
+	tests/unit/storage/kv/test_front \
+	tests/unit/storage/archive/archiver/test_full_due \
+	tests/unit/storage/kv/test_gap \
+	tests/unit/formats/test_golden_files \
+	tests/unit/formats/test_golden_image \
+	tests/unit/formats/test_golden_log \
+	tests/unit/formats/test_golden_numbers \
+	tests/unit/formats/test_golden_results \
+	tests/unit/formats/test_golden_rows \
+	tests/unit/formats/test_golden_state \
+	tests/unit/formats/test_golden_tasks \
+	tests/unit/base/text/test_grammar \
+	tests/unit/tools/bench/test_histogram \
+	tests/unit/api/access/test_host \
+	tests/unit/api/http/test_http \
+	tests/unit/raft/model/test_identity \
+	tests/unit/storage/snapshot/test_image \
+	tests/unit/storage/snapshot/test_image_import \
+	tests/unit/storage/snapshot/test_image_spool \
+	tests/unit/raft/node/test_inbox \
+	tests/unit/raft/model/test_initial_cluster \
+	tests/unit/api/input/test_invalid_names \
+	tests/unit/base/net/test_invitation \
+	tests/unit/raft/node/test_invited_node \
+	tests/unit/storage/nouns/test_issuer \
+	tests/unit/api/admin/test_issuers_api \
+	tests/unit/storage/nouns/test_item \
+	tests/unit/storage/state/test_item_record \
+	tests/unit/api/data/test_items_api \
+	tests/unit/daemon/test_join \
+	tests/unit/raft/members/test_joining \
+	tests/unit/storage/machine/test_journal \
+	tests/unit/storage/machine/test_journal_hold \
+	tests/unit/raft/protocols/test_journal_need \
+	tests/unit/storage/tasks/test_joins \
+	tests/unit/storage/json/test_jsontext \
+	tests/unit/api/keys/test_jwt \
+	tests/unit/api/keys/test_jwt_keys \
+	tests/unit/storage/schema/test_keys \
+	tests/unit/raft/net/test_known_places \
+	tests/unit/storage/tasks/test_lanes \
+	tests/unit/api/dispatch/test_large_writes \
+	tests/unit/storage/state/test_large_changes \
+	tests/unit/storage/kv/test_layers \
+	tests/unit/raft/protocols/test_lease_table \
+	tests/unit/raft/protocols/test_leases \
+	tests/unit/raft/members/test_level_age \
+	tests/unit/api/data/test_limits_api \
+	tests/unit/lib/test_linearizability \
+	tests/unit/api/server/test_listener \
+	tests/unit/raft/log/test_log_submitter \
+	tests/unit/storage/tasks/test_long_tasks \
+	tests/unit/base/net/test_lookup \
+	tests/unit/storage/machine/test_machine \
+	tests/unit/storage/nouns/test_member \
+	tests/unit/api/admin/test_members_api \
+	tests/unit/raft/members/test_membership \
+	tests/unit/base/core/test_memory \
+	tests/unit/storage/kv/test_memtable \
+	tests/unit/storage/state/test_merge \
+	tests/unit/raft/seam/test_messages \
+	tests/unit/storage/archive/mirror/test_mirror_batch \
+	tests/unit/storage/archive/mirror/test_mirror_source \
+	tests/unit/storage/nouns/test_namespace \
+	tests/unit/api/data/test_namespaces_api \
+	tests/unit/raft/node/test_node \
+	tests/unit/raft/recovery/test_offline \
+	tests/unit/raft/recovery/test_offline_faults \
+	tests/unit/daemon/test_options \
+	tests/unit/tools/client/test_output_file \
+	tests/unit/storage/json/test_outline \
+	tests/unit/api/access/test_own_sessions \
+	tests/unit/api/workers/test_owners_api \
+	tests/unit/storage/kv/test_paced_writes \
+	tests/unit/api/input/test_params \
+	tests/unit/raft/net/test_peer \
+	tests/unit/raft/net/test_peer_keys \
+	tests/unit/raft/log/test_pointers \
+	tests/unit/api/workers/test_poll_turns \
+	tests/unit/storage/archive/postgres/test_postgres_url \
+	tests/unit/api/workers/test_polls_api \
+	tests/unit/storage/schema/test_preconditions \
+	tests/unit/api/http/test_problem \
+	tests/unit/raft/log/test_promise \
+	tests/unit/base/text/test_quantity \
+	tests/unit/storage/nouns/test_quotas \
+	tests/unit/api/dispatch/test_random_requests \
+	tests/unit/api/input/test_ranges \
+	tests/unit/storage/machine/test_rates \
+	tests/unit/raft/net/test_reach \
+	tests/unit/raft/protocols/test_read_index \
+	tests/unit/api/thread/test_reads \
+	tests/unit/storage/machine/test_rebase \
+	tests/unit/api/keys/test_recent_tokens \
+	tests/unit/storage/kv/test_record \
+	tests/unit/formats/test_released_interface \
+	tests/unit/raft/node/test_removal \
+	tests/unit/api/render/test_render \
+	tests/unit/raft/agreement/test_renewals \
+	tests/unit/storage/kv/test_read_ahead \
+	tests/unit/storage/machine/test_replay \
+	tests/unit/storage/machine/test_replicas \
+	tests/unit/api/data/test_restored_twice \
+	tests/unit/storage/schema/test_result \
+	tests/unit/api/dispatch/test_router \
+	tests/unit/storage/schema/test_rows \
+	tests/unit/storage/archive/s3/test_s3 \
+	tests/unit/storage/archive/s3/test_s3_reads \
+	tests/unit/storage/archive/s3/test_s3_refusals \
+	tests/unit/base/os/test_saved_text \
+	tests/unit/storage/tasks/test_schedule_interrupts \
+	tests/unit/storage/kv/test_scrub \
+	tests/unit/raft/log/test_segments \
+	tests/unit/api/server/test_server \
+	tests/unit/api/server/test_server_clients \
+	tests/unit/api/access/test_proxies_setting \
+	tests/unit/storage/schema/test_rights \
+	tests/unit/api/server/test_server_clients_tls \
+	tests/unit/storage/tasks/test_schedule_times \
+	tests/unit/storage/tasks/test_schedules \
+	tests/unit/api/workers/test_schedules_api \
+	tests/unit/api/server/test_server_handshakes \
+	tests/unit/api/server/test_server_health \
+	tests/unit/api/server/test_server_health_tls \
+	tests/unit/api/server/test_server_memory \
+	tests/unit/api/server/test_server_open_bodies \
+	tests/unit/api/server/test_server_open_bodies_tls \
+	tests/unit/api/server/test_server_streams \
+	tests/unit/api/server/test_server_streams_tls \
+	tests/unit/api/server/test_server_tls \
+	tests/unit/storage/nouns/test_session \
+	tests/unit/api/access/test_scope \
+	tests/unit/storage/nouns/test_session_user \
+	tests/unit/api/data/test_sessions_api \
+	tests/unit/storage/archive/s3/test_sigv4 \
+	tests/unit/api/admin/test_snapshot_api \
+	tests/unit/daemon/test_start \
+	tests/unit/raft/recovery/test_state_transfer \
+	tests/unit/storage/nouns/test_statistics \
+	tests/unit/storage/kv/test_store \
+	tests/unit/api/thread/test_subscription \
+	tests/unit/base/text/test_suggestion \
+	tests/unit/storage/tasks/test_task_growth \
+	tests/unit/api/workers/test_task_patterns_api \
+	tests/unit/storage/tasks/test_tasks \
+	tests/unit/api/workers/test_tasks_api \
+	tests/unit/storage/tasks/test_tasks_model \
+	tests/unit/storage/kv/test_throttle \
+	tests/unit/base/text/test_timestamp \
+	tests/unit/base/net/test_tls \
+	tests/unit/storage/nouns/test_token \
+	tests/unit/api/admin/test_tokens_api \
+	tests/unit/storage/machine/test_totals \
+	tests/unit/api/data/test_transactions_api \
+	tests/unit/raft/seam/test_transport \
+	tests/unit/base/os/test_usage \
+	tests/unit/api/keys/test_user_tokens \
+	tests/unit/storage/kv/test_volume \
+	tests/unit/raft/members/test_warnings \
+	tests/unit/api/thread/test_watches \
+	tests/unit/base/os/test_zone
 
 # Real processes under real faults: tests/cluster/README.md.
 cluster_tests = \
-	tests/cluster/test_api \
-	tests/cluster/test_archive \
-	tests/cluster/test_archive_soak \
-	tests/cluster/test_bootstrap \
-	tests/cluster/test_browser \
-	tests/cluster/test_catch_up \
-	tests/cluster/test_chaos \
-	tests/cluster/test_disk \
-	tests/cluster/test_durability \
-	tests/cluster/test_encryption \
-	tests/cluster/test_erasure \
-	tests/cluster/test_cut_off \
-	tests/cluster/test_drafts \
-	tests/cluster/test_event_streams \
-	tests/cluster/test_feature_level \
-	tests/cluster/test_http \
-	tests/cluster/test_invitations \
-	tests/cluster/test_kill \
-	tests/cluster/test_large_requests \
-	tests/cluster/test_lost_disks \
-	tests/cluster/test_lost_workers \
-	tests/cluster/test_many_streams \
-	tests/cluster/test_members \
-	tests/cluster/test_mirror \
-	tests/cluster/test_mirror_roles \
-	tests/cluster/test_mirror_tables \
-	tests/cluster/test_pages \
-	tests/cluster/test_polls \
-	tests/cluster/test_postgres \
-	tests/cluster/test_postgres_failover \
-	tests/cluster/test_postgres_faults \
-	tests/cluster/test_powercut \
-	tests/cluster/test_process \
-	tests/cluster/test_quotas \
-	tests/cluster/test_rates \
-	tests/cluster/test_restarts \
-	tests/cluster/test_run_nodes \
-	tests/cluster/test_s3 \
-	tests/cluster/test_scrub \
-	tests/cluster/test_shutdown \
-	tests/cluster/test_snapshot \
-	tests/cluster/test_state_transfer \
-	tests/cluster/test_tasks \
-	tests/cluster/test_tokens \
-	tests/cluster/test_upgrade \
-	tests/cluster/test_user_pages \
-	tests/cluster/test_watchdog \
-	tests/cluster/test_users
+	tests/cluster/api/test_api \
+	tests/cluster/backup/test_archive \
+	tests/faults/test_archive_soak \
+	tests/cluster/nodes/test_bootstrap \
+	tests/interop/test_browser \
+	tests/faults/test_catch_up \
+	tests/faults/test_chaos \
+	tests/cluster/nodes/test_disk \
+	tests/cluster/nodes/test_durability \
+	tests/cluster/nodes/test_encryption \
+	tests/cluster/api/test_erasure \
+	tests/cluster/api/test_cut_off \
+	tests/cluster/api/test_drafts \
+	tests/cluster/api/test_event_streams \
+	tests/cluster/nodes/test_feature_level \
+	tests/cluster/api/test_http \
+	tests/cluster/nodes/test_invitations \
+	tests/cluster/nodes/test_kill \
+	tests/cluster/api/test_large_requests \
+	tests/cluster/nodes/test_lost_disks \
+	tests/cluster/api/test_lost_workers \
+	tests/faults/test_many_streams \
+	tests/cluster/nodes/test_members \
+	tests/cluster/backup/test_mirror \
+	tests/cluster/backup/test_mirror_roles \
+	tests/cluster/backup/test_mirror_tables \
+	tests/interop/test_pages \
+	tests/cluster/api/test_polls \
+	tests/cluster/backup/test_postgres \
+	tests/faults/test_postgres_failover \
+	tests/faults/test_postgres_faults \
+	tests/faults/test_powercut \
+	tests/cluster/nodes/test_process \
+	tests/cluster/api/test_quotas \
+	tests/cluster/api/test_rates \
+	tests/cluster/nodes/test_restarts \
+	tests/cluster/nodes/test_run_nodes \
+	tests/interop/test_s3 \
+	tests/cluster/nodes/test_scrub \
+	tests/cluster/nodes/test_shutdown \
+	tests/cluster/backup/test_snapshot \
+	tests/cluster/nodes/test_state_transfer \
+	tests/cluster/api/test_tasks \
+	tests/cluster/api/test_tokens \
+	tests/faults/test_upgrade \
+	tests/interop/test_user_pages \
+	tests/cluster/nodes/test_watchdog \
+	tests/cluster/api/test_users
 
 cluster_scripts = \
-	tests/cluster/test_check_execution \
-	tests/cluster/test_encrypted_nodes \
-	tests/cluster/test_manual \
-	tests/cluster/test_manual_archive \
-	tests/cluster/test_manual_cli \
-	tests/cluster/test_manual_postgres \
-	tests/cluster/test_manual_security \
-	tests/cluster/test_manual_workers \
-	tests/cluster/test_missing_packages \
-	tests/cluster/test_proxies \
-	tests/cluster/test_rolling_restart \
-	tests/cluster/test_idle_clients \
-	tests/cluster/test_tls_clients \
+	tests/unit/tools/test_check_execution \
+	tests/faults/test_encrypted_nodes \
+	tests/manual/test_manual \
+	tests/manual/test_manual_archive \
+	tests/manual/test_manual_cli \
+	tests/manual/test_manual_postgres \
+	tests/manual/test_manual_security \
+	tests/manual/test_manual_workers \
+	tests/manual/test_missing_packages \
+	tests/interop/test_proxies \
+	tests/interop/test_rolling_restart \
+	tests/faults/test_idle_clients \
+	tests/interop/test_tls_clients \
 	tests/deploy/test_alerts \
 	tests/deploy/test_chart \
 	tests/deploy/test_image \
 	tests/deploy/test_package \
 	tests/deploy/test_package_on_debian_13 \
 	tests/deploy/test_proxies \
-	tests/deploy/test_runbooks \
-	tests/platform/test_long_chat \
-	tests/platform/test_memory_limit \
-	tests/platform/test_platform \
-	tests/platform/test_resource_limits
+	tests/manual/test_runbooks \
+	tests/faults/platform/test_long_chat \
+	tests/faults/platform/test_memory_limit \
+	tests/faults/platform/test_platform \
+	tests/faults/platform/test_resource_limits
 
 # What all targets for tests say without it.
 NO_CMOCKA = { echo '$@: cmocka is missing: install it (Debian: libcmocka-dev; "tools/dev setup --tests" \
@@ -941,181 +941,181 @@ AM_TESTS_ENVIRONMENT = \
 	HOLDFASTD_NEXT='$(abs_builddir)/tests/holdfastd_next'; export HOLDFASTD_NEXT; \
 	HOLDFAST_CLI='$(abs_builddir)/holdfast'; export HOLDFAST_CLI; \
 	HOLDFAST_RELEASES='$(abs_builddir)/tests/releases'; export HOLDFAST_RELEASES; \
-	HOLDFAST_INTERPOSE='$(abs_builddir)/tests/lib/interpose.so'; export HOLDFAST_INTERPOSE; \
-	HOLDFAST_CLOCK_SHIFT='$(abs_builddir)/tests/lib/clock_shift.so'; export HOLDFAST_CLOCK_SHIFT; \
-	HOLDFAST_DIE_AT_STEP='$(abs_builddir)/tests/lib/die_at_step.so'; export HOLDFAST_DIE_AT_STEP; \
-	HOLDFAST_NOSYNC='$(abs_builddir)/tests/lib/nosync.so'; export HOLDFAST_NOSYNC; \
-	HOLDFAST_SILENT_RESOLVER='$(abs_builddir)/tests/lib/silent_resolver.so'; export HOLDFAST_SILENT_RESOLVER; \
-	HOLDFAST_STALL='$(abs_builddir)/tests/lib/stall.so'; export HOLDFAST_STALL; \
-	HOLDFAST_POWERCUT_FS='$(abs_builddir)/tests/lib/powercut_fs'; export HOLDFAST_POWERCUT_FS; \
-	HOLDFAST_CEPH_RGW='$(abs_top_srcdir)/tests/services/ceph-rgw'; export HOLDFAST_CEPH_RGW;
+	HOLDFAST_INTERPOSE='$(abs_builddir)/tests/lib/faults/interpose.so'; export HOLDFAST_INTERPOSE; \
+	HOLDFAST_CLOCK_SHIFT='$(abs_builddir)/tests/lib/faults/clock_shift.so'; export HOLDFAST_CLOCK_SHIFT; \
+	HOLDFAST_DIE_AT_STEP='$(abs_builddir)/tests/lib/faults/die_at_step.so'; export HOLDFAST_DIE_AT_STEP; \
+	HOLDFAST_NOSYNC='$(abs_builddir)/tests/lib/faults/nosync.so'; export HOLDFAST_NOSYNC; \
+	HOLDFAST_SILENT_RESOLVER='$(abs_builddir)/tests/lib/faults/silent_resolver.so'; export HOLDFAST_SILENT_RESOLVER; \
+	HOLDFAST_STALL='$(abs_builddir)/tests/lib/faults/stall.so'; export HOLDFAST_STALL; \
+	HOLDFAST_POWERCUT_FS='$(abs_builddir)/tests/lib/faults/powercut_fs'; export HOLDFAST_POWERCUT_FS; \
+	HOLDFAST_CEPH_RGW='$(abs_top_srcdir)/tests/lib/servers/ceph-rgw'; export HOLDFAST_CEPH_RGW;
 
 # Code of the product that is in no library.
-tests_unit_test_join_SOURCES = \
+tests_unit_daemon_test_join_SOURCES = \
 	daemon/join.c \
-	tests/lib/test_authority.c tests/lib/test_authority.h \
-	tests/unit/test_join.c
-tests_unit_test_config_file_SOURCES = tests/unit/test_config_file.c $(SETTINGS)
-tests_unit_test_options_SOURCES = tests/unit/test_options.c $(SETTINGS)
-tests_unit_test_start_SOURCES = tests/unit/test_start.c daemon/encryption.c daemon/start.c $(SETTINGS)
+	tests/lib/base/test_authority.c tests/lib/base/test_authority.h \
+	tests/unit/daemon/test_join.c
+tests_unit_daemon_test_config_file_SOURCES = tests/unit/daemon/test_config_file.c $(SETTINGS)
+tests_unit_daemon_test_options_SOURCES = tests/unit/daemon/test_options.c $(SETTINGS)
+tests_unit_daemon_test_start_SOURCES = tests/unit/daemon/test_start.c daemon/encryption.c daemon/start.c $(SETTINGS)
 
 # A helper that stands in for part of the product, or that has a twin, is no member of the library: it
 # is listed here by who uses it.
-FAKE_NODE = tests/lib/fake_node.c tests/lib/fake_node.h
-tests_unit_test_access_SOURCES = tests/unit/test_access.c tests/lib/test_authority.c \
-	tests/lib/test_authority.h $(FAKE_NODE)
-tests_unit_test_archives_api_SOURCES = tests/unit/test_archives_api.c $(FAKE_NODE)
-tests_unit_test_change_feed_SOURCES = tests/unit/test_change_feed.c $(FAKE_NODE)
-tests_unit_test_client_rates_SOURCES = tests/unit/test_client_rates.c $(FAKE_NODE)
-tests_unit_test_cors_SOURCES = tests/unit/test_cors.c $(FAKE_NODE)
-tests_unit_test_erasures_api_SOURCES = tests/unit/test_erasures_api.c $(FAKE_NODE)
-tests_unit_test_drafts_api_SOURCES = tests/unit/test_drafts_api.c $(FAKE_NODE)
-tests_unit_test_event_stream_SOURCES = tests/unit/test_event_stream.c $(FAKE_NODE)
-tests_unit_test_watches_SOURCES = tests/unit/test_watches.c $(FAKE_NODE)
-tests_unit_test_host_SOURCES = tests/unit/test_host.c $(FAKE_NODE)
-tests_unit_test_items_api_SOURCES = tests/unit/test_items_api.c $(FAKE_NODE)
-tests_unit_test_large_writes_SOURCES = tests/unit/test_large_writes.c $(FAKE_NODE)
-tests_unit_test_limits_api_SOURCES = tests/unit/test_limits_api.c $(FAKE_NODE)
-tests_unit_test_members_api_SOURCES = \
-	tests/lib/test_authority.c tests/lib/test_authority.h \
-	tests/unit/test_members_api.c $(FAKE_NODE)
-tests_unit_test_params_SOURCES = tests/unit/test_params.c $(FAKE_NODE)
-tests_unit_test_poll_turns_SOURCES = tests/unit/test_poll_turns.c $(FAKE_NODE)
-tests_unit_test_reads_SOURCES = tests/unit/test_reads.c $(FAKE_NODE)
-tests_unit_test_namespaces_api_SOURCES = tests/unit/test_namespaces_api.c $(FAKE_NODE)
-tests_unit_test_invalid_names_SOURCES = tests/unit/test_invalid_names.c $(FAKE_NODE)
-tests_unit_test_issuers_api_SOURCES = tests/unit/test_issuers_api.c $(FAKE_NODE)
-tests_unit_test_tokens_api_SOURCES = tests/unit/test_tokens_api.c $(FAKE_NODE)
-tests_unit_test_random_requests_SOURCES = \
-	tests/lib/random_requests.c tests/lib/random_requests.h \
-	tests/unit/test_random_requests.c $(FAKE_NODE)
-tests_unit_test_totals_SOURCES = tests/unit/test_totals.c $(FAKE_NODE)
-tests_unit_test_restored_twice_SOURCES = tests/unit/test_restored_twice.c $(FAKE_NODE)
-tests_unit_test_own_sessions_SOURCES = tests/unit/test_own_sessions.c $(FAKE_NODE)
-tests_unit_test_scope_SOURCES = tests/unit/test_scope.c $(FAKE_NODE)
-tests_unit_test_sessions_api_SOURCES = tests/unit/test_sessions_api.c $(FAKE_NODE)
-tests_unit_test_owners_api_SOURCES = tests/unit/test_owners_api.c $(FAKE_NODE)
-tests_unit_test_polls_api_SOURCES = tests/unit/test_polls_api.c $(FAKE_NODE)
-tests_unit_test_schedules_api_SOURCES = tests/unit/test_schedules_api.c $(FAKE_NODE)
-tests_unit_test_task_patterns_api_SOURCES = tests/unit/test_task_patterns_api.c $(FAKE_NODE)
-tests_unit_test_tasks_api_SOURCES = tests/unit/test_tasks_api.c $(FAKE_NODE)
-tests_unit_test_snapshot_api_SOURCES = tests/unit/test_snapshot_api.c $(FAKE_NODE)
-tests_unit_test_subscription_SOURCES = tests/unit/test_subscription.c $(FAKE_NODE)
-tests_unit_test_transactions_api_SOURCES = tests/unit/test_transactions_api.c $(FAKE_NODE)
+FAKE_NODE = tests/lib/api/fake_node.c tests/lib/api/fake_node.h
+tests_unit_api_access_test_access_SOURCES = tests/unit/api/access/test_access.c tests/lib/base/test_authority.c \
+	tests/lib/base/test_authority.h $(FAKE_NODE)
+tests_unit_api_admin_test_archives_api_SOURCES = tests/unit/api/admin/test_archives_api.c $(FAKE_NODE)
+tests_unit_api_streams_test_change_feed_SOURCES = tests/unit/api/streams/test_change_feed.c $(FAKE_NODE)
+tests_unit_api_thread_test_client_rates_SOURCES = tests/unit/api/thread/test_client_rates.c $(FAKE_NODE)
+tests_unit_api_access_test_cors_SOURCES = tests/unit/api/access/test_cors.c $(FAKE_NODE)
+tests_unit_api_data_test_erasures_api_SOURCES = tests/unit/api/data/test_erasures_api.c $(FAKE_NODE)
+tests_unit_api_streams_test_drafts_api_SOURCES = tests/unit/api/streams/test_drafts_api.c $(FAKE_NODE)
+tests_unit_api_streams_test_event_stream_SOURCES = tests/unit/api/streams/test_event_stream.c $(FAKE_NODE)
+tests_unit_api_thread_test_watches_SOURCES = tests/unit/api/thread/test_watches.c $(FAKE_NODE)
+tests_unit_api_access_test_host_SOURCES = tests/unit/api/access/test_host.c $(FAKE_NODE)
+tests_unit_api_data_test_items_api_SOURCES = tests/unit/api/data/test_items_api.c $(FAKE_NODE)
+tests_unit_api_dispatch_test_large_writes_SOURCES = tests/unit/api/dispatch/test_large_writes.c $(FAKE_NODE)
+tests_unit_api_data_test_limits_api_SOURCES = tests/unit/api/data/test_limits_api.c $(FAKE_NODE)
+tests_unit_api_admin_test_members_api_SOURCES = \
+	tests/lib/base/test_authority.c tests/lib/base/test_authority.h \
+	tests/unit/api/admin/test_members_api.c $(FAKE_NODE)
+tests_unit_api_input_test_params_SOURCES = tests/unit/api/input/test_params.c $(FAKE_NODE)
+tests_unit_api_workers_test_poll_turns_SOURCES = tests/unit/api/workers/test_poll_turns.c $(FAKE_NODE)
+tests_unit_api_thread_test_reads_SOURCES = tests/unit/api/thread/test_reads.c $(FAKE_NODE)
+tests_unit_api_data_test_namespaces_api_SOURCES = tests/unit/api/data/test_namespaces_api.c $(FAKE_NODE)
+tests_unit_api_input_test_invalid_names_SOURCES = tests/unit/api/input/test_invalid_names.c $(FAKE_NODE)
+tests_unit_api_admin_test_issuers_api_SOURCES = tests/unit/api/admin/test_issuers_api.c $(FAKE_NODE)
+tests_unit_api_admin_test_tokens_api_SOURCES = tests/unit/api/admin/test_tokens_api.c $(FAKE_NODE)
+tests_unit_api_dispatch_test_random_requests_SOURCES = \
+	tests/lib/api/random_requests.c tests/lib/api/random_requests.h \
+	tests/unit/api/dispatch/test_random_requests.c $(FAKE_NODE)
+tests_unit_storage_machine_test_totals_SOURCES = tests/unit/storage/machine/test_totals.c $(FAKE_NODE)
+tests_unit_api_data_test_restored_twice_SOURCES = tests/unit/api/data/test_restored_twice.c $(FAKE_NODE)
+tests_unit_api_access_test_own_sessions_SOURCES = tests/unit/api/access/test_own_sessions.c $(FAKE_NODE)
+tests_unit_api_access_test_scope_SOURCES = tests/unit/api/access/test_scope.c $(FAKE_NODE)
+tests_unit_api_data_test_sessions_api_SOURCES = tests/unit/api/data/test_sessions_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_owners_api_SOURCES = tests/unit/api/workers/test_owners_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_polls_api_SOURCES = tests/unit/api/workers/test_polls_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_schedules_api_SOURCES = tests/unit/api/workers/test_schedules_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_task_patterns_api_SOURCES = tests/unit/api/workers/test_task_patterns_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_tasks_api_SOURCES = tests/unit/api/workers/test_tasks_api.c $(FAKE_NODE)
+tests_unit_api_admin_test_snapshot_api_SOURCES = tests/unit/api/admin/test_snapshot_api.c $(FAKE_NODE)
+tests_unit_api_thread_test_subscription_SOURCES = tests/unit/api/thread/test_subscription.c $(FAKE_NODE)
+tests_unit_api_data_test_transactions_api_SOURCES = tests/unit/api/data/test_transactions_api.c $(FAKE_NODE)
 SERVER_FIXTURE = \
-	tests/lib/client.c tests/lib/client.h \
-	tests/lib/server_fixture.c tests/lib/server_fixture.h
-tests_unit_test_acceptor_SOURCES = \
-	tests/lib/client.c tests/lib/client.h tests/unit/test_acceptor.c
-tests_unit_test_server_SOURCES = tests/unit/test_server.c $(SERVER_FIXTURE)
-tests_unit_test_server_clients_SOURCES = tests/unit/test_server_clients.c $(SERVER_FIXTURE)
-tests_unit_test_server_health_SOURCES = tests/unit/test_server_health.c $(SERVER_FIXTURE)
-tests_unit_test_server_memory_SOURCES = tests/unit/test_server_memory.c $(SERVER_FIXTURE)
-tests_unit_test_server_memory_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=realloc
-tests_unit_test_server_open_bodies_SOURCES = \
-	tests/lib/stream_client.c tests/lib/stream_client.h \
-	tests/unit/test_server_open_bodies.c $(SERVER_FIXTURE)
-tests_unit_test_server_streams_SOURCES = tests/unit/test_server_streams.c $(SERVER_FIXTURE)
+	tests/lib/api/client.c tests/lib/api/client.h \
+	tests/lib/api/server_fixture.c tests/lib/api/server_fixture.h
+tests_unit_base_net_test_acceptor_SOURCES = \
+	tests/lib/api/client.c tests/lib/api/client.h tests/unit/base/net/test_acceptor.c
+tests_unit_api_server_test_server_SOURCES = tests/unit/api/server/test_server.c $(SERVER_FIXTURE)
+tests_unit_api_server_test_server_clients_SOURCES = tests/unit/api/server/test_server_clients.c $(SERVER_FIXTURE)
+tests_unit_api_server_test_server_health_SOURCES = tests/unit/api/server/test_server_health.c $(SERVER_FIXTURE)
+tests_unit_api_server_test_server_memory_SOURCES = tests/unit/api/server/test_server_memory.c $(SERVER_FIXTURE)
+tests_unit_api_server_test_server_memory_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=realloc
+tests_unit_api_server_test_server_open_bodies_SOURCES = \
+	tests/lib/cluster/stream_client.c tests/lib/cluster/stream_client.h \
+	tests/unit/api/server/test_server_open_bodies.c $(SERVER_FIXTURE)
+tests_unit_api_server_test_server_streams_SOURCES = tests/unit/api/server/test_server_streams.c $(SERVER_FIXTURE)
 # The same again, over TLS.
 SECURE_CLIENT = \
-	tests/lib/secure_client.c tests/lib/secure_client.h \
-	tests/lib/test_authority.c tests/lib/test_authority.h
-tests_unit_test_server_handshakes_SOURCES = \
-	tests/unit/test_server_handshakes.c $(SECURE_CLIENT) $(SERVER_FIXTURE)
-tests_unit_test_certificates_SOURCES = \
-	tests/lib/test_authority.c tests/lib/test_authority.h \
-	tests/lib/test_certificate.c tests/lib/test_certificate.h \
-	tests/unit/test_certificates.c
-SECURE_COVER = tests/lib/secure_cover.c $(SECURE_CLIENT)
-tests_unit_test_server_tls_SOURCES = $(tests_unit_test_server_SOURCES) $(SECURE_COVER)
-tests_unit_test_server_clients_tls_SOURCES = \
-	$(tests_unit_test_server_clients_SOURCES) $(SECURE_COVER)
-tests_unit_test_server_health_tls_SOURCES = \
-	$(tests_unit_test_server_health_SOURCES) $(SECURE_COVER)
-tests_unit_test_server_open_bodies_tls_SOURCES = \
-	$(tests_unit_test_server_open_bodies_SOURCES) $(SECURE_COVER)
-tests_unit_test_server_streams_tls_SOURCES = \
-	$(tests_unit_test_server_streams_SOURCES) $(SECURE_COVER)
-tests_cluster_test_cut_off_SOURCES = \
-	tests/lib/client.c tests/lib/client.h \
-	tests/lib/stream_client.c tests/lib/stream_client.h \
-	tests/cluster/test_cut_off.c
-tests_cluster_test_drafts_SOURCES = \
-	tests/lib/client.c tests/lib/client.h \
-	tests/lib/stream_client.c tests/lib/stream_client.h \
-	tests/cluster/test_drafts.c
-tests_cluster_test_mirror_SOURCES = tests/cluster/test_mirror.c tests/lib/mirror_rows_node.c
-tests_cluster_test_upgrade_SOURCES = tests/cluster/test_upgrade.c tests/lib/mirror_rows_node.c
-tests_cluster_test_mirror_roles_SOURCES = tests/cluster/test_mirror_roles.c tests/lib/mirror_rows_state.c
-tests_cluster_test_mirror_tables_SOURCES = tests/cluster/test_mirror_tables.c tests/lib/mirror_rows_state.c
-tests_cluster_test_postgres_failover_SOURCES = \
-	tests/cluster/test_postgres_failover.c tests/lib/mirror_rows_state.c
-tests_unit_test_mirror_source_SOURCES = tests/unit/test_mirror_source.c tests/lib/mirror_rows_state.c
+	tests/lib/api/secure_client.c tests/lib/api/secure_client.h \
+	tests/lib/base/test_authority.c tests/lib/base/test_authority.h
+tests_unit_api_server_test_server_handshakes_SOURCES = \
+	tests/unit/api/server/test_server_handshakes.c $(SECURE_CLIENT) $(SERVER_FIXTURE)
+tests_unit_api_keys_test_certificates_SOURCES = \
+	tests/lib/base/test_authority.c tests/lib/base/test_authority.h \
+	tests/lib/base/test_certificate.c tests/lib/base/test_certificate.h \
+	tests/unit/api/keys/test_certificates.c
+SECURE_COVER = tests/lib/api/secure_cover.c $(SECURE_CLIENT)
+tests_unit_api_server_test_server_tls_SOURCES = $(tests_unit_api_server_test_server_SOURCES) $(SECURE_COVER)
+tests_unit_api_server_test_server_clients_tls_SOURCES = \
+	$(tests_unit_api_server_test_server_clients_SOURCES) $(SECURE_COVER)
+tests_unit_api_server_test_server_health_tls_SOURCES = \
+	$(tests_unit_api_server_test_server_health_SOURCES) $(SECURE_COVER)
+tests_unit_api_server_test_server_open_bodies_tls_SOURCES = \
+	$(tests_unit_api_server_test_server_open_bodies_SOURCES) $(SECURE_COVER)
+tests_unit_api_server_test_server_streams_tls_SOURCES = \
+	$(tests_unit_api_server_test_server_streams_SOURCES) $(SECURE_COVER)
+tests_cluster_api_test_cut_off_SOURCES = \
+	tests/lib/api/client.c tests/lib/api/client.h \
+	tests/lib/cluster/stream_client.c tests/lib/cluster/stream_client.h \
+	tests/cluster/api/test_cut_off.c
+tests_cluster_api_test_drafts_SOURCES = \
+	tests/lib/api/client.c tests/lib/api/client.h \
+	tests/lib/cluster/stream_client.c tests/lib/cluster/stream_client.h \
+	tests/cluster/api/test_drafts.c
+tests_cluster_backup_test_mirror_SOURCES = tests/cluster/backup/test_mirror.c tests/lib/archive/mirror_rows_node.c
+tests_faults_test_upgrade_SOURCES = tests/faults/test_upgrade.c tests/lib/archive/mirror_rows_node.c
+tests_cluster_backup_test_mirror_roles_SOURCES = tests/cluster/backup/test_mirror_roles.c tests/lib/archive/mirror_rows_state.c
+tests_cluster_backup_test_mirror_tables_SOURCES = tests/cluster/backup/test_mirror_tables.c tests/lib/archive/mirror_rows_state.c
+tests_faults_test_postgres_failover_SOURCES = \
+	tests/faults/test_postgres_failover.c tests/lib/archive/mirror_rows_state.c
+tests_unit_storage_archive_mirror_test_mirror_source_SOURCES = tests/unit/storage/archive/mirror/test_mirror_source.c tests/lib/archive/mirror_rows_state.c
 
-tests_cluster_test_chaos_SOURCES = \
-	tests/cluster/nemesis.h \
-	tests/cluster/nemesis_bits.c \
-	tests/cluster/nemesis_clock.c \
-	tests/cluster/nemesis_disk.c \
-	tests/cluster/nemesis_members.c \
-	tests/cluster/nemesis_network.c \
-	tests/cluster/nemesis_process.c \
-	tests/cluster/test_chaos.c
+tests_faults_test_chaos_SOURCES = \
+	tests/faults/nemesis.h \
+	tests/faults/nemesis_bits.c \
+	tests/faults/nemesis_clock.c \
+	tests/faults/nemesis_disk.c \
+	tests/faults/nemesis_members.c \
+	tests/faults/nemesis_network.c \
+	tests/faults/nemesis_process.c \
+	tests/faults/test_chaos.c
 
-# System calls of what is tested fail one after the other (tests/lib/fault.h).
+# System calls of what is tested fail one after the other (tests/lib/base/fault.h).
 FAULTS = $(AM_LDFLAGS) \
 	-Wl,--wrap=open,--wrap=openat,--wrap=read,--wrap=write,--wrap=fsync,--wrap=close \
 	-Wl,--wrap=renameat,--wrap=link,--wrap=mkdir,--wrap=flock,--wrap=fstat,--wrap=mmap \
 	-Wl,--wrap=opendir,--wrap=readdir,--wrap=fdatasync,--wrap=pwrite
-tests_unit_test_archive_directory_LDFLAGS = $(FAULTS) -Wl,--wrap=setmntent
-tests_unit_test_identity_LDFLAGS = $(FAULTS) -Wl,--wrap=setmntent
-tests_unit_test_journal_LDFLAGS = $(FAULTS)
-tests_unit_test_offline_faults_LDFLAGS = $(FAULTS)
-tests_unit_test_pointers_LDFLAGS = $(FAULTS)
-tests_unit_test_promise_LDFLAGS = $(FAULTS)
-tests_unit_test_segments_LDFLAGS = $(FAULTS)
+tests_unit_storage_archive_repository_test_archive_directory_LDFLAGS = $(FAULTS) -Wl,--wrap=setmntent
+tests_unit_raft_model_test_identity_LDFLAGS = $(FAULTS) -Wl,--wrap=setmntent
+tests_unit_storage_machine_test_journal_LDFLAGS = $(FAULTS)
+tests_unit_raft_recovery_test_offline_faults_LDFLAGS = $(FAULTS)
+tests_unit_raft_log_test_pointers_LDFLAGS = $(FAULTS)
+tests_unit_raft_log_test_promise_LDFLAGS = $(FAULTS)
+tests_unit_raft_log_test_segments_LDFLAGS = $(FAULTS)
 
 # Calls that a test stands in for.
-tests_unit_test_archive_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_remove
-tests_unit_test_archive_ahead_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_read
-tests_unit_test_archive_lag_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_create
-tests_unit_test_archive_loss_LDFLAGS = $(AM_LDFLAGS) \
+tests_unit_storage_archive_archiver_test_archive_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_remove
+tests_unit_storage_archive_backup_test_archive_ahead_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_read
+tests_unit_storage_archive_archiver_test_archive_lag_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_create
+tests_unit_storage_archive_archiver_test_archive_loss_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=repository_create,--wrap=repository_remove
-tests_unit_test_archive_no_links_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=link
-tests_unit_test_archive_lessons_objects_LDFLAGS = $(AM_LDFLAGS) \
+tests_unit_storage_archive_repository_test_archive_no_links_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=link
+tests_unit_storage_archive_archiver_test_archive_lessons_objects_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=clock_gettime,--wrap=repository_create
 MERGE_FAULTS = $(AM_LDFLAGS) \
 	-Wl,--wrap=repository_create,--wrap=repository_read,--wrap=repository_remove
-tests_unit_test_archive_merge_LDFLAGS = $(MERGE_FAULTS)
-tests_unit_test_archive_merge_faults_LDFLAGS = $(MERGE_FAULTS)
-tests_unit_test_flush_faults_LDFLAGS = $(AM_LDFLAGS) \
+tests_unit_storage_archive_backup_test_archive_merge_LDFLAGS = $(MERGE_FAULTS)
+tests_unit_storage_archive_backup_test_archive_merge_faults_LDFLAGS = $(MERGE_FAULTS)
+tests_unit_storage_kv_test_flush_faults_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=mdb_env_create,--wrap=mdb_env_open,--wrap=mdb_txn_begin,--wrap=mdb_txn_renew \
 	-Wl,--wrap=mdb_txn_commit,--wrap=mdb_dbi_open,--wrap=mdb_get,--wrap=mdb_put \
 	-Wl,--wrap=mdb_cursor_open,--wrap=mdb_cursor_get,--wrap=mdb_cursor_put,--wrap=mdb_cursor_del
-tests_unit_test_image_import_LDFLAGS = $(AM_LDFLAGS) \
+tests_unit_storage_snapshot_test_image_import_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=mdb_env_open,--wrap=mdb_txn_begin,--wrap=mdb_txn_commit,--wrap=mdb_dbi_open \
 	-Wl,--wrap=mdb_put,--wrap=mdb_cursor_open,--wrap=mdb_cursor_put
-tests_unit_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
-tests_unit_test_drafts_api_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=draft_was_appended
-tests_unit_test_schedule_times_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open
-tests_unit_test_zone_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open
-tests_unit_test_cron_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_offset
-tests_unit_test_journal_hold_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=files_space
-tests_unit_test_task_growth_LDFLAGS = $(AM_LDFLAGS) \
+tests_unit_raft_log_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
+tests_unit_api_streams_test_drafts_api_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=draft_was_appended
+tests_unit_storage_tasks_test_schedule_times_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open
+tests_unit_base_os_test_zone_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open
+tests_unit_base_text_test_cron_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_offset
+tests_unit_storage_machine_test_journal_hold_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=files_space
+tests_unit_storage_tasks_test_task_growth_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=memtable_get,--wrap=memtable_next,--wrap=memtable_put \
 	-Wl,--wrap=memtable_seek,--wrap=mdb_cursor_get,--wrap=mdb_get
-tests_unit_test_watches_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=change_read,--wrap=look_task
-tests_unit_test_user_tokens_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=jwt_verify
-tests_unit_test_replay_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit
+tests_unit_api_thread_test_watches_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=change_read,--wrap=look_task
+tests_unit_api_keys_test_user_tokens_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=jwt_verify
+tests_unit_storage_machine_test_replay_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit
 
 # Loaded into daemons.
-preloads = tests/lib/clock_shift.so tests/lib/die_at_step.so tests/lib/interpose.so \
-	tests/lib/nosync.so tests/lib/silent_resolver.so tests/lib/stall.so
-EXTRA_DIST += $(cluster_scripts) tests/cluster/README.md tests/golden tests/lib/clock_shift.c \
-	tests/lib/archive_servers tests/lib/booted_machines tests/lib/debian tests/lib/die_at_step.c \
-	tests/lib/interpose.c tests/lib/kubernetes \
-	tests/lib/machines tests/lib/manual tests/lib/nosync.c tests/lib/stall.c \
-	tests/deploy/alerts.yml tests/lib/silent_resolver.c tests/platform tests/released tests/services
+preloads = tests/lib/faults/clock_shift.so tests/lib/faults/die_at_step.so tests/lib/faults/interpose.so \
+	tests/lib/faults/nosync.so tests/lib/faults/silent_resolver.so tests/lib/faults/stall.so
+EXTRA_DIST += $(cluster_scripts) tests/cluster/README.md tests/golden tests/lib/faults/clock_shift.c \
+	tests/lib/shell/archive_servers tests/lib/shell/booted_machines tests/lib/shell/debian tests/lib/faults/die_at_step.c \
+	tests/lib/faults/interpose.c tests/lib/shell/kubernetes \
+	tests/lib/shell/machines tests/lib/shell/manual tests/lib/faults/nosync.c tests/lib/faults/stall.c \
+	tests/deploy/alerts.yml tests/lib/faults/silent_resolver.c tests/faults/platform tests/released tests/lib/servers/ceph-rgw
 CLEANFILES += $(preloads)
 .c.so:
 	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -D_GNU_SOURCE $(HOLDFAST_CFLAGS) $(CFLAGS) -shared -fPIC \
@@ -1129,12 +1129,12 @@ tests_holdfastd_next_CPPFLAGS = $(AM_CPPFLAGS) -DFEATURE_LEVEL=4
 tests_holdfastd_next_LDADD = $(holdfastd_LDADD)
 
 # A file system that loses what was not synced.
-EXTRA_PROGRAMS += tests/lib/powercut_fs
-CLEANFILES += tests/lib/powercut_fs
-tests_lib_powercut_fs_CFLAGS = $(AM_CFLAGS) $(FUSE_CFLAGS)
-tests_lib_powercut_fs_LDADD = $(FUSE_LIBS)
+EXTRA_PROGRAMS += tests/lib/faults/powercut_fs
+CLEANFILES += tests/lib/faults/powercut_fs
+tests_lib_faults_powercut_fs_CFLAGS = $(AM_CFLAGS) $(FUSE_CFLAGS)
+tests_lib_faults_powercut_fs_LDADD = $(FUSE_LIBS)
 if HAVE_FUSE
-check_DATA += tests/lib/powercut_fs
+check_DATA += tests/lib/faults/powercut_fs
 endif
 
 # --- the simulator: clusters in one process -------------------------------------------------------
@@ -1217,7 +1217,7 @@ CLEANFILES += $(fuzz_targets)
 EXTRA_DIST += tests/fuzz/credentials.dict tests/fuzz/input.dict tests/fuzz/jwt.dict tests/fuzz/jwt_keys.dict \
 	tests/fuzz/merge.dict tests/fuzz/options.dict tests/fuzz/postgres_url.dict tests/fuzz/run tests/fuzz/s3.dict
 tests_fuzz_fuzz_client_tls_SOURCES = \
-	tests/fuzz/fuzz_client_tls.c tests/lib/test_authority.c tests/lib/test_authority.h
+	tests/fuzz/fuzz_client_tls.c tests/lib/base/test_authority.c tests/lib/base/test_authority.h
 tests_fuzz_fuzz_input_SOURCES = tests/fuzz/fuzz_input.c $(FAKE_NODE)
 tests_fuzz_fuzz_options_SOURCES = tests/fuzz/fuzz_options.c $(SETTINGS)
 if !HAVE_CMOCKA
@@ -1270,7 +1270,7 @@ lint:
 # CHAOS_SECONDS=N goes on for that long; without it, each nemesis runs once.
 if HAVE_CMOCKA
 chaos: all $(check_DATA) $(check_PROGRAMS)
-	$(AM_TESTS_ENVIRONMENT) HOLDFAST_CHAOS_SECONDS=$${CHAOS_SECONDS:-0} tests/cluster/test_chaos
+	$(AM_TESTS_ENVIRONMENT) HOLDFAST_CHAOS_SECONDS=$${CHAOS_SECONDS:-0} tests/faults/test_chaos
 else
 chaos:
 	$(AM_V_at)$(NO_CMOCKA)

@@ -33,7 +33,7 @@ On Debian 12 it is in bookworm-backports: apt-get install -t bookworm-backports 
 On Debian 13: apt-get install libraft-dev
 "tools/dev setup" does this. (libraft 0.15, which Debian 12 itself has, loses acknowledged writes.)])])
 PKG_CHECK_MODULES([UV], [libuv >= 1.44])
-# Linked into the programs, libraft can use the checksum of raft/segments.c, which is several times faster than
+# Linked into the programs, libraft can use the checksum of raft/log/segments.c, which is several times faster than
 # its own: that is where a twentieth of the processor time of writes would go. And Debian 12 has no package of
 # libraft that a package of Holdfast could depend on.
 AS_IF([test -z "$given_raft_libs"], [

@@ -4,8 +4,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/saved_text.h"
+#include "base/core/check.h"
+#include "base/os/saved_text.h"
 #include "daemon/config_text.h"
 #include "daemon/setting.h"
 

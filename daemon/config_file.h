@@ -3,7 +3,7 @@
 #ifndef HOLDFAST_DAEMON_CONFIG_FILE_H
 #define HOLDFAST_DAEMON_CONFIG_FILE_H
 
-#include "daemon/base/buffer.h"
+#include "base/core/buffer.h"
 #include "daemon/options.h"
 
 /* Set what the file at @path sets; an empty value sets nothing. STATUS_INVALID, with the line.

@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "daemon/base/saved_text.h"
-#include "daemon/base/utf8.h"
+#include "base/os/saved_text.h"
+#include "base/text/utf8.h"
 #include "daemon/setting.h"
 
 struct preparer {

@@ -7,8 +7,8 @@
 #ifndef HOLDFAST_DAEMON_CONFIG_TEXT_H
 #define HOLDFAST_DAEMON_CONFIG_TEXT_H
 
-#include "daemon/base/buffer.h"
-#include "daemon/base/error.h"
+#include "base/core/buffer.h"
+#include "base/core/error.h"
 
 /* Append to @out, with each entry in the line that it has in @text. STATUS_INVALID: "PATH:LINE:
  * what is wrong". @warnings gets a line for each thing that is taken, but may not be meant. */

@@ -5,13 +5,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "daemon/base/address.h"
-#include "daemon/base/authority_file.h"
-#include "daemon/base/clock.h"
-#include "daemon/base/files.h"
-#include "daemon/base/invitation.h"
-#include "daemon/base/log.h"
-#include "daemon/base/word_list.h"
+#include "base/net/address.h"
+#include "base/net/authority_file.h"
+#include "base/net/invitation.h"
+#include "base/os/clock.h"
+#include "base/os/files.h"
+#include "base/os/log.h"
+#include "base/text/word_list.h"
 
 /* What a name stands for is seen when the node listens there. */
 static bool is_on_loopback(const char *text)

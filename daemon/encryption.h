@@ -4,7 +4,7 @@
 #define HOLDFAST_DAEMON_ENCRYPTION_H
 
 #include "daemon/options.h"
-#include "raft/identity.h"
+#include "raft/model/identity.h"
 
 /* Sets authority to where that file is or will be, and makes_authority; takes away an invitation
  * that is of no use any more. *@allows_remote: the other nodes may be on other machines.

@@ -14,16 +14,16 @@
 
 #include <jansson.h>
 
-#include "daemon/base/address.h"
-#include "daemon/base/authority_file.h"
-#include "daemon/base/check.h"
-#include "daemon/base/clock.h"
-#include "daemon/base/exchange.h"
-#include "daemon/base/invitation.h"
-#include "daemon/base/log.h"
-#include "daemon/base/memory.h"
-#include "daemon/base/thread.h"
-#include "raft/identity.h"
+#include "base/net/address.h"
+#include "base/net/authority_file.h"
+#include "base/core/check.h"
+#include "base/os/clock.h"
+#include "base/net/exchange.h"
+#include "base/net/invitation.h"
+#include "base/os/log.h"
+#include "base/core/memory.h"
+#include "base/os/thread.h"
+#include "raft/model/identity.h"
 
 #define MAX_ANSWER_BYTES (64u << 10)
 #define MAX_DETAIL       400

@@ -8,8 +8,8 @@
 #ifndef HOLDFAST_DAEMON_JOIN_H
 #define HOLDFAST_DAEMON_JOIN_H
 
-#include "daemon/base/error.h"
-#include "raft/node.h"
+#include "base/core/error.h"
+#include "raft/node/node.h"
 
 struct join;
 
@@ -21,7 +21,7 @@ struct join_options {
     const char *api_address;
     const char *zone; /* NULL: none. */
     const char *role;
-    const char *invitation; /* daemon/base/invitation.h; NULL: none. */
+    const char *invitation; /* base/net/invitation.h; NULL: none. */
     bool replaces_lost;     /* It takes the place of a lost member of its name. */
     struct authority_file *authority; /* The node's; NULL: none. */
     void *data;

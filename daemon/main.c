@@ -22,13 +22,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "api/server.h"
-#include "daemon/base/authority_file.h"
-#include "daemon/base/check.h"
-#include "daemon/base/files.h"
-#include "daemon/base/log.h"
-#include "daemon/base/saved_text.h"
-#include "daemon/base/watchdog.h"
+#include "api/server/server.h"
+#include "base/net/authority_file.h"
+#include "base/core/check.h"
+#include "base/os/files.h"
+#include "base/os/log.h"
+#include "base/os/saved_text.h"
+#include "base/os/watchdog.h"
 #include "daemon/encryption.h"
 #include "daemon/join.h"
 #include "daemon/options.h"
@@ -36,8 +36,8 @@
 #include "daemon/signals.h"
 #include "daemon/start.h"
 #include "daemon/supervisor.h"
-#include "raft/node.h"
-#include "storage/feature.h"
+#include "raft/node/node.h"
+#include "storage/schema/feature.h"
 
 /* In docs/operations.md. */
 enum exit_status {

@@ -15,11 +15,11 @@
 #include <string.h>
 #include <strings.h>
 
-#include "api/cors.h"
-#include "api/proxies.h"
-#include "daemon/base/check.h"
-#include "daemon/base/flags.h"
-#include "daemon/base/saved_text.h"
+#include "api/access/cors.h"
+#include "api/access/proxies.h"
+#include "base/core/check.h"
+#include "base/text/flags.h"
+#include "base/os/saved_text.h"
 #include "daemon/config_file.h"
 #include "daemon/setting.h"
 

@@ -9,9 +9,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "daemon/base/buffer.h"
-#include "daemon/base/error.h"
-#include "daemon/base/log.h"
+#include "base/core/buffer.h"
+#include "base/core/error.h"
+#include "base/os/log.h"
 
 enum options_action { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_CHECK };
 

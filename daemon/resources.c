@@ -12,12 +12,12 @@
 #include <jansson.h>
 #include <uv.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/log.h"
-#include "daemon/base/memory.h"
-#include "daemon/base/shortage.h"
-#include "daemon/base/usage.h"
-#include "raft/allocator.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "base/core/shortage.h"
+#include "base/os/log.h"
+#include "base/os/usage.h"
+#include "raft/seam/allocator.h"
 
 #define FEW_FILES 1024
 /* Far fewer than a node needs. With even fewer, libuv aborts when it creates the first loop. */

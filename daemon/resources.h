@@ -4,7 +4,7 @@
 #ifndef HOLDFAST_DAEMON_RESOURCES_H
 #define HOLDFAST_DAEMON_RESOURCES_H
 
-#include "daemon/base/budget.h"
+#include "base/core/budget.h"
 
 /* Returns the memory budget of the node, and warns of limits that are too low. Starts the thread
  * pool of libuv; if the limits do not allow that, logs the cause and exits with status 1. */

@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "daemon/base/address.h"
-#include "daemon/base/check.h"
-#include "daemon/base/files.h"
-#include "daemon/base/grammar.h"
-#include "daemon/base/memory.h"
-#include "daemon/base/quantity.h"
-#include "daemon/base/suggestion.h"
-#include "storage/feature.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "base/net/address.h"
+#include "base/os/files.h"
+#include "base/text/grammar.h"
+#include "base/text/quantity.h"
+#include "base/text/suggestion.h"
+#include "storage/schema/feature.h"
 
 #define MAX_VALUE     4096
 #define FIELD(member) offsetof(struct options, member)

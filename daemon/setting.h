@@ -8,7 +8,7 @@
 
 #include <stddef.h>
 
-#include "daemon/base/slice.h"
+#include "base/core/slice.h"
 #include "daemon/options.h"
 
 #define SETTINGS_MAX   64u /* More than there are. */
@@ -20,7 +20,7 @@ enum setting_kind {
     SETTING_PATH, /* Absolute, whatever was written. */
     SETTING_NAME,
     SETTING_ADDRESS,
-    SETTING_NODES, /* NAME=HOST:PORT of several, see raft/bootstrap.h. */
+    SETTING_NODES, /* NAME=HOST:PORT of several, see raft/members/bootstrap.h. */
     SETTING_URLS,  /* Of members' APIs. */
     SETTING_COUNT,
     SETTING_DURATION,

@@ -10,10 +10,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/clock.h"
-#include "daemon/base/log.h"
-#include "daemon/base/thread.h"
+#include "base/core/check.h"
+#include "base/os/clock.h"
+#include "base/os/log.h"
+#include "base/os/thread.h"
 
 static sigset_t awaited;
 static atomic_bool is_guarded;

@@ -9,7 +9,7 @@
 #include <pthread.h>
 #include <stdbool.h>
 
-#include "daemon/base/error.h"
+#include "base/core/error.h"
 
 /* Before other threads start: from now on, signals wait for the next functions, and what the parent
  * blocked does not matter. */

@@ -4,15 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/certificate_files.h"
-#include "api/server.h"
-#include "daemon/base/address.h"
-#include "daemon/base/memory.h"
+#include "api/keys/certificate_files.h"
+#include "api/server/server.h"
+#include "base/core/memory.h"
+#include "base/net/address.h"
 #include "daemon/encryption.h"
-#include "raft/initial_cluster.h"
-#include "storage/archive/archive.h"
-#include "storage/archive/master_keys.h"
-#include "storage/archive/mirror.h"
+#include "raft/model/initial_cluster.h"
+#include "storage/archive/archiver/archive.h"
+#include "storage/archive/mirror/mirror.h"
+#include "storage/archive/repository/master_keys.h"
 
 /* --- The addresses that others get --- */
 

@@ -8,8 +8,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "daemon/base/error.h"
-#include "daemon/base/log.h"
+#include "base/core/error.h"
+#include "base/os/log.h"
 
 /* An abstract name begins with "@" in the variable, and with a 0 in the address. It has no end but
  * the address's, so @size must be exact. */

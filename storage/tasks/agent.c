@@ -1,8 +1,8 @@
 #include "storage/tasks/agent.h"
 
-#include "daemon/base/check.h"
-#include "storage/keys.h"
-#include "storage/metadata.h"
+#include "base/core/check.h"
+#include "storage/schema/keys.h"
+#include "storage/state/metadata.h"
 
 enum status agent_read(struct txn *txn, uint64_t namespace_id, struct slice id,
                        struct agent_row *row)

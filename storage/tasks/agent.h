@@ -4,10 +4,10 @@
 #ifndef HOLDFAST_STORAGE_TASKS_AGENT_H
 #define HOLDFAST_STORAGE_TASKS_AGENT_H
 
-#include "storage/execution.h"
-#include "storage/expiry.h"
-#include "storage/keys.h"
-#include "storage/tasks/rows.h"
+#include "storage/schema/keys.h"
+#include "storage/schema/tasks/rows.h"
+#include "storage/state/execution.h"
+#include "storage/state/expiry.h"
 
 /* STATUS_NOT_FOUND. */
 MUST_USE enum status agent_read(struct txn *txn, uint64_t namespace_id, struct slice id,

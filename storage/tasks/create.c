@@ -6,11 +6,11 @@
  *    Without such ones it waits from the beginning, which saves a write.
  *
  * The machine takes back what was written if one is refused. */
-#include "daemon/base/check.h"
-#include "storage/feature.h"
+#include "base/core/check.h"
+#include "storage/schema/feature.h"
+#include "storage/schema/tasks/result.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/life.h"
-#include "storage/tasks/result.h"
 
 struct creation {
     struct execution *execution;

@@ -2,9 +2,9 @@
  * there is none */
 #include "storage/tasks/held.h"
 
-#include "daemon/base/check.h"
-#include "daemon/base/wire.h"
-#include "storage/keys.h"
+#include "base/core/check.h"
+#include "base/core/wire.h"
+#include "storage/schema/keys.h"
 
 enum status held_read(struct txn *txn, uint64_t epoch, struct held_tasks *held)
 {

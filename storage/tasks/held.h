@@ -4,8 +4,8 @@
 #ifndef HOLDFAST_STORAGE_TASKS_HELD_H
 #define HOLDFAST_STORAGE_TASKS_HELD_H
 
-#include "storage/store.h"
-#include "storage/tasks/fields.h"
+#include "storage/kv/store.h"
+#include "storage/schema/tasks/fields.h"
 
 struct held_tasks {
     uint64_t namespace_id; /* 0: it runs none. */

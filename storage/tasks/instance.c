@@ -1,8 +1,8 @@
 #include "storage/tasks/instance.h"
 
-#include "daemon/base/check.h"
-#include "storage/keys.h"
-#include "storage/metadata.h"
+#include "base/core/check.h"
+#include "storage/schema/keys.h"
+#include "storage/state/metadata.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/held.h"
 #include "storage/tasks/life.h"

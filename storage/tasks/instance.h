@@ -5,9 +5,9 @@
 #ifndef HOLDFAST_STORAGE_TASKS_INSTANCE_H
 #define HOLDFAST_STORAGE_TASKS_INSTANCE_H
 
-#include "storage/execution.h"
-#include "storage/expiry.h"
-#include "storage/tasks/rows.h"
+#include "storage/schema/tasks/rows.h"
+#include "storage/state/execution.h"
+#include "storage/state/expiry.h"
 
 /* STATUS_NOT_FOUND. */
 MUST_USE enum status instance_read(struct txn *txn, uint64_t agent, struct slice id,

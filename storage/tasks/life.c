@@ -1,9 +1,9 @@
 #include "storage/tasks/life.h"
 
-#include "daemon/base/check.h"
-#include "daemon/base/mutation.h"
-#include "storage/expiry.h"
-#include "storage/feature.h"
+#include "base/core/check.h"
+#include "base/core/mutation.h"
+#include "storage/schema/feature.h"
+#include "storage/state/expiry.h"
 
 #define PRIORITY_MS         3600000ull /* A step of priority counts like an hour of waiting. */
 #define MAX_BACKOFF_MS      3600000ull

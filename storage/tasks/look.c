@@ -1,13 +1,13 @@
 #include "storage/tasks/look.h"
 
-#include "storage/keys.h"
-#include "storage/origin.h"
+#include "storage/schema/keys.h"
+#include "storage/schema/origin.h"
+#include "storage/state/view_walk.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/held.h"
 #include "storage/tasks/instance.h"
 #include "storage/tasks/schedule.h"
 #include "storage/tasks/task.h"
-#include "storage/view_walk.h"
 
 /* --- One --- */
 

@@ -1,9 +1,9 @@
-/* Reading agents, instances and tasks at one moment: see storage/view.h. Any thread. */
+/* Reading agents, instances and tasks at one moment: see storage/state/view.h. Any thread. */
 #ifndef HOLDFAST_STORAGE_TASKS_LOOK_H
 #define HOLDFAST_STORAGE_TASKS_LOOK_H
 
-#include "storage/tasks/rows.h"
-#include "storage/view.h"
+#include "storage/schema/tasks/rows.h"
+#include "storage/state/view.h"
 
 /* STATUS_NOT_FOUND, as for the next two. */
 MUST_USE enum status look_agent(struct view *view, uint64_t namespace_id, struct slice id,

@@ -1,8 +1,8 @@
 #include "storage/tasks/owner.h"
 
-#include "storage/keys.h"
-#include "storage/origin.h"
-#include "storage/session.h"
+#include "storage/nouns/session.h"
+#include "storage/schema/keys.h"
+#include "storage/schema/origin.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/instance.h"
 #include "storage/tasks/task.h"

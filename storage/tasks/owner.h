@@ -3,8 +3,8 @@
 #ifndef HOLDFAST_STORAGE_TASKS_OWNER_H
 #define HOLDFAST_STORAGE_TASKS_OWNER_H
 
-#include "storage/rows.h"
-#include "storage/store.h"
+#include "storage/kv/store.h"
+#include "storage/schema/rows.h"
 
 /* Take the owner out of @row if its lease has ended, or if it has another registration by now; and
  * the epoch too if it is from before a restore. */

@@ -7,12 +7,12 @@
  * 5. New tasks come from the agent's queue, as many as it can take.
  *
  * What it gets is a list (result.h). */
-#include "daemon/base/check.h"
+#include "base/core/check.h"
+#include "storage/schema/tasks/result.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/held.h"
 #include "storage/tasks/instance.h"
 #include "storage/tasks/life.h"
-#include "storage/tasks/result.h"
 
 /* From this feature level on, LIMIT_POLL_BYTES also holds for the tasks that come again. */
 #define LIMITED_REPEAT_LEVEL 3

@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 
-#include "daemon/base/calendar.h"
-#include "storage/change.h"
-#include "storage/keys.h"
+#include "base/text/calendar.h"
+#include "storage/schema/keys.h"
+#include "storage/state/change.h"
 #include "storage/tasks/life.h"
 
 #define UTC "UTC"

@@ -1,12 +1,13 @@
 /* Schedules: each creates a task whenever its time has come.
  *
- * The leader says when that is, as time zones may differ from node to node (raft/due_schedules.h).
- * A schedule whose next time is to be found out stands at the time 0 among those that are due. */
+ * The leader says when that is, as time zones may differ from node to node
+ * (raft/protocols/due_schedules.h). A schedule whose next time is to be found out stands at the
+ * time 0 among those that are due. */
 #ifndef HOLDFAST_STORAGE_TASKS_SCHEDULE_H
 #define HOLDFAST_STORAGE_TASKS_SCHEDULE_H
 
-#include "storage/execution.h"
-#include "storage/tasks/rows.h"
+#include "storage/schema/tasks/rows.h"
+#include "storage/state/execution.h"
 
 /* STATUS_NOT_FOUND. Any thread. */
 MUST_USE enum status schedule_read(struct txn *txn, uint64_t namespace_id, struct slice id,

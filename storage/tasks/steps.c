@@ -2,8 +2,8 @@
  *
  * Only the epoch counts: whoever names the current one may end the task, also if its lease has
  * ended meanwhile and nobody has taken the task since. */
-#include "daemon/base/mutation.h"
-#include "storage/keys.h"
+#include "base/core/mutation.h"
+#include "storage/schema/keys.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/life.h"
 

@@ -1,7 +1,7 @@
 #include "storage/tasks/task.h"
 
-#include "daemon/base/check.h"
-#include "storage/expiry.h"
+#include "base/core/check.h"
+#include "storage/state/expiry.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/held.h"
 

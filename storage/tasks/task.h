@@ -14,9 +14,9 @@
 #ifndef HOLDFAST_STORAGE_TASKS_TASK_H
 #define HOLDFAST_STORAGE_TASKS_TASK_H
 
-#include "storage/execution.h"
-#include "storage/keys.h"
-#include "storage/tasks/rows.h"
+#include "storage/schema/keys.h"
+#include "storage/schema/tasks/rows.h"
+#include "storage/state/execution.h"
 
 static inline bool task_is_unfinished(const struct task_row *row)
 {

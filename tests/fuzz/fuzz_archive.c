@@ -5,11 +5,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/wire.h"
-#include "storage/archive/delta.h"
-#include "storage/archive/manifest.h"
-#include "storage/archive/repository_private.h"
+#include "base/core/check.h"
+#include "base/core/wire.h"
+#include "storage/archive/backup/delta.h"
+#include "storage/archive/backup/manifest.h"
+#include "storage/archive/repository/repository_private.h"
 
 #define BASE       "01234567-89ab-cdef-0123-456789abcdef/cluster/"
 #define NAME       BASE "log/00000000000000000001"

@@ -4,9 +4,9 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
-#include "api/certificates.h"
-#include "daemon/base/check.h"
-#include "tests/lib/test_authority.h"
+#include "api/keys/certificates.h"
+#include "base/core/check.h"
+#include "tests/lib/base/test_authority.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,6 +1,6 @@
 /* Whatever a peer sends as a command is refused, or encodes to the same bytes again. */
-#include "daemon/base/check.h"
-#include "storage/command.h"
+#include "base/core/check.h"
+#include "storage/schema/command.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/invitation.h"
-#include "daemon/base/node_token.h"
+#include "base/core/check.h"
+#include "base/net/invitation.h"
+#include "base/net/node_token.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

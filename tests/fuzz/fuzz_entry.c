@@ -1,8 +1,8 @@
 /* Whatever is read as a log entry or a bundle is refused, or walks to its end and encodes to the
  * same bytes again. The first byte chooses; an entry is sealed first, to get past its checksum. */
-#include "daemon/base/check.h"
-#include "storage/entry.h"
-#include "storage/feature.h"
+#include "base/core/check.h"
+#include "storage/schema/entry.h"
+#include "storage/schema/feature.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,9 +3,9 @@
 
 #include <xxhash.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/wire.h"
-#include "raft/frame.h"
+#include "base/core/check.h"
+#include "base/core/wire.h"
+#include "raft/model/frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,10 +3,10 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "api/host.h"
-#include "api/http.h"
-#include "api/router.h"
-#include "daemon/base/check.h"
+#include "api/access/host.h"
+#include "api/http/http.h"
+#include "api/dispatch/router.h"
+#include "base/core/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,8 +6,8 @@
 
 #include <xxhash.h>
 
-#include "daemon/base/check.h"
-#include "storage/image.h"
+#include "base/core/check.h"
+#include "storage/snapshot/image.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,8 +5,8 @@
  * The node behind the handlers sees each command and takes none, so the state stays small. */
 #include <stdlib.h>
 
-#include "daemon/base/check.h"
-#include "tests/lib/api_fixture.h"
+#include "base/core/check.h"
+#include "tests/lib/api/api_fixture.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

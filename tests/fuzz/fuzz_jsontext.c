@@ -1,11 +1,11 @@
 /* Text is refused, or is JSON: then its compact form is as well, and stays as it is. What jansson
  * reads is taken and keeps its value; and two texts merge to one that can be read again. */
-#include "daemon/base/check.h"
-#include "storage/document.h"
-#include "storage/jsontext.h"
-#include "storage/merge.h"
-#include "storage/outline.h"
-#include "storage/rewrite.h"
+#include "base/core/check.h"
+#include "storage/json/document.h"
+#include "storage/json/jsontext.h"
+#include "storage/json/outline.h"
+#include "storage/json/rewrite.h"
+#include "storage/state/merge.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* Any file is refused, or becomes a set of keys that can be used. */
-#include "api/jwt_key_files.h"
-#include "api/jwt_keys.h"
-#include "daemon/base/check.h"
+#include "api/keys/jwt_key_files.h"
+#include "api/keys/jwt_keys.h"
+#include "base/core/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* The merge of texts gives the same status and bytes as the merge by trees. The input is a target,
  * a zero byte, and a patch. */
-#include "daemon/base/check.h"
-#include "tests/lib/tree_merge.h"
+#include "base/core/check.h"
+#include "tests/lib/storage/tree_merge.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

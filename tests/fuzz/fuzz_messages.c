@@ -1,8 +1,8 @@
 /* What message_decode() takes has one encoding: the bytes that it came from. */
 #include <stdlib.h>
 
-#include "daemon/base/check.h"
-#include "raft/messages.h"
+#include "base/core/check.h"
+#include "raft/seam/messages.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,10 +3,10 @@
 #include <endian.h>
 #include <string.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/wire.h"
-#include "raft/pointers.h"
-#include "raft/segments.h"
+#include "base/core/check.h"
+#include "base/core/wire.h"
+#include "raft/log/pointers.h"
+#include "raft/log/segments.h"
 
 #define HEADER_BYTES 32u
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/base/buffer.h"
-#include "daemon/base/check.h"
-#include "storage/archive/postgres_url.h"
+#include "base/core/buffer.h"
+#include "base/core/check.h"
+#include "storage/archive/postgres/postgres_url.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

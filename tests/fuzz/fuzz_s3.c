@@ -1,9 +1,9 @@
 /* Whatever a server says, a page of a list is read whole or refused, an error is printable, and
  * keys are such as fit into a header field; whatever a URL says, what becomes of it fits, too. */
-#include "daemon/base/check.h"
-#include "storage/archive/aws_credentials.h"
-#include "storage/archive/s3_answer.h"
-#include "storage/archive/s3_settings.h"
+#include "base/core/check.h"
+#include "storage/archive/s3/aws_credentials.h"
+#include "storage/archive/s3/s3_answer.h"
+#include "storage/archive/s3/s3_settings.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

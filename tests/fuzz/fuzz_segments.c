@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/wire.h"
-#include "raft/segments.h"
+#include "base/core/check.h"
+#include "base/core/wire.h"
+#include "raft/log/segments.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,6 +1,6 @@
 /* Any bytes are refused as a time zone file or as its rule, or give an offset at any time. */
-#include "daemon/base/check.h"
-#include "daemon/base/zone.h"
+#include "base/core/check.h"
+#include "base/os/zone.h"
 
 #define MOST_OFFSET_S (26 * 3600)
 

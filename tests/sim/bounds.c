@@ -4,10 +4,10 @@
  * apply thread that stands still reach them. */
 #include <inttypes.h>
 
-#include "daemon/base/check.h"
-#include "raft/agreement_private.h"
-#include "raft/seam_private.h"
-#include "storage/store.h"
+#include "base/core/check.h"
+#include "raft/agreement/agreement_private.h"
+#include "raft/seam/seam_private.h"
+#include "storage/kv/store.h"
 #include "tests/sim/cluster_private.h"
 
 /* What libraft sends at once (at most 8 entries are in flight), over what its receiver may have. */

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/memory.h"
-#include "storage/command.h"
-#include "storage/entry.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "storage/schema/command.h"
+#include "storage/schema/entry.h"
 #include "tests/sim/cluster_private.h"
 
 /* The cluster's time follows the median of the voters' clocks slowly. */

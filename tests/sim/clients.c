@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/memory.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
 #include "tests/sim/cluster_private.h"
 
 #define CLIENT_LIMIT 400u /* Requests of one node that are under way. */

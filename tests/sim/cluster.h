@@ -53,7 +53,7 @@ int cluster_add(struct cluster *cluster);
 /* It ends for good, and its disk with it. Another one may take its place. */
 void cluster_remove(struct cluster *cluster, unsigned node);
 bool cluster_has_churn(const struct cluster *cluster);
-/* Ask node @via for a change (raft/node.h), of the slot "s0", "s1", ... that it names. Without one
+/* Ask node @via for a change (raft/node/node.h), of the slot "s0", "s1", ... that it names. Without one
  * that is under way, cluster_change() tells what became of the last. With has_churn only. */
 struct member_change;
 void cluster_ask_change(struct cluster *cluster, unsigned via, const struct member_change *change);
@@ -124,7 +124,7 @@ uint64_t cluster_time_ms(const struct cluster *cluster); /* The last stamp that 
 uint64_t cluster_highest(const struct cluster *cluster); /* Executed by any node. */
 bool cluster_needs_state(const struct cluster *cluster, unsigned node);
 bool cluster_storage_full(const struct cluster *cluster, unsigned node);
-/* The flags of the last entry executed (storage/entry.h). */
+/* The flags of the last entry executed (storage/schema/entry.h). */
 unsigned cluster_last_flags(const struct cluster *cluster);
 
 /* With a crowd: are all registered? From then on, they poll three times in a lease. */

@@ -4,8 +4,8 @@
 #ifndef HOLDFAST_TESTS_SIM_CLUSTER_PRIVATE_H
 #define HOLDFAST_TESTS_SIM_CLUSTER_PRIVATE_H
 
-#include "raft/agreement.h"
-#include "raft/seam.h"
+#include "raft/agreement/agreement.h"
+#include "raft/seam/seam.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/executor.h"
 #include "tests/sim/history.h"

@@ -6,11 +6,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/memory.h"
-#include "storage/command.h"
-#include "storage/result.h"
-#include "storage/tasks/rows.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "storage/schema/command.h"
+#include "storage/schema/result.h"
+#include "storage/schema/tasks/rows.h"
 #include "tests/sim/cluster_private.h"
 
 #define AGENT    "crowd"

@@ -8,19 +8,19 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/files.h"
-#include "daemon/base/memory.h"
-#include "raft/timekeeper.h"
-#include "storage/entry.h"
-#include "storage/image_export.h"
-#include "storage/image_file.h"
-#include "storage/image_import.h"
-#include "storage/item.h"
-#include "storage/machine.h"
-#include "storage/view.h"
-#include "tests/lib/scratch.h"
-#include "tests/lib/walked_counters.h"
+#include "base/core/check.h"
+#include "base/os/files.h"
+#include "base/core/memory.h"
+#include "raft/protocols/timekeeper.h"
+#include "storage/schema/entry.h"
+#include "storage/snapshot/image_export.h"
+#include "storage/snapshot/image_file.h"
+#include "storage/snapshot/image_import.h"
+#include "storage/nouns/item.h"
+#include "storage/machine/machine.h"
+#include "storage/state/view.h"
+#include "tests/lib/base/scratch.h"
+#include "tests/lib/storage/walked_counters.h"
 #include "tests/sim/cluster_private.h"
 
 #define MAP_BYTES       (1ull << 30) /* Of address space. */

@@ -7,9 +7,9 @@
 #ifndef HOLDFAST_TESTS_SIM_EXECUTOR_H
 #define HOLDFAST_TESTS_SIM_EXECUTOR_H
 
-#include "daemon/base/limits.h"
-#include "daemon/base/queue.h"
-#include "storage/applier.h"
+#include "base/core/limits.h"
+#include "base/core/queue.h"
+#include "storage/machine/applier.h"
 
 /* So much is flushed at once. */
 #define EXECUTOR_FLUSH_BYTES (1u << 20)

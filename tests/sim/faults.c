@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "daemon/base/memory.h"
+#include "base/core/memory.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/sim.h"
 

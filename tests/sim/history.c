@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/memory.h"
-#include "storage/result.h"
-#include "storage/rows.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "storage/schema/result.h"
+#include "storage/schema/rows.h"
 #include "tests/sim/cluster_private.h"
 
 /* The log's order is tried first. Where it does not explain what was seen, there is something wrong

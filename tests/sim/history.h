@@ -1,14 +1,14 @@
 /* What clients of a simulated cluster saw of its items and sessions, for the checker of histories
- * (tests/lib/linearizability.h): every answered write and read, and the writes that were executed
+ * (tests/lib/load/linearizability.h): every answered write and read, and the writes that were executed
  * though nobody was told: what one node has executed all must see from then on. Only of nodes that
  * run the real state machine, and of items that do not expire. One object at a time is small: the
  * clients turn to new ones now and then (model.h). */
 #ifndef HOLDFAST_TESTS_SIM_HISTORY_H
 #define HOLDFAST_TESTS_SIM_HISTORY_H
 
-#include "daemon/base/buffer.h"
-#include "daemon/base/slice.h"
-#include "tests/lib/log_model.h"
+#include "base/core/buffer.h"
+#include "base/core/slice.h"
+#include "tests/lib/storage/log_model.h"
 
 /* Events that a read shows. */
 #define HISTORY_PAGE 16u

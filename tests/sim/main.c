@@ -25,9 +25,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/log.h"
-#include "daemon/base/mutation.h"
+#include "base/core/check.h"
+#include "base/os/log.h"
+#include "base/core/mutation.h"
 #include "tests/sim/run.h"
 
 #define MAX_WORKERS  64u

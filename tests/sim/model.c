@@ -6,12 +6,12 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/memory.h"
-#include "storage/command.h"
-#include "storage/result.h"
-#include "storage/rows.h"
-#include "tests/lib/log_model.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "storage/schema/command.h"
+#include "storage/schema/result.h"
+#include "storage/schema/rows.h"
+#include "tests/lib/storage/log_model.h"
 #include "tests/sim/sim.h"
 
 #define MAX_EVENTS        3u

@@ -3,7 +3,7 @@
 #ifndef HOLDFAST_TESTS_SIM_MODEL_H
 #define HOLDFAST_TESTS_SIM_MODEL_H
 
-#include "daemon/base/buffer.h"
+#include "base/core/buffer.h"
 
 /* So many are in use at a time. */
 #define MODEL_ITEMS    6u

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/memory.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
 #include "tests/sim/cluster_private.h"
 
 #define RECONNECT_MS     50u

@@ -2,9 +2,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/memory.h"
-#include "raft/timekeeper.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "raft/protocols/timekeeper.h"
 #include "tests/sim/cluster_private.h"
 
 #define TICK_MS    10u

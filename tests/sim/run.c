@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "storage/feature.h"
+#include "storage/schema/feature.h"
 
 #define FAULTS_MS   44000u
 #define PROGRESS_MS 5000u

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/memory.h"
-#include "daemon/base/queue.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "base/core/queue.h"
 
 struct sim_event {
     uint64_t at_ms;

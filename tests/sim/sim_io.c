@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/memory.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
 
 enum write_kind { WRITE_APPEND, WRITE_TRUNCATE, WRITE_SNAPSHOT };
 

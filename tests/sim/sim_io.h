@@ -7,8 +7,8 @@
 
 #include <raft.h>
 
-#include "daemon/base/buffer.h"
-#include "daemon/base/queue.h"
+#include "base/core/buffer.h"
+#include "base/core/queue.h"
 #include "tests/sim/sim.h"
 
 struct sim_entry {

@@ -1,4 +1,4 @@
-/* A member executes more slowly than entries come (raft/backlog.h). */
+/* A member executes more slowly than entries come (raft/protocols/backlog.h). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,9 +6,9 @@
 
 #include <cmocka.h>
 
-#include "daemon/base/log.h"
-#include "raft/backlog.h"
-#include "storage/feature.h"
+#include "base/os/log.h"
+#include "raft/protocols/backlog.h"
+#include "storage/schema/feature.h"
 #include "tests/sim/fixture.h"
 
 #define NODES   3u

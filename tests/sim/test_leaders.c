@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "daemon/base/log.h"
+#include "base/os/log.h"
 #include "tests/sim/fixture.h"
 
 /* What it was sent in the term before could be taken twice in the same one. */

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "daemon/base/log.h"
-#include "storage/feature.h"
+#include "base/os/log.h"
+#include "storage/schema/feature.h"
 #include "tests/sim/cluster.h"
 
 #define DEFAULT_ROUNDS 12u

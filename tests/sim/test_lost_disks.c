@@ -9,10 +9,10 @@
 
 #include <cmocka.h>
 
-#include "daemon/base/log.h"
-#include "raft/node.h"
-#include "raft/warnings.h"
-#include "storage/feature.h"
+#include "base/os/log.h"
+#include "raft/members/warnings.h"
+#include "raft/node/node.h"
+#include "storage/schema/feature.h"
 #include "tests/sim/cluster.h"
 
 #define SEEDS      8u

@@ -8,9 +8,9 @@
 
 #include <cmocka.h>
 
-#include "daemon/base/log.h"
-#include "raft/node.h"
-#include "storage/feature.h"
+#include "base/os/log.h"
+#include "raft/node/node.h"
+#include "storage/schema/feature.h"
 #include "tests/sim/cluster.h"
 
 #define NODES      5u

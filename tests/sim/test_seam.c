@@ -7,10 +7,10 @@
 
 #include <cmocka.h>
 
-#include "daemon/base/log.h"
-#include "raft/node.h"
-#include "raft/seam.h"
-#include "storage/entry.h"
+#include "base/os/log.h"
+#include "raft/node/node.h"
+#include "raft/seam/seam.h"
+#include "storage/schema/entry.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_io.h"
 

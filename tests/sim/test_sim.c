@@ -9,10 +9,10 @@
 
 #include <cmocka.h>
 
-#include "daemon/base/log.h"
-#include "raft/node.h"
-#include "storage/entry.h"
-#include "storage/feature.h"
+#include "base/os/log.h"
+#include "raft/node/node.h"
+#include "storage/schema/entry.h"
+#include "storage/schema/feature.h"
 #include "tests/sim/fixture.h"
 #include "tests/sim/run.h"
 

@@ -12,11 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/base/check.h"
-#include "daemon/base/memory.h"
-#include "storage/command.h"
-#include "storage/result.h"
-#include "storage/tasks/result.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "storage/schema/command.h"
+#include "storage/schema/result.h"
+#include "storage/schema/tasks/result.h"
 #include "storage/tasks/task.h"
 #include "tests/sim/cluster_private.h"
 

@@ -1,0 +1,464 @@
+#include "api/access/access.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include <openssl/sha.h>
+
+#include "api/access/caller.h"
+#include "api/access/host.h"
+#include "api/access/scope.h"
+#include "api/dispatch/write.h"
+#include "api/http/problem.h"
+#include "api/keys/jwt.h"
+#include "api/render/render.h"
+#include "api/render/render_tokens.h"
+#include "api/thread/client_rates.h"
+#include "api/thread/context.h"
+#include "api/thread/late_refusal.h"
+#include "api/thread/reads.h"
+#include "base/os/log.h"
+#include "base/text/hex.h"
+#include "base/text/percent.h"
+#include "storage/nouns/issuer.h"
+
+/* --- Refusals --- */
+
+static struct response make_refusal(const struct request *request, enum problem problem,
+                                    enum right needed, const char *detail)
+{
+    struct response response = {0};
+    struct buffer needs = BUFFER_EMPTY;
+
+    rights_name(needed, request->ns, &needs);
+    problem_begin(&response, problem, "%s", detail);
+    if (needs.size > 0) {
+        problem_text(&response, "needs", buffer_slice(&needs));
+    }
+    problem_end(&response);
+    if (problem == PROBLEM_UNAUTHENTICATED) {
+        response_header(&response, "WWW-Authenticate", "Bearer realm=\"Holdfast\"");
+    }
+    buffer_close(&needs);
+    return response;
+}
+
+static void refuse(struct request *request, enum problem problem, enum right needed,
+                   const char *detail)
+{
+    struct response response = make_refusal(request, problem, needed, detail);
+
+    request_respond(request, &response);
+}
+
+/* Later, as verifying takes longer than most requests: who tries many tokens has to wait. */
+static void refuse_user(struct request *request, enum right needed, const char *why)
+{
+    struct response response = make_refusal(request, PROBLEM_UNAUTHENTICATED, needed, why);
+
+    late_respond(request, &response);
+}
+
+/* Is it refused by what this node knows of tokens and rights? */
+static bool is_for_rights(enum status status)
+{
+    return status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_INVALID;
+}
+
+/* After a start, or before the first state has come, the node may not know who has which rights. */
+static bool may_lack_rights(const struct request *request)
+{
+    const uint32_t lacking =
+        NODE_CAUSE_FORMING | NODE_CAUSE_BEHIND | NODE_CAUSE_NEEDS_STATE | NODE_CAUSE_JOINING;
+
+    return (write_node_status(request->thread)->causes & lacking) != 0;
+}
+
+/* @why: with STATUS_INVALID. */
+static void refuse_caller(struct request *request, enum right needed, enum status status,
+                          const struct error *why)
+{
+    if (is_for_rights(status) && may_lack_rights(request)) {
+        status = STATUS_NO_LEADER;
+    }
+    switch (status) {
+    case STATUS_OK:
+        if (request->caller_size == 0) {
+            refuse(request, PROBLEM_UNAUTHENTICATED, needed,
+                   "send a token that has the right for this, as \"Authorization: Bearer ...\"");
+        } else {
+            refuse(request, PROBLEM_FORBIDDEN, needed,
+                   "the token does not have the right for this");
+        }
+        break;
+    case STATUS_NOT_FOUND:
+        refuse(request, PROBLEM_UNAUTHENTICATED, needed, "this token does not exist, or no longer");
+        break;
+    case STATUS_INVALID:
+        refuse_user(request, needed, why->text);
+        break;
+    case STATUS_PERMISSION:
+        refuse(request, PROBLEM_TLS_REQUIRED, needed,
+               "the token came without encryption, so others may have read it: replace it, and use "
+               "https");
+        break;
+    case STATUS_NO_LEADER:
+        request_fail(
+            request, PROBLEM_NOT_READY,
+            "this node does not have the state of the cluster yet, and so may not know who "
+            "has the right for this");
+        break;
+    default:
+        request_fail(request, PROBLEM_INTERNAL,
+                     "could not read the rights of the request; see the log of this node");
+        break;
+    }
+}
+
+/* --- Asking --- */
+
+static void append_to_caller(struct request *request, struct slice text)
+{
+    CHECK(text.size <= sizeof request->caller - request->caller_size);
+    if (text.size > 0) {
+        memcpy(request->caller + request->caller_size, text.data, text.size);
+    }
+    request->caller_size = (uint8_t)(request->caller_size + text.size);
+}
+
+static void set_caller(struct request *request, const struct caller *caller)
+{
+    request->caller_size = 0;
+    append_to_caller(request, caller->name);
+    if (caller->is_user) {
+        append_to_caller(request, slice_of_string("/"));
+        append_to_caller(request, caller->user);
+    }
+    request->entry_revision = caller->revision;
+    request->expires_at_ms = caller->expires_at_ms;
+}
+
+/* Has the caller the right, or one for a part of the namespace where that is enough? */
+static bool has_right(struct request *request, const struct caller *caller, enum right needed)
+{
+    if (rights_include(caller->rights, needed, request->ns)) {
+        return true;
+    }
+    if (!request->is_in_part || !rights_include_part(caller->rights, needed, request->ns)) {
+        return false;
+    }
+    buffer_append_slice(&request->part_rights, caller->rights);
+    return true;
+}
+
+/* STATUS_OK with *@may false: it does not have the right. */
+static enum status judge(struct request *request, enum right needed, bool *may, struct error *why)
+{
+    struct view *view;
+    struct caller caller = {0};
+    enum status status;
+
+    request->right = needed;
+    buffer_clear(&request->part_rights);
+    set_caller(request, &caller);
+    *may = needed == RIGHT_FREE;
+    if (*may) {
+        return STATUS_OK;
+    }
+    view = reads_view_begin(request->thread->reads);
+    if (view == NULL) {
+        return STATUS_IO;
+    }
+    status = caller_find(request, view, &caller, why);
+    set_caller(request, &caller);
+    *may = status == STATUS_OK && has_right(request, &caller, needed);
+    reads_view_end(request->thread->reads);
+    return status;
+}
+
+bool access_allow(struct request *request, enum right needed)
+{
+    bool may;
+    struct error why;
+    enum status status = judge(request, needed, &may, &why);
+
+    if (!may) {
+        refuse_caller(request, needed, status, &why);
+    }
+    return may && host_allow(request);
+}
+
+static void name_issuer(const struct request *request, struct access_grant *grant)
+{
+    grant->issuer_size = (uint8_t)(request->caller_size - scope_user(request).size - 1);
+    CHECK(grant->issuer_size <= sizeof grant->issuer);
+    memcpy(grant->issuer, request->caller, grant->issuer_size);
+}
+
+void access_grant(const struct request *request, struct access_grant *grant)
+{
+    struct slice token = slice_of(NULL, 0);
+    bool is_user = scope_is_user(request);
+
+    *grant = (struct access_grant){
+        .link = request->link,
+        .right = request->right,
+        .has_token = caller_token(request, &token),
+        .entry_revision = is_user || request->part_rights.size > 0 ? request->entry_revision : 0,
+        .expires_at_ms = request->expires_at_ms,
+        .ns_size = (uint8_t)request->ns.size,
+    };
+    if (grant->has_token) {
+        (void)SHA256(token.data, token.size, grant->token_hash); /* Gives the hash. */
+    } else if (is_user) {
+        name_issuer(request, grant);
+    }
+    if (request->ns.size > 0) {
+        CHECK(request->ns.size <= sizeof grant->ns);
+        memcpy(grant->ns, request->ns.data, request->ns.size);
+    }
+}
+
+/* The rights of now, and the revision of their entry. */
+static enum status find_again(struct api_thread *thread, struct view *view,
+                              const struct access_grant *grant, struct caller *caller)
+{
+    struct issuer_row issuer;
+    struct token_row token;
+    enum status status;
+
+    *caller = (struct caller){0};
+    if (grant->issuer_size > 0) {
+        status = view_issuer(view, slice_of(grant->issuer, grant->issuer_size), &issuer);
+        if (status == STATUS_OK) {
+            caller->revision = issuer.revision;
+        }
+    } else if (grant->has_token) {
+        status = view_token_by_hash(view, grant->token_hash, &token);
+        if (status == STATUS_OK) {
+            caller->rights = token.rights;
+            caller->revision = token.revision;
+        }
+    } else {
+        status = caller_find_anonymous(thread, view, caller);
+    }
+    return status;
+}
+
+/* Has the user's token expired by the cluster's time? */
+static bool has_ended(struct api_thread *thread, const struct view *view,
+                      const struct access_grant *grant)
+{
+    uint64_t now_ms = write_node_status(thread)->time_ms;
+
+    now_ms = now_ms > view->state->time_ms ? now_ms : view->state->time_ms;
+    return grant->expires_at_ms > 0 && jwt_has_expired(grant->expires_at_ms, now_ms);
+}
+
+bool access_lasts(struct api_thread *thread, const struct access_grant *grant)
+{
+    struct view *view;
+    struct caller caller;
+    bool may = false;
+
+    if (grant->link == LINK_SOCKET) {
+        return true;
+    }
+    view = reads_view_begin(thread->reads);
+    if (view != NULL) {
+        enum status status = find_again(thread, view, grant, &caller);
+
+        may = status == STATUS_OK && !has_ended(thread, view, grant) &&
+              (grant->entry_revision > 0 ? caller.revision == grant->entry_revision
+                                         : rights_include(caller.rights, grant->right,
+                                                          slice_of(grant->ns, grant->ns_size)));
+        reads_view_end(thread->reads);
+    }
+    return may;
+}
+
+static void call_if_in_rate(struct request *request, handler_cb handler)
+{
+    if (host_allow(request) && client_rates_allow(request)) {
+        handler(request);
+    }
+}
+
+static void on_confirmed(struct request *request, struct view *view)
+{
+    (void)view;
+    request->on_unconfirmed = NULL;
+    if (access_allow(request, request->right)) {
+        call_if_in_rate(request, request->handler);
+    }
+}
+
+static void on_unconfirmed(struct request *request)
+{
+    on_confirmed(request, NULL);
+}
+
+/* What this node makes of the token ends with @status, but another one may have executed more. */
+static bool may_be_known_elsewhere(const struct request *request, enum status status)
+{
+    return is_for_rights(status) && caller_has_token(request);
+}
+
+void access_call(struct request *request, struct route_handler handler)
+{
+    bool may;
+    struct error why;
+    enum status status;
+
+    status = judge(request, handler.right, &may, &why);
+    if (may) {
+        call_if_in_rate(request, handler.call);
+    } else if (may_be_known_elsewhere(request, status)) {
+        request->handler = handler.call;
+        request->on_unconfirmed = on_unconfirmed;
+        reads_start(request, on_confirmed);
+    } else {
+        refuse_caller(request, handler.right, status, &why);
+    }
+}
+
+struct slice access_own_key(const struct request *request, struct slice key, struct arena *arena)
+{
+    struct buffer owned = BUFFER_EMPTY;
+    uint8_t hash[SHA256_DIGEST_LENGTH];
+    char text[2 * sizeof hash + 1];
+
+    if (request->caller_size == 0 || key.size == 0) {
+        return key;
+    }
+    buffer_append(&owned, request->caller, request->caller_size);
+    buffer_append_byte(&owned, 0);
+    buffer_append_slice(&owned, key);
+    (void)SHA256(owned.data, owned.size, hash); /* Gives @hash. */
+    buffer_close(&owned);
+    hex_text(hash, sizeof hash, text);
+    return arena_copy(arena, slice_of_string(text));
+}
+
+static enum status describe_caller(struct request *request, struct buffer *text, struct error *why)
+{
+    struct view *view = reads_view_begin(request->thread->reads);
+    struct caller caller;
+    enum status status;
+
+    if (view == NULL) {
+        return STATUS_IO;
+    }
+    status = caller_find(request, view, &caller, why);
+    set_caller(request, &caller);
+    if (status == STATUS_OK) {
+        render_member_text_or_null(text, "{\"name\":", caller.name);
+        if (caller.is_user) {
+            render_member_text_or_null(text, ",\"user_id\":", caller.user);
+        }
+        buffer_append_string(text, ",\"rights\":");
+        render_rights(text, caller.rights);
+        buffer_append_byte(text, '}');
+    }
+    reads_view_end(request->thread->reads);
+    return status;
+}
+
+static void answer_whoami(struct request *request, enum status status, struct response *response,
+                          const struct error *why)
+{
+    if (status == STATUS_OK) {
+        request_respond(request, response);
+    } else {
+        refuse_caller(request, RIGHT_FREE, status, why);
+    }
+}
+
+static void on_whoami_confirmed(struct request *request, struct view *view)
+{
+    struct response response = {.status = 200};
+    struct error why;
+    enum status status = describe_caller(request, &response.body, &why);
+
+    (void)view; /* It is that one. */
+    request->on_unconfirmed = NULL;
+    answer_whoami(request, status, &response, &why);
+}
+
+static void on_whoami_unconfirmed(struct request *request)
+{
+    on_whoami_confirmed(request, NULL);
+}
+
+void whoami_get(struct request *request)
+{
+    static const char *const names[] = {NULL};
+    struct response response = {.status = 200};
+    struct error why;
+    enum status status;
+
+    if (!request_allows_parameters(request, names)) {
+        return;
+    }
+    status = describe_caller(request, &response.body, &why);
+    if (request->caller_size == 0 && may_be_known_elsewhere(request, status)) {
+        response_close(&response);
+        request->on_unconfirmed = on_whoami_unconfirmed;
+        reads_start(request, on_whoami_confirmed);
+    } else {
+        answer_whoami(request, status, &response, &why);
+    }
+}
+
+/* --- The log --- */
+
+static bool is_refusal(const struct response *response)
+{
+    return response->status == 401 || response->status == 403;
+}
+
+/* A node fetches an archive in parts, and names the first one's tag in the others. */
+static bool is_next_part(const struct request *request)
+{
+    struct slice tag;
+
+    return slice_equals_string(slice_of(request->caller, request->caller_size), CALLER_NODE) &&
+           request_header(request, "if-match", &tag);
+}
+
+bool access_is_audited(const struct request *request, const struct response *response)
+{
+    return is_refusal(response) || (request->right == RIGHT_BACKUP && !is_next_part(request)) ||
+           (request->right == RIGHT_ADMIN && request->method != METHOD_GET &&
+            request->method != METHOD_HEAD);
+}
+
+/* Of the answer, as its header says; 0: it has none. */
+static uint64_t revision_of(const struct response *response)
+{
+    static const char name[] = "Holdfast-Revision: ";
+    const char *line =
+        memmem(response->headers.data, response->headers.size, name, sizeof name - 1);
+
+    return line == NULL ? 0 : strtoull(line + sizeof name - 1, NULL, 10);
+}
+
+void access_audit(const struct request *request, const struct response *response,
+                  const char *address)
+{
+    const uint8_t *query = memchr(request->target.data, '?', request->target.size);
+    size_t size = query == NULL ? request->target.size : (size_t)(query - request->target.data);
+    struct buffer caller = BUFFER_EMPTY;
+
+    /* A user's id may have blanks, which end a word of the line. */
+    percent_encode(slice_of(request->caller, request->caller_size), PERCENT_UNRESERVED "/()",
+                   &caller);
+    log_info("audit", "%s token=%.*s address=%s method=%s path=%.*s status=%u revision=%" PRIu64,
+             is_refusal(response) ? "refused a request" : "answered a request",
+             caller.size == 0 ? 1 : (int)caller.size,
+             caller.size == 0 ? "-" : (const char *)caller.data, address,
+             method_name(request->method), (int)size, (const char *)request->target.data,
+             response->status, revision_of(response));
+    buffer_close(&caller);
+}

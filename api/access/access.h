@@ -1,0 +1,56 @@
+/* May who asks (caller.h) have it?
+ *
+ * The route of a request says which right it needs (storage/schema/rights.h). What is decided goes
+ * by this node's state as it is now, so a node that is cut off from the others goes by what it
+ * knew. */
+#ifndef HOLDFAST_API_ACCESS_H
+#define HOLDFAST_API_ACCESS_H
+
+#include "api/dispatch/router.h"
+#include "api/http/arena.h"
+#include "api/http/request.h"
+#include "storage/nouns/token.h"
+#include "storage/schema/rights.h"
+
+/* May the request do what needs @needed in its namespace? If not, it is answered: 401 or 403. Fills
+ * in request->caller. */
+MUST_USE bool access_allow(struct request *request, enum right needed);
+
+/* What a request was allowed, for a body that stays open: tokens change meanwhile. */
+struct access_grant {
+    enum request_link link;
+    enum right right;
+    /* Of rights that last only while their entry stays as it was: a user's, and those for a part of
+     * the namespace. Else 0. */
+    uint64_t entry_revision;
+    uint64_t expires_at_ms; /* Of the token that a user has, whose issuer this is. */
+    uint8_t issuer_size;
+    char issuer[LIMIT_NAMESPACE_BYTES];
+    bool has_token;
+    uint8_t token_hash[TOKEN_HASH_BYTES];
+    uint8_t ns_size;
+    char ns[LIMIT_NAMESPACE_BYTES];
+};
+
+void access_grant(const struct request *request, struct access_grant *grant);
+
+/* Would it be allowed now, too? */
+MUST_USE bool access_lasts(struct api_thread *thread, const struct access_grant *grant);
+/* Call @handler if the request may have it, else answer. A token is refused only when the leader
+ * has confirmed that this node is up to date: it may have been made on another node just now. */
+void access_call(struct request *request, struct route_handler handler);
+
+/* The Idempotency-Key @key as the state knows it: the keys of one token are of no use to another.
+ */
+struct slice access_own_key(const struct request *request, struct slice key, struct arena *arena);
+
+/* GET /v1/whoami. */
+void whoami_get(struct request *request);
+
+/* Write to the log what is of interest to who looks into what happened: changes of members, tokens
+ * and namespaces, reads of all data, and what was refused. @address: the client's. */
+bool access_is_audited(const struct request *request, const struct response *response);
+void access_audit(const struct request *request, const struct response *response,
+                  const char *address);
+
+#endif

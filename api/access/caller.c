@@ -1,0 +1,156 @@
+#include "api/access/caller.h"
+
+#include <strings.h>
+
+#include <openssl/sha.h>
+
+#include "api/dispatch/write.h"
+#include "api/keys/certificates.h"
+#include "api/keys/user_tokens.h"
+#include "api/thread/context.h"
+#include "base/net/authority_file.h"
+#include "base/net/node_token.h"
+
+#define SCHEME "bearer "
+#define PREFIX "holdfast_"
+
+/* --- What is sent --- */
+
+static bool find_bearer(const struct request *request, struct slice *token)
+{
+    struct slice value;
+
+    if (!request_header(request, "authorization", &value) || value.size < sizeof SCHEME - 1 ||
+        strncasecmp((const char *)value.data, SCHEME, sizeof SCHEME - 1) != 0) {
+        return false;
+    }
+    *token = slice_trim(slice_from(value, sizeof SCHEME - 1));
+    return true;
+}
+
+bool caller_token(const struct request *request, struct slice *token)
+{
+    return find_bearer(request, token) && slice_starts_with(*token, slice_of_string(PREFIX));
+}
+
+bool caller_has_token(const struct request *request)
+{
+    struct slice token;
+
+    return find_bearer(request, &token);
+}
+
+/* --- Tokens of ours --- */
+
+static void take_row(const struct token_row *row, struct caller *caller)
+{
+    *caller = (struct caller){.name = row->name, .rights = row->rights, .revision = row->revision};
+}
+
+/* Did another node of the cluster make it, to fetch an archive? */
+static bool is_of_node(const struct request *request, struct slice token)
+{
+    struct authority_file *file = node_authority(request->thread->node);
+    struct authority *authority = file == NULL ? NULL : authority_file_get(file);
+    bool is_good = authority != NULL && node_token_is_good(authority, token);
+
+    authority_release(authority);
+    return is_good;
+}
+
+static enum status find_token(const struct request *request, struct view *view, struct slice token,
+                              struct caller *caller)
+{
+    uint8_t hash[TOKEN_HASH_BYTES];
+    struct token_row row;
+    enum status status;
+
+    (void)SHA256(token.data, token.size, hash); /* Gives @hash. */
+    status = recent_tokens_find(&request->thread->recent_tokens, view, hash, &row);
+    if (status == STATUS_NOT_FOUND && is_of_node(request, token)) {
+        row = (struct token_row){.name = slice_of_string(CALLER_NODE),
+                                 .rights = slice_of_string("backup")};
+        status = STATUS_OK;
+    }
+    if (status == STATUS_OK) {
+        take_row(&row, caller);
+    }
+    return status;
+}
+
+/* Without an entry, everybody may do everything. */
+enum status caller_find_anonymous(struct api_thread *thread, struct view *view,
+                                  struct caller *caller)
+{
+    struct token_row row = {.rights = slice_of_string("admin")};
+    enum status status = recent_tokens_find(&thread->recent_tokens, view, NULL, &row);
+
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    take_row(&row, caller);
+    caller->name = slice_of(NULL, 0);
+    return STATUS_OK;
+}
+
+/* --- Users --- */
+
+/* STATUS_NOT_FOUND: no issuer of the cluster has to do with it. */
+static enum status find_user(const struct request *request, struct view *view, struct slice token,
+                             struct caller *caller, struct error *error)
+{
+    struct api_thread *thread = request->thread;
+    struct user user;
+    enum status status;
+
+    if (thread->user_tokens == NULL) {
+        thread->user_tokens = user_tokens_create();
+    }
+    user_tokens_set_time(thread->user_tokens, write_node_status(thread)->time_ms);
+    status = user_tokens_find(thread->user_tokens, view, token, &user, error);
+    if (status == STATUS_OK) {
+        *caller = (struct caller){.name = user.issuer,
+                                  .user = user.subject,
+                                  .is_user = true,
+                                  .rights = user.rights,
+                                  .revision = user.revision,
+                                  .expires_at_ms = user.expires_at_ms};
+    }
+    return status == STATUS_PERMISSION ? STATUS_INVALID : status;
+}
+
+/* --- All of them --- */
+
+/* Is this a cluster with an authority whose first entry was not executed here yet? Only that tells
+ * whether requests without a token may do anything, and no token is known before. */
+static bool is_undecided(const struct request *request, const struct view *view)
+{
+    return view->state->revision == 0 && certificates_have_authority(request->thread->certificates);
+}
+
+enum status caller_find(const struct request *request, struct view *view, struct caller *caller,
+                        struct error *error)
+{
+    struct slice token;
+    enum status status;
+
+    *caller = (struct caller){0};
+    if (request->link == LINK_SOCKET) {
+        caller->name = slice_of_string("(socket)"); /* No token can be called so. */
+        caller->rights = slice_of_string("admin");
+        return STATUS_OK;
+    }
+    if (is_undecided(request, view)) {
+        return STATUS_NO_LEADER;
+    }
+    if (caller_token(request, &token)) {
+        status = find_token(request, view, token, caller);
+    } else {
+        status = find_bearer(request, &token) ? find_user(request, view, token, caller, error)
+                                              : STATUS_NOT_FOUND;
+        if (status == STATUS_NOT_FOUND) {
+            return caller_find_anonymous(request->thread, view, caller);
+        }
+    }
+    return status == STATUS_OK && request->link == LINK_REMOTE ? STATUS_PERMISSION : status;
+}

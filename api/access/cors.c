@@ -1,0 +1,140 @@
+#include "api/access/cors.h"
+
+#include <ctype.h>
+#include <strings.h>
+
+#include "api/access/issuer_origins.h"
+#include "base/text/word_list.h"
+
+/* Beyond those that pages may always send and see. */
+#define REQUEST_HEADERS                                                                            \
+    "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, If-Range, "            \
+    "Last-Event-ID, Range, Session-Epoch, Task-Epoch"
+#define RESPONSE_HEADERS                                                                           \
+    "Accept-Ranges, Content-Range, ETag, Holdfast-Expires-At, Holdfast-Problem, "                  \
+    "Holdfast-Revision, Idempotency-Replayed, Location, Retry-After"
+
+static bool is_origin(struct slice text)
+{
+    const uint8_t *host = memmem(text.data, text.size, "://", 3);
+    size_t scheme = host == NULL ? 0 : (size_t)(host - text.data);
+
+    if (scheme == 0 || text.size == scheme + 3) {
+        return slice_equals_string(text, "*");
+    }
+    for (size_t i = 0; i < text.size; i++) {
+        bool is_mark = i >= scheme && i < scheme + 3;
+
+        if (!is_mark && !isalnum(text.data[i]) && strchr("-.:[]_+", text.data[i]) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Browsers send neither a slash at the end nor the usual port. */
+static struct slice as_sent(struct slice text)
+{
+    static const char *const usual[][2] = {{"http://", ":80"}, {"https://", ":443"}};
+
+    while (text.size > 0 && text.data[text.size - 1] == '/') {
+        text.size--;
+    }
+    for (size_t i = 0; i < sizeof usual / sizeof *usual; i++) {
+        size_t scheme = strlen(usual[i][0]);
+        size_t port = strlen(usual[i][1]);
+
+        if (text.size > scheme + port &&
+            strncasecmp((const char *)text.data, usual[i][0], scheme) == 0 &&
+            memcmp(text.data + text.size - port, usual[i][1], port) == 0) {
+            text.size -= port;
+        }
+    }
+    return text;
+}
+
+enum status cors_append_origin(struct slice text, struct buffer *origins, struct error *error)
+{
+    struct slice origin = as_sent(text);
+
+    if (!is_origin(origin)) {
+        return error_set(error, STATUS_INVALID,
+                         "\"%.*s\" is not an origin, which looks like https://app.example.com",
+                         (int)text.size, (const char *)text.data);
+    }
+    for (size_t i = 0; i < origin.size; i++) {
+        buffer_append_byte(origins, (uint8_t)tolower(origin.data[i]));
+    }
+    return STATUS_OK;
+}
+
+enum status cors_parse(const char *text, struct buffer *origins, struct error *error)
+{
+    struct slice list = slice_of_string(text);
+    struct slice origin;
+
+    while (word_list_next(&list, &origin)) {
+        enum status status = cors_append_origin(origin, origins, error);
+
+        if (status != STATUS_OK) {
+            return status;
+        }
+        buffer_append_byte(origins, ',');
+    }
+    return STATUS_OK;
+}
+
+static bool is_allowed(const struct buffer *origins, struct slice origin)
+{
+    struct slice list = buffer_slice(origins);
+    struct slice one;
+
+    while (word_list_next(&list, &one)) {
+        if (slice_equals(one, origin) || slice_equals_string(one, "*")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --cors-origin is for reading. */
+static bool may_read(const struct buffer *origins, const struct request *request,
+                     struct slice origin)
+{
+    return origins->size > 0 && (request->method == METHOD_GET || request->method == METHOD_HEAD) &&
+           is_allowed(origins, origin);
+}
+
+/* A browser asks before it sends what a form could not. Whatever the path is: only then may the
+ * page see what is wrong with it. */
+static void answer_preflight(struct response *response)
+{
+    response_close(response);
+    *response = (struct response){.status = 204};
+    response_header(response, "Access-Control-Allow-Methods",
+                    "GET, HEAD, PUT, POST, PATCH, DELETE");
+    response_header(response, "Access-Control-Allow-Headers", REQUEST_HEADERS);
+    response_header(response, "Access-Control-Max-Age", "600");
+}
+
+void cors_answer(const struct buffer *origins, const struct request *request,
+                 struct response *response)
+{
+    struct slice origin;
+    struct slice method;
+    bool may = request_header(request, "origin", &origin) &&
+               (may_read(origins, request, origin) || issuer_origins_have(request->thread, origin));
+
+    if (may && request->method == METHOD_OPTIONS &&
+        request_header(request, "access-control-request-method", &method)) {
+        answer_preflight(response);
+    }
+    if (may) {
+        response_header(response, "Access-Control-Allow-Origin", "%.*s", (int)origin.size,
+                        (const char *)origin.data);
+        response_header(response, "Access-Control-Expose-Headers", RESPONSE_HEADERS);
+    }
+    if (may || response->is_cacheable) { /* What others got must not be taken for this page's. */
+        response_header(response, "Vary", "Origin");
+    }
+}

@@ -1,0 +1,187 @@
+#include "api/access/scope.h"
+
+#include "storage/schema/rights.h"
+
+static bool is_whole(const struct request *request)
+{
+    return request->part_rights.size == 0;
+}
+
+bool scope_is_user(const struct request *request)
+{
+    return memchr(request->caller, '/', request->caller_size) != NULL;
+}
+
+struct slice scope_user(const struct request *request)
+{
+    struct slice caller = slice_of(request->caller, request->caller_size);
+    const uint8_t *slash = caller.size == 0 ? NULL : memchr(caller.data, '/', caller.size);
+
+    return slash == NULL ? slice_of(NULL, 0)
+                         : slice_from(caller, (size_t)(slash - caller.data) + 1);
+}
+
+static bool has_items(const struct request *request, enum right needed, struct slice prefix)
+{
+    return is_whole(request) || rights_include_items(buffer_slice(&request->part_rights), needed,
+                                                     request->ns, scope_user(request), prefix);
+}
+
+/* Has the user sessions of his own? */
+static bool has_own(const struct request *request)
+{
+    return scope_user(request).size > 0 &&
+           rights_include_own(buffer_slice(&request->part_rights), request->ns);
+}
+
+static bool is_own(const struct request *request, struct slice user_id)
+{
+    return has_own(request) && slice_equals(user_id, scope_user(request));
+}
+
+/* --- Reading --- */
+
+enum status scope_items(struct input *input, struct slice prefix)
+{
+    return has_items(input->request, RIGHT_READ, prefix)
+               ? STATUS_OK
+               : input_refuse(input, PROBLEM_FORBIDDEN, NULL,
+                              "your rights are for items whose keys begin in another way; lists "
+                              "need the parameter prefix");
+}
+
+enum status scope_sessions(struct input *input, struct slice user_id)
+{
+    return is_whole(input->request) || is_own(input->request, user_id)
+               ? STATUS_OK
+               : input_refuse(input, PROBLEM_FORBIDDEN, NULL,
+                              "your rights are for your own sessions: lists of them need the "
+                              "parameter user_id, with your id");
+}
+
+enum status scope_changes(struct input *input, struct slice *prefix, struct slice user_id)
+{
+    static const char items[] = "items/";
+    static const char sessions[] = "sessions/";
+
+    if (is_whole(input->request) ||
+        (slice_starts_with(*prefix, slice_of_string(items)) &&
+         has_items(input->request, RIGHT_READ, slice_from(*prefix, sizeof items - 1)))) {
+        return STATUS_OK;
+    }
+    if (is_own(input->request, user_id)) {
+        *prefix = prefix->size == 0 ? slice_of_string(sessions) : *prefix;
+        if (slice_starts_with(*prefix, slice_of_string(sessions))) {
+            return STATUS_OK;
+        }
+    }
+    return input_refuse(input, PROBLEM_FORBIDDEN, NULL,
+                        "your rights are for a part of the namespace: give it as the parameter "
+                        "prefix, like items/cart/, or your id as user_id");
+}
+
+enum status scope_view_session(const struct request *request, struct view *view,
+                               uint64_t namespace_id, struct slice id, struct session_row *row)
+{
+    enum status status = view_session(view, namespace_id, id, row);
+
+    return status == STATUS_OK && !is_whole(request) && !is_own(request, row->user_id)
+               ? STATUS_NOT_FOUND
+               : status;
+}
+
+void scope_remember_user(const struct request *request, struct buffer *user_id)
+{
+    if (!is_whole(request)) {
+        buffer_append_slice(user_id, scope_user(request));
+    }
+}
+
+/* --- Writing --- */
+
+/* The user_id that a session gets. @is_new: without one it gets the default. */
+static bool take_user(const struct request *request, bool is_new, struct text_field *user_id)
+{
+    if (user_id->kind == FIELD_SET) {
+        return slice_equals(user_id->value, scope_user(request));
+    }
+    if (is_new) {
+        *user_id = (struct text_field){FIELD_SET, scope_user(request)};
+    }
+    return is_new || user_id->kind == FIELD_ABSENT;
+}
+
+static bool take_session(const struct request *request, struct slice id,
+                         struct preconditions *preconditions)
+{
+    preconditions->session_id = id;
+    preconditions->session_user = scope_user(request);
+    return has_own(request);
+}
+
+static bool is_reading(const struct operation *operation)
+{
+    return operation->kind == OPERATION_ITEM_GET || operation->kind == OPERATION_ITEM_CHECK ||
+           operation->kind == OPERATION_SESSION_GET || operation->kind == OPERATION_SESSION_CHECK;
+}
+
+/* What is not named here is not for who has rights for a part only. */
+static bool take_operation(const struct request *request, struct operation *operation)
+{
+    struct preconditions *preconditions = &operation->preconditions;
+
+    if (preconditions->task_id.size > 0) { /* It would tell about others' tasks. */
+        return false;
+    }
+    if (is_reading(operation) &&
+        rights_include(buffer_slice(&request->part_rights), RIGHT_READ, request->ns)) {
+        return true;
+    }
+    switch (operation->kind) {
+    case OPERATION_ITEM_GET:
+    case OPERATION_ITEM_CHECK:
+        return has_items(request, RIGHT_READ, operation->item.key);
+    case OPERATION_ITEM_PUT:
+    case OPERATION_ITEM_PATCH:
+    case OPERATION_ITEM_DELETE:
+    case OPERATION_ITEM_TOUCH:
+    case OPERATION_ITEM_ADD:
+    case OPERATION_ITEM_DELETE_PREFIX:
+        return has_items(request, RIGHT_WRITE, operation->item.key);
+    case OPERATION_SESSION_PUT:
+        return take_session(request, operation->session.id, preconditions) &&
+               take_user(request, true, &operation->session.fields.user_id);
+    case OPERATION_SESSION_PATCH:
+        return take_session(request, operation->session.id, preconditions) &&
+               take_user(request, false, &operation->session.fields.user_id);
+    case OPERATION_SESSION_GET:
+    case OPERATION_SESSION_CHECK:
+    case OPERATION_SESSION_TOUCH:
+    case OPERATION_SESSION_DELETE:
+        return take_session(request, operation->session.id, preconditions);
+    case OPERATION_EVENTS_APPEND:
+        return take_session(request, operation->append.session_id, preconditions) &&
+               (!operation->append.has_create ||
+                take_user(request, true, &operation->append.create.user_id));
+    case OPERATION_EVENTS_DELETE:
+        return take_session(request, operation->trim.session_id, preconditions);
+    default:
+        return false;
+    }
+}
+
+enum status scope_command(struct input *input, struct command *command)
+{
+    if (is_whole(input->request)) {
+        return STATUS_OK;
+    }
+    for (uint32_t i = 0; i < command->n_operations; i++) {
+        if (!take_operation(input->request, &command->operations[i])) {
+            input->refusal.has_op = command->is_transaction;
+            input->refusal.op = i;
+            return input_refuse(input, PROBLEM_FORBIDDEN, NULL,
+                                "your rights are for another part of the namespace");
+        }
+    }
+    return STATUS_OK;
+}

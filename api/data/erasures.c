@@ -1,0 +1,64 @@
+/* Erasing users, and how far that is. */
+#include "api/dispatch/handlers.h"
+#include "api/dispatch/write.h"
+#include "api/input/params.h"
+#include "api/metrics/archives.h"
+#include "api/render/page.h"
+#include "api/render/render.h"
+#include "api/thread/context.h"
+#include "api/thread/reads.h"
+#include "base/text/grammar.h"
+#include "storage/nouns/erasure.h"
+
+static enum status erase_operation(struct input *input, struct operation *operation)
+{
+    static const char *const no_parameters[] = {NULL};
+    enum status status = input_allow(input, no_parameters);
+    struct slice user_id = input->request->captures[0];
+
+    operation->kind = OPERATION_USER_ERASE;
+    operation->erasure.user_id = user_id;
+    if (status == STATUS_OK && !grammar_is_label(user_id)) {
+        return input_refuse(input, PROBLEM_INVALID_FIELD, "user",
+                            "a user id must be 1 to %u bytes of UTF-8 without control characters",
+                            LIMIT_ID_BYTES);
+    }
+    return status == STATUS_OK ? param_no_session_epoch(input) : status;
+}
+
+void user_delete(struct request *request)
+{
+    write_request(request, erase_operation, WRITE_ANSWER_LOCATED);
+}
+
+static void look_up(struct request *request, struct view *view)
+{
+    struct response response = {.status = 200};
+    enum status status = STATUS_NOT_FOUND;
+    struct namespace_row ns;
+    struct erasure_row row;
+    uint64_t id;
+
+    if (!page_namespace(request, view, &ns)) {
+        return;
+    }
+    if (param_parse_number(request->captures[0], &id)) {
+        status = view_erasure(view, ns.id, id, &row);
+    }
+    if (status != STATUS_OK) {
+        page_fail(request, view, status);
+        return;
+    }
+    render_revision(&response, view->state->revision);
+    render_erasure(&response.body, &row, archives_forget_after_ms(request->thread->node));
+    request_respond(request, &response);
+}
+
+void erasure_get(struct request *request)
+{
+    static const char *const names[] = {"consistency", "min_revision", NULL};
+
+    if (request_allows_parameters(request, names)) {
+        reads_start(request, look_up);
+    }
+}

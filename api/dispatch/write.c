@@ -1,0 +1,381 @@
+/* A write:
+ *
+ * 1. write_request() validates, encodes the command and hands it to the node, which
+ *    writes_flush() wakes once for all commands of a turn.
+ * 2. The cluster agrees on it and this node executes it.
+ * 3. on_submission() gets the encoded result and answers.
+ *
+ * What can go wrong:
+ * - The node's queue is full, or a disk is: 503 or 507 at once.
+ * - The command is too large for the log: 413 at once.
+ * - Its entry had too much other work: step 3 hands it to the node again.
+ * - No leader: 503, certainly not executed.
+ * - No outcome within LIMIT_OUTCOME_WAIT_MS: on_due() answers 504; step 3 only releases memory.
+ * - The client goes away: on_gone() says so, and what was not sent yet never is. */
+#include "api/dispatch/write.h"
+
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "api/access/access.h"
+#include "api/thread/cluster_warnings.h"
+#include "api/thread/context.h"
+#include "api/thread/late_refusal.h"
+#include "api/input/params.h"
+#include "api/workers/polls.h"
+#include "api/render/render.h"
+#include "api/access/scope.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "storage/machine/rates.h"
+
+/* The node's status is that old at most anyway. */
+#define STATUS_REFRESH_MS 100
+
+struct writes {
+    struct api_thread *thread;
+    struct node_status status; /* Large, so kept here. */
+    uint64_t status_at_ms;
+    bool has_status;
+    bool has_enqueued; /* Since the last writes_flush(). */
+};
+
+struct write {
+    struct submission submission;
+    struct deadline deadline;
+    struct api_thread *thread;
+    struct request *request; /* NULL once it was answered. */
+    enum write_answer answer;
+    struct rates_ticket ticket;
+};
+
+static void on_due(struct deadline *deadline);
+static void on_gone(struct request *request);
+static void on_submission(struct message *message);
+
+struct writes *writes_new(struct api_thread *thread)
+{
+    struct writes *writes = memory_new_zeroed(1, sizeof(*writes));
+
+    writes->thread = thread;
+    return writes;
+}
+
+void writes_flush(struct writes *writes)
+{
+    if (writes->has_enqueued) {
+        writes->has_enqueued = false;
+        node_wake(writes->thread->node);
+    }
+}
+
+void writes_free(struct writes *writes)
+{
+    free(writes);
+}
+
+const struct node_status *write_node_status(struct api_thread *thread)
+{
+    struct writes *writes = thread->writes;
+    uint64_t now_ms = api_now_ms(thread);
+
+    if (!writes->has_status || now_ms - writes->status_at_ms >= STATUS_REFRESH_MS) {
+        node_status(thread->node, &writes->status);
+        writes->status_at_ms = now_ms;
+        writes->has_status = true;
+    }
+    return &writes->status;
+}
+
+unsigned write_feature_level(struct api_thread *thread)
+{
+    return write_node_status(thread)->feature_level;
+}
+
+/* Could the machine know this command from before? Then only it can say what to answer. */
+static bool may_be_repetition(const struct command *command)
+{
+    for (uint32_t i = 0; i < command->n_operations; i++) {
+        const struct operation *operation = &command->operations[i];
+
+        if (operation->kind == OPERATION_EVENTS_APPEND && operation->append.n_events > 0 &&
+            operation->append.events[0].id.size > 0) {
+            return true;
+        }
+    }
+    return command->idempotency_key.size > 0;
+}
+
+static void hash_piece(XXH3_state_t *hash, struct slice piece)
+{
+    uint64_t size = piece.size;
+
+    (void)XXH3_128bits_update(hash, &size, sizeof(size)); /* Fails for NULL only. */
+    (void)XXH3_128bits_update(hash, piece.data, piece.size);
+}
+
+static void hash_request(const struct request *request, uint64_t hash[2])
+{
+    XXH3_state_t *state = XXH3_createState();
+    XXH128_hash_t sum;
+
+    CHECK(state != NULL);
+    CHECK(XXH3_128bits_reset(state) == XXH_OK);
+    hash_piece(state, slice_of_string(method_name(request->method)));
+    hash_piece(state, request->target);
+    hash_piece(state, request->body);
+    sum = XXH3_128bits_digest(state);
+    (void)XXH3_freeState(state); /* Always XXH_OK. */
+    hash[0] = sum.low64;
+    hash[1] = sum.high64;
+}
+
+/* The leader would refuse a command that cannot be decoded, however often it is sent, and with it
+ * the commands of other clients in the same bundle. False: the request was answered. */
+static bool is_acceptable(struct request *request, struct slice encoded)
+{
+    struct command command;
+    struct error error;
+
+    if (encoded.size > LIMIT_COMMAND_BYTES) {
+        request_fail(request, PROBLEM_TOO_LARGE,
+                     "the request takes %zu bytes in the log, and at most %u are allowed; split it "
+                     "into smaller requests",
+                     encoded.size, LIMIT_COMMAND_BYTES);
+        return false;
+    }
+    if (command_decode(encoded, &command, &error) != STATUS_OK) {
+        request_fail(request, PROBLEM_INVALID_FIELD, "%s", error.text);
+        return false;
+    }
+    command_close(&command);
+    return true;
+}
+
+static enum status enqueue(struct write *write)
+{
+    struct api_thread *thread = write->thread;
+    enum status status;
+
+    write->submission.base =
+        (struct node_request){.message.deliver = on_submission, .home = &thread->mailbox};
+    status = node_enqueue(thread->node, &write->submission);
+    if (status == STATUS_OK) {
+        thread->writes->has_enqueued = true;
+        thread->outstanding++;
+    }
+    return status;
+}
+
+/* Takes @encoded. */
+static void submit(const struct input *input, const struct command *command, struct buffer *encoded,
+                   enum write_answer answer, const struct rates_ticket *ticket)
+{
+    struct request *request = input->request;
+    struct api_thread *thread = request->thread;
+    struct write *write = memory_new_zeroed(1, sizeof(*write));
+    enum status status;
+
+    write->thread = thread;
+    write->request = request;
+    write->answer = answer;
+    write->ticket = *ticket;
+    write->deadline.on_due = on_due;
+    atomic_init(&write->submission.abandoned, false);
+    write->submission.feature_level = command_feature_level(command);
+    if (write->submission.feature_level < input->feature_level) {
+        write->submission.feature_level = input->feature_level;
+    }
+    write->submission.command = buffer_take(encoded);
+
+    status = enqueue(write);
+    if (status == STATUS_OK) {
+        deadlines_arm(&thread->deadlines, &write->deadline,
+                      thread->write_wait_ms == 0 ? LIMIT_OUTCOME_WAIT_MS : thread->write_wait_ms);
+        request->on_gone = on_gone;
+        request->on_gone_data = write;
+        return;
+    }
+    rates_settle(node_rates(thread->node), ticket);
+    buffer_close(&write->submission.command);
+    free(write);
+    if (status == STATUS_BUSY) {
+        request_fail(request, PROBLEM_OVERLOADED,
+                     "too many writes are waiting on this node; this request was not executed");
+    } else {
+        request_fail(request, PROBLEM_NOT_READY,
+                     "the node is shutting down; this request was not executed");
+    }
+}
+
+/* False: the namespace has written too much, and the request will be answered. */
+static bool is_in_rate(struct request *request, const struct command *command,
+                       struct rates_ticket *ticket)
+{
+    uint64_t wait_ms = rates_admit(node_rates(request->thread->node), command->ns,
+                                   rates_weigh(command), api_now_ms(request->thread), ticket);
+
+    if (wait_ms > 0) {
+        late_refusal(request, wait_ms,
+                     "the namespace has used up its quota writes_per_s; this request was not "
+                     "executed");
+    }
+    return wait_ms == 0;
+}
+
+void write_command(struct input *input, struct command *command, enum write_answer answer)
+{
+    struct request *request = input->request;
+    struct buffer encoded = BUFFER_EMPTY;
+    struct buffer why = BUFFER_EMPTY;
+    struct rates_ticket ticket;
+
+    if (scope_command(input, command) != STATUS_OK ||
+        param_idempotency_key(input, &command->idempotency_key) != STATUS_OK) {
+        input_answer_refusal(input);
+        return;
+    }
+    command->idempotency_key = access_own_key(request, command->idempotency_key, &input->arena);
+    if (command->idempotency_key.size > 0) {
+        hash_request(request, command->request_hash);
+    }
+    if (write_node_status(request->thread)->storage_full && command_adds(command) &&
+        !may_be_repetition(command)) {
+        cluster_warnings_full_disk(&why, request->thread->node);
+        request_fail(request, PROBLEM_STORAGE_FULL, "%.*s", (int)why.size, (const char *)why.data);
+        buffer_close(&why);
+        return;
+    }
+    command_encode(command, &encoded);
+    if (is_acceptable(request, buffer_slice(&encoded)) && is_in_rate(request, command, &ticket)) {
+        submit(input, command, &encoded, answer, &ticket);
+    }
+    buffer_close(&encoded);
+}
+
+void write_operation(struct input *input, struct operation *operation, enum write_answer answer)
+{
+    struct command command = {.n_operations = 1, .operations = operation};
+
+    if (param_task_epoch(input, &operation->preconditions) != STATUS_OK) {
+        input_answer_refusal(input);
+        return;
+    }
+    if (operation_type(operation->kind)->is_in_namespace) {
+        command.ns = input->request->ns;
+    }
+    write_command(input, &command, answer);
+}
+
+void write_request(struct request *request, operation_from_input make, enum write_answer answer)
+{
+    struct operation operation;
+    struct input input;
+
+    memset(&operation, 0, sizeof(operation));
+    input_init(&input, request);
+    if (make(&input, &operation) == STATUS_OK) {
+        write_operation(&input, &operation, answer);
+    } else {
+        input_answer_refusal(&input);
+    }
+    input_close(&input);
+}
+
+static void fail_with_unknown_outcome(struct request *request)
+{
+    request_fail(
+        request, PROBLEM_OUTCOME_UNKNOWN,
+        "the cluster did not confirm the write in time, so it may or may not have been executed; "
+        "send it again with the same Idempotency-Key or event ids, which never executes it twice");
+}
+
+static void on_due(struct deadline *deadline)
+{
+    struct write *write = CONTAINER_OF(deadline, struct write, deadline);
+    struct request *request = write->request;
+
+    write->request = NULL;
+    atomic_store(&write->submission.abandoned, true);
+    fail_with_unknown_outcome(request);
+}
+
+static void on_gone(struct request *request)
+{
+    struct write *write = request->on_gone_data;
+
+    atomic_store(&write->submission.abandoned, true);
+}
+
+void write_answer_failure(struct request *request, enum status status)
+{
+    switch (status) {
+    case STATUS_NO_LEADER:
+        request_fail(request, PROBLEM_NO_LEADER,
+                     "an election is in progress, or a majority of the voters cannot be reached; "
+                     "this request was not executed");
+        break;
+    case STATUS_BUSY:
+        request_fail(request, PROBLEM_OVERLOADED,
+                     "too many writes are waiting in the cluster; this request was not executed");
+        break;
+    case STATUS_UNSUPPORTED:
+        request_fail(request, PROBLEM_NOT_READY,
+                     "not all members of the cluster know this request yet; upgrade the others, "
+                     "then repeat it");
+        break;
+    case STATUS_CLOSED:
+        request_fail(request, PROBLEM_NOT_READY,
+                     "the node is shutting down; this request was not executed");
+        break;
+    case STATUS_NOT_FOUND:
+        request_fail(request, PROBLEM_NOT_READY,
+                     "the node still receives the state from another member; this request was not "
+                     "executed: send it to another node");
+        break;
+    default:
+        fail_with_unknown_outcome(request);
+        break;
+    }
+}
+
+static bool was_deferred(const struct submission *submission)
+{
+    struct operation_result first;
+    struct result result;
+
+    return submission->base.status == STATUS_OK &&
+           result_decode(buffer_slice(&submission->result), &result) == STATUS_OK &&
+           result_next(&result.operations, &first) && first.outcome == OUTCOME_DEFERRED;
+}
+
+static void on_submission(struct message *message)
+{
+    struct submission *submission = CONTAINER_OF(message, struct submission, base.message);
+    struct write *write = CONTAINER_OF(submission, struct write, submission);
+    struct request *request = write->request;
+
+    write->thread->outstanding--;
+    if (!atomic_load(&submission->abandoned) && was_deferred(submission)) {
+        buffer_clear(&submission->result);
+        if (enqueue(write) == STATUS_OK) {
+            return;
+        }
+        submission->base.status = STATUS_BUSY;
+    }
+    deadline_disarm(&write->deadline);
+    if (request != NULL && submission->base.status != STATUS_OK) {
+        write_answer_failure(request, submission->base.status);
+    } else if (request != NULL) {
+        struct response response = {0};
+
+        write_render(request, write->answer, buffer_slice(&submission->result), &response);
+        if (write->answer != WRITE_ANSWER_POLL || !polls_take_back(request, &response)) {
+            request_respond(request, &response);
+        }
+    }
+    rates_settle(node_rates(write->thread->node), &write->ticket);
+    buffer_close(&submission->command);
+    buffer_close(&submission->result);
+    free(write);
+}

@@ -1,0 +1,336 @@
+#include "api/keys/certificates.h"
+
+#include <ctype.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "api/keys/certificate_files.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "base/net/address.h"
+#include "base/net/authority_file.h"
+#include "base/net/certificate.h"
+#include "base/os/clock.h"
+
+#define DAY_S     86400
+#define WARN_DAYS 14
+#define MAX_SIGNED                                                                                 \
+    64u /* Of each name and address that clients use; the others are signed anew.                  \
+         */
+#define MAX_NAME  253u
+#define MAX_LABEL 63u
+
+/* The names that a certificate is for, "" if there are fewer. */
+struct names {
+    char asked[ADDRESS_HOST_BYTES + 1];
+    char reached[ADDRESS_HOST_BYTES + 1];
+};
+
+struct signed_certificate {
+    struct certificate *certificate; /* NULL: this place is free. */
+    struct names names;
+    unsigned version; /* Of the authority. */
+    int64_t made_s;
+    uint64_t used; /* The order in which they were. */
+};
+
+struct certificates {
+    struct certificate_files *files; /* NULL: none. */
+    struct authority_file *authority;
+    char advertised[ADDRESS_HOST_BYTES + 1]; /* "": none. */
+    pthread_mutex_t mutex;
+    uint64_t uses;
+    struct signed_certificate made[MAX_SIGNED];
+};
+
+/* --- Names --- */
+
+static bool is_host_name(const char *name)
+{
+    size_t size = strlen(name);
+
+    if (size == 0 || size > MAX_NAME) {
+        return false;
+    }
+    for (const char *label = name;; label++) {
+        size = strcspn(label, ".");
+        if (size == 0 || size > MAX_LABEL) {
+            return false;
+        }
+        for (const char *end = label + size; label < end; label++) {
+            if (!isalnum((unsigned char)*label) && *label != '-' && *label != '_') {
+                return false;
+            }
+        }
+        if (*label == '\0') {
+            return true;
+        }
+    }
+}
+
+static bool is_address(const char *name)
+{
+    struct address address = {.port = 0};
+    struct sockaddr_storage ignored;
+
+    if (strlen(name) > ADDRESS_HOST_BYTES || strchr(name, '%') != NULL) {
+        return false;
+    }
+    memcpy(address.host, name, strlen(name) + 1);
+    return address_is_literal(&address, &ignored);
+}
+
+/* What is neither becomes "". */
+static void copy_name(const char *name, char copy[ADDRESS_HOST_BYTES + 1])
+{
+    size_t i = 0;
+
+    copy[0] = '\0';
+    if (is_host_name(name) || is_address(name)) {
+        do {
+            copy[i] = (char)tolower((unsigned char)name[i]);
+        } while (name[i++] != '\0');
+    }
+}
+
+static struct names find_names(const char *asked, const struct sockaddr *reached)
+{
+    struct names names = {.reached = ""};
+
+    copy_name(asked, names.asked);
+    if ((reached->sa_family == AF_INET || reached->sa_family == AF_INET6) &&
+        uv_ip_name(reached, names.reached, sizeof names.reached) != 0) {
+        names.reached[0] = '\0';
+    }
+    return names;
+}
+
+/* --- Those that the authority signs --- */
+
+static struct certificate *sign(const struct certificates *certificates,
+                                const struct authority *authority, const struct names *names,
+                                int64_t now_s)
+{
+    const char *const all[] = {names->asked, names->reached, certificates->advertised};
+    const char *used[3];
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < 3; i++) {
+        if (all[i][0] != '\0') {
+            used[n++] = all[i];
+        }
+    }
+    return n == 0 ? NULL : authority_certify(authority, used, n, now_s);
+}
+
+/* With the mutex. */
+static struct signed_certificate *find_signed(struct certificates *certificates,
+                                              const struct names *names, unsigned version,
+                                              int64_t now_s)
+{
+    for (unsigned i = 0; i < MAX_SIGNED; i++) {
+        struct signed_certificate *made = &certificates->made[i];
+
+        if (made->certificate != NULL && made->version == version &&
+            llabs(now_s - made->made_s) < DAY_S && strcmp(made->names.asked, names->asked) == 0 &&
+            strcmp(made->names.reached, names->reached) == 0) {
+            return made;
+        }
+    }
+    return NULL;
+}
+
+static struct certificate *get_signed(struct certificates *certificates, const struct names *names,
+                                      unsigned version, int64_t now_s)
+{
+    struct certificate *certificate = NULL;
+    struct signed_certificate *made;
+
+    CHECK(pthread_mutex_lock(&certificates->mutex) == 0);
+    made = find_signed(certificates, names, version, now_s);
+    if (made != NULL) {
+        made->used = ++certificates->uses;
+        certificate = certificate_hold(made->certificate);
+    }
+    CHECK(pthread_mutex_unlock(&certificates->mutex) == 0);
+    return certificate;
+}
+
+/* In the place of the one that was not used for longest. */
+static void keep_signed(struct certificates *certificates, const struct signed_certificate *made)
+{
+    struct signed_certificate *place = &certificates->made[0];
+
+    CHECK(pthread_mutex_lock(&certificates->mutex) == 0);
+    for (unsigned i = 1; i < MAX_SIGNED; i++) {
+        if (certificates->made[i].used < place->used) {
+            place = &certificates->made[i];
+        }
+    }
+    certificate_release(place->certificate);
+    *place = *made;
+    place->used = ++certificates->uses;
+    place->certificate = certificate_hold(made->certificate);
+    CHECK(pthread_mutex_unlock(&certificates->mutex) == 0);
+}
+
+static struct certificate *choose_signed(struct certificates *certificates,
+                                         const struct authority *authority, unsigned version,
+                                         const struct names *names)
+{
+    struct signed_certificate made = {
+        .names = *names, .version = version, .made_s = (int64_t)(clock_wall_ms() / 1000)};
+
+    made.certificate = get_signed(certificates, names, version, made.made_s);
+    if (made.certificate == NULL) {
+        made.certificate = sign(certificates, authority, names, made.made_s);
+        if (made.certificate != NULL) {
+            keep_signed(certificates, &made);
+        }
+    }
+    return made.certificate;
+}
+
+/* --- The choice --- */
+
+static struct authority *get_authority(struct certificates *certificates)
+{
+    return certificates->authority == NULL ? NULL : authority_file_get(certificates->authority);
+}
+
+bool certificates_have_authority(struct certificates *certificates)
+{
+    struct authority *authority = certificates == NULL ? NULL : get_authority(certificates);
+
+    authority_release(authority);
+    return authority != NULL;
+}
+
+bool certificates_are_there(struct certificates *certificates)
+{
+    return certificates_have_authority(certificates) || certificates->files != NULL;
+}
+
+struct certificate *certificates_choose(struct certificates *certificates, const char *name,
+                                        const struct sockaddr *reached)
+{
+    struct names names = find_names(name, reached);
+    struct certificate *own =
+        certificates->files == NULL ? NULL : certificate_files_get(certificates->files);
+    struct certificate *made;
+    struct authority *authority;
+    unsigned version;
+
+    if (own != NULL && names.asked[0] != '\0' && certificate_is_for(own, names.asked)) {
+        return own;
+    }
+    /* Before the authority: if that changes now, its next client finds another version. */
+    version = certificates->authority == NULL ? 0 : authority_file_version(certificates->authority);
+    authority = get_authority(certificates);
+    if (authority == NULL) {
+        return own; /* The client decides whether it is good enough. */
+    }
+    made = choose_signed(certificates, authority, version, &names);
+    authority_release(authority);
+    certificate_release(own);
+    return made;
+}
+
+/* --- Watching --- */
+
+bool certificates_end_s(struct certificates *certificates, int64_t *end_s)
+{
+    struct certificate *own;
+
+    if (certificates == NULL || certificates->files == NULL) {
+        return false;
+    }
+    own = certificate_files_get(certificates->files);
+    *end_s = certificate_end_s(own);
+    certificate_release(own);
+    return true;
+}
+
+static bool warn_of_end(struct certificates *certificates, int64_t now_s, char text[ERROR_MAX_TEXT])
+{
+    int64_t end_s;
+
+    if (!certificates_end_s(certificates, &end_s) || end_s - now_s >= WARN_DAYS * DAY_S) {
+        return false;
+    }
+    if (end_s <= now_s) {
+        (void)snprintf(text, ERROR_MAX_TEXT,
+                       "the certificate in --tls-cert has expired: replace its files");
+    } else {
+        (void)snprintf(text, ERROR_MAX_TEXT,
+                       "the certificate in --tls-cert expires in %lld days: replace its files",
+                       (long long)((end_s - now_s) / DAY_S));
+    }
+    return true;
+}
+
+bool certificates_warn(struct certificates *certificates, enum certificates_warning warning,
+                       int64_t now_s, char text[ERROR_MAX_TEXT])
+{
+    if (certificates == NULL || certificates->files == NULL) {
+        return false;
+    }
+    return warning == CERTIFICATES_WARNING_EXPIRES
+               ? warn_of_end(certificates, now_s, text)
+               : certificate_files_is_unusable(certificates->files, text);
+}
+
+const char *certificates_warning_code(enum certificates_warning warning)
+{
+    return warning == CERTIFICATES_WARNING_EXPIRES ? "certificate-expires" : "certificate-unusable";
+}
+
+/* --- Their life --- */
+
+static void set_advertised(struct certificates *certificates, const char *advertised)
+{
+    struct address address;
+
+    if (advertised != NULL &&
+        address_parse(slice_of_string(advertised), ADDRESS_LISTEN, 0, &address, NULL) ==
+            STATUS_OK &&
+        !address_is_any(&address)) {
+        copy_name(address.host, certificates->advertised);
+    }
+}
+
+enum status certificates_open(const struct certificates_options *options,
+                              struct certificates **certificates, struct error *error)
+{
+    const struct certificate_files_options files = {.certificate = options->certificate_file,
+                                                    .key = options->key_file,
+                                                    .look_ms = options->look_ms};
+    struct certificates *opened = memory_new_zeroed(1, sizeof *opened);
+    enum status status = options->certificate_file == NULL
+                             ? STATUS_OK
+                             : certificate_files_open(&files, &opened->files, error);
+
+    if (status != STATUS_OK) {
+        free(opened);
+        return status;
+    }
+    opened->authority = options->authority;
+    set_advertised(opened, options->advertised);
+    CHECK(pthread_mutex_init(&opened->mutex, NULL) == 0);
+    *certificates = opened;
+    return STATUS_OK;
+}
+
+void certificates_close(struct certificates *certificates)
+{
+    if (certificates == NULL) {
+        return;
+    }
+    certificate_files_close(certificates->files);
+    for (unsigned i = 0; i < MAX_SIGNED; i++) {
+        certificate_release(certificates->made[i].certificate);
+    }
+    CHECK(pthread_mutex_destroy(&certificates->mutex) == 0);
+    free(certificates);
+}

@@ -1,0 +1,209 @@
+#include "api/keys/jwt.h"
+
+#include "api/http/base64.h"
+#include "base/core/check.h"
+#include "storage/json/document.h"
+
+#define MAX_SECONDS 253402300799.0 /* The end of the year 9999. */
+
+static struct slice text_of(const json_t *string)
+{
+    return slice_of(json_string_value(string), json_string_length(string));
+}
+
+static bool is_text(const json_t *value, struct slice text)
+{
+    return json_is_string(value) && slice_equals(text_of(value), text);
+}
+
+/* A member by a name that may be any text. */
+static const json_t *find_member(const json_t *object, struct slice name)
+{
+    return name.size == 0 ? NULL : json_object_getn(object, (const char *)name.data, name.size);
+}
+
+/* --- Reading --- */
+
+/* Take the part before the next dot off @text. False: there is no dot. */
+static bool cut_part(struct slice *text, struct slice *part)
+{
+    const uint8_t *dot = text->size == 0 ? NULL : memchr(text->data, '.', text->size);
+
+    if (dot == NULL) {
+        return false;
+    }
+    *part = slice_of(text->data, (size_t)(dot - text->data));
+    *text = slice_from(*text, part->size + 1);
+    return true;
+}
+
+static enum status read_object(struct slice part, const char *what, json_t **object,
+                               struct error *error)
+{
+    struct buffer json = BUFFER_EMPTY;
+    enum status status = STATUS_OK;
+
+    if (!base64_decode(BASE64_URL, part, &json)) {
+        buffer_close(&json); /* Empty, but it has memory. */
+        return error_set(error, STATUS_INVALID, "its %s is not in base64url", what);
+    }
+    status = document_parse(buffer_slice(&json), object, error);
+    buffer_close(&json);
+    if (status != STATUS_OK) {
+        (void)error_prefix(error, "its %s", what); /* Gives another status without @error. */
+        return status;
+    }
+    return json_is_object(*object)
+               ? STATUS_OK
+               : error_set(error, STATUS_INVALID, "its %s is not a JSON object", what);
+}
+
+enum status jwt_read(struct slice text, struct jwt *jwt, struct error *error)
+{
+    struct slice rest = text;
+    struct slice header;
+    struct slice claims;
+    struct jwt read = {.size = text.size};
+    enum status status;
+
+    if (!cut_part(&rest, &header) || !cut_part(&rest, &claims) ||
+        memchr(rest.data, '.', rest.size) != NULL) {
+        return error_set(error, STATUS_INVALID, "it does not have three parts");
+    }
+    read.text = slice_of(text.data, header.size + 1 + claims.size);
+    status = read_object(header, "header", &read.header, error);
+    if (status == STATUS_OK) {
+        status = read_object(claims, "text", &read.claims, error);
+    }
+    if (status == STATUS_OK && !base64_decode(BASE64_URL, rest, &read.signature)) {
+        status = error_set(error, STATUS_INVALID, "its signature is not in base64url");
+    }
+    if (status != STATUS_OK) {
+        jwt_close(&read);
+        return status;
+    }
+    *jwt = read;
+    return STATUS_OK;
+}
+
+void jwt_close(struct jwt *jwt)
+{
+    json_decref(jwt->header);
+    json_decref(jwt->claims);
+    buffer_close(&jwt->signature);
+}
+
+/* --- Claims --- */
+
+bool jwt_is_by(const struct jwt *jwt, struct slice issuer)
+{
+    return is_text(json_object_get(jwt->claims, "iss"), issuer);
+}
+
+bool jwt_is_for(const struct jwt *jwt, struct slice audience)
+{
+    const json_t *claim = json_object_get(jwt->claims, "aud");
+    const json_t *one;
+    size_t i;
+
+    json_array_foreach(claim, i, one)
+    {
+        if (is_text(one, audience)) {
+            return true;
+        }
+    }
+    return is_text(claim, audience);
+}
+
+void jwt_append_claim(const struct jwt *jwt, struct slice name, struct buffer *text)
+{
+    const json_t *claim = find_member(jwt->claims, name);
+
+    if (json_is_string(claim)) {
+        buffer_append_slice(text, text_of(claim));
+    } else if (json_is_integer(claim)) {
+        buffer_append_format(text, "%" JSON_INTEGER_FORMAT, json_integer_value(claim));
+    }
+}
+
+/* A time in seconds, which may have a fraction. False: it is something else. */
+static bool read_time(const json_t *claim, uint64_t *time_ms)
+{
+    double seconds = json_number_value(claim);
+
+    if (!json_is_number(claim)) {
+        return false;
+    }
+    seconds = seconds < 0 ? 0 : seconds > MAX_SECONDS ? MAX_SECONDS : seconds;
+    *time_ms = (uint64_t)(seconds * 1000);
+    return true;
+}
+
+bool jwt_has_expired(uint64_t expires_at_ms, uint64_t now_ms)
+{
+    return expires_at_ms + JWT_GRACE_MS <= now_ms;
+}
+
+static enum status check_times(const struct jwt *jwt, uint64_t now_ms, uint64_t *expires_at_ms,
+                               struct error *error)
+{
+    const json_t *not_before = json_object_get(jwt->claims, "nbf");
+    uint64_t begins_at_ms = 0;
+
+    if (!read_time(json_object_get(jwt->claims, "exp"), expires_at_ms)) {
+        return error_set(error, STATUS_PERMISSION, "it has no \"exp\", or not as a number");
+    }
+    if (not_before != NULL && !read_time(not_before, &begins_at_ms)) {
+        return error_set(error, STATUS_PERMISSION, "its \"nbf\" is not a number");
+    }
+    if (jwt_has_expired(*expires_at_ms, now_ms)) {
+        return error_set(error, STATUS_PERMISSION, "it has expired: get a new one");
+    }
+    if (begins_at_ms > now_ms + JWT_GRACE_MS) {
+        return error_set(
+            error, STATUS_PERMISSION,
+            "it is not valid yet: the clock of the issuer is ahead of the cluster's, or "
+            "it is meant for later");
+    }
+    return STATUS_OK;
+}
+
+enum status jwt_check(const struct jwt *jwt, uint64_t now_ms, uint64_t *expires_at_ms,
+                      struct error *error)
+{
+    uint64_t ends_ms = 0;
+    enum status status;
+
+    if (jwt->size > JWT_BYTES) {
+        return error_set(error, STATUS_PERMISSION,
+                         "it has %zu bytes, and may have %u: have the issuer leave out claims",
+                         jwt->size, JWT_BYTES);
+    }
+    if (json_object_get(jwt->header, "crit") != NULL) {
+        return error_set(error, STATUS_PERMISSION,
+                         "its header has \"crit\", and no extension is known");
+    }
+    status = check_times(jwt, now_ms, &ends_ms, error);
+    if (status == STATUS_OK) {
+        *expires_at_ms = ends_ms;
+    }
+    return status;
+}
+
+enum status jwt_verify(const struct jwt *jwt, const struct jwt_keys *keys, struct error *error)
+{
+    const json_t *algorithm = json_object_get(jwt->header, "alg");
+    const json_t *key_id = json_object_get(jwt->header, "kid");
+    struct jwt_signature signature = {.text = jwt->text, .bytes = buffer_slice(&jwt->signature)};
+
+    if (!json_is_string(algorithm)) {
+        return error_set(error, STATUS_PERMISSION, "its header has no \"alg\"");
+    }
+    if (key_id != NULL && !json_is_string(key_id)) {
+        return error_set(error, STATUS_PERMISSION, "its \"kid\" is not a string");
+    }
+    signature.algorithm = text_of(algorithm);
+    signature.has_key_id = key_id != NULL;
+    signature.key_id = key_id == NULL ? slice_of(NULL, 0) : text_of(key_id);
+    return jwt_keys_verify(keys, &signature, error);
+}

@@ -1,0 +1,295 @@
+#include "api/keys/jwt_key_files.h"
+
+#include <limits.h>
+
+#include <jansson.h>
+#include <openssl/core_names.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509.h>
+
+#include "api/http/base64.h"
+#include "api/keys/jwt_keys.h"
+#include "base/core/check.h"
+#include "storage/json/document.h"
+
+#define MAX_NUMBER_BYTES 2048u
+#define P256             "prime256v1" /* As OpenSSL calls it. */
+
+/* What was read so far. */
+struct conversion {
+    json_t *keys;
+    STACK_OF(X509) * certificates;
+};
+
+/* --- A key as a JWK --- */
+
+static void set_bytes(json_t *jwk, const char *name, struct slice bytes)
+{
+    struct buffer text = BUFFER_EMPTY;
+
+    base64_encode(BASE64_URL, bytes, &text);
+    buffer_append_byte(&text, 0); /* The number 0 has no bytes, and jansson refuses NULL. */
+    CHECK(json_object_set_new(jwk, name, json_string((const char *)text.data)) == 0);
+    buffer_close(&text);
+}
+
+/* @size: of the result, with zeros in front; 0: as short as it is. */
+static bool set_number(json_t *jwk, const char *name, const EVP_PKEY *key, const char *parameter,
+                       int size)
+{
+    uint8_t bytes[MAX_NUMBER_BYTES];
+    BIGNUM *number = NULL;
+    bool is_set = EVP_PKEY_get_bn_param(key, parameter, &number) == 1;
+
+    if (is_set) {
+        size = size == 0 ? BN_num_bytes(number) : size;
+        is_set = size <= (int)sizeof bytes && BN_bn2binpad(number, bytes, size) == size;
+    }
+    if (is_set) {
+        set_bytes(jwk, name, slice_of(bytes, (size_t)size));
+    }
+    BN_free(number);
+    return is_set;
+}
+
+static bool is_p256(const EVP_PKEY *key)
+{
+    char group[32];
+    size_t size;
+
+    return EVP_PKEY_get_utf8_string_param(key, OSSL_PKEY_PARAM_GROUP_NAME, group, sizeof group,
+                                          &size) == 1 &&
+           strcmp(group, P256) == 0;
+}
+
+/* NULL: keys of this kind are of no use. */
+static json_t *describe_key(const EVP_PKEY *key)
+{
+    uint8_t bytes[32];
+    size_t size = sizeof bytes;
+    json_t *jwk = NULL;
+    bool is_whole = false;
+
+    if (EVP_PKEY_is_a(key, "RSA")) {
+        jwk = json_pack("{ss}", "kty", "RSA");
+        is_whole = set_number(jwk, "n", key, OSSL_PKEY_PARAM_RSA_N, 0) &&
+                   set_number(jwk, "e", key, OSSL_PKEY_PARAM_RSA_E, 0);
+    } else if (EVP_PKEY_is_a(key, "EC") && is_p256(key)) {
+        jwk = json_pack("{ssss}", "kty", "EC", "crv", "P-256");
+        is_whole = set_number(jwk, "x", key, OSSL_PKEY_PARAM_EC_PUB_X, sizeof bytes) &&
+                   set_number(jwk, "y", key, OSSL_PKEY_PARAM_EC_PUB_Y, sizeof bytes);
+    } else if (EVP_PKEY_is_a(key, "ED25519")) {
+        jwk = json_pack("{ssss}", "kty", "OKP", "crv", "Ed25519");
+        is_whole = EVP_PKEY_get_raw_public_key(key, bytes, &size) == 1;
+        set_bytes(jwk, "x", slice_of(bytes, is_whole ? size : 0));
+    }
+    if (!is_whole) {
+        json_decref(jwk);
+        return NULL;
+    }
+    return jwk;
+}
+
+static enum status add_key(struct conversion *conversion, const EVP_PKEY *key, const char *id,
+                           struct error *error)
+{
+    json_t *jwk = key == NULL ? NULL : describe_key(key);
+
+    if (jwk == NULL) {
+        return error_set(error, STATUS_INVALID,
+                         "it has a key that is not of RSA, P-256 or Ed25519, or is damaged");
+    }
+    if (id != NULL) {
+        CHECK(json_object_set_new(jwk, "kid", json_string(id)) == 0);
+    }
+    CHECK(json_array_append_new(conversion->keys, jwk) == 0);
+    return STATUS_OK;
+}
+
+/* --- PEM --- */
+
+/* Did this one sign an earlier one of the file? Then it is there to vouch for that, and its own key
+ * signs no tokens. */
+static bool is_authority(const struct conversion *conversion, X509 *certificate)
+{
+    for (int i = 0; i < sk_X509_num(conversion->certificates); i++) {
+        if (X509_verify(sk_X509_value(conversion->certificates, i),
+                        X509_get0_pubkey(certificate)) == 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum status add_certificate(struct conversion *conversion, struct slice der, const char *id,
+                                   struct error *error)
+{
+    const uint8_t *at = der.data;
+    X509 *certificate = d2i_X509(NULL, &at, (long)der.size);
+    enum status status = STATUS_OK;
+
+    if (certificate == NULL) {
+        return error_set(error, STATUS_INVALID, "it has a certificate that is damaged");
+    }
+    if (!is_authority(conversion, certificate)) {
+        status = add_key(conversion, X509_get0_pubkey(certificate), id, error);
+    }
+    CHECK(sk_X509_push(conversion->certificates, certificate) > 0);
+    return status;
+}
+
+static enum status add_public_key(struct conversion *conversion, const char *name, struct slice der,
+                                  const char *id, struct error *error)
+{
+    const uint8_t *at = der.data;
+    EVP_PKEY *key = strcmp(name, PEM_STRING_RSA_PUBLIC) == 0
+                        ? d2i_PublicKey(EVP_PKEY_RSA, NULL, &at, (long)der.size)
+                        : d2i_PUBKEY(NULL, &at, (long)der.size);
+    enum status status = add_key(conversion, key, id, error);
+
+    EVP_PKEY_free(key);
+    return status;
+}
+
+static enum status add_block(struct conversion *conversion, const char *name, struct slice der,
+                             const char *id, struct error *error)
+{
+    if (strstr(name, "PRIVATE KEY") != NULL) {
+        return error_set(error, STATUS_INVALID,
+                         "it has a private key. Give only the public one, as from \"openssl pkey "
+                         "-pubout\"; if others may have seen this one, replace it");
+    }
+    if (strcmp(name, PEM_STRING_X509) == 0 || strcmp(name, PEM_STRING_X509_OLD) == 0) {
+        return add_certificate(conversion, der, id, error);
+    }
+    if (strcmp(name, PEM_STRING_PUBLIC) == 0 || strcmp(name, PEM_STRING_RSA_PUBLIC) == 0) {
+        return add_public_key(conversion, name, der, id, error);
+    }
+    return STATUS_OK; /* Parameters of a curve, say. */
+}
+
+/* All that is between lines of BEGIN and END. */
+static enum status read_pem(struct conversion *conversion, struct slice pem, const char *id,
+                            struct error *error)
+{
+    /* OpenSSL refuses NULL, which is what an empty answer of a server has. */
+    BIO *bio = BIO_new_mem_buf(pem.size == 0 ? (const void *)"" : pem.data, (int)pem.size);
+    enum status status = STATUS_OK;
+    uint8_t *der;
+    char *header;
+    char *name;
+    long size;
+
+    CHECK(bio != NULL);
+    while (status == STATUS_OK && PEM_read_bio(bio, &name, &header, &der, &size) == 1) {
+        status = add_block(conversion, name, slice_of(der, (size_t)size), id, error);
+        OPENSSL_free(name);
+        OPENSSL_free(header);
+        OPENSSL_clear_free(der, (size_t)size);
+    }
+    BIO_free_all(bio);
+    return status;
+}
+
+/* --- Files --- */
+
+static bool is_pem(struct slice text)
+{
+    static const char begin[] = "-----BEGIN ";
+
+    return text.size > 0 && memmem(text.data, text.size, begin, sizeof begin - 1) != NULL;
+}
+
+/* {"ID":"-----BEGIN CERTIFICATE-----..."} */
+static enum status read_named(struct conversion *conversion, json_t *document, struct error *error)
+{
+    const char *id;
+    json_t *value;
+
+    json_object_foreach(document, id, value)
+    {
+        struct slice text = slice_of(json_string_value(value), json_string_length(value));
+        enum status status = is_pem(text) ? read_pem(conversion, text, id, error) : STATUS_OK;
+
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+    return STATUS_OK;
+}
+
+static enum status read_json(struct conversion *conversion, struct slice file, struct buffer *json,
+                             struct error *error)
+{
+    json_t *document;
+    enum status status = document_parse(file, &document, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (json_object_get(document, "jwks_uri") != NULL) {
+        status = error_set(error, STATUS_INVALID,
+                           "this is the configuration of an issuer: its keys are at the address in "
+                           "\"jwks_uri\"");
+    } else if (json_object_get(document, "keys") != NULL ||
+               json_object_get(document, "kty") != NULL) {
+        buffer_append_slice(json, file);
+    } else {
+        status = read_named(conversion, document, error);
+    }
+    json_decref(document);
+    return status;
+}
+
+static enum status read_file(struct conversion *conversion, struct slice file, struct buffer *json,
+                             struct error *error)
+{
+    struct slice mark = slice_of_string("\xef\xbb\xbf");
+    struct slice text = slice_starts_with(file, mark) ? slice_from(file, mark.size) : file;
+    enum status status;
+
+    if (text.size > INT_MAX) {
+        return error_set(error, STATUS_INVALID, "it is too large");
+    }
+    while (text.size > 0 && strchr(" \t\r\n", text.data[0]) != NULL && text.data[0] != 0) {
+        text = slice_from(text, 1);
+    }
+    status = text.size > 0 && text.data[0] == '{' ? read_json(conversion, text, json, error)
+                                                  : read_pem(conversion, text, NULL, error);
+    if (status == STATUS_OK && json->size == 0 && json_array_size(conversion->keys) == 0) {
+        status = error_set(error, STATUS_INVALID,
+                           "it is neither a JWK set nor a public key or certificate in PEM format");
+    }
+    return status;
+}
+
+enum status jwt_keys_convert(struct slice file, struct buffer *json, struct error *error)
+{
+    struct conversion conversion = {.keys = json_array(), .certificates = sk_X509_new_null()};
+    struct buffer made = BUFFER_EMPTY;
+    struct jwt_keys *keys = NULL;
+    enum status status;
+
+    CHECK(conversion.keys != NULL && conversion.certificates != NULL);
+    status = read_file(&conversion, file, &made, error);
+    if (status == STATUS_OK && made.size == 0) {
+        json_t *set = json_pack("{sO}", "keys", conversion.keys);
+
+        CHECK(set != NULL);
+        document_write(set, &made);
+        json_decref(set);
+    }
+    if (status == STATUS_OK) {
+        status = jwt_keys_parse(buffer_slice(&made), &keys, error);
+    }
+    if (status == STATUS_OK) {
+        buffer_append_slice(json, buffer_slice(&made));
+    }
+    jwt_keys_free(keys);
+    buffer_close(&made);
+    sk_X509_pop_free(conversion.certificates, X509_free);
+    json_decref(conversion.keys);
+    ERR_clear_error();
+    return status;
+}

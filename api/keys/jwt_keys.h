@@ -1,0 +1,34 @@
+/* The keys by which an issuer's JSON Web Tokens are known: a JWK set (RFC 7517).
+ *
+ * RS256 with 2048 bits or more, ES256 and EdDSA with Ed25519. A key is good for one of them only,
+ * whatever a token says about itself. Nothing here changes after jwt_keys_parse(); any thread. */
+#ifndef HOLDFAST_API_JWT_KEYS_H
+#define HOLDFAST_API_JWT_KEYS_H
+
+#include <stdbool.h>
+
+#include "base/core/error.h"
+#include "base/core/slice.h"
+
+struct jwt_keys;
+
+/* Read a JWK set, or a single JWK. What is in it for other purposes is skipped. STATUS_INVALID with
+ * the reason: no key can be used, or one is private. */
+MUST_USE enum status jwt_keys_parse(struct slice json, struct jwt_keys **keys, struct error *error);
+void jwt_keys_free(struct jwt_keys *keys); /* Accepts NULL. */
+
+/* A signature as a token has it (RFC 7515). */
+struct jwt_signature {
+    struct slice algorithm; /* "alg" of the header. */
+    bool has_key_id;
+    struct slice key_id; /* "kid". */
+    struct slice text;   /* What is signed. */
+    struct slice bytes;
+};
+
+/* Is it by one of @keys? Those that have no id may be meant by any. STATUS_PERMISSION with the
+ * reason. */
+MUST_USE enum status jwt_keys_verify(const struct jwt_keys *keys,
+                                     const struct jwt_signature *signature, struct error *error);
+
+#endif

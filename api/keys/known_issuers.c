@@ -1,0 +1,156 @@
+#include "api/keys/known_issuers.h"
+
+#include <stdlib.h>
+
+#include "base/core/limits.h"
+#include "base/core/memory.h"
+#include "storage/nouns/issuer.h"
+
+static struct buffer copy_of(struct slice text)
+{
+    struct buffer copy = BUFFER_EMPTY;
+
+    buffer_append_slice(&copy, text);
+    return copy;
+}
+
+static struct known_issuer *issuer_new(const struct issuer_row *row)
+{
+    struct known_issuer *issuer = memory_new_zeroed(1, sizeof *issuer);
+
+    issuer->name = copy_of(row->name);
+    issuer->issuer = copy_of(row->issuer);
+    issuer->audience = copy_of(row->audience);
+    issuer->subject = copy_of(row->subject);
+    issuer->rights = copy_of(row->rights);
+    issuer->revision = row->revision;
+    return issuer;
+}
+
+static void issuer_free(struct known_issuer *issuer)
+{
+    buffer_close(&issuer->name);
+    buffer_close(&issuer->issuer);
+    buffer_close(&issuer->audience);
+    buffer_close(&issuer->subject);
+    buffer_close(&issuer->rights);
+    jwt_keys_free(issuer->keys);
+    free(issuer);
+}
+
+void known_issuers_close(struct known_issuers *issuers)
+{
+    for (unsigned i = 0; i < issuers->n; i++) {
+        issuer_free(issuers->list[i]);
+    }
+    free(issuers->list);
+    *issuers = (struct known_issuers){0};
+}
+
+/* --- Coming up to date --- */
+
+/* The old list and the new one; who stays moves over. */
+struct refresh {
+    struct known_issuers *old;
+    struct known_issuers next;
+};
+
+/* Take the one that @row describes out of the old list; NULL: it has changed, or is new. */
+static struct known_issuer *take_unchanged(struct known_issuers *old, const struct issuer_row *row)
+{
+    for (unsigned i = 0; i < old->n; i++) {
+        struct known_issuer *issuer = old->list[i];
+
+        if (issuer != NULL && issuer->revision == row->revision &&
+            slice_equals(buffer_slice(&issuer->name), row->name)) {
+            old->list[i] = NULL;
+            return issuer;
+        }
+    }
+    return NULL;
+}
+
+static bool on_row(void *data, const struct issuer_row *row)
+{
+    struct refresh *refresh = data;
+    struct known_issuers *next = &refresh->next;
+    struct known_issuer *issuer = take_unchanged(refresh->old, row);
+
+    next->list = memory_resize(next->list, (next->n + 1) * sizeof(struct known_issuer *));
+    next->list[next->n++] = issuer == NULL ? issuer_new(row) : issuer;
+    return true;
+}
+
+static enum status read_all(struct refresh *refresh, struct view *view)
+{
+    struct buffer position = BUFFER_EMPTY;
+    enum status status;
+
+    do {
+        status = view_issuers(view, ORDER_ASC, &position, on_row, refresh);
+    } while (status == STATUS_OK && position.size > 0);
+    buffer_close(&position);
+    return status;
+}
+
+enum status known_issuers_refresh(struct known_issuers *issuers, struct view *view,
+                                  known_issuer_cb forget, void *data)
+{
+    struct refresh refresh = {.old = issuers};
+    struct issuers_row summary;
+    enum status status = view_issuers_summary(view, &summary);
+
+    if (status != STATUS_OK || summary.revision == issuers->revision) {
+        return status;
+    }
+    refresh.next.revision = summary.revision;
+    status = read_all(&refresh, view);
+    for (unsigned i = 0; i < issuers->n; i++) {
+        if (issuers->list[i] != NULL) {
+            forget(data, issuers->list[i]);
+            issuer_free(issuers->list[i]);
+        }
+    }
+    free(issuers->list);
+    *issuers = refresh.next;
+    if (status != STATUS_OK) {
+        issuers->revision = 0; /* Not all of them: read them again. */
+    }
+    return status;
+}
+
+/* --- Finding --- */
+
+enum status known_issuers_find(struct known_issuers *issuers, const struct jwt *jwt,
+                               struct known_issuer **issuer, struct error *error)
+{
+    bool is_by_one = false;
+
+    for (unsigned i = 0; i < issuers->n; i++) {
+        struct known_issuer *candidate = issuers->list[i];
+
+        if (!jwt_is_by(jwt, buffer_slice(&candidate->issuer))) {
+            continue;
+        }
+        is_by_one = true;
+        if (jwt_is_for(jwt, buffer_slice(&candidate->audience))) {
+            *issuer = candidate;
+            return STATUS_OK;
+        }
+    }
+    return is_by_one ? error_set(error, STATUS_PERMISSION,
+                                 "its \"aud\" is not the audience that was set for its issuer")
+                     : STATUS_NOT_FOUND;
+}
+
+const struct jwt_keys *known_issuer_keys(struct known_issuer *issuer, struct view *view)
+{
+    struct issuer_row row;
+
+    if (issuer->keys == NULL &&
+        (view_issuer(view, buffer_slice(&issuer->name), &row) != STATUS_OK ||
+         jwt_keys_parse(row.keys, &issuer->keys, NULL) != STATUS_OK)) {
+        return NULL;
+    }
+    return issuer->keys;
+}

@@ -1,0 +1,294 @@
+#include "api/keys/user_tokens.h"
+
+#include <stdlib.h>
+
+#include <openssl/sha.h>
+
+#include "api/keys/known_issuers.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "base/core/queue.h"
+#include "base/text/grammar.h"
+
+#define BUCKETS 1024u
+#define REFUSED 64u
+
+/* One that was good. */
+struct known_token {
+    struct link link;         /* In the order of use; the last one used is the last. */
+    struct known_token *next; /* In its bucket. */
+    uint8_t hash[SHA256_DIGEST_LENGTH];
+    const struct known_issuer *issuer;
+    struct buffer subject;
+    uint64_t expires_at_ms;
+};
+
+/* One with a wrong signature, which may come again: a request is judged twice before it is refused,
+ * and some clients never give up. */
+struct refused_token {
+    bool is_there;
+    uint8_t hash[SHA256_DIGEST_LENGTH];
+    struct error error;
+};
+
+struct user_tokens {
+    struct known_issuers issuers;
+    uint64_t now_ms;
+    unsigned n;
+    struct queue used;
+    struct known_token *buckets[BUCKETS];
+    struct refused_token refused[REFUSED];
+};
+
+/* The hash of a token is as good as random. */
+static unsigned number_of(const uint8_t hash[SHA256_DIGEST_LENGTH])
+{
+    return (unsigned)hash[0] << 8 | hash[1];
+}
+
+/* --- Good ones --- */
+
+static void free_token(struct known_token *token)
+{
+    buffer_close(&token->subject);
+    free(token);
+}
+
+static void forget(struct user_tokens *tokens, struct known_token *token)
+{
+    struct known_token **place = &tokens->buckets[number_of(token->hash) % BUCKETS];
+
+    while (*place != token) {
+        place = &(*place)->next;
+    }
+    *place = token->next;
+    queue_remove(&token->link);
+    tokens->n--;
+    free_token(token);
+}
+
+static struct known_token *look_up(struct user_tokens *tokens,
+                                   const uint8_t hash[SHA256_DIGEST_LENGTH])
+{
+    struct known_token *token = tokens->buckets[number_of(hash) % BUCKETS];
+
+    while (token != NULL && memcmp(token->hash, hash, sizeof token->hash) != 0) {
+        token = token->next;
+    }
+    return token;
+}
+
+/* In the place of the one that was not used for longest. Takes what @made has. */
+static struct known_token *remember(struct user_tokens *tokens, const struct known_token *made)
+{
+    struct known_token **bucket = &tokens->buckets[number_of(made->hash) % BUCKETS];
+    struct known_token *token = memory_new(sizeof *token);
+
+    if (tokens->n == USER_TOKENS_KEPT) {
+        forget(tokens, CONTAINER_OF(queue_first(&tokens->used), struct known_token, link));
+    }
+    *token = *made;
+    token->next = *bucket;
+    *bucket = token;
+    queue_push(&tokens->used, &token->link);
+    tokens->n++;
+    return token;
+}
+
+static void on_issuer_gone(void *data, const struct known_issuer *issuer)
+{
+    struct user_tokens *tokens = data;
+    struct link *link = queue_first(&tokens->used);
+
+    while (link != NULL) {
+        struct known_token *token = CONTAINER_OF(link, struct known_token, link);
+
+        link = queue_next(&tokens->used, link);
+        if (token->issuer == issuer) {
+            forget(tokens, token);
+        }
+    }
+}
+
+/* --- New ones --- */
+
+/* What somebody wants to know. */
+struct question {
+    struct view *view;
+    uint64_t now_ms;
+    struct slice text;
+    uint8_t hash[SHA256_DIGEST_LENGTH];
+};
+
+static enum status verify_signature(struct user_tokens *tokens, const struct question *question,
+                                    const struct jwt *jwt, struct known_issuer *issuer,
+                                    struct error *error)
+{
+    struct refused_token *refused = &tokens->refused[number_of(question->hash) % REFUSED];
+    const struct jwt_keys *keys;
+    enum status status;
+
+    if (refused->is_there && memcmp(refused->hash, question->hash, sizeof refused->hash) == 0) {
+        *error = refused->error;
+        return error->status;
+    }
+    keys = known_issuer_keys(issuer, question->view);
+    if (keys == NULL) {
+        return error_set(error, STATUS_PERMISSION, "this node can use none of its issuer's keys");
+    }
+    status = jwt_verify(jwt, keys, error);
+    if (status != STATUS_OK) {
+        memcpy(refused->hash, question->hash, sizeof refused->hash);
+        refused->error = *error;
+        refused->is_there = true;
+    }
+    return status;
+}
+
+/* A token may name nobody, but not somebody who cannot be. */
+static enum status read_subject(const struct jwt *jwt, const struct known_issuer *issuer,
+                                struct buffer *subject, struct error *error)
+{
+    jwt_append_claim(jwt, buffer_slice(&issuer->subject), subject);
+    if (subject->size == 0 || grammar_is_label(buffer_slice(subject))) {
+        return STATUS_OK;
+    }
+    return error_set(error, STATUS_PERMISSION,
+                     "its \"%.*s\" is no user id: 1 to 128 bytes without control characters",
+                     (int)issuer->subject.size, (const char *)issuer->subject.data);
+}
+
+static enum status judge(struct user_tokens *tokens, const struct question *question,
+                         const struct jwt *jwt, struct known_token *made, struct error *error)
+{
+    struct known_issuer *issuer;
+    enum status status = known_issuers_find(&tokens->issuers, jwt, &issuer, error);
+
+    if (status == STATUS_OK) {
+        status = jwt_check(jwt, question->now_ms, &made->expires_at_ms, error);
+    }
+    if (status == STATUS_OK) {
+        status = read_subject(jwt, issuer, &made->subject, error);
+    }
+    if (status == STATUS_OK) {
+        status = verify_signature(tokens, question, jwt, issuer, error);
+    }
+    if (status == STATUS_OK) {
+        made->issuer = issuer;
+    }
+    return status;
+}
+
+/* @token: as it is remembered. */
+static enum status verify(struct user_tokens *tokens, const struct question *question,
+                          struct known_token **token, struct error *error)
+{
+    struct known_token made = {0};
+    struct jwt jwt;
+    enum status status;
+
+    if (jwt_read(question->text, &jwt, NULL) != STATUS_OK) {
+        return STATUS_NOT_FOUND;
+    }
+    memcpy(made.hash, question->hash, sizeof made.hash);
+    status = judge(tokens, question, &jwt, &made, error);
+    jwt_close(&jwt);
+    if (status != STATUS_OK) {
+        buffer_close(&made.subject);
+        return status;
+    }
+    *token = remember(tokens, &made);
+    return STATUS_OK;
+}
+
+/* --- Asking --- */
+
+void user_tokens_set_time(struct user_tokens *tokens, uint64_t now_ms)
+{
+    tokens->now_ms = now_ms;
+}
+
+/* A view that the leader has confirmed knows best. */
+static uint64_t time_now(const struct user_tokens *tokens, const struct view *view)
+{
+    uint64_t now_ms = view->now_ms != 0 ? view->now_ms : tokens->now_ms;
+
+    return now_ms > view->state->time_ms ? now_ms : view->state->time_ms;
+}
+
+static enum status refresh_issuers(struct user_tokens *tokens, struct view *view)
+{
+    uint64_t revision = tokens->issuers.revision;
+    enum status status = known_issuers_refresh(&tokens->issuers, view, on_issuer_gone, tokens);
+
+    if (tokens->issuers.revision != revision) {
+        memset(tokens->refused, 0, sizeof tokens->refused); /* They may be good by another key. */
+    }
+    return status;
+}
+
+enum status user_tokens_find(struct user_tokens *tokens, struct view *view, struct slice text,
+                             struct user *user, struct error *error)
+{
+    struct question question = {.view = view, .now_ms = time_now(tokens, view), .text = text};
+    struct known_token *token;
+    struct error reason;
+    enum status status = refresh_issuers(tokens, view);
+
+    if (status != STATUS_OK || tokens->issuers.n == 0) {
+        return status == STATUS_OK ? STATUS_NOT_FOUND : status;
+    }
+    (void)SHA256(text.data, text.size, question.hash); /* Gives the hash. */
+    token = look_up(tokens, question.hash);
+    if (token != NULL && jwt_has_expired(token->expires_at_ms, question.now_ms)) {
+        forget(tokens, token);
+        token = NULL; /* It is refused as a new one would be. */
+    }
+    if (token == NULL) {
+        status = verify(tokens, &question, &token, &reason);
+    }
+    if (status != STATUS_OK) {
+        return status != STATUS_PERMISSION
+                   ? status
+                   : error_set(error, status, "this token is refused: %s", reason.text);
+    }
+    queue_remove(&token->link);
+    queue_push(&tokens->used, &token->link);
+    *user = (struct user){
+        .issuer = buffer_slice(&token->issuer->name),
+        .subject = buffer_slice(&token->subject),
+        .rights = buffer_slice(&token->issuer->rights),
+        .revision = token->issuer->revision,
+        .expires_at_ms = token->expires_at_ms,
+    };
+    return STATUS_OK;
+}
+
+/* --- Its life --- */
+
+struct user_tokens *user_tokens_create(void)
+{
+    struct user_tokens *tokens = memory_new_zeroed(1, sizeof *tokens);
+
+    queue_init(&tokens->used);
+    return tokens;
+}
+
+void user_tokens_destroy(struct user_tokens *tokens)
+{
+    if (tokens == NULL) {
+        return;
+    }
+    for (unsigned i = 0; i < BUCKETS; i++) {
+        struct known_token *token = tokens->buckets[i];
+
+        while (token != NULL) {
+            struct known_token *next = token->next;
+
+            free_token(token);
+            token = next;
+        }
+    }
+    known_issuers_close(&tokens->issuers);
+    free(tokens);
+}

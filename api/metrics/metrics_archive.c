@@ -1,0 +1,200 @@
+#include "api/metrics/archives.h"
+#include "api/metrics/metrics_node.h"
+#include "raft/node/node.h"
+#include "storage/archive/archiver/archive.h"
+
+uint64_t archives_lag_ms(struct node *node)
+{
+    const struct archive *archive = node_archive(node);
+    uint64_t lag_ms = 0;
+
+    for (size_t i = 0; i < archive_count(archive); i++) {
+        struct archiver_status status;
+
+        archiver_status(archive_at(archive, i), &status);
+        if (status.activity != ARCHIVER_STANDBY && status.lag_ms > lag_ms) {
+            lag_ms = status.lag_ms;
+        }
+    }
+    return lag_ms;
+}
+
+const char *archives_where(struct node *node)
+{
+    const struct archive *archive = node_archive(node);
+
+    for (size_t i = 0; i < archive_count(archive); i++) {
+        struct archiver_status status;
+
+        archiver_status(archive_at(archive, i), &status);
+        if (!status.is_local) {
+            return "shared";
+        }
+    }
+    return archive_count(archive) == 0 ? "none" : "local";
+}
+
+uint64_t archives_forget_after_ms(struct node *node)
+{
+    const struct archive *archive = node_archive(node);
+    uint64_t longest_ms = 0;
+
+    for (size_t i = 0; i < archive_count(archive); i++) {
+        struct archiver_status status;
+
+        archiver_status(archive_at(archive, i), &status);
+        if (status.forgets_after_ms > longest_ms) {
+            longest_ms = status.forgets_after_ms;
+        }
+    }
+    return longest_ms;
+}
+
+/* One metric for each repository, by its number in the list: a URL would need escapes. */
+struct series {
+    const char *name;
+    const char *type;
+    const char *help;
+    uint64_t (*value)(const struct archiver_status *status);
+};
+
+#define VALUE(field)                                                                               \
+    static uint64_t get_##field(const struct archiver_status *status)                              \
+    {                                                                                              \
+        return status->field;                                                                      \
+    }
+
+VALUE(index)
+VALUE(revision)
+VALUE(lag_entries)
+VALUE(lag_bytes)
+VALUE(fulls)
+VALUE(deltas)
+VALUE(merged)
+VALUE(bytes)
+VALUE(made_fulls)
+VALUE(made_deltas)
+VALUE(made_merged)
+VALUE(made_bytes)
+VALUE(failures)
+VALUE(gaps)
+VALUE(losses)
+VALUE(fenced)
+VALUE(pruned_bytes)
+VALUE(held)
+VALUE(damaged)
+
+static uint64_t get_is_active(const struct archiver_status *status)
+{
+    return status->activity != ARCHIVER_STANDBY && status->activity != ARCHIVER_WAITING;
+}
+
+static uint64_t get_is_failing(const struct archiver_status *status)
+{
+    return status->activity == ARCHIVER_FAILING;
+}
+
+static uint64_t get_lag_seconds(const struct archiver_status *status)
+{
+    return status->lag_ms / 1000;
+}
+
+static uint64_t get_restore_seconds(const struct archiver_status *status)
+{
+    return status->restore_ms / 1000;
+}
+
+static uint64_t get_last_full_seconds(const struct archiver_status *status)
+{
+    return status->last_full.created_ms / 1000;
+}
+
+static uint64_t get_verified_seconds(const struct archiver_status *status)
+{
+    return status->verified_ms / 1000;
+}
+
+static uint64_t get_verify_seconds(const struct archiver_status *status)
+{
+    return status->verify_took_ms / 1000;
+}
+
+static const struct series all_series[] = {
+    {"holdfast_archive_active", "gauge",
+     "1 if this node is the one that archives to the repository.", get_is_active},
+    {"holdfast_archive_failing", "gauge",
+     "1 if the last attempt to archive to the repository failed.", get_is_failing},
+    {"holdfast_archive_index", "gauge", "Last log index in the archive.", get_index},
+    {"holdfast_archive_revision", "gauge", "Last revision in the archive.", get_revision},
+    {"holdfast_archive_lag_entries", "gauge",
+     "Log entries that this node has executed and the archive does not have yet.", get_lag_entries},
+    {"holdfast_archive_lag_bytes", "gauge",
+     "Bytes of log entries that the archive does not have yet, at most.", get_lag_bytes},
+    {"holdfast_archive_lag_seconds", "gauge",
+     "Age of the oldest log entry that the archive does not have yet.", get_lag_seconds},
+    {"holdfast_archive_restore_seconds", "gauge",
+     "Estimated time to restore the newest state from the repository.", get_restore_seconds},
+    {"holdfast_archive_last_full_timestamp_seconds", "gauge",
+     "Unix time at which the newest full backup was made; 0 if there is none.",
+     get_last_full_seconds},
+    {"holdfast_archive_verified_timestamp_seconds", "gauge",
+     "Unix time of the last successful test restore from the repository; 0 if there was none.",
+     get_verified_seconds},
+    {"holdfast_archive_verify_seconds", "gauge",
+     "Duration of the last successful test restore from the repository.", get_verify_seconds},
+    {"holdfast_archive_fulls", "gauge", "Full backups in the repository.", get_fulls},
+    {"holdfast_archive_deltas", "gauge",
+     "Incremental backups in the repository that are not merged.", get_deltas},
+    {"holdfast_archive_merged", "gauge",
+     "Merged backups in the repository, each of which holds many incremental ones.", get_merged},
+    {"holdfast_archive_bytes", "gauge", "Bytes of the repository's objects.", get_bytes},
+    {"holdfast_archive_made_fulls_total", "counter", "Full backups made by this node.",
+     get_made_fulls},
+    {"holdfast_archive_made_deltas_total", "counter", "Incremental backups made by this node.",
+     get_made_deltas},
+    {"holdfast_archive_made_merged_total", "counter",
+     "Merged backups made by this node, each from many incremental ones.", get_made_merged},
+    {"holdfast_archive_made_bytes_total", "counter",
+     "Bytes of the objects that this node has written to the repository.", get_made_bytes},
+    {"holdfast_archive_failures_total", "counter",
+     "Attempts to archive to the repository that failed.", get_failures},
+    {"holdfast_archive_gaps_total", "counter",
+     "Times that this node no longer had the next log entries to archive, so that it started a new "
+     "chain with a full backup.",
+     get_gaps},
+    {"holdfast_archive_losses_total", "counter",
+     "Times that the repository had lost its newest backups, and this node archived them again.",
+     get_losses},
+    {"holdfast_archive_fenced_total", "counter",
+     "Incremental backups that this node did not write because another node had written them "
+     "first.",
+     get_fenced},
+    {"holdfast_archive_pruned_bytes_total", "counter",
+     "Bytes of old backups that this node has removed from the repository.", get_pruned_bytes},
+    {"holdfast_archive_held_objects", "gauge",
+     "Objects that the last removal of old backups had to leave, because they are locked or this "
+     "node may not delete them.",
+     get_held},
+    {"holdfast_archive_damaged_objects", "gauge",
+     "Merged backups that the last removal of old backups found damaged.", get_damaged},
+};
+
+void metrics_write_archive(struct node *node, struct buffer *text)
+{
+    const struct archive *archive = node_archive(node);
+    struct archiver_status statuses[ARCHIVE_REPOSITORIES];
+    size_t n = archive_count(archive);
+
+    for (size_t i = 0; i < n; i++) {
+        archiver_status(archive_at(archive, i), &statuses[i]);
+    }
+    for (size_t k = 0; n > 0 && k < sizeof all_series / sizeof all_series[0]; k++) {
+        const struct series *series = &all_series[k];
+
+        metric_begin(text, series->name, series->type, series->help);
+        for (size_t i = 0; i < n; i++) {
+            buffer_append_format(text, "%s{repository=\"%zu\"} %llu\n", series->name, i,
+                                 (unsigned long long)series->value(&statuses[i]));
+        }
+    }
+}

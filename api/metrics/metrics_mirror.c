@@ -1,0 +1,71 @@
+#include "api/metrics/metrics_node.h"
+#include "api/metrics/mirrors.h"
+#include "raft/node/node.h"
+#include "storage/archive/mirror/mirror.h"
+
+uint64_t mirrors_lag_ms(struct node *node)
+{
+    struct mirror *mirror = node_mirror(node);
+    struct mirror_status status = {.lag_ms = 0};
+
+    if (mirror != NULL) {
+        mirror_status(mirror, &status);
+    }
+    return status.lag_ms;
+}
+
+static void write_value(struct buffer *text, const char *name, const char *type, const char *help,
+                        uint64_t value)
+{
+    metric_begin(text, name, type, help);
+    buffer_append_format(text, "%s %llu\n", name, (unsigned long long)value);
+}
+
+static void write_rows(struct buffer *text, const struct mirror_status *status)
+{
+    static const char name[] = "holdfast_mirror_rows_total";
+
+    metric_begin(text, name, "counter",
+                 "Rows that this node has written to the mirror or deleted there, by table.");
+    buffer_append_format(text, "%s{table=\"sessions\"} %llu\n", name,
+                         (unsigned long long)status->sessions);
+    buffer_append_format(text, "%s{table=\"events\"} %llu\n", name,
+                         (unsigned long long)status->events);
+    buffer_append_format(text, "%s{table=\"items\"} %llu\n", name,
+                         (unsigned long long)status->items);
+}
+
+void metrics_write_mirror(struct node *node, struct buffer *text)
+{
+    struct mirror_status status;
+    bool is_active;
+
+    if (node_mirror(node) == NULL) {
+        return;
+    }
+    mirror_status(node_mirror(node), &status);
+    is_active = status.activity != MIRROR_STANDBY && status.activity != MIRROR_WAITING;
+    write_value(text, "holdfast_mirror_active", "gauge",
+                "1 if this node is the one that writes to the mirror.", is_active ? 1 : 0);
+    write_value(text, "holdfast_mirror_failing", "gauge",
+                "1 if the last attempt to write to the mirror failed.",
+                status.activity == MIRROR_FAILING ? 1 : 0);
+    write_value(text, "holdfast_mirror_revision", "gauge", "Last revision in the mirror.",
+                status.revision);
+    write_value(text, "holdfast_mirror_exact", "gauge",
+                "1 if the mirror's tables are exactly the state at holdfast_mirror_revision, 0 if "
+                "they also have some later changes.",
+                status.is_exact ? 1 : 0);
+    write_value(text, "holdfast_mirror_lag_revisions", "gauge",
+                "Revisions that the mirror does not have yet.", status.lag_revisions);
+    metric_begin(text, "holdfast_mirror_lag_seconds", "gauge",
+                 "Age of the oldest change that the mirror does not have yet.");
+    buffer_append_format(text, "holdfast_mirror_lag_seconds %.3f\n", (double)status.lag_ms / 1000);
+    write_value(text, "holdfast_mirror_transactions_total", "counter",
+                "Transactions that this node has committed to the mirror.", status.transactions);
+    write_rows(text, &status);
+    write_value(text, "holdfast_mirror_copies_total", "counter",
+                "Times that this node has copied the whole state to the mirror.", status.copies);
+    write_value(text, "holdfast_mirror_failures_total", "counter",
+                "Attempts to write to the mirror that failed.", status.failures);
+}

@@ -1,0 +1,237 @@
+#include "api/render/render_tasks.h"
+
+#include "api/render/render.h"
+#include "base/os/clock.h"
+#include "base/text/cron.h"
+#include "storage/schema/tasks/result.h"
+
+static void member_json_or_null(struct buffer *text, const char *lead, struct slice json)
+{
+    buffer_append_string(text, lead);
+    if (json.size == 0) {
+        buffer_append_string(text, "null");
+    } else {
+        buffer_append_slice(text, json);
+    }
+}
+
+void render_agent(struct buffer *text, const struct agent_row *row,
+                  const struct agent_counts *counts)
+{
+    render_member_text_or_null(text, "{\"id\":", row->id);
+    member_json_or_null(text, ",\"metadata\":", row->metadata);
+    render_member_number_or_null(text, ",\"max_running\":", row->max_running);
+    render_member_time_or_null(text, ",\"paused_until\":", row->paused_until_ms);
+    render_member_number(text, ",\"revision\":", row->revision);
+    if (counts != NULL) {
+        render_member_number(text, ",\"instances\":", counts->instances);
+        render_member_number(text, ",\"queued\":", counts->queued);
+        render_member_number(text, ",\"running\":", counts->running);
+        render_member_number(text, ",\"succeeded\":", counts->succeeded);
+        render_member_number(text, ",\"failed\":", counts->failed);
+        render_member_number(text, ",\"cancelled\":", counts->cancelled);
+    }
+    render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
+    buffer_append_byte(text, '}');
+}
+
+void render_instance(struct buffer *text, const struct instance_row *row)
+{
+    render_member_text_or_null(text, "{\"id\":", row->id);
+    render_member_text_or_null(text, ",\"agent_id\":", row->agent_id);
+    render_member_number(text, ",\"epoch\":", row->epoch);
+    render_member_number(text, ",\"ttl_ms\":", row->ttl_ms);
+    render_member_text_or_null(text, ",\"address\":", row->address);
+    member_json_or_null(text, ",\"metadata\":", row->metadata);
+    render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
+    buffer_append_byte(text, '}');
+}
+
+static void render_error(struct buffer *text, const struct task_row *row)
+{
+    if (row->error_type.size == 0 && row->error_message.size == 0) {
+        buffer_append_string(text, ",\"error\":null");
+        return;
+    }
+    render_member_text_or_null(text, ",\"error\":{\"type\":", row->error_type);
+    render_member_text_or_null(text, ",\"message\":", row->error_message);
+    buffer_append_byte(text, '}');
+}
+
+static void render_holder(struct buffer *text, const struct task_row *row)
+{
+    struct buffer holder = BUFFER_EMPTY;
+
+    if (row->holder.size > 0) {
+        buffer_append_slice(&holder, row->agent_id);
+        buffer_append_byte(&holder, '/');
+        buffer_append_slice(&holder, row->holder);
+    }
+    render_member_text_or_null(text, ",\"holder\":", buffer_slice(&holder));
+    buffer_close(&holder);
+}
+
+const char *const task_statuses[TASK_STATUSES] = {"queued", "running", "succeeded", "failed",
+                                                  "cancelled"};
+
+static void render_status(struct buffer *text, const struct task_row *row)
+{
+    render_member_text_or_null(text, ",\"status\":", slice_of_string(task_statuses[row->status]));
+}
+
+void render_task_status(struct buffer *text, const struct task_row *row)
+{
+    render_member_text_or_null(text, "{\"id\":", row->id);
+    render_status(text, row);
+    render_error(text, row);
+    buffer_append_byte(text, '}');
+}
+
+/* Without its end. */
+static void begin_task(struct buffer *text, const struct task_row *row)
+{
+    render_member_text_or_null(text, "{\"id\":", row->id);
+    render_member_text_or_null(text, ",\"agent_id\":", row->agent_id);
+    render_member_text_or_null(text, ",\"type\":", row->type);
+    render_member_text_or_null(text, ",\"session_id\":", row->session_id);
+    render_member_text_or_null(text, ",\"user_id\":", row->user_id);
+    render_member_text_or_null(text, ",\"lane\":", row->lane);
+    render_member_number(text, ",\"parallel\":", row->parallel);
+    render_member_text_or_null(text, ",\"blocks\":", row->blocks);
+    render_member_number(text, ",\"blocked_by\":", row->blocked_by);
+    render_member_number(text, ",\"priority\":", row->priority);
+    render_status(text, row);
+    render_member_number(text, ",\"attempt\":", row->attempt);
+    render_member_number(text, ",\"max_attempts\":", row->max_attempts);
+    render_member_number(text, ",\"epoch\":", row->epoch);
+    render_holder(text, row);
+    render_member_bool(text, ",\"cancelling\":", row->cancelled_at_ms != 0);
+    render_error(text, row);
+    render_member_time_or_null(text, ",\"run_at\":", row->run_at_ms);
+    render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
+    render_member_time_or_null(text, ",\"started_at\":", row->started_at_ms);
+    render_member_time_or_null(text, ",\"ended_at\":", row->ended_at_ms);
+    render_member_number(text, ",\"revision\":", row->revision);
+}
+
+void render_task(struct buffer *text, const struct task_row *row, const struct task_values *values)
+{
+    begin_task(text, row);
+    if (values != NULL) {
+        member_json_or_null(text, ",\"payload\":", values->payload);
+        member_json_or_null(text, ",\"progress\":", values->progress);
+        member_json_or_null(text, ",\"result\":", values->result);
+    }
+    buffer_append_byte(text, '}');
+}
+
+/* --- Schedules --- */
+
+static void render_scheduled_task(struct buffer *text, const struct new_task *task)
+{
+    static const char *const when_busy[WHEN_BUSY_KINDS] = {"queue", "replace", "interrupt",
+                                                           "reject"};
+
+    render_member_text_or_null(text, ",\"task\":{\"agent_id\":", task->agent_id);
+    render_member_text_or_null(text, ",\"type\":", task->type);
+    member_json_or_null(text, ",\"payload\":", task->payload);
+    render_member_text_or_null(text, ",\"session_id\":", task->session_id);
+    render_member_text_or_null(text, ",\"user_id\":", task->user_id);
+    render_member_text_or_null(text, ",\"lane\":", task->lane);
+    render_member_number(text, ",\"parallel\":", task->parallel);
+    render_member_text_or_null(text,
+                               ",\"when_busy\":", slice_of_string(when_busy[task->when_busy]));
+    render_member_number(text, ",\"priority\":", task->priority);
+    render_member_number(text, ",\"max_attempts\":", task->max_attempts);
+    render_member_number(text, ",\"backoff_ms\":", task->backoff_ms);
+    render_member_number_or_null(text, ",\"timeout_ms\":", task->timeout_ms);
+    render_member_number(text, ",\"retention_ms\":", task->retention_ms);
+    buffer_append_byte(text, '}');
+}
+
+static uint64_t next_time(const struct schedule_row *row)
+{
+    struct cron cron;
+    uint64_t next_ms;
+
+    if (row->is_paused) {
+        return 0;
+    }
+    if (row->next_at_ms != 0 || cron_parse(row->cron, &cron, NULL) != STATUS_OK ||
+        cron_next(&cron, row->time_zone, clock_wall_ms(), &next_ms) != STATUS_OK) {
+        return row->next_at_ms;
+    }
+    return next_ms;
+}
+
+void render_schedule(struct buffer *text, const struct schedule_row *row)
+{
+    struct new_task task;
+
+    render_member_text_or_null(text, "{\"id\":", row->id);
+    render_member_text_or_null(text, ",\"cron\":", row->cron);
+    render_member_text_or_null(text, ",\"time_zone\":", row->time_zone);
+    if (new_task_decode(row->task, &task) == STATUS_OK) {
+        render_scheduled_task(text, &task);
+    }
+    render_member_bool(text, ",\"paused\":", row->is_paused);
+    render_member_time_or_null(text, ",\"next_at\":", next_time(row));
+    render_member_time_or_null(text, ",\"last_at\":", row->last_at_ms);
+    render_member_number(text, ",\"revision\":", row->revision);
+    render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
+    buffer_append_byte(text, '}');
+}
+
+/* --- Results --- */
+
+bool render_polled(struct buffer *text, struct slice list)
+{
+    static const char *const reasons[POLLED_KINDS] = {"", "\"cancelled\"", "\"gone\""};
+    struct buffer stop = BUFFER_EMPTY;
+    struct polled polled;
+    bool is_first = true;
+
+    buffer_append_string(text, "{\"tasks\":[");
+    while (polled_next(&list, &polled)) {
+        if (polled.kind != POLLED_TASK) {
+            render_member_text_or_null(&stop, stop.size == 0 ? "" : ",", polled.id);
+            buffer_append_byte(&stop, ':');
+            buffer_append_string(&stop, reasons[polled.kind]);
+            continue;
+        }
+        if (!is_first) {
+            buffer_append_byte(text, ',');
+        }
+        is_first = false;
+        begin_task(text, &polled.row);
+        member_json_or_null(text, ",\"payload\":", polled.payload);
+        member_json_or_null(text, ",\"progress\":", polled.progress);
+        buffer_append_byte(text, '}');
+    }
+    buffer_append_string(text, "],\"stop\":{");
+    buffer_append_slice(text, buffer_slice(&stop));
+    buffer_append_string(text, "}}");
+    buffer_close(&stop);
+    return list.size == 0;
+}
+
+bool render_created(struct buffer *text, struct slice list)
+{
+    struct created_task created;
+    bool is_first = true;
+
+    buffer_append_string(text, "{\"items\":[");
+    while (created_next(&list, &created)) {
+        if (!is_first) {
+            buffer_append_byte(text, ',');
+        }
+        is_first = false;
+        begin_task(text, &created.row);
+        if (created.is_duplicate) {
+            buffer_append_string(text, ",\"duplicate\":true");
+        }
+        buffer_append_byte(text, '}');
+    }
+    buffer_append_string(text, "]}");
+    return list.size == 0;
+}

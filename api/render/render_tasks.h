@@ -1,0 +1,26 @@
+/* Agents, instances and tasks as JSON text: see render.h. */
+#ifndef HOLDFAST_API_RENDER_TASKS_H
+#define HOLDFAST_API_RENDER_TASKS_H
+
+#include "base/core/buffer.h"
+#include "storage/tasks/look.h"
+
+/* By enum task_status. */
+extern const char *const task_statuses[TASK_STATUSES];
+
+void render_agent(struct buffer *text, const struct agent_row *row,
+                  const struct agent_counts *counts);
+void render_instance(struct buffer *text, const struct instance_row *row);
+/* @values may be NULL: the row alone. */
+void render_task(struct buffer *text, const struct task_row *row, const struct task_values *values);
+/* Its id, status and error. */
+void render_task_status(struct buffer *text, const struct task_row *row);
+
+/* If the leader has not told the next time yet, it is computed here. */
+void render_schedule(struct buffer *text, const struct schedule_row *row);
+
+/* The lists of tasks/result.h. False if one is damaged. */
+bool render_polled(struct buffer *text, struct slice list);
+bool render_created(struct buffer *text, struct slice list);
+
+#endif

@@ -1,0 +1,12 @@
+/* A token as JSON text; see render.h. */
+#ifndef HOLDFAST_API_RENDER_TOKENS_H
+#define HOLDFAST_API_RENDER_TOKENS_H
+
+#include "storage/nouns/token.h"
+
+void render_token(struct buffer *text, const struct token_row *row);
+
+/* Rights, or other words with blanks between them, as a JSON list: ["write:shop","monitor"]. */
+void render_rights(struct buffer *text, struct slice rights);
+
+#endif

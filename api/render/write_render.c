@@ -1,0 +1,380 @@
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "api/thread/cluster_warnings.h"
+#include "api/thread/context.h"
+#include "api/http/problem.h"
+#include "api/render/render.h"
+#include "api/dispatch/write.h"
+#include "storage/nouns/issuer.h"
+
+/* Why the cluster refuses a field that was good by itself. */
+static const char *detail_of_field(struct slice pointer)
+{
+    if (slice_equals_string(pointer, "/sha256")) {
+        return "another token has this secret: delete that token first, or make a new secret";
+    }
+    if (slice_equals_string(pointer, "/audience")) {
+        return "another entry has this issuer with this audience: change or delete that entry";
+    }
+    return "the field would not be valid after this write";
+}
+
+/* What a client may need beyond the name of the problem. */
+static const char *detail_of(const struct request *request,
+                             const struct operation_result *operation)
+{
+    switch (operation->outcome) {
+    case OUTCOME_INVALID_FIELD:
+        return detail_of_field(operation->text);
+    case OUTCOME_NOT_FOUND:
+        return request_detail_not_found(request);
+    case OUTCOME_NAMESPACE_NOT_FOUND:
+        return "the namespace does not exist; create it with PUT /v1/namespaces/NAME";
+    case OUTCOME_SEQUENCE_CONFLICT:
+        return "another client has appended or removed events; last_seq is the current end of the "
+               "log";
+    case OUTCOME_EVENT_ID_REUSED:
+        return "the log already has some of these events, or has their ids with other contents";
+    case OUTCOME_SESSION_CLOSED:
+        return "a closed session accepts no events; to reopen it, set its status with PATCH";
+    case OUTCOME_SESSION_FULL:
+        return "the log has the maximum number of events or bytes; remove old events with DELETE "
+               "and before_seq";
+    case OUTCOME_NOT_JSON:
+        return "the item holds bytes, or with ?add no whole number; PUT replaces its value";
+    case OUTCOME_PROTECTED:
+        return "the namespace \"default\" and the token \"anonymous\" cannot be deleted, nor an "
+               "agent "
+               "that has tasks or instances";
+    case OUTCOME_DELETED:
+        return "the session's id can be used again a day after the deletion";
+    case OUTCOME_PRECONDITION_FAILED:
+        return "the condition in If-Match or If-None-Match is not met; revision is the current one";
+    case OUTCOME_TOO_LARGE:
+        return "the value would be larger than allowed after this write, or the transaction reads "
+               "or changes too many large values";
+    case OUTCOME_IDEMPOTENCY_KEY_REUSED:
+        return "use a new Idempotency-Key for each new request; a key can be used again after a "
+               "day";
+    case OUTCOME_BUSY:
+        return "the lane has an unfinished task, or the blocked task may have started; task_id is "
+               "in the way";
+    case OUTCOME_FENCED:
+        return "the epoch in the request is out of date: another holder has taken over since";
+    case OUTCOME_OWNED:
+        return "another live instance owns the session; send the client to address, or if nobody "
+               "answers there, claim again with this epoch as takeover";
+    case OUTCOME_LEASE_LOST:
+        return "the holder is not registered with this holder_epoch, or its lease has ended; poll "
+               "first, or register again";
+    case OUTCOME_PRECONDITION_REQUIRED:
+        return "only the owner may write to this session; claim it, and send the epoch as "
+               "Session-Epoch";
+    case OUTCOME_DEFERRED:
+        return "too many writes of large values are waiting; this request was not executed";
+    default:
+        return "could not execute the operation; see the log of this node";
+    }
+}
+
+/* Who has the session: @owner is as storage/tasks/owner.c puts it together. */
+static void render_owner(struct slice owner, uint64_t epoch, struct response *response)
+{
+    const uint8_t *end = memchr(owner.data, '\n', owner.size);
+    size_t size = end == NULL ? owner.size : (size_t)(end - owner.data);
+    struct slice address = slice_from(owner, end == NULL ? size : size + 1);
+
+    problem_text(response, "holder", slice_of(owner.data, size));
+    if (address.size == 0) {
+        problem_null(response, "address");
+    } else {
+        problem_text(response, "address", address);
+    }
+    problem_number(response, "epoch", epoch);
+}
+
+struct exceeded {
+    struct slice quota;
+    uint64_t limit;
+    uint64_t used;
+};
+
+/* As storage/schema/quota.c puts it together. */
+static struct exceeded read_exceeded(const struct operation_result *operation)
+{
+    struct slice text = operation->text;
+    const uint8_t *end = memchr(text.data, ' ', text.size);
+    size_t size = end == NULL ? text.size : (size_t)(end - text.data);
+    struct exceeded exceeded = {.quota = slice_of(text.data, size), .used = operation->number};
+
+    for (size_t i = size + 1; i < text.size; i++) {
+        exceeded.limit = exceeded.limit * 10 + (uint64_t)(text.data[i] - '0');
+    }
+    return exceeded;
+}
+
+static void explain_quota(const struct operation_result *operation, struct buffer *detail)
+{
+    struct exceeded exceeded = read_exceeded(operation);
+
+    if (slice_equals_string(exceeded.quota, ISSUER_QUOTA)) {
+        buffer_append_format(detail,
+                             "the cluster has %llu issuers, and can have no more: delete one",
+                             (unsigned long long)exceeded.used);
+        return;
+    }
+    buffer_append_slice(detail, exceeded.quota);
+    buffer_append_format(detail,
+                         " is %llu, and %llu are used; %s, or raise the quota with PATCH of the "
+                         "namespace",
+                         (unsigned long long)exceeded.limit, (unsigned long long)exceeded.used,
+                         slice_equals_string(exceeded.quota, quota_name(QUOTA_ANSWER_BYTES))
+                             ? "answers for an Idempotency-Key are kept for a day: wait until "
+                               "some have expired"
+                             : "delete something or end tasks");
+}
+
+static void render_quota(const struct operation_result *operation, struct response *response)
+{
+    struct exceeded exceeded = read_exceeded(operation);
+
+    problem_text(response, "quota", exceeded.quota);
+    problem_number(response, "limit", exceeded.limit);
+    problem_number(response, "used", exceeded.used);
+}
+
+/* The members that a problem has beside the common ones. */
+static void render_failure_facts(const struct operation_result *operation, const char *pointer,
+                                 struct response *response)
+{
+    struct buffer field = BUFFER_EMPTY;
+
+    switch (operation->outcome) {
+    case OUTCOME_SEQUENCE_CONFLICT:
+        problem_number(response, "last_seq", operation->number);
+        break;
+    case OUTCOME_BUSY:
+        problem_text(response, "task_id", operation->text);
+        break;
+    case OUTCOME_OWNED:
+        render_owner(operation->text, operation->number, response);
+        break;
+    case OUTCOME_QUOTA_EXCEEDED:
+        render_quota(operation, response);
+        break;
+    case OUTCOME_FENCED:
+        problem_number(response, "epoch", operation->number);
+        break;
+    case OUTCOME_PRECONDITION_FAILED:
+        if (operation->number == 0) {
+            problem_null(response, "revision");
+        } else {
+            problem_number(response, "revision", operation->number);
+        }
+        break;
+    case OUTCOME_INVALID_FIELD:
+    case OUTCOME_TOO_LARGE:
+        buffer_append_string(&field, pointer);
+        buffer_append_slice(&field, operation->text);
+        problem_text(response, "field", buffer_slice(&field));
+        buffer_close(&field);
+        break;
+    default:
+        break;
+    }
+}
+
+/* Some refusals concern the command as a whole. */
+static bool is_of_operation(enum outcome outcome)
+{
+    return outcome != OUTCOME_IDEMPOTENCY_KEY_REUSED && outcome != OUTCOME_NAMESPACE_NOT_FOUND &&
+           outcome != OUTCOME_STORAGE_FULL && outcome != OUTCOME_QUOTA_EXCEEDED &&
+           outcome != OUTCOME_DEFERRED;
+}
+
+static void render_failure(const struct request *request, enum write_answer answer,
+                           const struct result *result, const struct operation_result *operation,
+                           struct response *response)
+{
+    struct buffer detail = BUFFER_EMPTY;
+    char pointer[32] = "";
+
+    if (answer == WRITE_ANSWER_RESULTS) {
+        (void)snprintf(pointer, sizeof(pointer), "/ops/%u/body", result->failed_operation);
+    }
+    if (operation->outcome == OUTCOME_STORAGE_FULL) {
+        cluster_warnings_full_disk(&detail, request->thread->node);
+    } else if (operation->outcome == OUTCOME_QUOTA_EXCEEDED) {
+        explain_quota(operation, &detail);
+    } else {
+        buffer_append_string(&detail, detail_of(request, operation));
+    }
+    problem_begin(response, problem_of_outcome(operation->outcome), "%.*s", (int)detail.size,
+                  (const char *)detail.data);
+    buffer_close(&detail);
+    render_failure_facts(operation, pointer, response);
+    if (answer == WRITE_ANSWER_RESULTS && is_of_operation(operation->outcome)) {
+        problem_number(response, "op", result->failed_operation);
+    }
+    problem_end(response);
+}
+
+/* Location of what was made, below the target without its query. */
+static void render_location(const struct request *request, const struct operation_result *operation,
+                            struct response *response)
+{
+    struct erasure_row erasure;
+    struct session_row row;
+
+    if (operation->row_kind == ROW_SESSION &&
+        session_row_decode(operation->row, &row) == STATUS_OK) {
+        response_header(response, "Location", "/v1/namespaces/%.*s/sessions/%.*s",
+                        (int)request->ns.size, (const char *)request->ns.data, (int)row.id.size,
+                        (const char *)row.id.data);
+    } else if (operation->row_kind == ROW_ERASURE &&
+               erasure_row_decode(operation->row, &erasure) == STATUS_OK) {
+        response_header(response, "Location", "/v1/namespaces/%.*s/erasures/%" PRIu64,
+                        (int)request->ns.size, (const char *)request->ns.data, erasure.id);
+    }
+}
+
+static void render_item_expiry(const struct operation_result *operation, struct response *response)
+{
+    struct item_row row;
+
+    if (operation->row_kind == ROW_ITEM && item_row_decode(operation->row, &row) == STATUS_OK) {
+        render_expires_at(response, row.expires_at_ms);
+    }
+}
+
+static bool render_one(const struct request *request, enum write_answer answer,
+                       const struct operation_result *operation, struct response *response)
+{
+    response->status = outcome_http_status(operation->outcome);
+    if (operation->etag != 0) {
+        render_etag(response, operation->etag);
+    }
+    render_item_expiry(operation, response);
+    if (answer == WRITE_ANSWER_LOCATED) {
+        render_location(request, operation, response);
+    }
+    return operation->outcome == OUTCOME_NO_CONTENT || render_row(&response->body, operation);
+}
+
+/* As a request gives it: JSON as it is, or bytes. */
+static bool render_value(struct buffer *text, struct slice encoded)
+{
+    struct item_row row;
+
+    if (item_row_decode(encoded, &row) != STATUS_OK) {
+        return false;
+    }
+    render_result_value(text, row.content == CONTENT_JSON, row.value);
+    return true;
+}
+
+/* The operation was left out, and this was not as it should be. */
+static void render_skipped(struct buffer *text, const struct operation_result *operation)
+{
+    buffer_append_string(text, ",\"skipped\":true");
+    if (operation->outcome == OUTCOME_SEQUENCE_CONFLICT) {
+        render_member_number(text, ",\"last_seq\":", operation->number);
+    } else if (operation->outcome == OUTCOME_PRECONDITION_FAILED) {
+        render_member_number_or_null(text, ",\"revision\":", operation->number);
+    }
+}
+
+/* What follows the status and the tag. */
+static bool render_result_body(struct buffer *text, const struct operation_result *operation)
+{
+    switch (operation->row_kind) {
+    case ROW_NONE:
+    case ROW_MISSING:
+        return true;
+    case ROW_SKIPPED:
+        render_skipped(text, operation);
+        return true;
+    case ROW_VALUE:
+        return render_value(text, operation->row);
+    default:
+        if (operation->outcome == OUTCOME_NO_CONTENT) {
+            return true;
+        }
+        buffer_append_string(text, ",\"body\":");
+        return render_row(text, operation);
+    }
+}
+
+static bool render_results(const struct result *result, struct response *response)
+{
+    struct operation_result operation;
+    struct slice walk = result->operations;
+    struct buffer *text = &response->body;
+    bool is_first = true;
+
+    response->status = 200;
+    buffer_append_string(text, "{\"revision\":");
+    render_number(text, result->revision);
+    buffer_append_string(text, ",\"results\":[");
+    while (result_next(&walk, &operation)) {
+        render_result_head(text, is_first, outcome_http_status(operation.outcome), operation.etag);
+        is_first = false;
+        if (!render_result_body(text, &operation)) {
+            return false;
+        }
+        buffer_append_byte(text, '}');
+    }
+    buffer_append_string(text, "]}");
+    return true;
+}
+
+static void render_damaged(struct response *response)
+{
+    response_close(response);
+    *response = (struct response){0};
+    problem_begin(
+        response, PROBLEM_INTERNAL,
+        "the write was executed, but its result could not be read; see the log of this node");
+    problem_end(response);
+}
+
+void write_render(const struct request *request, enum write_answer answer, struct slice encoded,
+                  struct response *response)
+{
+    struct operation_result first = {0};
+    struct result result;
+    struct slice walk;
+    bool is_good;
+
+    if (result_decode(encoded, &result) != STATUS_OK) {
+        render_damaged(response);
+        return;
+    }
+    walk = result.operations;
+    if (!result_next(&walk, &first)) {
+        render_damaged(response);
+        return;
+    }
+    render_revision(response, result.revision);
+    if (result.replayed) {
+        response_header(response, "Idempotency-Replayed", "true");
+    }
+    if (result_is_refusal(&first)) {
+        render_failure(request, answer, &result, &first, response);
+        return;
+    }
+    is_good = answer == WRITE_ANSWER_RESULTS ? render_results(&result, response)
+                                             : render_one(request, answer, &first, response);
+    if (!is_good) {
+        render_damaged(response);
+    }
+}
+
+void write_render_refusal(const struct request *request, const struct operation_result *operation,
+                          struct response *response)
+{
+    const struct result result = {0};
+
+    render_failure(request, WRITE_ANSWER_ROW, &result, operation, response);
+}

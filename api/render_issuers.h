@@ -1,9 +1,0 @@
-/* An issuer as JSON text; see render.h. */
-#ifndef HOLDFAST_API_RENDER_ISSUERS_H
-#define HOLDFAST_API_RENDER_ISSUERS_H
-
-#include "storage/issuer.h"
-
-void render_issuer(struct buffer *text, const struct issuer_row *row);
-
-#endif

@@ -1,0 +1,165 @@
+/* What each node says about itself, without asking the cluster or the state. */
+#include <stdlib.h>
+
+#include "api/metrics/archives.h"
+#include "api/thread/cluster_warnings.h"
+#include "api/thread/context.h"
+#include "api/dispatch/handlers.h"
+#include "api/metrics/metrics.h"
+#include "api/metrics/mirrors.h"
+#include "api/http/problem.h"
+#include "api/server/server.h"
+#include "base/os/watchdog.h"
+
+static const char *const no_parameters[] = {NULL};
+
+static void answer_text(struct request *request, const char *content_type, const char *text)
+{
+    struct response response = {.status = 200, .content_type = content_type};
+
+    buffer_append_string(&response.body, text);
+    request_respond(request, &response);
+}
+
+/* Says that the process turns its loop; who asks would restart it if it did not. */
+void livez_get(struct request *request)
+{
+    if (request_allows_parameters(request, no_parameters)) {
+        answer_text(request, NULL, "{\"live\":true}");
+    }
+}
+
+static unsigned causes_of(uint32_t bits, const char **causes)
+{
+    static const struct {
+        uint32_t bit;
+        const char *name;
+    } known[] = {
+        {NODE_CAUSE_FORMING, "forming"},     {NODE_CAUSE_NO_LEADER, "no-leader"},
+        {NODE_CAUSE_BEHIND, "behind"},       {NODE_CAUSE_NEEDS_STATE, "needs-state"},
+        {NODE_CAUSE_SLOW_DISK, "slow-disk"}, {NODE_CAUSE_CLOSING, "closing"},
+        {NODE_CAUSE_JOINING, "joining"},     {NODE_CAUSE_APPLY_STUCK, "apply-stuck"},
+    };
+    unsigned count = 0;
+
+    for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
+        if (bits & known[i].bit) {
+            causes[count++] = known[i].name;
+        }
+    }
+    return count;
+}
+
+static unsigned warnings_of(struct node *node, const struct node_status *status,
+                            const char **warnings)
+{
+    unsigned count = 0;
+
+    if (llabs(status->clock_offset_ms) > NODE_CLOCK_OFFSET_WARNING_MS) {
+        warnings[count++] = "clock-offset";
+    }
+    if (archives_lag_ms(node) > ARCHIVES_LAG_WARNING_MS) {
+        warnings[count++] = "archive-behind";
+    }
+    if (mirrors_lag_ms(node) > MIRRORS_LAG_WARNING_MS) {
+        warnings[count++] = "mirror-behind";
+    }
+    return count;
+}
+
+static void answer_ready(struct request *request, const struct node_status *status)
+{
+    struct response response = {.status = 200};
+    const char *warnings[5];
+    struct certificates *certificates = request->thread->certificates;
+    unsigned n_warnings = warnings_of(request->thread->node, status, warnings);
+    struct buffer details = BUFFER_EMPTY;
+    struct buffer codes = BUFFER_EMPTY;
+    unsigned n_details = cluster_warnings_append(&details, status, certificates, false);
+    unsigned n_codes = cluster_warnings_append(&codes, status, certificates, true);
+
+    buffer_append_string(&response.body, "{\"ready\":true");
+    if (n_warnings + n_codes > 0) {
+        buffer_append_string(&response.body, ",\"warnings\":[");
+        for (unsigned i = 0; i < n_warnings; i++) {
+            buffer_append_format(&response.body, "%s\"%s\"", i == 0 ? "" : ",", warnings[i]);
+        }
+        if (n_codes > 0) { /* Without their brackets. */
+            buffer_append_string(&response.body, n_warnings == 0 ? "" : ",");
+            buffer_append(&response.body, codes.data + 1, codes.size - 2);
+        }
+        buffer_append_byte(&response.body, ']');
+    }
+    if (n_details > 0) {
+        buffer_append_string(&response.body, ",\"details\":");
+        buffer_append_slice(&response.body, buffer_slice(&details));
+    }
+    buffer_append_byte(&response.body, '}');
+    buffer_close(&details);
+    buffer_close(&codes);
+    request_respond(request, &response);
+}
+
+void readyz_get(struct request *request)
+{
+    struct response response = {0};
+    struct buffer details = BUFFER_EMPTY;
+    struct node_status status;
+    const char *causes[32];
+    unsigned n_causes;
+
+    if (!request_allows_parameters(request, no_parameters)) {
+        return;
+    }
+    node_status(request->thread->node, &status);
+    if (status.causes == 0) {
+        answer_ready(request, &status);
+        return;
+    }
+    n_causes = causes_of(status.causes, causes);
+    if (status.causes & NODE_CAUSE_APPLY_STUCK) {
+        problem_begin(&response, PROBLEM_NOT_READY,
+                      "the apply thread of node %s has used more than %u s of processor time for "
+                      "one log entry; the node's log has a backtrace",
+                      request->thread->name, WATCHDOG_LIMIT_S);
+    } else {
+        problem_begin(&response, PROBLEM_NOT_READY,
+                      "node %s cannot serve all requests at the moment; see causes",
+                      request->thread->name);
+    }
+    problem_texts(&response, "causes", causes, n_causes);
+    if (cluster_warnings_append(&details, &status, request->thread->certificates, false) > 0) {
+        buffer_append_string(&response.body, ",\"details\":");
+        buffer_append_slice(&response.body, buffer_slice(&details));
+    }
+    buffer_close(&details);
+    problem_end(&response);
+    request_respond(request, &response);
+}
+
+void metrics_get(struct request *request)
+{
+    struct response response = {.status = 200,
+                                .content_type = "text/plain; version=0.0.4; charset=utf-8"};
+
+    server_write_metrics(request->thread->server, &response.body);
+    request_respond(request, &response);
+}
+
+/* A browser gets a page, all others JSON. */
+void problem_get(struct request *request)
+{
+    struct response response = {.status = 200};
+    enum problem problem = problem_find(request->captures[0]);
+    struct slice accept;
+    bool as_json;
+
+    if (problem == PROBLEMS) {
+        request_fail(request, PROBLEM_NOT_FOUND, "there is no problem type with this name");
+        return;
+    }
+    as_json = !request_header(request, "accept", &accept) ||
+              memmem(accept.data, accept.size, "text/html", strlen("text/html")) == NULL;
+    problem_page(problem, as_json, &response);
+    request_respond(request, &response);
+}

@@ -1,0 +1,302 @@
+/* What changes in a namespace, as it changes: a frame for each revision, which names the resources
+ * and not their contents. A client lists them, and follows from the revision of the list.
+ *
+ * A feed reads the change log itself until it has reached the newest revision. Then it is idle, and
+ * skips all revisions until its watch reports a change that fits.
+ *
+ * What can go wrong: the change log does not reach back to where the client was, as it keeps an
+ * hour and a million revisions, and a restore makes it begin again. Then a "reset" frame asks the
+ * client to list once more. */
+#include <stdlib.h>
+
+#include "api/access/scope.h"
+#include "api/dispatch/handlers.h"
+#include "api/input/params.h"
+#include "api/render/page.h"
+#include "api/render/render.h"
+#include "api/streams/live_body.h"
+#include "api/thread/reads.h"
+#include "api/thread/watches.h"
+#include "base/core/memory.h"
+#include "storage/state/change.h"
+
+/* Revisions that one piece looks at. A filter may fit none of millions. */
+#define MOST_REVISIONS 2000u
+/* A revision counts once more for each so many of its changes. */
+#define CHANGES_PER_REVISION 32u
+
+struct change_feed {
+    struct live_body body;
+    struct watch watch;
+    uint64_t namespace_id;
+    uint64_t seen;        /* The revision up to which changes were looked at, ... */
+    uint64_t told;        /* ... and the last one that the client was told. */
+    bool is_new;          /* The client knows no revision yet. */
+    bool is_idle;         /* The watch has reported nothing above seen. */
+    struct buffer prefix; /* Of resources; empty: any. So are the next two. */
+    struct buffer agent_id;
+    struct buffer user_id;
+};
+
+/* --- Frames --- */
+
+static bool fits(const struct buffer *wanted, struct slice value)
+{
+    return wanted->size == 0 || slice_equals(buffer_slice(wanted), value);
+}
+
+/* By all filters but the prefix. */
+static bool is_wanted(const struct change_feed *feed, const struct change *change)
+{
+    return change->namespace_id == feed->namespace_id && change->resource != RESOURCE_NAMESPACE &&
+           fits(&feed->agent_id, change->agent_id) && fits(&feed->user_id, change->user_id);
+}
+
+static void begin_frame(const struct change_set *set, struct buffer *frame)
+{
+    buffer_append_string(frame, "id: ");
+    render_number(frame, set->revision);
+    render_member_number(frame, "\ndata: {\"revision\":", set->revision);
+    render_member_time_or_null(frame, ",\"time\":", set->time_ms);
+    buffer_append_string(frame, ",\"changes\":[");
+}
+
+/* Leaves @frame empty if nothing in the set is wanted, as is so with most. */
+static void render_frame(const struct change_feed *feed, const struct change_set *set,
+                         struct buffer *frame)
+{
+    static const char *const actions[] = {
+        [CHANGE_PUT] = "put",       [CHANGE_DELETE] = "delete", [CHANGE_TOUCH] = "touch",
+        [CHANGE_APPEND] = "append", [CHANGE_TRIM] = "trim",
+    };
+    struct slice walk = set->changes;
+    struct buffer resource = BUFFER_EMPTY;
+    struct change change;
+
+    while (change_next(&walk, &change)) {
+        if (!is_wanted(feed, &change)) {
+            continue;
+        }
+        buffer_clear(&resource);
+        watch_append_resource(&resource, &change);
+        if (!slice_starts_with(buffer_slice(&resource), buffer_slice(&feed->prefix))) {
+            continue;
+        }
+        if (frame->size == 0) {
+            begin_frame(set, frame);
+        } else {
+            buffer_append_byte(frame, ',');
+        }
+        render_member_text_or_null(frame, "{\"resource\":", buffer_slice(&resource));
+        buffer_append_format(frame, ",\"action\":\"%s\"}", actions[change.action]);
+    }
+    if (frame->size > 0) {
+        buffer_append_string(frame, "]}\n\n");
+    }
+    buffer_close(&resource);
+}
+
+/* The client is at the revision up to which changes were looked at. */
+static void write_position(struct change_feed *feed, const char *event)
+{
+    struct buffer frame = BUFFER_EMPTY;
+
+    buffer_append_format(&frame, "id: %llu\nevent: %s\ndata: {\"revision\":%llu}\n\n",
+                         (unsigned long long)feed->seen, event, (unsigned long long)feed->seen);
+    live_body_write(&feed->body, buffer_slice(&frame));
+    buffer_close(&frame);
+    feed->told = feed->seen;
+    feed->is_new = false;
+}
+
+/* --- The body --- */
+
+static void reset(struct change_feed *feed, const struct view *view)
+{
+    feed->seen = view->state->revision;
+    write_position(feed, "reset");
+}
+
+static enum status write_revision(struct change_feed *feed, struct view *view, unsigned *n)
+{
+    struct buffer frame = BUFFER_EMPTY;
+    struct change_set set;
+    enum status status = change_read(view->txn, feed->seen + 1, &set);
+    bool is_whole = true;
+
+    if (status == STATUS_NOT_FOUND) {
+        if (live_body_has_begun(&feed->body)) {
+            return STATUS_END; /* The client has got a part of it. */
+        }
+        reset(feed, view);
+        return STATUS_OK;
+    }
+    if (status == STATUS_OK) {
+        render_frame(feed, &set, &frame);
+        *n += set.n_changes / CHANGES_PER_REVISION;
+    }
+    if (frame.size > 0) {
+        is_whole = live_body_write_large(&feed->body, buffer_slice(&frame));
+        feed->told = is_whole ? set.revision : feed->told;
+    }
+    buffer_close(&frame);
+    feed->seen += status == STATUS_OK && is_whole ? 1 : 0;
+    return status;
+}
+
+/* Nothing up to @revision fits, if the feed is idle. It is not idle afterwards. */
+static void wake(struct change_feed *feed, uint64_t revision)
+{
+    if (feed->is_idle && revision > feed->seen) {
+        feed->seen = revision;
+    }
+    feed->is_idle = false;
+}
+
+static enum status write_news(struct live_body *body, struct view *view)
+{
+    struct change_feed *feed = CONTAINER_OF(body, struct change_feed, body);
+    uint64_t newest = view->state->revision;
+    enum status status = STATUS_OK;
+    unsigned n = 0;
+
+    wake(feed, watches_revision(body->thread->watches));
+    if (feed->seen > newest) {
+        reset(feed, view);
+    }
+    while (status == STATUS_OK && feed->seen < newest && !live_body_is_full(body) &&
+           n++ < MOST_REVISIONS) {
+        status = write_revision(feed, view, &n);
+    }
+    if (status != STATUS_OK || live_body_is_full(body)) {
+        return status;
+    }
+    if (feed->seen < newest || feed->is_new || (body->is_quiet && feed->told < feed->seen)) {
+        write_position(feed, "mark");
+        body->has_more = feed->seen < newest;
+    }
+    feed->is_idle = feed->seen == newest;
+    return STATUS_OK;
+}
+
+static bool is_news(const struct change_feed *feed, const struct watch_news *news)
+{
+    return news->cause != WATCH_CHANGE ||
+           (news->revision > feed->seen && is_wanted(feed, news->change) &&
+            slice_starts_with(news->resource, buffer_slice(&feed->prefix)));
+}
+
+static void on_news(struct watch *watch, const struct watch_news *news)
+{
+    struct change_feed *feed = CONTAINER_OF(watch, struct change_feed, watch);
+
+    if (news->cause == WATCH_STALLED) {
+        live_body_end(&feed->body);
+    } else if (feed->is_idle && is_news(feed, news)) {
+        wake(feed, news->revision - 1);
+        live_body_resume(&feed->body);
+    }
+}
+
+static void close_feed(struct live_body *body)
+{
+    struct change_feed *feed = CONTAINER_OF(body, struct change_feed, body);
+
+    watch_end(body->thread->watches, &feed->watch);
+    buffer_close(&feed->prefix);
+    buffer_close(&feed->agent_id);
+    buffer_close(&feed->user_id);
+    free(feed);
+}
+
+/* --- Beginning --- */
+
+struct feed_request {
+    struct slice prefix;
+    struct slice agent_id;
+    struct slice user_id;
+    uint64_t after;
+    bool has_after;
+};
+
+static enum status read_request(struct input *input, struct feed_request *asked)
+{
+    static const char *const names[] = {"prefix", "agent_id", "user_id", "after", NULL};
+    enum status status = input_allow(input, names);
+
+    *asked = (struct feed_request){.after = 0};
+    if (status == STATUS_OK) {
+        status = param_number(input, "after", 0, UINT64_MAX, &asked->after, &asked->has_after);
+    }
+    if (status == STATUS_OK) {
+        (void)input_parameter(input, "prefix", &asked->prefix);
+        (void)input_parameter(input, "agent_id", &asked->agent_id);
+        (void)input_parameter(input, "user_id", &asked->user_id);
+        status = scope_changes(input, &asked->prefix, asked->user_id);
+    }
+    if (status == STATUS_OK) {
+        asked->has_after = live_body_last_id(input->request, &asked->after) || asked->has_after;
+    }
+    return status;
+}
+
+/* By one of its filters; on_news() checks the others. */
+static void begin_watch(struct watches *watches, struct change_feed *feed, const struct view *view,
+                        const struct feed_request *asked)
+{
+    uint64_t namespace_id = feed->namespace_id;
+
+    if (asked->user_id.size > 0) {
+        watch_begin(watches, &feed->watch, view, WATCH_USER, namespace_id, asked->user_id);
+    } else if (asked->agent_id.size > 0) {
+        watch_begin(watches, &feed->watch, view, WATCH_AGENT, namespace_id, asked->agent_id);
+    } else {
+        watch_begin(watches, &feed->watch, view, WATCH_PREFIX, namespace_id, asked->prefix);
+    }
+}
+
+static void answer(struct request *request, struct view *view, const struct feed_request *asked)
+{
+    struct change_feed *feed;
+    struct namespace_row ns;
+
+    if (!page_namespace(request, view, &ns)) {
+        return;
+    }
+    feed = memory_new_zeroed(1, sizeof *feed);
+    feed->body.write = write_news;
+    feed->body.close = close_feed;
+    feed->watch.on_news = on_news;
+    feed->namespace_id = ns.id;
+    feed->seen = asked->has_after ? asked->after : view->state->revision;
+    feed->told = feed->seen;
+    feed->is_new = !asked->has_after;
+    buffer_append_slice(&feed->prefix, asked->prefix);
+    buffer_append_slice(&feed->agent_id, asked->agent_id);
+    buffer_append_slice(&feed->user_id, asked->user_id);
+    begin_watch(request->thread->watches, feed, view, asked);
+    live_body_respond(&feed->body, request);
+}
+
+/* When the request comes, with @view NULL, and when it may look. */
+static void feed_from(struct request *request, struct view *view)
+{
+    struct feed_request asked;
+    struct input input;
+
+    input_init(&input, request);
+    if (read_request(&input, &asked) != STATUS_OK) {
+        input_answer_refusal(&input);
+    } else if (view == NULL) {
+        request->on_unconfirmed = live_body_respond_later;
+        reads_start(request, feed_from);
+    } else {
+        answer(request, view, &asked);
+    }
+    input_close(&input);
+}
+
+void change_feed(struct request *request)
+{
+    feed_from(request, NULL);
+}

@@ -1,0 +1,256 @@
+/* A follower reads the session's drafts in the order of their changes, and remembers only those
+ * that its client shows. It forgets a draft when it sends the event, or a frame without parts.
+ *
+ * What can go wrong:
+ * - The event is appended and removed again before it is sent. The client is told of the end when
+ *   the table drops the draft.
+ * - The table removes a draft before the follower has seen its end. Then the follower checks each
+ *   draft that the client shows. */
+#include "api/streams/draft_follower.h"
+
+#include <search.h>
+#include <stdlib.h>
+
+#include "api/render/render.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "storage/json/document.h"
+#include "storage/nouns/draft.h"
+
+/* Of the parts in one frame, unless a single one is larger. */
+#define FRAME_BYTES (8u << 10)
+/* Lookups for one piece of the body, so that other clients are served in between. */
+#define MOST_STEPS 1000u
+
+/* How much of a draft the client has. */
+struct progress {
+    uint64_t version;
+    uint32_t n_parts;
+    size_t size; /* Of those parts. */
+};
+
+struct shown_draft {
+    struct slice id; /* First, as the key in the tree. It borrows from below. */
+    struct link link;
+    struct progress progress;
+    uint8_t name[];
+};
+
+/* One call of draft_follower_write(). */
+struct pass {
+    struct draft_follower *follower;
+    struct live_body *body;
+    struct view *view;
+    const struct session_row *session;
+    struct draft_table *table;
+    struct buffer frame;
+    /* Of the draft that the frame is for: */
+    struct draft_key key;
+    uint64_t change;
+    struct progress next; /* When the client has the frame. */
+    uint8_t id[LIMIT_ID_BYTES];
+};
+
+/* --- The drafts that the client shows --- */
+
+static int compare_ids(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+static struct shown_draft *find(const struct draft_follower *follower, struct slice id)
+{
+    void *const *node = tfind(&id, &follower->tree, compare_ids);
+
+    return node == NULL ? NULL : *node;
+}
+
+static void remember(struct draft_follower *follower, struct slice id, struct progress progress)
+{
+    struct shown_draft *shown = find(follower, id);
+
+    if (shown == NULL) {
+        shown = memory_new(sizeof *shown + id.size);
+        memcpy(shown->name, id.data, id.size);
+        shown->id = slice_of(shown->name, id.size);
+        CHECK(tsearch(shown, &follower->tree, compare_ids) != NULL);
+        queue_push(&follower->shown, &shown->link);
+    }
+    shown->progress = progress;
+}
+
+void draft_follower_init(struct draft_follower *follower)
+{
+    *follower = (struct draft_follower){0};
+    queue_init(&follower->shown);
+    queue_init(&follower->unchecked);
+}
+
+void draft_follower_forget(struct draft_follower *follower, struct slice id)
+{
+    struct shown_draft *shown = find(follower, id);
+
+    if (shown != NULL) {
+        (void)tdelete(shown, &follower->tree, compare_ids); /* It is there. */
+        queue_remove(&shown->link);
+        free(shown);
+    }
+}
+
+void draft_follower_close(struct draft_follower *follower)
+{
+    tdestroy(follower->tree, free);
+}
+
+/* --- Frames --- */
+
+/* As many of @parts as fit into a frame, and at least one. */
+static struct slice cut(struct slice parts)
+{
+    const uint8_t *end;
+
+    if (parts.size <= FRAME_BYTES) {
+        return parts;
+    }
+    end = memrchr(parts.data, '\n', FRAME_BYTES);
+    if (end == NULL) {
+        end = memchr(parts.data, '\n', parts.size);
+    }
+    return slice_of(parts.data, (size_t)(end - parts.data) + 1);
+}
+
+static void render(struct buffer *frame, struct slice id, uint32_t from, struct slice parts)
+{
+    size_t start;
+
+    buffer_clear(frame);
+    buffer_append_string(frame, "event: draft\ndata: {\"id\":");
+    document_write_string(id, frame);
+    render_member_number(frame, ",\"from\":", from);
+    buffer_append_string(frame, ",\"parts\":[");
+    start = frame->size;
+    if (parts.size > 0) {
+        buffer_append(frame, parts.data, parts.size - 1);
+    }
+    for (size_t i = start; i < frame->size; i++) { /* Compact JSON has no line feeds. */
+        frame->data[i] = frame->data[i] == '\n' ? ',' : frame->data[i];
+    }
+    buffer_append_string(frame, "]}\n\n");
+}
+
+/* If the client shows the draft, tell it that the draft is over. */
+static void write_end(struct pass *pass, struct slice id)
+{
+    if (find(pass->follower, id) != NULL) {
+        render(&pass->frame, id, 0, slice_of(NULL, 0));
+        live_body_write(pass->body, buffer_slice(&pass->frame));
+        draft_follower_forget(pass->follower, id);
+    }
+}
+
+/* Stops at a draft with news, and prepares its frame. The table is locked, so no record is read. */
+static bool skip_if_sent(void *data, const struct draft *draft)
+{
+    struct pass *pass = data;
+    const struct shown_draft *shown = find(pass->follower, draft->key.id);
+    struct progress has = {.version = draft->version};
+    struct slice parts = draft->parts; /* Its data is NULL if the draft has ended. */
+
+    if (shown != NULL && shown->progress.version == draft->version &&
+        shown->progress.n_parts <= draft->n_parts) {
+        has = shown->progress;
+    }
+    if (draft->n_parts == 0 ? shown == NULL : has.n_parts == draft->n_parts) {
+        return true;
+    }
+    parts = cut(has.size == 0 ? parts : slice_from(parts, has.size));
+    render(&pass->frame, draft->key.id, has.n_parts, parts);
+    memcpy(pass->id, draft->key.id.data, draft->key.id.size);
+    pass->key.id = slice_of(pass->id, draft->key.id.size);
+    pass->change = draft->change;
+    pass->next = (struct progress){.version = draft->version,
+                                   .n_parts = has.n_parts + draft_count(parts),
+                                   .size = has.size + parts.size};
+    return false;
+}
+
+/* Send what skip_if_sent() has prepared, unless the draft is over. */
+static enum status write_prepared(struct pass *pass)
+{
+    enum status status = draft_was_appended(pass->view, pass->session, pass->key.id);
+
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    if (status == STATUS_NOT_FOUND && pass->next.n_parts > 0) {
+        live_body_write(pass->body, buffer_slice(&pass->frame));
+        remember(pass->follower, pass->key.id, pass->next);
+        return STATUS_OK;
+    }
+    write_end(pass, pass->key.id);
+    pass->follower->position.seen = pass->change;
+    if (status == STATUS_OK && pass->next.n_parts > 0) {
+        draft_table_hide(pass->table, &pass->key, pass->change);
+    }
+    return STATUS_OK;
+}
+
+/* End a draft that the client shows, if the table no longer has it. */
+static void check(struct pass *pass, struct shown_draft *shown)
+{
+    queue_remove(&shown->link);
+    queue_push(&pass->follower->shown, &shown->link);
+    pass->key.id = shown->id;
+    if (!draft_table_has(pass->table, &pass->key)) {
+        write_end(pass, shown->id);
+    }
+}
+
+/* STATUS_END: there is nothing to do. */
+static enum status step(struct pass *pass)
+{
+    struct draft_follower *follower = pass->follower;
+    struct link *unchecked;
+
+    if (!draft_table_follow(pass->table, &pass->key, &follower->position, skip_if_sent, pass)) {
+        return write_prepared(pass);
+    }
+    if (follower->position.has_missed) {
+        follower->position.has_missed = false;
+        queue_append(&follower->unchecked, &follower->shown);
+    }
+    unchecked = queue_first(&follower->unchecked);
+    if (unchecked == NULL) {
+        return STATUS_END;
+    }
+    check(pass, CONTAINER_OF(unchecked, struct shown_draft, link));
+    return STATUS_OK;
+}
+
+enum status draft_follower_write(struct draft_follower *follower, struct live_body *body,
+                                 struct view *view, uint64_t namespace_id,
+                                 const struct session_row *session)
+{
+    struct pass pass = {
+        .follower = follower,
+        .body = body,
+        .view = view,
+        .session = session,
+        .table = node_drafts(body->thread->node),
+        .key = {.namespace_id = namespace_id,
+                .object_id = session->object_id,
+                .session_id = session->id},
+    };
+    enum status status = STATUS_OK;
+
+    if (follower->object_id != session->object_id) { /* A new session has taken the id. */
+        follower->object_id = session->object_id;
+        follower->position = (struct draft_position){.has_missed = true};
+    }
+    for (unsigned i = 0; i < MOST_STEPS && status == STATUS_OK && !live_body_is_full(body); i++) {
+        status = step(&pass);
+    }
+    buffer_close(&pass.frame);
+    body->has_more = body->has_more || status == STATUS_OK;
+    return status == STATUS_END ? STATUS_OK : status;
+}

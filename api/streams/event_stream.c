@@ -1,0 +1,300 @@
+/* The events of a session as they are appended: first those behind the last one that the client
+ * has, then each new one. A read confirms at the beginning that this node is up to date; from then
+ * on its own state tells.
+ *
+ * An event knows the one before it, and no number is used twice. So if the next event does not name
+ * the last one that was sent, the log was rewound, trimmed or restored in between: a "rewind" frame
+ * says from where on the client has to drop what it has.
+ *
+ * What can go wrong:
+ * - An event is rewound of which the client has got a part. Then the body ends, and the client
+ *   returns without it.
+ * - The change log no longer says which tasks have changed. The body ends, too. */
+#include <stdlib.h>
+
+#include "api/access/scope.h"
+#include "api/dispatch/handlers.h"
+#include "api/input/params.h"
+#include "api/render/page.h"
+#include "api/render/render.h"
+#include "api/streams/draft_follower.h"
+#include "api/streams/live_body.h"
+#include "api/streams/task_follower.h"
+#include "api/thread/reads.h"
+#include "api/thread/watches.h"
+#include "base/core/memory.h"
+#include "storage/schema/origin.h"
+
+struct event_stream {
+    struct live_body body;
+    struct watch watch; /* Its name is the id of the session. */
+    uint64_t namespace_id;
+    uint64_t last;      /* The event that the client has got last; 0: it has none. */
+    uint64_t next;      /* The one of which it has got a part, if it has. */
+    bool has_other_log; /* What the client has is of another log than this one. */
+    struct task_follower tasks;
+    struct draft_follower drafts;
+    struct buffer user_id; /* Whose session it has to be; empty: anybody's. */
+};
+
+/* Of one piece. */
+struct event_scan {
+    struct event_stream *stream;
+    bool has_event;
+    bool is_broken; /* The rest of an event is not there any more. */
+};
+
+/* --- Events --- */
+
+static void write_rewind(struct event_stream *stream, uint64_t after_seq)
+{
+    struct buffer frame = BUFFER_EMPTY;
+
+    buffer_append_format(&frame, "id: %llu\nevent: rewind\ndata: {\"after_seq\":%llu}\n\n",
+                         (unsigned long long)after_seq, (unsigned long long)after_seq);
+    live_body_write(&stream->body, buffer_slice(&frame));
+    buffer_close(&frame);
+    stream->last = after_seq;
+}
+
+/* The row is compact JSON, so it has no line ends. */
+static bool write_event(struct event_stream *stream, const struct event_row *row)
+{
+    struct buffer frame = BUFFER_EMPTY;
+    bool is_whole;
+
+    buffer_append_string(&frame, "id: ");
+    render_number(&frame, row->seq);
+    buffer_append_string(&frame, "\ndata: ");
+    render_event(&frame, row);
+    buffer_append_string(&frame, "\n\n");
+    is_whole = live_body_write_large(&stream->body, buffer_slice(&frame));
+    buffer_close(&frame);
+    if (is_whole) {
+        stream->last = row->seq;
+        draft_follower_forget(&stream->drafts, row->id);
+    }
+    stream->next = row->seq;
+    return is_whole;
+}
+
+static bool take_event(void *data, const struct event_row *row)
+{
+    struct event_scan *scan = data;
+    struct event_stream *stream = scan->stream;
+
+    scan->has_event = true;
+    if (live_body_has_begun(&stream->body) && row->seq != stream->next) {
+        scan->is_broken = true;
+        return false;
+    }
+    if (stream->last != 0 && row->prev_seq != stream->last) {
+        write_rewind(stream, row->prev_seq < stream->last ? row->prev_seq : 0);
+    }
+    return !live_body_is_full(&stream->body) && write_event(stream, row);
+}
+
+/* There is no event behind the last one that was sent. Was that one rewound, or a later one trimmed
+ * before it was sent? */
+static void compare_end(struct event_scan *scan, const struct session_row *session)
+{
+    struct event_stream *stream = scan->stream;
+
+    if (live_body_has_begun(&stream->body)) {
+        scan->is_broken = true;
+    } else if (stream->last != 0 && session->last_seq < stream->last) {
+        write_rewind(stream, session->last_seq);
+    } else if (stream->last != 0 && session->last_seq > stream->last) {
+        write_rewind(stream, 0);
+        stream->last = session->last_seq;
+    }
+}
+
+static enum status write_events(struct event_stream *stream, struct view *view,
+                                const struct session_row *session)
+{
+    struct event_scan scan = {.stream = stream};
+    struct buffer position = BUFFER_EMPTY;
+    enum status status;
+
+    if (stream->has_other_log || stream->last >= session->next_seq) {
+        write_rewind(stream, 0);
+        stream->has_other_log = false;
+    }
+    do { /* A scan is limited, too. */
+        status = view_events(view, session, stream->last, UINT64_MAX, ORDER_ASC, &position,
+                             take_event, &scan);
+    } while (status == STATUS_OK && position.size > 0 && !live_body_is_full(&stream->body) &&
+             !scan.is_broken);
+    buffer_close(&position);
+    if (status == STATUS_OK && !scan.has_event) {
+        compare_end(&scan, session);
+    }
+    return scan.is_broken ? STATUS_END : status;
+}
+
+/* --- The body --- */
+
+static bool may_follow(const struct event_stream *stream, const struct session_row *session)
+{
+    return stream->user_id.size == 0 ||
+           slice_equals(session->user_id, buffer_slice(&stream->user_id));
+}
+
+static enum status write_news(struct live_body *body, struct view *view)
+{
+    struct event_stream *stream = CONTAINER_OF(body, struct event_stream, body);
+    struct session_row session;
+    enum status status =
+        view_session(view, stream->namespace_id, watch_name(&stream->watch), &session);
+
+    if (status == STATUS_OK && !may_follow(stream, &session)) {
+        status = STATUS_NOT_FOUND;
+    }
+    if (status == STATUS_OK) {
+        status = write_events(stream, view, &session);
+    } else if (status == STATUS_NOT_FOUND || status == STATUS_CLOSED) {
+        write_rewind(stream, 0); /* It is gone; the client hears that when it returns. */
+    }
+    if (status == STATUS_OK && !live_body_is_full(body)) {
+        status = draft_follower_write(&stream->drafts, body, view, stream->namespace_id, &session);
+    }
+    if (status == STATUS_OK && !live_body_is_full(body)) {
+        status = task_follower_write(&stream->tasks, body, view, stream->namespace_id, session.id);
+    }
+    return status;
+}
+
+static void close_stream(struct live_body *body)
+{
+    struct event_stream *stream = CONTAINER_OF(body, struct event_stream, body);
+
+    watch_end(body->thread->watches, &stream->watch);
+    task_follower_close(&stream->tasks);
+    buffer_close(&stream->user_id);
+    draft_follower_close(&stream->drafts);
+    free(stream);
+}
+
+static void on_news(struct watch *watch, const struct watch_news *news)
+{
+    struct event_stream *stream = CONTAINER_OF(watch, struct event_stream, watch);
+
+    if (news->cause == WATCH_LOST || news->cause == WATCH_STALLED) {
+        live_body_end(&stream->body);
+        return;
+    }
+    if (news->cause == WATCH_CHANGE && news->change->resource == RESOURCE_TASK) {
+        task_follower_note(&stream->tasks, news->revision, news->change->name);
+    }
+    live_body_resume(&stream->body);
+}
+
+/* --- Beginning --- */
+
+/* @last: the event that the client has got last. */
+static enum status read_request(struct input *input, struct slice *session_id, uint64_t *last)
+{
+    static const char *const names[] = {"after_seq", NULL};
+    enum status status = input_allow(input, names);
+    bool is_given;
+
+    *last = 0;
+    if (status == STATUS_OK) {
+        status = param_session_id(input, session_id);
+    }
+    if (status == STATUS_OK) {
+        status = param_number(input, "after_seq", 0, UINT64_MAX, last, &is_given);
+    }
+    if (status == STATUS_OK) {
+        (void)live_body_last_id(input->request, last);
+    }
+    return status;
+}
+
+static bool note_event(void *data, const struct event_row *row)
+{
+    bool *is_there = data;
+
+    (void)row;
+    *is_there = true;
+    return false;
+}
+
+/* What was written and rewound between a backup and its restore is not known here. So from before a
+ * restore, only an event that is there tells that the client has the same log up to it. */
+static enum status compare_origin(struct view *view, const struct session_row *session,
+                                  uint64_t last, bool *has_other_log)
+{
+    struct buffer position = BUFFER_EMPTY;
+    struct origin_row origin;
+    bool is_there = false;
+    enum status status = origin_read(view->txn, &origin);
+
+    *has_other_log = false;
+    if (status != STATUS_OK || last == 0 || last > origin.numbers_above) {
+        return status;
+    }
+    status =
+        view_events(view, session, last - 1, last + 1, ORDER_ASC, &position, note_event, &is_there);
+    buffer_close(&position);
+    *has_other_log = !is_there;
+    return status;
+}
+
+static void answer(struct request *request, struct view *view, struct slice session_id,
+                   uint64_t last)
+{
+    struct event_stream *stream;
+    bool has_other_log = false;
+    struct session_row session;
+    struct namespace_row ns;
+    enum status status;
+
+    if (!page_namespace(request, view, &ns)) {
+        return;
+    }
+    status = scope_view_session(request, view, ns.id, session_id, &session);
+    if (status == STATUS_OK) {
+        status = compare_origin(view, &session, last, &has_other_log);
+    }
+    if (status != STATUS_OK) {
+        page_fail(request, view, status);
+        return;
+    }
+    stream = memory_new_zeroed(1, sizeof *stream);
+    stream->body.write = write_news;
+    stream->body.close = close_stream;
+    stream->watch.on_news = on_news;
+    draft_follower_init(&stream->drafts);
+    stream->last = last;
+    stream->has_other_log = has_other_log;
+    stream->namespace_id = ns.id;
+    scope_remember_user(request, &stream->user_id);
+    watch_begin(request->thread->watches, &stream->watch, view, WATCH_SESSION, ns.id, session_id);
+    live_body_respond(&stream->body, request);
+}
+
+/* When the request comes, with @view NULL, and when it may look. */
+static void stream_from(struct request *request, struct view *view)
+{
+    struct slice session_id;
+    struct input input;
+    uint64_t last;
+
+    input_init(&input, request);
+    if (read_request(&input, &session_id, &last) != STATUS_OK) {
+        input_answer_refusal(&input);
+    } else if (view == NULL) {
+        request->on_unconfirmed = live_body_respond_later;
+        reads_start(request, stream_from);
+    } else {
+        answer(request, view, session_id, last);
+    }
+    input_close(&input);
+}
+
+void event_stream(struct request *request)
+{
+    stream_from(request, NULL);
+}

@@ -1,0 +1,220 @@
+#include "api/streams/live_body.h"
+
+#include "api/metrics/metrics.h"
+#include "api/thread/reads.h"
+
+#define ALIVE_MS  15000u
+#define RIGHTS_MS 15000u
+/* After an end, so many milliseconds later at the earliest and at the latest a client returns. */
+#define RETURN_MS      1000u
+#define RETURN_LAST_MS 5000u
+#define MOST_DIGITS    19u
+
+/* Up to a third less than @most_ms: what thousands of streams do every now and then must not come
+ * at the same moment, though they began together. The microsecond is as good as random. */
+static uint64_t spread_ms(unsigned most_ms)
+{
+    return most_ms - uv_hrtime() / 1000 % (most_ms / 3);
+}
+
+/* --- Frames --- */
+
+/* As much as fits. */
+static size_t write_part(struct live_body *body, struct slice frame)
+{
+    size_t room = body->end - body->bytes->size;
+    size_t size = frame.size < room ? frame.size : room;
+
+    if (size > 0) {
+        buffer_append(body->bytes, frame.data, size);
+    }
+    body->is_full = size < frame.size;
+    return size;
+}
+
+void live_body_write(struct live_body *body, struct slice frame)
+{
+    size_t written = write_part(body, frame);
+
+    if (written < frame.size) {
+        buffer_append_slice(&body->rest, slice_from(frame, written));
+    }
+}
+
+bool live_body_write_large(struct live_body *body, struct slice frame)
+{
+    struct slice left = slice_from(frame, body->begun_bytes);
+    size_t written = write_part(body, left);
+
+    body->begun_bytes = written < left.size ? body->begun_bytes + written : 0;
+    return written == left.size;
+}
+
+bool live_body_has_begun(const struct live_body *body)
+{
+    return body->begun_bytes > 0;
+}
+
+/* --- The source --- */
+
+static enum status write_news(struct live_body *body)
+{
+    struct view *view = reads_view_begin(body->thread->reads);
+    enum status status;
+
+    if (view == NULL) {
+        return STATUS_IO; /* The store has told why; another node may do better. */
+    }
+    status = body->write(body, view);
+    reads_view_end(body->thread->reads);
+    return status;
+}
+
+static enum body_progress read_body(struct body_source *source, size_t size, struct buffer *bytes)
+{
+    struct live_body *body = CONTAINER_OF(source, struct live_body, source);
+    struct buffer rest = buffer_take(&body->rest);
+    size_t before = bytes->size;
+    enum status status = STATUS_OK;
+
+    if (body->thread->is_draining || body->is_ended) {
+        buffer_close(&rest);
+        return BODY_END; /* A part of a frame counts for nothing. */
+    }
+    body->bytes = bytes;
+    body->end = before + size;
+    body->has_more = false;
+    live_body_write(body, buffer_slice(&rest));
+    buffer_close(&rest);
+    if (!body->is_full) {
+        status = write_news(body);
+    }
+    if (status != STATUS_OK) {
+        return BODY_END;
+    }
+    if ((body->is_quiet || body->has_more) && bytes->size == before) {
+        live_body_write(body, slice_of_string(":\n\n"));
+    }
+    body->is_quiet = false;
+    if (bytes->size > before) {
+        deadline_disarm(&body->alive);
+        deadlines_arm(&body->thread->deadlines, &body->alive, spread_ms(ALIVE_MS));
+    }
+    return body->is_full || body->has_more ? BODY_MORE : BODY_LATER;
+}
+
+static void close_body(struct body_source *source)
+{
+    struct live_body *body = CONTAINER_OF(source, struct live_body, source);
+
+    deadline_disarm(&body->alive);
+    deadline_disarm(&body->look);
+    buffer_close(&body->rest);
+    metrics_stream(body->thread->metrics, -1);
+    body->close(body);
+}
+
+static void on_quiet(struct deadline *deadline)
+{
+    struct live_body *body = CONTAINER_OF(deadline, struct live_body, alive);
+
+    body->is_quiet = true;
+    deadlines_arm(&body->thread->deadlines, &body->alive, spread_ms(ALIVE_MS));
+    live_body_resume(body);
+}
+
+static void look_later(struct live_body *body)
+{
+    unsigned wait_ms = body->thread->rights_wait_ms;
+
+    deadlines_arm(&body->thread->deadlines, &body->look,
+                  wait_ms == 0 ? spread_ms(RIGHTS_MS) : wait_ms);
+}
+
+static void on_look(struct deadline *deadline)
+{
+    struct live_body *body = CONTAINER_OF(deadline, struct live_body, look);
+
+    if (access_lasts(body->thread, &body->grant)) {
+        look_later(body);
+    } else {
+        live_body_end(body);
+    }
+}
+
+void live_body_resume(struct live_body *body)
+{
+    body_source_resume(&body->source);
+}
+
+void live_body_end(struct live_body *body)
+{
+    body->is_ended = true;
+    live_body_resume(body);
+}
+
+/* --- Beginning --- */
+
+static void begin_answer(struct response *response)
+{
+    *response = (struct response){
+        .status = 200,
+        .content_type = "text/event-stream",
+        .is_cacheable = true, /* It says itself that it is not. */
+        .is_exact = true,
+    };
+    /* A proxy is to pass on each frame when it comes. */
+    response_header(response, "Cache-Control", "no-store, no-transform");
+    response_header(response, "X-Accel-Buffering", "no");
+}
+
+/* Thousands of clients should not return at the same time. The microsecond at which each came is as
+ * good as random. */
+static void append_return_time(struct buffer *text)
+{
+    buffer_append_format(text, "retry: %u\n\n",
+                         RETURN_MS + (unsigned)(uv_hrtime() / 1000 % (RETURN_LAST_MS - RETURN_MS)));
+}
+
+void live_body_respond(struct live_body *body, struct request *request)
+{
+    struct response response;
+
+    body->source =
+        (struct body_source){.size = BODY_SIZE_UNKNOWN, .read = read_body, .close = close_body};
+    body->thread = request->thread;
+    body->alive.on_due = on_quiet;
+    body->look.on_due = on_look;
+    access_grant(request, &body->grant);
+    look_later(body);
+    append_return_time(&body->rest);
+    begin_answer(&response);
+    response.source = &body->source;
+    metrics_stream(request->thread->metrics, 1);
+    request_respond(request, &response);
+}
+
+void live_body_respond_later(struct request *request)
+{
+    struct response response;
+
+    begin_answer(&response);
+    append_return_time(&response.body);
+    request_respond(request, &response);
+}
+
+bool live_body_last_id(const struct request *request, uint64_t *id)
+{
+    struct slice text;
+    uint64_t number = 0;
+    size_t i = 0;
+
+    if (!request_header(request, "last-event-id", &text) || text.size == 0) {
+        return false;
+    }
+    while (i < text.size && i < MOST_DIGITS && text.data[i] >= '0' && text.data[i] <= '9') {
+        number = 10 * number + (uint64_t)(text.data[i++] - '0');
+    }
+    *id = i == text.size ? number : UINT64_MAX;
+    return true;
+}

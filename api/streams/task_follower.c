@@ -1,0 +1,145 @@
+#include "api/streams/task_follower.h"
+
+#include "api/render/render_tasks.h"
+#include "storage/state/change.h"
+#include "storage/tasks/look.h"
+
+/* Of the ids that are kept. Further ones are read from the change log again, which is slower. */
+#define MOST_IDS_BYTES 4096u
+/* Records and changes that one piece of the body looks at, so that others are served in between. */
+#define MOST_STEPS 2000u
+
+/* One call of task_follower_write(). */
+struct pass {
+    struct task_follower *follower;
+    struct live_body *body;
+    struct view *view;
+    uint64_t namespace_id;
+    struct slice session_id;
+    unsigned n_steps;
+};
+
+void task_follower_note(struct task_follower *follower, uint64_t revision, struct slice id)
+{
+    if (follower->ids_revision != revision) {
+        follower->ids_revision = revision;
+        follower->ids_start = follower->ids.size;
+    }
+    if (follower->first == 0 && follower->ids.size + 1 + id.size <= MOST_IDS_BYTES) {
+        buffer_append_byte(&follower->ids, (uint8_t)id.size);
+        buffer_append_slice(&follower->ids, id);
+        return;
+    }
+    if (follower->first == 0) {
+        follower->ids.size = follower->ids_start; /* The whole revision is read again. */
+        follower->first = revision;
+    }
+    follower->last = revision;
+}
+
+static bool write_row(void *data, const struct task_row *row)
+{
+    struct buffer frame = BUFFER_EMPTY;
+
+    buffer_append_string(&frame, "event: task\ndata: ");
+    render_task_status(&frame, row);
+    buffer_append_string(&frame, "\n\n");
+    live_body_write(data, buffer_slice(&frame));
+    buffer_close(&frame);
+    return false; /* For look_tasks(): one is enough. */
+}
+
+static enum status write_newest(struct pass *pass)
+{
+    const struct task_filter filter = {.session_id = pass->session_id, .order = ORDER_DESC};
+    struct buffer position = BUFFER_EMPTY;
+    enum status status =
+        look_tasks(pass->view, pass->namespace_id, &filter, &position, write_row, pass->body);
+
+    buffer_close(&position);
+    return status;
+}
+
+/* Writes nothing if the task is gone, or belongs to another session. */
+static enum status write_task(struct pass *pass, struct slice id)
+{
+    struct task_row row;
+    enum status status = look_task(pass->view, pass->namespace_id, id, &row);
+
+    if (status == STATUS_OK && slice_equals(row.session_id, pass->session_id)) {
+        (void)write_row(pass->body, &row); /* Always false. */
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+static enum status write_kept(struct pass *pass)
+{
+    struct buffer ids = buffer_take(&pass->follower->ids);
+    struct slice rest = buffer_slice(&ids);
+    enum status status = STATUS_OK;
+
+    while (status == STATUS_OK && rest.size > 0 && !live_body_is_full(pass->body)) {
+        struct slice id = slice_of(rest.data + 1, rest.data[0]);
+
+        rest = slice_from(rest, 1 + id.size);
+        status = write_task(pass, id);
+    }
+    buffer_append_slice(&pass->follower->ids, rest);
+    buffer_close(&ids);
+    return status;
+}
+
+static bool may_continue(const struct pass *pass)
+{
+    return pass->n_steps < MOST_STEPS && !live_body_is_full(pass->body);
+}
+
+/* Continue with the first revision that is left. */
+static enum status write_from_log(struct pass *pass)
+{
+    struct task_follower *follower = pass->follower;
+    struct change_set set;
+    struct change change;
+    struct slice rest;
+    enum status status = change_read(pass->view->txn, follower->first, &set);
+
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_END : status;
+    }
+    rest = slice_from(set.changes, follower->offset);
+    for (; status == STATUS_OK && may_continue(pass) && change_next(&rest, &change);
+         pass->n_steps++) {
+        if (change.resource == RESOURCE_TASK && change.namespace_id == pass->namespace_id) {
+            status = write_task(pass, change.name);
+        }
+    }
+    pass->n_steps++;
+    follower->offset = set.changes.size - rest.size;
+    if (rest.size == 0) {
+        follower->first = follower->first == follower->last ? 0 : follower->first + 1;
+        follower->offset = 0;
+    }
+    return status;
+}
+
+enum status task_follower_write(struct task_follower *follower, struct live_body *body,
+                                struct view *view, uint64_t namespace_id, struct slice session_id)
+{
+    struct pass pass = {follower, body, view, namespace_id, session_id, 0};
+    enum status status = follower->has_begun ? STATUS_OK : write_newest(&pass);
+
+    follower->has_begun = true;
+    if (status == STATUS_OK) {
+        status = write_kept(&pass);
+    }
+    while (status == STATUS_OK && follower->first != 0 && may_continue(&pass)) {
+        status = write_from_log(&pass);
+    }
+    body->has_more = body->has_more || follower->first != 0;
+    return status;
+}
+
+void task_follower_close(struct task_follower *follower)
+{
+    buffer_close(&follower->ids);
+}

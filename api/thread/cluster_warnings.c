@@ -1,0 +1,67 @@
+#include "api/thread/cluster_warnings.h"
+
+#include <stdlib.h>
+
+#include "api/keys/certificates.h"
+#include "base/core/memory.h"
+#include "base/os/clock.h"
+#include "raft/members/warnings.h"
+#include "storage/json/document.h"
+
+static void append(struct buffer *text, unsigned *n, const char *warning)
+{
+    if ((*n)++ > 0) {
+        buffer_append_byte(text, ',');
+    }
+    document_write_string(slice_of_string(warning), text);
+}
+
+static void append_certificates(struct buffer *text, unsigned *n, struct certificates *certificates,
+                                bool codes)
+{
+    int64_t now_s = (int64_t)(clock_wall_ms() / 1000);
+    char detail[ERROR_MAX_TEXT];
+
+    for (unsigned i = 0; i < CERTIFICATES_WARNINGS; i++) {
+        if (certificates_warn(certificates, i, now_s, detail)) {
+            append(text, n, codes ? certificates_warning_code(i) : detail);
+        }
+    }
+}
+
+unsigned cluster_warnings_append(struct buffer *text, const struct node_status *status,
+                                 struct certificates *certificates, bool codes)
+{
+    struct warning *list = memory_new(WARNINGS_MAX * sizeof *list);
+    unsigned n_found = warnings_find(status, list);
+    unsigned n = 0;
+
+    buffer_append_byte(text, '[');
+    for (unsigned i = 0; i < n_found; i++) {
+        append(text, &n, codes ? warning_code(list[i].kind) : list[i].text);
+    }
+    append_certificates(text, &n, certificates, codes);
+    buffer_append_byte(text, ']');
+    free(list);
+    return n;
+}
+
+void cluster_warnings_full_disk(struct buffer *text, struct node *node)
+{
+    struct node_status *status = memory_new(sizeof *status);
+    struct warning *list = memory_new(WARNINGS_MAX * sizeof *list);
+    const char *found = "the disk of a voter is nearly full, and the cluster refuses writes that "
+                        "add data";
+    unsigned n;
+
+    node_status(node, status);
+    n = warnings_find(status, list);
+    for (unsigned i = n; i > 0; i--) {
+        if (list[i - 1].kind == WARNING_DISK) {
+            found = list[i - 1].text;
+        }
+    }
+    buffer_append_format(text, "%s; reads and deletes still work", found);
+    free(list);
+    free(status);
+}

@@ -1,0 +1,300 @@
+/* Agents and their instances. How an instance asks for work is polls.c's. */
+#include "api/dispatch/handlers.h"
+#include "api/dispatch/operations.h"
+#include "api/dispatch/write.h"
+#include "api/input/cursor.h"
+#include "api/input/params.h"
+#include "api/render/page.h"
+#include "api/render/render.h"
+#include "api/render/render_tasks.h"
+#include "api/workers/worker_fields.h"
+#include "base/text/grammar.h"
+
+static const char *const no_parameters[] = {NULL};
+
+/* By the place in the path. */
+static const struct id_kind id_kinds[] = {{"agent", "an id", LIMIT_ID_BYTES},
+                                          {"instance", "an id", LIMIT_ID_BYTES}};
+
+static enum status take_id(struct input *input, unsigned nth, struct slice *id)
+{
+    return param_id(input, nth, &id_kinds[nth], id);
+}
+
+/* --- Agents --- */
+
+static enum status begin_agent(struct input *input, enum operation_kind kind,
+                               struct operation *operation)
+{
+    enum status status = input_allow(input, no_parameters);
+
+    operation->kind = kind;
+    if (status == STATUS_OK) {
+        status = take_id(input, 0, &operation->agent.id);
+    }
+    return status == STATUS_OK ? param_conditions(input, &operation->preconditions) : status;
+}
+
+static enum status agent_operation(struct input *input, enum operation_kind kind, bool needs_body,
+                                   struct operation *operation)
+{
+    const json_t *object;
+    enum status status = begin_agent(input, kind, operation);
+
+    if (status == STATUS_OK) {
+        status = input_object(input, !needs_body, worker_fields_outline, &object);
+    }
+    return status == STATUS_OK ? worker_fields_agent(input, object, &operation->agent) : status;
+}
+
+static enum status put_operation(struct input *input, struct operation *operation)
+{
+    return agent_operation(input, OPERATION_AGENT_PUT, false, operation);
+}
+
+static enum status patch_operation(struct input *input, struct operation *operation)
+{
+    return agent_operation(input, OPERATION_AGENT_PATCH, true, operation);
+}
+
+static enum status delete_operation(struct input *input, struct operation *operation)
+{
+    return begin_agent(input, OPERATION_AGENT_DELETE, operation);
+}
+
+static enum status retry_operation(struct input *input, struct operation *operation)
+{
+    return begin_agent(input, OPERATION_AGENT_RETRY, operation);
+}
+
+void agent_put(struct request *request)
+{
+    write_request(request, put_operation, WRITE_ANSWER_ROW);
+}
+
+void agent_patch(struct request *request)
+{
+    write_request(request, patch_operation, WRITE_ANSWER_ROW);
+}
+
+void agent_delete(struct request *request)
+{
+    write_request(request, delete_operation, WRITE_ANSWER_ROW);
+}
+
+void agent_retry(struct request *request)
+{
+    write_request(request, retry_operation, WRITE_ANSWER_ROW);
+}
+
+static void look_up_agent(struct request *request, struct view *view)
+{
+    struct response response = {.status = 200};
+    struct agent_counts counts;
+    struct namespace_row ns;
+    struct agent_row row;
+    enum status status;
+
+    if (!page_namespace(request, view, &ns)) {
+        return;
+    }
+    status = look_agent(view, ns.id, request->captures[0], &row, &counts);
+    if (status != STATUS_OK) {
+        page_fail(request, view, status);
+        return;
+    }
+    render_revision(&response, view->state->revision);
+    render_etag(&response, row.revision);
+    render_agent(&response.body, &row, &counts);
+    request_respond(request, &response);
+}
+
+static void look_up_instance(struct request *request, struct view *view)
+{
+    struct response response = {.status = 200};
+    struct namespace_row ns;
+    struct instance_row row;
+    enum status status;
+
+    if (!page_namespace(request, view, &ns)) {
+        return;
+    }
+    status = look_instance(view, ns.id, request->captures[0], request->captures[1], &row);
+    if (status != STATUS_OK) {
+        page_fail(request, view, status);
+        return;
+    }
+    render_revision(&response, view->state->revision);
+    render_instance(&response.body, &row);
+    request_respond(request, &response);
+}
+
+static void get_one(struct request *request, reads_serve_cb serve)
+{
+    static const char *const names[] = {"consistency", "min_revision", NULL};
+    struct input input;
+    struct slice id;
+    enum status status = STATUS_OK;
+
+    input_init(&input, request);
+    status = input_allow(&input, names);
+    for (unsigned i = 0; i < request->n_captures && status == STATUS_OK; i++) {
+        status = take_id(&input, i, &id);
+    }
+    if (status == STATUS_OK) {
+        reads_start(request, serve);
+    } else {
+        input_answer_refusal(&input);
+    }
+    input_close(&input);
+}
+
+void agent_get(struct request *request)
+{
+    get_one(request, look_up_agent);
+}
+
+/* --- Instances --- */
+
+static enum status begin_instance(struct input *input, enum operation_kind kind,
+                                  const char *const *names, struct operation *operation)
+{
+    enum status status = input_allow(input, names);
+
+    operation->kind = kind;
+    if (status == STATUS_OK) {
+        status = take_id(input, 0, &operation->instance.agent_id);
+    }
+    return status == STATUS_OK ? take_id(input, 1, &operation->instance.id) : status;
+}
+
+static enum status register_operation(struct input *input, struct operation *operation)
+{
+    const json_t *object;
+    enum status status =
+        begin_instance(input, OPERATION_INSTANCE_REGISTER, no_parameters, operation);
+
+    if (status == STATUS_OK) {
+        status = input_object(input, true, worker_fields_outline, &object);
+    }
+    return status == STATUS_OK ? worker_fields_instance(input, object, &operation->instance)
+                               : status;
+}
+
+static enum status leave_operation(struct input *input, struct operation *operation)
+{
+    static const char *const names[] = {"epoch", NULL};
+    bool is_given = false;
+    enum status status = begin_instance(input, OPERATION_INSTANCE_LEAVE, names, operation);
+
+    if (status == STATUS_OK) {
+        status = param_number(input, "epoch", 0, INT64_MAX, &operation->instance.epoch, &is_given);
+    }
+    if (status == STATUS_OK && !is_given) {
+        return input_refuse(input, PROBLEM_INVALID_FIELD, "epoch",
+                            "epoch is missing: it came with the registration");
+    }
+    return status;
+}
+
+void instance_put(struct request *request)
+{
+    write_request(request, register_operation, WRITE_ANSWER_ROW);
+}
+
+void instance_delete(struct request *request)
+{
+    write_request(request, leave_operation, WRITE_ANSWER_ROW);
+}
+
+void instance_get(struct request *request)
+{
+    get_one(request, look_up_instance);
+}
+
+/* --- Lists --- */
+
+struct agent_list {
+    struct page_query query;
+    struct page page;
+};
+
+static enum status read_list(struct input *input, void *data)
+{
+    struct agent_list *list = data;
+    struct cursor_filters filters = {0};
+
+    cursor_filters_add(&filters, slice_of_string("agents"));
+    cursor_filters_add(&filters, input->request->ns);
+    cursor_filters_add(&filters, input->request->n_captures == 0 ? slice_of(NULL, 0)
+                                                                 : input->request->captures[0]);
+    return page_query_unfiltered(input, ORDER_ASC, &filters, &list->query);
+}
+
+static bool add_agent(void *data, const struct agent_row *row, const struct agent_counts *counts)
+{
+    struct agent_list *list = data;
+
+    if (!page_begin_row(&list->page)) {
+        return false;
+    }
+    render_agent(&list->page.response.body, row, counts);
+    return page_end_row(&list->page);
+}
+
+static bool add_instance(void *data, const struct instance_row *row)
+{
+    struct agent_list *list = data;
+
+    if (!page_begin_row(&list->page)) {
+        return false;
+    }
+    render_instance(&list->page.response.body, row);
+    return page_end_row(&list->page);
+}
+
+static void answer_list(struct request *request, struct view *view, void *data)
+{
+    struct agent_list *list = data;
+    struct page_query *query = &list->query;
+    struct namespace_row ns;
+    enum status status;
+
+    if (!page_namespace(request, view, &ns)) {
+        return;
+    }
+    if (request->n_captures > 0 && !grammar_is_id(request->captures[0])) {
+        page_fail(request, view, STATUS_NOT_FOUND); /* No agent has such an id. */
+        return;
+    }
+    page_begin(&list->page, query);
+    status = request->n_captures == 0
+                 ? look_agents(view, ns.id, query->order, &query->position, add_agent, list)
+                 : look_instances(view, ns.id, request->captures[0], query->order, &query->position,
+                                  add_instance, list);
+    if (page_end(&list->page, query, request, view, status)) {
+        page_respond(&list->page, request, view);
+    }
+}
+
+static void run_list(struct request *request, struct view *view)
+{
+    struct agent_list list = {0};
+    const struct page_list page_list = {.run = run_list,
+                                        .read = read_list,
+                                        .answer = answer_list,
+                                        .query = &list.query,
+                                        .list = &list};
+
+    page_run_list(request, view, &page_list);
+}
+
+void agents_list(struct request *request)
+{
+    run_list(request, NULL);
+}
+
+void instances_list(struct request *request)
+{
+    run_list(request, NULL);
+}

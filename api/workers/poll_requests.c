@@ -1,0 +1,265 @@
+/* A poll:
+ *
+ * 1. It renews the lease (raft/protocols/timekeeper.h), and a linearizable read looks what it would
+ * bring; unless this node sees a task for it at once, or it completes some.
+ * 2. If that is something, the poll goes through the log, which gives each task to one instance.
+ * 3. Else it waits with the others of its agent (polls.c), until one of them can go on with step 2.
+ */
+#include "api/access/access.h"
+#include "api/dispatch/handlers.h"
+#include "api/dispatch/write.h"
+#include "api/input/params.h"
+#include "api/render/page.h"
+#include "api/render/render.h"
+#include "api/thread/context.h"
+#include "api/thread/reads.h"
+#include "api/workers/polls.h"
+#include "api/workers/worker_fields.h"
+#include "base/core/memory.h"
+#include "base/text/grammar.h"
+#include "storage/tasks/look.h"
+
+#define NOTHING "{\"tasks\":[],\"stop\":{}}"
+
+/* --- Reading a request --- */
+
+static enum status read_poll(struct input *input, struct poll_operation *poll, uint64_t *wait_ms)
+{
+    static const char *const names[] = {NULL};
+    const json_t *object;
+    enum status status = input_allow(input, names);
+
+    *wait_ms = 0;
+    poll->agent_id = input->request->captures[0];
+    poll->instance_id = input->request->captures[1];
+    if (status == STATUS_OK &&
+        !(grammar_is_id(poll->agent_id) && grammar_is_id(poll->instance_id))) {
+        return input_refuse(input, PROBLEM_INVALID_FIELD, "instance",
+                            "an id must be 1 to %u letters (A-Z, a-z), digits or . _ : @ -",
+                            LIMIT_ID_BYTES);
+    }
+    if (status == STATUS_OK) {
+        status = input_object(input, false, worker_fields_poll_outline, &object);
+    }
+    return status == STATUS_OK ? worker_fields_poll(input, object, poll, wait_ms) : status;
+}
+
+static enum status poll_operation(struct input *input, struct operation *operation)
+{
+    uint64_t wait_ms;
+
+    operation->kind = OPERATION_POLL;
+    return read_poll(input, &operation->poll, &wait_ms);
+}
+
+void poll_go(struct request *request)
+{
+    if (access_allow(request, request->right)) { /* Tokens change meanwhile. */
+        write_request(request, poll_operation, WRITE_ANSWER_POLL);
+    }
+}
+
+bool poll_is_outdated(struct request *request, struct view *view, uint64_t namespace_id)
+{
+    struct poll_operation given = {0};
+    struct poll_view found;
+    struct input input;
+    uint64_t wait_ms;
+    bool is_outdated;
+
+    input_init(&input, request);
+    is_outdated = read_poll(&input, &given, &wait_ms) != STATUS_OK ||
+                  look_poll(view, namespace_id, &given, &found) != STATUS_OK ||
+                  (found.outlook != POLL_WAITS && !found.can_take);
+    input_close(&input);
+    return is_outdated;
+}
+
+/* --- Answers --- */
+
+void poll_answer_nothing(struct request *request)
+{
+    struct response response = {.status = 200};
+
+    buffer_append_string(&response.body, NOTHING);
+    request_respond(request, &response);
+}
+
+static void refuse_fenced(struct request *request, uint64_t epoch)
+{
+    struct response response = {0};
+
+    problem_begin(&response, PROBLEM_FENCED,
+                  "another process has registered under this name; this one should end");
+    problem_number(&response, "epoch", epoch);
+    problem_end(&response);
+    request_respond(request, &response);
+}
+
+/* --- Waiting, and going --- */
+
+/* What is kept of the request while it waits, or may wait again. */
+static struct poll *keep(struct request *request, const struct poll_operation *given,
+                         uint64_t wait_ms)
+{
+    struct poll *poll = memory_new_zeroed(1, sizeof *poll);
+
+    poll->request = request;
+    poll->epoch = given->epoch;
+    poll->take = given->take;
+    poll->since_ms = api_now_ms(request->thread);
+    poll->until_ms = poll->since_ms + wait_ms;
+    request->state = poll;
+    return poll;
+}
+
+/* It waits for a third of the lease at most, so that the next poll comes in time. */
+static void limit_wait(struct poll *poll, uint64_t ttl_ms)
+{
+    if (poll->until_ms > poll->since_ms + ttl_ms / 3) {
+        poll->until_ms = poll->since_ms + ttl_ms / 3;
+    }
+}
+
+/* Through the log. */
+static void take(struct input *input, struct operation *operation, uint64_t wait_ms)
+{
+    (void)keep(input->request, &operation->poll, wait_ms);
+    write_operation(input, operation, WRITE_ANSWER_POLL);
+}
+
+static void wait_or_answer(struct poll *poll, const struct view *view,
+                           const struct poll_view *found, uint64_t namespace_id)
+{
+    struct request *request = poll->request;
+
+    if (poll->until_ms <= api_now_ms(request->thread) || request->thread->is_draining) {
+        poll_answer_nothing(request);
+        return;
+    }
+    polls_wait(poll, view, namespace_id, found->paused_until_ms);
+}
+
+static void look(struct input *input, struct view *view, struct operation *operation,
+                 uint64_t wait_ms)
+{
+    struct request *request = input->request;
+    struct poll_view found;
+    struct poll *poll;
+    struct namespace_row ns;
+    enum status status;
+
+    if (!page_namespace(request, view, &ns)) {
+        return;
+    }
+    status = look_poll(view, ns.id, &operation->poll, &found);
+    if (status != STATUS_OK) {
+        page_fail(request, view, status);
+        return;
+    }
+    switch (found.outlook) {
+    case POLL_IS_UNKNOWN:
+        page_fail(request, view, STATUS_NOT_FOUND);
+        return;
+    case POLL_IS_FENCED:
+        refuse_fenced(request, found.epoch);
+        return;
+    case POLL_BRINGS:
+        take(input, operation, wait_ms);
+        return;
+    case POLL_WAITS:
+        poll = keep(request, &operation->poll, wait_ms);
+        limit_wait(poll, found.ttl_ms);
+        wait_or_answer(poll, view, &found, ns.id);
+        return;
+    }
+}
+
+/* Is there a task for it, as this node sees it? Then no read has to confirm that: the log decides
+ * who gets it. */
+static bool sees_task(struct request *request, const struct poll_operation *given)
+{
+    struct view *view = reads_view_begin(request->thread->reads);
+    struct poll_view found = {.can_take = false};
+    struct namespace_row ns;
+    bool can_take;
+
+    if (view == NULL) {
+        return false;
+    }
+    can_take = view_namespace(view, request->ns, &ns) == STATUS_OK &&
+               look_poll(view, ns.id, given, &found) == STATUS_OK && found.can_take;
+    reads_view_end(request->thread->reads);
+    return can_take;
+}
+
+static void poll_from(struct request *request, struct view *view)
+{
+    struct operation operation = {.kind = OPERATION_POLL};
+    struct input input;
+    uint64_t wait_ms;
+
+    input_init(&input, request);
+    if (read_poll(&input, &operation.poll, &wait_ms) != STATUS_OK) {
+        input_answer_refusal(&input);
+    } else if (view != NULL) {
+        look(&input, view, &operation, wait_ms);
+    } else {
+        node_renew_lease(request->thread->node,
+                         operation.poll.epoch); /* Before what confirms it. */
+        if (operation.poll.n_done > 0 || sees_task(request, &operation.poll)) {
+            take(&input, &operation, wait_ms);
+        } else {
+            reads_start(request, poll_from);
+        }
+    }
+    input_close(&input);
+}
+
+void instance_poll(struct request *request)
+{
+    poll_from(request, NULL);
+}
+
+/* The namespace of an instance, from which its poll learns how long it may wait. */
+static bool find_wait(struct view *view, struct poll *poll, uint64_t *namespace_id)
+{
+    const struct request *request = poll->request;
+    struct instance_row instance;
+    struct namespace_row ns;
+
+    if (view_namespace(view, request->ns, &ns) != STATUS_OK ||
+        look_instance(view, ns.id, request->captures[0], request->captures[1], &instance) !=
+            STATUS_OK) {
+        return false;
+    }
+    *namespace_id = ns.id;
+    limit_wait(poll, instance.ttl_ms);
+    return poll->until_ms > api_now_ms(request->thread);
+}
+
+bool polls_take_back(struct request *request, struct response *response)
+{
+    struct api_thread *thread = request->thread;
+    struct poll *poll = request->state;
+    uint64_t namespace_id;
+    struct view *view;
+    bool waits;
+
+    if (poll == NULL || response->status != 200 || thread->is_draining ||
+        api_now_ms(thread) >= poll->until_ms ||
+        !slice_equals_string(buffer_slice(&response->body), NOTHING)) {
+        return false;
+    }
+    view = reads_view_begin(thread->reads);
+    if (view == NULL) {
+        return false;
+    }
+    waits = find_wait(view, poll, &namespace_id);
+    if (waits) {
+        response_close(response);
+        polls_wait_again(poll, view, namespace_id);
+    }
+    reads_view_end(thread->reads);
+    return waits;
+}

@@ -1,0 +1,94 @@
+#include "api/workers/poll_turns.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include <xxhash.h>
+
+#include "base/core/memory.h"
+
+#define PLACES     1024u
+#define ROUNDS     64u /* Of one revision that are told apart. */
+#define TAKEN_BITS 16u
+#define MOST_TAKEN ((1u << TAKEN_BITS) - 1)
+
+/* In each place a mark of the agent and the revision, and in its last bits how many tasks are taken
+ * on. */
+struct poll_turns {
+    atomic_uint_least64_t places[PLACES];
+    atomic_uint_least64_t alone_until_ms[PLACES]; /* Agents that share one, share the mistake. */
+};
+
+struct poll_turns *poll_turns_new(void)
+{
+    return memory_new_zeroed(1, sizeof(struct poll_turns));
+}
+
+void poll_turns_free(struct poll_turns *turns)
+{
+    free(turns);
+}
+
+static uint64_t hash_of(const struct poll_turn *turn)
+{
+    return XXH3_64bits_withSeed(turn->agent_id.data, turn->agent_id.size, turn->namespace_id);
+}
+
+static atomic_uint_least64_t *find(const struct poll_turn *turn, uint64_t *mark)
+{
+    uint64_t hash = hash_of(turn);
+
+    *mark = (hash + turn->revision * ROUNDS + turn->round) << TAKEN_BITS;
+    return &turn->turns->places[hash % PLACES];
+}
+
+static uint32_t taken_in(uint64_t place, uint64_t mark)
+{
+    return (place & ~(uint64_t)MOST_TAKEN) == mark ? (uint32_t)(place & MOST_TAKEN) : 0;
+}
+
+uint32_t poll_turn_taken(const struct poll_turn *turn)
+{
+    const atomic_uint_least64_t *place;
+    uint64_t mark;
+
+    if (turn->turns == NULL) {
+        return 0;
+    }
+    place = find(turn, &mark);
+    return taken_in(atomic_load(place), mark);
+}
+
+uint32_t poll_turn_take(const struct poll_turn *turn, uint32_t n_ready, uint32_t wanted)
+{
+    atomic_uint_least64_t *place;
+    uint64_t before;
+    uint64_t mark;
+    uint32_t taken;
+    uint32_t n;
+
+    if (turn->turns == NULL) {
+        return wanted < n_ready ? wanted : n_ready;
+    }
+    place = find(turn, &mark);
+    before = atomic_load(place);
+    do {
+        taken = taken_in(before, mark);
+        n = n_ready > taken ? n_ready - taken : 0;
+        n = wanted < n ? wanted : n;
+    } while (!atomic_compare_exchange_weak(place, &before, mark | (taken + n)));
+    return n;
+}
+
+void poll_turn_note_alone(const struct poll_turn *turn, uint64_t until_ms)
+{
+    if (turn->turns != NULL) {
+        atomic_store(&turn->turns->alone_until_ms[hash_of(turn) % PLACES], until_ms);
+    }
+}
+
+uint64_t poll_turn_alone_until(const struct poll_turn *turn)
+{
+    return turn->turns == NULL ? 0
+                               : atomic_load(&turn->turns->alone_until_ms[hash_of(turn) % PLACES]);
+}

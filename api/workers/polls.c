@@ -1,0 +1,513 @@
+/* When the state changes, or a pause is over, on_change() finds the agents that have tasks to
+ * start, and lets as many polls go as there are tasks for, in the order in which they came. Nodes
+ * share the tasks (poll_shares.h), and threads of a node take turns at that (poll_turns.h).
+ *
+ * What can go wrong: the node or thread whose task it is has no poll that waits, or its poll fails.
+ * So the others look again after a moment, and go for what is left. If nobody else went for it, a
+ * node then takes all tasks as its own for a while. Several nodes may do that at a time: one gets
+ * the task, and the polls of the others wait again, in front of their queues. */
+#include "api/workers/polls.h"
+
+#include <stdlib.h>
+
+#include "api/dispatch/write.h"
+#include "api/thread/context.h"
+#include "api/thread/reads.h"
+#include "api/workers/poll_shares.h"
+#include "api/workers/poll_turns.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "storage/state/change.h"
+#include "storage/tasks/look.h"
+
+/* Beyond it, all agents and polls are looked at instead of the changes. */
+#define MOST_CHANGES 2000u
+/* After which a thread looks whether those tasks are still there that it left to other nodes, ...
+ */
+#define SHARED_MS 10u
+/* ... or to other threads. */
+#define LEFT_MS 100u
+/* So long a node shares no tasks of an agent after it was left with one. */
+#define ALONE_MS 10000u
+
+/* An agent for which polls wait here. */
+struct polled_agent {
+    struct link link; /* In polls->agents. */
+    struct polls *polls;
+    uint64_t namespace_id;
+    struct queue waiting;
+    bool has_news;
+    uint64_t changed;      /* The revision in which its tasks changed last, ... */
+    uint64_t round;        /* ... and how often they were left to others in vain since. */
+    uint64_t left;         /* The first task that was left to other nodes; 0: none. */
+    struct deadline again; /* When what was left is looked at, ... */
+    uint64_t again_ms;     /* ... by the loop's clock; 0: it is not armed. */
+    uint64_t left_at;      /* The revision as it was then. */
+    bool is_overdue;       /* That time has come. */
+    struct deadline pause;
+    uint64_t paused_until_ms; /* By the cluster's time: the end of the last pause that was seen, */
+    uint64_t resumed_ms;      /* ... and of the last one that is over. */
+    uint8_t id_size;
+    uint8_t id[LIMIT_ID_BYTES];
+};
+
+struct polls {
+    struct api_thread *thread;
+    struct subscriber subscriber;
+    uint64_t seen; /* The revision up to which changes were looked at. */
+    struct queue agents;
+    struct queue going; /* Polls that go through the log next. */
+};
+
+static void on_change(struct subscriber *subscriber);
+static void on_again(struct deadline *deadline);
+static void on_pause_over(struct deadline *deadline);
+
+struct polls *polls_new(struct api_thread *thread)
+{
+    struct polls *polls = memory_new_zeroed(1, sizeof *polls);
+
+    polls->thread = thread;
+    polls->subscriber.on_change = on_change;
+    queue_init(&polls->agents);
+    queue_init(&polls->going);
+    return polls;
+}
+
+void polls_free(struct polls *polls)
+{
+    CHECK(queue_is_empty(&polls->agents));
+    subscriber_cancel(&polls->subscriber);
+    free(polls);
+}
+
+/* --- Waiting --- */
+
+static struct slice id_of(const struct polled_agent *agent)
+{
+    return slice_of(agent->id, agent->id_size);
+}
+
+static struct poll_turn turn_of(const struct polled_agent *agent)
+{
+    return (struct poll_turn){.turns = agent->polls->thread->turns,
+                              .namespace_id = agent->namespace_id,
+                              .agent_id = id_of(agent),
+                              .revision = agent->changed,
+                              .round = agent->round};
+}
+
+static struct polled_agent *find_agent(struct polls *polls, uint64_t namespace_id, struct slice id)
+{
+    for (struct link *link = queue_first(&polls->agents); link != NULL;
+         link = queue_next(&polls->agents, link)) {
+        struct polled_agent *agent = CONTAINER_OF(link, struct polled_agent, link);
+
+        if (agent->namespace_id == namespace_id && slice_equals(id_of(agent), id)) {
+            return agent;
+        }
+    }
+    return NULL;
+}
+
+static struct polled_agent *ensure_agent(struct polls *polls, uint64_t namespace_id,
+                                         struct slice id)
+{
+    struct polled_agent *agent = find_agent(polls, namespace_id, id);
+
+    if (agent == NULL) {
+        agent = memory_new_zeroed(1, sizeof *agent);
+        agent->namespace_id = namespace_id;
+        memcpy(agent->id, id.data, id.size);
+        agent->id_size = (uint8_t)id.size;
+        agent->polls = polls;
+        agent->pause.on_due = on_pause_over;
+        agent->again.on_due = on_again;
+        queue_init(&agent->waiting);
+        queue_push(&polls->agents, &agent->link);
+    }
+    return agent;
+}
+
+/* It stays with its request. */
+static void stop_waiting(struct poll *poll)
+{
+    struct polled_agent *agent = poll->agent;
+
+    CHECK(agent != NULL);
+    poll->agent = NULL;
+    poll->request->on_gone = NULL;
+    deadline_disarm(&poll->deadline);
+    queue_remove(&poll->link);
+    if (queue_is_empty(&agent->waiting)) {
+        queue_remove(&agent->link);
+        deadline_disarm(&agent->pause);
+        deadline_disarm(&agent->again);
+        free(agent);
+    }
+}
+
+static void go_on(struct polls *polls, struct poll *poll)
+{
+    stop_waiting(poll);
+    queue_push(&polls->going, &poll->link);
+}
+
+/* Apart from go_on(), as a refusal lets the connection begin its next request, which may be a poll.
+ */
+static void send_going(struct polls *polls)
+{
+    struct link *link;
+
+    while ((link = queue_pop(&polls->going)) != NULL) {
+        poll_go(CONTAINER_OF(link, struct poll, link)->request);
+    }
+}
+
+static void on_due(struct deadline *deadline)
+{
+    struct poll *poll = CONTAINER_OF(deadline, struct poll, deadline);
+
+    stop_waiting(poll);
+    poll_answer_nothing(poll->request);
+}
+
+static void on_gone(struct request *request)
+{
+    stop_waiting(request->state);
+    poll_answer_nothing(request); /* To nobody. */
+}
+
+/* A new poll of an instance takes the place of an old one. */
+static void withdraw_earlier(struct polled_agent *agent, const struct poll *poll)
+{
+    for (struct link *link = queue_first(&agent->waiting); link != NULL;
+         link = queue_next(&agent->waiting, link)) {
+        struct poll *earlier = CONTAINER_OF(link, struct poll, link);
+
+        if (earlier != poll && earlier->epoch == poll->epoch) {
+            stop_waiting(earlier); /* Not the last of its agent. */
+            poll_answer_nothing(earlier->request);
+            return;
+        }
+    }
+}
+
+/* Look at the agent again when its pause is over, at @until_ms of the cluster's time. */
+static void await_end_of_pause(struct polled_agent *agent, const struct view *view,
+                               uint64_t until_ms)
+{
+    uint64_t state_ms = view->state->time_ms;
+    uint64_t now_ms = view->now_ms > state_ms ? view->now_ms : state_ms;
+
+    if (until_ms > now_ms && until_ms != agent->paused_until_ms) {
+        agent->paused_until_ms = until_ms;
+        deadline_disarm(&agent->pause);
+        deadlines_arm(&agent->polls->thread->deadlines, &agent->pause, until_ms - now_ms);
+    }
+}
+
+/* Look at it after a moment: others may not have taken its tasks after all. */
+static void leave(struct polled_agent *agent, uint64_t delay_ms)
+{
+    struct api_thread *thread = agent->polls->thread;
+    uint64_t until_ms = api_now_ms(thread) + delay_ms;
+
+    if (agent->again_ms == 0 || until_ms < agent->again_ms) {
+        agent->again_ms = until_ms;
+        agent->left_at = agent->changed;
+        deadline_disarm(&agent->again);
+        deadlines_arm(&thread->deadlines, &agent->again, delay_ms);
+    }
+}
+
+static void begin_waiting(struct poll *poll, const struct view *view, uint64_t namespace_id,
+                          bool is_first)
+{
+    struct request *request = poll->request;
+    struct api_thread *thread = request->thread;
+    struct polls *polls = thread->polls;
+    bool was_idle = queue_is_empty(&polls->agents);
+
+    poll->agent = ensure_agent(polls, namespace_id, request->captures[0]);
+    if (poll->agent->changed == 0) {
+        poll->agent->changed = view->state->revision;
+    }
+    if (is_first) {
+        queue_push_front(&poll->agent->waiting, &poll->link);
+    } else {
+        queue_push(&poll->agent->waiting, &poll->link);
+    }
+    poll->deadline.on_due = on_due;
+    deadlines_arm(&thread->deadlines, &poll->deadline, poll->until_ms - api_now_ms(thread));
+    request->is_long_poll = true;
+    request->on_gone = on_gone;
+    withdraw_earlier(poll->agent, poll);
+    if (was_idle || view->state->revision < polls->seen) {
+        polls->seen = view->state->revision;
+    }
+    if (!polls->subscriber.is_waiting) {
+        subscription_wait(&thread->subscription, &polls->subscriber, polls->seen);
+    }
+}
+
+void polls_wait(struct poll *poll, const struct view *view, uint64_t namespace_id,
+                uint64_t paused_until_ms)
+{
+    begin_waiting(poll, view, namespace_id, false);
+    await_end_of_pause(poll->agent, view, paused_until_ms);
+}
+
+void polls_wait_again(struct poll *poll, const struct view *view, uint64_t namespace_id)
+{
+    struct poll_turn turn;
+
+    begin_waiting(poll, view, namespace_id, true);
+    if (poll->has_gone) { /* Somebody else got it. */
+        poll->has_gone = false;
+        turn = turn_of(poll->agent);
+        poll_turn_note_alone(&turn, 0);
+    }
+    leave(poll->agent, LEFT_MS);
+}
+
+/* --- What changed --- */
+
+static void note_news(struct polled_agent *agent, uint64_t revision)
+{
+    agent->has_news = true;
+    agent->changed = revision;
+    agent->round = 0;
+}
+
+/* A task is to be ended, and its worker waits here. */
+static void tell_worker(struct polls *polls, struct view *view, const struct change *change)
+{
+    struct polled_agent *agent = find_agent(polls, change->namespace_id, change->agent_id);
+    struct task_row row;
+
+    if (agent == NULL || look_task(view, change->namespace_id, change->name, &row) != STATUS_OK) {
+        return;
+    }
+    for (struct link *link = queue_first(&agent->waiting); link != NULL;
+         link = queue_next(&agent->waiting, link)) {
+        struct poll *poll = CONTAINER_OF(link, struct poll, link);
+
+        if (poll->epoch == row.holder_epoch) {
+            go_on(polls, poll);
+            return;
+        }
+    }
+}
+
+/* Another process has the name of one that waits, or its lease has ended all the same. */
+static void tell_instance(struct polls *polls, const struct change *change)
+{
+    struct polled_agent *agent = find_agent(polls, change->namespace_id, change->agent_id);
+    struct slice id = slice_from(change->name, change->agent_id.size + 1); /* AGENT/INSTANCE */
+    struct link *link = agent == NULL ? NULL : queue_first(&agent->waiting);
+
+    for (; link != NULL; link = queue_next(&agent->waiting, link)) {
+        struct poll *poll = CONTAINER_OF(link, struct poll, link);
+
+        if (slice_equals(poll->request->captures[1], id)) {
+            go_on(polls, poll);
+            return;
+        }
+    }
+}
+
+static void note_change(void *data, const struct change *change)
+{
+    struct polls *polls = data;
+    struct polled_agent *agent;
+
+    if (change->resource == RESOURCE_INSTANCE) {
+        tell_instance(polls, change);
+    } else if (change->resource == RESOURCE_TASK && change->action == CHANGE_TOUCH) {
+        tell_worker(polls, &polls->thread->view, change);
+    } else if (change->resource == RESOURCE_TASK || change->resource == RESOURCE_AGENT) {
+        agent = find_agent(polls, change->namespace_id, change->agent_id);
+        if (agent != NULL) {
+            note_news(agent, polls->seen + 1);
+        }
+    }
+}
+
+/* Without the changes, each poll is compared with the state. This may free @agent. */
+static void tell_outdated(struct polls *polls, struct view *view, struct polled_agent *agent)
+{
+    struct link *link = queue_first(&agent->waiting);
+
+    while (link != NULL) {
+        struct poll *poll = CONTAINER_OF(link, struct poll, link);
+
+        link = queue_next(&agent->waiting, link);
+        if (poll_is_outdated(poll->request, view, agent->namespace_id)) {
+            go_on(polls, poll);
+        }
+    }
+}
+
+static void note_changes(struct polls *polls, struct view *view)
+{
+    uint64_t newest = view->state->revision;
+    struct link *link;
+
+    if (change_catch_up(view->txn, &polls->seen, newest, MOST_CHANGES, note_change, polls)) {
+        return;
+    }
+    link = queue_first(&polls->agents);
+    while (link != NULL) {
+        struct polled_agent *agent = CONTAINER_OF(link, struct polled_agent, link);
+
+        link = queue_next(&polls->agents, link);
+        note_news(agent, newest);
+        tell_outdated(polls, view, agent);
+    }
+}
+
+/* How many tasks those that wait can take, as far as it matters. */
+static uint32_t count_wanted(const struct polled_agent *agent)
+{
+    uint32_t n = 0;
+
+    for (struct link *link = queue_first(&agent->waiting); link != NULL && n < LIMIT_HELD_TASKS;
+         link = queue_next(&agent->waiting, link)) {
+        n += CONTAINER_OF(link, struct poll, link)->take;
+    }
+    return n;
+}
+
+/* The tasks from @first on are for other nodes to go for, which get some time from now on. */
+static void leave_to_nodes(struct polled_agent *agent, uint64_t first)
+{
+    if (agent->left != first) {
+        agent->left = first;
+        agent->again_ms = 0;
+    }
+    leave(agent, SHARED_MS);
+}
+
+/* How many of the tasks that are ready are for this node to go for now. */
+static uint32_t count_own(struct polled_agent *agent, const struct poll_turn *turn,
+                          const struct ready_view *ready)
+{
+    struct api_thread *thread = agent->polls->thread;
+    uint64_t now_ms = api_now_ms(thread);
+    uint32_t n;
+
+    if (agent->is_overdue && ready->first != 0 && ready->first == agent->left) {
+        poll_turn_note_alone(turn, now_ms + ALONE_MS);
+        return ready->n_tasks;
+    }
+    if (now_ms < poll_turn_alone_until(turn)) {
+        return ready->n_tasks;
+    }
+    n = poll_share(write_node_status(thread), agent->changed, ready->n_tasks);
+    if (n < ready->n_tasks) {
+        leave_to_nodes(agent, ready->first);
+    }
+    return n;
+}
+
+/* Let the first polls go on, as many as there are tasks for. */
+static void serve_agent(struct polls *polls, struct view *view, struct polled_agent *agent)
+{
+    const struct poll_turn turn = turn_of(agent);
+    struct link *link = queue_first(&agent->waiting);
+    uint32_t wanted = count_wanted(agent);
+    uint32_t n_members = write_node_status(polls->thread)->n_members;
+    struct ready_view ready;
+    uint32_t n_own;
+    uint32_t n;
+
+    agent->has_news = false;
+    if (look_ready(view, agent->namespace_id, id_of(agent), agent->resumed_ms,
+                   (poll_turn_taken(&turn) + wanted) * (n_members > 0 ? n_members : 1),
+                   &ready) != STATUS_OK) {
+        return; /* The store has told of the damage. */
+    }
+    await_end_of_pause(agent, view, ready.paused_until_ms);
+    n_own = count_own(agent, &turn, &ready);
+    agent->is_overdue = false;
+    n = poll_turn_take(&turn, n_own, wanted);
+    if (n < wanted && n < n_own) {
+        leave(agent, LEFT_MS);
+    }
+    while (link != NULL && n > 0) {
+        struct poll *poll = CONTAINER_OF(link, struct poll, link);
+
+        link = queue_next(&agent->waiting, link); /* The agent goes with its last poll. */
+        if (poll->take > 0) {
+            n -= poll->take < n ? poll->take : n;
+            poll->has_gone = true;
+            go_on(polls, poll);
+        }
+    }
+}
+
+static void end_all(struct polls *polls)
+{
+    while (!queue_is_empty(&polls->agents)) {
+        struct polled_agent *agent =
+            CONTAINER_OF(queue_first(&polls->agents), struct polled_agent, link);
+        struct poll *poll = CONTAINER_OF(queue_first(&agent->waiting), struct poll, link);
+
+        stop_waiting(poll);
+        poll_answer_nothing(poll->request);
+    }
+}
+
+static void on_change(struct subscriber *subscriber)
+{
+    struct polls *polls = CONTAINER_OF(subscriber, struct polls, subscriber);
+    struct api_thread *thread = polls->thread;
+    struct link *link;
+    struct view *view;
+
+    if (thread->is_draining) {
+        end_all(polls);
+        return;
+    }
+    view = reads_view_begin(thread->reads);
+    if (view == NULL) {
+        end_all(polls);
+        return;
+    }
+    note_changes(polls, view);
+    link = queue_first(&polls->agents);
+    while (link != NULL) {
+        struct polled_agent *agent = CONTAINER_OF(link, struct polled_agent, link);
+
+        link = queue_next(&polls->agents, link);
+        if (agent->has_news) {
+            serve_agent(polls, view, agent);
+        }
+    }
+    reads_view_end(thread->reads);
+    send_going(polls);
+    if (!queue_is_empty(&polls->agents) && !polls->subscriber.is_waiting) {
+        subscription_wait(&thread->subscription, &polls->subscriber, polls->seen);
+    }
+}
+
+static void on_pause_over(struct deadline *deadline)
+{
+    struct polled_agent *agent = CONTAINER_OF(deadline, struct polled_agent, pause);
+
+    agent->resumed_ms = agent->paused_until_ms;
+    note_news(agent, agent->paused_until_ms); /* The same number for all threads. */
+    on_change(&agent->polls->subscriber);
+}
+
+static void on_again(struct deadline *deadline)
+{
+    struct polled_agent *agent = CONTAINER_OF(deadline, struct polled_agent, again);
+
+    agent->again_ms = 0;
+    agent->is_overdue = true;
+    agent->has_news = true;
+    agent->round += agent->left_at == agent->changed ? 1 : 0;
+    on_change(&agent->polls->subscriber);
+}

@@ -1,0 +1,13 @@
+/* Bodies of requests on schedules: see fields.h. */
+#ifndef HOLDFAST_API_SCHEDULE_FIELDS_H
+#define HOLDFAST_API_SCHEDULE_FIELDS_H
+
+#include "api/input/input.h"
+#include "storage/schema/command.h"
+
+/* {cron, time_zone?, task, paused?} */
+extern const struct outline schedule_fields_outline[];
+MUST_USE enum status schedule_fields(struct input *input, const json_t *object,
+                                     struct schedule_operation *schedule);
+
+#endif

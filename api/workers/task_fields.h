@@ -1,0 +1,21 @@
+/* Bodies of requests on tasks: see fields.h. */
+#ifndef HOLDFAST_API_TASK_FIELDS_H
+#define HOLDFAST_API_TASK_FIELDS_H
+
+#include "api/input/place.h"
+#include "storage/schema/command.h"
+
+/* What clients keep in a task stays text. */
+extern const struct outline task_fields_outline[];
+
+MUST_USE enum status task_fields_create(struct input *input, const json_t *object,
+                                        struct tasks_operation *tasks);
+/* One task to be created, which may have the fields @names. */
+extern const struct outline task_fields_one_outline[];
+MUST_USE enum status task_fields_one(const struct place *place, const char *const *names,
+                                     struct new_task *task);
+/* What the steps of one task are given; @kind says which. */
+MUST_USE enum status task_fields_step(struct input *input, const json_t *object,
+                                      enum operation_kind kind, struct task_operation *task);
+
+#endif

@@ -1,0 +1,51 @@
+#include "base/core/budget.h"
+
+#include "base/core/limits.h"
+
+/* Larger values avoid page faults in busy threads; the C library maps 64 MiB at a time for each. */
+#define MOST_KEPT_BYTES  (64u << 20)
+#define LEAST_KEPT_BYTES (1u << 20)
+/* Smaller flushes write the same pages of the tree more often. */
+#define LEAST_FLUSH_PARTS 4u
+
+/* Rises evenly from @least at BUDGET_LEAST_BYTES to @most at BUDGET_FULL_BYTES. */
+static uint64_t scale(uint64_t memory_bytes, uint64_t least, uint64_t most)
+{
+    if (memory_bytes <= BUDGET_LEAST_BYTES) {
+        return least;
+    }
+    if (memory_bytes >= BUDGET_FULL_BYTES) {
+        return most;
+    }
+    return least + (most - least) * (memory_bytes - BUDGET_LEAST_BYTES) /
+                       (BUDGET_FULL_BYTES - BUDGET_LEAST_BYTES);
+}
+
+struct budget budget_of(uint64_t memory_bytes)
+{
+    /* Buffers grow by doubling, so a body takes up to twice its size, and the budget holds two. A
+     * read ends with the first row behind LIMIT_READ_BYTES. */
+    return (struct budget){
+        .body_bytes = scale(memory_bytes, 4ull * LIMIT_BODY_BYTES, LIMIT_LARGE_BODIES_BYTES),
+        .answer_bytes = scale(memory_bytes, 2ull * LIMIT_READ_BYTES, LIMIT_LARGE_ANSWERS_BYTES),
+        .pending_bytes = scale(memory_bytes, 2ull * LIMIT_COMMAND_BYTES, LIMIT_PENDING_BYTES),
+        .apply_bytes = scale(memory_bytes, 2ull * LIMIT_UNEXECUTED_BYTES, LIMIT_APPLY_BYTES),
+        .flush_bytes =
+            scale(memory_bytes, LIMIT_FLUSH_BYTES / LEAST_FLUSH_PARTS, LIMIT_FLUSH_BYTES),
+        .flush_pages =
+            scale(memory_bytes, LIMIT_FLUSH_PAGES / LEAST_FLUSH_PARTS, LIMIT_FLUSH_PAGES),
+        .kept_bytes = scale(memory_bytes, LEAST_KEPT_BYTES, MOST_KEPT_BYTES),
+        .waits_for_large_flush = memory_bytes < BUDGET_FULL_BYTES,
+    };
+}
+
+/* BUDGET_LEAST_BYTES, but at least one quarter and at most three quarters. */
+uint64_t budget_unmapped_bytes(uint64_t address_bytes)
+{
+    uint64_t quarter = address_bytes / 4;
+
+    if (quarter > BUDGET_LEAST_BYTES) {
+        return quarter;
+    }
+    return 3 * quarter < BUDGET_LEAST_BYTES ? 3 * quarter : BUDGET_LEAST_BYTES;
+}

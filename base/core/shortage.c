@@ -1,0 +1,80 @@
+#include "base/core/shortage.h"
+
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "base/os/usage.h"
+
+/* The most that a thread's stack takes, with its guard page. */
+#define STACK_BYTES (9u << 20)
+/* Columns of /proc/self/statm; see proc(5). */
+#define STATM_SIZE 0u
+#define STATM_DATA 5u
+
+/* 0: unknown. */
+static uint64_t read_statm_bytes(unsigned column)
+{
+    char text[256] = "";
+    char *at = text;
+    uint64_t pages = 0;
+    int fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0) {
+        return 0;
+    }
+    if (read(fd, text, sizeof text - 1) > 0) {
+        for (unsigned i = 0; i <= column; i++) {
+            pages = strtoull(at, &at, 10);
+        }
+    }
+    (void)close(fd); /* Nothing was written. */
+    return pages * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+static uint64_t room_bytes(uint64_t limit_bytes, unsigned column)
+{
+    uint64_t used = read_statm_bytes(column);
+
+    return limit_bytes > used ? limit_bytes - used : 0;
+}
+
+/* Name the limit of memory that has the least room left, if that is less than @wanted_bytes. */
+static void blame_memory_limit(struct shortage *shortage, uint64_t wanted_bytes)
+{
+    uint64_t addresses = usage_resource_limit(RLIMIT_AS);
+    uint64_t data = usage_resource_limit(RLIMIT_DATA);
+    uint64_t address_room = room_bytes(addresses, STATM_SIZE);
+    uint64_t data_room = room_bytes(data, STATM_DATA);
+    bool is_data = data_room < address_room;
+    uint64_t limit = is_data ? data : addresses;
+
+    if (limit == UINT64_MAX || (is_data ? data_room : address_room) >= wanted_bytes) {
+        return;
+    }
+    (void)snprintf(shortage->text, sizeof shortage->text,
+                   "this process may use only %llu MiB of %s; raise that limit (%s)",
+                   (unsigned long long)(limit >> 20), is_data ? "data memory" : "virtual memory",
+                   is_data ? "ulimit -d, LimitDATA" : "ulimit -v, LimitAS"); /* It fits. */
+}
+
+struct shortage shortage_of_memory(void)
+{
+    struct shortage shortage = {"the system refuses to give this process more memory"};
+
+    /* Memory may have been released since, so the limit with the least room is the cause. */
+    blame_memory_limit(&shortage, UINT64_MAX);
+    return shortage;
+}
+
+struct shortage shortage_of_threads(void)
+{
+    struct shortage shortage = {"this process may not have more threads; raise that limit "
+                                "(ulimit -u, TasksMax, or pids.max of its cgroup)"};
+
+    blame_memory_limit(&shortage, STACK_BYTES);
+    return shortage;
+}

@@ -1,0 +1,233 @@
+#include "base/net/authority_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "base/os/files.h"
+#include "base/os/log.h"
+#include "base/os/saved_text.h"
+
+#define MOST_BYTES (64u << 10)
+
+struct authority_file {
+    char *path;
+    pthread_mutex_t mutex;
+    struct authority *authority; /* NULL: there is none. */
+    atomic_uint version;
+    /* Of who looks: */
+    struct buffer text; /* Of the file, when it was last read. */
+    bool is_told;       /* That others can read it, or why it cannot be read. */
+};
+
+static void forget_text(struct buffer *text)
+{
+    if (text->capacity > 0) {
+        explicit_bzero(text->data, text->capacity);
+    }
+    buffer_close(text);
+}
+
+/* Takes @next. */
+static void replace(struct authority_file *file, struct authority *next)
+{
+    struct authority *last;
+
+    CHECK(pthread_mutex_lock(&file->mutex) == 0);
+    last = file->authority;
+    file->authority = next;
+    atomic_fetch_add(&file->version, 1);
+    CHECK(pthread_mutex_unlock(&file->mutex) == 0);
+    authority_release(last);
+}
+
+bool authority_file_is_exposed(const char *path)
+{
+    struct stat facts;
+
+    return stat(path, &facts) == 0 && (facts.st_mode & (S_IWGRP | S_IRWXO)) != 0;
+}
+
+static void warn_of_readers(const struct authority_file *file)
+{
+    if (authority_file_is_exposed(file->path)) {
+        log_warn("tls",
+                 "other users of this machine can read \"%s\", and so act as the cluster: "
+                 "run \"chmod 600 %s\"",
+                 file->path, file->path);
+    }
+}
+
+static enum status parse(const char *path, struct slice text, struct authority **authority,
+                         struct error *error)
+{
+    return authority_parse(text, authority, error) == STATUS_OK ? STATUS_OK
+                                                                : error_prefix(error, "%s", path);
+}
+
+enum status authority_file_read(const char *path, struct authority **authority, struct error *error)
+{
+    struct buffer text = BUFFER_EMPTY;
+    enum status status = saved_text_read(path, MOST_BYTES, &text, error);
+
+    if (status == STATUS_OK) {
+        status = parse(path, buffer_slice(&text), authority, error);
+        forget_text(&text);
+    }
+    return status;
+}
+
+/* STATUS_NOT_FOUND: there is none. */
+static enum status read_file(struct authority_file *file, struct error *error)
+{
+    struct buffer text = BUFFER_EMPTY;
+    struct authority *next;
+    enum status status = saved_text_read(file->path, MOST_BYTES, &text, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (file->text.size > 0 && slice_equals(buffer_slice(&text), buffer_slice(&file->text))) {
+        forget_text(&text);
+        return STATUS_OK;
+    }
+    status = parse(file->path, buffer_slice(&text), &next, error);
+    if (status != STATUS_OK) {
+        forget_text(&text);
+        return status;
+    }
+    warn_of_readers(file);
+    forget_text(&file->text);
+    file->text = text;
+    replace(file, next);
+    return STATUS_OK;
+}
+
+enum status authority_file_open(const char *path, struct authority_file **file, struct error *error)
+{
+    struct authority_file *opened = memory_new_zeroed(1, sizeof *opened);
+    enum status status;
+
+    opened->path = memory_copy_string(path);
+    CHECK(pthread_mutex_init(&opened->mutex, NULL) == 0);
+    status = read_file(opened, error);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        authority_file_close(opened);
+        return status;
+    }
+    *file = opened;
+    return STATUS_OK;
+}
+
+void authority_file_close(struct authority_file *file)
+{
+    if (file != NULL) {
+        authority_release(file->authority);
+        forget_text(&file->text);
+        CHECK(pthread_mutex_destroy(&file->mutex) == 0);
+        free(file->path);
+        free(file);
+    }
+}
+
+struct authority *authority_file_get(struct authority_file *file)
+{
+    struct authority *authority;
+
+    CHECK(pthread_mutex_lock(&file->mutex) == 0);
+    authority = file->authority == NULL ? NULL : authority_hold(file->authority);
+    CHECK(pthread_mutex_unlock(&file->mutex) == 0);
+    return authority;
+}
+
+unsigned authority_file_version(const struct authority_file *file)
+{
+    return atomic_load(&file->version);
+}
+
+void authority_file_look(struct authority_file *file)
+{
+    unsigned version = authority_file_version(file);
+    struct error error;
+    enum status status = read_file(file, &error);
+    bool is_missed = status == STATUS_NOT_FOUND && file->text.size > 0;
+
+    if (version != authority_file_version(file)) {
+        log_info("tls", "the authority was replaced keys=%u file=%s",
+                 authority_count(file->authority), file->path);
+    }
+    if (status == STATUS_OK || (status == STATUS_NOT_FOUND && !is_missed)) {
+        file->is_told = false;
+    } else if (!file->is_told) {
+        file->is_told = true;
+        log_warn("tls", "the authority stays as it was: %s", error.text);
+    }
+}
+
+/* As root makes it for the user of the daemon. */
+static void give_to_owner(int fd, const char *path)
+{
+    char *end = strrchr(path, '/');
+    char *directory = end == NULL ? memory_copy_string(".") : memory_copy_string(path);
+    struct stat facts;
+
+    if (end != NULL) {
+        directory[end == path ? 1 : end - path] = '\0';
+    }
+    if (geteuid() == 0 && stat(directory, &facts) == 0 &&
+        fchown(fd, facts.st_uid, facts.st_gid) != 0) {
+        log_warn("tls", "could not give \"%s\" to the owner of its directory: %s", path,
+                 strerror(errno));
+    }
+    free(directory);
+}
+
+static enum status write_beside(const char *path, const char *beside,
+                                const struct authority *authority, struct error *error)
+{
+    struct buffer pem = BUFFER_EMPTY;
+    enum status status;
+    int fd;
+
+    (void)unlink(beside); /* Of an attempt that was cut off. */
+    fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    if (fd < 0) {
+        return files_error("create", beside, error);
+    }
+    authority_write(authority, &pem);
+    status = files_write(fd, buffer_slice(&pem), beside, error);
+    forget_text(&pem);
+    give_to_owner(fd, path);
+    if (status == STATUS_OK && fsync(fd) != 0) {
+        status = files_error("write", beside, error);
+    }
+    if (close(fd) != 0 && status == STATUS_OK) {
+        status = files_error("write", beside, error);
+    }
+    return status;
+}
+
+enum status authority_file_store(const char *path, const struct authority *authority,
+                                 struct error *error)
+{
+    char *beside = files_join(path, ".new");
+    enum status status = write_beside(path, beside, authority, error);
+
+    if (status == STATUS_OK && rename(beside, path) != 0) {
+        status = files_error("replace", path, error);
+    }
+    if (status == STATUS_OK) {
+        status = files_sync_parent(path, error);
+    } else {
+        (void)unlink(beside); /* It may not be there. */
+    }
+    free(beside);
+    return status;
+}

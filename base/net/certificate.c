@@ -1,0 +1,136 @@
+#include "base/net/certificate.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+
+#include "base/core/check.h"
+#include "base/core/memory.h"
+
+struct certificate {
+    atomic_uint n_holders;
+    X509 *leaf;
+    EVP_PKEY *key;
+    STACK_OF(X509) * chain; /* Those behind it; NULL: none. */
+};
+
+struct certificate *certificate_of(X509 *certificate, EVP_PKEY *key)
+{
+    struct certificate *made = memory_new_zeroed(1, sizeof *made);
+
+    atomic_init(&made->n_holders, 1);
+    made->leaf = certificate;
+    made->key = key;
+    return made;
+}
+
+struct certificate *certificate_hold(struct certificate *certificate)
+{
+    atomic_fetch_add(&certificate->n_holders, 1);
+    return certificate;
+}
+
+void certificate_release(struct certificate *certificate)
+{
+    if (certificate != NULL && atomic_fetch_sub(&certificate->n_holders, 1) == 1) {
+        X509_free(certificate->leaf);
+        EVP_PKEY_free(certificate->key);
+        sk_X509_pop_free(certificate->chain, X509_free);
+        free(certificate);
+    }
+}
+
+/* A key file with a password is refused: nobody is there to type it. */
+static int on_password(char *text, int size, int is_written, void *data)
+{
+    (void)text;
+    (void)size;
+    (void)is_written;
+    (void)data;
+    return -1;
+}
+
+static EVP_PKEY *read_key(struct slice pem)
+{
+    BIO *bio = BIO_new_mem_buf(pem.data, (int)pem.size);
+    EVP_PKEY *key;
+
+    CHECK(bio != NULL);
+    key = PEM_read_bio_PrivateKey(bio, NULL, on_password, NULL);
+    BIO_free_all(bio);
+    return key;
+}
+
+static void read_chain(struct slice pem, struct certificate *certificate)
+{
+    BIO *bio = BIO_new_mem_buf(pem.data, (int)pem.size);
+    X509 *next;
+
+    CHECK(bio != NULL);
+    certificate->leaf = PEM_read_bio_X509(bio, NULL, on_password, NULL);
+    while (certificate->leaf != NULL &&
+           (next = PEM_read_bio_X509(bio, NULL, on_password, NULL)) != NULL) {
+        if (certificate->chain == NULL) {
+            certificate->chain = sk_X509_new_null();
+        }
+        CHECK(certificate->chain != NULL && sk_X509_push(certificate->chain, next) > 0);
+    }
+    BIO_free_all(bio);
+}
+
+enum status certificate_parse(struct slice chain, struct slice key,
+                              struct certificate **certificate, struct error *error)
+{
+    struct certificate *read = certificate_of(NULL, read_key(key));
+    enum status status = STATUS_OK;
+
+    read_chain(chain, read);
+    if (read->leaf == NULL) {
+        status = error_set(error, STATUS_INVALID,
+                           "the certificate file holds no certificate in PEM format");
+    } else if (read->key == NULL) {
+        status = error_set(error, STATUS_INVALID,
+                           "the key file holds no private key in PEM format, or one with a "
+                           "password");
+    } else if (X509_check_private_key(read->leaf, read->key) != 1) {
+        status = error_set(error, STATUS_INVALID,
+                           "the private key is not that of the first certificate in the file");
+    } else if (ASN1_TIME_check(X509_get0_notAfter(read->leaf)) != 1) {
+        status = error_set(error, STATUS_INVALID,
+                           "the first certificate in the file has an invalid expiry date");
+    }
+    ERR_clear_error();
+    if (status != STATUS_OK) {
+        certificate_release(read);
+        return status;
+    }
+    *certificate = read;
+    return STATUS_OK;
+}
+
+bool certificate_is_for(const struct certificate *certificate, const char *name)
+{
+    return X509_check_ip_asc(certificate->leaf, name, 0) == 1 ||
+           X509_check_host(certificate->leaf, name, 0, 0, NULL) == 1;
+}
+
+int64_t certificate_end_s(const struct certificate *certificate)
+{
+    ASN1_TIME *start = ASN1_TIME_set(NULL, 0);
+    int days = 0;
+    int seconds = 0;
+
+    CHECK(start != NULL);
+    CHECK(ASN1_TIME_diff(&days, &seconds, start, X509_get0_notAfter(certificate->leaf)) == 1);
+    ASN1_TIME_free(start);
+    return (int64_t)days * 86400 + seconds;
+}
+
+bool certificate_use(const struct certificate *certificate, SSL *ssl)
+{
+    return SSL_use_cert_and_key(ssl, certificate->leaf, certificate->key, certificate->chain, 1) ==
+           1;
+}

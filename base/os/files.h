@@ -1,0 +1,63 @@
+/* What several parts do to files and directories. Any thread that may wait for a disk. */
+#ifndef HOLDFAST_BASE_FILES_H
+#define HOLDFAST_BASE_FILES_H
+
+#include "base/core/buffer.h"
+#include "base/core/error.h"
+
+/* "could not ACTION "PATH": why", with the status and the words of errno. */
+enum status files_error(const char *action, const char *path, struct error *error);
+
+/* First of all in main(): a standard stream that the caller closed would be the next file that is
+ * opened, and messages would go into that. What is there instead fails when it is used. */
+void files_hold_standard(void);
+
+/* Write all of @bytes to @fd; "could not write "PATH": why". */
+MUST_USE enum status files_write(int fd, struct slice bytes, const char *path, struct error *error);
+
+/* For a large file that is written in pieces of @size bytes, after the one at @offset: have the
+ * disk begin with it, and wait for the piece before it. The system would collect them, and then
+ * keep the disk busy for longer than those who sync a log beside it can wait. Makes nothing
+ * durable. */
+MUST_USE enum status files_write_back(int fd, uint64_t offset, size_t size, const char *path,
+                                      struct error *error);
+
+/* sync_file_range(), where the system has it for @fd. False, with errno: the disk has failed to
+ * write some part of the file. Linux says so only once: a later fsync() would succeed. */
+MUST_USE bool files_sync_range(int fd, uint64_t offset, size_t size, unsigned flags);
+
+/* Append what is there of @size bytes from @offset on; fewer only at the end of the file. */
+MUST_USE enum status files_read(int fd, uint64_t offset, size_t size, const char *path,
+                                struct buffer *bytes, struct error *error);
+
+/* The file system of @path. Some do not tell their size, among them many behind FUSE: both numbers
+ * are UINT64_MAX then, as what is unknown is not full. */
+struct files_space {
+    uint64_t total_bytes;
+    uint64_t free_bytes; /* For this user. */
+};
+MUST_USE enum status files_space(const char *path, struct files_space *space, struct error *error);
+
+/* "@a@b", for free(). */
+char *files_join(const char *a, const char *b);
+
+/* @path, from the root on, for free(): one that is relative begins where the process runs.
+ * STATUS_NOT_FOUND, STATUS_PERMISSION: that directory is gone, or cannot be read. */
+MUST_USE enum status files_absolute(const char *path, char **absolute, struct error *error);
+
+/* Remove the files in a directory (it must have no directories), if it is there. */
+MUST_USE enum status files_empty_directory(const char *path, struct error *error);
+
+/* Remove a directory and the files in it (not directories), if it is there. */
+MUST_USE enum status files_remove_directory(const char *path, struct error *error);
+
+/* Make durable what was made, renamed or removed beside @path. */
+MUST_USE enum status files_sync_parent(const char *path, struct error *error);
+
+/* Put @from in the place of @to, durably. What was there is in "@to.replaced" meanwhile, and
+ * removed at the end. After a crash, files_repair(@to) has either the one or the other at @to. Both
+ * are flat directories, beside each other. */
+MUST_USE enum status files_replace(const char *from, const char *to, struct error *error);
+MUST_USE enum status files_repair(const char *to, struct error *error);
+
+#endif

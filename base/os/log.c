@@ -1,0 +1,311 @@
+#include "base/os/log.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/text/calendar.h"
+#include "base/text/utf8.h"
+
+/* A pipe takes so much at once or not at all. */
+#define MAX_LINE PIPE_BUF
+
+static atomic_int threshold = LOG_INFO;
+static atomic_int chosen_format = LOG_FORMAT_AUTO;
+static char node_name[129];
+
+static const char *const level_names[] = {
+    [LOG_ERROR] = "error", [LOG_WARN] = "warn", [LOG_INFO] = "info", [LOG_DEBUG] = "debug"};
+
+/* --- Where lines go --- */
+
+/* How a line is written without waiting. */
+enum output {
+    OUTPUT_PLAIN,  /* A file; and anything, before log_configure(). */
+    OUTPUT_OWN,    /* A descriptor of our own that does not block. */
+    OUTPUT_SOCKET, /* What systemd gives. */
+    OUTPUT_POLLED  /* A pipe or terminal that could not be opened again. */
+};
+
+static enum output output = OUTPUT_PLAIN;
+static int output_fd = STDERR_FILENO;
+static atomic_uint dropped;
+
+/* Other processes may share what standard error is, so it must not stop blocking for them: opened
+ * again, it is ours alone. */
+static void open_output(void)
+{
+    struct stat facts;
+    int fd;
+
+    if (output != OUTPUT_PLAIN || fstat(STDERR_FILENO, &facts) != 0 || S_ISREG(facts.st_mode)) {
+        return;
+    }
+    if (S_ISSOCK(facts.st_mode)) {
+        output = OUTPUT_SOCKET;
+        return;
+    }
+    fd = open("/proc/self/fd/2", O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    output = fd < 0 ? OUTPUT_POLLED : OUTPUT_OWN;
+    output_fd = fd < 0 ? STDERR_FILENO : fd;
+}
+
+/* False if it cannot be taken now. A terminal may take the beginning; that is fine. */
+static bool write_now(const char *line, size_t size)
+{
+    struct pollfd writable = {.fd = output_fd, .events = POLLOUT};
+
+    if (output == OUTPUT_SOCKET) {
+        return send(output_fd, line, size, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
+    }
+    if (output == OUTPUT_POLLED && poll(&writable, 1, 0) != 1) {
+        return false;
+    }
+    return write(output_fd, line, size) >= 0;
+}
+
+static bool put(const char *line, size_t size)
+{
+    static pthread_mutex_t looked = PTHREAD_MUTEX_INITIALIZER;
+    bool is_written;
+
+    if (output != OUTPUT_POLLED) {
+        return write_now(line, size);
+    }
+    (void)pthread_mutex_lock(&looked); /* Another thread could take the room that was seen. */
+    is_written = write_now(line, size);
+    (void)pthread_mutex_unlock(&looked);
+    return is_written;
+}
+
+void log_write_in_handler(const char *line)
+{
+    int number = errno;
+
+    (void)write_now(line, strlen(line)); /* There is nobody else to tell. */
+    errno = number;
+}
+
+void log_configure(enum log_level level, enum log_format format)
+{
+    open_output();
+    if (format == LOG_FORMAT_AUTO) {
+        format = isatty(STDERR_FILENO) ? LOG_FORMAT_TEXT : LOG_FORMAT_JSON;
+    }
+    threshold = (int)level;
+    chosen_format = (int)format;
+}
+
+enum status log_level_parse(const char *text, enum log_level *level)
+{
+    for (int i = LOG_ERROR; i <= LOG_DEBUG; i++) {
+        if (strcasecmp(text, level_names[i]) == 0) {
+            *level = (enum log_level)i;
+            return STATUS_OK;
+        }
+    }
+    if (strcasecmp(text, "warning") == 0) {
+        *level = LOG_WARN;
+        return STATUS_OK;
+    }
+    return STATUS_INVALID;
+}
+
+void log_set_node(const char *name)
+{
+    (void)snprintf(node_name, sizeof node_name, "%s", name); /* Cut is fine. */
+}
+
+bool log_enabled(enum log_level level)
+{
+    return (int)level <= threshold;
+}
+
+static size_t append(char *line, size_t used, const char *text)
+{
+    size_t size = strlen(text);
+
+    if (size > MAX_LINE - used - 1) {
+        size = MAX_LINE - used - 1;
+    }
+    memcpy(line + used, text, size);
+    return used + size;
+}
+
+/* Append @text as the inside of a JSON string, cut with room left for what closes the line. Paths
+ * may have any bytes. */
+static size_t append_escaped(char *line, size_t used, const char *text)
+{
+    struct slice rest = slice_of_string(text);
+
+    while (rest.size > 0 && used < MAX_LINE - 16) {
+        uint32_t c = 0;
+        size_t size = utf8_decode(rest, &c);
+
+        if (size == 0) {
+            used = append(line, used, "\\ufffd");
+            size = 1;
+        } else if (c < 0x20 || (c >= 0x7f && c < 0xa0)) {
+            used += (size_t)snprintf(line + used, 7, "\\u%04x", c);
+        } else {
+            used = append(line, used, c == '"' || c == '\\' ? "\\" : "");
+            memcpy(line + used, rest.data, size);
+            used += size;
+        }
+        rest = slice_from(rest, size);
+    }
+    return used;
+}
+
+/* The time as RFC 3339 in UTC with milliseconds. gmtime_r() would take a lock. */
+static void format_time(char *text, size_t size)
+{
+    struct timespec now;
+    struct calendar_time parts;
+
+    (void)clock_gettime(CLOCK_REALTIME, &now); /* Cannot fail for this clock. */
+    parts = calendar_split(now.tv_sec);
+    (void)snprintf(text, size, "%04d-%02u-%02uT%02u:%02u:%02u.%03ldZ", (int)parts.year, parts.month,
+                   parts.day, parts.hour, parts.minute, parts.second, now.tv_nsec / 1000000);
+}
+
+static size_t format_json(char *line, const char *when, const char *level, const char *subject,
+                          const char *message)
+{
+    size_t used = 0;
+
+    used = append(line, used, "{\"time\":\"");
+    used = append(line, used, when);
+    used = append(line, used, "\",\"level\":\"");
+    used = append(line, used, level);
+    if (node_name[0] != '\0') {
+        used = append(line, used, "\",\"node\":\"");
+        used = append_escaped(line, used, node_name);
+    }
+    used = append(line, used, "\",\"subject\":\"");
+    used = append_escaped(line, used, subject);
+    used = append(line, used, "\",\"msg\":\"");
+    used = append_escaped(line, used, message);
+    return append(line, used, "\"}");
+}
+
+static size_t format_text(char *line, const char *when, const char *level, const char *subject,
+                          const char *message)
+{
+    char head[256];
+    size_t used = 0;
+
+    (void)snprintf(head, sizeof head, "%s %-5s %s%s%s: ", when, level, node_name,
+                   node_name[0] == '\0' ? "" : " ", subject);
+    used = append(line, used, head);
+    for (; *message != '\0' && used < MAX_LINE - 1; message++) {
+        unsigned char c = (unsigned char)*message;
+
+        /* A peer's or client's bytes may not move the cursor of who reads this. */
+        line[used++] = c < 0x20 || c == 0x7f ? '?' : (char)c;
+    }
+    return used;
+}
+
+static size_t format_line(char line[MAX_LINE], enum log_level level, const char *subject,
+                          const char *message)
+{
+    char when[96];
+    size_t used;
+
+    format_time(when, sizeof when);
+    if (chosen_format == LOG_FORMAT_TEXT) {
+        used = format_text(line, when, level_names[level], subject, message);
+    } else {
+        used = format_json(line, when, level_names[level], subject, message);
+    }
+    line[used++] = '\n';
+    return used;
+}
+
+static bool write_message(enum log_level level, const char *subject, const char *message)
+{
+    char line[MAX_LINE];
+
+    return put(line, format_line(line, level, subject, message));
+}
+
+/* The place where lines are missing is marked once there is room again. */
+static void tell_of_dropped(void)
+{
+    unsigned count = atomic_exchange(&dropped, 0);
+    char message[128];
+
+    if (count == 0) {
+        return;
+    }
+    (void)snprintf(message, sizeof message,
+                   "lines are missing here, as nobody read standard error count=%u", count);
+    if (!write_message(LOG_WARN, "log", message)) {
+        atomic_fetch_add(&dropped, count);
+    }
+}
+
+void log_write(enum log_level level, const char *subject, const char *format, ...)
+{
+    char message[MAX_LINE];
+    va_list args;
+
+    if (!log_enabled(level)) {
+        return;
+    }
+    va_start(args, format);
+    (void)vsnprintf(message, sizeof message, format, args); /* Cut is fine. */
+    va_end(args);
+    tell_of_dropped();
+    if (!write_message(level, subject, message)) {
+        atomic_fetch_add(&dropped, 1);
+    }
+}
+
+void log_write_without_lock(enum log_level level, const char *subject, const char *message)
+{
+    char line[MAX_LINE];
+
+    if (log_enabled(level) && !write_now(line, format_line(line, level, subject, message))) {
+        atomic_fetch_add(&dropped, 1);
+    }
+}
+
+bool log_limit_allows(struct log_limit *limit, uint64_t now_ms)
+{
+    uint64_t second = now_ms / 1000;
+
+    if (second != limit->second) {
+        limit->second = second;
+        limit->count = 0;
+    }
+    if (limit->count >= LOG_BURST) {
+        limit->held_back++;
+        return false;
+    }
+    limit->count++;
+    return true;
+}
+
+bool log_reminder_is_due(struct log_reminder *reminder, bool is_so, uint64_t now_ms)
+{
+    bool is_due = is_so && (!reminder->is_told || now_ms - reminder->told_ms >= LOG_REMINDER_MS);
+
+    reminder->is_told = is_so;
+    if (is_due) {
+        reminder->told_ms = now_ms;
+    }
+    return is_due;
+}

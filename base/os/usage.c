@@ -1,0 +1,158 @@
+#include "base/os/usage.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/core/check.h"
+
+#define LINE_BYTES 4200 /* A path of a control group, and what stands before it. */
+
+/* --- Memory --- */
+
+uint64_t usage_memory_bytes(void)
+{
+    static const char *const parts[] = {"RssAnon:", "RssShmem:"};
+    FILE *file = fopen("/proc/self/status", "re");
+    uint64_t kib = 0;
+    char line[256];
+
+    while (file != NULL && fgets(line, sizeof line, file) != NULL) {
+        for (unsigned i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+            size_t size = strlen(parts[i]);
+
+            if (strncmp(line, parts[i], size) == 0) {
+                kib += strtoull(line + size, NULL, 10);
+            }
+        }
+    }
+    if (file != NULL) {
+        (void)fclose(file); /* Nothing was written. */
+    }
+    return kib * 1024;
+}
+
+/* The number in a file; "max", or no file: none. */
+static uint64_t read_limit(const char *path)
+{
+    FILE *file = fopen(path, "re");
+    uint64_t limit = UINT64_MAX;
+    char line[32];
+
+    if (file == NULL) {
+        return UINT64_MAX;
+    }
+    if (fgets(line, sizeof line, file) != NULL && line[0] >= '0' && line[0] <= '9') {
+        limit = strtoull(line, NULL, 10);
+    }
+    (void)fclose(file); /* Nothing was written. */
+    return limit;
+}
+
+/* The lowest limit of @group and of all groups around it. A container may see its own group as the
+ * top, under a path that is the host's: groups that are not there limit nothing. */
+static uint64_t lowest_limit(const char *top, char *group, const char *name)
+{
+    uint64_t lowest = UINT64_MAX;
+    char path[2 * LINE_BYTES];
+    char *end;
+
+    for (;;) {
+        uint64_t limit;
+
+        (void)snprintf(path, sizeof path, "%s%s/%s", top, group,
+                       name); /* Cut off, it is no file. */
+        limit = read_limit(path);
+        lowest = limit < lowest ? limit : lowest;
+        end = strrchr(group, '/');
+        if (end == NULL) {
+            return lowest;
+        }
+        *end = '\0';
+    }
+}
+
+/* One line of /proc/self/cgroup: "NUMBER:CONTROLLERS:PATH", without controllers in version 2. */
+static uint64_t limit_of_line(const char *root, char *line)
+{
+    char *controllers = strchr(line, ':');
+    char *group = controllers == NULL ? NULL : strchr(controllers + 1, ':');
+    char top[LINE_BYTES];
+
+    if (group == NULL) {
+        return UINT64_MAX;
+    }
+    *group++ = '\0';
+    group[strcspn(group, "\n")] = '\0';
+    if (controllers[1] == '\0') {
+        (void)snprintf(top, sizeof top, "%s/sys/fs/cgroup", root);
+        return lowest_limit(top, group, "memory.max");
+    }
+    if (strcmp(controllers + 1, "memory") == 0) {
+        (void)snprintf(top, sizeof top, "%s/sys/fs/cgroup/memory", root);
+        return lowest_limit(top, group, "memory.limit_in_bytes");
+    }
+    return UINT64_MAX;
+}
+
+static uint64_t machine_memory_bytes(void)
+{
+    return (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+uint64_t usage_memory_limit_bytes(const char *root)
+{
+    uint64_t lowest = machine_memory_bytes();
+    char line[LINE_BYTES];
+    FILE *file;
+
+    (void)snprintf(line, sizeof line, "%s/proc/self/cgroup", root);
+    file = fopen(line, "re");
+    while (file != NULL && fgets(line, sizeof line, file) != NULL) {
+        uint64_t limit = limit_of_line(root, line);
+
+        lowest = limit < lowest ? limit : lowest;
+    }
+    if (file != NULL) {
+        (void)fclose(file); /* Nothing was written. */
+    }
+    return lowest;
+}
+
+/* --- The rest --- */
+
+uint64_t usage_resource_limit(int resource)
+{
+    struct rlimit limit;
+
+    CHECK(getrlimit((unsigned)resource, &limit) == 0); /* glibc has an enum there. */
+    return limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : limit.rlim_cur;
+}
+
+uint64_t usage_processor_ns(void)
+{
+    struct timespec time;
+
+    CHECK(clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time) == 0);
+    return (uint64_t)time.tv_sec * 1000000000 + (uint64_t)time.tv_nsec;
+}
+
+unsigned usage_descriptors(void)
+{
+    DIR *directory = opendir("/proc/self/fd");
+    const struct dirent *entry;
+    unsigned count = 0;
+
+    if (directory == NULL) {
+        return 0;
+    }
+    while ((entry = readdir(directory)) != NULL) {
+        count += entry->d_name[0] != '.' ? 1 : 0;
+    }
+    (void)closedir(directory); /* Nothing was written. */
+    return count - 1;          /* The directory itself was one. */
+}

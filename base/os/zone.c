@@ -1,0 +1,194 @@
+/* A file has a header and a block of data with times of 32 bits. From version 2 on, another header,
+ * the same block with times of 64 bits, and a rule between two line feeds follow. Numbers are
+ * big-endian.
+ *
+ *   header   "TZif", the version, 15 unused bytes, the six counts of enum count
+ *   block    times of transitions, their types' numbers, types, and parts that are not used here
+ *   type     i32 offset from UTC, u8 is daylight saving time, u8 abbreviation */
+#include "base/os/zone.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/core/wire.h"
+#include "base/os/files.h"
+
+#define MAX_NAME_BYTES 64
+#define MAX_FILE_BYTES (64u << 10) /* The largest zone has 4 KiB. */
+#define TYPE_BYTES     6
+#define MAX_OFFSET_S   (26 * 3600) /* RFC 8536, section 3.2. */
+
+enum count { UT_MARKS, STANDARD_MARKS, LEAPS, TRANSITIONS, TYPES, CHARACTERS, COUNTS };
+
+static int64_t signed_at(const uint8_t *bytes, size_t size)
+{
+    uint64_t number = bytes[0] >= 0x80 ? UINT64_MAX : 0;
+
+    for (size_t i = 0; i < size; i++) {
+        number = number << 8 | bytes[i];
+    }
+    return (int64_t)number;
+}
+
+static int64_t transition_time(const struct zone *zone, size_t transition)
+{
+    return signed_at(zone->times + transition * zone->time_bytes, zone->time_bytes);
+}
+
+static int32_t type_offset(const struct zone *zone, size_t type)
+{
+    return (int32_t)signed_at(zone->types + type * TYPE_BYTES, 4);
+}
+
+/* --- Reading --- */
+
+static bool is_consistent(const struct zone *zone, size_t n_types)
+{
+    for (size_t i = 0; i < n_types; i++) {
+        if (type_offset(zone, i) < -MAX_OFFSET_S || type_offset(zone, i) > MAX_OFFSET_S) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < zone->n_transitions; i++) {
+        if (zone->type_of[i] >= n_types ||
+            (i > 0 && transition_time(zone, i - 1) >= transition_time(zone, i))) {
+            return false;
+        }
+    }
+    return n_types > 0;
+}
+
+/* A header and its block. */
+static bool take_block(struct wire_reader *reader, size_t time_bytes, struct zone *zone,
+                       uint8_t *version)
+{
+    struct slice magic = wire_get_raw(reader, 4);
+    size_t counts[COUNTS];
+
+    *version = wire_get_u8(reader);
+    (void)wire_get_raw(reader, 15); /* Unused. */
+    for (size_t i = 0; i < COUNTS; i++) {
+        counts[i] = __builtin_bswap32(wire_get_u32(reader)); /* Which reads little-endian. */
+    }
+    zone->n_transitions = counts[TRANSITIONS];
+    zone->time_bytes = time_bytes;
+    zone->times = wire_get_raw(reader, counts[TRANSITIONS] * time_bytes).data;
+    zone->type_of = wire_get_raw(reader, counts[TRANSITIONS]).data;
+    zone->types = wire_get_raw(reader, counts[TYPES] * TYPE_BYTES).data;
+    (void)wire_get_raw(reader, counts[CHARACTERS] + counts[LEAPS] * (time_bytes + 4) +
+                                   counts[STANDARD_MARKS] + counts[UT_MARKS]); /* Not needed. */
+    return !reader->failed && slice_equals_string(magic, "TZif") &&
+           is_consistent(zone, counts[TYPES]);
+}
+
+static bool take_rule(struct slice footer, struct zone *zone)
+{
+    const uint8_t *end;
+
+    if (footer.size < 2 || footer.data[0] != '\n') {
+        return false;
+    }
+    footer = slice_from(footer, 1);
+    end = memchr(footer.data, '\n', footer.size);
+    if (end == NULL) {
+        return false;
+    }
+    footer.size = (size_t)(end - footer.data);
+    zone->has_rule = footer.size > 0;
+    return !zone->has_rule || zone_rule_parse(footer, &zone->rule);
+}
+
+bool zone_parse(struct slice bytes, struct zone *zone)
+{
+    struct wire_reader reader = wire_reader_of(bytes);
+    uint8_t version;
+
+    *zone = (struct zone){0};
+    if (!take_block(&reader, 4, zone, &version)) {
+        return false;
+    }
+    return version == 0 || (take_block(&reader, 8, zone, &version) && take_rule(reader.rest, zone));
+}
+
+/* Letters, digits and _ + - in parts with a slash between them: nothing that leads elsewhere. */
+static bool is_zone_name(struct slice name)
+{
+    bool follows_slash = true;
+
+    for (size_t i = 0; i < name.size; i++) {
+        uint8_t c = name.data[i];
+        bool is_slash = c == '/';
+        bool is_good = (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ||
+                       c == '_' || c == '+' || c == '-' || is_slash;
+
+        if (!is_good || (is_slash && follows_slash)) {
+            return false;
+        }
+        follows_slash = is_slash;
+    }
+    return !follows_slash && name.size <= MAX_NAME_BYTES;
+}
+
+static bool read_file(const char *directory, struct slice name, struct buffer *bytes)
+{
+    struct buffer path = BUFFER_EMPTY;
+    bool is_read = false;
+    int fd;
+
+    buffer_append_format(&path, "%s/%.*s", directory, (int)name.size, (const char *)name.data);
+    buffer_append_byte(&path, 0);
+    fd = open((const char *)path.data, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        is_read =
+            files_read(fd, 0, MAX_FILE_BYTES, (const char *)path.data, bytes, NULL) == STATUS_OK;
+        (void)close(fd); /* Nothing was written. */
+    }
+    buffer_close(&path);
+    return is_read;
+}
+
+enum status zone_open(const char *directory, struct slice name, struct zone *zone)
+{
+    struct buffer file = BUFFER_EMPTY;
+    struct zone parsed;
+
+    if (slice_equals_string(name, "UTC")) {
+        *zone = (struct zone){.has_rule = true};
+        return STATUS_OK;
+    }
+    if (!is_zone_name(name) || !read_file(directory, name, &file) ||
+        !zone_parse(buffer_slice(&file), &parsed)) {
+        buffer_close(&file);
+        return STATUS_NOT_FOUND;
+    }
+    parsed.file = file;
+    *zone = parsed;
+    return STATUS_OK;
+}
+
+/* --- Using --- */
+
+int32_t zone_offset(const struct zone *zone, int64_t time_s)
+{
+    size_t n_passed = 0;
+    size_t high = zone->n_transitions;
+
+    while (n_passed < high) {
+        size_t middle = n_passed + (high - n_passed) / 2;
+
+        if (transition_time(zone, middle) <= time_s) {
+            n_passed = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    if (n_passed == zone->n_transitions && zone->has_rule) {
+        return zone_rule_offset(&zone->rule, time_s);
+    }
+    return type_offset(zone, n_passed == 0 ? 0 : zone->type_of[n_passed - 1]);
+}
+
+void zone_close(struct zone *zone)
+{
+    buffer_close(&zone->file);
+}

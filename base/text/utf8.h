@@ -1,0 +1,13 @@
+/* UTF-8 as RFC 3629 defines it: no surrogates, nothing overlong, nothing above U+10FFFF. */
+#ifndef HOLDFAST_BASE_UTF8_H
+#define HOLDFAST_BASE_UTF8_H
+
+#include "base/core/slice.h"
+
+/* Decode the character at the start of @text, which is not empty. Returns the number of its bytes;
+ * 0: not UTF-8. */
+size_t utf8_decode(struct slice text, uint32_t *character);
+
+bool utf8_is_valid(struct slice text);
+
+#endif

@@ -1,0 +1,36 @@
+/* The yearly rule at the end of a time zone file, such as "CET-1CEST,M3.5.0,M10.5.0/3": the syntax
+ * of POSIX's TZ, with the extensions of RFC 8536, section 3.3.1. Pure. */
+#ifndef HOLDFAST_BASE_ZONE_RULE_H
+#define HOLDFAST_BASE_ZONE_RULE_H
+
+#include "base/core/slice.h"
+
+/* When in a year the clocks change. */
+struct zone_change {
+    enum {
+        ZONE_DAY_OF_YEAR,   /* "59": from 0 on. */
+        ZONE_DAY_OF_365,    /* "J60": from 1 on, and February 29 is not counted. */
+        ZONE_DAY_OF_A_WEEK, /* "M3.5.0": month, week (5 is the last), day of the week. */
+    } kind;
+    unsigned month;
+    unsigned week;
+    unsigned day;
+    int32_t time_s; /* On the clocks before the change; may reach into other days. */
+};
+
+struct zone_rule {
+    /* Private. */
+    int32_t standard_s; /* Ahead of UTC. */
+    bool has_daylight;
+    int32_t daylight_s;
+    struct zone_change start;
+    struct zone_change end;
+};
+
+/* False: @text is not a rule. */
+bool zone_rule_parse(struct slice text, struct zone_rule *rule);
+
+/* Seconds that local time is ahead of UTC at @time_s. */
+int32_t zone_rule_offset(const struct zone_rule *rule, int64_t time_s);
+
+#endif

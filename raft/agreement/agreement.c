@@ -1,0 +1,475 @@
+#include "raft/agreement/agreement.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "base/core/mutation.h"
+#include "raft/agreement/agreement_private.h"
+#include "storage/schema/entry.h"
+
+/* Bundles that a follower has at the leader before it lets more commands gather. With only a few,
+ * the leader would wait for commands that the follower holds back (proposer_gathers()). */
+#define BUNDLES_IN_FLIGHT 8u
+/* Pause after the leader refused a bundle. */
+#define HOLD_MS 5u
+
+/* --- Sending commands to the leader --- */
+
+static void dissolve_refused(struct agreement *agreement, struct pending_bundle *bundle,
+                             enum refusal refusal)
+{
+    if (refusal == REFUSAL_INVALID) {
+        log_error("raft", "the leader rejected commands from this node as invalid bundle=%" PRIu64,
+                  bundle->sequence);
+        bundle = batch_take(&agreement->batch, agreement->options.boot, bundle->sequence);
+        for (uint32_t i = 0; i < bundle->n_submissions; i++) {
+            bundle->submissions[i]->base.status = STATUS_BUSY;
+            agreement->options.answer(agreement->options.data, &bundle->submissions[i]->base);
+        }
+        batch_release(bundle);
+        return;
+    }
+    batch_dissolve(&agreement->batch, bundle);
+    agreement->hold_ms = agreement->now_ms + HOLD_MS;
+}
+
+uint64_t agreement_leader_connection(struct agreement *agreement)
+{
+    return agreement->view.state == SEAM_LEADER
+               ? 0
+               : agreement_link(agreement, agreement->view.leader_id)->connection;
+}
+
+/* Give a bundle to the leader of the current term. False if it did not leave this node. */
+bool agreement_send_bundle(struct agreement *agreement, struct pending_bundle *bundle)
+{
+    struct frame frame = {.type = FRAME_FORWARD};
+    enum refusal refusal;
+
+    if (agreement->view.state == SEAM_LEADER) {
+        bundle->term = agreement->view.term;
+        if (!proposer_accept(&agreement->proposer, agreement_feature_level(agreement),
+                             agreement->options.self, buffer_slice(&bundle->encoded),
+                             agreement->now_ms, &refusal)) {
+            dissolve_refused(agreement, bundle, refusal);
+            return false;
+        }
+        return true;
+    }
+    frame.forward.term = agreement->view.term;
+    frame.forward.bundle = buffer_slice(&bundle->encoded);
+    if (!agreement->options.send(agreement->options.data, agreement->view.leader_id, &frame)) {
+        if (bundle->term == 0) {
+            batch_dissolve(&agreement->batch, bundle); /* No copy of it ever left this node. */
+        }
+        return false;
+    }
+    bundle->was_repeated = bundle->term != 0;
+    bundle->term = agreement->view.term;
+    bundle->connection = agreement_leader_connection(agreement);
+    agreement->n_forwarded++;
+    return true;
+}
+
+static bool may_send_more(const struct agreement *agreement)
+{
+    if (agreement->view.state == SEAM_LEADER) {
+        /* What cannot be proposed now gathers into fewer, larger bundles. */
+        return proposer_has_room(&agreement->proposer) &&
+               agreement->proposer.bytes < LIMIT_ENTRY_BYTES;
+    }
+    return agreement->batch.n_bundles < BUNDLES_IN_FLIGHT;
+}
+
+/* The leader takes bundles in their order only, so those that an earlier connection may have lost
+ * are sent again before new ones; the leader drops those that it has. */
+static bool must_send_again(struct agreement *agreement, const struct pending_bundle *bundle)
+{
+    if (MUTATION(not_sent_again)) {
+        return false;
+    }
+    return bundle->term == agreement->view.term &&
+           bundle->connection != agreement_leader_connection(agreement);
+}
+
+static void send_bundles(struct agreement *agreement)
+{
+    struct batch *batch = &agreement->batch;
+    struct pending_bundle *bundle;
+
+    if (!agreement_can_reach_leader(agreement) || agreement->now_ms < agreement->hold_ms ||
+        batch_is_unsettled(batch, agreement->view.term)) {
+        return;
+    }
+    for (bundle = batch_find(batch, 0); bundle != NULL; bundle = batch_after(batch, bundle)) {
+        if (must_send_again(agreement, bundle) && !agreement_send_bundle(agreement, bundle)) {
+            return;
+        }
+    }
+    while (may_send_more(agreement) && (bundle = batch_next(batch)) != NULL) {
+        if (!agreement_send_bundle(agreement, bundle)) {
+            return;
+        }
+    }
+}
+
+static void on_refused(struct agreement *agreement, const struct frame_forward_refused *refused)
+{
+    struct pending_bundle *bundle;
+    bool is_certain;
+
+    if (refused->boot != agreement->options.boot) {
+        return;
+    }
+    bundle = batch_find(&agreement->batch, refused->sequence);
+    if (bundle == NULL || bundle->sequence != refused->sequence || bundle->term != refused->term) {
+        return;
+    }
+    /* One that leads the term knows what it took in it. One that does not (any more) only speaks
+     * of this copy; another may be in its log. */
+    is_certain = refused->refusal == REFUSAL_BUSY || refused->refusal == REFUSAL_INVALID;
+    if (MUTATION(one_copy_refused_is_all)) {
+        is_certain = true;
+    }
+    if (is_certain || !bundle->was_repeated) {
+        dissolve_refused(agreement, bundle, refused->refusal);
+    }
+}
+
+/* --- Events --- */
+
+static bool is_batch_full(const struct batch *batch, const struct agreement_options *options,
+                          const struct submission *submission)
+{
+    if (MUTATION(batch_never_full)) {
+        return false;
+    }
+    return batch->n_waiting + batch->n_sent >= options->pending_commands ||
+           batch->bytes + submission->command.size > options->pending_bytes;
+}
+
+static bool has_room(const struct agreement *agreement, const struct node_request *request)
+{
+    switch (request->kind) {
+    case NODE_REQUEST_WRITE:
+        return !batch_is_slow(&agreement->batch, request->submitted_ms) &&
+               !is_batch_full(&agreement->batch, &agreement->options,
+                              CONTAINER_OF(request, struct submission, base));
+    case NODE_REQUEST_READ:
+        return agreement->reads.n_waiting < LIMIT_PENDING_READS;
+    default:
+        return true; /* Whoever takes requests from other threads counts them. */
+    }
+}
+
+/* Does every member know what the request wants? */
+static bool is_supported(const struct agreement *agreement, const struct node_request *request)
+{
+    if (MUTATION(level_not_checked)) {
+        return true;
+    }
+    switch (request->kind) {
+    case NODE_REQUEST_WRITE:
+        return CONTAINER_OF(request, struct submission, base)->feature_level <=
+               agreement_feature_level(agreement);
+    case NODE_REQUEST_DRAFT:
+        return agreement_feature_level(agreement) >= DRAFTS_LEVEL;
+    default:
+        return true;
+    }
+}
+
+/* STATUS_OK, or why the request is refused at once. */
+static enum status admit(const struct agreement *agreement, const struct node_request *request)
+{
+    if (agreement->is_closing) {
+        return STATUS_CLOSED;
+    }
+    if (!is_supported(agreement, request)) {
+        return STATUS_UNSUPPORTED;
+    }
+    if (agreement->view.needs_state &&
+        (request->kind == NODE_REQUEST_WRITE || request->kind == NODE_REQUEST_READ)) {
+        return STATUS_NOT_FOUND; /* It could not see what becomes of it. */
+    }
+    return has_room(agreement, request) ? STATUS_OK : STATUS_BUSY;
+}
+
+void agreement_request(struct agreement *agreement, struct node_request *request, uint64_t now_ms)
+{
+    request->submitted_ms = now_ms;
+    request->status = admit(agreement, request);
+    if (request->status != STATUS_OK) {
+        agreement->options.answer(agreement->options.data, request);
+        return;
+    }
+    switch (request->kind) {
+    case NODE_REQUEST_WRITE:
+        batch_add(&agreement->batch, CONTAINER_OF(request, struct submission, base));
+        return;
+    case NODE_REQUEST_READ:
+        read_index_add(&agreement->reads, CONTAINER_OF(request, struct read_ticket, base));
+        return;
+    case NODE_REQUEST_DRAFT:
+        drafts_add(&agreement->drafts, CONTAINER_OF(request, struct draft_addition, base));
+        return;
+    default:
+        CHECK(request->kind == NODE_REQUEST_CHANGE);
+        agreement_add_change(agreement, CONTAINER_OF(request, struct member_change, base));
+    }
+}
+
+void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct frame *frame,
+                     uint64_t now_ms)
+{
+    struct agreement_peer *peer = agreement_peer(agreement, peer_id);
+
+    agreement->now_ms = now_ms;
+    if (frame->type == FRAME_STATUS || frame->type == FRAME_STATUS_STEPS) {
+        agreement_on_any_status(agreement, peer_id, &frame->status);
+    }
+    if (peer == NULL) {
+        return; /* No member, or not one any more. */
+    }
+    switch (frame->type) {
+    case FRAME_FORWARD:
+        agreement_on_forward(agreement, peer_id, &frame->forward);
+        return;
+    case FRAME_FORWARD_REFUSED:
+        on_refused(agreement, &frame->forward_refused);
+        return;
+    case FRAME_READ_PROBE:
+        agreement_on_probe(agreement, peer_id, &frame->read);
+        return;
+    case FRAME_READ_ASK:
+    case FRAME_READ_ANSWER:
+    case FRAME_READ_ANSWER_TIMED:
+    case FRAME_READ_TERM:
+        read_index_frame(&agreement->reads, peer_id, frame, now_ms);
+        return;
+    case FRAME_STATUS:
+    case FRAME_STATUS_STEPS:
+        agreement_on_status(agreement, peer, &frame->status);
+        return;
+    case FRAME_BACKLOG:
+        agreement_on_backlog(agreement, peer_id, frame->waited_ms);
+        return;
+    case FRAME_MARKS:
+        agreement_on_state(agreement, peer_id, &frame->marks);
+        return;
+    case FRAME_LEASES:
+        if (agreement->view.state == SEAM_LEADER) {
+            agreement_on_leases(agreement, &frame->leases);
+        }
+        return;
+    case FRAME_DRAFT_ADD:
+    case FRAME_DRAFT_ADDED:
+    case FRAME_DRAFT_PARTS:
+    case FRAME_DRAFT_KNOWN:
+    case FRAME_DRAFT_PULL:
+    case FRAME_DRAFTS_LIST:
+        if (agreement->options.drafts != NULL) {
+            drafts_frame(&agreement->drafts, peer_id, frame, now_ms);
+        }
+        return;
+    case FRAME_CHANGE_ASK:
+    case FRAME_CHANGE_ASK_INVITED:
+        agreement_on_change_ask(agreement, peer_id, &frame->change_ask);
+        return;
+    case FRAME_CHANGE_ANSWER:
+        agreement_on_change_answer(agreement, peer_id, &frame->change_answer);
+        return;
+    default:
+        return; /* Not for us: the connection's own. */
+    }
+}
+
+void agreement_peer_up(struct agreement *agreement, uint64_t peer_id, uint64_t now_ms)
+{
+    struct agreement_link *link = agreement_link(agreement, peer_id);
+
+    agreement->now_ms = now_ms;
+    link->is_up = true;
+    link->connection = ++agreement->n_connections;
+    agreement_observe(agreement);
+    comparison_forget(&agreement->comparison, peer_id);
+    drafts_peer_lost(&agreement->drafts, peer_id);
+}
+
+void agreement_peer_down(struct agreement *agreement, uint64_t peer_id, uint64_t now_ms)
+{
+    struct agreement_link *link = agreement_link(agreement, peer_id);
+
+    agreement->now_ms = now_ms;
+    link->is_up = false;
+    link->down_ms = now_ms;
+    drafts_peer_lost(&agreement->drafts, peer_id);
+}
+
+/* Commands do not wait forever for a leader, nor for one that takes nothing. */
+static void expire(struct agreement *agreement)
+{
+    uint64_t now_ms = agreement->now_ms;
+
+    if (agreement_can_reach_leader(agreement)) {
+        agreement->has_no_leader = false;
+        if (now_ms > LIMIT_OUTCOME_WAIT_MS) {
+            batch_expire(&agreement->batch, now_ms - LIMIT_OUTCOME_WAIT_MS, STATUS_BUSY);
+        }
+        return;
+    }
+    if (!agreement->has_no_leader) {
+        agreement->has_no_leader = true;
+        agreement->leaderless_ms = now_ms;
+    }
+    if (now_ms - agreement->leaderless_ms >= LIMIT_NO_LEADER_WAIT_MS) {
+        batch_expire(&agreement->batch, now_ms - LIMIT_NO_LEADER_WAIT_MS + 1, STATUS_NO_LEADER);
+    }
+}
+
+/* What holds at the end of each turn. */
+static void check_invariants(const struct agreement *agreement)
+{
+    const struct seam_view *view = &agreement->view;
+    const struct agreement_changes *changes = &agreement->changes;
+    bool is_leader = view->state == SEAM_LEADER;
+
+    CHECK(view->leader_id != agreement->options.self || is_leader);
+    CHECK(agreement->proposer.term == (is_leader ? view->term : 0));
+    CHECK(agreement->n_peers < LIMIT_MEMBERS || agreement->own_role == NODE_ROLE_NONE);
+    CHECK(agreement->executed_index <= view->applied_index ||
+          agreement->executed_index == agreement->options.state_applied_index);
+    CHECK(!agreement->has_caught_up || agreement->executed_index >= agreement->caught_up_index);
+    CHECK(!agreement->is_gathering || is_leader);
+    CHECK(!changes->is_quiet || is_leader);
+    CHECK(changes->index == 0 || changes->sequence != 0);
+}
+
+void agreement_flush(struct agreement *agreement, uint64_t now_ms)
+{
+    agreement->now_ms = now_ms;
+    seam_turn(agreement->seam, now_ms);
+    seam_set_backlog(agreement->seam,
+                     agreement->options.executor_queued_bytes(agreement->options.data));
+    agreement_observe(agreement);
+    expire(agreement);
+    if (agreement->view.state == SEAM_LEADER) {
+        agreement_maintain(agreement);
+    }
+    agreement_members_flush(agreement);
+    agreement_flush_leases(agreement); /* Before the reads that confirm the polls behind them. */
+    send_bundles(agreement);
+    agreement_propose(agreement);
+    agreement_flush_reads(agreement);
+    agreement_flush_drafts(agreement);
+    agreement->is_announcing = seam_announce_commit(agreement->seam, now_ms);
+    check_invariants(agreement);
+}
+
+unsigned agreement_next_turn_ms(const struct agreement *agreement)
+{
+    if (agreement->is_gathering) {
+        return 1; /* When the clock shows the next millisecond. */
+    }
+    return agreement->is_announcing ? SEAM_ANNOUNCE_MS : 0;
+}
+
+/* --- Life --- */
+
+static void set_maxima(struct agreement_options *options)
+{
+    if (options->pending_commands == 0) {
+        options->pending_commands = LIMIT_PENDING_COMMANDS;
+    }
+    if (options->pending_bytes == 0) {
+        options->pending_bytes = LIMIT_PENDING_BYTES;
+    }
+    if (options->unexecuted_bytes == 0) {
+        options->unexecuted_bytes = LIMIT_UNEXECUTED_BYTES;
+    }
+}
+
+struct agreement *agreement_open(const struct agreement_options *options, struct seam *seam,
+                                 uint64_t now_ms)
+{
+    struct agreement *agreement;
+    struct read_index_options reads = {
+        .self = options->self,
+        .first_round = options->boot,
+        .timeout_ms = options->election_timeout_ms,
+        .send = agreement_send_read,
+        .answer = agreement_answer_read,
+    };
+
+    CHECK(options->self != 0);
+    CHECK(options->boot != 0);
+    CHECK(options->election_timeout_ms != 0);
+    agreement = memory_new_zeroed(1, sizeof *agreement);
+    agreement->options = *options;
+    set_maxima(&agreement->options);
+    agreement->cluster_id = memory_copy_string(options->cluster_id);
+    agreement->seam = seam;
+    agreement->now_ms = now_ms;
+    agreement->ticked_ms = now_ms;
+    agreement->leaderless_ms = now_ms;
+    agreement->has_no_leader = true;
+    agreement->executed_index = options->state_applied_index;
+    agreement->has_genesis = options->state_time_ms > 0;
+    agreement->free_disk_bytes = UINT64_MAX;
+    batch_init(&agreement->batch, options->self, options->boot, options->answer, options->data);
+    proposer_init(&agreement->proposer);
+    queue_init(&agreement->awaited);
+    reads.data = agreement;
+    agreement->proposer.max_bytes = agreement->options.pending_bytes;
+    read_index_init(&agreement->reads, &reads);
+    agreement_open_drafts(agreement);
+    comparison_init(&agreement->comparison, options->self);
+    if (options->state_hash != NULL) {
+        comparison_executed(&agreement->comparison, options->state_applied_index,
+                            options->state_hash);
+    }
+    cluster_time_init(&agreement->time, options->state_time_ms, now_ms);
+    agreement_members_init(agreement);
+    agreement_listen(agreement);
+    return agreement;
+}
+
+void agreement_resign(struct agreement *agreement)
+{
+    agreement->is_resigning = true;
+}
+
+void agreement_leave(struct agreement *agreement, uint64_t now_ms)
+{
+    agreement->now_ms = now_ms;
+    agreement->is_closing = true;
+    agreement_observe(agreement);
+    agreement_hand_over(agreement);
+}
+
+bool agreement_has_left(const struct agreement *agreement)
+{
+    const struct batch *batch = &agreement->batch;
+
+    return agreement->is_closing && batch->n_waiting == 0 && batch->n_sent == 0 &&
+           (agreement->view.state != SEAM_LEADER || agreement->cannot_transfer);
+}
+
+void agreement_close(struct agreement *agreement)
+{
+    if (agreement == NULL) {
+        return;
+    }
+    agreement_members_close(agreement);
+    batch_close(&agreement->batch);
+    read_index_close(&agreement->reads);
+    drafts_close(&agreement->drafts);
+    buffer_close(&agreement->untold_leases);
+    buffer_close(&agreement->told_leases[0]);
+    buffer_close(&agreement->told_leases[1]);
+    proposer_close(&agreement->proposer);
+    free(agreement->cluster_id);
+    free(agreement);
+}

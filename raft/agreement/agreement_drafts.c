@@ -1,0 +1,50 @@
+/* What drafts (drafts.h) have to know of the cluster. */
+#include "raft/agreement/agreement_private.h"
+
+static void answer(void *data, struct node_request *request)
+{
+    const struct agreement *agreement = data;
+
+    agreement->options.answer(agreement->options.data, request);
+}
+
+static bool send_frame(void *data, uint64_t peer, const struct frame *frame)
+{
+    const struct agreement *agreement = data;
+
+    return agreement->options.send(agreement->options.data, peer, frame);
+}
+
+void agreement_open_drafts(struct agreement *agreement)
+{
+    const struct drafts_options options = {
+        .table = agreement->options.drafts,
+        .data = agreement,
+        .send = send_frame,
+        .answer = answer,
+    };
+
+    drafts_init(&agreement->drafts, &options, agreement->options.boot);
+}
+
+void agreement_flush_drafts(struct agreement *agreement)
+{
+    struct drafts_view view = {
+        .is_leader = agreement->view.state == SEAM_LEADER,
+        .term = agreement->view.term,
+    };
+
+    if (agreement->options.drafts == NULL || agreement_feature_level(agreement) < DRAFTS_LEVEL) {
+        return;
+    }
+    if (agreement_can_reach_leader(agreement)) {
+        view.leader_id = view.is_leader ? agreement->options.self : agreement->view.leader_id;
+        view.connection = agreement_leader_connection(agreement);
+    }
+    for (unsigned i = 0; i < agreement->n_peers; i++) {
+        if (agreement_link(agreement, agreement->peers[i].id)->is_up) {
+            view.others[view.n_others++] = agreement->peers[i].id;
+        }
+    }
+    drafts_flush(&agreement->drafts, &view, agreement->now_ms);
+}

@@ -1,0 +1,177 @@
+/* The leader's part: bundles of all nodes become entries, one after the other. */
+#include "base/core/mutation.h"
+#include "raft/agreement/agreement_private.h"
+#include "raft/model/member_name.h"
+#include "storage/schema/command.h"
+#include "storage/schema/entry.h"
+
+static bool accept_forward(struct agreement *agreement, uint64_t peer,
+                           const struct frame_forward *forward, enum refusal *refusal)
+{
+    bool is_of_term;
+
+    if (agreement->view.state != SEAM_LEADER) {
+        *refusal = REFUSAL_NOT_LEADER;
+        return false;
+    }
+    is_of_term = forward->term == agreement->view.term;
+    if (MUTATION(bundle_of_other_term_taken)) {
+        is_of_term = true;
+    }
+    if (!is_of_term) {
+        *refusal = REFUSAL_TERM;
+        return false;
+    }
+    return proposer_accept(&agreement->proposer, agreement_feature_level(agreement), peer,
+                           forward->bundle, agreement->now_ms, refusal);
+}
+
+void agreement_on_forward(struct agreement *agreement, uint64_t peer,
+                          const struct frame_forward *forward)
+{
+    struct frame frame = {.type = FRAME_FORWARD_REFUSED};
+    struct frame_forward_refused *refused = &frame.forward_refused;
+    struct bundle bundle;
+
+    agreement_observe(agreement);
+    refused->term = forward->term;
+    if (accept_forward(agreement, peer, forward, &refused->refusal)) {
+        return;
+    }
+    if (bundle_decode(forward->bundle, &bundle) != STATUS_OK) {
+        if (log_limit_allows(&agreement->refused_log, agreement->now_ms)) {
+            log_warn("raft", "a member sent an invalid bundle peer=%s", MEMBER_NAME(peer));
+        }
+        return;
+    }
+    refused->boot = bundle.boot;
+    refused->sequence = bundle.sequence;
+    /* If it is lost, the bundle is sent again and refused again. */
+    (void)agreement->options.send(agreement->options.data, peer, &frame);
+}
+
+uint64_t agreement_propose_encoded(struct agreement *agreement, struct slice command)
+{
+    struct pending_bundle *bundle = batch_own(&agreement->batch, command);
+    uint64_t sequence = bundle->sequence;
+
+    (void)agreement_send_bundle(agreement, bundle); /* If it is refused, it is made anew later. */
+    return sequence;
+}
+
+uint64_t agreement_propose_own(struct agreement *agreement, const struct command *command)
+{
+    struct buffer encoded = BUFFER_EMPTY;
+    uint64_t sequence;
+
+    command_encode(command, &encoded);
+    sequence = agreement_propose_encoded(agreement, buffer_slice(&encoded));
+    buffer_close(&encoded);
+    return sequence;
+}
+
+/* Things are due: have them expired or purged, one bounded step at a time. */
+void agreement_maintain(struct agreement *agreement)
+{
+    struct operation operation = {.kind = OPERATION_MAINTAIN};
+    struct command command = {.n_operations = 1, .operations = &operation};
+    struct pending_bundle *bundle;
+
+    if (!agreement->proposer.has_begun || agreement->is_closing ||
+        agreement->executed_index < agreement->maintain_index ||
+        agreement->executed_index < agreement->view.barrier_index ||
+        agreement->options.executor_next_due_ms(agreement->options.data) >
+            cluster_time_now(&agreement->time, agreement->now_ms)) {
+        return;
+    }
+    bundle = batch_find(&agreement->batch, agreement->maintain_sequence);
+    if (agreement->maintain_sequence != 0 && bundle != NULL &&
+        bundle->sequence == agreement->maintain_sequence) {
+        return; /* Under way. */
+    }
+    operation.maintain.max_records = LIMIT_MAINTENANCE_RECORDS;
+    agreement->maintain_index = 0;
+    agreement->maintain_sequence = agreement_propose_own(agreement, &command);
+}
+
+static bool propose_one(struct agreement *agreement)
+{
+    struct proposer *proposer = &agreement->proposer;
+    struct buffer entry = BUFFER_EMPTY;
+    enum status status;
+    uint64_t index;
+    unsigned flags = 0;
+    unsigned level;
+
+    if (agreement->storage_full) {
+        flags |= ENTRY_FLAG_STORAGE_FULL;
+    }
+    if (!proposer->has_begun) {
+        flags |= ENTRY_FLAG_NEW_LEADER;
+    }
+    level = agreement_feature_level(agreement);
+    if (agreement->changes.raised_level > level) {
+        level =
+            agreement->changes.raised_level; /* With the command that raises it, at the latest. */
+    }
+    if (agreement->options.begins_closed && !agreement->has_genesis) {
+        flags |= ENTRY_FLAG_CLOSED;
+        level = level < FEATURE_LEVEL_TOKENS ? FEATURE_LEVEL_TOKENS : level;
+    }
+    proposer_make(proposer, level, (uint16_t)flags,
+                  cluster_time_now(&agreement->time, agreement->now_ms), &entry);
+    status = seam_propose(agreement->seam, buffer_slice(&entry), &index);
+    buffer_close(&entry);
+    if (status != STATUS_OK) {
+        return false; /* It stays, for the next turn or, with another leader, for nothing. */
+    }
+    proposer_proposed(proposer, index, agreement->now_ms);
+    return true;
+}
+
+/* An entry is no longer in flight when it is committed, so that the leader's own flushes do not
+ * hold up the clients of other nodes. What is committed and not executed yet is limited here. */
+static bool is_executor_full(const struct agreement *agreement)
+{
+    if (MUTATION(leader_never_waits)) {
+        return false;
+    }
+    return agreement->options.executor_queued_bytes(agreement->options.data) >
+           agreement->options.unexecuted_bytes;
+}
+
+/* The first entry of a cluster says whether it is closed, so its leader has to know which one is
+ * the first. */
+static bool knows_genesis(const struct agreement *agreement)
+{
+    return !agreement->options.begins_closed || agreement->has_genesis ||
+           agreement->executed_index >= agreement->view.barrier_index;
+}
+
+/* A new leader proposes something at once, be it nothing: libraft commits a barrier only if there
+ * is something to commit, but the fate of what earlier leaders got is open until an entry of this
+ * term is committed. */
+void agreement_propose(struct agreement *agreement)
+{
+    struct proposer *proposer = &agreement->proposer;
+
+    agreement->is_gathering = false;
+    if (agreement->view.state != SEAM_LEADER || agreement->changes.is_quiet ||
+        agreement->view.commit_index < agreement->view.barrier_index ||
+        !agreement_knows_time(agreement) || !knows_genesis(agreement) ||
+        is_executor_full(agreement)) {
+        return;
+    }
+    while (proposer_has_room(proposer) && (proposer->bytes > 0 || !proposer->has_begun ||
+                                           proposer_is_idle(proposer, agreement->now_ms))) {
+        if (proposer_gathers(proposer, agreement->now_ms) ||
+            proposer_delays(proposer, backlog_delay_ms(&agreement->backlog, agreement->now_ms),
+                            agreement->now_ms)) {
+            agreement->is_gathering = proposer->n_in_flight == 0; /* A commit comes by itself. */
+            return;
+        }
+        if (!propose_one(agreement)) {
+            return;
+        }
+    }
+}

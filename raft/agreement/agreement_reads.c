@@ -1,0 +1,68 @@
+/* Between ReadIndex (read_index.h) and the rest: who votes, what is committed, and the time. */
+#include "base/core/mutation.h"
+#include "raft/agreement/agreement_private.h"
+
+#define READ_TIME_LEVEL 2 /* The feature level from which on members tell each other the time. */
+
+bool agreement_send_read(void *data, uint64_t peer, const struct frame *frame)
+{
+    struct agreement *agreement = data;
+
+    if (frame->read.accepted) {
+        seam_await_commit(agreement->seam, peer, frame->read.index);
+    }
+    return agreement->options.send(agreement->options.data, peer, frame);
+}
+
+void agreement_answer_read(void *data, struct node_request *request)
+{
+    const struct agreement *agreement = data;
+
+    agreement->options.answer(agreement->options.data, request);
+}
+
+void agreement_flush_reads(struct agreement *agreement)
+{
+    const struct seam_view *seam = &agreement->view;
+    struct read_index_view view = {
+        .is_leader = seam->state == SEAM_LEADER,
+        /* The leader executed the first entry: so the index that it names is behind that. */
+        .is_ready = seam->state == SEAM_LEADER && seam->commit_index >= seam->barrier_index &&
+                    agreement->has_genesis && !agreement_awaits_leases(agreement),
+        .term = seam->term,
+        .commit_index = seam->commit_index,
+        .leader_id = seam->leader_id,
+        .tells_time = agreement_feature_level(agreement) >= READ_TIME_LEVEL,
+    };
+
+    if (view.is_ready) {
+        /* After a full stop: without the time nobody knows what has expired meanwhile. */
+        view.is_ready = agreement_knows_time(agreement);
+        view.time_ms = cluster_time_now(&agreement->time, agreement->now_ms);
+    }
+    if (agreement->own_role == NODE_ROLE_VOTER) {
+        view.voters[view.n_voters++] = agreement->options.self;
+    }
+    for (unsigned i = 0; i < agreement->n_peers; i++) {
+        if (agreement->peers[i].role == NODE_ROLE_VOTER) {
+            view.voters[view.n_voters++] = agreement->peers[i].id;
+        }
+    }
+    if (MUTATION(rule16_barrier_not_awaited)) {
+        view.is_ready = true;
+    }
+    read_index_flush(&agreement->reads, &view, agreement->now_ms);
+}
+
+void agreement_on_probe(struct agreement *agreement, uint64_t peer, const struct frame_read *read)
+{
+    struct frame frame = {.type = FRAME_READ_TERM};
+
+    if (agreement->view.needs_state) {
+        return; /* It counts for nothing. */
+    }
+    frame.read.round = read->round;
+    frame.read.term = seam_term(agreement->seam);
+    /* If it is lost, the leader gives the round up. */
+    (void)agreement->options.send(agreement->options.data, peer, &frame);
+}

@@ -1,0 +1,100 @@
+#include "raft/log/temporary_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "base/os/interposed.h"
+
+/* libraft removes what begins with "tmp-" when it starts, and leaves it alone otherwise. */
+#define NAME_PREFIX "tmp-checkpoint-"
+
+typedef int open_fn(uv_loop_t *loop, uv_fs_t *request, const char *path, int flags, int mode,
+                    uv_fs_cb cb);
+
+static open_fn *next_open(void)
+{
+    static interposed_fn *_Atomic found;
+
+    return (open_fn *)interposed_original(&found, "uv_fs_open");
+}
+
+/* A log checkpoint consists of two files, which are open at the same time: they take turns with two
+ * names. What has the name from the time before is linked to its own by now, or given up. */
+static int open_named(uv_fs_t *request, const char *directory, int flags, int mode)
+{
+    static atomic_uint turn;
+    char path[PATH_MAX];
+    int length = snprintf(path, sizeof path, "%s/" NAME_PREFIX "%u", directory,
+                          atomic_fetch_add(&turn, 1) % 2);
+
+    if (length < 0 || (size_t)length >= sizeof path) {
+        return UV_ENAMETOOLONG;
+    }
+    (void)unlink(path); /* If it stays, it cannot be made. */
+    return next_open()(NULL, request, path, (flags & ~O_TMPFILE) | O_CREAT | O_EXCL, mode, NULL);
+}
+
+/* As libuv's. */
+int uv_fs_open(uv_loop_t *loop, uv_fs_t *request, const char *path, int flags, int mode,
+               uv_fs_cb cb)
+{
+    int rv = next_open()(loop, request, path, flags, mode, cb);
+
+    if (rv >= 0 || cb != NULL || (flags & O_TMPFILE) != O_TMPFILE) {
+        return rv;
+    }
+    /* File systems and versions of Linux refuse it with various errors. */
+    return open_named(request, path, flags, mode);
+}
+
+static enum status fail(const char *directory, const char *what, int number, struct error *error)
+{
+    enum status status = status_from_errno(number);
+
+    if (status == STATUS_DISK_FULL) {
+        return error_set(error, status, "the disk of \"%s\" is full", directory);
+    }
+    return error_set(error, status == STATUS_IO ? status : STATUS_INVALID,
+                     "the file system of \"%s\" cannot hold the log: it refuses %s (%s); use a "
+                     "local disk with ext4 or XFS",
+                     directory, what, strerror(number));
+}
+
+enum status temporary_file_probe(const char *directory, struct error *error)
+{
+    char name[PATH_MAX];
+    char open_file[64];
+    uv_fs_t request;
+    int number = 0;
+    int fd = uv_fs_open(NULL, &request, directory, O_TMPFILE | O_WRONLY, S_IRUSR | S_IWUSR, NULL);
+
+    if (fd < 0) {
+        return fail(directory, "new files", -fd, error);
+    }
+    (void)snprintf(open_file, sizeof open_file, "/proc/self/fd/%d", fd); /* Fits. */
+    if (snprintf(name, sizeof name, "%s/" NAME_PREFIX "probe", directory) >= (int)sizeof name) {
+        number = ENAMETOOLONG;
+    } else {
+        (void)unlink(name); /* Of a start that was cut off. */
+        if (linkat(AT_FDCWD, open_file, AT_FDCWD, name, AT_SYMLINK_FOLLOW) != 0) {
+            number = errno;
+        }
+        (void)unlink(name); /* libraft removes it if this fails. */
+    }
+    (void)close(fd); /* Nothing was written. */
+    if (number == 0) {
+        return STATUS_OK;
+    }
+    if (access("/proc/self/fd", X_OK) != 0) {
+        return error_set(error, STATUS_INVALID,
+                         "/proc is not there, and the log cannot be kept without it: mount it");
+    }
+    return fail(directory, "links to open files", number, error);
+}

@@ -1,0 +1,17 @@
+#include "raft/members/level_age.h"
+
+void level_age_see(struct level_age *age, unsigned level, uint64_t now_ms)
+{
+    if (level == 0 || level == age->level) {
+        return; /* A member that is away is taken for what it was. */
+    }
+    age->is_from_start = age->is_new_cluster && age->level == 0;
+    age->level = level;
+    age->since_ms = now_ms;
+}
+
+bool level_age_is_over(const struct level_age *age, unsigned level, uint64_t delay_ms,
+                       uint64_t now_ms)
+{
+    return age->level >= level && (age->is_from_start || now_ms - age->since_ms >= delay_ms);
+}

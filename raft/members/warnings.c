@@ -1,0 +1,364 @@
+#include "raft/members/warnings.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/core/memory.h"
+#include "base/os/log.h"
+#include "raft/model/member_name.h"
+
+/* A restart or an election takes less, and is nobody's business. */
+#define PATIENCE_MS 5000u
+#define MIB         (1u << 20)
+
+struct search {
+    const struct node_status *status;
+    struct warning *list;
+    unsigned n;
+    bool has_majority; /* Of the voters is heard. */
+};
+
+__attribute__((format(printf, 4, 5))) static void add(struct search *search, enum warning_kind kind,
+                                                      uint64_t member, const char *format, ...)
+{
+    struct warning *warning = &search->list[search->n++];
+    va_list arguments;
+
+    warning->kind = kind;
+    warning->member = member;
+    va_start(arguments, format);
+    (void)vsnprintf(warning->text, sizeof warning->text, format, arguments); /* Cut is fine. */
+    va_end(arguments);
+}
+
+/* --- Members --- */
+
+static const char *name_of(const struct node_member *member, char text[MEMBER_NAME_BYTES])
+{
+    return member->name[0] != '\0' ? member->name : member_name(member->id, text);
+}
+
+/* Nobody is silent for longer than this node has listened for it. */
+static uint64_t silent_ms(const struct node_member *member)
+{
+    return member->last_contact_ms < member->watched_ms ? member->last_contact_ms
+                                                        : member->watched_ms;
+}
+
+static bool is_silent(const struct node_status *status, const struct node_member *member)
+{
+    return member->id != status->id && silent_ms(member) >= PATIENCE_MS;
+}
+
+static const char *own_address(const struct node_status *status)
+{
+    for (unsigned i = 0; i < status->n_members; i++) {
+        if (status->members[i].id == status->id) {
+            return status->members[i].peer_address;
+        }
+    }
+    return "";
+}
+
+/* Who gets the vote of @dead by itself, as in membership_find_dead(); NULL: somebody has to act. */
+static const struct node_member *find_successor(const struct node_status *status,
+                                                const struct node_member *dead)
+{
+    const struct node_member *successor = NULL;
+
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        if (member->role == NODE_ROLE_VOTER && member != dead && is_silent(status, member)) {
+            return NULL;
+        }
+        if (member->role == NODE_ROLE_STANDBY && member->wanted == MEMBER_AUTO && member->healthy &&
+            !member->needs_state) {
+            successor = member;
+        }
+    }
+    return status->replace_dead_ms > 0 ? successor : NULL;
+}
+
+static void look_at_dead_voter(struct search *search, const struct node_member *member)
+{
+    const struct node_member *successor = find_successor(search->status, member);
+    const char *name = name_of(member, (char[MEMBER_NAME_BYTES]){0});
+    uint64_t silent_s = silent_ms(member) / 1000;
+    const char *disk = member->is_short_of_disk ? "; its disk was nearly full" : "";
+
+    if (!search->has_majority) {
+        add(search, WARNING_SILENT, member->id,
+            "%s has not been heard for %" PRIu64 " s: start it again%s", name, silent_s, disk);
+    } else if (successor != NULL) {
+        add(search, WARNING_SILENT, member->id,
+            "%s has not been heard for %" PRIu64
+            " s, and the cluster can lose one voter less: start it again, or %s takes its place "
+            "after %" PRIu64 " s%s",
+            name, silent_s, name_of(successor, (char[MEMBER_NAME_BYTES]){0}),
+            search->status->replace_dead_ms / 1000, disk);
+    } else {
+        add(search, WARNING_SILENT, member->id,
+            "%s has not been heard for %" PRIu64
+            " s, and the cluster can lose one voter less: start it again, or, if it is gone for "
+            "good, remove it (holdfast member remove %s) and add another node%s",
+            name, silent_s, name, disk);
+    }
+}
+
+static void look_at_silence(struct search *search, const struct node_member *member)
+{
+    const struct node_status *status = search->status;
+    const char *name = name_of(member, (char[MEMBER_NAME_BYTES]){0});
+    uint64_t silent_s = silent_ms(member) / 1000;
+
+    if (member->unreached_ms == 0) {
+        add(search, WARNING_SILENT, member->id,
+            "%s can be reached, but has not reached this node for %" PRIu64
+            " s: check from there that %s is this node's peer address",
+            name, silent_s, own_address(status));
+    } else if (member->role == NODE_ROLE_VOTER) {
+        look_at_dead_voter(search, member);
+    } else {
+        add(search, WARNING_SILENT, member->id, "%s has not been heard for %" PRIu64 " s", name,
+            silent_s);
+    }
+}
+
+/* The alarm ends a quarter above the floor, see agreement_watch.c. */
+static void look_at_disk(struct search *search, const struct node_member *member)
+{
+    uint64_t floor = search->status->free_disk_floor_bytes;
+    uint64_t wanted = member->free_disk_bytes < floor ? floor : floor + floor / 4;
+    const char *name = name_of(member, (char[MEMBER_NAME_BYTES]){0});
+    const char *effect = member->role == NODE_ROLE_VOTER
+                             ? ": the cluster refuses writes that add data"
+                             : ", and may end when its disk is full";
+
+    if (member->free_disk_bytes < wanted) {
+        add(search, WARNING_DISK, member->id,
+            "%s has %" PRIu64 " MiB free, less than %" PRIu64 " MiB%s", name,
+            member->free_disk_bytes / MIB, wanted / MIB, effect);
+    } else {
+        add(search, WARNING_DISK, member->id,
+            "%s has %" PRIu64 " MiB free, less than its --free-disk-floor%s", name,
+            member->free_disk_bytes / MIB, effect);
+    }
+}
+
+static void look_at_member(struct search *search, const struct node_member *member)
+{
+    if (member->is_leaving) {
+        return; /* It is to go. */
+    }
+    if (is_silent(search->status, member)) {
+        look_at_silence(search, member);
+        return;
+    }
+    if (member->unreached_ms >= PATIENCE_MS) {
+        add(search, WARNING_UNREACHED, member->id,
+            "%s is heard, but cannot be reached at its peer address %s: check the address and the "
+            "firewall",
+            name_of(member, (char[MEMBER_NAME_BYTES]){0}), member->peer_address);
+    }
+    if (member->is_short_of_disk) {
+        look_at_disk(search, member);
+    }
+    if (member->needs_state && member->receiving.is_falling_behind) {
+        add(search, WARNING_FALLS_BEHIND, member->id,
+            "%s catches up more slowly than clients write, and lacks %" PRIu64
+            " steps: reduce the writes, or give it a faster disk or processor",
+            name_of(member, (char[MEMBER_NAME_BYTES]){0}), member->receiving.missing_steps);
+    }
+    if (search->status->has_authority && member->link == NODE_LINK_PLAIN) {
+        add(search, WARNING_PLAIN, member->id,
+            "%s is reached without encryption: copy authority.pem to its data directory",
+            name_of(member, (char[MEMBER_NAME_BYTES]){0}));
+    }
+}
+
+/* --- The cluster --- */
+
+/* Append a name to the list in @text, if there is room. */
+static void append_name(char *text, size_t size, const char *name)
+{
+    size_t used = strlen(text);
+
+    (void)snprintf(text + used, size - used, "%s%s", used == 0 ? "" : ", ",
+                   name); /* Cut is fine. */
+}
+
+static void look_at_voters(struct search *search)
+{
+    const struct node_status *status = search->status;
+    char missing[ERROR_MAX_TEXT / 2] = "";
+    unsigned n_voters = 0;
+    unsigned n_heard = 0;
+
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        if (member->role != NODE_ROLE_VOTER) {
+            continue;
+        }
+        n_voters++;
+        if (is_silent(status, member)) {
+            append_name(missing, sizeof missing, name_of(member, (char[MEMBER_NAME_BYTES]){0}));
+        } else {
+            n_heard++;
+        }
+    }
+    search->has_majority = n_heard > n_voters / 2;
+    if (n_voters > 0 && !search->has_majority) {
+        add(search, WARNING_NO_MAJORITY, 0,
+            "nothing can be written: %u of %u voters are needed, and %u %s heard; not heard: %s. "
+            "Start them again, or if their data is lost for good, see \"holdfast recover\"",
+            n_voters / 2 + 1, n_voters, n_heard, n_heard == 1 ? "is" : "are", missing);
+    } else if (n_voters > 0 && status->leaderless_ms >= PATIENCE_MS) {
+        add(search, WARNING_NO_LEADER, 0,
+            "nothing can be written: there has been no leader for %" PRIu64
+            " s, though %u of %u voters are heard",
+            status->leaderless_ms / 1000, n_heard, n_voters);
+    }
+}
+
+static void look_at_states(struct search *search)
+{
+    const struct node_status *status = search->status;
+    char names[ERROR_MAX_TEXT / 2] = "";
+
+    for (unsigned i = 0; i < status->n_members; i++) {
+        if (status->members[i].state_differs) {
+            append_name(names, sizeof names,
+                        name_of(&status->members[i], (char[MEMBER_NAME_BYTES]){0}));
+        }
+    }
+    if (status->warnings & NODE_WARNING_STATE_DIFFERS) {
+        add(search, WARNING_STATE_DIFFERS, 0,
+            "this node has another state than %s: a majority of the voters decides which one is "
+            "right, and a node that is wrong ends",
+            names);
+    }
+    if (status->warnings & NODE_WARNING_STATES_SPLIT) {
+        add(search, WARNING_STATES_SPLIT, 0,
+            "the voters have different states, and no majority has the same: compare what they "
+            "show, and replace those that are wrong");
+    }
+}
+
+static void look_at_api(struct search *search)
+{
+    if (search->status->needs_no_token && search->status->is_api_exposed) {
+        add(search, WARNING_OPEN, 0,
+            "whoever reaches this node's API may read and delete everything, as it needs no token: "
+            "let only trusted machines reach it, or create tokens for all clients, and then run "
+            "\"holdfast token set anonymous none\"");
+    }
+}
+
+unsigned warnings_find(const struct node_status *status, struct warning list[WARNINGS_MAX])
+{
+    struct search search = {.status = status, .list = list};
+
+    look_at_states(&search);
+    look_at_voters(&search);
+    for (unsigned i = 0; i < status->n_members; i++) {
+        look_at_member(&search, &status->members[i]);
+    }
+    look_at_api(&search);
+    return search.n;
+}
+
+const char *warning_code(enum warning_kind kind)
+{
+    static const char *const codes[WARNING_KINDS] = {
+        [WARNING_STATE_DIFFERS] = "state-differs",
+        [WARNING_STATES_SPLIT] = "states-split",
+        [WARNING_NO_MAJORITY] = "no-majority",
+        [WARNING_NO_LEADER] = "no-leader",
+        [WARNING_SILENT] = "member-silent",
+        [WARNING_UNREACHED] = "member-unreachable",
+        [WARNING_DISK] = "disk-nearly-full",
+        [WARNING_PLAIN] = "member-not-encrypted",
+        [WARNING_OPEN] = "api-open",
+        [WARNING_FALLS_BEHIND] = "member-falls-behind",
+    };
+
+    return codes[kind];
+}
+
+/* --- The log --- */
+
+/* What is over is told only if it is good news: a member that has become silent has no more space
+ * than before. */
+static void tell_end(const struct node_status *status, enum warning_kind kind, uint64_t id)
+{
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        if (member->id != id || is_silent(status, member)) {
+            continue;
+        }
+        if (kind == WARNING_DISK) {
+            log_info("cluster", "%s has enough free disk space again", MEMBER_NAME(id));
+        } else if (kind == WARNING_FALLS_BEHIND) {
+            log_info("cluster", "%s does not fall further behind any more", MEMBER_NAME(id));
+        } else if (kind == WARNING_PLAIN) {
+            log_info("cluster", "%s is not reached without encryption any more", MEMBER_NAME(id));
+        } else {
+            log_info("cluster", "%s is %s again", MEMBER_NAME(id),
+                     kind == WARNING_SILENT ? "heard" : "reached");
+        }
+    }
+    if (kind == WARNING_NO_MAJORITY) {
+        log_info("cluster", "a majority of the voters is heard again");
+    }
+}
+
+/* When it was told last; 0: it was not. */
+static uint64_t told_ms(const struct warnings_log *log, const struct warning *warning)
+{
+    for (unsigned i = 0; i < log->n; i++) {
+        if (log->told[i].kind == warning->kind && log->told[i].member == warning->member) {
+            return log->told[i].told_ms;
+        }
+    }
+    return 0;
+}
+
+static bool is_over(const struct warning *list, unsigned n, enum warning_kind kind, uint64_t member)
+{
+    for (unsigned i = 0; i < n; i++) {
+        if (list[i].kind == kind && list[i].member == member) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void warnings_log(struct warnings_log *log, const struct node_status *status, uint64_t now_ms)
+{
+    struct warning *list = memory_new(WARNINGS_MAX * sizeof *list);
+    unsigned n = warnings_find(status, list);
+    struct warnings_log next = {.n = n};
+
+    for (unsigned i = 0; i < log->n; i++) {
+        if (is_over(list, n, log->told[i].kind, log->told[i].member)) {
+            tell_end(status, log->told[i].kind, log->told[i].member);
+        }
+    }
+    for (unsigned i = 0; i < n; i++) {
+        next.told[i].kind = list[i].kind;
+        next.told[i].member = list[i].member;
+        next.told[i].told_ms = told_ms(log, &list[i]);
+        if (next.told[i].told_ms == 0 ||
+            (list[i].kind != WARNING_OPEN && now_ms - next.told[i].told_ms >= LOG_REMINDER_MS)) {
+            next.told[i].told_ms = now_ms;
+            log_warn("cluster", "%s", list[i].text);
+        }
+    }
+    *log = next;
+    free(list);
+}

@@ -1,0 +1,63 @@
+/* What peer.c (the members, and connections to them) and peer_guests.c (who has connected and is
+ * not a member's connection yet) share. */
+#ifndef HOLDFAST_RAFT_PEER_PRIVATE_H
+#define HOLDFAST_RAFT_PEER_PRIVATE_H
+
+#include "base/core/queue.h"
+#include "base/net/acceptor.h"
+#include "base/os/log.h"
+#include "raft/net/peer.h"
+
+struct member {
+    struct peers *peers;
+    uint64_t id;
+    struct dial *dial;   /* Being made. */
+    struct channel *out; /* Made by this node, welcomed; NULL: down. */
+    struct channel *in;  /* Made by the member. */
+    uint64_t retry_at_ms;
+    uint64_t up_ms; /* Since when "out" is there. */
+    uint64_t replace_at_ms;
+    uint64_t old_out_ms; /* Since when its key is gone; 0: it is not. */
+    uint64_t old_in_ms;
+    /* Where it came from last, and where it was reached last, maybe by an earlier process;
+     * ss_family is 0: nowhere yet. */
+    struct sockaddr_storage origin;
+    struct sockaddr_storage reached;
+};
+
+struct peers {
+    struct peers_options options;
+    uv_loop_t *loop;
+    struct acceptor listener;
+    bool has_listener;
+    struct sockaddr_storage listened; /* Its address. */
+    uv_timer_t timer;
+    uv_check_t turn;
+    unsigned handles;    /* Listener, timer and check, if not yet closed. */
+    unsigned handshakes; /* That may still begin in this turn of the loop. */
+    uint64_t replace_at_ms;
+    struct queue guests;
+    unsigned n_guests;
+    unsigned n_members;
+    struct member *members[LIMIT_KNOWN_MEMBERS];
+    uint64_t random;
+    uint64_t resets;
+    struct log_limit refused_limit;
+    struct log_limit failed_limit;
+    void (*closed)(void *data);
+};
+
+/* NULL: there is none. */
+struct member *peer_find(const struct peers *peers, uint64_t id);
+void peer_describe_self(const struct peers *peers, enum frame_purpose purpose, uint64_t expected_id,
+                        struct frame_hello *hello);
+/* @member is heard on @channel from now on, and not on an older one. */
+void peer_hear(struct member *member, struct channel *channel);
+
+/* Someone has connected: takes @fd. */
+void peer_guest_comes(void *peers, int fd);
+/* End the greetings that take too long. */
+void peer_guests_expire(struct peers *peers, uint64_t now_ms);
+void peer_guests_close(struct peers *peers);
+
+#endif

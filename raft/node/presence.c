@@ -1,0 +1,84 @@
+#include "raft/node/presence.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/core/memory.h"
+#include "base/os/log.h"
+
+#define MAX_FILES 8u
+
+struct watched {
+    char *path;
+    int fd;
+    bool has_links; /* Its file system counts them. */
+};
+
+struct presence {
+    unsigned n;
+    struct watched files[MAX_FILES];
+};
+
+static bool has_links(int fd)
+{
+    struct stat facts;
+
+    return fstat(fd, &facts) != 0 || facts.st_nlink > 0;
+}
+
+struct presence *presence_open(const char *const paths[])
+{
+    struct presence *opened = memory_new_zeroed(1, sizeof *opened);
+
+    for (unsigned i = 0; paths[i] != NULL && opened->n < MAX_FILES; i++) {
+        int fd = open(paths[i], O_PATH | O_CLOEXEC);
+
+        if (fd < 0) {
+            log_warn("node", "could not watch \"%s\": %s", paths[i], strerror(errno));
+            continue;
+        }
+        opened->files[opened->n++] = (struct watched){
+            .path = memory_copy_string(paths[i]), .fd = fd, .has_links = has_links(fd)};
+    }
+    return opened;
+}
+
+/* By its path alone, one that was put in its place would be taken for it; by its links alone, one
+ * that NFS has only renamed. An error of the disk says neither. */
+static bool is_gone(const struct watched *file)
+{
+    return (access(file->path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR)) ||
+           (file->has_links && !has_links(file->fd));
+}
+
+enum status presence_check(const struct presence *presence, struct error *error)
+{
+    for (unsigned i = 0; i < presence->n; i++) {
+        if (is_gone(&presence->files[i])) {
+            return error_set(error, STATUS_NOT_FOUND,
+                             "\"%s\" was removed while this node was running, and what the node "
+                             "has confirmed is lost with it: if the data directory was moved, put "
+                             "it back; if not, remove this member from the cluster, and let the "
+                             "node join again with an empty directory",
+                             presence->files[i].path);
+        }
+    }
+    return STATUS_OK;
+}
+
+void presence_close(struct presence *presence)
+{
+    if (presence == NULL) {
+        return;
+    }
+    for (unsigned i = 0; i < presence->n; i++) {
+        free(presence->files[i].path);
+        (void)close(presence->files[i].fd); /* Nothing was written through it. */
+    }
+    free(presence);
+}

@@ -1,0 +1,40 @@
+/* A thread that looks at what may wait for a disk: the free space, every second; and the member
+ * table, and whether the files of this node are still there, every tenth of one. When the table
+ * does not say what is true of this node, it submits a command that does. It also saves where
+ * members were reached last. */
+#ifndef HOLDFAST_RAFT_WATCHER_H
+#define HOLDFAST_RAFT_WATCHER_H
+
+#include "raft/net/known_places.h"
+#include "raft/members/members.h"
+
+struct watcher;
+
+struct watcher_options {
+    struct node *node; /* For node_submit() and node_status(). */
+    struct store *store;
+    struct members *members;
+    struct mailbox *home;   /* Of the consensus thread. */
+    const char *directory;  /* Whose file system is watched. */
+    struct member_row self; /* What the table should say; copied. */
+    /* Files that must stay where they are (raft/node/presence.h); ends with NULL. */
+    const char *const *files;
+    struct known_places *places; /* Saved by the thread. */
+    struct authority_file *authority; /* Looked at every AUTHORITY_LOOK_MS; or NULL. */
+    void *data;
+    /* One of them is gone, so the node must end. From the thread, once. */
+    void (*on_lost_files)(void *data, const struct error *error);
+};
+
+/* Looks once before it returns. STATUS_IO. */
+MUST_USE enum status watcher_open(const struct watcher_options *options, struct watcher **watcher,
+                                  struct error *error);
+
+/* Any thread: as of a second ago at most. */
+uint64_t watcher_free_disk_bytes(const struct watcher *watcher);
+
+/* End the thread. What it submitted must come back before watcher_close(). Accepts NULL. */
+void watcher_stop(struct watcher *watcher);
+void watcher_close(struct watcher *watcher); /* Accepts NULL. */
+
+#endif

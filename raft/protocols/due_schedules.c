@@ -1,0 +1,66 @@
+#include "raft/protocols/due_schedules.h"
+
+#include <stdio.h>
+
+#include "base/core/limits.h"
+#include "base/os/clock.h"
+#include "base/text/cron.h"
+#include "storage/tasks/look.h"
+
+struct search {
+    uint64_t now_ms;
+    struct runs_operation *runs;
+    char unknown_zone[65]; /* Of the last one that could not be planned; empty: none. */
+};
+
+static enum status plan(const struct schedule_row *row, uint64_t now_ms, struct schedule_run *run)
+{
+    struct cron cron;
+    enum status status = cron_parse(row->cron, &cron, NULL);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = row->next_at_ms == 0 ? cron_next(&cron, row->time_zone, now_ms, &run->next_ms)
+                                  : cron_catch_up(&cron, row->time_zone, row->next_at_ms, now_ms,
+                                                  &run->run_ms, &run->next_ms);
+    if (status == STATUS_END || run->next_ms > LIMIT_TIME_MS) {
+        run->next_ms = LIMIT_TIME_MS;
+        return STATUS_OK;
+    }
+    return status;
+}
+
+static bool take(void *data, uint64_t namespace_id, const struct schedule_row *row)
+{
+    struct search *search = data;
+    struct runs_operation *runs = search->runs;
+    struct schedule_run run = {
+        .namespace_id = namespace_id, .id = row->id, .was_ms = row->next_at_ms};
+    enum status status = plan(row, search->now_ms, &run);
+
+    if (status == STATUS_OK) {
+        runs->runs[runs->n_runs++] = run;
+    } else {
+        (void)snprintf(search->unknown_zone, sizeof search->unknown_zone, "%.*s",
+                       (int)row->time_zone.size, (const char *)row->time_zone.data);
+    }
+    return runs->n_runs < LIMIT_SCHEDULE_RUNS;
+}
+
+enum status due_schedules_find(struct view *view, uint64_t now_ms, struct runs_operation *runs,
+                               struct log_reminder *unknown)
+{
+    struct search search = {now_ms, runs, ""};
+    enum status status;
+
+    runs->n_runs = 0;
+    status = look_due_schedules(view, now_ms, take, &search);
+    if (log_reminder_is_due(unknown, search.unknown_zone[0] != '\0', clock_ms())) {
+        log_warn("tasks",
+                 "this node leads and does not know the time zone of a schedule, so its tasks have "
+                 "to wait: install tzdata time_zone=%s",
+                 search.unknown_zone);
+    }
+    return status;
+}

@@ -1,0 +1,430 @@
+/* A look, ten times a second:
+ *
+ * 1. When this node begins to lead, it reads all leases, and each gets its full time.
+ * 2. It follows the change log for instances that came or went.
+ * 3. Leases that were not renewed in time, and still exist, become a command for the consensus
+ *    thread; or else schedules whose time has come.
+ *
+ * What can go wrong: the state cannot be read, which is told, and tried again. The change log does
+ * not reach back far enough: step 1 again. */
+#include "raft/protocols/timekeeper.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "base/os/clock.h"
+#include "base/os/log.h"
+#include "base/os/thread.h"
+#include "raft/protocols/due_schedules.h"
+#include "raft/protocols/lease_table.h"
+#include "storage/schema/command.h"
+#include "storage/state/change.h"
+#include "storage/tasks/look.h"
+
+#define LOOK_MS  100u
+#define LATE_MS  250u  /* Renewals may have waited as long as the thread did. */
+#define STALL_MS 1000u /* Polls may have failed, and come again later. */
+/* Leases that end together do so in steps, as writes wait for each of them. */
+#define STEP_LEASES 100u
+#define STEP_MS     10u
+#define AGAIN_MS    1000u /* After which a lease is told again that was told to have ended. */
+
+struct timekeeper {
+    struct store *store;
+    bool has_thread;
+    pthread_t thread;
+    pthread_mutex_t mutex;
+    pthread_cond_t wake;
+    bool is_stopping;
+    uint64_t term; /* 0: this node does not lead. */
+    struct lease_table table;
+    /* What is to be proposed: the end of leases, or a command; 0 and empty: nothing. */
+    uint32_t n_ended;
+    uint64_t ended[LIMIT_ENDED_LEASES];
+    uint64_t ended_term;
+    uint64_t stepped_ms; /* When some of them were taken last. */
+    struct buffer due;
+    uint64_t heard_ms; /* When the consensus thread asked last. */
+
+    /* Of who looks. */
+    struct view view;
+    uint64_t now_ms;
+    uint64_t looked_term;    /* Of this look. */
+    uint64_t known_term;     /* Of the one before. */
+    uint64_t known_revision; /* Up to which the change log was followed. */
+    uint64_t looked_ms;
+    uint64_t forgiven_ms;  /* Up to which a pause was added to all leases. */
+    uint64_t run_revision; /* Of the state in which schedules were found to be due last. */
+    uint64_t run_ms;
+    struct log_reminder unknown_zone;
+};
+
+static void lock(struct timekeeper *keeper)
+{
+    CHECK(pthread_mutex_lock(&keeper->mutex) == 0);
+}
+
+static void unlock(struct timekeeper *keeper)
+{
+    CHECK(pthread_mutex_unlock(&keeper->mutex) == 0);
+}
+
+/* --- What is due --- */
+
+static void offer(struct timekeeper *keeper, struct operation *operation)
+{
+    const struct command command = {.n_operations = 1, .operations = operation};
+
+    lock(keeper);
+    buffer_clear(&keeper->due);
+    command_encode(&command, &keeper->due);
+    unlock(keeper);
+}
+
+static bool has_offer(struct timekeeper *keeper)
+{
+    bool has;
+
+    lock(keeper);
+    has = keeper->n_ended > 0 || keeper->due.size > 0;
+    unlock(keeper);
+    return has;
+}
+
+/* --- Following the state --- */
+
+static void add(void *data, uint64_t epoch, uint64_t ttl_ms)
+{
+    struct timekeeper *keeper = data;
+
+    lock(keeper);
+    lease_table_add(&keeper->table, epoch, ttl_ms, keeper->now_ms);
+    unlock(keeper);
+}
+
+static enum status follow_change(struct timekeeper *keeper, const struct change *change)
+{
+    uint64_t ttl_ms;
+    uint64_t epoch;
+    enum status status;
+
+    if (change->resource != RESOURCE_INSTANCE) {
+        return STATUS_OK;
+    }
+    status = look_changed_lease(&keeper->view, change->namespace_id, change->name, &epoch, &ttl_ms);
+    if (status == STATUS_OK) {
+        add(keeper, epoch, ttl_ms);
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* It has ended meanwhile. */
+}
+
+/* STATUS_NOT_FOUND: the log begins later. */
+static enum status follow_changes(struct timekeeper *keeper)
+{
+    uint64_t newest = keeper->view.state->revision;
+    enum status status = STATUS_OK;
+    struct change_set set;
+    struct change change;
+
+    while (keeper->known_revision < newest && status == STATUS_OK) {
+        status = change_read(keeper->view.txn, keeper->known_revision + 1, &set);
+        while (status == STATUS_OK && change_next(&set.changes, &change)) {
+            status = follow_change(keeper, &change);
+        }
+        keeper->known_revision += status == STATUS_OK ? 1 : 0;
+    }
+    return status;
+}
+
+static void offer_ended(struct timekeeper *keeper, const uint64_t *epochs, uint32_t n)
+{
+    lock(keeper);
+    memcpy(keeper->ended, epochs, n * sizeof *epochs);
+    keeper->n_ended = n;
+    keeper->ended_term = keeper->looked_term;
+    unlock(keeper);
+}
+
+static void drop_offers(struct timekeeper *keeper)
+{
+    keeper->n_ended = 0;
+    buffer_clear(&keeper->due);
+}
+
+/* Of the leases from @n on, keep those that exist, and remove the others from the table. */
+static enum status keep_existing(struct timekeeper *keeper, uint64_t *epochs, size_t n_epochs,
+                                 uint32_t *n)
+{
+    enum status status = STATUS_OK;
+
+    for (size_t i = *n; i < n_epochs && status == STATUS_OK; i++) {
+        status = look_lease(&keeper->view, epochs[i]);
+        if (status == STATUS_NOT_FOUND) {
+            lock(keeper);
+            lease_table_remove(&keeper->table, epochs[i]);
+            unlock(keeper);
+            status = STATUS_OK;
+        } else if (status == STATUS_OK) {
+            epochs[(*n)++] = epochs[i];
+        }
+    }
+    return status;
+}
+
+/* Have the leases end that were not renewed, but for those that do not exist any more. */
+static enum status find_ended(struct timekeeper *keeper)
+{
+    uint64_t epochs[LIMIT_ENDED_LEASES];
+    uint32_t n = 0;
+    enum status status = STATUS_OK;
+    size_t n_ended;
+
+    do {
+        lock(keeper);
+        n_ended = n + lease_table_take_ended(&keeper->table, keeper->now_ms, AGAIN_MS, epochs + n,
+                                             LIMIT_ENDED_LEASES - n);
+        unlock(keeper);
+        status = keep_existing(keeper, epochs, n_ended, &n);
+    } while (status == STATUS_OK && n < n_ended);
+    if (status == STATUS_OK) {
+        offer_ended(keeper, epochs, n);
+    }
+    return status;
+}
+
+/* Those of the last command come again if nothing has changed for a while. */
+static enum status find_schedules(struct timekeeper *keeper, uint64_t wall_ms)
+{
+    struct schedule_run runs[LIMIT_SCHEDULE_RUNS];
+    struct operation operation = {.kind = OPERATION_SCHEDULES_RUN, .runs = {.runs = runs}};
+    uint64_t revision = keeper->view.state->revision;
+    enum status status;
+
+    if (revision == keeper->run_revision && keeper->now_ms - keeper->run_ms < AGAIN_MS) {
+        return STATUS_OK;
+    }
+    status = due_schedules_find(&keeper->view, wall_ms, &operation.runs, &keeper->unknown_zone);
+    if (status == STATUS_OK && operation.runs.n_runs > 0) {
+        keeper->run_revision = revision;
+        keeper->run_ms = keeper->now_ms;
+        offer(keeper, &operation);
+    }
+    return status;
+}
+
+/* One command at a time. */
+static enum status find_due(struct timekeeper *keeper, uint64_t wall_ms)
+{
+    enum status status = STATUS_OK;
+
+    if (!has_offer(keeper)) {
+        status = find_ended(keeper);
+    }
+    return status == STATUS_OK && !has_offer(keeper) ? find_schedules(keeper, wall_ms) : status;
+}
+
+static enum status look(struct timekeeper *keeper, bool is_new, uint64_t wall_ms)
+{
+    struct error error;
+    enum status status = view_begin(keeper->store, &keeper->view, &error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = is_new ? STATUS_NOT_FOUND : follow_changes(keeper);
+    if (status == STATUS_NOT_FOUND) {
+        status = look_leases(&keeper->view, add, keeper);
+        keeper->known_revision = keeper->view.state->revision;
+    }
+    if (status == STATUS_OK) {
+        status = find_due(keeper, wall_ms);
+    }
+    view_end(&keeper->view);
+    return status;
+}
+
+/* The whole process may have stood still, or only the consensus thread, which brings the renewals:
+ * time in which nobody was heard does not count. After a longer one, each has its full time. */
+static void forgive_pause(struct timekeeper *keeper)
+{
+    uint64_t now_ms = keeper->now_ms;
+    uint64_t from_ms = keeper->looked_ms < keeper->heard_ms ? keeper->looked_ms : keeper->heard_ms;
+
+    if (now_ms - from_ms <= LATE_MS) {
+        return;
+    }
+    drop_offers(keeper);
+    if (now_ms - from_ms > STALL_MS) {
+        lease_table_renew_all(&keeper->table, now_ms);
+        return;
+    }
+    from_ms = from_ms > keeper->forgiven_ms ? from_ms : keeper->forgiven_ms;
+    lease_table_postpone_all(&keeper->table, now_ms - from_ms);
+    keeper->forgiven_ms = now_ms;
+}
+
+/* Notice a new leadership, or a pause. Gives the term; 0: not leading. */
+static uint64_t begin_look(struct timekeeper *keeper)
+{
+    uint64_t now_ms = keeper->now_ms;
+    uint64_t term;
+
+    lock(keeper);
+    term = keeper->term;
+    if (term != keeper->known_term) {
+        lease_table_close(&keeper->table);
+        drop_offers(keeper);
+    } else {
+        forgive_pause(keeper);
+    }
+    unlock(keeper);
+    keeper->looked_ms = now_ms;
+    return term;
+}
+
+void timekeeper_look(struct timekeeper *keeper, uint64_t now_ms, uint64_t wall_ms)
+{
+    enum status status = STATUS_OK;
+    uint64_t term;
+
+    keeper->now_ms = now_ms;
+    term = begin_look(keeper);
+    keeper->looked_term = term;
+    if (term != 0) {
+        status = look(keeper, term != keeper->known_term, wall_ms);
+    }
+    if (status != STATUS_OK) {
+        log_warn("tasks", "could not read leases and schedules: %s", status_text(status));
+        term = 0; /* All of them the next time. */
+    }
+    keeper->known_term = term;
+}
+
+/* --- The thread --- */
+
+/* False when it is to end. */
+static bool wait_for_next_look(struct timekeeper *keeper)
+{
+    uint64_t until_ns = clock_ns() + LOOK_MS * 1000000ull;
+    bool is_stopping;
+
+    lock(keeper);
+    while (!keeper->is_stopping && clock_condition_wait(&keeper->wake, &keeper->mutex, until_ns)) {
+    }
+    is_stopping = keeper->is_stopping;
+    unlock(keeper);
+    return !is_stopping;
+}
+
+static void *run(void *data)
+{
+    struct timekeeper *keeper = data;
+
+    thread_set_name("timekeeper");
+    while (wait_for_next_look(keeper)) {
+        timekeeper_look(keeper, clock_ms(), clock_wall_ms());
+    }
+    return NULL;
+}
+
+/* --- Life --- */
+
+struct timekeeper *timekeeper_open(struct store *store)
+{
+    struct timekeeper *keeper = memory_new_zeroed(1, sizeof *keeper);
+
+    keeper->store = store;
+    CHECK(pthread_mutex_init(&keeper->mutex, NULL) == 0);
+    clock_condition_init(&keeper->wake);
+    return keeper;
+}
+
+enum status timekeeper_start(struct timekeeper *keeper, struct error *error)
+{
+    enum status status = thread_start(&keeper->thread, "leases", run, keeper, error);
+
+    keeper->has_thread = status == STATUS_OK;
+    return status;
+}
+
+void timekeeper_close(struct timekeeper *keeper)
+{
+    if (keeper == NULL) {
+        return;
+    }
+    if (keeper->has_thread) {
+        lock(keeper);
+        keeper->is_stopping = true;
+        CHECK(pthread_cond_signal(&keeper->wake) == 0);
+        unlock(keeper);
+        CHECK(pthread_join(keeper->thread, NULL) == 0);
+    }
+    CHECK(pthread_cond_destroy(&keeper->wake) == 0);
+    CHECK(pthread_mutex_destroy(&keeper->mutex) == 0);
+    view_close(&keeper->view);
+    lease_table_close(&keeper->table);
+    buffer_close(&keeper->due);
+    free(keeper);
+}
+
+void timekeeper_lead(struct timekeeper *keeper, uint64_t term)
+{
+    lock(keeper);
+    keeper->term = term;
+    unlock(keeper);
+}
+
+bool timekeeper_renew(struct timekeeper *keeper, const uint64_t *epochs, size_t n, uint64_t now_ms)
+{
+    bool was_ending = false;
+
+    lock(keeper);
+    for (size_t i = 0; i < n; i++) {
+        was_ending |= lease_table_renew(&keeper->table, epochs[i], now_ms);
+    }
+    unlock(keeper);
+    return was_ending;
+}
+
+/* Some may have been renewed since they were found. */
+static void take_ended(struct timekeeper *keeper, struct buffer *command)
+{
+    uint64_t epochs[STEP_LEASES];
+    struct operation operation = {.kind = OPERATION_LEASES_END,
+                                  .leases = {.epochs = epochs, .term = keeper->ended_term}};
+    const struct command leases_end = {.n_operations = 1, .operations = &operation};
+    uint32_t *n = &operation.leases.n_epochs;
+
+    if (keeper->heard_ms - keeper->stepped_ms < STEP_MS) {
+        return;
+    }
+    while (keeper->n_ended > 0 && *n < STEP_LEASES) {
+        uint64_t epoch = keeper->ended[--keeper->n_ended];
+
+        if (lease_table_is_ending(&keeper->table, epoch)) {
+            epochs[(*n)++] = epoch;
+        }
+    }
+    if (*n > 0) {
+        keeper->stepped_ms = keeper->heard_ms;
+        command_encode(&leases_end, command);
+    }
+}
+
+bool timekeeper_take(struct timekeeper *keeper, uint64_t now_ms, struct buffer *command)
+{
+    size_t before = command->size;
+
+    lock(keeper);
+    keeper->heard_ms = now_ms;
+    take_ended(keeper, command);
+    if (command->size == before) {
+        buffer_append_slice(command, buffer_slice(&keeper->due));
+        buffer_clear(&keeper->due);
+    }
+    unlock(keeper);
+    return command->size > before;
+}

@@ -1,0 +1,188 @@
+/* What the seam does about leadership and membership. */
+#include <raft.h>
+
+#include "base/core/check.h"
+#include "base/text/hex.h"
+#include "raft/node/node.h"
+#include "raft/seam/seam_private.h"
+
+/* --- Leadership --- */
+
+static void on_transferred(struct raft_transfer *request)
+{
+    raft_free(request);
+}
+
+/* The voter whose log is longest. */
+static uint64_t best_successor(struct seam *seam)
+{
+    uint64_t best = 0;
+    uint64_t best_index = 0;
+
+    for (unsigned i = 0; i < seam->raft.configuration.n; i++) {
+        const struct raft_server *server = &seam->raft.configuration.servers[i];
+        uint64_t index = seam_match_index(seam, server->id);
+
+        if (server->id != seam->raft.id && server->role == RAFT_VOTER &&
+            (best == 0 || index > best_index)) {
+            best = server->id;
+            best_index = index;
+        }
+    }
+    return best;
+}
+
+enum status seam_transfer(struct seam *seam, uint64_t id)
+{
+    struct raft_transfer *request;
+    int rv;
+
+    if (seam->failed || seam->raft.state != RAFT_LEADER) {
+        return STATUS_NO_LEADER;
+    }
+    if (seam->raft.transfer != NULL || raft_transferee(&seam->raft) != 0) {
+        return STATUS_BUSY;
+    }
+    if (id == 0) {
+        id = best_successor(seam);
+    }
+    if (id == 0) {
+        return STATUS_NOT_FOUND;
+    }
+    request = seam_new(sizeof *request);
+    rv = raft_transfer(&seam->raft, request, id, on_transferred);
+    if (rv != 0) {
+        raft_free(request);
+    }
+    return seam_status(rv);
+}
+
+/* libraft does so when the leader hands over, so it is told that this one did. */
+enum status seam_stand(struct seam *seam, uint64_t leader_id)
+{
+    struct raft *raft = &seam->raft;
+    uint64_t last = raft_last_index(raft);
+    struct raft_message message = {
+        .type = RAFT_TIMEOUT_NOW,
+        .server_id = leader_id,
+        .timeout_now = {.version = 1,
+                        .term = raft->current_term,
+                        .last_log_index = last,
+                        .last_log_term = seam_term_of(seam, last)},
+    };
+
+    if (seam->failed || raft->state != RAFT_FOLLOWER ||
+        raft->follower_state.current_leader.id != leader_id) {
+        return STATUS_NO_LEADER;
+    }
+    message.server_address = raft->follower_state.current_leader.address;
+    if (raft->last_stored < last || raft->snapshot.installing) {
+        return STATUS_BUSY;
+    }
+    seam_receive(seam, &message);
+    return STATUS_OK;
+}
+
+/* libraft asks once at most, and not at all when leadership was handed over. From then on it begins
+ * a new term, and writes it to the disk, for each attempt: several times a second while too few
+ * others are there. */
+void seam_ask_before_standing(struct seam *seam)
+{
+    struct raft *raft = &seam->raft;
+
+    if (raft->state == RAFT_CANDIDATE && raft->pre_vote &&
+        seam->io->time(seam->io) >=
+            raft->election_timer_start + raft->candidate_state.randomized_election_timeout) {
+        raft->candidate_state.disrupt_leader = false;
+        raft->candidate_state.in_pre_vote = true;
+    }
+}
+
+/* --- Membership --- */
+
+bool seam_may_change(const struct seam *seam)
+{
+    const struct raft *raft = &seam->raft;
+
+    return !seam->failed && seam->started && raft->state == RAFT_LEADER &&
+           seam_term_of(seam, raft->commit_index) == raft->current_term &&
+           raft->configuration_uncommitted_index == 0 && raft->leader_state.promotee_id == 0 &&
+           raft->leader_state.transferee == 0 && raft->transfer == NULL &&
+           raft->legacy.change == NULL;
+}
+
+static void on_changed(struct raft_change *request, int status)
+{
+    (void)status; /* What the configuration is, everybody sees there. */
+    raft_free(request);
+}
+
+/* What comes before a call of libraft that changes the configuration. */
+static enum status begin_change(struct seam *seam, struct raft_change **request)
+{
+    if (seam->failed || seam->raft.state != RAFT_LEADER) {
+        return STATUS_NO_LEADER;
+    }
+    if (!seam_may_change(seam)) {
+        return STATUS_BUSY;
+    }
+    seam_observe(seam); /* What comes before this entry belongs to the barrier. */
+    *request = seam_new(sizeof **request);
+    return STATUS_OK;
+}
+
+static enum status end_change(struct seam *seam, struct raft_change *request, int rv)
+{
+    if (rv == 0 || seam->failed) {
+        return rv == 0 ? STATUS_OK : STATUS_IO;
+    }
+    if (seam->raft.legacy.change == request) {
+        seam->raft.legacy.change = NULL; /* libraft leaves it there, and then refuses others. */
+    }
+    raft_free(request);
+    return rv == RAFT_BADROLE || rv == RAFT_DUPLICATEID ? STATUS_EXISTS
+           : rv == RAFT_CANTCHANGE                      ? STATUS_BUSY
+                                                        : seam_status(rv);
+}
+
+enum status seam_add(struct seam *seam, uint64_t id)
+{
+    struct raft_change *request;
+    char address[HEX_NUMBER_BYTES];
+    enum status status = begin_change(seam, &request);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    CHECK(seam->raft.configuration.n < LIMIT_MEMBERS);
+    hex_number(id, address);
+    return end_change(seam, request, raft_add(&seam->raft, request, id, address, on_changed));
+}
+
+enum status seam_assign(struct seam *seam, uint64_t id, int role)
+{
+    struct raft_change *request;
+    enum status status;
+
+    if (role == NODE_ROLE_VOTER && seam_match_index(seam, id) != raft_last_index(&seam->raft)) {
+        return seam->raft.state == RAFT_LEADER ? STATUS_BUSY : STATUS_NO_LEADER;
+    }
+    status = begin_change(seam, &request);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return end_change(seam, request,
+                      raft_assign(&seam->raft, request, id, seam_role_to_raft(role), on_changed));
+}
+
+enum status seam_remove(struct seam *seam, uint64_t id)
+{
+    struct raft_change *request;
+    enum status status = begin_change(seam, &request);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    CHECK(id != seam->raft.id); /* It hands leadership over before. */
+    return end_change(seam, request, raft_remove(&seam->raft, request, id, on_changed));
+}

@@ -1,0 +1,292 @@
+/* What libraft sends to the others, and what it is told of that.
+ *
+ * A message that cannot be sent is never an error, as libraft would skip what stands behind it: its
+ * callback comes later. */
+#include "raft/seam/seam_private.h"
+
+#include "base/core/check.h"
+#include "base/core/mutation.h"
+#include "raft/log/loaded.h"
+
+/* What a message costs beside its entries. */
+#define MESSAGE_OVERHEAD_BYTES 128u
+
+struct send {
+    struct raft_io_send real;
+    struct link link; /* In seam->unsent. */
+    struct seam *seam;
+    struct raft_io_send *request;
+    raft_io_send_cb cb;
+    struct seam_peer *peer;
+    size_t bytes;
+};
+
+struct raft_server *seam_server(struct seam *seam, uint64_t id)
+{
+    struct raft_configuration *configuration = &seam->raft.configuration;
+
+    for (unsigned i = 0; i < configuration->n; i++) {
+        if (configuration->servers[i].id == id) {
+            return &configuration->servers[i];
+        }
+    }
+    return NULL;
+}
+
+struct seam_peer *seam_peer(struct seam *seam, uint64_t id)
+{
+    struct seam_peer *unused = NULL;
+
+    for (unsigned i = 0; i < SEAM_PEERS; i++) {
+        struct seam_peer *peer = &seam->peers[i];
+
+        if (peer->id == id) {
+            return peer;
+        }
+        if (unused == NULL && peer->queued_bytes == 0 && seam_server(seam, peer->id) == NULL) {
+            unused = peer; /* Free, or of one that was removed. */
+        }
+    }
+    if (unused != NULL) {
+        *unused = (struct seam_peer){.id = id};
+    }
+    return unused;
+}
+
+static size_t size_of(const struct raft_message *message)
+{
+    size_t size = MESSAGE_OVERHEAD_BYTES;
+
+    if (message->type == RAFT_APPEND_ENTRIES) {
+        for (unsigned i = 0; i < message->append_entries.n_entries; i++) {
+            size += message->append_entries.entries[i].buf.len + SEAM_ENTRY_BYTES;
+        }
+    }
+    return size;
+}
+
+/* Correct what libraft says wrongly. */
+static void amend(struct seam *seam, struct raft_message *message)
+{
+    struct raft_request_vote_result *vote = &message->request_vote_result;
+    struct raft_install_snapshot *install = &message->install_snapshot;
+    struct raft_append_entries_result *result = &message->append_entries_result;
+
+    /* A refused candidate must learn a higher term, also from the answer to a pre-vote, or a node
+     * with a long log and a low term and one with a short log and a high term refuse each other
+     * forever. */
+    if (message->type == RAFT_REQUEST_VOTE_RESULT && vote->pre_vote && !vote->vote_granted &&
+        vote->term < seam->raft.current_term) {
+        vote->term = seam->raft.current_term;
+    }
+    if (MUTATION(votes_for_all) && message->type == RAFT_REQUEST_VOTE_RESULT && !vote->pre_vote) {
+        vote->vote_granted = true;
+    }
+    /* The snapshot that was read may be newer than the one that the term was taken from. */
+    if (message->type == RAFT_INSTALL_SNAPSHOT && install->last_index == seam->loaded_index) {
+        install->last_term = seam->loaded_term;
+    }
+    /* Where it refuses entries that its log does not reach yet, libraft leaves the end of its log,
+     * from which the leader is to go on, as it was on the stack. By chance the leader would begin
+     * so far back that it offers its state instead. */
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT && result->rejected != 0) {
+        result->last_log_index = raft_last_index(&seam->raft);
+        if (MUTATION(rule8_wrong_hint)) {
+            result->last_log_index = 0;
+        }
+    }
+}
+
+/* Does it hold a configuration with this leader as the only voter, that is not in its own log on
+ * disk yet?
+ *
+ * Before that it must not be told: if the leader lost it, and the other voter of before had it, the
+ * leader would need that one's vote, which is refused to the shorter log, and the other never asks
+ * for any. It is sent again when it was stored. With more voters the others are enough. */
+static bool tells_unstored_change(const struct seam *seam, const struct raft_message *message)
+{
+    const struct raft_append_entries *append = &message->append_entries;
+
+    if (message->type != RAFT_APPEND_ENTRIES ||
+        configuration_sole_voter(&seam->raft.configuration) == 0) {
+        return false;
+    }
+    for (unsigned i = 0; i < append->n_entries; i++) {
+        if (append->entries[i].type == RAFT_CHANGE &&
+            append->prev_log_index + 1 + i > seam->raft.last_stored) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A node that waits for state says nothing that could count towards a majority. */
+static bool may_send(const struct seam *seam, const struct raft_message *message)
+{
+    if (!seam->needs_state) {
+        return !tells_unstored_change(seam, message);
+    }
+    return message->type == RAFT_REQUEST_VOTE_RESULT && !message->request_vote_result.vote_granted;
+}
+
+static void on_sent(struct raft_io_send *real, int rv)
+{
+    struct send *send = real->data;
+    struct raft_io_send *request = send->request;
+    raft_io_send_cb cb = send->cb;
+
+    if (send->peer != NULL) {
+        send->peer->queued_bytes -= send->bytes;
+    }
+    raft_free(send);
+    cb(request, rv);
+}
+
+static void note_append(struct seam *seam, struct seam_peer *peer,
+                        const struct raft_append_entries *append)
+{
+    seam->append_version = append->version;
+    peer->announced = append->leader_commit;
+    if (append->prev_log_index + append->n_entries > peer->sent_index) {
+        peer->sent_index = append->prev_log_index + append->n_entries;
+    }
+}
+
+/* Entries that are not sent now libraft sends again later; all other messages are small. */
+static bool is_queue_full(const struct seam *seam, const struct seam_peer *peer,
+                          const struct raft_message *message)
+{
+    if (MUTATION(peer_queue_never_full)) {
+        return false;
+    }
+    return peer != NULL && message->type == RAFT_APPEND_ENTRIES &&
+           peer->queued_bytes >= seam->options.peer_queue_bytes;
+}
+
+static enum seam_route send_by(struct seam *seam, struct send *send,
+                               const struct raft_message *message)
+{
+    enum seam_route route = seam->options.send == NULL
+                                ? SEAM_ROUTE_IO
+                                : seam->options.send(seam->options.send_data, message);
+
+    if (route == SEAM_ROUTE_IO &&
+        seam->original.send(seam->io, &send->real, message, on_sent) != 0) {
+        return SEAM_ROUTE_LOST;
+    }
+    return route;
+}
+
+/* libraft answers what a leader says of committed entries, too. That is no news to the leader,
+ * which needs it only to know that this node is there: once in a while. If the answer before got
+ * lost, a heartbeat gets the next one. */
+static bool is_told(struct seam *seam, const struct raft_message *message)
+{
+    const struct raft_append_entries_result *result = &message->append_entries_result;
+    uint64_t now_ms = seam->io->time(seam->io);
+
+    if (message->type != RAFT_APPEND_ENTRIES_RESULT) {
+        return false;
+    }
+    if (MUTATION(announced_without_end)) { /* Either side alone would end it. */
+        return false;
+    }
+    if (message->server_id == seam->told_id && result->term == seam->told.term &&
+        result->rejected == 0 && seam->told.rejected == 0 &&
+        result->last_log_index == seam->told.last_log_index &&
+        now_ms - seam->told_ms < seam->options.heartbeat_ms / 2) {
+        return true;
+    }
+    seam->told = *result;
+    seam->told_id = message->server_id;
+    seam->told_ms = now_ms;
+    return false;
+}
+
+int seam_on_send(struct raft_io *io, struct raft_io_send *request,
+                 const struct raft_message *message, raft_io_send_cb cb)
+{
+    struct seam *seam = seam_of(io);
+    struct raft_message amended = *message;
+    struct send *send = seam_new(sizeof *send);
+    struct seam_peer *peer = seam_peer(seam, message->server_id);
+    size_t bytes = size_of(message);
+
+    send->real.data = send;
+    send->seam = seam;
+    send->request = request;
+    send->cb = cb;
+    amend(seam, &amended);
+    if (!may_send(seam, &amended) || is_queue_full(seam, peer, message)) {
+        goto unsent;
+    }
+    if (is_told(seam, &amended)) {
+        queue_push(&seam->taken, &send->link);
+        return 0;
+    }
+    if (peer != NULL) {
+        peer->queued_bytes += bytes;
+        send->peer = peer;
+        send->bytes = bytes;
+        if (message->type == RAFT_APPEND_ENTRIES) {
+            note_append(seam, peer, &message->append_entries);
+        }
+    }
+    switch (send_by(seam, send, &amended)) {
+    case SEAM_ROUTE_IO:
+        return 0;
+    case SEAM_ROUTE_TAKEN:
+        queue_push(&seam->taken, &send->link); /* libraft expects no callback within its call. */
+        return 0;
+    case SEAM_ROUTE_LOST:
+        break;
+    }
+unsent:
+    queue_push(&seam->unsent, &send->link);
+    return 0;
+}
+
+static void on_announced(struct raft_io_send *request, int status)
+{
+    (void)status; /* If it is lost, the next message or heartbeat says the same. */
+    raft_free(request);
+}
+
+/* An empty AppendEntries behind what is committed: on the same stream, so the entries come before
+ * it. libraft's own way would be a tick with a heartbeat of 0, which also takes every follower for
+ * lost that has not answered since the tick before, and sends it all again. */
+void seam_announce_to(struct seam *seam, const struct seam_peer *peer,
+                      const struct raft_server *server)
+{
+    struct raft_message message = {
+        .type = RAFT_APPEND_ENTRIES,
+        .server_id = server->id,
+        .server_address = server->address,
+        .append_entries = {.version = seam->append_version,
+                           .term = seam->raft.current_term,
+                           .prev_log_index = seam->raft.commit_index,
+                           .prev_log_term = seam_term_of(seam, seam->raft.commit_index),
+                           .leader_commit = seam->raft.commit_index},
+    };
+
+    if (peer->sent_index < seam->raft.commit_index || message.append_entries.prev_log_term == 0) {
+        return;
+    }
+    /* That never fails. */
+    (void)seam_on_send(seam->io, seam_new(sizeof(struct raft_io_send)), &message, on_announced);
+}
+
+void seam_fire_unsent(struct seam *seam)
+{
+    struct link *link;
+
+    while ((link = queue_pop(&seam->taken)) != NULL) {
+        on_sent(&CONTAINER_OF(link, struct send, link)->real, 0);
+    }
+    if (MUTATION(unsent_kept)) {
+        return;
+    }
+    while ((link = queue_pop(&seam->unsent)) != NULL) {
+        on_sent(&CONTAINER_OF(link, struct send, link)->real, RAFT_NOCONNECTION);
+    }
+}

@@ -1,0 +1,527 @@
+#include "storage/json/jsontext.h"
+
+#include <endian.h>
+
+#include <xxhash.h>
+
+#include "base/core/check.h"
+#include "base/core/limits.h"
+#include "base/text/utf8.h"
+#include "storage/json/document.h"
+
+#define TOO_DEEP "too many levels"
+
+static void refuse(struct jsontext *reader, size_t at, const char *refusal)
+{
+    if (reader->refusal == NULL) {
+        reader->refusal = refusal;
+        reader->at = at;
+    }
+}
+
+/* The byte at @at; 0 at the end, which no token of JSON has. */
+static uint8_t byte_at(const struct jsontext *reader, size_t at)
+{
+    return at < reader->text.size ? reader->text.data[at] : 0;
+}
+
+void jsontext_begin(struct jsontext *reader, struct slice text)
+{
+    struct slice mark = slice_of_string("\xef\xbb\xbf");
+
+    *reader = (struct jsontext){.text = text};
+    if (slice_starts_with(text, mark)) {
+        reader->text = slice_from(text, mark.size);
+    }
+}
+
+/* --- Tokens --- */
+
+static bool is_space(uint8_t c)
+{
+    return c == ' ' || c == '\n' || c == '\r' || c == '\t';
+}
+
+static bool is_digit(uint8_t c)
+{
+    return c >= '0' && c <= '9';
+}
+
+static bool is_hex(uint8_t c)
+{
+    uint8_t lower = c | 0x20;
+
+    return is_digit(c) || (lower >= 'a' && lower <= 'f');
+}
+
+uint8_t jsontext_peek(struct jsontext *reader)
+{
+    if (reader->refusal != NULL) {
+        return 0;
+    }
+    while (is_space(byte_at(reader, reader->at))) {
+        reader->at++;
+        reader->n_loose++;
+    }
+    return byte_at(reader, reader->at);
+}
+
+/* The size of the escape at @at; 0: refused. */
+static size_t skip_escape(struct jsontext *reader, size_t at)
+{
+    uint8_t letter = byte_at(reader, at + 1);
+
+    if (letter == 'u') {
+        for (size_t i = 2; i < 6; i++) {
+            if (!is_hex(byte_at(reader, at + i))) {
+                refuse(reader, at, "\\u needs four hexadecimal digits");
+                return 0;
+            }
+        }
+        reader->n_loose++;
+        return 6;
+    }
+    if (letter == 0 || strchr("\"\\/bfnrt", letter) == NULL) {
+        refuse(reader, at, "unknown escape in a string");
+        return 0;
+    }
+    reader->n_loose += letter == '/' ? 1 : 0;
+    return 2;
+}
+
+/* What is neither plain ASCII nor the end of the string; 0: refused. */
+static size_t skip_special(struct jsontext *reader, size_t at)
+{
+    uint8_t c = reader->text.data[at];
+    uint32_t character;
+    size_t size;
+
+    if (c == '\\') {
+        return skip_escape(reader, at);
+    }
+    if (c < 0x20) {
+        refuse(reader, at, "control character in a string: write it as an escape, such as \\n");
+        return 0;
+    }
+    size = utf8_decode(slice_from(reader->text, at), &character);
+    if (size == 0) {
+        refuse(reader, at, "not UTF-8: send the text in this encoding");
+    }
+    return size;
+}
+
+/* The first place from @at on that holds a quote, a backslash, a control character or no ASCII, or
+ * one of the last few places of @text.
+ *
+ * Eight bytes a step. Taking a number from each byte sets the highest bit of those that were
+ * smaller; what that borrows can mark later bytes, too, but never an earlier one. */
+static size_t skip_ordinary(struct slice text, size_t at)
+{
+    const uint64_t ones = UINT64_MAX / 0xff;
+
+    for (; text.size - at >= sizeof(uint64_t); at += sizeof(uint64_t)) {
+        uint64_t word;
+        uint64_t marks;
+
+        memcpy(&word, text.data + at, sizeof word);
+        word = le64toh(word);
+        marks = word | (word - ones * 0x20) | ((word ^ ones * '"') - ones) |
+                ((word ^ ones * '\\') - ones);
+        marks &= ones * 0x80;
+        if (marks != 0) {
+            return at + (size_t)__builtin_ctzll(marks) / 8;
+        }
+    }
+    return at;
+}
+
+static void skip_string(struct jsontext *reader)
+{
+    const uint8_t *data = reader->text.data;
+    size_t first = reader->at;
+    size_t at = first + 1;
+
+    while ((at = skip_ordinary(reader->text, at)) < reader->text.size) {
+        uint8_t c = data[at];
+        size_t size = 1;
+
+        if (c == '"') {
+            reader->at = at + 1;
+            return;
+        }
+        if (c < 0x20 || c == '\\' || c >= 0x80) {
+            size = skip_special(reader, at);
+        }
+        if (size == 0) {
+            return;
+        }
+        at += size;
+    }
+    refuse(reader, first, "the string has no end");
+}
+
+/* At least one digit. */
+static size_t skip_digits(struct jsontext *reader, size_t at)
+{
+    if (!is_digit(byte_at(reader, at))) {
+        refuse(reader, at, "a digit is missing");
+    }
+    while (is_digit(byte_at(reader, at))) {
+        at++;
+    }
+    return at;
+}
+
+static void skip_number(struct jsontext *reader)
+{
+    size_t at = reader->at + (byte_at(reader, reader->at) == '-' ? 1 : 0);
+    size_t first = at;
+
+    at = skip_digits(reader, at);
+    if (at > first + 1 && reader->text.data[first] == '0') {
+        refuse(reader, first, "a number must not begin with 0");
+    }
+    if (byte_at(reader, at) == '.') {
+        at = skip_digits(reader, at + 1);
+    }
+    if ((byte_at(reader, at) | 0x20) == 'e') {
+        uint8_t sign = byte_at(reader, at + 1);
+
+        at = skip_digits(reader, at + (sign == '+' || sign == '-' ? 2 : 1));
+    }
+    if (reader->refusal == NULL) {
+        reader->at = at;
+    }
+}
+
+static void skip_word(struct jsontext *reader, const char *word)
+{
+    if (slice_starts_with(slice_from(reader->text, reader->at), slice_of_string(word))) {
+        reader->at += strlen(word);
+    } else {
+        refuse(reader, reader->at, "unknown word: only true, false and null are values");
+    }
+}
+
+/* What people and programs send most often instead of a value. */
+static const char *why_no_value(const struct jsontext *reader)
+{
+    uint8_t c = byte_at(reader, reader->at);
+
+    if (reader->at == reader->text.size) {
+        return "the text ends where a value is missing";
+    }
+    if (c == 'N' || c == 'I') {
+        return "NaN and Infinity are not JSON: send null, or a string";
+    }
+    if (c == '\'') {
+        return "strings need double quotes";
+    }
+    if (reader->at == 0 && (c == 0 || c == 0xfe || c == 0xff)) {
+        return "it seems to be UTF-16: send the text as UTF-8";
+    }
+    return "a value is missing";
+}
+
+/* --- Names --- */
+
+#define FEW_NAMES 32 /* Quicker to compare each with each than to sort. */
+
+static void note_name(struct jsontext *reader, struct slice name)
+{
+    struct buffer decoded = BUFFER_EMPTY;
+    struct slice meaning = jsontext_decode(name, &decoded);
+    uint64_t hash = XXH3_64bits(meaning.data, meaning.size);
+
+    buffer_append(&reader->names, &hash, sizeof hash);
+    buffer_close(&decoded);
+}
+
+static bool has_twins_among_few(const uint64_t *hashes, size_t n)
+{
+    for (size_t i = 1; i < n; i++) {
+        for (size_t k = 0; k < i; k++) {
+            if (hashes[i] == hashes[k]) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Deals @hashes, whose lowest @shift bits are equal, into @spare by their next byte, and goes on
+ * with each pile. So the time is linear, whichever names a client chooses. */
+static bool has_twins(uint64_t *hashes, uint64_t *spare, size_t n, unsigned shift)
+{
+    size_t places[UINT8_MAX + 2] = {0};
+    size_t first = 0;
+
+    if (shift == 64) {
+        return true;
+    }
+    for (size_t i = 0; i < n; i++) {
+        places[(uint8_t)(hashes[i] >> shift) + 1]++;
+    }
+    for (size_t pile = 1; pile <= UINT8_MAX; pile++) {
+        places[pile] += places[pile - 1];
+    }
+    for (size_t i = 0; i < n; i++) {
+        spare[places[(uint8_t)(hashes[i] >> shift)]++] = hashes[i];
+    }
+    for (size_t pile = 0; pile <= UINT8_MAX; first = places[pile++]) {
+        size_t size = places[pile] - first;
+
+        if (size <= FEW_NAMES ? has_twins_among_few(spare + first, size)
+                              : has_twins(spare + first, hashes + first, size, shift + 8)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Are two of the @n hashes from the byte @first of @names on equal? */
+static bool has_name_twice(struct buffer *names, size_t first, size_t n)
+{
+    uint64_t *spare;
+
+    if (n <= FEW_NAMES) {
+        return has_twins_among_few((uint64_t *)(void *)(names->data + first), n);
+    }
+    spare = (uint64_t *)(void *)buffer_reserve(names, n * sizeof *spare);
+    return has_twins(spare - n, spare, n, 0);
+}
+
+/* An object ends: forget its names. */
+static void check_names(struct jsontext *reader, size_t first)
+{
+    size_t n = (reader->names.size - first) / sizeof(uint64_t);
+
+    if (n > 1 && has_name_twice(&reader->names, first, n)) {
+        refuse(reader, reader->at, "the object that ends here has a name twice");
+    }
+    reader->names.size = first;
+}
+
+/* --- Values --- */
+
+struct jsontext_inside jsontext_enter(struct jsontext *reader)
+{
+    uint8_t c = jsontext_peek(reader);
+
+    if (reader->refusal == NULL) {
+        CHECK(c == '{' || c == '[');
+        if (reader->depth == LIMIT_JSON_DEPTH) {
+            refuse(reader, reader->at, TOO_DEEP);
+        } else {
+            reader->depth++;
+            reader->at++;
+        }
+    }
+    return (struct jsontext_inside){.end = c == '{' ? '}' : ']', .names = reader->names.size};
+}
+
+static void take_name(struct jsontext *reader, struct slice *name)
+{
+    size_t first;
+
+    if (jsontext_peek(reader) != '"') {
+        refuse(reader, reader->at, "a name in double quotes is missing");
+        return;
+    }
+    first = reader->at;
+    skip_string(reader);
+    if (reader->refusal != NULL) {
+        return;
+    }
+    *name = slice_of(reader->text.data + first, reader->at - first);
+    note_name(reader, *name);
+    if (jsontext_peek(reader) == ':') {
+        reader->at++;
+    } else {
+        refuse(reader, reader->at, "a colon is missing");
+    }
+}
+
+bool jsontext_next(struct jsontext *reader, struct jsontext_inside *inside, struct slice *name)
+{
+    uint8_t c = jsontext_peek(reader);
+
+    if (reader->refusal != NULL) {
+        return false;
+    }
+    if (c == inside->end) {
+        check_names(reader, inside->names);
+        if (reader->refusal == NULL) {
+            reader->at++;
+            reader->depth--;
+        }
+        return false;
+    }
+    if (inside->has_begun) {
+        if (c != ',') {
+            refuse(reader, reader->at,
+                   inside->end == '}' ? "a comma or } is missing" : "a comma or ] is missing");
+            return false;
+        }
+        reader->at++;
+    }
+    inside->has_begun = true;
+    if (inside->end == '}') {
+        take_name(reader, name);
+    }
+    return reader->refusal == NULL;
+}
+
+/* Calls itself for what is inside, and jsontext_enter() limits how deep. */
+static void skip_value(struct jsontext *reader)
+{
+    struct jsontext_inside inside;
+    struct slice name;
+    uint8_t c = jsontext_peek(reader);
+
+    if (reader->refusal != NULL) {
+        return;
+    }
+    switch (c) {
+    case '{':
+    case '[':
+        inside = jsontext_enter(reader);
+        while (jsontext_next(reader, &inside, &name)) {
+            skip_value(reader);
+        }
+        break;
+    case '"':
+        skip_string(reader);
+        break;
+    case 't':
+        skip_word(reader, "true");
+        break;
+    case 'f':
+        skip_word(reader, "false");
+        break;
+    case 'n':
+        skip_word(reader, "null");
+        break;
+    default:
+        if (c == '-' || is_digit(c)) {
+            skip_number(reader);
+        } else {
+            refuse(reader, reader->at, why_no_value(reader));
+        }
+        break;
+    }
+}
+
+struct slice jsontext_skip(struct jsontext *reader)
+{
+    size_t first;
+
+    (void)jsontext_peek(reader); /* For the white space only. */
+    first = reader->at;
+    skip_value(reader);
+    return reader->refusal != NULL ? slice_of(NULL, 0)
+                                   : slice_of(reader->text.data + first, reader->at - first);
+}
+
+/* --- Compact text --- */
+
+/* Behind the string that begins at @first. */
+static size_t end_of_string(struct slice text, size_t first, bool *is_loose)
+{
+    size_t at = first + 1;
+
+    *is_loose = false;
+    for (; text.data[at] != '"'; at++) {
+        if (text.data[at] == '\\') {
+            at++;
+            *is_loose = *is_loose || text.data[at] == 'u' || text.data[at] == '/';
+        }
+    }
+    return at + 1;
+}
+
+/* Append @value, which was checked. */
+static void compact(struct slice value, struct buffer *text)
+{
+    struct buffer decoded = BUFFER_EMPTY;
+    size_t done = 0; /* Up to here, all is appended or left out. */
+    size_t at = 0;
+
+    while (at < value.size) {
+        size_t first = at++;
+        bool is_loose = is_space(value.data[first]);
+
+        if (value.data[first] == '"') {
+            at = end_of_string(value, first, &is_loose);
+        }
+        if (!is_loose) {
+            continue;
+        }
+        buffer_append(text, value.data + done, first - done);
+        done = at;
+        if (value.data[first] == '"') {
+            struct slice string = slice_of(value.data + first, at - first);
+
+            document_write_string(jsontext_decode(string, &decoded), text);
+        }
+    }
+    buffer_append(text, value.data + done, value.size - done);
+    buffer_close(&decoded);
+}
+
+struct slice jsontext_take(struct jsontext *reader, struct buffer *scratch)
+{
+    size_t n_loose;
+    struct slice value;
+
+    (void)jsontext_peek(reader); /* What is before the value is not part of it. */
+    n_loose = reader->n_loose;
+    value = jsontext_skip(reader);
+    if (reader->n_loose == n_loose || value.size == 0) {
+        return value;
+    }
+    buffer_clear(scratch);
+    compact(value, scratch);
+    return buffer_slice(scratch);
+}
+
+/* --- The end --- */
+
+static enum status explain(const struct jsontext *reader, struct error *error)
+{
+    unsigned line = 1;
+    unsigned column = 1;
+
+    if (strcmp(reader->refusal, TOO_DEEP) == 0) {
+        return error_set(error, STATUS_INVALID, "the JSON is nested more than %u levels deep",
+                         LIMIT_JSON_DEPTH);
+    }
+    for (size_t i = 0; i < reader->at; i++) {
+        bool is_line = reader->text.data[i] == '\n';
+
+        line += is_line ? 1 : 0;
+        column = is_line ? 1 : column + ((reader->text.data[i] & 0xc0) != 0x80 ? 1 : 0);
+    }
+    return error_set(error, STATUS_INVALID, "not JSON at line %u, column %u: %s", line, column,
+                     reader->refusal);
+}
+
+enum status jsontext_finish(struct jsontext *reader, struct error *error)
+{
+    (void)jsontext_peek(reader); /* White space may follow. */
+    if (reader->at < reader->text.size) {
+        refuse(reader, reader->at, "something follows behind the value");
+    }
+    buffer_close(&reader->names);
+    return reader->refusal == NULL ? STATUS_OK : explain(reader, error);
+}
+
+enum status jsontext_check(struct slice *text, struct error *error)
+{
+    struct jsontext reader;
+
+    jsontext_begin(&reader, *text);
+    *text = reader.text;
+    (void)jsontext_skip(&reader); /* What is wrong is told now: */
+    return jsontext_finish(&reader, error);
+}

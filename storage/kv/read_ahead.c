@@ -1,0 +1,50 @@
+#include "storage/kv/read_ahead.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#include "base/os/log.h"
+
+struct read_ahead read_ahead_of(const void *place)
+{
+    struct read_ahead found = {.map = NULL};
+    FILE *maps = fopen("/proc/self/maps", "re");
+    char line[512];
+
+    while (maps != NULL && found.map == NULL && fgets(line, sizeof line, maps) != NULL) {
+        void *begin;
+        void *end;
+
+        /* The rest of a long line does not begin like this. */
+        if (sscanf(line, "%p-%p ", &begin, &end) == 2 && place >= begin && place < end) {
+            found.map = begin;
+            found.size = (size_t)((char *)end - (char *)begin);
+        }
+    }
+    if (maps != NULL) {
+        (void)fclose(maps); /* It was only read. */
+    }
+    return found;
+}
+
+void read_ahead_adjust(struct read_ahead *read_ahead, uint64_t file_bytes, uint64_t memory_bytes)
+{
+    /* The rest is for other files and the process itself. */
+    bool is_off = memory_bytes != 0 && file_bytes > memory_bytes / 3 * 2;
+
+    if (read_ahead->map == NULL || is_off == read_ahead->is_off) {
+        return;
+    }
+    read_ahead->is_off = is_off;
+    if (madvise(read_ahead->map, read_ahead->size, is_off ? MADV_RANDOM : MADV_NORMAL) != 0) {
+        log_warn("store", "could not tell the system how the state is read: %s", strerror(errno));
+        return;
+    }
+    log_info("store", "%s state_bytes=%" PRIu64 " memory_bytes=%" PRIu64,
+             is_off ? "the state may not fit into memory: what is seldom read comes from the disk"
+                    : "the state fits into memory",
+             file_bytes, memory_bytes);
+}

@@ -1,0 +1,27 @@
+#include "storage/kv/throttle.h"
+
+#define LEAST_ROOM 0.01 /* The last of it is not shared out more finely. */
+/* Whoever waits for execution is to notice as little as possible. */
+#define LONGEST_REST_NS 100e6
+
+uint64_t throttle_rest_ns(double added, double used, uint64_t took_ns, uint64_t flush_ns,
+                          uint64_t expected_ns)
+{
+    /* If it takes longer than the one before, nobody knows how long: half as long again, say. */
+    double left_ns = (double)flush_ns / 2;
+    double planned_ns = (double)expected_ns / THROTTLE_AIM;
+    double room = used < 1 - LEAST_ROOM ? 1 - used : LEAST_ROOM;
+    double rest_ns;
+
+    if (used <= THROTTLE_FROM) {
+        return 0;
+    }
+    if (planned_ns > (double)flush_ns + left_ns) {
+        left_ns = planned_ns - (double)flush_ns;
+    }
+    rest_ns = left_ns * added / room - (double)took_ns;
+    if (rest_ns <= 0) {
+        return 0;
+    }
+    return (uint64_t)(rest_ns < LONGEST_REST_NS ? rest_ns : LONGEST_REST_NS);
+}

@@ -1,0 +1,45 @@
+#include "storage/kv/volume.h"
+
+#include <linux/magic.h>
+#include <stddef.h>
+#include <sys/vfs.h>
+
+#include "base/os/log.h"
+
+/* LMDB's documentation (lmdb.h, "Caveats"): no databases on remote file systems, not even for
+ * processes of one host. FUSE says nothing about what is behind it. */
+const char *volume_network_name(long type)
+{
+    switch ((unsigned long)type & 0xffffffff) { /* Some are sign-extended. */
+    case NFS_SUPER_MAGIC:
+        return "NFS";
+    case SMB_SUPER_MAGIC:
+    case CIFS_SUPER_MAGIC:
+    case SMB2_SUPER_MAGIC:
+        return "SMB";
+    case CEPH_SUPER_MAGIC:
+        return "CephFS";
+    case AFS_SUPER_MAGIC:
+    case AFS_FS_MAGIC:
+        return "AFS";
+    case V9FS_MAGIC:
+        return "9P";
+    default:
+        return NULL;
+    }
+}
+
+void volume_warn(const char *directory)
+{
+    struct statfs facts;
+    const char *name =
+        statfs(directory, &facts) == 0 ? volume_network_name((long)facts.f_type) : NULL;
+
+    if (name != NULL) {
+        log_warn(
+            "store",
+            "the data directory is on a network file system, which can damage the state: use a "
+            "local disk type=%s path=\"%s\"",
+            name, directory);
+    }
+}

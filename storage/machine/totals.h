@@ -1,0 +1,39 @@
+/* What all namespaces hold together, for the metrics.
+ *
+ * Each namespace and each agent has counts of its own, kept at write time. A thread adds them up
+ * every few seconds: its work grows with the number of namespaces and agents, not with that of
+ * sessions and tasks, and who asks for the sums never waits for a disk. */
+#ifndef HOLDFAST_STORAGE_TOTALS_H
+#define HOLDFAST_STORAGE_TOTALS_H
+
+#include <stdatomic.h>
+
+#include "storage/state/view.h"
+
+struct totals;
+
+struct totals_sums {
+    uint64_t sessions_by_status[SESSION_STATUSES];
+    uint64_t tasks_by_status[TASK_STATUSES];
+    uint64_t answer_bytes;
+    /* For how long a task has been ready and no worker took it; 0: none is. Agents that are paused,
+     * or had no worker for a day, are left out: their tasks may be for people. */
+    uint64_t longest_wait_ms;
+    double quota_used; /* The used part of the quota that is the fullest; 0: there is none. */
+};
+
+/* Add up @store at @now_ms of the cluster's time. It is read in several views, between which it may
+ * change. STATUS_CANCELED: @is_stopping became true. */
+MUST_USE enum status totals_add_up(struct store *store, struct view *view, uint64_t now_ms,
+                                   const atomic_bool *is_stopping, struct totals_sums *sums,
+                                   struct error *error);
+
+/* Start the thread. STATUS_IO. */
+MUST_USE enum status totals_open(struct store *store, struct totals **totals, struct error *error);
+
+/* Any thread: the sums of a few seconds ago. False: there are none yet. */
+bool totals_get(struct totals *totals, struct totals_sums *sums);
+
+void totals_close(struct totals *totals); /* Accepts NULL. */
+
+#endif

@@ -1,0 +1,70 @@
+#include "storage/nouns/draft.h"
+
+#include "storage/schema/keys.h"
+#include "storage/schema/origin.h"
+#include "storage/tasks/look.h"
+#include "storage/tasks/task.h"
+
+enum status draft_was_appended(struct view *view, const struct session_row *session,
+                               struct slice event_id)
+{
+    struct key key = key_event_id(session->object_id, event_id);
+    struct slice payload;
+
+    return txn_get(view->txn, key_slice(&key), &payload);
+}
+
+/* As task_fence() does. */
+static enum status check_task(struct view *view, uint64_t namespace_id,
+                              const struct preconditions *preconditions,
+                              struct operation_result *result)
+{
+    struct task_row task = {0};
+    enum status status;
+
+    if (preconditions->task_id.size == 0) {
+        return STATUS_OK;
+    }
+    status = look_task(view, namespace_id, preconditions->task_id, &task);
+    if (status == STATUS_OK) {
+        status = origin_current_epoch(view->txn, &task.epoch);
+    }
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    if (status == STATUS_NOT_FOUND || !task_is_unfinished(&task) ||
+        task.epoch != preconditions->task_epoch) {
+        result->outcome = OUTCOME_FENCED;
+        result->number = task.epoch;
+    }
+    return STATUS_OK;
+}
+
+enum status draft_check(struct view *view, uint64_t namespace_id, const struct session_row *session,
+                        struct slice event_id, const struct preconditions *preconditions,
+                        struct operation_result *result)
+{
+    enum status status;
+
+    *result = (struct operation_result){.outcome = OUTCOME_OK};
+    if (session->write_policy == WRITE_POLICY_OWNER && !preconditions->has_epoch) {
+        result->outcome = OUTCOME_PRECONDITION_REQUIRED;
+        return STATUS_OK;
+    }
+    if (!preconditions_hold(preconditions, session->revision, session->epoch, result)) {
+        return STATUS_OK;
+    }
+    if (session->status == SESSION_CLOSED) {
+        result->outcome = OUTCOME_SESSION_CLOSED;
+        return STATUS_OK;
+    }
+    status = check_task(view, namespace_id, preconditions, result);
+    if (status != STATUS_OK || result->outcome != OUTCOME_OK) {
+        return status;
+    }
+    status = draft_was_appended(view, session, event_id);
+    if (status == STATUS_OK) {
+        result->outcome = OUTCOME_EVENT_ID_REUSED;
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}

@@ -1,0 +1,283 @@
+/* 1. A request leaves a record and an entry in the queue of what to purge.
+ * 2. Each step of maintenance walks on through the records that may be the user's: indexes lead to
+ *    the tasks and sessions, but schedules and items have none and are all looked at.
+ * 3. The events of the sessions are purged by entries of their own, which come first in the queue.
+ *    So when the erasure's has its turn again, they are gone, and it is done. */
+#include "storage/nouns/erasure.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/core/check.h"
+#include "storage/nouns/item.h"
+#include "storage/nouns/session.h"
+#include "storage/schema/keys.h"
+#include "storage/state/item_record.h"
+#include "storage/tasks/life.h"
+#include "storage/tasks/schedule.h"
+
+/* Records that are only looked at cost a fraction of a step's budget, large ones more. */
+#define LOOKS_PER_RECORD 4u
+#define LOOK_BYTES       8192u
+
+#define ID_TEXT_BYTES 24
+
+static struct slice id_text(uint64_t id, char text[ID_TEXT_BYTES])
+{
+    return slice_of(text, (size_t)snprintf(text, ID_TEXT_BYTES, "%" PRIu64, id));
+}
+
+static struct key key_of(uint64_t namespace_id, uint64_t id)
+{
+    char text[ID_TEXT_BYTES];
+
+    return key_erasure(namespace_id, id_text(id, text));
+}
+
+static enum status read_row(struct txn *txn, uint64_t namespace_id, uint64_t id,
+                            struct erasure_row *row)
+{
+    struct key key = key_of(namespace_id, id);
+    struct slice payload;
+    enum status status = txn_get(txn, key_slice(&key), &payload);
+
+    return status == STATUS_OK ? erasure_row_decode(payload, row) : status;
+}
+
+static enum status write_row(struct execution *execution, const struct erasure_row *row)
+{
+    struct key key = key_of(execution->ns.id, row->id);
+
+    buffer_clear(&execution->row);
+    erasure_row_encode(row, &execution->row);
+    return txn_put(execution->txn, key_slice(&key), buffer_slice(&execution->row));
+}
+
+enum status view_erasure(struct view *view, uint64_t namespace_id, uint64_t id,
+                         struct erasure_row *row)
+{
+    return read_row(view->txn, namespace_id, id, row);
+}
+
+enum status execute_user_erase(struct execution *execution, const struct operation *operation,
+                               struct operation_result *result)
+{
+    struct erasure_row row = {
+        .id = execution->revision,
+        .user_id = operation->erasure.user_id,
+        .requested_at_ms = execution->now_ms,
+    };
+    enum status status = write_row(execution, &row);
+
+    if (status == STATUS_OK) {
+        status = purge_add_user(execution->txn, row.id, execution->ns.id);
+    }
+    execution->took_revision = true;
+    row.user_id = slice_of(NULL, 0); /* The answer may be kept for a day. */
+    buffer_clear(&execution->row);
+    erasure_row_encode(&row, &execution->row);
+    result->outcome = OUTCOME_ACCEPTED;
+    result->row_kind = ROW_ERASURE;
+    result->row = buffer_slice(&execution->row);
+    return status;
+}
+
+/* --- The stages --- */
+
+struct walk {
+    struct execution *execution;
+    struct erasure_row *row;
+    uint32_t *budget;
+    uint32_t looks; /* That are not paid for. */
+    struct key at;  /* What row->position borrows from. */
+};
+
+static void spend(struct walk *walk, uint32_t records)
+{
+    *walk->budget -= records < *walk->budget ? records : *walk->budget;
+}
+
+static void look(struct walk *walk, struct slice payload)
+{
+    walk->looks += 1 + (uint32_t)(payload.size / LOOK_BYTES);
+    spend(walk, walk->looks / LOOKS_PER_RECORD);
+    walk->looks %= LOOKS_PER_RECORD;
+}
+
+/* Each gets one record below the stage's prefix, and removes what it leads to if that is the
+ * user's. */
+
+static enum status take_schedule(struct walk *walk, struct slice payload)
+{
+    struct schedule_row schedule;
+    struct new_task task;
+    enum status status = schedule_row_decode(payload, &schedule);
+
+    look(walk, payload);
+    if (status == STATUS_OK) {
+        status = new_task_decode(schedule.task, &task);
+    }
+    if (status != STATUS_OK || !slice_equals(task.user_id, walk->row->user_id)) {
+        return status;
+    }
+    spend(walk, 1);
+    walk->row->schedules++;
+    return schedule_remove(walk->execution, &schedule);
+}
+
+static enum status take_task(struct walk *walk, struct slice id)
+{
+    struct task_row task;
+    enum status status = task_read(walk->execution->txn, walk->execution->ns.id, id, &task);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    task_spend(walk->budget);
+    walk->row->tasks++;
+    return life_erase(walk->execution, &task);
+}
+
+static enum status take_session(struct walk *walk, struct slice id)
+{
+    spend(walk, 1);
+    walk->row->sessions++;
+    return session_remove(walk->execution, id);
+}
+
+static enum status take_item(struct walk *walk, struct slice key, struct slice payload)
+{
+    struct item_row item;
+    enum status status = item_record_decode(key, payload, &item);
+
+    look(walk, payload);
+    if (status != STATUS_OK || !slice_equals(item.user_id, walk->row->user_id)) {
+        return status;
+    }
+    spend(walk, 1);
+    walk->row->items++;
+    return item_remove(walk->execution, &item);
+}
+
+static struct key prefix_of(const struct walk *walk)
+{
+    uint64_t namespace_id = walk->execution->ns.id;
+
+    switch (walk->row->stage) {
+    case ERASURE_SCHEDULES:
+        return key_prefix_of_id(KEY_SCHEDULE, namespace_id);
+    case ERASURE_TASKS:
+        return key_task_index_prefix(namespace_id, TASK_BY_USER, walk->row->user_id);
+    case ERASURE_SESSIONS:
+        return key_session_index_prefix(namespace_id, INDEX_USER, INDEX_CREATED,
+                                        walk->row->user_id);
+    case ERASURE_ITEMS:
+    case ERASURE_EVENTS:
+    case ERASURE_STAGES:
+        break;
+    }
+    return key_prefix_of_id(KEY_ITEM, namespace_id);
+}
+
+static enum status take(struct walk *walk, struct slice key, struct slice payload)
+{
+    switch (walk->row->stage) {
+    case ERASURE_SCHEDULES:
+        return take_schedule(walk, payload);
+    case ERASURE_TASKS:
+        return take_task(walk, payload);
+    case ERASURE_SESSIONS:
+        return take_session(walk, payload);
+    case ERASURE_ITEMS:
+    case ERASURE_EVENTS:
+    case ERASURE_STAGES:
+        break;
+    }
+    return take_item(walk, key, payload);
+}
+
+/* One stage, as far as the budget goes. */
+static enum status run_stage(struct walk *walk)
+{
+    struct key *at = &walk->at;
+    struct key prefix = prefix_of(walk);
+    struct slice payload;
+    struct slice found;
+    enum status status = STATUS_OK;
+
+    while (*walk->budget > 0 && status == STATUS_OK) {
+        struct slice from = walk->row->position.size > 0 ? walk->row->position : key_slice(&prefix);
+
+        status = txn_seek(walk->execution->txn, from, key_slice(&prefix), &found, &payload);
+        if (status == STATUS_OK) {
+            CHECK(found.size < sizeof at->data);
+            memcpy(at->data, found.data, found.size);
+            at->data[found.size] = 0; /* The next possible key. */
+            at->size = found.size + 1;
+            walk->row->position = key_slice(at);
+            status = take(walk, found, payload);
+            status = status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
+        }
+    }
+    return status;
+}
+
+static enum status run_stages(struct walk *walk)
+{
+    enum status status = STATUS_OK;
+
+    while (*walk->budget > 0 && status == STATUS_OK && walk->row->stage != ERASURE_EVENTS) {
+        status = run_stage(walk);
+        if (status == STATUS_END) {
+            walk->row->stage++;
+            walk->row->position = slice_of(NULL, 0);
+            status = STATUS_OK;
+        }
+    }
+    spend(walk, 1); /* For the row of the erasure. */
+    return status == STATUS_OK ? write_row(walk->execution, walk->row) : status;
+}
+
+static enum status finish(struct execution *execution, struct erasure_row *row)
+{
+    char text[ID_TEXT_BYTES];
+    enum status status;
+
+    row->user_id = slice_of(NULL, 0);
+    row->purged_at_ms = execution->now_ms;
+    status = write_row(execution, row);
+    return status == STATUS_OK
+               ? expiry_set(execution->txn, DUE_ERASURE, execution->ns.id, id_text(row->id, text),
+                            0, execution->now_ms + LIMIT_ERASURE_MS)
+               : status;
+}
+
+enum status erasure_purge(struct execution *execution, const struct purge *purge, uint32_t *budget,
+                          bool *done)
+{
+    struct erasure_row row;
+    struct walk walk = {.execution = execution, .row = &row, .budget = budget};
+    enum status status = execution_enter_id(execution, purge->from_seq);
+
+    *done = status == STATUS_NOT_FOUND;
+    if (status != STATUS_OK) {
+        return *done ? STATUS_OK : status; /* The namespace was deleted. */
+    }
+    status = read_row(execution->txn, execution->ns.id, purge->id, &row);
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
+    }
+    *done = row.stage == ERASURE_EVENTS;
+    status = *done ? finish(execution, &row) : run_stages(&walk);
+    return status == STATUS_OK ? execution_leave(execution) : status;
+}
+
+enum status erasure_forget(struct execution *execution, uint64_t namespace_id, struct slice id,
+                           uint32_t *budget)
+{
+    struct key key = key_erasure(namespace_id, id);
+    enum status status = txn_delete(execution->txn, key_slice(&key));
+
+    *budget -= *budget > 0 ? 1 : 0;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}

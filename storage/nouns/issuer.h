@@ -1,0 +1,49 @@
+/* Issuers: whose JSON Web Tokens let users in, and what these users may do.
+ *
+ * Nobody gets in by one until an admin has made an entry here. A token belongs to the only entry
+ * with its issuer and its audience. */
+#ifndef HOLDFAST_STORAGE_ISSUER_H
+#define HOLDFAST_STORAGE_ISSUER_H
+
+#include "storage/state/execution.h"
+#include "storage/state/view.h"
+
+#define ISSUER_SUBJECT "sub"     /* The claim with the user's id, unless another was set. */
+#define ISSUER_QUOTA   "issuers" /* What OUTCOME_QUOTA_EXCEEDED calls LIMIT_ISSUERS. */
+
+struct issuer_row {
+    struct slice name;     /* As a namespace's. */
+    struct slice issuer;   /* What its tokens say in "iss". */
+    struct slice audience; /* What they must have in "aud". */
+    struct slice subject;  /* The claim with the user's id. */
+    struct slice keys;     /* A JWK set, as JSON, as given. */
+    struct slice rights;   /* With blanks between them; see rights.h. */
+    struct slice origins;  /* With blanks between them: web pages that may call the API. */
+    uint64_t revision;
+    uint64_t created_at_ms;
+};
+
+void issuer_row_encode(const struct issuer_row *row, struct buffer *buffer);
+MUST_USE enum status issuer_row_decode(struct slice bytes, struct issuer_row *row);
+
+/* STATUS_NOT_FOUND. */
+MUST_USE enum status view_issuer(struct view *view, struct slice name, struct issuer_row *row);
+
+typedef bool (*issuer_row_cb)(void *data, const struct issuer_row *row);
+MUST_USE enum status view_issuers(struct view *view, enum list_order order, struct buffer *position,
+                                  issuer_row_cb cb, void *data);
+
+/* What is known of all of them together. */
+struct issuers_row {
+    uint64_t count;
+    uint64_t revision; /* Of the last change of any, also of a deletion; 0: there never was one. */
+};
+
+void issuers_row_encode(const struct issuers_row *row, struct buffer *buffer);
+MUST_USE enum status issuers_row_decode(struct slice bytes, struct issuers_row *row);
+
+/* One small record, so it can be read for each request: what somebody remembers of the issuers is
+ * still right if the revision is the same. */
+MUST_USE enum status view_issuers_summary(struct view *view, struct issuers_row *row);
+
+#endif

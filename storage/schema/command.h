@@ -1,0 +1,48 @@
+/* What a client wants done, in the form in which it goes through the log.
+ *
+ * A command is one or more operations in one namespace, all or nothing, with at most one
+ * idempotency key. Everything that is not the same on every node (random ids, validation against
+ * options) was decided before it was encoded; times come from the entry. Decoding borrows from the
+ * bytes. Pure functions, any thread.
+ *
+ * Documents (state, metadata, data, patches) are JSON text whose grammar was checked (jsontext.h).
+ */
+#ifndef HOLDFAST_STORAGE_COMMAND_H
+#define HOLDFAST_STORAGE_COMMAND_H
+
+#include "base/core/buffer.h"
+#include "base/core/error.h"
+#include "base/core/limits.h"
+#include "storage/schema/operation.h"
+
+#define COMMAND_VERSION 1
+
+struct command {
+    struct slice ns;              /* Name; empty for the cluster's own and namespace operations. */
+    struct slice idempotency_key; /* Empty: none. */
+    uint64_t request_hash[2];     /* XXH3-128 of method, target and body bytes; with a key only. */
+    bool is_transaction;          /* Its result has one row per operation. */
+    uint32_t n_operations;
+    struct operation *operations;
+};
+
+/* Append the encoded form to @buffer. @command must be within limits.h. */
+void command_encode(const struct command *command, struct buffer *buffer);
+
+/* Read what came from a peer or the log, and check it against limits.h and grammar.h;
+ * documents are not parsed. What passes encodes to the same bytes again. On success the caller ends
+ * with command_close(); slices borrow from @bytes. STATUS_CORRUPT: not an encoded command.
+ * STATUS_UNSUPPORTED: of a later program, as its version, an operation or a flag is not known. */
+MUST_USE enum status command_decode(struct slice bytes, struct command *command,
+                                    struct error *error);
+
+/* Release the arrays of a decoded command. */
+void command_close(struct command *command);
+
+/* Does it add to what is stored, so that a full disk refuses it? Deletes and maintenance do not. */
+bool command_adds(const struct command *command);
+
+/* The feature level that the cluster needs to execute it (feature.h). */
+unsigned command_feature_level(const struct command *command);
+
+#endif

@@ -1,0 +1,85 @@
+/* Feature levels: what all programs of a cluster can execute, so that nodes can be upgraded one by
+ * one while the cluster goes on.
+ *
+ * Each program knows the features up to some level, and says so to the others. The cluster's level,
+ * a record of the state, is the lowest of these: it rises by a command (OPERATION_FEATURE_RAISE)
+ * when all members are there and know more, and never falls. Each log entry carries the level that
+ * it needs, and a node whose program does not know it stops before executing anything of it.
+ *
+ * A change to what a command does, or a new command, needs a new level here, and is executed only
+ * if the state's level allows it: the old nodes and the new ones must execute an entry to the same
+ * state.
+ *
+ * Level 1 is all that there was at first. Level 2 brought:
+ *
+ * - epochs as preconditions; ITEM_ADD
+ * - event numbers that begin above those of the cluster before a restore (origin_row)
+ * - JSON that document_parse() refuses; merge patches that keep the digits of numbers (merge.h)
+ * - items of more than 1 MiB
+ * - commands of more than 64 operations, and with some that may be skipped
+ * - nodes that tell each other the time of a read
+ * - nodes that tell the leader of their backlog
+ * - agents, instances and tasks (tasks/)
+ * - quotas of namespaces
+ * - erasing users (erasure.h)
+ * - tokens (token.h)
+ * - issuers of users' tokens (issuer.h)
+ * - shorter records of items (item_record.h)
+ *
+ * Levels 1 and 2 are released and never change. Level 3 is not released yet. It brings:
+ *
+ * - answers for idempotency keys are counted, and have a quota (quota.h)
+ * - commands are deferred when their entry has done enough work (execution.h)
+ * - a task that waits in its lane keeps its place when it is queued again (tasks/life.c)
+ * - a task of another lane that reuses an id is not the newest of a lane (tasks/create.c)
+ * - tasks that a poll gets again count for LIMIT_POLL_BYTES (tasks/poll.c)
+ * - an instance adopts tasks only up to LIMIT_HELD_TASKS (tasks/poll.c)
+ * - the changes of a command fit into one record (change.h)
+ * - nodes catch up from the journals of others after a state transfer (catch_up.h) */
+#ifndef HOLDFAST_STORAGE_FEATURE_H
+#define HOLDFAST_STORAGE_FEATURE_H
+
+#include "storage/kv/store.h"
+
+/* What this program knows. */
+#ifndef FEATURE_LEVEL
+#define FEATURE_LEVEL 3
+#endif
+
+/* Of a new cluster, until all have said what they know. */
+#define FEATURE_LEVEL_FIRST 1
+
+/* The first that knows origin_row: a state that has one is at this level or above. */
+#define FEATURE_LEVEL_ORIGIN 2
+
+/* The first that knows tokens. */
+#define FEATURE_LEVEL_TOKENS 2
+
+/* The first that knows the short records of items. */
+#define FEATURE_LEVEL_SHORT_ITEMS 2
+
+/* The first at which a task that waits in its lane keeps its place when it is queued again. */
+#define FEATURE_LEVEL_LANE_PLACES 3
+
+/* The first that checks that the newest task of a lane is still in that lane. */
+#define FEATURE_LEVEL_LANE_NEWEST 3
+
+/* The first that refuses a client's command whose changes do not fit into one record. */
+#define FEATURE_LEVEL_CHANGE_LIMIT 3
+
+/* The first at which a node catches up from the journals of others after a state transfer. */
+#define FEATURE_LEVEL_CATCH_UP 3
+
+/* What the programs of the first level take at most: limits.h has what the later ones take. */
+#define FEATURE_FIRST_ITEM_BYTES (1u << 20)
+#define FEATURE_FIRST_OPERATIONS 64u
+#define FEATURE_LARGE_LEVEL      2
+
+/* The cluster's level, in the record that also holds the state's format (key_header()).
+ * STATUS_NOT_FOUND: nothing was executed yet, and it is the first. STATUS_UNSUPPORTED: the state
+ * has a later format. */
+MUST_USE enum status feature_level_decode(struct slice record, unsigned *level);
+MUST_USE enum status feature_level_read(struct txn *txn, unsigned *level);
+MUST_USE enum status feature_level_write(struct txn *txn, unsigned level);
+
+#endif

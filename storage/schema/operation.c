@@ -1,0 +1,52 @@
+#include "storage/schema/operation.h"
+
+#include "storage/schema/feature.h"
+#include "storage/schema/operation_codec.h"
+#include "storage/state/execution.h"
+
+#define IN_NAMESPACE true
+#define OF_CLUSTER   false
+#define ADDS         true
+#define KEEPS        false
+
+static const struct operation_type types[UINT8_MAX + 1] = {
+#define OPERATION_ROW(number, name, level, scope, growth, body, execute)                           \
+    [number] = {#name, level, scope, growth, &operation_body_##body, execute},
+    OPERATION_LIST(OPERATION_ROW)
+#undef OPERATION_ROW
+};
+
+const struct operation_type *operation_type(unsigned number)
+{
+    return number <= UINT8_MAX && types[number].execute != NULL ? &types[number] : NULL;
+}
+
+static unsigned highest(unsigned a, unsigned b)
+{
+    return a > b ? a : b;
+}
+
+unsigned operation_feature_level(const struct operation *operation)
+{
+    unsigned level = operation_type(operation->kind)->level;
+
+    if (operation->preconditions.has_epoch || operation->preconditions.task_id.size > 0 ||
+        operation->preconditions.session_id.size > 0) {
+        level = highest(level, PRECONDITIONS_EPOCH_LEVEL);
+    }
+    if (operation->is_optional) {
+        level = highest(level, OPERATION_OPTIONAL_LEVEL);
+    }
+    if ((operation->kind == OPERATION_NAMESPACE_PUT ||
+         operation->kind == OPERATION_NAMESPACE_PATCH) &&
+        operation->ns.given_quotas != 0) {
+        bool has_answers = (operation->ns.given_quotas & 1u << QUOTA_ANSWER_BYTES) != 0;
+
+        level = highest(level, has_answers ? QUOTA_ANSWERS_LEVEL : QUOTA_LEVEL);
+    }
+    if (operation->kind == OPERATION_ITEM_PUT &&
+        operation->item.value.size > FEATURE_FIRST_ITEM_BYTES) {
+        level = highest(level, FEATURE_LARGE_LEVEL);
+    }
+    return level;
+}

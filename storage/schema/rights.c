@@ -1,0 +1,218 @@
+#include "storage/schema/rights.h"
+
+#include "base/text/grammar.h"
+
+#define USER  "{sub}"
+#define ITEMS "items/"
+
+static const char *const names[] = {
+    [RIGHT_FREE] = "",           [RIGHT_READ] = "read",     [RIGHT_WRITE] = "write",
+    [RIGHT_MONITOR] = "monitor", [RIGHT_BACKUP] = "backup", [RIGHT_ADMIN] = "admin",
+};
+
+enum extent { EVERYWHERE, NAMESPACE, KEYS, OWN_SESSIONS };
+
+/* One right, taken apart. */
+struct given {
+    enum right right;
+    enum extent extent;
+    struct slice ns;
+    struct slice prefix; /* With KEYS: as it is written. */
+};
+
+/* --- The text --- */
+
+static bool has_user(struct slice text)
+{
+    return text.size > 0 && memmem(text.data, text.size, USER, sizeof USER - 1) != NULL;
+}
+
+/* Without {sub}, which is shorter than what may stand for it, and without other braces. */
+static bool is_prefix(struct slice prefix)
+{
+    while (has_user(prefix)) {
+        const uint8_t *user = memmem(prefix.data, prefix.size, USER, sizeof USER - 1);
+        size_t before = (size_t)(user - prefix.data);
+
+        if (before > 0 && memchr(prefix.data, '{', before) != NULL) {
+            return false;
+        }
+        prefix = slice_from(prefix, before + sizeof USER - 1);
+    }
+    return prefix.size == 0 || memchr(prefix.data, '{', prefix.size) == NULL;
+}
+
+/* "shop", or "shop/items/cart/". */
+static bool parse_extent(struct slice text, struct given *given)
+{
+    const uint8_t *slash = text.size == 0 ? NULL : memchr(text.data, '/', text.size);
+    struct slice rest;
+
+    given->extent = NAMESPACE;
+    given->ns = text;
+    if (slash != NULL) {
+        given->extent = KEYS;
+        given->ns.size = (size_t)(slash - text.data);
+        rest = slice_from(text, given->ns.size + 1);
+        if (!slice_starts_with(rest, slice_of_string(ITEMS)) || rest.data[rest.size - 1] != '/') {
+            return false;
+        }
+        given->prefix = slice_from(rest, sizeof ITEMS - 1);
+        if (given->prefix.size > 0 &&
+            (!grammar_is_item_key(given->prefix) || !is_prefix(given->prefix))) {
+            return false;
+        }
+    }
+    return grammar_is_namespace(given->ns);
+}
+
+static bool parse(struct slice text, struct given *given)
+{
+    const uint8_t *colon = text.size == 0 ? NULL : memchr(text.data, ':', text.size);
+    struct slice name =
+        slice_of(text.data, colon == NULL ? text.size : (size_t)(colon - text.data));
+
+    *given = (struct given){.extent = EVERYWHERE};
+    if (memchr(text.data, ' ', text.size) != NULL) {
+        return false; /* That is what stands between two. */
+    }
+    if (colon != NULL && slice_equals_string(name, "own")) {
+        given->extent = OWN_SESSIONS;
+        given->right = RIGHT_WRITE;
+        given->ns = slice_from(text, name.size + 1);
+        return grammar_is_namespace(given->ns);
+    }
+    for (enum right right = RIGHT_READ; right <= RIGHT_ADMIN; right++) {
+        if (slice_equals_string(name, names[right])) {
+            given->right = right;
+            return colon == NULL || ((right == RIGHT_READ || right == RIGHT_WRITE) &&
+                                     parse_extent(slice_from(text, name.size + 1), given));
+        }
+    }
+    return false;
+}
+
+/* --- Asking --- */
+
+/* The next of @rights that allows @needed in @ns or a part of it. */
+static bool next(struct slice *rights, enum right needed, struct slice ns, struct given *given)
+{
+    while (rights->size > 0) {
+        const uint8_t *blank = memchr(rights->data, ' ', rights->size);
+        size_t size = blank == NULL ? rights->size : (size_t)(blank - rights->data);
+        struct slice text = slice_of(rights->data, size);
+
+        *rights = slice_from(*rights, blank == NULL ? size : size + 1);
+        if (parse(text, given) &&
+            (given->right == RIGHT_ADMIN || given->right == needed ||
+             (needed == RIGHT_READ && given->right == RIGHT_WRITE)) &&
+            (given->extent == EVERYWHERE || slice_equals(given->ns, ns))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool rights_include(struct slice rights, enum right needed, struct slice ns)
+{
+    struct given given;
+
+    if (needed == RIGHT_FREE || needed == 0) {
+        return needed == RIGHT_FREE;
+    }
+    while (next(&rights, needed, ns, &given)) {
+        if (given.extent == EVERYWHERE || given.extent == NAMESPACE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool rights_include_part(struct slice rights, enum right needed, struct slice ns)
+{
+    struct given given;
+
+    return needed > RIGHT_FREE && next(&rights, needed, ns, &given);
+}
+
+/* Does @key begin with @prefix, in which @user takes the place of {sub}? */
+static bool has_prefix(struct slice key, struct slice prefix, struct slice user)
+{
+    while (prefix.size > 0) {
+        bool is_user = slice_starts_with(prefix, slice_of_string(USER));
+        struct slice part = is_user ? user : slice_of(prefix.data, 1);
+
+        if (part.size == 0 || (is_user && memchr(user.data, '/', user.size) != NULL) ||
+            !slice_starts_with(key, part)) {
+            return false;
+        }
+        key = slice_from(key, part.size);
+        prefix = slice_from(prefix, is_user ? sizeof USER - 1 : 1);
+    }
+    return true;
+}
+
+bool rights_include_items(struct slice rights, enum right needed, struct slice ns,
+                          struct slice user, struct slice prefix)
+{
+    struct given given;
+
+    while (next(&rights, needed, ns, &given)) {
+        if (given.extent == EVERYWHERE || given.extent == NAMESPACE ||
+            (given.extent == KEYS && has_prefix(prefix, given.prefix, user))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool rights_include_own(struct slice rights, struct slice ns)
+{
+    struct given given;
+
+    while (next(&rights, RIGHT_WRITE, ns, &given)) {
+        if (given.extent == OWN_SESSIONS) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --- Checking --- */
+
+static enum status refuse(struct slice text, const char *others, struct error *error)
+{
+    return error_set(error, STATUS_INVALID,
+                     "\"%.*s\" is no right: there are read:NAMESPACE, write:NAMESPACE, read and "
+                     "write for all namespaces, write:NAMESPACE/items/PREFIX/ for some items%s, "
+                     "monitor, backup and admin",
+                     (int)text.size, (const char *)text.data, others);
+}
+
+enum status rights_check(struct slice text, struct error *error)
+{
+    struct given given;
+
+    return parse(text, &given) && given.extent != OWN_SESSIONS && !has_user(given.prefix)
+               ? STATUS_OK
+               : refuse(text, "", error);
+}
+
+enum status rights_check_for_users(struct slice text, struct error *error)
+{
+    struct given given;
+
+    return parse(text, &given)
+               ? STATUS_OK
+               : refuse(text, ", in which {sub} is the user's id, own:NAMESPACE for own sessions",
+                        error);
+}
+
+void rights_name(enum right needed, struct slice ns, struct buffer *text)
+{
+    buffer_append_string(text, names[needed]);
+    if (ns.size > 0 && (needed == RIGHT_READ || needed == RIGHT_WRITE)) {
+        buffer_append_byte(text, ':');
+        buffer_append_slice(text, ns);
+    }
+}

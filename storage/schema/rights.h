@@ -1,0 +1,44 @@
+/* Rights, as tokens and users have them: "write:shop monitor". Pure, any thread.
+ *
+ *   read:NS, write:NS               all that is in this namespace; without a name, in all of them
+ *   read:NS/items/PREFIX/, write... items whose keys begin so. In the rights of users, {sub} stands
+ *                                   for the user's id
+ *   own:NS                          the user's own sessions, and to make some; only for users
+ *   monitor                         metrics, the state of the cluster, the lists of namespaces and
+ *                                   backups
+ *   backup                          snapshots and the contents of backups: all data
+ *   admin                           everything
+ *
+ * To write includes to read. */
+#ifndef HOLDFAST_STORAGE_RIGHTS_H
+#define HOLDFAST_STORAGE_RIGHTS_H
+
+#include "base/core/buffer.h"
+#include "base/core/error.h"
+
+#define RIGHTS_BYTES 4096u /* Of one token, at most. */
+
+/* What a request needs. Nobody has 0, so what names no right is refused. */
+enum right { RIGHT_FREE = 1, RIGHT_READ, RIGHT_WRITE, RIGHT_MONITOR, RIGHT_BACKUP, RIGHT_ADMIN };
+
+/* Do @rights, with blanks between them, include @needed in the whole namespace @ns (empty: outside
+ * of any)? */
+bool rights_include(struct slice rights, enum right needed, struct slice ns);
+
+/* Do they include it for a part of the namespace? The next two tell for which. */
+bool rights_include_part(struct slice rights, enum right needed, struct slice ns);
+/* For all items whose keys begin with @prefix, or that have this key? @user: whose rights they are;
+ * empty: nobody's. */
+bool rights_include_items(struct slice rights, enum right needed, struct slice ns,
+                          struct slice user, struct slice prefix);
+/* For the user's own sessions? */
+bool rights_include_own(struct slice rights, struct slice ns);
+
+/* Is @text one right that a token may have, or one for users? STATUS_INVALID with the reason. */
+MUST_USE enum status rights_check(struct slice text, struct error *error);
+MUST_USE enum status rights_check_for_users(struct slice text, struct error *error);
+
+/* Append how the right is written that is needed: "write:shop". */
+void rights_name(enum right needed, struct slice ns, struct buffer *text);
+
+#endif

@@ -1,0 +1,138 @@
+/* The rows of agents, instances and tasks: see storage/schema/rows.h and row_format.h. */
+#ifndef HOLDFAST_STORAGE_TASKS_ROWS_H
+#define HOLDFAST_STORAGE_TASKS_ROWS_H
+
+#include "storage/schema/rows.h"
+
+struct agent_row {
+    struct slice id;
+    uint64_t object_id; /* Never used twice. */
+    struct slice metadata;
+    uint64_t max_running;     /* 0: null. */
+    uint64_t paused_until_ms; /* 0: null. */
+    uint64_t revision;
+    uint64_t created_at_ms;
+};
+
+/* Apart from the row, as each step of a task changes them. */
+struct agent_counts {
+    uint64_t instances; /* That are alive. */
+    uint64_t tasks;     /* That are stored, ended ones too. */
+    uint64_t queued;
+    uint64_t running;
+    /* Ended so since the agent was created. */
+    uint64_t succeeded;
+    uint64_t failed;
+    uint64_t cancelled;
+    /* No task that is ready has a lower place_number. So nobody who looks for the first one passes
+     * by all that were taken, which leave marks until the state is flushed. */
+    uint64_t ready_from;
+    uint64_t left_at_ms; /* When the last instance that was alive ended; 0: none has. */
+};
+
+struct instance_row {
+    struct slice id;
+    struct slice agent_id;
+    uint64_t epoch;
+    uint64_t ttl_ms;
+    struct slice address; /* Empty: null. */
+    struct slice metadata;
+    uint64_t created_at_ms;
+    uint64_t forget_at_ms; /* 0: its lease has not ended. */
+};
+
+/* A registration whose lease has not ended; found by its epoch. */
+struct lease_row {
+    uint64_t namespace_id;
+    struct slice agent_id;
+    struct slice instance_id;
+    uint64_t ttl_ms;
+};
+
+/* Where a queued task stands. Stored: never change or reuse a number. */
+enum task_place {
+    PLACE_NONE = 0, /* It waits for a time or another task; or is not queued. */
+    PLACE_LANE = 1, /* Behind others of its lane. */
+    PLACE_READY = 2,
+    TASK_PLACES
+};
+
+struct task_row {
+    struct slice id;
+    uint64_t object_id; /* Never used twice; rises with creation. */
+    struct slice agent_id;
+    uint64_t agent_object_id;
+    struct slice type; /* Empty: null, as in the next four. */
+    struct slice session_id;
+    struct slice user_id;
+    struct slice lane;
+    struct slice blocks; /* The task that waits for this one. */
+    uint64_t parallel;
+    uint64_t blocked_by; /* Tasks that it waits for. */
+    uint64_t priority;
+    enum task_status status;
+    uint64_t attempt;
+    uint64_t max_attempts;
+    uint64_t backoff_ms;
+    uint64_t timeout_ms; /* 0: null. */
+    uint64_t retention_ms;
+    uint64_t epoch;           /* 0: no worker has had it. */
+    struct slice holder;      /* The instance's id; empty: null. */
+    uint64_t holder_epoch;    /* Its registration. */
+    uint64_t cancelled_at_ms; /* When its worker was asked to end it; 0: it was not. */
+    struct slice error_type;  /* Empty: null. */
+    struct slice error_message;
+    uint64_t run_at_ms;
+    uint64_t created_at_ms;
+    uint64_t started_at_ms; /* Of the last attempt; 0: null. */
+    uint64_t ended_at_ms;   /* 0: null. */
+    uint64_t revision;
+    uint64_t payload_bytes; /* Of the documents that are stored apart; 0: null. */
+    uint64_t progress_bytes;
+    uint64_t result_bytes;
+    /* Where it stands. All records by which it is found follow from these (task.c). */
+    bool is_active; /* It has one of its lane's places, from its turn to its end. */
+    bool was_ended; /* The task that it blocks was told. */
+    enum task_place place;
+    uint64_t place_number; /* What it is sorted by there. */
+    uint64_t due_ms;       /* The next time at which something happens to it; 0: none. */
+};
+
+/* Of the tasks of one agent that must not run side by side; there while one of them is unfinished.
+ */
+struct lane_row {
+    uint64_t unfinished;
+    uint64_t active;
+    uint64_t waiting; /* With PLACE_LANE. */
+    uint64_t next_number;
+    struct slice newest;   /* The task that was created last. */
+    uint64_t first_number; /* None that waits has a lower place_number. */
+};
+
+struct schedule_row {
+    struct slice id;
+    struct slice cron;
+    struct slice time_zone;
+    struct slice task; /* As in struct schedule_operation. */
+    bool is_paused;
+    uint64_t next_at_ms; /* 0: it is paused, or the leader is to find it out. */
+    uint64_t last_at_ms; /* The last time for which it created a task; 0: none. */
+    uint64_t revision;
+    uint64_t created_at_ms;
+};
+
+struct retried_row {
+    uint64_t retried;
+    bool more;
+};
+
+ROW_CODEC(agent_row);
+ROW_CODEC(agent_counts);
+ROW_CODEC(instance_row);
+ROW_CODEC(lease_row);
+ROW_CODEC(task_row);
+ROW_CODEC(lane_row);
+ROW_CODEC(schedule_row);
+ROW_CODEC(retried_row);
+
+#endif

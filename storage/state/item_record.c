@@ -1,0 +1,114 @@
+#include "storage/state/item_record.h"
+
+#include "base/core/wire.h"
+#include "storage/schema/feature.h"
+#include "storage/schema/keys.h"
+
+#define VERSION_ROW   1 /* An item_row. */
+#define VERSION_SHORT 2
+
+/* Stored: never change a number. */
+#define FLAG_BYTES   1u /* CONTENT_BYTES */
+#define FLAG_TYPE    2u /* The content type is not the usual one. */
+#define FLAG_USER    4u
+#define FLAG_EXPIRES 8u
+#define FLAGS        (FLAG_BYTES | FLAG_TYPE | FLAG_USER | FLAG_EXPIRES)
+
+static struct slice usual_type(enum content_kind content)
+{
+    return slice_of_string(content == CONTENT_JSON ? CONTENT_JSON_TYPE : CONTENT_BYTES_TYPE);
+}
+
+static uint8_t flags_of(const struct item_row *row)
+{
+    uint8_t flags = 0;
+
+    flags |= row->content == CONTENT_BYTES ? FLAG_BYTES : 0;
+    flags |= slice_equals(row->content_type, usual_type(row->content)) ? 0 : FLAG_TYPE;
+    flags |= row->user_id.size > 0 ? FLAG_USER : 0;
+    flags |= row->ttl_ms != 0 || row->expires_at_ms != 0 ? FLAG_EXPIRES : 0;
+    return flags;
+}
+
+static void put_text(struct buffer *payload, struct slice text)
+{
+    wire_put_varint(payload, text.size);
+    buffer_append_slice(payload, text);
+}
+
+void item_record_encode(const struct item_row *row, unsigned feature_level, struct buffer *payload)
+{
+    uint8_t flags = flags_of(row);
+
+    if (feature_level < FEATURE_LEVEL_SHORT_ITEMS) {
+        item_row_encode(row, payload);
+        return;
+    }
+    wire_put_u8(payload, VERSION_SHORT);
+    wire_put_u8(payload, flags);
+    wire_put_varint(payload, row->revision);
+    wire_put_varint(payload, row->created_at_ms);
+    wire_put_varint(payload, row->updated_at_ms - row->created_at_ms);
+    if ((flags & FLAG_TYPE) != 0) {
+        put_text(payload, row->content_type);
+    }
+    if ((flags & FLAG_USER) != 0) {
+        put_text(payload, row->user_id);
+    }
+    if ((flags & FLAG_EXPIRES) != 0) {
+        wire_put_varint(payload, row->ttl_ms);
+        wire_put_varint(payload, row->expires_at_ms);
+    }
+    buffer_append_slice(payload, row->value);
+}
+
+static struct slice get_text(struct wire_reader *reader)
+{
+    uint64_t size = wire_get_varint(reader);
+
+    reader->failed = reader->failed || size > reader->rest.size;
+    return wire_get_raw(reader, (size_t)size);
+}
+
+static enum status decode_short(struct wire_reader *reader, struct item_row *row)
+{
+    uint8_t flags = wire_get_u8(reader);
+
+    if ((flags & ~FLAGS) != 0) {
+        return STATUS_CORRUPT;
+    }
+    row->content = (flags & FLAG_BYTES) != 0 ? CONTENT_BYTES : CONTENT_JSON;
+    row->revision = wire_get_varint(reader);
+    row->created_at_ms = wire_get_varint(reader);
+    row->updated_at_ms = row->created_at_ms + wire_get_varint(reader);
+    row->content_type = (flags & FLAG_TYPE) != 0 ? get_text(reader) : usual_type(row->content);
+    if ((flags & FLAG_USER) != 0) {
+        row->user_id = get_text(reader);
+    }
+    if ((flags & FLAG_EXPIRES) != 0) {
+        row->ttl_ms = wire_get_varint(reader);
+        row->expires_at_ms = wire_get_varint(reader);
+    }
+    row->value = reader->rest;
+    row->size_bytes = row->value.size;
+    return reader->failed ? STATUS_CORRUPT : STATUS_OK;
+}
+
+enum status item_record_decode(struct slice key, struct slice payload, struct item_row *row)
+{
+    struct wire_reader reader = wire_reader_of(payload);
+    uint8_t version = wire_get_u8(&reader);
+    uint64_t namespace_id;
+
+    if (version == VERSION_ROW) {
+        return item_row_decode(payload, row);
+    }
+    if (version > VERSION_SHORT) {
+        return STATUS_UNSUPPORTED;
+    }
+    *row = (struct item_row){.size_bytes = 0};
+    if (version != VERSION_SHORT || !key_parse_id_name(key, KEY_ITEM, &namespace_id, &row->key)) {
+        return STATUS_CORRUPT;
+    }
+    return decode_short(&reader, row);
+}

@@ -1,0 +1,187 @@
+#include "storage/state/merge.h"
+
+#include "base/core/limits.h"
+#include "storage/json/document.h"
+#include "storage/json/jsontext.h"
+#include "storage/json/outline.h"
+#include "storage/json/patch.h"
+#include "storage/schema/feature.h"
+
+/* --- Text into text --- */
+
+/* The target is read once, and the result is written meanwhile. Members keep their place, and new
+ * ones follow in the order of the patch. */
+struct merger {
+    struct jsontext target;
+    struct patch patch;
+    struct buffer scratch;
+    struct buffer *merged;
+};
+
+/* Begin a member of the object whose members begin at @start. */
+static void write_name(struct buffer *merged, size_t start, struct slice name)
+{
+    if (merged->size > start) {
+        buffer_append_byte(merged, ',');
+    }
+    document_write_string(name, merged);
+    buffer_append_byte(merged, ':');
+}
+
+static void write_new(struct patch_member *change, struct buffer *merged);
+
+/* End an object with the members of @change that the target did not have. */
+static void end_object(struct patch_member *change, size_t start, struct buffer *merged)
+{
+    for (struct patch_member *member = change + 1; member < patch_after(change);
+         member = patch_after(member)) {
+        if (!member->is_merged && !patch_is_null(member)) {
+            write_name(merged, start, member->name);
+            write_new(member, merged);
+        }
+    }
+    buffer_append_byte(merged, '}');
+}
+
+/* @change, where the target has nothing to merge it with. */
+static void write_new(struct patch_member *change, struct buffer *merged)
+{
+    if (patch_is_object(change)) {
+        buffer_append_byte(merged, '{');
+        end_object(change, merged->size, merged);
+    } else {
+        buffer_append_slice(merged, change->value);
+    }
+}
+
+/* The next value of the target, changed by @change. Calls itself for what is inside, and
+ * jsontext_enter() limits how deep. */
+static void merge_value(struct merger *merger, struct patch_member *change)
+{
+    struct jsontext *target = &merger->target;
+    struct jsontext_inside inside;
+    struct slice name;
+    size_t start;
+
+    if (!patch_is_object(change) || jsontext_peek(target) != '{') {
+        (void)jsontext_skip(target); /* It is replaced. */
+        write_new(change, merger->merged);
+        return;
+    }
+    buffer_append_byte(merger->merged, '{');
+    start = merger->merged->size;
+    inside = jsontext_enter(target);
+    while (jsontext_next(target, &inside, &name)) {
+        struct slice key = jsontext_decode(name, &merger->scratch);
+        struct patch_member *member = patch_find(&merger->patch, change, key);
+
+        if (member == NULL) {
+            write_name(merger->merged, start, key);
+            buffer_append_slice(merger->merged, jsontext_take(target, &merger->scratch));
+        } else if (member->is_merged || patch_is_null(member)) {
+            /* It is removed; or the target has the name twice, and will be refused. */
+            (void)jsontext_skip(target);
+        } else {
+            member->is_merged = true;
+            write_name(merger->merged, start, key);
+            merge_value(merger, member);
+        }
+    }
+    end_object(change, start, merger->merged);
+}
+
+enum status merge_patch_text(struct slice target, struct slice patch, struct buffer *merged)
+{
+    struct merger merger = {.merged = merged};
+    size_t size_before = merged->size;
+
+    if (patch_open(&merger.patch, patch) != STATUS_OK) {
+        return jsontext_check(&target, NULL) == STATUS_OK ? STATUS_INVALID : STATUS_CORRUPT;
+    }
+    jsontext_begin(&merger.target, target);
+    merge_value(&merger, merger.patch.root);
+    patch_close(&merger.patch);
+    buffer_close(&merger.scratch);
+    if (jsontext_finish(&merger.target, NULL) != STATUS_OK) {
+        merged->size = size_before;
+        return STATUS_CORRUPT; /* It was JSON when it was stored. */
+    }
+    return STATUS_OK;
+}
+
+/* --- As the programs of the first feature level merge --- */
+
+static enum status merge_trees(struct slice target, struct slice patch, struct buffer *merged)
+{
+    json_t *target_tree;
+    json_t *patch_tree;
+    enum status status = document_parse(target, &target_tree, NULL);
+
+    if (status != STATUS_OK) {
+        return STATUS_CORRUPT; /* It was JSON when it was stored. */
+    }
+    status = document_parse(patch, &patch_tree, NULL);
+    if (status == STATUS_OK) {
+        json_t *merged_tree = document_merge(target_tree, patch_tree);
+
+        document_write(merged_tree, merged);
+        json_decref(merged_tree);
+        json_decref(patch_tree);
+    }
+    json_decref(target_tree);
+    return status;
+}
+
+enum status merge_patch(struct txn *txn, struct slice target, struct slice patch,
+                        struct buffer *merged)
+{
+    unsigned level;
+    enum status status = feature_level_read(txn, &level);
+
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    status = STATUS_CORRUPT;
+    if (level >= JSONTEXT_LEVEL) {
+        status = merge_patch_text(target, patch, merged);
+    }
+    /* Below that level, items were stored that jansson takes for JSON: it passes over zero bytes.
+     */
+    return status == STATUS_CORRUPT ? merge_trees(target, patch, merged) : status;
+}
+
+/* --- Metadata --- */
+
+_Static_assert(OUTLINE_FIELDS >= LIMIT_METADATA_PAIRS, "too many pairs must be seen as too many");
+
+enum status merge_check_metadata(struct slice text, struct buffer *pointer, struct error *error)
+{
+    json_t *value;
+    enum status status = outline_parse(text, NULL, &value, error);
+
+    if (status == STATUS_OK) {
+        status = document_check_metadata(value, pointer, error);
+        json_decref(value);
+    }
+    return status;
+}
+
+enum status merge_check_metadata_patch(struct slice patch, struct buffer *pointer,
+                                       struct error *error)
+{
+    struct buffer added = BUFFER_EMPTY;
+    enum status status = merge_patch_text(slice_of_string("{}"), patch, &added);
+
+    status = status == STATUS_OK ? merge_check_metadata(buffer_slice(&added), pointer, error)
+                                 : error_set(error, status, "metadata must be JSON");
+    buffer_close(&added);
+    return status;
+}
+
+enum status merge_metadata(struct txn *txn, struct slice target, struct slice patch,
+                           struct buffer *merged, struct buffer *pointer)
+{
+    enum status status = merge_patch(txn, target, patch, merged);
+
+    return status == STATUS_OK ? merge_check_metadata(buffer_slice(merged), pointer, NULL) : status;
+}

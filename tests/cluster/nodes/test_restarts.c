@@ -1,0 +1,117 @@
+/* Nodes that ask before they restart, as scripts on all machines do at the same time: holdfast
+ * drain
+ * --for-restart. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "tests/lib/base/command_line.h"
+#include "tests/lib/base/deadline.h"
+#include "tests/lib/load/under_load.h"
+
+#define TURN_MS 60000
+
+struct asking {
+    struct under_load *load;
+    struct process commands[CLUSTER_NODES];
+    bool is_done[CLUSTER_NODES];
+    unsigned next; /* Who may restart. */
+};
+
+static void ask(struct asking *asking, unsigned node)
+{
+    const struct cluster_node *asked = &asking->load->cluster.nodes[node];
+    const char *program = getenv("HOLDFAST_CLI");
+    char log[CLUSTER_MAX_PATH + 32];
+    char url[64];
+    const char *const arguments[] = {program == NULL ? "./holdfast" : program,
+                                     "drain",
+                                     asked->name,
+                                     "--for-restart",
+                                     "-t",
+                                     "1h",
+                                     "-e",
+                                     url,
+                                     NULL};
+
+    (void)snprintf(url, sizeof url, "http://127.0.0.1:%u", asked->api_port);
+    (void)snprintf(log, sizeof log, "%s/%s.drain", asking->load->cluster.directory, asked->name);
+    assert_true(process_start(&asking->commands[node], arguments, NULL, log));
+}
+
+static bool one_may_restart(void *data)
+{
+    struct asking *asking = data;
+
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        if (!asking->is_done[i] && !process_is_alive(&asking->commands[i])) {
+            asking->next = i;
+            return true;
+        }
+    }
+    return false;
+}
+
+static void nodes_that_ask_together_restart_one_after_the_other(void **state)
+{
+    struct under_load *f = *state;
+    struct asking asking = {.load = f};
+
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        ask(&asking, i);
+    }
+    for (unsigned turn = 0; turn < CLUSTER_NODES; turn++) {
+        assert_true(wait_until(one_may_restart, &asking, TURN_MS));
+        assert_true(process_exited_with(&asking.commands[asking.next], 0));
+        asking.is_done[asking.next] = true;
+        under_load_stop_node(f, asking.next);
+        for (unsigned i = 0; i < CLUSTER_NODES; i++) { /* Until it is back, nobody else may. */
+            assert_true(asking.is_done[i] || process_is_alive(&asking.commands[i]));
+        }
+        assert_true(cluster_start_node(&f->cluster, asking.next));
+    }
+    assert_true(cluster_wait_ready(&f->cluster, CLUSTER_READY_MS));
+    under_load_verify(f);
+    f->passed = true;
+}
+
+static void a_cluster_of_one_does_not_wait(void **state)
+{
+    struct under_load *f = *state;
+    struct cluster_node *node = &f->cluster.nodes[0];
+    struct command_line cli = {.directory = f->cluster.directory};
+    char alone[64];
+
+    (void)snprintf(alone, sizeof alone, "%s=127.0.0.1:%u", node->name, node->peer_port);
+    node->initial_cluster = alone;
+    assert_true(cluster_start_node(&f->cluster, 0));
+    assert_true(cluster_wait_node_ready(&f->cluster, 0, CLUSTER_READY_MS));
+    assert_true(command_line_run(&cli, "drain %s --for-restart -e http://127.0.0.1:%u", node->name,
+                                 node->api_port));
+    command_line_close(&cli);
+    f->passed = true;
+}
+
+static int prepare(void **state)
+{
+    *state = under_load_prepare();
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(nodes_that_ask_together_restart_one_after_the_other,
+                                        under_load_setup, under_load_teardown),
+        cmocka_unit_test_setup_teardown(a_cluster_of_one_does_not_wait, prepare,
+                                        under_load_teardown),
+    };
+
+    process_limit_test(PROCESS_LIMIT_S);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

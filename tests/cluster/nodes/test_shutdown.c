@@ -1,0 +1,124 @@
+/* A node that is to end, and serves on until balancers have noticed: --shutdown-delay. */
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "tests/lib/base/deadline.h"
+#include "tests/lib/cluster/served_cluster.h"
+
+#define ITEM    "/v1/namespaces/default/items/a"
+#define ENDS_MS 30000
+
+struct fixture {
+    struct cluster cluster;
+    struct http_client clients[CLUSTER_NODES];
+    struct answer answer;
+    unsigned leader; /* As it was asked to end. */
+    bool passed;
+};
+
+static int setup(void **state)
+{
+    struct fixture *f = calloc(1, sizeof *f);
+
+    assert_non_null(f);
+    *state = f;
+    assert_true(cluster_open(&f->cluster));
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct fixture *f = *state;
+
+    served_cluster_end(&f->cluster, f->clients, &f->answer, f->passed);
+    free(f);
+    return 0;
+}
+
+static void start(struct fixture *f, const char *delay)
+{
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        f->cluster.nodes[i].extra[0] = "--shutdown-delay";
+        f->cluster.nodes[i].extra[1] = delay;
+    }
+    assert_true(cluster_start(&f->cluster));
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        f->clients[i] = cluster_client(&f->cluster.nodes[i]);
+        f->clients[i].timeout_ms = CLUSTER_READY_MS;
+    }
+}
+
+static void assert_ends(struct cluster_node *node)
+{
+    assert_true(process_wait(&node->process, ENDS_MS));
+    assert_true(process_exited_with(&node->process, 0));
+}
+
+/* Nothing else is wrong with it, once it has heard of the next leader. */
+static bool is_closing(void *data)
+{
+    struct fixture *f = data;
+
+    expect(&f->answer, &f->clients[f->leader], 503, "GET", "/readyz", NULL, NULL);
+    return strcmp(answer_string(&f->answer, "causes[0]"), "closing") == 0;
+}
+
+static void a_node_that_is_to_end_serves_until_a_second_signal(void **state)
+{
+    struct fixture *f = *state;
+    unsigned leader;
+    struct cluster_node *node;
+
+    start(f, "1h");
+    leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY, CLUSTER_SETTLE_MS);
+    assert_int_not_equal(leader, CLUSTER_NOBODY);
+    node = &f->cluster.nodes[leader];
+    assert_true(process_signal(&node->process, SIGTERM));
+
+    assert_int_not_equal(cluster_find_leader(&f->cluster, leader, CLUSTER_SETTLE_MS),
+                         CLUSTER_NOBODY);
+    f->leader = leader;
+    assert_true(wait_until(is_closing, f, ENDS_MS));
+    expect(&f->answer, &f->clients[leader], 201, "PUT", ITEM, NULL, "1");
+    expect(&f->answer, &f->clients[leader], 200, "GET", ITEM, NULL, NULL);
+
+    assert_true(process_signal(&node->process, SIGTERM));
+    assert_ends(node);
+    f->passed = true;
+}
+
+/* Leadership does not go around among them, and the last one has nobody to give it to. */
+static void nodes_that_end_together_serve_until_their_time_is_over(void **state)
+{
+    struct fixture *f = *state;
+
+    start(f, "2");
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        assert_true(process_signal(&f->cluster.nodes[i].process, SIGTERM));
+    }
+    expect(&f->answer, &f->clients[0], 201, "PUT", ITEM, NULL, "1");
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        assert_ends(&f->cluster.nodes[i]);
+    }
+    f->passed = true;
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_node_that_is_to_end_serves_until_a_second_signal),
+        TEST(nodes_that_end_together_serve_until_their_time_is_over),
+    };
+
+    process_limit_test(PROCESS_LIMIT_S);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

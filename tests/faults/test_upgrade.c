@@ -1,0 +1,531 @@
+/* Three nodes of each released commit, which is built from the history of this repository, hold
+ * something of everything. They become nodes of this version one after the other, under load, and
+ * everything is still there; so it is when this version restores their archive and their snapshot.
+ *
+ * Prints NOT RUN where there is no history. What happens when the feature level rises is in
+ * test_feature_level.c. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/net/authority_file.h"
+#include "tests/lib/base/command_line.h"
+#include "tests/lib/base/deadline.h"
+#include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/member_changes.h"
+#include "tests/lib/cluster/releases.h"
+#include "tests/lib/cluster/sample_data.h"
+#include "tests/lib/load/under_load.h"
+#include "tests/lib/storage/walked_counters.h"
+
+#define BUILD_LIMIT_S 1200
+#define NO_HISTORY    3 /* Exit status of tests/released/build. */
+#define ARCHIVED_MS   30000
+#define REMOVED_NODE  CLUSTER_NODES
+
+/* The release that is upgraded from. */
+static struct {
+    struct release release;
+    char directory[256]; /* Of its programs. */
+    char daemon[300];
+    char command_line[300];
+    char missing[512]; /* Why there are none; empty: they are there. */
+} released;
+
+struct fixture {
+    struct under_load *load; /* NULL: there are no programs. */
+    struct command_line old;
+    struct command_line new;
+    struct sample_data data;     /* Written by the released version, ... */
+    struct sample_data mixed[2]; /* ... and while nodes of both were there. */
+    char alone[2][64];           /* Lists of one node. */
+};
+
+/* --- The released programs --- */
+
+/* The first line of what the build printed: git says why there is no history. */
+static void read_reason(const char *log, char *reason, size_t size)
+{
+    FILE *file = fopen(log, "re");
+
+    assert_non_null(file);
+    assert_non_null(fgets(reason, (int)size, file));
+    reason[strcspn(reason, "\n")] = '\0';
+    (void)fclose(file); /* Only read. */
+}
+
+static void build(const struct release *release)
+{
+    const char *place = getenv("HOLDFAST_RELEASES");
+    const char *const arguments[] = {HOLDFAST_SOURCE "/tests/released/build", release->commit,
+                                     released.directory, NULL};
+    char log[300];
+    struct process process;
+
+    released.release = *release;
+    released.missing[0] = '\0';
+    (void)snprintf(released.directory, sizeof released.directory, "%s/%s",
+                   place == NULL ? "./tests/releases" : place, release->commit);
+    (void)snprintf(released.daemon, sizeof released.daemon, "%s/holdfastd", released.directory);
+    (void)snprintf(released.command_line, sizeof released.command_line, "%s/holdfast",
+                   released.directory);
+    (void)snprintf(log, sizeof log, "%s.log", released.directory);
+    assert_true(process_run("/dev/null", "mkdir -p '%s' && rm -f '%s'", released.directory, log));
+    assert_true(process_start(&process, arguments, NULL, log));
+    if (!process_wait(&process, BUILD_LIMIT_S * 1000)) {
+        fail_msg("%.7s was not built within %u s: see %s", release->commit, BUILD_LIMIT_S, log);
+    }
+    if (process_exited_with(&process, NO_HISTORY)) {
+        read_reason(log, released.missing, sizeof released.missing);
+    } else if (!process_exited_with(&process, 0)) {
+        fail_msg("%.7s could not be built: see %s", release->commit, log);
+    }
+}
+
+/* --- The cluster of the release --- */
+
+/* A fourth node joins, gets a vote and is removed for good. */
+static void change_members(struct cluster *cluster)
+{
+    member_join(cluster, REMOVED_NODE);
+    member_set_role(cluster, REMOVED_NODE, "voter");
+    member_wait_role(cluster, REMOVED_NODE, "voter");
+    member_remove(cluster, REMOVED_NODE);
+}
+
+/* Each format so far came with the feature level of the same number. */
+static void write_data(struct sample_data *data, const char *ns, const struct cluster_node *node)
+{
+    sample_data_write(data, ns, node, released.release.format);
+}
+
+static int setup(void **state)
+{
+    struct fixture *f = calloc(1, sizeof *f);
+    struct cluster *cluster;
+
+    assert_non_null(f);
+    *state = f;
+    if (released.missing[0] != '\0') {
+        return 0;
+    }
+    f->load = under_load_prepare();
+    cluster = &f->load->cluster;
+    assert_true(cluster_open_more(cluster, 1));
+    for (unsigned i = 0; i < cluster->n_nodes; i++) {
+        cluster->nodes[i].daemon = released.daemon;
+        cluster->nodes[i].extra[0] = "--archive-interval";
+        cluster->nodes[i].extra[1] = "1";
+    }
+    f->old =
+        (struct command_line){.program = released.command_line, .directory = cluster->directory};
+    f->new = (struct command_line){.directory = cluster->directory};
+    assert_true(cluster_start(cluster));
+    change_members(cluster);
+    write_data(&f->data, "released", &cluster->nodes[0]);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(unsetenv("HOLDFAST_FEATURE_DELAY"), 0);
+    sample_data_close(&f->data);
+    sample_data_close(&f->mixed[0]);
+    sample_data_close(&f->mixed[1]);
+    command_line_close(&f->old);
+    command_line_close(&f->new);
+    if (f->load != NULL) {
+        under_load_close(f->load);
+    }
+    free(f);
+    return 0;
+}
+
+static void need_released_programs(void)
+{
+    if (released.missing[0] != '\0') {
+        print_message("*** NOT RUN: %s ***\n", released.missing);
+        skip();
+    }
+}
+
+/* --- What nodes say of themselves --- */
+
+/* Each name in @expected is in @found, too; the values are of the moment. */
+static void assert_names_kept(const char *place, const json_t *expected, const json_t *found)
+{
+    char inner[256];
+    const char *name;
+    json_t *value;
+
+    json_object_foreach((json_t *)expected, name, value)
+    {
+        (void)snprintf(inner, sizeof inner, "%s / %s", place, name);
+        if (json_object_get(found, name) == NULL) {
+            fail_msg("%s is missing", inner);
+        }
+        assert_names_kept(inner, value, json_object_get(found, name));
+    }
+    if (json_array_size(expected) > 0 && json_array_size(found) > 0) {
+        assert_names_kept(place, json_array_get(expected, 0), json_array_get(found, 0));
+    }
+}
+
+/* The names and types of all metrics, as {"name type": true}. */
+static json_t *metrics_of(const struct answer *answer)
+{
+    json_t *metrics = json_object();
+    const char *line = (const char *)answer->response.body.data;
+
+    while ((line = strstr(line, "# TYPE ")) != NULL) {
+        line += strlen("# TYPE ");
+        assert_int_equal(json_object_setn_new(metrics, line, strcspn(line, "\n"), json_true()), 0);
+    }
+    assert_int_not_equal(json_object_size(metrics), 0);
+    return metrics;
+}
+
+static json_t *describe(const struct cluster_node *node)
+{
+    static const char *const targets[] = {"/v1/cluster", "/v1/archives", "/readyz"};
+    struct http_client client = cluster_client(node);
+    struct answer answer = {0};
+    json_t *description = json_object();
+
+    for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
+        expect(&answer, &client, 200, "GET", targets[i], NULL, NULL);
+        assert_int_equal(json_object_set(description, targets[i], answer.body), 0);
+    }
+    expect(&answer, &client, 200, "GET", "/metrics", NULL, NULL);
+    assert_int_equal(json_object_set_new(description, "/metrics", metrics_of(&answer)), 0);
+    answer_close(&answer);
+    http_client_close(&client);
+    return description;
+}
+
+/* --- Upgrades --- */
+
+/* A script that calls the released program works with upgraded nodes. */
+static void assert_released_command_line_works(struct fixture *f, unsigned port)
+{
+    static const char *const commands[] = {
+        "status -o json",
+        "put by-script '{\"n\":1}' --ttl 1h --if-none-match",
+        "get by-script",
+        "list by- -o json",
+        "delete by-script",
+        "session create by-script --agent script -o json",
+        "session append by-script '{\"n\":1}' -o json",
+        "session events by-script --last 1 -o json",
+        "session delete by-script",
+        "archive list -o json",
+    };
+
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        if (!command_line_run(&f->old, "%s -e http://127.0.0.1:%u", commands[i], port)) {
+            fail_msg("holdfast %s failed: see holdfast.log in %s", commands[i], f->old.directory);
+        }
+    }
+}
+
+/* Over loopback, a cluster of the first release accepts any name in Host, and later ones do not. */
+static void assert_host_rule_is_kept(const struct cluster_node *node)
+{
+    struct http_client client = cluster_client(node);
+    struct answer answer = {0};
+
+    client.host = "holdfast.example.com";
+    expect(&answer, &client, released.release.format == 1 ? 200 : 403, "GET", "/v1/cluster", NULL,
+           NULL);
+    answer_close(&answer);
+    http_client_close(&client);
+}
+
+/* The archive of a node that ran both versions is one, and this version executes all of it. */
+static void assert_archive_is_whole(struct fixture *f, const struct cluster_node *node)
+{
+    assert_true(command_line_run(&f->new, "archive now -e http://127.0.0.1:%u", node->api_port));
+    assert_true(command_line_run(&f->new,
+                                 "archive verify 'file://%s/archive' --work-dir '%s' -o json",
+                                 node->data_directory, f->new.directory));
+    assert_true(command_line_integer(&f->new, "revision") >=
+                (long long)atomic_load(&f->load->writers.revision));
+}
+
+static void check_data(struct fixture *f, unsigned node)
+{
+    sample_data_check(&f->data, &f->load->cluster.nodes[node]);
+    sample_data_check(&f->mixed[0], &f->load->cluster.nodes[node]);
+    sample_data_check(&f->mixed[1], &f->load->cluster.nodes[node]);
+}
+
+/* A node that does not run has a state whose counters are right, whichever programs wrote it. */
+static void assert_counters_are_exact(const struct cluster_node *node)
+{
+    char path[CLUSTER_MAX_PATH + 8];
+    char difference[700];
+    struct store_options options = {.directory = path};
+    struct store *store;
+    struct txn *txn = NULL;
+
+    (void)snprintf(path, sizeof path, "%s/state", node->data_directory);
+    assert_int_equal(store_open(&options, &store, NULL), STATUS_OK);
+    assert_int_equal(txn_begin_read(store, &txn, NULL), STATUS_OK);
+    if (!counters_are_exact(txn, difference, sizeof difference)) {
+        fail_msg("%s: %s", node->name, difference);
+    }
+    txn_end_read(txn);
+    txn_reader_close(txn);
+    store_close(store);
+}
+
+static void nodes_are_upgraded_one_by_one_and_may_go_back(void **state)
+{
+    struct fixture *f = *state;
+    struct cluster *cluster;
+    json_t *before;
+    json_t *after;
+
+    need_released_programs();
+    cluster = &f->load->cluster;
+    before = describe(&cluster->nodes[0]);
+    under_load_begin(f->load);
+
+    under_load_install(f->load, 0, NULL);
+    sample_data_check(&f->data, &cluster->nodes[0]);
+    write_data(&f->mixed[0], "through-new", &cluster->nodes[0]);
+    write_data(&f->mixed[1], "through-old", &cluster->nodes[1]);
+    under_load_install(f->load, 0, released.daemon);
+    f->mixed[0].may_lack_nulls = true;
+    check_data(f, 0);
+    f->mixed[0].may_lack_nulls = false;
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        under_load_install(f->load, i, NULL);
+    }
+
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        check_data(f, i);
+    }
+    under_load_verify(f->load);
+    after = describe(&cluster->nodes[0]);
+    assert_names_kept("n1", before, after);
+    assert_released_command_line_works(f, cluster->nodes[1].api_port);
+    assert_host_rule_is_kept(&cluster->nodes[1]);
+    assert_archive_is_whole(f, &cluster->nodes[0]);
+    /* It waits until the nodes know that all others know tasks. */
+    assert_true(command_line_run(&f->new, "task create a 1 -t 60s -e http://127.0.0.1:%u",
+                                 cluster->nodes[0].api_port));
+    cluster->nodes[REMOVED_NODE].daemon = NULL;
+    assert_true(cluster_start_node(cluster, REMOVED_NODE));
+    member_expect_removed(cluster, REMOVED_NODE);
+    cluster_kill_all(cluster);
+    assert_counters_are_exact(&cluster->nodes[0]);
+    json_decref(before);
+    json_decref(after);
+    f->load->passed = true;
+}
+
+/* The first release does not know the setting, but it ignores a variable. */
+static void within_the_feature_delay_all_nodes_may_go_back(void **state)
+{
+    struct fixture *f = *state;
+    struct cluster *cluster;
+
+    need_released_programs();
+    cluster = &f->load->cluster;
+    under_load_begin(f->load);
+    assert_int_equal(setenv("HOLDFAST_FEATURE_DELAY", "1d", 1), 0);
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        under_load_install(f->load, i, NULL);
+    }
+    for (unsigned i = 0; i < 2; i++) {
+        write_data(&f->mixed[i], i == 0 ? "all-new" : "all-new-too", &cluster->nodes[i]);
+        f->mixed[i].may_lack_nulls = true;
+    }
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        under_load_install(f->load, i, released.daemon);
+        check_data(f, i);
+    }
+
+    under_load_verify(f->load);
+    f->load->passed = true;
+}
+
+/* --- Archive and snapshot --- */
+
+struct awaited {
+    const struct cluster_node *node;
+    long long revision;
+};
+
+static bool is_archived(void *data)
+{
+    const struct awaited *awaited = data;
+    struct http_client client = cluster_client(awaited->node);
+    struct answer answer = {0};
+    bool is_there;
+
+    expect(&answer, &client, 200, "GET", "/v1/archives", NULL, NULL);
+    is_there = answer_integer(&answer, "repositories[0].revision") >= awaited->revision;
+    answer_close(&answer);
+    http_client_close(&client);
+    return is_there;
+}
+
+static long long revision_of(const struct cluster_node *node)
+{
+    json_t *view = cluster_view(node);
+    long long revision = json_integer_value(json_object_get(view, "revision"));
+
+    assert_int_not_equal(revision, 0);
+    json_decref(view);
+    return revision;
+}
+
+/* All that an operator does to an open cluster of the released version. No write fails that has its
+ * token when the cluster is closed. */
+static void it_is_encrypted_and_closed_while_clients_write(void **state)
+{
+    struct fixture *f = *state;
+    struct authority *authority;
+    struct cluster_node *nodes;
+    char header[128];
+
+    need_released_programs();
+    authority = authority_new();
+    nodes = f->load->cluster.nodes;
+    under_load_begin(f->load);
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        under_load_install(f->load, i, NULL);
+    }
+    cluster_give_authority(&f->load->cluster, authority);
+    authority_release(authority);
+    pause_ms(AUTHORITY_LOOK_MS + 1000); /* As operators do: nothing else tells. */
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        under_load_install(f->load, i, NULL); /* From now on it takes no plain connection. */
+    }
+    assert_true(command_line_run(&f->new, "-e 127.0.0.1:%u -t 60s -o json token create ann admin",
+                                 nodes[0].api_port));
+    (void)snprintf(header, sizeof header, "Authorization: Bearer %s\r\n",
+                   command_line_text(&f->new, "token"));
+    http_authorize(header);
+    under_load_goes_on(f->load); /* So each writer has sent what it began without. */
+    assert_true(
+        command_line_run(&f->new, "-e '%s' token set anonymous none", nodes[1].data_directory));
+    assert_false(command_line_run(&f->new, "-e 127.0.0.1:%u namespace list", nodes[2].api_port));
+    under_load_goes_on(f->load);
+    under_load_verify(f->load);
+    http_authorize(NULL);
+    f->load->passed = true;
+}
+
+/* @source becomes the data of a node, which is a cluster of its own now. */
+static void restore(struct fixture *f, unsigned number, const char *source)
+{
+    struct cluster *cluster = &f->load->cluster;
+    struct cluster_node *node = &cluster->nodes[number];
+
+    assert_true(remove_tree(node->data_directory));
+    if (!command_line_run(&f->new,
+                          "restore '%s' --data-dir '%s' --name %s --peer-address 127.0.0.1:%u "
+                          "--api-address 127.0.0.1:%u -o json",
+                          source, node->data_directory, node->name, node->peer_port,
+                          node->api_port)) {
+        fail_msg("%s could not be restored: see holdfast.log in %s", source, cluster->directory);
+    }
+    (void)snprintf(f->alone[number], sizeof f->alone[number], "%s=127.0.0.1:%u", node->name,
+                   node->peer_port);
+    node->initial_cluster = f->alone[number];
+    node->daemon = NULL;
+    assert_true(cluster_start_node(cluster, number));
+    assert_true(cluster_wait_node_ready(cluster, number, CLUSTER_READY_MS));
+}
+
+/* What the released command line says of stored data, for scripts, this version says too. */
+static void assert_same_names_told(struct fixture *f)
+{
+    static const char *const commands[] = {
+        "snapshot verify '%s/image' -o json",
+        "snapshot inspect '%s/image' -o json",
+        "archive list 'file://%s/n3/archive' -o json",
+        "archive verify 'file://%s/n3/archive' -o json",
+        "recover --inspect '%s/n3' -o json",
+    };
+
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        assert_true(command_line_run(&f->old, commands[i], f->old.directory));
+        assert_true(command_line_run(&f->new, commands[i], f->new.directory));
+        assert_non_null(f->old.told);
+        assert_names_kept(commands[i], f->old.told, f->new.told);
+    }
+}
+
+static void its_snapshot_and_its_archive_are_restored(void **state)
+{
+    struct fixture *f = *state;
+    struct cluster *cluster;
+    struct awaited awaited;
+    char source[CLUSTER_MAX_PATH + 32];
+
+    need_released_programs();
+    cluster = &f->load->cluster;
+    awaited = (struct awaited){&cluster->nodes[2], revision_of(&cluster->nodes[2])};
+    assert_true(command_line_run(&f->old, "snapshot save '%s/image' -e http://127.0.0.1:%u",
+                                 cluster->directory, cluster->nodes[2].api_port));
+    assert_true(wait_until(is_archived, &awaited, ARCHIVED_MS));
+    cluster_kill_all(cluster);
+    assert_counters_are_exact(&cluster->nodes[0]);
+    assert_same_names_told(f);
+
+    (void)snprintf(source, sizeof source, "%s/image", cluster->directory);
+    restore(f, 0, source);
+    (void)snprintf(source, sizeof source, "file://%s/archive", cluster->nodes[2].data_directory);
+    restore(f, 1, source);
+
+    sample_data_check(&f->data, &cluster->nodes[0]);
+    sample_data_check(&f->data, &cluster->nodes[1]);
+    assert_host_rule_is_kept(&cluster->nodes[0]);
+    assert_host_rule_is_kept(&cluster->nodes[1]);
+    f->load->passed = true;
+}
+
+/* --- tests/released/ --- */
+
+static void its_interface_is_what_was_written_down(void **state)
+{
+    (void)state;
+    need_released_programs();
+    assert_true(process_run("/dev/stderr",
+                            "diff -r " HOLDFAST_SOURCE "/tests/released/%u '%s/interface'",
+                            released.release.format, released.directory));
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(its_interface_is_what_was_written_down),
+        TEST(nodes_are_upgraded_one_by_one_and_may_go_back),
+        TEST(within_the_feature_delay_all_nodes_may_go_back),
+        TEST(it_is_encrypted_and_closed_while_clients_write),
+        TEST(its_snapshot_and_its_archive_are_restored),
+    };
+    struct release releases[RELEASES_MAX];
+    unsigned n_releases = releases_load(releases);
+    int failed = 0;
+
+    for (unsigned i = 0; i < n_releases; i++) {
+        build(&releases[i]);
+        process_limit_test(PROCESS_LIMIT_S);
+        failed += cmocka_run_group_tests_name(releases[i].commit, tests, NULL, NULL);
+    }
+    return failed;
+}

@@ -1,0 +1,33 @@
+/* Something of everything that clients can store, written through the API of a node, and whether
+ * all of it is there later: in another version, after a restore.
+ *
+ * Main thread only: what is wrong ends the test. */
+#ifndef HOLDFAST_TESTS_SAMPLE_DATA_H
+#define HOLDFAST_TESTS_SAMPLE_DATA_H
+
+#include <jansson.h>
+
+#include "tests/lib/cluster/cluster.h"
+
+struct sample_data {
+    const char *ns;
+    unsigned level;  /* The feature level of the cluster when it was written. */
+    json_t *answers; /* To each request, as it was answered first. */
+    json_t *rows;    /* All that the API lists of it then (mirror_rows.h). */
+    /* It is checked on a node of an earlier version than the one that wrote it, which may lack
+     * fields that are null. */
+    bool may_lack_nulls;
+};
+
+/* Into @ns, which is a new namespace, and one whose name begins so. Waits until the cluster has
+ * the feature @level, and uses the features up to that one. */
+void sample_data_write(struct sample_data *data, const char *ns, const struct cluster_node *node,
+                       unsigned level);
+
+/* Every row is as it was, field by field, and every request is answered as it was, without being
+ * executed again. There may be more rows, and more fields. */
+void sample_data_check(const struct sample_data *data, const struct cluster_node *node);
+
+void sample_data_close(struct sample_data *data);
+
+#endif

@@ -1,0 +1,97 @@
+/* Moments in the forms that clients, people and their tools write. */
+#include "base/text/timestamp.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#define NINE 1896080400000ull /* 2030-01-31T09:00:00Z */
+
+static void one_moment_has_many_forms(void **state)
+{
+    static const char *const texts[] = {
+        "2030-01-31T09:00:00Z",
+        "2030-01-31t09:00:00z",
+        "2030-01-31T09:00:00.000Z",
+        "2030-01-31T09:00:00.0009999Z",     /* Less than a millisecond after it. */
+        "2030-01-31T09:00:00.000000+00:00", /* Python's isoformat() */
+        "2030-01-31T10:00:00+01:00",        /* date -Is */
+        "2030-01-31 14:30:00+05:30",        /* date --rfc-3339=seconds */
+        "2030-01-31T01:00:00-0800",         /* strftime()'s %z */
+        "2030-01-31 09:00:00.000+00",       /* PostgreSQL */
+        "2030-02-01T00:00:00+15:00",
+        "2030-01-31T08:59:60Z",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        uint64_t ms = 0;
+
+        print_message("%s\n", texts[i]);
+        assert_true(timestamp_parse(texts[i], &ms));
+        assert_int_equal(ms, NINE);
+    }
+}
+
+static void milliseconds_count(void **state)
+{
+    uint64_t ms;
+
+    (void)state;
+    assert_true(timestamp_parse("2030-01-31T09:00:00.5Z", &ms));
+    assert_int_equal(ms, NINE + 500);
+    assert_true(timestamp_parse("2030-01-31T09:00:00.123456Z", &ms));
+    assert_int_equal(ms, NINE + 123);
+    assert_true(timestamp_parse("1970-01-01T00:00:00Z", &ms));
+    assert_int_equal(ms, 0);
+}
+
+static void what_could_be_another_moment_is_refused(void **state)
+{
+    static const char *const texts[] = {
+        "",
+        "now",
+        "1896080400",
+        "2030-01-31",
+        "2030-01-31T09:00Z",
+        "2030-01-31T09:00:00", /* Where? */
+        "2030-01-31T09:00:00 Z",
+        "2030-01-31T09:00:00.Z",
+        "2030-01-31T09:00:00+",
+        "2030-01-31T09:00:00+1",
+        "2030-01-31T09:00:00+01:",
+        "2030-01-31T09:00:00+01:0",
+        "2030-01-31T09:00:00+24:00",
+        "2030-01-31T09:00:00+01:60",
+        "2030-01-31T09:00:00+01:00x",
+        "2030-01-31T09:00:00Zx",
+        "2030-02-30T09:00:00Z",
+        "2030-13-01T09:00:00Z",
+        "2030-01-31T25:00:00Z",
+        "31.01.2030 09:00:00Z",
+        "1969-12-31T23:59:59Z",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        uint64_t ms = 7;
+
+        print_message("%s\n", texts[i]);
+        assert_false(timestamp_parse(texts[i], &ms));
+        assert_int_equal(ms, 7);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_moment_has_many_forms),
+        cmocka_unit_test(milliseconds_count),
+        cmocka_unit_test(what_could_be_another_moment_is_refused),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

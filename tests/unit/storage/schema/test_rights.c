@@ -1,0 +1,143 @@
+/* What each right includes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "storage/schema/rights.h"
+
+static bool include(const char *rights, enum right needed, const char *ns)
+{
+    return rights_include(slice_of_string(rights), needed, slice_of_string(ns));
+}
+
+static void each_right_includes_what_it_says(void **state)
+{
+    (void)state;
+    assert_true(include("write:shop", RIGHT_WRITE, "shop"));
+    assert_true(include("write:shop", RIGHT_READ, "shop"));
+    assert_false(include("read:shop", RIGHT_WRITE, "shop"));
+    assert_false(include("write:shop", RIGHT_READ, "shop2"));
+    assert_false(include("write:shop", RIGHT_READ, "sho"));
+    assert_false(include("write:shop", RIGHT_READ, ""));
+    assert_true(include("read", RIGHT_READ, "any"));
+    assert_false(include("read", RIGHT_WRITE, "any"));
+    assert_false(include("write", RIGHT_MONITOR, ""));
+    assert_false(include("write", RIGHT_BACKUP, ""));
+    assert_false(include("monitor", RIGHT_BACKUP, ""));
+    assert_false(include("monitor backup read write", RIGHT_ADMIN, ""));
+    assert_true(include("monitor read:a write:b", RIGHT_WRITE, "b"));
+    assert_false(include("monitor read:a write:b", RIGHT_WRITE, "a"));
+    assert_false(include("admin", 0, "")); /* A route that names none. */
+    for (enum right right = RIGHT_FREE; right <= RIGHT_ADMIN; right++) {
+        assert_true(include("admin", right, "shop"));
+        assert_int_equal(include("", right, "shop"), right == RIGHT_FREE);
+    }
+}
+
+static void other_words_are_no_rights(void **state)
+{
+    static const char *const good[] = {"read", "write:a-b", "monitor", "backup", "admin"};
+    static const char *const bad[] = {
+        "",          "Read",      "read:",       "read:A", "admin:a", "monitor:a",
+        "write:a b", "write:a/b", "write:shop:", "readx",  "*"};
+
+    (void)state;
+    for (unsigned i = 0; i < sizeof good / sizeof *good; i++) {
+        assert_int_equal(rights_check(slice_of_string(good[i]), NULL), STATUS_OK);
+    }
+    for (unsigned i = 0; i < sizeof bad / sizeof *bad; i++) {
+        assert_int_equal(rights_check(slice_of_string(bad[i]), NULL), STATUS_INVALID);
+        assert_false(include(bad[i], RIGHT_READ, "b"));
+    }
+}
+
+static bool include_items(const char *rights, enum right needed, const char *user,
+                          const char *prefix)
+{
+    return rights_include_items(slice_of_string(rights), needed, slice_of_string("shop"),
+                                slice_of_string(user), slice_of_string(prefix));
+}
+
+static void a_right_can_be_for_some_items(void **state)
+{
+    static const char cart[] = "monitor write:shop/items/cart/";
+
+    (void)state;
+    assert_false(include(cart, RIGHT_READ, "shop"));
+    assert_true(rights_include_part(slice_of_string(cart), RIGHT_READ, slice_of_string("shop")));
+    assert_false(rights_include_part(slice_of_string(cart), RIGHT_READ, slice_of_string("shop2")));
+    assert_false(rights_include_part(slice_of_string(cart), RIGHT_ADMIN, slice_of_string("shop")));
+    assert_true(include_items(cart, RIGHT_WRITE, "", "cart/"));
+    assert_true(include_items(cart, RIGHT_READ, "", "cart/a/b"));
+    assert_false(include_items(cart, RIGHT_READ, "", "cart"));
+    assert_false(include_items(cart, RIGHT_READ, "", "cart2/x"));
+    assert_false(include_items(cart, RIGHT_READ, "", ""));
+    assert_false(include_items("read:shop/items/cart/", RIGHT_WRITE, "", "cart/"));
+    assert_true(include_items("read:shop/items/", RIGHT_READ, "", ""));
+    assert_true(include_items("read:shop", RIGHT_READ, "", ""));
+}
+
+static void the_users_id_stands_in_a_prefix(void **state)
+{
+    static const char mine[] = "write:shop/items/cart/{sub}/";
+
+    (void)state;
+    assert_true(include_items(mine, RIGHT_WRITE, "a", "cart/a/x"));
+    assert_false(include_items(mine, RIGHT_WRITE, "a", "cart/ab/x"));
+    assert_false(include_items(mine, RIGHT_WRITE, "ab", "cart/a/x"));
+    assert_false(include_items(mine, RIGHT_WRITE, "a/b", "cart/a/b/x"));
+    assert_false(include_items(mine, RIGHT_WRITE, "", "cart//x"));
+    assert_false(include_items(mine, RIGHT_WRITE, "a", "cart/{sub}/x"));
+    assert_true(include_items("read:shop/items/{sub}-{sub}/", RIGHT_READ, "a", "a-a/"));
+}
+
+static void users_have_rights_that_tokens_cannot_have(void **state)
+{
+    static const char *const users[] = {"own:shop", "read:shop/items/{sub}/"};
+    static const char *const both[] = {"read:shop/items/a/b/", "write:shop/items/", "admin"};
+    static const char *const none[] = {"own",
+                                       "own:",
+                                       "own:shop/items/a/",
+                                       "write:shop/items",
+                                       "write:shop/items/a",
+                                       "write:shop/sessions/a/",
+                                       "write:shop/",
+                                       "write:/items/a/",
+                                       "write:shop/items/{user}/",
+                                       "write:shop/items/{sub/",
+                                       "write:shop/items/a b/"};
+
+    (void)state;
+    for (unsigned i = 0; i < sizeof users / sizeof *users; i++) {
+        assert_int_equal(rights_check(slice_of_string(users[i]), NULL), STATUS_INVALID);
+        assert_int_equal(rights_check_for_users(slice_of_string(users[i]), NULL), STATUS_OK);
+    }
+    for (unsigned i = 0; i < sizeof both / sizeof *both; i++) {
+        assert_int_equal(rights_check(slice_of_string(both[i]), NULL), STATUS_OK);
+        assert_int_equal(rights_check_for_users(slice_of_string(both[i]), NULL), STATUS_OK);
+    }
+    for (unsigned i = 0; i < sizeof none / sizeof *none; i++) {
+        assert_int_equal(rights_check_for_users(slice_of_string(none[i]), NULL), STATUS_INVALID);
+    }
+    assert_true(rights_include_own(slice_of_string("monitor own:shop"), slice_of_string("shop")));
+    assert_false(rights_include_own(slice_of_string("own:shop"), slice_of_string("shop2")));
+    assert_false(rights_include_own(slice_of_string("write:shop"), slice_of_string("shop")));
+    assert_false(include("own:shop", RIGHT_READ, "shop"));
+    assert_false(include_items("own:shop", RIGHT_READ, "a", "a"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_right_includes_what_it_says),
+        cmocka_unit_test(other_words_are_no_rights),
+        cmocka_unit_test(a_right_can_be_for_some_items),
+        cmocka_unit_test(the_users_id_stands_in_a_prefix),
+        cmocka_unit_test(users_have_rights_that_tokens_cannot_have),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,187 @@
+/* The commands that change who is a member, leads or is drained. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "tests/lib/api/cli_fixture.h"
+
+#define DONE  "{\"name\":\"n4\",\"id\":\"1\",\"done\":true,\"detail\":null}"
+#define WAITS "{\"name\":\"n4\",\"id\":\"1\",\"done\":false,\"detail\":\"in progress\"}"
+
+static void a_member_is_added_with_what_was_said(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 201, JSON, DONE}, STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, run_member_add, "member", "add", "n4", NULL), CLI_USAGE);
+    assert_int_equal(stub_server_count(server), 0);
+    assert_int_equal(cli_call(f, run_member_add, "member", "add", "n4", "--peer-address", "h:1",
+                              "--api-address", "h:2", "--zone", "z", "--role", "standby", NULL),
+                     CLI_OK);
+    cli_assert_request(server, 0, "POST /v1/cluster/members HTTP/1.1\r\n",
+                       "{\"name\":\"n4\",\"peer_address\":\"h:1\",\"api_address\":\"h:2\","
+                       "\"zone\":\"z\",\"role\":\"standby\"}");
+}
+
+static void the_addresses_of_a_member_are_changed(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, DONE}, STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, run_member_update, "member", "update", "n4", NULL), CLI_USAGE);
+    assert_int_equal(stub_server_count(server), 0);
+    assert_int_equal(
+        cli_call(f, run_member_update, "member", "update", "n4", "--peer-address", "h:1", NULL),
+        CLI_OK);
+    cli_assert_request(server, 0, "PATCH /v1/cluster/members/n4 HTTP/1.1\r\n",
+                       "{\"peer_address\":\"h:1\"}");
+    assert_string_equal(cli_output(f), "n4 has the new addresses\n");
+}
+
+static void what_takes_longer_is_asked_for_until_it_is_done(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 202, JSON, WAITS},
+                                              {STUB_ANSWER, 202, JSON, WAITS},
+                                              {STUB_ANSWER, 204, NULL, NULL},
+                                              STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, run_member_remove, "member", "remove", "a b", "--force", NULL),
+                     CLI_OK);
+    assert_int_equal(stub_server_count(server), 3);
+    cli_assert_request(server, 2, "DELETE /v1/cluster/members/a%20b?force=true HTTP/1.1\r\n", "");
+    assert_string_equal(cli_output(f), "a b is no longer a member\n");
+}
+
+static void a_removal_that_was_asked_for_before_is_done_when_it_is_so(void **state)
+{
+    static const struct stub_step gone[] = {{STUB_ANSWER, 404, JSON, "{\"title\":\"Not found\"}"},
+                                            STUB_LAST};
+    static const struct stub_step first[] = {{STUB_CLOSE, 0, NULL, NULL}, STUB_LAST};
+    struct cli_fixture *f = *state;
+
+    (void)cli_serve(f, first);
+    (void)cli_serve(f, gone);
+    assert_int_equal(cli_call(f, run_member_remove, "member", "remove", "n1", NULL), CLI_OK);
+    assert_string_equal(cli_output(f), "n1 is no longer a member\n");
+}
+
+static void a_member_that_never_was_is_not_removed(void **state)
+{
+    static const struct stub_step gone[] = {{STUB_ANSWER, 404, JSON, "{\"title\":\"Not found\"}"},
+                                            STUB_LAST};
+    struct cli_fixture *f = *state;
+
+    (void)cli_serve(f, gone);
+    assert_int_equal(cli_call(f, run_member_remove, "member", "remove", "n9", NULL), CLI_NOT_FOUND);
+}
+
+static void what_is_not_done_in_time_is_told_as_committed(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 202, JSON, WAITS}, STUB_LAST};
+    struct cli_fixture *f = *state;
+
+    (void)cli_serve(f, script);
+    assert_int_equal(
+        cli_call(f, run_member_promote, "member", "promote", "n4", "-t", "700ms", NULL),
+        CLI_UNAVAILABLE);
+    assert_non_null(strstr(f->cli.error.text, "the change is committed and will be completed"));
+    assert_non_null(strstr(f->cli.error.text, "in progress"));
+}
+
+static void a_refused_change_is_a_conflict_with_its_reason(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 409, JSON,
+         "{\"title\":\"Refused\",\"detail\":\"this is the last voter\",\"reason\":\"last-voter\"}"},
+        STUB_LAST};
+    struct cli_fixture *f = *state;
+
+    (void)cli_serve(f, script);
+    assert_int_equal(cli_call(f, run_member_demote, "member", "demote", "n1", NULL), CLI_CONFLICT);
+    assert_non_null(strstr(f->cli.error.text, "this is the last voter"));
+    assert_int_equal(
+        cli_call(f, run_member_demote, "member", "demote", "n1", "--role", "voter", NULL),
+        CLI_USAGE);
+}
+
+/* One that is well is removed last, one that is not first. */
+static void a_replacement_takes_the_safe_order(void **state)
+{
+    static const char members[] =
+        "{\"members\":[{\"name\":\"n1\",\"healthy\":true},{\"name\":\"n2\",\"healthy\":false},"
+        "{\"name\":\"n4\",\"healthy\":true}]}";
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, JSON, members}, {STUB_ANSWER, 200, JSON, DONE},
+        {STUB_ANSWER, 204, NULL, NULL},    {STUB_ANSWER, 200, JSON, members},
+        {STUB_ANSWER, 204, NULL, NULL},    {STUB_ANSWER, 200, JSON, DONE},
+        {STUB_ANSWER, 200, JSON, members}, STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n1", "n4", NULL),
+                     CLI_OK);
+    cli_assert_request(server, 1, "PATCH /v1/cluster/members/n4 ",
+                       "{\"role\":\"voter\",\"force\":false}");
+    cli_assert_request(server, 2, "DELETE /v1/cluster/members/n1 ", "");
+    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n2", "n4", NULL),
+                     CLI_OK);
+    cli_assert_request(server, 4, "DELETE /v1/cluster/members/n2 ", "");
+    cli_assert_request(server, 5, "PATCH /v1/cluster/members/n4 ", "voter");
+    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n1", "n9", NULL),
+                     CLI_NOT_FOUND);
+    assert_int_equal(stub_server_count(server), 7);
+}
+
+static void transfer_says_who_leads_then(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, JSON, DONE}, {STUB_ANSWER, 200, JSON, "{\"leader\":\"n2\"}"}, STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, run_transfer, "transfer", "--to", "n2", NULL), CLI_OK);
+    cli_assert_request(server, 0, "POST /v1/cluster/transfer ", "{\"to\":\"n2\"}");
+    assert_string_equal(cli_output(f), "n2 leads\n");
+}
+
+static void drain_can_be_undone(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, DONE}, STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, run_drain, "drain", "n2", NULL), CLI_OK);
+    cli_assert_request(server, 0, "PATCH /v1/cluster/members/n2 ", "{\"drained\":true}");
+    assert_int_equal(cli_call(f, run_drain, "drain", "n2", "--undo", NULL), CLI_OK);
+    cli_assert_request(server, 1, "PATCH /v1/cluster/members/n2 ", "{\"drained\":false}");
+    assert_int_equal(cli_call(f, run_drain, "drain", "n2", "--undo", "--for-restart", NULL),
+                     CLI_USAGE);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, cli_setup, cli_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_member_is_added_with_what_was_said),
+        TEST(the_addresses_of_a_member_are_changed),
+        TEST(what_takes_longer_is_asked_for_until_it_is_done),
+        TEST(a_removal_that_was_asked_for_before_is_done_when_it_is_so),
+        TEST(a_member_that_never_was_is_not_removed),
+        TEST(what_is_not_done_in_time_is_told_as_committed),
+        TEST(a_refused_change_is_a_conflict_with_its_reason),
+        TEST(a_replacement_takes_the_safe_order),
+        TEST(transfer_says_who_leads_then),
+        TEST(drain_can_be_undone),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,547 @@
+/* holdfast restore and holdfast recover: data directories on which no node runs. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/net/address.h"
+#include "base/text/grammar.h"
+#include "base/text/hex.h"
+#include "base/core/limits.h"
+#include "base/core/memory.h"
+#include "raft/recovery/offline.h"
+#include "tools/backup/cli_archive.h"
+#include "tools/client/cli_progress.h"
+#include "tools/cli/cli_run.h"
+#include "tools/backup/data_owner.h"
+
+#define DEFAULT_NAME         "n1"
+#define DEFAULT_PEER_ADDRESS "127.0.0.1:7081"
+#define DEFAULT_API_ADDRESS  "127.0.0.1:7080"
+
+static enum cli_exit exit_of(enum status status)
+{
+    switch (status) {
+    case STATUS_NOT_FOUND:
+        return CLI_NOT_FOUND;
+    case STATUS_INVALID:
+        return CLI_USAGE;
+    case STATUS_MISMATCH:
+    case STATUS_EXISTS:
+    case STATUS_BUSY:
+        return CLI_CONFLICT;
+    default:
+        return CLI_FAILURE;
+    }
+}
+
+static void append_escaped(struct buffer *out, const char *text)
+{
+    text_append_escaped(out, slice_of_string(text), TEXT_LINE);
+}
+
+static json_t *number(uint64_t value)
+{
+    return json_integer((json_int_t)value);
+}
+
+/* A command ended with @status. Its files, such as locks, may be there after a failure, too. */
+static enum status keep_owner(const char *directory, enum status status, struct error *error)
+{
+    enum status kept = data_owner_restore(directory, status == STATUS_OK ? error : NULL);
+
+    return status == STATUS_OK ? kept : status;
+}
+
+static bool is_url(const char *operand)
+{
+    return strstr(operand, "://") != NULL;
+}
+
+/* --- What was made --- */
+
+static void append_flag(struct buffer *out, const char *flag, const char *value)
+{
+    if (value != NULL && value[0] != '\0') {
+        buffer_append_format(out, " %s ", flag);
+        text_append_word(out, value);
+    }
+}
+
+/* Whoever starts the node may be in another directory. */
+static void append_path_flag(struct buffer *out, const char *flag, const char *path)
+{
+    char *absolute = path == NULL ? NULL : realpath(path, NULL);
+
+    append_flag(out, flag, absolute == NULL ? path : absolute);
+    free(absolute);
+}
+
+/* Nodes accept others beyond loopback only if they are told to. */
+static bool is_for_loopback(const char *text)
+{
+    struct sockaddr_storage socket;
+    struct address address;
+
+    return text[0] == '\0' ||
+           (address_parse(slice_of_string(text), ADDRESS_LISTEN, 0, &address, NULL) == STATUS_OK &&
+            (strcmp(address.host, "localhost") == 0 ||
+             (address_is_literal(&address, &socket) &&
+              address_is_loopback((const struct sockaddr *)&socket))));
+}
+
+/* Starts the node as it is typed into a shell. */
+static void append_start(struct buffer *out, const char *directory, const struct offline_made *made)
+{
+    const struct identity_member *self = &made->identity.members[0];
+
+    buffer_append_string(out, "holdfastd");
+    append_flag(out, "--name", made->identity.name);
+    append_path_flag(out, "--data-dir", directory);
+    append_flag(out, "--api-address", self->api_address);
+    append_flag(out, "--peer-address", self->peer_address);
+    if (!is_for_loopback(self->peer_address)) {
+        buffer_append_string(out, " --allow-insecure-peers");
+    }
+}
+
+/* The repository for a node. To read a directory, nobody has to say that it is shared. */
+static void append_repository(struct buffer *out, const char *url, bool is_shared)
+{
+    struct buffer whole = BUFFER_EMPTY;
+
+    buffer_append_string(&whole, url);
+    if (is_shared && strncmp(url, "file:", 5) == 0 && strchr(url, '?') == NULL) {
+        buffer_append_string(&whole, "?shared");
+    }
+    buffer_append_byte(&whole, '\0');
+    append_flag(out, "--archive", (const char *)whole.data);
+    buffer_close(&whole);
+}
+
+/* What else the node may need to be told. */
+static void append_archive(struct buffer *out, const struct cli_options *options, bool is_shared)
+{
+    struct buffer flags = BUFFER_EMPTY;
+
+    if (options->command == COMMAND_RESTORE && is_url(options->operands[0])) {
+        append_repository(&flags, options->operands[0], is_shared);
+        append_path_flag(&flags, "--archive-key-file", options->values[CLI_KEY_FILE]);
+        buffer_append_string(out, "It archives to its own disk only. To use the repository that it "
+                                  "was restored from, add:\n ");
+        text_append_escaped(out, buffer_slice(&flags), TEXT_LINE);
+        buffer_append_byte(out, '\n');
+        buffer_close(&flags);
+    } else {
+        buffer_append_string(out, "Add the other settings that the node had, such as --archive: "
+                                  "without that, it archives\n"
+                                  "to its own disk only.\n");
+    }
+}
+
+static json_t *made_to_json(const char *directory, const struct offline_made *made,
+                            struct slice start)
+{
+    char id[HEX_NUMBER_BYTES];
+    char time_text[TEXT_TIME_BYTES];
+
+    hex_number(made->identity.id, id);
+    text_time(made->time_ms, time_text);
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:s%}", "data_dir",
+                     directory, "cluster_id", made->identity.cluster_id, "old_cluster_id",
+                     made->old_cluster_id, "name", made->identity.name, "id", id, "time", time_text,
+                     "old_revision", number(made->old_revision), "revision", number(made->revision),
+                     "index", number(made->index), "term", number(made->term), "start", start.data,
+                     start.size);
+}
+
+static void print_made(struct cli *cli, const char *directory, const struct offline_made *made)
+{
+    struct buffer start = BUFFER_EMPTY;
+    struct buffer *out = &cli->out;
+    char time_text[TEXT_TIME_BYTES];
+
+    append_start(&start, directory, made);
+    if (cli->options->as_json) {
+        json_t *json = made_to_json(directory, made, buffer_slice(&start));
+
+        cli_print_json(cli, json);
+        json_decref(json);
+        buffer_close(&start);
+        return;
+    }
+    text_time(made->time_ms, time_text);
+    append_escaped(out, directory);
+    buffer_append_format(out,
+                         " is ready: the first node of the new cluster %s\n"
+                         "  state: revision %" PRIu64 " of cluster %s,\n"
+                         "         %s by that cluster's clock; new revisions begin at %" PRIu64 "\n"
+                         "\n"
+                         "Start it without --initial-cluster:\n"
+                         "  ",
+                         made->identity.cluster_id, made->old_revision, made->old_cluster_id,
+                         time_text, made->revision);
+    text_append_escaped(out, buffer_slice(&start), TEXT_LINE);
+    buffer_append_byte(out, '\n');
+    append_archive(out, cli->options, made->was_shared);
+    buffer_append_string(out, "\n"
+                              "Then start the other nodes with --join and empty data directories. "
+                              "The new cluster cannot\n"
+                              "use the data directories of the old one.\n");
+    buffer_close(&start);
+}
+
+/* --- restore --- */
+
+/* The flag's value as the daemon writes addresses. */
+static bool take_address(struct cli *cli, enum cli_flag flag, const char *otherwise,
+                         char text[LIMIT_ADDRESS_BYTES + 1])
+{
+    const char *given = cli->options->values[flag];
+    struct address address;
+
+    if (address_parse(slice_of_string(given == NULL ? otherwise : given), ADDRESS_LISTEN, 0,
+                      &address, &cli->error) != STATUS_OK) {
+        (void)error_prefix(&cli->error, "--%s", cli_flags[flag].name); /* Returned by the caller. */
+        return false;
+    }
+    (void)address_format(&address, text);
+    return true;
+}
+
+static void on_restored(void *data, uint64_t bytes, uint64_t of_bytes)
+{
+    progress_show(data, bytes, of_bytes);
+}
+
+/* Only a snapshot, which is of one point and not encrypted. */
+static enum cli_exit refuse_flags_of_archives(struct cli *cli)
+{
+    static const enum cli_flag flags[] = {CLI_TO_REVISION, CLI_TO_TIME, CLI_LATEST, CLI_CLUSTER,
+                                          CLI_KEY_FILE};
+
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
+        if (cli_given(cli->options, flags[i])) {
+            return cli_fail(cli, CLI_USAGE,
+                            "--%s only works with the URL of an archive, and \"%s\" is a file",
+                            cli_flags[flags[i]].name, cli->options->operands[0]);
+        }
+    }
+    return CLI_OK;
+}
+
+/* Parts of the snapshot are read again when the state is built. */
+static enum cli_exit refuse_what_is_no_file(struct cli *cli, const char *path)
+{
+    char *absolute = realpath(path, NULL);
+    struct stat there;
+    enum cli_exit code = CLI_OK;
+
+    if (stat(path, &there) == 0 && S_ISDIR(there.st_mode)) {
+        code = cli_fail(cli, CLI_USAGE, "\"%s\" is a directory: an archive is named file://%s",
+                        path, absolute == NULL ? path : absolute);
+    } else if (stat(path, &there) == 0 && !S_ISREG(there.st_mode)) {
+        code = cli_fail(cli, CLI_USAGE,
+                        "\"%s\" is not a regular file: save the snapshot to one, and restore that",
+                        path);
+    }
+    free(absolute);
+    return code;
+}
+
+static enum cli_exit restore(struct cli *cli, struct offline_restore *options,
+                             struct offline_made *made)
+{
+    const char *from = cli->options->operands[0];
+    bool is_archive = is_url(from);
+    struct cli_archive archive = {.keys = NULL};
+    struct progress progress;
+    enum cli_exit code =
+        is_archive ? cli_archive_begin(cli, from, &archive) : refuse_flags_of_archives(cli);
+    enum status status;
+
+    if (code == CLI_OK && !is_archive) {
+        from = strcmp(from, "-") == 0 ? "/dev/stdin" : from;
+        code = refuse_what_is_no_file(cli, from);
+    }
+    if (code != CLI_OK) {
+        cli_archive_close(&archive);
+        return code;
+    }
+    options->image = is_archive ? NULL : from;
+    options->archive = is_archive ? &archive.options : NULL;
+    options->data = &progress;
+    progress_begin(is_archive ? &archive.progress : &progress, "restoring");
+    status =
+        keep_owner(options->directory, offline_restore(options, made, &cli->error), &cli->error);
+    if (is_archive) {
+        cli_archive_close(&archive);
+    } else {
+        progress_end(&progress);
+    }
+    return status == STATUS_OK ? CLI_OK : exit_of(status);
+}
+
+enum cli_exit run_restore(struct cli *cli)
+{
+    const char *const *values = cli->options->values;
+    struct offline_made *made = memory_new_zeroed(1, sizeof *made); /* Large for a stack. */
+    char peer_address[LIMIT_ADDRESS_BYTES + 1];
+    char api_address[LIMIT_ADDRESS_BYTES + 1];
+    struct offline_restore options = {
+        .directory = values[CLI_DATA_DIR],
+        .name = values[CLI_NAME] == NULL ? DEFAULT_NAME : values[CLI_NAME],
+        .peer_address = peer_address,
+        .api_address = api_address,
+        .on_progress = on_restored,
+    };
+    enum cli_exit code = CLI_USAGE;
+
+    if (!grammar_is_name(slice_of_string(options.name))) {
+        code = cli_fail(cli, CLI_USAGE,
+                        "--name: \"%s\" is not a valid name: use letters, digits, -, _ or .",
+                        options.name);
+    } else if (take_address(cli, CLI_PEER_ADDRESS, DEFAULT_PEER_ADDRESS, peer_address) &&
+               take_address(cli, CLI_API_ADDRESS, DEFAULT_API_ADDRESS, api_address)) {
+        code = restore(cli, &options, made);
+        if (code == CLI_OK) {
+            print_made(cli, options.directory, made);
+        }
+    }
+    free(made);
+    return code;
+}
+
+/* --- recover: looking --- */
+
+static json_t *facts_to_json(const char *directory, const struct offline_facts *facts)
+{
+    const struct identity *identity = &facts->identity;
+    json_t *names = json_array();
+    char time_text[TEXT_TIME_BYTES];
+
+    for (unsigned i = 0; i < facts->members.n; i++) {
+        (void)json_array_append_new(names, json_string(facts->members.list[i].name));
+    }
+    text_time(facts->time_ms, time_text);
+    return json_pack(
+        "{s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:b}", "data_dir", directory,
+        "name", identity->name, "cluster_id", identity->cluster_id, "members",
+        number(facts->members.n), "member_names", names, "revision", number(facts->state.revision), "executed_index",
+        number(facts->state.applied_index), "last_index", number(facts->last_index), "last_term",
+        number(facts->last_term), "entries_to_execute", number(facts->n_entries), "time", time_text,
+        "unfinished", facts->unfinished.is_there);
+}
+
+struct survey {
+    size_t n;
+    struct offline_facts *facts;
+    char **directories;
+    size_t newest;
+    bool same_cluster;
+};
+
+static enum cli_exit look(struct cli *cli, struct survey *survey)
+{
+    survey->facts = memory_new_zeroed(survey->n, sizeof *survey->facts);
+    survey->same_cluster = true;
+    for (size_t i = 0; i < survey->n; i++) {
+        const char *directory = survey->directories[i];
+        enum status status = keep_owner(
+            directory, offline_inspect(directory, &survey->facts[i], &cli->error), &cli->error);
+
+        if (status != STATUS_OK) {
+            return exit_of(status);
+        }
+        if (offline_is_newer(&survey->facts[i], &survey->facts[survey->newest])) {
+            survey->newest = i;
+        }
+        survey->same_cluster =
+            survey->same_cluster &&
+            strcmp(survey->facts[i].identity.cluster_id, survey->facts[0].identity.cluster_id) == 0;
+    }
+    return CLI_OK;
+}
+
+static void print_survey_table(struct cli *cli, const struct survey *survey)
+{
+    static const char *const heading[] = {"DIRECTORY", "NODE", "REVISION", "EXECUTED", "LOG END",
+                                          "TERM",      "TIME", "",         NULL};
+    struct table table;
+    char time_text[TEXT_TIME_BYTES];
+
+    table_init(&table, heading);
+    for (size_t i = 0; i < survey->n; i++) {
+        const struct offline_facts *facts = &survey->facts[i];
+
+        text_time(facts->time_ms, time_text);
+        table_add_string(&table, survey->directories[i]);
+        table_add_string(&table, facts->identity.name);
+        table_add_format(&table, "%" PRIu64, facts->state.revision);
+        table_add_format(&table, "%" PRIu64, facts->state.applied_index);
+        table_add_format(&table, "%" PRIu64, facts->last_index);
+        table_add_format(&table, "%" PRIu64, facts->last_term);
+        table_add_string(&table, time_text);
+        table_add_string(&table, facts->unfinished.is_there                    ? "unfinished"
+                                 : survey->same_cluster && i == survey->newest ? "newest"
+                                                                               : "");
+    }
+    cli_print_table(cli, &table);
+}
+
+static void print_survey(struct cli *cli, const struct survey *survey)
+{
+    if (cli->options->as_json) {
+        json_t *json = json_object();
+        json_t *list = json_array();
+
+        for (size_t i = 0; i < survey->n; i++) {
+            (void)json_array_append_new(list,
+                                        facts_to_json(survey->directories[i], &survey->facts[i]));
+        }
+        (void)json_object_set_new(json, "directories", list);
+        (void)json_object_set_new(
+            json, "newest",
+            survey->same_cluster ? json_string(survey->directories[survey->newest]) : json_null());
+        cli_print_json(cli, json);
+        json_decref(json);
+        return;
+    }
+    print_survey_table(cli, survey);
+    if (!survey->same_cluster) {
+        buffer_append_string(&cli->out, "warning: these data directories belong to different "
+                                        "clusters, so they cannot be compared\n");
+    }
+}
+
+static enum cli_exit inspect(struct cli *cli)
+{
+    const struct cli_options *options = cli->options;
+    char *one = (char *)(uintptr_t)options->values[CLI_DATA_DIR];
+    struct survey survey = {.n = options->n_operands, .directories = options->operands};
+    enum cli_exit code;
+
+    if (survey.n == 0) {
+        survey.n = one == NULL ? 0 : 1;
+        survey.directories = &one;
+    }
+    if (survey.n == 0) {
+        return cli_fail(cli, CLI_USAGE, "give the data directories to inspect");
+    }
+    code = look(cli, &survey);
+    if (code == CLI_OK) {
+        print_survey(cli, &survey);
+    }
+    free(survey.facts);
+    return code;
+}
+
+/* --- recover: doing it --- */
+
+/* Two nodes of three, say, would go on as the old cluster if they were started. */
+static void append_others(struct buffer *out, const struct offline_facts *facts)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < facts->members.n; i++) {
+        if (facts->members.list[i].id != facts->identity.id) {
+            buffer_append_format(out, "%s%s",
+                                 n++ == 0 ? "Recover only if a majority of the voters is lost for "
+                                            "good. The other members of that\n"
+                                            "cluster must never be started again with their old "
+                                            "data: "
+                                          : ", ",
+                                 facts->members.list[i].name);
+        }
+    }
+    buffer_append_string(out, n > 0 ? "\n" : "");
+}
+
+static const char *entries(uint64_t n)
+{
+    return n == 1 ? "entry" : "entries";
+}
+
+/* What is there, and what could be missing. */
+static void print_plan(struct cli *cli, const char *directory, const struct offline_facts *facts)
+{
+    struct buffer *out = &cli->out;
+    char time_text[TEXT_TIME_BYTES];
+
+    text_time(facts->time_ms, time_text);
+    append_escaped(out, directory);
+    buffer_append_format(out,
+                         ": node %s of cluster %s (%u member%s)\n"
+                         "  state: revision %" PRIu64 ", executed up to log index %" PRIu64 "\n"
+                         "  log: up to index %" PRIu64 " of term %" PRIu64 ", %" PRIu64
+                         " %s newer than the state\n"
+                         "  newest entry: %s, by the cluster's clock\n"
+                         "\n",
+                         facts->identity.name, facts->identity.cluster_id, facts->members.n,
+                         facts->members.n == 1 ? "" : "s", facts->state.revision,
+                         facts->state.applied_index, facts->last_index, facts->last_term,
+                         facts->n_entries, entries(facts->n_entries), time_text);
+    append_others(out, facts);
+    if (facts->unfinished.was_removed) {
+        buffer_append_string(
+            out,
+            "warning: this node was removed from its cluster, and has no writes from after that\n");
+    }
+
+    buffer_append_format(out,
+                         "The new cluster will have the state of this node and the %" PRIu64
+                         " newer %s of its log,\n"
+                         "acknowledged or not. Acknowledged writes are lost if only the logs of "
+                         "the lost nodes had them:\n"
+                         "those after log index %" PRIu64
+                         ". If any of these nodes' data directories can still be read,\n"
+                         "compare them first: holdfast recover --inspect DIR...\n",
+                         facts->n_entries, entries(facts->n_entries), facts->last_index);
+}
+
+static enum cli_exit plan(struct cli *cli, const char *directory)
+{
+    struct offline_facts *facts = memory_new_zeroed(1, sizeof *facts); /* Large for a stack. */
+    enum status status =
+        keep_owner(directory, offline_inspect(directory, facts, &cli->error), &cli->error);
+
+    if (status == STATUS_OK) {
+        if (cli->options->as_json) {
+            json_t *json = facts_to_json(directory, facts);
+
+            cli_print_json(cli, json);
+            json_decref(json);
+        } else {
+            print_plan(cli, directory, facts);
+        }
+    }
+    free(facts);
+    return status == STATUS_OK
+               ? cli_fail(cli, CLI_CONFLICT,
+                          "nothing was changed; to recover this data directory, add --yes")
+               : exit_of(status);
+}
+
+static enum cli_exit recover(struct cli *cli, const char *directory)
+{
+    struct offline_made *made = memory_new_zeroed(1, sizeof *made); /* Large for a stack. */
+    enum status status =
+        keep_owner(directory, offline_recover(directory, made, &cli->error), &cli->error);
+
+    if (status == STATUS_OK) {
+        print_made(cli, directory, made);
+    }
+    free(made);
+    return status == STATUS_OK ? CLI_OK : exit_of(status);
+}
+
+enum cli_exit run_recover(struct cli *cli)
+{
+    const char *directory = cli->options->values[CLI_DATA_DIR];
+
+    if (cli_given(cli->options, CLI_INSPECT)) {
+        return inspect(cli);
+    }
+    return cli_given(cli->options, CLI_YES) ? recover(cli, directory) : plan(cli, directory);
+}

@@ -1,0 +1,422 @@
+/* Workers and producers, each with a connection of its own.
+ *
+ * A worker: PUT its instance, then one poll after the other; each completes the task that the last
+ * one brought. A producer: one POST after the other, while fewer tasks wait than there are workers;
+ * in the open loop, when one is due.
+ *
+ * A task's payload begins with the time at which it was sent, so the worker that gets it knows how
+ * old it is. What can go wrong: a request is refused or not answered: it is counted, and the next
+ * one is sent after a while. A worker repeats what it said; that changes nothing twice. */
+#include "tools/bench/bench_tasks.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "base/core/queue.h"
+#include "tools/bench/bench_connection.h"
+#include "tools/bench/bench_ticker.h"
+
+#define POLL_MS     "1000"
+#define REGISTER_MS 10000
+
+struct run;
+
+struct actor {
+    struct run *run;
+    struct bench_connection wire;
+    bool is_worker;
+    bool is_asked;
+    uint64_t number;     /* Of the worker, or of the producer. */
+    struct buffer begin; /* Heads of requests: to register, and to poll or to create a task. */
+    struct buffer go_on;
+    /* A worker. */
+    uint64_t epoch;                   /* 0: it is not registered. */
+    char task_id[LIMIT_ID_BYTES + 1]; /* To be completed; empty: none. */
+    uint64_t task_epoch;
+    /* A producer. */
+    uint64_t since_ns;
+    struct link idle; /* In run->idle if is_idle. */
+    bool is_idle;
+};
+
+struct run {
+    const struct bench_options *options;
+    struct bench_tasks_result *result;
+    struct bench_connections wires;
+    struct actor *actors; /* The workers come first. */
+    uv_loop_t loop;
+    uv_timer_t clock;
+    struct bench_ticker ticker;
+    struct sockaddr_storage addresses[ENDPOINTS_MAX];
+    struct buffer body;
+    struct buffer padding;
+    uint64_t begin_ns;
+    uint64_t measure_ns;
+    uint64_t end_ns;
+    uint64_t n_registered;
+    uint64_t n_waiting; /* Tasks that were sent, and not taken. */
+    uint64_t n_begun;   /* Open loop. */
+    struct queue idle;  /* Producers. */
+};
+
+static bool is_measured(const struct run *run, uint64_t time_ns)
+{
+    return time_ns >= run->measure_ns && time_ns < run->end_ns;
+}
+
+/* --- Requests --- */
+
+/* The beginning of a request, up to the length of its body. */
+static struct buffer make_head(const struct run *run, const char *method, const char *path)
+{
+    char host[LIMIT_ADDRESS_BYTES + 1];
+    struct buffer head = BUFFER_EMPTY;
+
+    buffer_append_format(&head,
+                         "%s /v1/namespaces/%s/%s HTTP/1.1\r\nHost: %s\r\n"
+                         "Content-Type: application/json\r\nContent-Length: ",
+                         method, run->options->ns, path,
+                         address_format(&run->options->endpoints.list[0], host));
+    return head;
+}
+
+/* Send what is in run->body. */
+static void ask(struct actor *actor, const struct buffer *head)
+{
+    struct buffer *out = &actor->wire.out;
+
+    buffer_append_slice(out, buffer_slice(head));
+    buffer_append_number(out, actor->run->body.size);
+    buffer_append_string(out, "\r\n\r\n");
+    buffer_append_slice(out, buffer_slice(&actor->run->body));
+    buffer_clear(&actor->run->body);
+    actor->is_asked = true;
+    (void)bench_connection_send(&actor->wire); /* on_broken() tells. */
+}
+
+static void ask_as_worker(struct actor *actor)
+{
+    struct buffer *body = &actor->run->body;
+
+    if (actor->epoch == 0) {
+        buffer_append_string(body, "{\"ttl_ms\":60000}");
+        ask(actor, &actor->begin);
+        return;
+    }
+    buffer_append_string(body, "{\"take\":1,\"wait_ms\":" POLL_MS ",\"epoch\":");
+    buffer_append_number(body, actor->epoch);
+    if (actor->task_id[0] != '\0') {
+        buffer_append_string(body, ",\"complete\":[{\"id\":\"");
+        buffer_append_string(body, actor->task_id);
+        buffer_append_string(body, "\",\"epoch\":");
+        buffer_append_number(body, actor->task_epoch);
+        buffer_append_string(body, "}]");
+    }
+    buffer_append_byte(body, '}');
+    ask(actor, &actor->go_on);
+}
+
+static void ask_as_producer(struct actor *actor, uint64_t since_ns)
+{
+    struct buffer *body = &actor->run->body;
+
+    actor->since_ns = since_ns;
+    actor->run->n_waiting++;
+    buffer_append_string(body, "{\"tasks\":[{\"agent_id\":\"bench\",\"payload\":\"");
+    buffer_append_number(body, since_ns);
+    buffer_append_byte(body, ' ');
+    buffer_append_slice(body, buffer_slice(&actor->run->padding));
+    buffer_append_string(body, "\"}]}");
+    ask(actor, &actor->go_on);
+}
+
+/* --- Whose turn it is --- */
+
+static uint64_t due_ns(const struct run *run)
+{
+    double after_s = (double)run->n_begun / (double)run->options->rate;
+
+    return run->begin_ns + (uint64_t)(after_s * 1e9);
+}
+
+/* May a task be made? Gives the time since when it is late; 0: not yet. */
+static uint64_t take_turn(struct run *run, uint64_t now_ns)
+{
+    uint64_t since_ns = now_ns;
+
+    if (run->options->rate == 0) {
+        return run->n_waiting < run->options->connections ? now_ns : 0;
+    }
+    since_ns = due_ns(run);
+    if (since_ns > now_ns) {
+        bench_ticker_arm(&run->ticker, now_ns, since_ns);
+        return 0;
+    }
+    run->n_begun++;
+    return since_ns;
+}
+
+static void dispatch(struct run *run)
+{
+    while (!queue_is_empty(&run->idle)) {
+        struct actor *actor = CONTAINER_OF(queue_first(&run->idle), struct actor, idle);
+        uint64_t since_ns = take_turn(run, uv_hrtime());
+
+        if (since_ns == 0) {
+            return;
+        }
+        actor->is_idle = false;
+        queue_remove(&actor->idle);
+        ask_as_producer(actor, since_ns);
+    }
+}
+
+static void on_due(struct bench_ticker *ticker)
+{
+    dispatch(ticker->owner);
+}
+
+static void on_ready(struct bench_connection *wire)
+{
+    struct actor *actor = CONTAINER_OF(wire, struct actor, wire);
+
+    if (actor->is_asked || !bench_connection_is_ready(wire)) {
+        return;
+    }
+    if (actor->is_worker) {
+        ask_as_worker(actor);
+    } else if (!actor->is_idle) {
+        actor->is_idle = true;
+        queue_push(&actor->run->idle, &actor->idle);
+        dispatch(actor->run);
+    }
+}
+
+/* --- Answers --- */
+
+/* What stands behind @name in @text, which is as this server writes it; empty: nothing. */
+static struct slice behind(struct slice text, const char *name)
+{
+    const uint8_t *found = memmem(text.data, text.size, name, strlen(name));
+
+    return found == NULL ? slice_of(NULL, 0)
+                         : slice_from(text, (size_t)(found - text.data) + strlen(name));
+}
+
+static uint64_t number_behind(struct slice text, const char *name)
+{
+    struct slice digits = behind(text, name);
+    uint64_t number = 0;
+
+    for (size_t i = 0; i < digits.size && digits.data[i] >= '0' && digits.data[i] <= '9'; i++) {
+        number = 10 * number + (uint64_t)(digits.data[i] - '0');
+    }
+    return number;
+}
+
+/* What it completed is complete. Keep the next task, if one came. */
+static void take_task(struct actor *actor, struct slice answer)
+{
+    struct run *run = actor->run;
+    uint64_t now_ns = uv_hrtime();
+    struct slice id = behind(answer, "{\"id\":\"");
+    uint64_t made_ns = number_behind(answer, "\"payload\":\"");
+    const uint8_t *end;
+
+    if (actor->task_id[0] != '\0') {
+        run->result->completed += is_measured(run, now_ns) ? 1 : 0;
+        actor->task_id[0] = '\0';
+    }
+    end = id.size == 0 ? NULL : memchr(id.data, '"', id.size);
+    if (end == NULL || (size_t)(end - id.data) >= sizeof actor->task_id) {
+        return; /* The answer has no valid task. */
+    }
+    memcpy(actor->task_id, id.data, (size_t)(end - id.data));
+    actor->task_id[end - id.data] = '\0';
+    actor->task_epoch = number_behind(answer, "\"epoch\":");
+    run->n_waiting -= run->n_waiting > 0 ? 1 : 0; /* A lost answer may have been counted. */
+    if (is_measured(run, made_ns)) {
+        histogram_record(&run->result->taken_ns, now_ns - made_ns);
+    }
+}
+
+static void take_answer(struct actor *actor, struct slice body)
+{
+    struct run *run = actor->run;
+
+    if (!actor->is_worker) {
+        if (is_measured(run, actor->since_ns)) {
+            histogram_record(&run->result->made_ns, uv_hrtime() - actor->since_ns);
+        }
+    } else if (actor->epoch == 0) {
+        actor->epoch = number_behind(body, "\"epoch\":");
+        run->n_registered++;
+    } else {
+        take_task(actor, body);
+        dispatch(run);
+    }
+}
+
+static void note_failure(struct actor *actor)
+{
+    struct run *run = actor->run;
+
+    actor->is_asked = false;
+    run->result->errors += is_measured(run, uv_hrtime()) ? 1 : 0;
+    if (!actor->is_worker) {
+        run->n_waiting -= run->n_waiting > 0 ? 1 : 0; /* Perhaps it is there, and one more waits. */
+    }
+}
+
+static bool on_answer(struct bench_connection *wire, unsigned status, struct slice body)
+{
+    struct actor *actor = CONTAINER_OF(wire, struct actor, wire);
+
+    if (!actor->is_asked) {
+        return false;
+    }
+    if (status < 200 || status > 299) {
+        note_failure(actor);
+        bench_connection_pause(wire);
+        return true;
+    }
+    actor->is_asked = false;
+    take_answer(actor, body);
+    return true;
+}
+
+static void on_broken(struct bench_connection *wire, enum bench_breach breach)
+{
+    struct actor *actor = CONTAINER_OF(wire, struct actor, wire);
+
+    (void)breach;
+    if (actor->is_asked) {
+        note_failure(actor);
+    }
+    if (actor->is_idle) {
+        actor->is_idle = false;
+        queue_remove(&actor->idle);
+    }
+}
+
+/* --- All of them --- */
+
+static void on_handle_closed(uv_handle_t *handle)
+{
+    (void)handle;
+}
+
+static void stop(struct run *run)
+{
+    uv_close((uv_handle_t *)&run->clock, on_handle_closed);
+    bench_ticker_close(&run->ticker);
+    for (uint64_t i = 0; i < 2 * run->options->connections; i++) {
+        bench_connection_close(&run->actors[i].wire);
+    }
+}
+
+static void on_clock(uv_timer_t *clock)
+{
+    struct run *run = clock->data;
+    uint64_t now_ns = uv_hrtime();
+
+    if (now_ns >= run->end_ns ||
+        (run->n_registered == 0 && now_ns > run->begin_ns + REGISTER_MS * 1000000ull)) {
+        stop(run);
+    }
+}
+
+static void make_heads(struct actor *actor)
+{
+    char path[96];
+
+    if (!actor->is_worker) {
+        actor->go_on = make_head(actor->run, "POST", "tasks");
+        return;
+    }
+    (void)snprintf(path, sizeof path, "agents/bench/instances/w%" PRIu64, actor->number);
+    actor->begin = make_head(actor->run, "PUT", path);
+    (void)snprintf(path, sizeof path, "agents/bench/instances/w%" PRIu64 "/poll", actor->number);
+    actor->go_on = make_head(actor->run, "POST", path);
+}
+
+static void start(struct run *run)
+{
+    const struct bench_options *options = run->options;
+
+    memset(buffer_extend(&run->padding, options->value_size), 'x', options->value_size);
+    queue_init(&run->idle);
+    CHECK(uv_loop_init(&run->loop) == 0);
+    run->wires.loop = &run->loop;
+    run->wires.with_bodies = true;
+    run->wires.on_ready = on_ready;
+    run->wires.on_answer = on_answer;
+    run->wires.on_broken = on_broken;
+    bench_connections_init(&run->wires);
+    run->ticker.on_due = on_due;
+    run->ticker.owner = run;
+    bench_ticker_init(&run->ticker, &run->loop);
+    CHECK(uv_timer_init(&run->loop, &run->clock) == 0);
+    run->clock.data = run;
+    CHECK(uv_timer_start(&run->clock, on_clock, 10, 10) == 0);
+    run->begin_ns = uv_hrtime();
+    run->measure_ns = run->begin_ns + options->warmup_ms * 1000000;
+    run->end_ns = run->measure_ns + options->duration_ms * 1000000;
+    run->actors = memory_new_zeroed(2 * options->connections, sizeof *run->actors);
+    for (uint64_t i = 0; i < 2 * options->connections; i++) {
+        struct actor *actor = &run->actors[i];
+
+        actor->run = run;
+        actor->is_worker = i < options->connections;
+        actor->number = actor->is_worker ? i : i - options->connections;
+        make_heads(actor);
+        bench_connection_open(
+            &actor->wire, &run->wires,
+            (const struct sockaddr *)&run->addresses[actor->number % options->endpoints.count],
+            &options->endpoints.list[actor->number % options->endpoints.count]);
+    }
+}
+
+static void release(struct run *run)
+{
+    for (uint64_t i = 0; i < 2 * run->options->connections; i++) {
+        bench_connection_free(&run->actors[i].wire);
+        buffer_close(&run->actors[i].begin);
+        buffer_close(&run->actors[i].go_on);
+    }
+    bench_ticker_free(&run->ticker);
+    buffer_close(&run->padding);
+    buffer_close(&run->body);
+    free(run->actors);
+}
+
+enum status bench_tasks_run(const struct bench_options *options, struct bench_tasks_result *result,
+                            struct error *error)
+{
+    struct run *run = memory_new_zeroed(1, sizeof *run);
+    enum status status = bench_connections_trust(&run->wires, &options->endpoints, error);
+
+    *result = (struct bench_tasks_result){0};
+    run->options = options;
+    run->result = result;
+    for (size_t i = 0; i < options->endpoints.count && status == STATUS_OK; i++) {
+        status = address_resolve_blocking(&options->endpoints.list[i], &run->addresses[i], error);
+    }
+    if (status == STATUS_OK) {
+        start(run);
+        (void)uv_run(&run->loop, UV_RUN_DEFAULT); /* Ends when all handles are closed. */
+        CHECK(uv_loop_close(&run->loop) == 0);
+        if (run->n_registered == 0) {
+            status = error_set(error, STATUS_TIMEOUT,
+                               "no worker could register: does the cluster have a leader?");
+        }
+        release(run);
+    }
+    bench_connections_free(&run->wires);
+    free(run);
+    return status;
+}

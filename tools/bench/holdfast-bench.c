@@ -1,0 +1,100 @@
+/* holdfast-bench: how many requests a cluster answers, how fast, and how long a failover takes. */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os/files.h"
+#include "base/core/memory.h"
+#include "tools/bench/bench_failover.h"
+#include "tools/bench/bench_load.h"
+#include "tools/bench/bench_options.h"
+#include "tools/bench/bench_report.h"
+
+enum { EXIT_WELL = 0, EXIT_ERRORS = 1, EXIT_USAGE = 2 };
+
+static int complain(const struct error *error, int exit_code)
+{
+    (void)fprintf(stderr, "holdfast-bench: %s\n", error->text);
+    return exit_code;
+}
+
+static int run_load(const struct bench_options *options)
+{
+    struct bench_result *result = memory_new(sizeof *result);
+    struct error error = {0};
+    int exit_code = EXIT_WELL;
+
+    if (bench_load_run(options, result, &error) != STATUS_OK) {
+        exit_code = complain(&error, EXIT_ERRORS);
+        goto out;
+    }
+    bench_report(options, result);
+    if (bench_result_errors(result) > 0) {
+        exit_code = EXIT_ERRORS;
+    }
+out:
+    free(result);
+    return exit_code;
+}
+
+static int run_tasks(const struct bench_options *options)
+{
+    struct bench_tasks_result *result = memory_new(sizeof *result);
+    struct error error = {0};
+    int exit_code = EXIT_ERRORS;
+
+    if (options->duration_ms == 0) {
+        (void)fprintf(stderr, "holdfast-bench: the workload tasks needs a --duration above 0\n");
+        free(result);
+        return EXIT_USAGE;
+    }
+    if (bench_tasks_run(options, result, &error) != STATUS_OK) {
+        (void)complain(&error, exit_code);
+    } else {
+        bench_report_tasks(options, result);
+        exit_code = result->errors > 0 ? EXIT_ERRORS : EXIT_WELL;
+    }
+    free(result);
+    return exit_code;
+}
+
+static int run(const struct bench_options *options, enum bench_action action)
+{
+    struct error error = {0};
+
+    switch (action) {
+    case BENCH_HELP:
+        (void)fputs(bench_options_help(), stdout); /* Nobody to tell. */
+        return EXIT_WELL;
+    case BENCH_VERSION:
+        (void)puts("holdfast-bench " HOLDFAST_VERSION);
+        return EXIT_WELL;
+    case BENCH_FAILOVER:
+        if (bench_failover_run(options, &error) != STATUS_OK) {
+            return complain(&error, EXIT_ERRORS);
+        }
+        return EXIT_WELL;
+    case BENCH_RUN:
+        break;
+    }
+    return strcmp(options->workload, BENCH_TASKS) == 0 ? run_tasks(options) : run_load(options);
+}
+
+int main(int argc, char **argv)
+{
+    struct bench_options options;
+    enum bench_action action;
+    struct error error = {0};
+    int exit_code;
+
+    files_hold_standard();
+    (void)signal(SIGPIPE, SIG_IGN); /* Writing to a broken connection gives a status. */
+    if (bench_options_parse(argc, argv, &options, &action, &error) != STATUS_OK) {
+        exit_code = complain(&error, EXIT_USAGE);
+    } else {
+        exit_code = run(&options, action);
+    }
+    bench_options_close(&options);
+    return exit_code;
+}

@@ -1,0 +1,175 @@
+/* The help of holdfast, made from the tables of commands and flags, 80 columns wide. */
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/cli/cli_command.h"
+
+#define WIDTH 80
+#define LEFT  28 /* Of a command or flag, in front of what it does. */
+
+/* Append the words of @text, and go on in a new line at @indentation where the width ends. @column:
+ * where the line is now. A line never begins with a dash, or a word would look like a flag. */
+static void append_wrapped(struct buffer *out, const char *text, size_t column, int indentation)
+{
+    while (*text != '\0') {
+        size_t size = strcspn(text, " \n");
+
+        while (text[size] == ' ' && text[size + 1] == '-') {
+            size += 1 + strcspn(text + size + 1, " \n");
+        }
+        if (column + size > WIDTH && column > (size_t)indentation) {
+            out->size -= out->data[out->size - 1] == ' ' ? 1 : 0;
+            buffer_append_format(out, "\n%*s", indentation, "");
+            column = (size_t)indentation;
+        }
+        buffer_append(out, text, size);
+        column += size;
+        text += size;
+        if (*text != '\0') {
+            buffer_append_byte(out, ' ');
+            column++;
+            text++;
+        }
+    }
+    buffer_append_byte(out, '\n');
+}
+
+static void append_row(struct buffer *out, const char *left, const char *right)
+{
+    buffer_append_format(out, "  %-*s  ", LEFT, left);
+    append_wrapped(out, right, LEFT + 4, LEFT + 4);
+}
+
+/* Paragraphs are wrapped; lines that begin with a blank, and headings before them, are examples. */
+static void append_text(struct buffer *out, const char *text)
+{
+    while (*text != '\0') {
+        const char *end = text[0] == ' ' ? strchr(text, '\n') : strstr(text, "\n\n");
+        const char *example = strstr(text, "\n ");
+        char paragraph[1024];
+
+        if (end == NULL || (text[0] != ' ' && example != NULL && example < end)) {
+            end = text[0] != ' ' && example != NULL ? example : text + strlen(text) - 1;
+        }
+        (void)snprintf(paragraph, sizeof paragraph, "%.*s", (int)(end - text), text);
+        if (text[0] == ' ') {
+            buffer_append_format(out, "%s\n", paragraph);
+        } else {
+            append_wrapped(out, paragraph, 0, 0);
+        }
+        text = end + 1;
+        if (*text == '\n') {
+            buffer_append_byte(out, '\n');
+            text++;
+        }
+    }
+}
+
+static void append_flag(struct buffer *out, const struct cli_flag_info *flag)
+{
+    char letter[8] = "    ";
+    char text[64];
+
+    if (flag->letter != 0) {
+        (void)snprintf(letter, sizeof letter, "-%c, ", flag->letter);
+    }
+    (void)snprintf(text, sizeof text, "%s--%s%s%s", letter, flag->name,
+                   flag->placeholder == NULL ? "" : " ",
+                   flag->placeholder == NULL ? "" : flag->placeholder);
+    append_row(out, text, flag->help);
+}
+
+static void append_common_flags(struct buffer *out)
+{
+    for (int flag = 0; flag < N_CLI_FLAGS; flag++) {
+        if (cli_flags[flag].commands == 0) {
+            append_flag(out, &cli_flags[flag]);
+        }
+    }
+}
+
+static void append_exit_status(struct buffer *out)
+{
+    buffer_append_byte(out, '\n');
+    append_text(out, "Exit status: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 conflict or "
+                     "failed precondition, 5 unavailable or outcome unknown.\n");
+}
+
+/* @group: NULL: all. */
+static void append_commands(struct buffer *out, const char *group)
+{
+    for (int i = 0; i < N_COMMANDS; i++) {
+        const struct cli_command_info *command = &cli_commands[i];
+        const char *own = command->group == NULL ? "" : command->group;
+        char text[64];
+
+        if (group == NULL || strcmp(own, group) == 0) {
+            (void)snprintf(text, sizeof text, "%s%s%s %s", own, own[0] == '\0' ? "" : " ",
+                           command->name, command->operands);
+            append_row(out, text, command->summary);
+        }
+    }
+}
+
+void cli_append_help(struct buffer *out)
+{
+    buffer_append_string(out, "holdfast is the command line of a Holdfast cluster.\n"
+                              "\n"
+                              "usage: holdfast COMMAND [OPERAND...] [FLAG...]\n"
+                              "\n");
+    append_commands(out, NULL);
+    buffer_append_string(
+        out, "\nFlags of all commands (holdfast COMMAND --help shows its other flags):\n");
+    append_common_flags(out);
+    buffer_append_byte(out, '\n');
+    append_text(out,
+                "Every node can serve every command. With several endpoints, holdfast tries the "
+                "next one if a node does not answer or cannot serve the request. A write that is "
+                "retried is executed only once, as all attempts have the same idempotency key.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast status\n"
+                "  holdfast put greeting '\"hello\"' && holdfast get greeting\n"
+                "  holdfast session create s1 && holdfast session append s1 '{\"text\": \"hi\"}'\n"
+                "  HOLDFAST_ENDPOINTS=http://n1:7080,http://n2:7080 holdfast session list\n");
+    append_exit_status(out);
+}
+
+bool cli_append_group_help(struct buffer *out, const char *group)
+{
+    size_t start;
+
+    buffer_append_format(out, "usage: holdfast %s COMMAND [OPERAND...] [FLAG...]\n\n", group);
+    start = out->size;
+    append_commands(out, group);
+    if (group[0] == '\0' || out->size == start) {
+        buffer_clear(out);
+        return false;
+    }
+    buffer_append_format(out, "\nholdfast %s COMMAND --help explains one of them.\n", group);
+    return true;
+}
+
+void cli_append_command_help(struct buffer *out, enum cli_command command)
+{
+    const struct cli_command_info *info = &cli_commands[command];
+    bool has_own = false;
+
+    buffer_append_format(out, "usage: holdfast %s%s%s%s%s [FLAG...]\n\n%c%s.\n\n",
+                         info->group == NULL ? "" : info->group, info->group == NULL ? "" : " ",
+                         info->name, info->operands[0] == '\0' ? "" : " ", info->operands,
+                         toupper((unsigned char)info->summary[0]), info->summary + 1);
+    append_text(out, info->text);
+    buffer_append_byte(out, '\n');
+    for (int flag = 0; flag < N_CLI_FLAGS; flag++) {
+        if (cli_flags[flag].commands != 0 && cli_flag_fits((enum cli_flag)flag, command)) {
+            buffer_append_string(out, has_own ? "" : "Flags:\n");
+            has_own = true;
+            append_flag(out, &cli_flags[flag]);
+        }
+    }
+    buffer_append_string(out, has_own ? "\nFlags of all commands:\n" : "Flags of all commands:\n");
+    append_common_flags(out);
+    append_exit_status(out);
+}

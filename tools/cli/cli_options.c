@@ -1,0 +1,573 @@
+/* 1. getopt_long() knows the flags of all commands, so flags and words may come in any order.
+ * 2. The first words name the command; the rest are its operands.
+ * 3. Each flag that was given must be one that the command knows. */
+#include "tools/cli/cli_options.h"
+
+#include <getopt.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/text/flags.h"
+#include "base/core/limits.h"
+#include "base/text/quantity.h"
+#include "base/text/suggestion.h"
+
+#define DEFAULT_TIMEOUT_MS 15000
+#define MAX_TIMEOUT_MS     86400000
+#define FIRST_FLAG         256 /* Behind all letters. */
+#define MAX_LIST           160 /* Longer than any list of words here. */
+
+enum status cli_parse_time(const char *text, uint64_t *ms)
+{
+    uint64_t value;
+
+    if (quantity_parse_duration(text, QUANTITY_SECOND, &value) != STATUS_OK || value == 0 ||
+        value > LIMIT_TTL_MS) {
+        return STATUS_INVALID;
+    }
+    *ms = value;
+    return STATUS_OK;
+}
+
+/* Flags whose value is a whole number, with their bounds. */
+static const struct {
+    enum cli_flag flag;
+    uint64_t least;
+    uint64_t most;
+} counts[] = {
+    {CLI_MIN_REVISION, 0, INT64_MAX}, {CLI_LIMIT, 1, LIMIT_PAGE_ROWS},
+    {CLI_EXPECTED_SEQ, 0, INT64_MAX}, {CLI_TRUNCATE_AFTER, 0, INT64_MAX},
+    {CLI_AFTER, 0, INT64_MAX},        {CLI_BEFORE, 0, INT64_MAX},
+    {CLI_LAST, 1, LIMIT_PAGE_ROWS},
+};
+
+static enum status check_count(enum cli_flag flag, const char *text, struct error *error)
+{
+    for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
+        uint64_t value;
+
+        if (counts[i].flag != flag) {
+            continue;
+        }
+        if (text[0] == '\0' || strspn(text, "0123456789") != strlen(text)) {
+            return error_set(error, STATUS_INVALID, "--%s: \"%s\" is not a number",
+                             cli_flags[flag].name, text);
+        }
+        if (quantity_parse_count(text, &value) != STATUS_OK || value < counts[i].least ||
+            value > counts[i].most) {
+            return error_set(error, STATUS_INVALID, "--%s: %s is out of range (%llu to %llu)",
+                             cli_flags[flag].name, text, (unsigned long long)counts[i].least,
+                             (unsigned long long)counts[i].most);
+        }
+    }
+    return STATUS_OK;
+}
+
+#define MAX_CHOICES 8
+
+/* Flags whose value is one of a few words. */
+static const struct {
+    enum cli_flag flag;
+    const char *words[MAX_CHOICES];
+} choices[] = {
+    {CLI_OUTPUT, {"table", "json"}},
+    {CLI_ORDER, {"asc", "desc"}},
+    {CLI_SORT, {"created", "updated"}},
+    {CLI_STATUS,
+     {"active", "paused", "closed", "queued", "running", "succeeded", "failed", "cancelled"}},
+    {CLI_IF_NONE_MATCH, {"", "*"}},
+    {CLI_ROLE, {"voter", "standby", "spare"}},
+    {CLI_CONTENT_TYPE, {"application/json", "application/octet-stream"}},
+};
+
+/* Append @word to @list, which has room for it. */
+static void add_word(char list[MAX_LIST], const char *word)
+{
+    size_t size = strlen(list);
+
+    (void)snprintf(list + size, MAX_LIST - size, "%s%s", size == 0 ? "" : ", ", word);
+}
+
+/* Say which values the flag can have. */
+static enum status refuse_choice(enum cli_flag flag, const char *const words[MAX_CHOICES],
+                                 const char *text, struct error *error)
+{
+    char list[MAX_LIST] = "";
+
+    for (size_t i = 0; i < MAX_CHOICES && words[i] != NULL; i++) {
+        if (words[i][0] != '\0') {
+            add_word(list, words[i]);
+        }
+    }
+    return error_set(error, STATUS_INVALID, "--%s: \"%s\" is not one of %s", cli_flags[flag].name,
+                     text, list);
+}
+
+/* Put the word as it is written here into @text, in whatever letter case it was given. */
+static enum status check_choice(enum cli_flag flag, const char **text, struct error *error)
+{
+    for (size_t i = 0; i < sizeof choices / sizeof choices[0]; i++) {
+        if (choices[i].flag != flag) {
+            continue;
+        }
+        for (size_t j = 0; j < MAX_CHOICES && choices[i].words[j] != NULL; j++) {
+            if (strcasecmp(choices[i].words[j], *text) == 0) {
+                *text = choices[i].words[j];
+                return STATUS_OK;
+            }
+        }
+        return refuse_choice(flag, choices[i].words, *text, error);
+    }
+    return STATUS_OK;
+}
+
+static enum status set_time(enum cli_flag flag, const char *text, uint64_t most, uint64_t *ms,
+                            struct error *error)
+{
+    if (cli_parse_time(text, ms) != STATUS_OK || *ms > most) {
+        return error_set(error, STATUS_INVALID, "--%s: \"%s\" is not " QUANTITY_TIMES,
+                         cli_flags[flag].name, text);
+    }
+    return STATUS_OK;
+}
+
+static enum status add_text(struct cli_texts *texts, enum cli_flag flag, const char *text,
+                            struct error *error)
+{
+    if (texts->count == CLI_MAX_REPEATS) {
+        return error_set(error, STATUS_INVALID, "--%s is given too often", cli_flags[flag].name);
+    }
+    texts->list[texts->count++] = text;
+    return STATUS_OK;
+}
+
+static enum status check_revision(const char *text, struct error *error)
+{
+    if (strcmp(text, "*") != 0 && (text[0] == '\0' || strspn(text, "0123456789") != strlen(text))) {
+        return error_set(error, STATUS_INVALID, "--if-match: \"%s\" is neither a revision nor *",
+                         text);
+    }
+    return STATUS_OK;
+}
+
+static bool is_size(enum cli_flag quota)
+{
+    return quota == CLI_MAX_BYTES || quota == CLI_MAX_ANSWER_BYTES;
+}
+
+enum status cli_parse_quota(enum cli_flag flag, const char *text, uint64_t *limit)
+{
+    enum status status;
+
+    *limit = 0;
+    if (strcasecmp(text, "none") == 0) {
+        return STATUS_OK;
+    }
+    status = is_size(flag) ? quantity_parse_size(text, limit) : quantity_parse_count(text, limit);
+    return status == STATUS_OK && (*limit == 0 || *limit > INT64_MAX) ? STATUS_INVALID : status;
+}
+
+static enum status check_quota(enum cli_flag flag, const char *text, struct error *error)
+{
+    uint64_t limit;
+
+    if (cli_parse_quota(flag, text, &limit) == STATUS_OK) {
+        return STATUS_OK;
+    }
+    return error_set(error, STATUS_INVALID, "--%s: \"%s\" is neither %s nor \"none\"",
+                     cli_flags[flag].name, text,
+                     is_size(flag) ? QUANTITY_SIZES : "a number from 1 on");
+}
+
+static enum status apply(struct cli_options *options, enum cli_flag flag, const char *text,
+                         struct error *error)
+{
+    enum status status = check_count(flag, text, error);
+
+    if (status == STATUS_OK) {
+        status = check_choice(flag, &text, error);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    options->values[flag] = text;
+    switch (flag) {
+    case CLI_ENDPOINT:
+        return add_text(&options->endpoint_texts, flag, text, error);
+    case CLI_TIMEOUT:
+        return set_time(flag, text, MAX_TIMEOUT_MS, &options->timeout_ms, error);
+    case CLI_TTL:
+        return set_time(flag, text, LIMIT_TTL_MS, &options->ttl_ms, error);
+    case CLI_METADATA:
+        return add_text(&options->metadata, flag, text, error);
+    case CLI_EVENT_ID:
+        return add_text(&options->event_ids, flag, text, error);
+    case CLI_IF_MATCH:
+        return check_revision(text, error);
+    case CLI_MAX_BYTES:
+    case CLI_MAX_TASKS:
+    case CLI_WRITES_PER_S:
+    case CLI_MAX_ANSWER_BYTES:
+        return check_quota(flag, text, error);
+    default:
+        return STATUS_OK;
+    }
+}
+
+static enum status parse_flags(int argc, char **argv, struct cli_options *options,
+                               struct error *error)
+{
+    struct option flags[N_CLI_FLAGS + 1] = {{0}};
+    char letters[2 * N_CLI_FLAGS + 2] = ":";
+    enum status status;
+    int found;
+
+    for (int i = 0; i < N_CLI_FLAGS; i++) {
+        flags[i].name = cli_flags[i].name;
+        flags[i].has_arg = cli_flags[i].value == VALUE_NONE       ? no_argument
+                           : cli_flags[i].value == VALUE_OPTIONAL ? optional_argument
+                                                                  : required_argument;
+        flags[i].val = FIRST_FLAG + i;
+        if (cli_flags[i].letter != 0) {
+            size_t end = strlen(letters);
+
+            letters[end] = cli_flags[i].letter;
+            letters[end + 1] = cli_flags[i].value == VALUE_NONE ? '\0' : ':';
+        }
+    }
+    optind = 0; /* The value by which GNU getopt starts anew. */
+    opterr = 0;
+    while ((found = getopt_long(argc, argv, letters, flags, NULL)) != -1) {
+        for (int i = 0; i < N_CLI_FLAGS && found < FIRST_FLAG; i++) {
+            found = found == cli_flags[i].letter ? FIRST_FLAG + i : found;
+        }
+        if (found < FIRST_FLAG) {
+            return flags_refuse(found, argc, argv, flags, error);
+        }
+        status = flags_check_value(argv, flags, error);
+        if (status == STATUS_OK) {
+            status = apply(options, (enum cli_flag)(found - FIRST_FLAG),
+                           optarg == NULL ? "" : optarg, error);
+        }
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+    options->operands = argv + optind;
+    options->n_operands = (size_t)(argc - optind);
+    return STATUS_OK;
+}
+
+static void drop_operands(struct cli_options *options, size_t n)
+{
+    options->operands += n;
+    options->n_operands -= n;
+}
+
+/* Say what can follow the first word of a command. */
+static enum status refuse_group(const char *group, struct error *error)
+{
+    char list[MAX_LIST] = "";
+
+    for (int i = 0; i < N_COMMANDS; i++) {
+        if (cli_commands[i].group != NULL && strcmp(cli_commands[i].group, group) == 0) {
+            add_word(list, cli_commands[i].name);
+        }
+    }
+    return error_set(error, STATUS_INVALID, "\"%s\" needs a subcommand: %s", group, list);
+}
+
+/* What hands type that are used to other programs. */
+static const char *translate(const char *name)
+{
+    static const char *const words[][2] = {
+        {"ls", "list"},   {"rm", "delete"},   {"del", "delete"},    {"remove", "delete"},
+        {"set", "put"},   {"cat", "get"},     {"show", "get"},      {"backup", "snapshot"},
+        {"ps", "status"}, {"info", "status"}, {"health", "status"}, {"leader", "status"},
+    };
+
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+        if (strcmp(name, words[i][0]) == 0) {
+            return words[i][1];
+        }
+    }
+    return name;
+}
+
+/* @group: NULL, or the first word, which is right. */
+static enum status refuse_command(const char *group, const char *name, struct error *error)
+{
+    struct suggestion suggestion;
+    const char *meant;
+
+    suggestion_start(&suggestion, slice_of_string(translate(name)));
+    for (int i = 0; i < N_COMMANDS; i++) {
+        const char *own = cli_commands[i].group;
+
+        if (group == NULL) {
+            suggestion_consider(&suggestion, own == NULL ? cli_commands[i].name : own);
+        } else if (own != NULL && strcmp(own, group) == 0) {
+            suggestion_consider(&suggestion, cli_commands[i].name);
+        }
+    }
+    meant = suggestion_best(&suggestion);
+    return error_set(error, STATUS_INVALID, "unknown command \"%s%s%s\"%s%s%s",
+                     group == NULL ? "" : group, group == NULL ? "" : " ", name,
+                     meant == NULL ? " (try --help)" : ": did you mean ",
+                     meant == NULL ? "" : meant, meant == NULL ? "" : "?");
+}
+
+/* Take the words that name the command from the operands. */
+static enum status find_command(struct cli_options *options, struct error *error)
+{
+    const char *first = options->operands[0];
+    const char *second = options->n_operands > 1 ? options->operands[1] : "";
+    bool is_group = false;
+
+    for (int i = 0; i < N_COMMANDS; i++) {
+        const struct cli_command_info *command = &cli_commands[i];
+        const char *name = command->group == NULL ? first : second;
+
+        if (command->group != NULL && strcmp(command->group, first) != 0) {
+            continue;
+        }
+        is_group = is_group || command->group != NULL;
+        if (strcmp(command->name, name) == 0) {
+            options->command = (enum cli_command)i;
+            drop_operands(options, command->group == NULL ? 1 : 2);
+            return STATUS_OK;
+        }
+    }
+    if (is_group && second[0] == '\0') {
+        return refuse_group(first, error);
+    }
+    return refuse_command(is_group ? first : NULL, is_group ? second : first, error);
+}
+
+static enum status check_operands(const struct cli_options *options, struct error *error)
+{
+    const struct cli_command_info *command = &cli_commands[options->command];
+
+    if (options->n_operands < command->least_operands) {
+        return error_set(error, STATUS_INVALID, "\"%s\" needs %s (try --help)", command->name,
+                         command->operands);
+    }
+    if (options->n_operands > command->most_operands) {
+        return error_set(error, STATUS_INVALID, "unexpected argument \"%s\" (try --help)",
+                         options->operands[command->most_operands]);
+    }
+    return STATUS_OK;
+}
+
+static enum status check_together(const struct cli_options *options, struct error *error)
+{
+    for (int flag = 0; flag < N_CLI_FLAGS; flag++) {
+        if (cli_given(options, (enum cli_flag)flag) &&
+            !cli_flag_fits((enum cli_flag)flag, options->command)) {
+            return error_set(error, STATUS_INVALID, "--%s is not a flag of \"%s\" (try --help)",
+                             cli_flags[flag].name, cli_commands[options->command].name);
+        }
+    }
+    if (cli_given(options, CLI_STALE) && cli_given(options, CLI_MIN_REVISION)) {
+        return error_set(error, STATUS_INVALID, "--stale and --min-revision exclude each other");
+    }
+    if (cli_given(options, CLI_LAST) &&
+        (cli_given(options, CLI_ORDER) || cli_given(options, CLI_LIMIT) ||
+         cli_given(options, CLI_ALL) || cli_given(options, CLI_CURSOR))) {
+        return error_set(error, STATUS_INVALID,
+                         "--last excludes --order, --limit, --cursor and --all");
+    }
+    if (cli_given(options, CLI_FOLLOW) &&
+        (cli_given(options, CLI_LAST) || cli_given(options, CLI_BEFORE) ||
+         cli_given(options, CLI_ORDER) || cli_given(options, CLI_LIMIT) ||
+         cli_given(options, CLI_ALL) || cli_given(options, CLI_CURSOR))) {
+        return error_set(error, STATUS_INVALID, "--follow can only be combined with --after");
+    }
+    if (options->command == COMMAND_RECOVER && options->n_operands > 0 &&
+        !cli_given(options, CLI_INSPECT)) {
+        return error_set(
+            error, STATUS_INVALID,
+            "to compare data directories, add --inspect; to recover one, name it with --data-dir");
+    }
+    if ((options->command == COMMAND_RESTORE && !cli_given(options, CLI_DATA_DIR)) ||
+        (options->command == COMMAND_RECOVER && !cli_given(options, CLI_DATA_DIR) &&
+         !cli_given(options, CLI_INSPECT))) {
+        return error_set(error, STATUS_INVALID, "--data-dir is missing (try --help)");
+    }
+    if (cli_given(options, CLI_INSPECT) && cli_given(options, CLI_YES)) {
+        return error_set(error, STATUS_INVALID, "--inspect and --yes exclude each other");
+    }
+    if (options->command == COMMAND_TASK_CREATE) {
+        if (options->event_ids.count > 1) { /* Its payload may be missing. */
+            return error_set(error, STATUS_INVALID, "a task has only one --id");
+        }
+    } else if (options->event_ids.count != 0 &&
+               options->event_ids.count != options->n_operands - 1) {
+        return error_set(error, STATUS_INVALID, "give --id once for each event, or not at all");
+    }
+    return STATUS_OK;
+}
+
+/* Commands for the files of a member on this machine take its data directory instead. */
+static bool takes_directory(enum cli_command command)
+{
+    return command == COMMAND_TLS_CA || command == COMMAND_MEMBER_INVITE;
+}
+
+/* Commands for files and repositories, which have to work when no node runs. */
+static bool asks_no_node(const struct cli_options *options)
+{
+    switch (options->command) {
+    case COMMAND_SNAPSHOT_VERIFY:
+    case COMMAND_SNAPSHOT_INSPECT:
+    case COMMAND_ARCHIVE_VERIFY:
+    case COMMAND_ARCHIVE_SHOW:
+    case COMMAND_ARCHIVE_PIN:
+    case COMMAND_ARCHIVE_UNPIN:
+    case COMMAND_ARCHIVE_PRUNE:
+    case COMMAND_ARCHIVE_COPY:
+    case COMMAND_RESTORE:
+    case COMMAND_RECOVER:
+    case COMMAND_TLS_NEW:
+    case COMMAND_TLS_ROTATE:
+    case COMMAND_COMPLETION:
+    case COMMAND_SHOW_VERSION:
+        return true;
+    case COMMAND_ARCHIVE_LIST:
+        return options->n_operands > 0;
+    default:
+        return false;
+    }
+}
+
+/* A data directory stands for the node that runs there. */
+static enum status use_socket(struct cli_options *options, const char *directory,
+                              struct error *error)
+{
+    enum status status;
+
+    if (options->endpoint_texts.count > 1) {
+        return error_set(error, STATUS_INVALID,
+                         "--endpoint: the data directory \"%s\" stands for the node on this "
+                         "machine, and cannot be combined with others",
+                         directory);
+    }
+    status = node_socket_find(directory, options->socket_path, error);
+    if (status != STATUS_OK) {
+        return error_prefix(error, "--endpoint");
+    }
+    options->endpoints.socket_path = options->socket_path;
+    return endpoints_add(&options->endpoints, "http://localhost", error);
+}
+
+static enum status set_endpoints(struct cli_options *options, struct error *error)
+{
+    const char *variable = getenv("HOLDFAST_ENDPOINTS");
+    enum status status = STATUS_OK;
+
+    if (takes_directory(options->command)) {
+        options->directory = options->values[CLI_ENDPOINT];
+        return STATUS_OK;
+    }
+    if (options->endpoint_texts.count == 0 && asks_no_node(options)) {
+        return STATUS_OK;
+    }
+    for (size_t i = 0; i < options->endpoint_texts.count; i++) {
+        if (node_socket_is_meant(options->endpoint_texts.list[i])) {
+            return use_socket(options, options->endpoint_texts.list[i], error);
+        }
+        if (endpoints_add(&options->endpoints, options->endpoint_texts.list[i], error) !=
+            STATUS_OK) {
+            return STATUS_INVALID;
+        }
+    }
+    if (options->endpoints.count == 0 && variable != NULL && node_socket_is_meant(variable)) {
+        return use_socket(options, variable, error);
+    }
+    if (options->endpoints.count == 0) {
+        status = endpoints_add_default(&options->endpoints, error);
+    }
+    return status == STATUS_OK
+               ? endpoints_trust(&options->endpoints,
+                                 cli_given(options, CLI_CA) ? options->values[CLI_CA] : NULL, error)
+               : status;
+}
+
+/* A token that was named must reach the cluster; one of the environment may be for another one. */
+static enum status set_authorization(struct cli_options *options, struct error *error)
+{
+    const char *path = options->values[CLI_TOKEN_FILE];
+    enum status status = authorization_read(path, options->authorization, error);
+
+    if (status != STATUS_OK) {
+        return path == NULL ? status : error_prefix(error, "--token-file");
+    }
+    options->endpoints.authorization =
+        options->authorization[0] == '\0' ? NULL : options->authorization;
+    for (size_t i = 0; path != NULL && i < options->endpoints.count; i++) {
+        char url[ADDRESS_URL_BYTES];
+
+        if (authorization_for(&options->endpoints, &options->endpoints.list[i]) == NULL) {
+            return error_set(error, STATUS_INVALID,
+                             "--token-file: others could read the token on its way to %s, as the "
+                             "connection is not encrypted: write https://",
+                             address_format_url(&options->endpoints.list[i], url));
+        }
+    }
+    return STATUS_OK;
+}
+
+static enum status set_defaults(struct cli_options *options, struct error *error)
+{
+    const char *ns = getenv("HOLDFAST_NAMESPACE");
+    enum status status;
+
+    options->as_json =
+        cli_given(options, CLI_OUTPUT) && strcmp(options->values[CLI_OUTPUT], "json") == 0;
+    options->ns = cli_given(options, CLI_NAMESPACE) ? options->values[CLI_NAMESPACE]
+                  : ns != NULL && ns[0] != '\0'     ? ns
+                                                    : "default";
+    status = set_endpoints(options, error);
+    return status == STATUS_OK ? set_authorization(options, error) : status;
+}
+
+enum status cli_options_parse(int argc, char **argv, struct cli_options *options,
+                              enum cli_action *action, struct error *error)
+{
+    enum status status;
+
+    *options = (struct cli_options){.timeout_ms = DEFAULT_TIMEOUT_MS};
+    *action = CLI_RUN;
+    status = parse_flags(argc, argv, options, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (cli_given(options, CLI_VERSION)) {
+        *action = CLI_SHOW_VERSION;
+        return STATUS_OK;
+    }
+    if (options->n_operands > 0 && strcmp(options->operands[0], "help") == 0) {
+        options->values[CLI_HELP] = "";
+        drop_operands(options, 1);
+    }
+    if (options->n_operands == 0) {
+        *action = CLI_SHOW_HELP;
+        return cli_given(options, CLI_HELP)
+                   ? STATUS_OK
+                   : error_set(error, STATUS_INVALID, "a command is missing (try --help)");
+    }
+    status = find_command(options, error);
+    if (cli_given(options, CLI_HELP)) {
+        *action = status == STATUS_OK ? CLI_SHOW_COMMAND_HELP : CLI_SHOW_HELP;
+        return STATUS_OK;
+    }
+    if (status == STATUS_OK) {
+        status = check_operands(options, error);
+    }
+    if (status == STATUS_OK) {
+        status = check_together(options, error);
+    }
+    return status == STATUS_OK ? set_defaults(options, error) : status;
+}

@@ -1,0 +1,206 @@
+/* What the commands of holdfast share, and the commands.
+ *
+ * Each command gives an exit status; unless that is CLI_OK, cli->error says why. What is to be
+ * printed collects in cli->out, so that a command that fails halfway prints nothing. */
+#ifndef HOLDFAST_TOOLS_CLI_RUN_H
+#define HOLDFAST_TOOLS_CLI_RUN_H
+
+#include <jansson.h>
+
+#include "tools/client/cli_client.h"
+#include "tools/cli/cli_options.h"
+#include "tools/client/cli_table.h"
+#include "tools/client/cli_text.h"
+
+struct authority;
+
+struct cli {
+    const struct cli_options *options;
+    struct client *client;
+    struct buffer out;
+    bool is_terminal; /* Standard output. */
+    size_t width;     /* Of the terminal; 0: there is none. */
+    struct error error;
+};
+
+enum cli_exit run_status(struct cli *cli);
+enum cli_exit run_status_all(struct cli *cli); /* With --all. */
+enum cli_exit run_ping(struct cli *cli);
+enum cli_exit run_get(struct cli *cli);
+enum cli_exit run_put(struct cli *cli);
+enum cli_exit run_delete(struct cli *cli);
+enum cli_exit run_list(struct cli *cli);
+enum cli_exit run_watch(struct cli *cli);
+enum cli_exit run_session_create(struct cli *cli);
+enum cli_exit run_session_get(struct cli *cli);
+enum cli_exit run_session_list(struct cli *cli);
+enum cli_exit run_session_patch(struct cli *cli);
+enum cli_exit run_session_touch(struct cli *cli);
+enum cli_exit run_session_append(struct cli *cli);
+enum cli_exit run_session_events(struct cli *cli);
+enum cli_exit run_session_delete(struct cli *cli);
+enum cli_exit run_agent_list(struct cli *cli);
+enum cli_exit run_agent_get(struct cli *cli);
+enum cli_exit run_agent_retry(struct cli *cli);
+enum cli_exit run_agent_delete(struct cli *cli);
+enum cli_exit run_task_create(struct cli *cli);
+enum cli_exit run_task_get(struct cli *cli);
+enum cli_exit run_task_list(struct cli *cli);
+enum cli_exit run_task_cancel(struct cli *cli);
+enum cli_exit run_task_retry(struct cli *cli);
+enum cli_exit run_schedule_create(struct cli *cli);
+enum cli_exit run_schedule_list(struct cli *cli);
+enum cli_exit run_schedule_pause(struct cli *cli);
+enum cli_exit run_schedule_resume(struct cli *cli);
+enum cli_exit run_schedule_delete(struct cli *cli);
+enum cli_exit run_user_delete(struct cli *cli);
+enum cli_exit run_user_erasure(struct cli *cli);
+enum cli_exit run_namespace_create(struct cli *cli);
+enum cli_exit run_namespace_get(struct cli *cli);
+enum cli_exit run_namespace_list(struct cli *cli);
+enum cli_exit run_namespace_patch(struct cli *cli);
+enum cli_exit run_namespace_delete(struct cli *cli);
+enum cli_exit run_token_create(struct cli *cli);
+enum cli_exit run_token_list(struct cli *cli);
+enum cli_exit run_token_show(struct cli *cli);
+enum cli_exit run_token_set(struct cli *cli);
+enum cli_exit run_token_rotate(struct cli *cli);
+enum cli_exit run_token_delete(struct cli *cli);
+enum cli_exit run_issuer_create(struct cli *cli);
+enum cli_exit run_issuer_list(struct cli *cli);
+enum cli_exit run_issuer_show(struct cli *cli);
+enum cli_exit run_issuer_set(struct cli *cli);
+enum cli_exit run_issuer_delete(struct cli *cli);
+enum cli_exit run_member_add(struct cli *cli);
+enum cli_exit run_member_remove(struct cli *cli);
+enum cli_exit run_member_replace(struct cli *cli);
+enum cli_exit run_member_promote(struct cli *cli);
+enum cli_exit run_member_demote(struct cli *cli);
+enum cli_exit run_member_update(struct cli *cli);
+enum cli_exit run_member_invite(struct cli *cli);
+enum cli_exit run_transfer(struct cli *cli);
+enum cli_exit run_drain(struct cli *cli);
+enum cli_exit run_snapshot_save(struct cli *cli);
+enum cli_exit run_snapshot_verify(struct cli *cli);
+enum cli_exit run_snapshot_inspect(struct cli *cli);
+enum cli_exit run_archive_list(struct cli *cli);
+enum cli_exit run_archive_now(struct cli *cli);
+enum cli_exit run_archive_verify(struct cli *cli);
+enum cli_exit run_archive_show(struct cli *cli);
+enum cli_exit run_archive_pin(struct cli *cli);
+enum cli_exit run_archive_unpin(struct cli *cli);
+enum cli_exit run_archive_prune(struct cli *cli);
+enum cli_exit run_archive_copy(struct cli *cli);
+enum cli_exit run_restore(struct cli *cli);
+enum cli_exit run_recover(struct cli *cli);
+enum cli_exit run_tls_new(struct cli *cli);
+enum cli_exit run_tls_ca(struct cli *cli);
+enum cli_exit run_tls_rotate(struct cli *cli);
+enum cli_exit run_completion(struct cli *cli);
+
+/* A request for /v1/namespaces/{ns}/@path, followed by @name, percent-encoded, if it is not NULL.
+ */
+struct client_request cli_request(const struct cli *cli, const char *method, const char *path,
+                                  const char *name);
+
+/* Append "?name=value", or "&name=value" behind another one. */
+void cli_add_query(struct client_request *request, const char *name, const char *value);
+
+/* Append the queries and headers that the user's flags stand for: consistency, preconditions. */
+void cli_add_flags(const struct cli *cli, struct client_request *request);
+
+/* The same, and those of lists: order, limit. The cursor is cli_fetch_list()'s. */
+void cli_add_list_flags(const struct cli *cli, struct client_request *request);
+
+/* Take @json as the body and release it. What users keep is in it as cli_text() gives it. */
+void cli_set_json(struct client_request *request, json_t *json);
+
+/* Send @request, which is closed, whatever comes back. */
+enum cli_exit cli_send(struct cli *cli, struct client_request *request,
+                       struct client_answer *answer);
+
+/* The same for an answer that must be a JSON object; the caller releases *@json, in which states,
+ * data and values are text. The bytes of the answer go into @bytes unless that is NULL; the caller
+ * closes it. */
+enum cli_exit cli_send_for_json(struct cli *cli, struct client_request *request, json_t **json,
+                                struct buffer *bytes);
+
+/* GET the pages of a list: the first, or with --all every one, put together into one object. */
+enum cli_exit cli_fetch_list(struct cli *cli, struct client_request *request, json_t **page);
+
+/* The same, and print what came: as JSON, or by @print. @arrange may change it before, or is NULL.
+ */
+enum cli_exit cli_show_list(struct cli *cli, struct client_request *request,
+                            void (*arrange)(struct cli *cli, json_t *page),
+                            void (*print)(struct cli *cli, const json_t *page));
+
+/* Print the frames of an event stream as they come (cli_follow.c). Closes @request. */
+enum cli_exit cli_follow(struct cli *cli, struct client_request *request);
+
+/* DELETE what the first operand names, and say so. */
+enum cli_exit cli_delete(struct cli *cli, struct client_request *request);
+
+/* Of the member on this machine. */
+const char *cli_data_directory(const struct cli *cli);
+/* The cluster's keys, to be released: those of @path, or, if it is NULL, of the member on this
+ * machine. Warns if others can read them. */
+enum cli_exit cli_read_authority(struct cli *cli, const char *path, struct authority **authority);
+
+/* The value that @text stands for: itself, standard input (-), or a file (@FILE). */
+enum cli_exit cli_read_value(struct cli *cli, const char *text, struct buffer *value);
+
+/* The same for text: a file may come from any editor (saved_text.h). CLI_USAGE: its encoding is
+ * unknown.
+ * @what is for the message. */
+enum cli_exit cli_read_text(struct cli *cli, const char *what, const char *text,
+                            struct buffer *value);
+
+/* The same as the text of JSON; with --string it becomes a JSON string. @what is for the message.
+ */
+enum cli_exit cli_read_json(struct cli *cli, const char *what, const char *text, bool is_string,
+                            struct buffer *json);
+
+/* The same for a document of the API, for cli_set_json(). */
+enum cli_exit cli_read_document(struct cli *cli, const char *what, const char *text,
+                                json_t **document);
+
+/* What cli_read_json() gave as a member for cli_set_json(). Closes the buffer. */
+json_t *cli_text(struct buffer *json);
+
+/* Put what --metadata says into @document. */
+enum cli_exit cli_add_metadata(struct cli *cli, json_t *document);
+
+/* Print @json compactly, or the rows of @table and release them. */
+void cli_print_json(struct cli *cli, const json_t *json);
+void cli_append_json(const json_t *json, struct buffer *out); /* The same, to another place. */
+void cli_print_bytes_of_json(struct cli *cli, struct slice json);
+void cli_print_table(struct cli *cli, struct table *table);
+
+/* Print the members of an answer, one in each row. */
+void cli_print_document(struct cli *cli, json_t *document);
+
+struct cli_column {
+    const char *heading; /* NULL: behind the last one. */
+    const char *member;
+    bool is_time;
+};
+/* Print these members of each row. */
+void cli_print_rows(struct cli *cli, const json_t *rows, const struct cli_column *columns);
+
+/* Break the lines of the output from @start on that are too long, between words. */
+void cli_wrap_lines(struct cli *cli, size_t start);
+
+/* Below a table: how to get the rows that are missing from it, if any are. */
+void cli_print_cursor(struct cli *cli, const json_t *page);
+
+/* Add the member @name of @object as a cell: a text bare, null as a dash, all else as JSON. */
+void cli_add_cell(struct table *table, const json_t *object, const char *name);
+/* The same for a time, to the second. */
+void cli_add_time(struct table *table, const json_t *object, const char *name);
+/* The same for a state, data or a value of an answer. */
+void cli_add_text_cell(struct table *table, const json_t *object, const char *name);
+
+enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+#endif

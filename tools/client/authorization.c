@@ -1,0 +1,110 @@
+#include "tools/client/authorization.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+
+#include "base/os/saved_text.h"
+#include "base/text/hex.h"
+
+#define VARIABLE     "HOLDFAST_TOKEN"
+#define MAX_FILE     65536u
+#define SECRET_BYTES (TOKEN_DIGITS / 2)
+
+static enum status take(struct slice text, const char *source, char value[AUTHORIZATION_BYTES],
+                        struct error *error)
+{
+    uint8_t secret[SECRET_BYTES];
+    char token[sizeof TOKEN_PREFIX + TOKEN_DIGITS];
+    struct slice line = slice_of(NULL, 0);
+
+    while (line.size == 0 && saved_text_next_line(&text, &line)) {
+        line = slice_trim(line);
+    }
+    if (line.size != sizeof token - 1 || !slice_starts_with(line, slice_of_string(TOKEN_PREFIX))) {
+        return error_set(error, STATUS_INVALID,
+                         "%s has no token: that is " TOKEN_PREFIX " and %u digits, as \"holdfast "
+                         "token create\" prints it",
+                         source, TOKEN_DIGITS);
+    }
+    memcpy(token, line.data, line.size);
+    token[line.size] = '\0';
+    if (!hex_read(token + strlen(TOKEN_PREFIX), secret, sizeof secret)) {
+        return error_set(error, STATUS_INVALID, "%s has a damaged token: copy it again", source);
+    }
+    (void)snprintf(value, AUTHORIZATION_BYTES, "Bearer %s", token); /* Fits. */
+    return STATUS_OK;
+}
+
+static void warn_of_readers(const char *path)
+{
+    struct stat facts;
+
+    if (stat(path, &facts) == 0 && S_ISREG(facts.st_mode) &&
+        (facts.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+        (void)fprintf(stderr,
+                      "holdfast: warning: other users of this machine can read the token in this "
+                      "file; run:\n  chmod 600 %s\n",
+                      path);
+    }
+}
+
+static enum status take_variable(char value[AUTHORIZATION_BYTES], struct error *error)
+{
+    const char *given = getenv(VARIABLE);
+    enum status status = STATUS_OK;
+
+    if (given != NULL && given[0] != '\0') {
+        char *text = saved_text_unquote(given);
+
+        status = take(slice_of_string(text), VARIABLE, value, error);
+        free(text);
+    }
+    return status;
+}
+
+enum status authorization_read(const char *path, char value[AUTHORIZATION_BYTES],
+                               struct error *error)
+{
+    struct buffer text;
+    enum status status;
+
+    value[0] = '\0';
+    if (path == NULL) {
+        return take_variable(value, error);
+    }
+    if (strncmp(path, TOKEN_PREFIX, strlen(TOKEN_PREFIX)) == 0 &&
+        strlen(path) == strlen(TOKEN_PREFIX) + TOKEN_DIGITS) {
+        return error_set(error, STATUS_INVALID,
+                         "this is the token itself, which others see among the processes of this "
+                         "machine: put it into a file, or into " VARIABLE ", and replace it if "
+                         "they should not know it (holdfast token rotate)");
+    }
+    status = saved_text_read(path, MAX_FILE, &text, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    warn_of_readers(path);
+    status = take(buffer_slice(&text), path, value, error);
+    buffer_close(&text);
+    return status;
+}
+
+/* Can nobody read what is sent to @node? libcurl never asks a name server for localhost. */
+static bool is_private(const struct address *node)
+{
+    struct sockaddr_storage socket;
+
+    if (node->scheme == ADDRESS_HTTPS) {
+        return true;
+    }
+    return address_is_literal(node, &socket) ? address_is_loopback((struct sockaddr *)&socket)
+                                             : strcasecmp(node->host, "localhost") == 0;
+}
+
+const char *authorization_for(const struct endpoints *endpoints, const struct address *node)
+{
+    return endpoints->authorization != NULL && is_private(node) ? endpoints->authorization : NULL;
+}

@@ -1,0 +1,56 @@
+/* One request to the cluster, sent to one node after another until it is answered.
+ *
+ * All requests of a client share one deadline. A write carries an idempotency key that is made
+ * once, so repeating it is safe (cli_retry.h). One thread; blocks. */
+#ifndef HOLDFAST_TOOLS_CLI_CLIENT_H
+#define HOLDFAST_TOOLS_CLI_CLIENT_H
+
+#include "base/core/buffer.h"
+#include "base/core/error.h"
+#include "tools/client/cli_problem.h"
+#include "tools/client/endpoint.h"
+
+struct client;
+
+struct client_request {
+    const char *method;
+    struct buffer path;        /* From the first slash, percent-encoded, with the query. */
+    struct buffer if_match;    /* The field's value, with NUL; empty: none. */
+    const char *if_none_match; /* NULL: none. */
+    struct buffer body;
+    const char *content_type; /* NULL: no body. */
+    struct problem_subject subject; /* What it is about, for messages. */
+    bool is_once;                   /* It is not sent again, whatever becomes of it. */
+};
+
+struct client_answer {
+    unsigned status;
+    char etag[64]; /* Without quotes; empty: none. */
+    char content_type[160];
+    char expires_at[64];
+    struct buffer body;
+};
+
+/* @endpoints is borrowed. */
+struct client *client_open(const struct endpoints *endpoints, uint64_t timeout_ms);
+
+/* Send it. The result is an exit status: CLI_OK with a 2xx answer, which the caller ends with
+ * client_answer_close(); else @error says what happened, and *@answer is untouched. */
+enum cli_exit client_send(struct client *client, const struct client_request *request,
+                          struct client_answer *answer, struct error *error);
+
+/* Did the last client_send() reach a node more than once? */
+bool client_sent_again(const struct client *client);
+
+/* False when the time of client_open() is over: nothing more should be begun. */
+bool client_has_time(const struct client *client);
+
+/* What is left of that time for each of @n nodes, as retry_share_ms(). */
+uint64_t client_share_ms(const struct client *client, size_t n);
+
+void client_close(struct client *client);
+
+void client_request_close(struct client_request *request);
+void client_answer_close(struct client_answer *answer);
+
+#endif

@@ -1,0 +1,204 @@
+#include "tools/client/output_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/core/memory.h"
+#include "base/os/files.h"
+
+#define MAX_LINKS 40 /* As many as the system follows. */
+
+/* --- What the path stands for --- */
+
+/* The descriptor that @path names, or -1. Opening such a path would begin at the start of a file
+ * that the shell has opened to append to. */
+static int named_descriptor(const char *path)
+{
+    static const char *const directories[] = {"/dev/fd/", "/proc/self/fd/"};
+
+    if (strcmp(path, "-") == 0 || strcmp(path, "/dev/stdout") == 0) {
+        return STDOUT_FILENO;
+    }
+    if (strcmp(path, "/dev/stderr") == 0) {
+        return STDERR_FILENO;
+    }
+    for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
+        size_t size = strlen(directories[i]);
+        const char *number = path + size;
+
+        if (strncmp(path, directories[i], size) == 0 && number[0] != '\0' && strlen(number) < 8 &&
+            strspn(number, "0123456789") == strlen(number)) {
+            return (int)strtol(number, NULL, 10);
+        }
+    }
+    return -1;
+}
+
+static bool is_same_file(const struct stat *a, const struct stat *b)
+{
+    return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
+}
+
+/* Where a link in @from leads to, for free(). */
+static char *join_link(const char *from, const char *target)
+{
+    char *copy = memory_copy_string(from);
+    char *directory = files_join(dirname(copy), "/");
+    char *joined = target[0] == '/' ? memory_copy_string(target) : files_join(directory, target);
+
+    free(directory);
+    free(copy);
+    return joined;
+}
+
+/* The file behind all symbolic links, which need not be there yet; for free(). */
+static char *follow_links(const char *path)
+{
+    char *current = memory_copy_string(path);
+
+    for (unsigned i = 0; i < MAX_LINKS; i++) {
+        char target[PATH_MAX];
+        ssize_t size = readlink(current, target, sizeof target - 1);
+        char *next;
+
+        if (size < 0) {
+            break; /* No link. Whatever else is wrong with it, opening it will tell. */
+        }
+        target[size] = '\0';
+        next = join_link(current, target);
+        free(current);
+        current = next;
+    }
+    return current;
+}
+
+/* --- Streams --- */
+
+static enum status take_stream(struct output_file *file, int fd, const char *path,
+                               struct error *error)
+{
+    struct stat here;
+    struct stat standard;
+
+    if (isatty(fd) == 1) {
+        (void)close(fd); /* Nothing was written. */
+        return error_set(error, STATUS_INVALID,
+                         "\"%s\" is a terminal, which cannot show this file: redirect the output, "
+                         "or name a file",
+                         path);
+    }
+    (void)signal(SIGPIPE, SIG_IGN); /* Only fails for a signal that there is not. */
+    file->fd = fd;
+    file->is_stream = true;
+    file->is_stdout = fstat(fd, &here) == 0 && !S_ISCHR(here.st_mode) &&
+                      fstat(STDOUT_FILENO, &standard) == 0 && is_same_file(&here, &standard);
+    return STATUS_OK;
+}
+
+static enum status open_stream(struct output_file *file, const char *path, int named,
+                               struct error *error)
+{
+    int fd = named >= 0 ? fcntl(named, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)
+                        : open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
+
+    return fd < 0 ? files_error("open", path, error) : take_stream(file, fd, path, error);
+}
+
+/* --- Regular files --- */
+
+/* Is @fd still what is called @path? Another command may have finished that, or given it up. */
+static bool is_still(int fd, const char *path)
+{
+    struct stat opened;
+    struct stat there;
+
+    return fstat(fd, &opened) == 0 && stat(path, &there) == 0 && is_same_file(&opened, &there);
+}
+
+/* One that an earlier command left is used again; the lock tells whether that command still runs.
+ */
+static enum status open_partial(struct output_file *file, struct error *error)
+{
+    for (;;) {
+        int fd = open(file->partial, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+        enum status status = STATUS_OK;
+
+        if (fd < 0) {
+            return files_error("create", file->partial, error);
+        }
+        if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+            status = error_set(error, STATUS_BUSY, "another command is writing \"%s\"", file->path);
+        } else if (is_still(fd, file->partial)) {
+            if (ftruncate(fd, 0) == 0) {
+                file->fd = fd;
+                return STATUS_OK;
+            }
+            status = files_error("empty", file->partial, error);
+        }
+        (void)close(fd); /* Nothing was written. */
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+}
+
+enum status output_file_open(const char *path, struct output_file *file, struct error *error)
+{
+    int named = named_descriptor(path);
+    struct stat there;
+    enum status status;
+
+    *file = (struct output_file){.fd = -1};
+    if (named >= 0) {
+        return open_stream(file, path, named, error);
+    }
+    if (stat(path, &there) == 0 && !S_ISREG(there.st_mode)) {
+        return S_ISDIR(there.st_mode) ? error_set(error, STATUS_INVALID,
+                                                  "\"%s\" is a directory: name a file in it", path)
+                                      : open_stream(file, path, -1, error);
+    }
+    file->path = follow_links(path);
+    file->partial = files_join(file->path, ".partial");
+    status = open_partial(file, error);
+    if (status != STATUS_OK) {
+        free(file->path);
+        free(file->partial);
+    }
+    return status;
+}
+
+enum status output_file_finish(struct output_file *file, struct error *error)
+{
+    /* Pipes and the like cannot be synced, and need not be. */
+    if (fsync(file->fd) != 0 && !(file->is_stream && errno != EIO && errno != ENOSPC)) {
+        return files_error("write", file->is_stream ? "the output" : file->partial, error);
+    }
+    if (file->is_stream) {
+        return STATUS_OK;
+    }
+    if (rename(file->partial, file->path) != 0) {
+        return files_error("replace", file->path, error);
+    }
+    free(file->partial);
+    file->partial = NULL;
+    return files_sync_parent(file->path, error);
+}
+
+void output_file_close(struct output_file *file)
+{
+    if (file->partial != NULL) {
+        (void)unlink(file->partial); /* At worst the next command uses it. */
+    }
+    (void)close(file->fd); /* What matters was synced, or is of no use. */
+    free(file->path);
+    free(file->partial);
+}

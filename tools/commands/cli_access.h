@@ -1,0 +1,21 @@
+/* What the commands on tokens and on issuers share: both have a name and rights. */
+#ifndef HOLDFAST_TOOLS_CLI_ACCESS_H
+#define HOLDFAST_TOOLS_CLI_ACCESS_H
+
+#include "tools/cli/cli_run.h"
+
+/* For the token or issuer (@kind) that the first operand names. */
+struct client_request cli_access_request(const struct cli *cli, const char *method,
+                                         const char *kind);
+
+/* The words in @texts: one in each, or several with commas or blanks between them; "none" for none.
+ */
+json_t *cli_access_words(char *const *texts, size_t n);
+
+/* Print @document, or without -o json only @verb and the name. Takes it. */
+void cli_access_print(struct cli *cli, const char *verb, json_t *document);
+
+/* The member @name of @row, a list of words, as a cell. */
+void cli_access_add_cell(struct table *table, const json_t *row, const char *name);
+
+#endif

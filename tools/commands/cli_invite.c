@@ -1,0 +1,241 @@
+/* holdfast member invite: the commands that start a new node of an encrypted cluster. They are made
+ * from the files of the member on this machine, so whoever runs it has to be able to read them. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/core/memory.h"
+#include "base/net/address.h"
+#include "base/net/authority.h"
+#include "base/net/invitation.h"
+#include "base/os/clock.h"
+#include "base/text/grammar.h"
+#include "raft/model/identity.h"
+#include "tools/cli/cli_run.h"
+#include "tools/client/node_socket.h"
+
+#define PEER_PORT 7081 /* As holdfastd --peer-address. */
+#define VALID_S   3600
+#define ASK_MS    5000
+#define UNKNOWN   "ADDRESS" /* For people to replace. */
+
+/* Of holdfast.service. */
+#define SERVICE_DIRECTORY "/var/lib/holdfast"
+#define SERVICE_FILE      "/etc/holdfast/holdfast.conf"
+
+struct new_node {
+    struct invitation invitation;
+    struct address api, peer; /* Without a host if they were not given. */
+    struct buffer members;    /* URLs with commas between them, and a NUL. */
+};
+
+/* --- Where the new node asks to be added --- */
+
+static void add_url(struct buffer *urls, const char *api_address)
+{
+    buffer_append_format(urls, "%shttp://%s", urls->size == 0 ? "" : ",", api_address);
+}
+
+/* Members that are well, by the word of the node that runs here. */
+static void ask_node(const char *directory, struct buffer *urls)
+{
+    struct endpoints node = {.count = 0};
+    struct client_request request = {.method = "GET", .is_once = true};
+    struct client_answer answer = {.status = 0};
+    char socket_path[NODE_SOCKET_BYTES];
+    struct client *client;
+    struct error ignored;
+    json_t *cluster = NULL;
+    json_t *member;
+    size_t i;
+
+    if (node_socket_find(directory, socket_path, &ignored) != STATUS_OK ||
+        endpoints_add(&node, "localhost", &ignored) != STATUS_OK) {
+        return; /* There is another way. */
+    }
+    node.socket_path = socket_path;
+    client = client_open(&node, ASK_MS);
+    buffer_append_string(&request.path, "/v1/cluster");
+    if (client_send(client, &request, &answer, &ignored) == CLI_OK) {
+        cluster = json_loadb((const char *)answer.body.data, answer.body.size, 0, NULL);
+    }
+    json_array_foreach(json_object_get(cluster, "members"), i, member)
+    {
+        const char *api_address = json_string_value(json_object_get(member, "api_address"));
+
+        if (api_address != NULL && json_is_true(json_object_get(member, "healthy"))) {
+            add_url(urls, api_address);
+        }
+    }
+    json_decref(cluster);
+    client_answer_close(&answer);
+    client_request_close(&request);
+    client_close(client);
+}
+
+/* If it does not answer, its directory knows members from when it became one. */
+static enum cli_exit find_members(struct cli *cli, struct buffer *urls)
+{
+    struct identity *identity = memory_new_zeroed(1, sizeof *identity); /* Large for a stack. */
+    const char *directory = cli_data_directory(cli);
+    enum cli_exit code = CLI_OK;
+
+    if (identity_inspect(directory, NULL, identity, &cli->error) != STATUS_OK) {
+        code = CLI_FAILURE;
+    } else if (identity->stage != IDENTITY_MEMBER) {
+        code = cli_fail(cli, CLI_NOT_FOUND,
+                        "\"%s\" is not the data directory of a member: run this on the machine of "
+                        "one, or name its directory with -e",
+                        directory);
+    } else {
+        ask_node(directory, urls);
+    }
+    for (unsigned i = 0; code == CLI_OK && urls->size == 0 && i < identity->n_members; i++) {
+        add_url(urls, identity->members[i].api_address);
+    }
+    free(identity);
+    return code;
+}
+
+/* --- Its command --- */
+
+/* The new node's own address, if it was given; its port may be left out. */
+static enum cli_exit take_address(struct cli *cli, enum cli_flag flag, uint16_t port,
+                                  struct address *address)
+{
+    const char *text = cli->options->values[flag];
+
+    if (text == NULL || address_parse(slice_of_string(text), ADDRESS_REMOTE, port, address,
+                                      &cli->error) == STATUS_OK) {
+        return CLI_OK;
+    }
+    (void)error_prefix(&cli->error, "--%s", cli_flags[flag].name); /* It is told by its text. */
+    return CLI_USAGE;
+}
+
+/* Its settings, as flags or as lines of a file. */
+static void append_setting(struct buffer *out, bool in_file, const char *name, const char *value)
+{
+    if (in_file) {
+        buffer_append_format(out, "%s = \"%s\"\n", name, value);
+    } else {
+        buffer_append_format(out, " --%s %s", name, value);
+    }
+}
+
+static void append_address(struct buffer *out, bool in_file, const char *name,
+                           const struct address *address)
+{
+    char text[LIMIT_ADDRESS_BYTES + 1];
+
+    append_setting(out, in_file, name,
+                   address->host[0] == '\0' ? UNKNOWN : address_format(address, text));
+}
+
+static void append_settings(const struct new_node *node, bool in_file, struct buffer *out)
+{
+    char text[INVITATION_TEXT_BYTES];
+
+    append_setting(out, in_file, "name", node->invitation.name);
+    append_address(out, in_file, "api-address", &node->api);
+    append_address(out, in_file, "peer-address", &node->peer);
+    append_setting(out, in_file, "join", (const char *)node->members.data);
+    invitation_write(&node->invitation, text);
+    append_setting(out, in_file, "invitation", text);
+    explicit_bzero(text, sizeof text);
+}
+
+/* Where the member runs as a service, the new node most likely will, too. */
+static bool is_service(const struct cli *cli)
+{
+    return strcmp(cli_data_directory(cli), SERVICE_DIRECTORY) == 0 &&
+           access(SERVICE_FILE, F_OK) == 0;
+}
+
+/* For a shell. An earlier invitation in the file makes room. */
+static void print_for_service(struct cli *cli, const struct new_node *node, const char *rest)
+{
+    buffer_append_format(&cli->out,
+                         "# Run this on the machine of %s, within an hour%s:\n"
+                         "sudo sed -i '/^# Invitation /,/^invitation /d' " SERVICE_FILE "\n"
+                         "sudo tee -a " SERVICE_FILE " >/dev/null <<END\n"
+                         "# Invitation of %s\n",
+                         node->invitation.name, rest, node->invitation.name);
+    append_settings(node, true, &cli->out);
+    buffer_append_string(&cli->out, "END\n"
+                                    "sudo systemctl enable holdfast\n"
+                                    "sudo systemctl restart holdfast\n");
+}
+
+static void print(struct cli *cli, const struct new_node *node)
+{
+    bool is_whole = node->peer.host[0] != '\0' && node->api.host[0] != '\0';
+    const char *rest =
+        is_whole ? "" : ". Replace " UNKNOWN " by one at which the other nodes reach it";
+    struct buffer start = BUFFER_EMPTY;
+    char ends[TEXT_TIME_BYTES];
+
+    buffer_append_string(&start, "holdfastd");
+    append_settings(node, false, &start);
+    buffer_append_byte(&start, '\0');
+    if (cli->options->as_json) {
+        json_t *json;
+
+        text_time(node->invitation.ends_s * 1000, ends);
+        json = json_pack("{s:s, s:s, s:s}", "name", node->invitation.name, "expires_at", ends,
+                         "start", (const char *)start.data);
+        cli_print_json(cli, json);
+        json_decref(json);
+    } else if (is_service(cli)) {
+        print_for_service(cli, node, rest);
+    } else {
+        buffer_append_format(&cli->out,
+                             "Start %s with this command on its machine, within an hour%s:\n\n"
+                             "  %s\n",
+                             node->invitation.name, rest, (const char *)start.data);
+    }
+    buffer_close(&start);
+}
+
+static enum cli_exit invite(struct cli *cli, struct new_node *node)
+{
+    struct authority *authority;
+    enum cli_exit code = take_address(cli, CLI_PEER_ADDRESS, PEER_PORT, &node->peer);
+
+    if (code == CLI_OK) {
+        node->api = node->peer;
+        node->api.port = ADDRESS_API_PORT;
+        code = take_address(cli, CLI_API_ADDRESS, ADDRESS_API_PORT, &node->api);
+    }
+    if (code == CLI_OK) {
+        code = find_members(cli, &node->members);
+        buffer_append_byte(&node->members, '\0');
+    }
+    if (code == CLI_OK) {
+        code = cli_read_authority(cli, cli->options->values[CLI_AUTHORITY], &authority);
+    }
+    if (code != CLI_OK) {
+        return code;
+    }
+    invitation_make(authority, cli->options->operands[0], clock_wall_ms() / 1000 + VALID_S,
+                    &node->invitation);
+    authority_release(authority);
+    print(cli, node);
+    return CLI_OK;
+}
+
+enum cli_exit run_member_invite(struct cli *cli)
+{
+    const char *name = cli->options->operands[0];
+    struct new_node node = {.members = BUFFER_EMPTY};
+    enum cli_exit code;
+
+    if (!grammar_is_node_name(slice_of_string(name))) {
+        return cli_fail(cli, CLI_USAGE,
+                        "\"%s\" is not a valid name: use letters, digits, -, _ or .", name);
+    }
+    code = invite(cli, &node);
+    buffer_close(&node.members);
+    return code;
+}

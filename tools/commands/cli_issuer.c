@@ -1,0 +1,268 @@
+/* holdfast issuer: what is known of those who vouch for an app's users, and their keys. */
+#include <string.h>
+
+#include "base/core/check.h"
+#include "tools/commands/cli_access.h"
+#include "tools/commands/issuer_keys.h"
+
+#define KIND "issuer"
+
+/* Add what the flags and the rights behind the name say; only that. */
+static enum cli_exit add_fields(struct cli *cli, json_t *document)
+{
+    static const struct {
+        enum cli_flag flag;
+        const char *name;
+    } texts[] = {{CLI_ISSUER, "issuer"}, {CLI_AUDIENCE, "audience"}, {CLI_SUBJECT, "subject"}};
+    const struct cli_options *options = cli->options;
+    const char *origins = options->values[CLI_ORIGINS];
+
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        const char *text = options->values[texts[i].flag];
+
+        if (text != NULL && json_object_set_new(document, texts[i].name, json_string(text)) != 0) {
+            return cli_fail(cli, CLI_USAGE, "--%s is not UTF-8", cli_flags[texts[i].flag].name);
+        }
+    }
+    if (options->n_operands > 1) {
+        json_t *rights = cli_access_words(options->operands + 1, options->n_operands - 1);
+
+        CHECK(json_object_set_new(document, "rights", rights) == 0);
+    }
+    if (origins != NULL) {
+        char *list = (char *)(uintptr_t)origins; /* It is only read. */
+
+        CHECK(json_object_set_new(document, "origins", cli_access_words(&list, 1)) == 0);
+    }
+    return CLI_OK;
+}
+
+/* Add the keys that --keys leads to, and what the issuer calls itself, if @document lacks it. */
+static enum cli_exit add_keys(struct cli *cli, json_t *document, bool is_new)
+{
+    const char *from = cli->options->values[CLI_KEYS];
+    struct issuer_keys keys;
+    enum cli_exit code;
+
+    if (from == NULL) {
+        return CLI_OK;
+    }
+    code = issuer_keys_read(cli, from, &keys);
+    if (code != CLI_OK) {
+        return code;
+    }
+    CHECK(json_object_set(document, "keys", keys.set) == 0);
+    if (is_new && keys.issuer != NULL && json_object_get(document, "issuer") == NULL) {
+        CHECK(json_object_set(document, "issuer", keys.issuer) == 0);
+    }
+    issuer_keys_close(&keys);
+    return CLI_OK;
+}
+
+/* --- create --- */
+
+static enum cli_exit check_new(struct cli *cli, const json_t *document)
+{
+    if (json_object_get(document, "audience") == NULL) {
+        return cli_fail(cli, CLI_USAGE,
+                        "--audience is missing: what the tokens for your app have in \"aud\"");
+    }
+    if (json_object_get(document, "keys") == NULL) {
+        return cli_fail(cli, CLI_USAGE,
+                        "--keys is missing: a file with the issuer's public keys, or the URL of "
+                        "its configuration, like "
+                        "https://id.example.com/.well-known/openid-configuration");
+    }
+    if (json_object_get(document, "issuer") == NULL) {
+        return cli_fail(cli, CLI_USAGE, "--issuer is missing: what the tokens have as \"iss\"");
+    }
+    return CLI_OK;
+}
+
+enum cli_exit run_issuer_create(struct cli *cli)
+{
+    const char *name = cli->options->operands[0];
+    struct client_request request;
+    json_t *document = json_object();
+    enum cli_exit code = add_fields(cli, document);
+
+    if (code == CLI_OK) {
+        code = add_keys(cli, document, true);
+    }
+    if (code == CLI_OK) {
+        code = check_new(cli, document);
+    }
+    if (code != CLI_OK) {
+        json_decref(document);
+        return code;
+    }
+    request = cli_access_request(cli, "PUT", KIND);
+    request.if_none_match = "*";
+    cli_set_json(&request, document);
+    code = cli_send_for_json(cli, &request, &document, NULL);
+    if (code == CLI_OK) {
+        cli_access_print(cli, "created", document);
+    } else if (code == CLI_CONFLICT) {
+        return cli_fail(cli, code,
+                        "issuer \"%s\" exists already: change it with \"holdfast issuer set %s\"",
+                        name, name);
+    }
+    return code;
+}
+
+/* --- set --- */
+
+/* Take the keys out of @change, if the cluster has them: then nothing is written. What it has comes
+ * as *@stored. */
+static enum cli_exit drop_known_keys(struct cli *cli, json_t *change, json_t **stored)
+{
+    struct client_request request = cli_access_request(cli, "GET", KIND);
+    enum cli_exit code = cli_send_for_json(cli, &request, stored, NULL);
+
+    if (code == CLI_OK &&
+        issuer_keys_are_same(json_object_get(*stored, "keys"), json_object_get(change, "keys"))) {
+        CHECK(json_object_del(change, "keys") == 0);
+    }
+    return code;
+}
+
+static enum cli_exit send_change(struct cli *cli, json_t *change)
+{
+    struct client_request request = cli_access_request(cli, "PATCH", KIND);
+    json_t *document;
+    enum cli_exit code;
+
+    cli_set_json(&request, json_incref(change));
+    cli_add_flags(cli, &request);
+    code = cli_send_for_json(cli, &request, &document, NULL);
+    if (code == CLI_OK) {
+        cli_access_print(cli, "changed", document);
+    }
+    return code;
+}
+
+/* Takes @stored. cron sends a mail for each line that a command prints. */
+static void print_unchanged(struct cli *cli, json_t *stored)
+{
+    if (cli->is_terminal || cli->options->as_json) {
+        cli_access_print(cli, "the keys are the same:", stored);
+    } else {
+        json_decref(stored);
+    }
+}
+
+static enum cli_exit set(struct cli *cli, json_t *change)
+{
+    json_t *stored = NULL;
+    enum cli_exit code = CLI_OK;
+
+    if (json_object_get(change, "keys") != NULL) {
+        code = drop_known_keys(cli, change, &stored);
+    }
+    if (code == CLI_OK && json_object_size(change) == 0) {
+        print_unchanged(cli, stored);
+        return CLI_OK;
+    }
+    json_decref(stored);
+    return code == CLI_OK ? send_change(cli, change) : code;
+}
+
+enum cli_exit run_issuer_set(struct cli *cli)
+{
+    json_t *change = json_object();
+    enum cli_exit code = add_fields(cli, change);
+
+    if (code == CLI_OK) {
+        code = add_keys(cli, change, false);
+        if (code != CLI_OK) {
+            (void)error_prefix(&cli->error, "nothing was changed");
+        }
+    }
+    if (code == CLI_OK) {
+        code =
+            json_object_size(change) > 0
+                ? set(cli, change)
+                : cli_fail(cli, CLI_USAGE, "nothing to change: give rights, or flags like --keys");
+    }
+    json_decref(change);
+    return code;
+}
+
+/* --- show, list, delete --- */
+
+/* For people: which keys there are, instead of their numbers. */
+static void name_keys(json_t *issuer)
+{
+    json_t *set = json_object_get(issuer, "keys");
+    json_t *list = json_object_get(set, "keys");
+    struct buffer text = BUFFER_EMPTY;
+    size_t n = json_is_array(list) ? json_array_size(list) : 1;
+
+    for (size_t i = 0; i < n; i++) {
+        const json_t *key = json_is_array(list) ? json_array_get(list, i) : set;
+        const char *type = json_string_value(json_object_get(key, "kty"));
+        const char *id = json_string_value(json_object_get(key, "kid"));
+
+        buffer_append_format(&text, "%s%s%s%s", i == 0 ? "" : ", ", type == NULL ? "?" : type,
+                             id == NULL ? "" : " ", id == NULL ? "" : id);
+    }
+    buffer_append_byte(&text, 0); /* The list may be empty, and jansson refuses NULL. */
+    CHECK(json_object_set_new(issuer, "keys", json_string_nocheck((const char *)text.data)) == 0);
+    buffer_close(&text);
+}
+
+enum cli_exit run_issuer_show(struct cli *cli)
+{
+    struct client_request request = cli_access_request(cli, "GET", KIND);
+    json_t *document;
+    enum cli_exit code;
+
+    cli_add_flags(cli, &request);
+    code = cli_send_for_json(cli, &request, &document, NULL);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (cli->options->as_json) {
+        cli_print_json(cli, document);
+    } else {
+        name_keys(document);
+        cli_print_document(cli, document);
+    }
+    json_decref(document);
+    return code;
+}
+
+static void print_issuers(struct cli *cli, const json_t *page)
+{
+    static const char *const names[] = {"NAME", "ISSUER", "AUDIENCE", "RIGHTS", NULL};
+    struct table table;
+    size_t i;
+    json_t *row;
+
+    table_init(&table, names);
+    table.ends_with_text = true;
+    json_array_foreach(json_object_get(page, "items"), i, row)
+    {
+        cli_add_cell(&table, row, "name");
+        cli_add_cell(&table, row, "issuer");
+        cli_add_cell(&table, row, "audience");
+        cli_access_add_cell(&table, row, "rights");
+    }
+    cli_print_table(cli, &table);
+    cli_print_cursor(cli, page);
+}
+
+enum cli_exit run_issuer_list(struct cli *cli)
+{
+    struct client_request request = {.method = "GET"};
+
+    buffer_append_string(&request.path, "/v1/issuers");
+    return cli_show_list(cli, &request, NULL, print_issuers);
+}
+
+enum cli_exit run_issuer_delete(struct cli *cli)
+{
+    struct client_request request = cli_access_request(cli, "DELETE", KIND);
+
+    return cli_delete(cli, &request);
+}

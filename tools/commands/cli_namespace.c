@@ -1,0 +1,184 @@
+/* holdfast namespace create, get, list, patch, delete. */
+#include "base/text/percent.h"
+#include "tools/cli/cli_run.h"
+
+static struct client_request request_for(const struct cli *cli, const char *method)
+{
+    const char *name = cli->options->operands[0];
+    struct client_request request = {.method = method,
+                                     .subject = {.kind = "namespace", .name = name}};
+
+    buffer_append_string(&request.path, "/v1/namespaces/");
+    percent_encode(slice_of_string(name), PERCENT_UNRESERVED, &request.path);
+    return request;
+}
+
+/* What the flags say of the namespace; only that. */
+static enum cli_exit make_document(struct cli *cli, json_t **document)
+{
+    static const struct {
+        enum cli_flag flag;
+        const char *name;
+    } quotas[] = {
+        {CLI_MAX_BYTES, "max_bytes"},
+        {CLI_MAX_TASKS, "max_tasks"},
+        {CLI_WRITES_PER_S, "writes_per_s"},
+        {CLI_MAX_ANSWER_BYTES, "max_answer_bytes"},
+    };
+    json_t *given = json_object();
+    enum cli_exit code;
+
+    for (size_t i = 0; i < sizeof quotas / sizeof *quotas; i++) {
+        const char *text = cli->options->values[quotas[i].flag];
+        uint64_t limit;
+
+        if (text != NULL && cli_parse_quota(quotas[i].flag, text, &limit) == STATUS_OK) {
+            (void)json_object_set_new(given, quotas[i].name,
+                                      limit == 0 ? json_null() : json_integer((json_int_t)limit));
+        }
+    }
+    *document = json_object();
+    code = cli_add_metadata(cli, *document);
+    if (json_object_size(given) > 0) {
+        (void)json_object_set(*document, "quotas", given);
+    }
+    json_decref(given);
+    if (code != CLI_OK) {
+        json_decref(*document);
+    }
+    return code;
+}
+
+enum cli_exit run_namespace_create(struct cli *cli)
+{
+    struct client_request request;
+    struct client_answer answer;
+    json_t *document;
+    enum cli_exit code = make_document(cli, &document);
+
+    if (code != CLI_OK) {
+        return code;
+    }
+    request = request_for(cli, "PUT");
+    cli_set_json(&request, document);
+    cli_add_flags(cli, &request);
+    code = cli_send(cli, &request, &answer);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (cli->options->as_json) {
+        cli_print_bytes_of_json(cli, buffer_slice(&answer.body));
+    } else {
+        buffer_append_string(&cli->out, answer.status == 201 ? "created " : "replaced ");
+        text_append_escaped(&cli->out, slice_of_string(cli->options->operands[0]), TEXT_LINE);
+        buffer_append_byte(&cli->out, '\n');
+    }
+    client_answer_close(&answer);
+    return CLI_OK;
+}
+
+/* Takes it. */
+static void print(struct cli *cli, json_t *document)
+{
+    if (cli->options->as_json) {
+        cli_print_json(cli, document);
+    } else {
+        cli_print_document(cli, document);
+    }
+    json_decref(document);
+}
+
+enum cli_exit run_namespace_patch(struct cli *cli)
+{
+    struct client_request request;
+    json_t *document;
+    enum cli_exit code = make_document(cli, &document);
+
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (json_object_size(document) == 0) {
+        json_decref(document);
+        return cli_fail(cli, CLI_USAGE, "nothing to change: give flags like --max-bytes");
+    }
+    request = request_for(cli, "PATCH");
+    cli_set_json(&request, document);
+    cli_add_flags(cli, &request);
+    code = cli_send_for_json(cli, &request, &document, NULL);
+    if (code == CLI_OK) {
+        print(cli, document);
+    }
+    return code;
+}
+
+enum cli_exit run_namespace_get(struct cli *cli)
+{
+    struct client_request request = request_for(cli, "GET");
+    json_t *document;
+    json_t *stats;
+    enum cli_exit code;
+
+    cli_add_flags(cli, &request);
+    code = cli_send_for_json(cli, &request, &document, NULL);
+    if (code != CLI_OK) {
+        return code;
+    }
+    request = request_for(cli, "GET");
+    buffer_append_string(&request.path, "/stats");
+    cli_add_flags(cli, &request);
+    code = cli_send_for_json(cli, &request, &stats, NULL);
+    if (code != CLI_OK) {
+        json_decref(document);
+        return code;
+    }
+    if (cli->options->as_json) {
+        (void)json_object_set(document, "stats", stats);
+    } else {
+        (void)json_object_update(document, stats); /* Each count in a row of its own. */
+    }
+    json_decref(stats);
+    print(cli, document);
+    return CLI_OK;
+}
+
+static void print_namespaces(struct cli *cli, const json_t *page)
+{
+    static const char *const names[] = {"NAME", "REVISION", "CREATED", "METADATA", NULL};
+    struct table table;
+    size_t i;
+    json_t *row;
+
+    table_init(&table, names);
+    table.ends_with_text = true;
+    json_array_foreach(json_object_get(page, "items"), i, row)
+    {
+        cli_add_cell(&table, row, "name");
+        cli_add_cell(&table, row, "revision");
+        cli_add_time(&table, row, "created_at");
+        if (json_object_size(json_object_get(row, "metadata")) > 0) {
+            cli_add_cell(&table, row, "metadata");
+        } else {
+            table_add_string(&table, "");
+        }
+    }
+    cli_print_table(cli, &table);
+    cli_print_cursor(cli, page);
+}
+
+enum cli_exit run_namespace_list(struct cli *cli)
+{
+    struct client_request request = {.method = "GET"};
+
+    buffer_append_string(&request.path, "/v1/namespaces");
+    if (!cli_given(cli->options, CLI_ORDER)) {
+        cli_add_query(&request, "order", "asc");
+    }
+    return cli_show_list(cli, &request, NULL, print_namespaces);
+}
+
+enum cli_exit run_namespace_delete(struct cli *cli)
+{
+    struct client_request request = request_for(cli, "DELETE");
+
+    return cli_delete(cli, &request);
+}

@@ -1,0 +1,380 @@
+/* holdfast agent, task and schedule: what operators and scripts need of them. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "tools/cli/cli_run.h"
+
+#define MOST_WAIT_MS 30000u
+#define ANSWER_MS    500u /* For the way of a request and its answer. */
+
+typedef void (*print_rows_cb)(struct cli *cli, const json_t *rows);
+
+/* A request about what the first operand names. */
+static struct client_request request_for(const struct cli *cli, const char *method,
+                                         const char *nouns, const char *what)
+{
+    struct client_request request = cli_request(cli, method, nouns, cli->options->operands[0]);
+
+    buffer_append_string(&request.path, what);
+    return request;
+}
+
+/* --- Tables --- */
+
+static void print_agents(struct cli *cli, const json_t *rows)
+{
+    static const struct cli_column columns[] = {
+        {"ID", "id", false},
+        {"INSTANCES", "instances", false},
+        {"QUEUED", "queued", false},
+        {"RUNNING", "running", false},
+        {"DONE", "succeeded", false},
+        {"FAILED", "failed", false},
+        {"MOST", "max_running", false},
+        {"PAUSED UNTIL", "paused_until", true},
+        {NULL, NULL, false},
+    };
+
+    cli_print_rows(cli, rows, columns);
+}
+
+static void print_tasks(struct cli *cli, const json_t *rows)
+{
+    static const struct cli_column columns[] = {
+        {"ID", "id", false},         {"AGENT", "agent_id", false},  {"TYPE", "type", false},
+        {"STATUS", "status", false}, {"ATTEMPT", "attempt", false}, {"HOLDER", "holder", false},
+        {"RUN AT", "run_at", true},  {"ENDED", "ended_at", true},   {NULL, NULL, false},
+    };
+
+    cli_print_rows(cli, rows, columns);
+}
+
+static void print_schedules(struct cli *cli, const json_t *rows)
+{
+    static const char *const names[] = {"ID",     "CRON", "TIME ZONE", "AGENT",
+                                        "PAUSED", "NEXT", "LAST",      NULL};
+    struct table table;
+    size_t i;
+    json_t *row;
+
+    table_init(&table, names);
+    json_array_foreach(rows, i, row)
+    {
+        cli_add_cell(&table, row, "id");
+        cli_add_cell(&table, row, "cron");
+        cli_add_cell(&table, row, "time_zone");
+        cli_add_cell(&table, json_object_get(row, "task"), "agent_id");
+        table_add_string(&table, json_is_true(json_object_get(row, "paused")) ? "yes" : "-");
+        cli_add_time(&table, row, "next_at");
+        cli_add_time(&table, row, "last_at");
+    }
+    cli_print_table(cli, &table);
+}
+
+static void print_agent_page(struct cli *cli, const json_t *page)
+{
+    print_agents(cli, json_object_get(page, "items"));
+    cli_print_cursor(cli, page);
+}
+
+static void print_task_page(struct cli *cli, const json_t *page)
+{
+    print_tasks(cli, json_object_get(page, "items"));
+    cli_print_cursor(cli, page);
+}
+
+static void print_schedule_page(struct cli *cli, const json_t *page)
+{
+    print_schedules(cli, json_object_get(page, "items"));
+    cli_print_cursor(cli, page);
+}
+
+/* Send it, and print the row that comes back; a list of new tasks as well. */
+static enum cli_exit show_row(struct cli *cli, struct client_request *request, print_rows_cb print)
+{
+    struct buffer bytes = BUFFER_EMPTY;
+    json_t *answer;
+    json_t *rows;
+    enum cli_exit code = cli_send_for_json(cli, request, &answer, &bytes);
+
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (cli->options->as_json) {
+        cli_print_bytes_of_json(cli, buffer_slice(&bytes));
+    } else {
+        rows = json_incref(json_object_get(answer, "items"));
+        if (rows == NULL) {
+            rows = json_pack("[O]", answer);
+        }
+        print(cli, rows);
+        json_decref(rows);
+    }
+    buffer_close(&bytes);
+    json_decref(answer);
+    return CLI_OK;
+}
+
+/* --- Agents --- */
+
+enum cli_exit run_agent_list(struct cli *cli)
+{
+    struct client_request request = cli_request(cli, "GET", "agents", NULL);
+
+    return cli_show_list(cli, &request, NULL, print_agent_page);
+}
+
+enum cli_exit run_agent_get(struct cli *cli)
+{
+    struct client_request request = request_for(cli, "GET", "agents/", "");
+
+    cli_add_flags(cli, &request);
+    return show_row(cli, &request, print_agents);
+}
+
+enum cli_exit run_agent_delete(struct cli *cli)
+{
+    struct client_request request = request_for(cli, "DELETE", "agents/", "");
+
+    return cli_delete(cli, &request);
+}
+
+/* The API takes a part at a time. */
+enum cli_exit run_agent_retry(struct cli *cli)
+{
+    json_int_t retried = 0;
+    bool has_more = true;
+
+    while (has_more) {
+        struct client_request request = request_for(cli, "POST", "agents/", "/retry");
+        json_t *answer;
+        enum cli_exit code = cli_send_for_json(cli, &request, &answer, NULL);
+
+        if (code != CLI_OK) {
+            return code;
+        }
+        retried += json_integer_value(json_object_get(answer, "retried"));
+        has_more = json_is_true(json_object_get(answer, "more"));
+        json_decref(answer);
+    }
+    if (cli->options->as_json) {
+        buffer_append_format(&cli->out, "{\"retried\":%" JSON_INTEGER_FORMAT "}\n", retried);
+    } else {
+        buffer_append_format(&cli->out, "%" JSON_INTEGER_FORMAT " failed tasks start over\n",
+                             retried);
+    }
+    return CLI_OK;
+}
+
+/* --- Tasks --- */
+
+/* The fields of a task for the agent @agent, with @payload unless it is NULL. */
+static enum cli_exit make_task(struct cli *cli, const char *agent, const char *payload,
+                               json_t **task)
+{
+    static const struct {
+        enum cli_flag flag;
+        const char *name;
+    } texts[] = {{CLI_TYPE, "type"}, {CLI_USER, "user_id"}};
+    const struct cli_options *options = cli->options;
+    struct buffer json = BUFFER_EMPTY;
+    enum cli_exit code = CLI_OK;
+
+    *task = json_pack("{s:s}", "agent_id", agent);
+    if (*task == NULL) {
+        return cli_fail(cli, CLI_USAGE, "the agent's id must be UTF-8");
+    }
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        if (cli_given(options, texts[i].flag) &&
+            json_object_set_new(*task, texts[i].name,
+                                json_string(options->values[texts[i].flag])) != 0) {
+            code = cli_fail(cli, CLI_USAGE, "--%s must be UTF-8", cli_flags[texts[i].flag].name);
+        }
+    }
+    if (code == CLI_OK && payload != NULL) {
+        code = cli_read_json(cli, "payload", payload, cli_given(options, CLI_STRING), &json);
+        if (code == CLI_OK) {
+            (void)json_object_set_new(*task, "payload", cli_text(&json));
+        }
+    }
+    if (code != CLI_OK) {
+        json_decref(*task);
+    }
+    return code;
+}
+
+enum cli_exit run_task_create(struct cli *cli)
+{
+    const struct cli_options *options = cli->options;
+    struct client_request request;
+    json_t *task;
+    enum cli_exit code = make_task(cli, options->operands[0],
+                                   options->n_operands > 1 ? options->operands[1] : NULL, &task);
+
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (options->event_ids.count > 0 &&
+        json_object_set_new(task, "id", json_string(options->event_ids.list[0])) != 0) {
+        json_decref(task);
+        return cli_fail(cli, CLI_USAGE, "--id must be UTF-8");
+    }
+    request = cli_request(cli, "POST", "tasks", NULL);
+    cli_set_json(&request, json_pack("{s:[o]}", "tasks", task));
+    return show_row(cli, &request, print_tasks);
+}
+
+static bool has_ended(const json_t *task)
+{
+    const char *status = json_string_value(json_object_get(task, "status"));
+
+    return status == NULL || (strcmp(status, "queued") != 0 && strcmp(status, "running") != 0);
+}
+
+/* How long the next answer may wait, so that it comes before @end_ms. */
+static uint64_t next_wait_ms(uint64_t end_ms)
+{
+    uint64_t now_ms = clock_ms();
+    uint64_t left_ms = end_ms > now_ms + ANSWER_MS ? end_ms - now_ms - ANSWER_MS : 0;
+
+    return left_ms > MOST_WAIT_MS ? MOST_WAIT_MS : left_ms;
+}
+
+/* With --wait, ask again until the task has ended. */
+static enum cli_exit fetch_task(struct cli *cli, json_t **task, struct buffer *bytes)
+{
+    bool waits = cli_given(cli->options, CLI_WAIT);
+    uint64_t end_ms = clock_ms() + cli->options->timeout_ms;
+    uint64_t wait_ms = next_wait_ms(end_ms);
+
+    for (;;) {
+        struct client_request request = request_for(cli, "GET", "tasks/", "");
+        char text[32];
+        enum cli_exit code;
+
+        cli_add_flags(cli, &request);
+        (void)snprintf(text, sizeof text, "%llu", (unsigned long long)wait_ms);
+        if (waits) {
+            cli_add_query(&request, "wait_ms", text);
+        }
+        code = cli_send_for_json(cli, &request, task, bytes);
+        if (code != CLI_OK || !waits || has_ended(*task)) {
+            return code;
+        }
+        json_decref(*task);
+        buffer_close(bytes);
+        wait_ms = next_wait_ms(end_ms);
+        if (wait_ms == 0) {
+            return cli_fail(cli, CLI_UNAVAILABLE,
+                            "the task has not ended yet; --timeout says how long to wait");
+        }
+    }
+}
+
+enum cli_exit run_task_get(struct cli *cli)
+{
+    struct buffer bytes = BUFFER_EMPTY;
+    json_t *task;
+    enum cli_exit code = fetch_task(cli, &task, &bytes);
+
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (cli->options->as_json) {
+        cli_print_bytes_of_json(cli, buffer_slice(&bytes));
+    } else {
+        cli_print_document(cli, task);
+    }
+    buffer_close(&bytes);
+    json_decref(task);
+    return CLI_OK;
+}
+
+enum cli_exit run_task_list(struct cli *cli)
+{
+    static const struct {
+        enum cli_flag flag;
+        const char *name;
+    } filters[] = {{CLI_AGENT, "agent_id"}, {CLI_USER, "user_id"}, {CLI_STATUS, "status"}};
+    struct client_request request = cli_request(cli, "GET", "tasks", NULL);
+
+    for (size_t i = 0; i < sizeof filters / sizeof *filters; i++) {
+        if (cli_given(cli->options, filters[i].flag)) {
+            cli_add_query(&request, filters[i].name, cli->options->values[filters[i].flag]);
+        }
+    }
+    return cli_show_list(cli, &request, NULL, print_task_page);
+}
+
+enum cli_exit run_task_cancel(struct cli *cli)
+{
+    struct client_request request = request_for(cli, "POST", "tasks/", "/cancel");
+
+    return show_row(cli, &request, print_tasks);
+}
+
+enum cli_exit run_task_retry(struct cli *cli)
+{
+    struct client_request request = request_for(cli, "POST", "tasks/", "/retry");
+
+    return show_row(cli, &request, print_tasks);
+}
+
+/* --- Schedules --- */
+
+enum cli_exit run_schedule_create(struct cli *cli)
+{
+    const struct cli_options *options = cli->options;
+    const char *zone = options->values[CLI_TIME_ZONE];
+    struct client_request request;
+    json_t *schedule;
+    json_t *task;
+    enum cli_exit code = make_task(cli, options->operands[2],
+                                   options->n_operands > 3 ? options->operands[3] : NULL, &task);
+
+    if (code != CLI_OK) {
+        return code;
+    }
+    schedule = json_pack("{s:s, s:o, s:s*}", "cron", options->operands[1], "task", task,
+                         "time_zone", zone);
+    if (schedule == NULL) {
+        return cli_fail(cli, CLI_USAGE, "CRON and --time-zone must be UTF-8");
+    }
+    request = request_for(cli, "PUT", "schedules/", "");
+    cli_set_json(&request, schedule);
+    cli_add_flags(cli, &request);
+    return show_row(cli, &request, print_schedules);
+}
+
+enum cli_exit run_schedule_list(struct cli *cli)
+{
+    struct client_request request = cli_request(cli, "GET", "schedules", NULL);
+
+    return cli_show_list(cli, &request, NULL, print_schedule_page);
+}
+
+static enum cli_exit set_paused(struct cli *cli, bool is_paused)
+{
+    struct client_request request = request_for(cli, "PATCH", "schedules/", "");
+
+    cli_set_json(&request, json_pack("{s:b}", "paused", is_paused));
+    return show_row(cli, &request, print_schedules);
+}
+
+enum cli_exit run_schedule_pause(struct cli *cli)
+{
+    return set_paused(cli, true);
+}
+
+enum cli_exit run_schedule_resume(struct cli *cli)
+{
+    return set_paused(cli, false);
+}
+
+enum cli_exit run_schedule_delete(struct cli *cli)
+{
+    struct client_request request = request_for(cli, "DELETE", "schedules/", "");
+
+    return cli_delete(cli, &request);
+}

@@ -1,0 +1,180 @@
+/* holdfast tls: the cluster's keys, as files. No node is asked: those that run read the file again
+ * by themselves. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/net/authority_file.h"
+#include "base/os/files.h"
+#include "tools/cli/cli_run.h"
+
+#define DEFAULT_DIRECTORY "/var/lib/holdfast" /* Of holdfastd. */
+
+/* As a shell takes it. */
+static void say(struct cli *cli, const char *path, const char *text)
+{
+    struct buffer word = BUFFER_EMPTY;
+
+    text_append_word(&word, path);
+    text_append_escaped(&cli->out, buffer_slice(&word), TEXT_LINE);
+    buffer_append_string(&cli->out, text);
+    buffer_close(&word);
+}
+
+static enum cli_exit exit_of(enum status status)
+{
+    return status == STATUS_NOT_FOUND ? CLI_NOT_FOUND : CLI_FAILURE;
+}
+
+const char *cli_data_directory(const struct cli *cli)
+{
+    return cli->options->directory == NULL ? DEFAULT_DIRECTORY : cli->options->directory;
+}
+
+enum cli_exit cli_read_authority(struct cli *cli, const char *path, struct authority **authority)
+{
+    char *own = files_join(cli_data_directory(cli), "/authority.pem");
+    enum status status;
+
+    path = path == NULL ? own : strcmp(path, "-") == 0 ? "/dev/stdin" : path;
+    status = authority_file_read(path, authority, &cli->error);
+    if (status == STATUS_OK && authority_file_is_exposed(path)) {
+        (void)fprintf(stderr,
+                      "holdfast: warning: other users of this machine can read this file, and so "
+                      "act as the cluster; run:\n  chmod 600 %s\n",
+                      path);
+    }
+    free(own);
+    return status == STATUS_OK ? CLI_OK : exit_of(status);
+}
+
+static enum cli_exit store(struct cli *cli, const char *path, const struct authority *authority)
+{
+    return authority_file_store(path, authority, &cli->error) == STATUS_OK ? CLI_OK : CLI_FAILURE;
+}
+
+/* --- new --- */
+
+enum cli_exit run_tls_new(struct cli *cli)
+{
+    const char *path = cli->options->operands[0];
+    struct authority *authority;
+    enum cli_exit code;
+
+    if (strcmp(path, "-") == 0) {
+        authority = authority_new();
+        authority_write(authority, &cli->out);
+        authority_release(authority);
+        return CLI_OK;
+    }
+    if (access(path, F_OK) == 0) {
+        return cli_fail(cli, CLI_CONFLICT,
+                        "\"%s\" exists already, and is never overwritten: if nodes use it, replace "
+                        "its key with \"holdfast tls rotate\"; else choose another name",
+                        path);
+    }
+    authority = authority_new();
+    code = store(cli, path, authority);
+    authority_release(authority);
+    if (code == CLI_OK) {
+        say(cli, path,
+            " has the key of a cluster. Copy it to every node, as authority.pem in its\n"
+            "data directory, or start the nodes with --authority FILE. Whoever has this file can "
+            "act\n"
+            "as the cluster, so let nobody else read it.\n");
+    }
+    return code;
+}
+
+/* --- ca --- */
+
+enum cli_exit run_tls_ca(struct cli *cli)
+{
+    const char *path = cli->options->n_operands > 0 ? cli->options->operands[0] : NULL;
+    struct authority *authority;
+    enum cli_exit code = cli_read_authority(cli, path, &authority);
+
+    if (code == CLI_OK) {
+        authority_write_public(authority, &cli->out);
+        authority_release(authority);
+    }
+    return code;
+}
+
+/* --- rotate --- */
+
+/* What was there is still accepted, and still signs. */
+static enum cli_exit begin_rotation(struct cli *cli, const char *path,
+                                    const struct authority *authority)
+{
+    struct authority *next;
+    enum cli_exit code;
+
+    if (authority_count(authority) > 1) {
+        return cli_fail(cli, CLI_CONFLICT,
+                        "\"%s\" has a second key already: once all members have this file, and all "
+                        "clients the new ca.pem, run \"holdfast tls rotate %s --finish\"",
+                        path, path);
+    }
+    if (authority_extend(authority, &next, &cli->error) != STATUS_OK) {
+        return CLI_CONFLICT;
+    }
+    code = store(cli, path, next);
+    authority_release(next);
+    if (code == CLI_OK) {
+        say(cli, path,
+            " has a second key.\n"
+            "Copy it to all members: they read it within 10 seconds, and say so in their logs. "
+            "Then\n"
+            "copy what \"holdfast tls ca\" prints to all clients. When all have it, run:\n");
+        buffer_append_string(&cli->out, "  holdfast tls rotate ");
+        say(cli, path, " --finish\n");
+    }
+    return code;
+}
+
+static enum cli_exit finish_rotation(struct cli *cli, const char *path,
+                                     const struct authority *authority)
+{
+    struct authority *next;
+    enum cli_exit code;
+
+    if (authority_count(authority) == 1) {
+        return cli_fail(cli, CLI_CONFLICT,
+                        "\"%s\" has only one key: run \"holdfast tls rotate\" without --finish "
+                        "first",
+                        path);
+    }
+    if (authority_reduce(authority, &next, &cli->error) != STATUS_OK) {
+        return CLI_CONFLICT;
+    }
+    code = store(cli, path, next);
+    authority_release(next);
+    if (code == CLI_OK) {
+        say(cli, path,
+            " has only the new key.\n"
+            "Copy it to all members: those that have it refuse the old key.\n");
+    }
+    return code;
+}
+
+enum cli_exit run_tls_rotate(struct cli *cli)
+{
+    const char *given = cli->options->operands[0];
+    char *path = realpath(given, NULL); /* A link stays one. */
+    struct authority *authority;
+    enum cli_exit code;
+
+    if (path == NULL) {
+        return exit_of(files_error("read", given, &cli->error));
+    }
+    code = cli_read_authority(cli, path, &authority);
+    if (code == CLI_OK) {
+        code = cli_given(cli->options, CLI_FINISH) ? finish_rotation(cli, path, authority)
+                                                   : begin_rotation(cli, path, authority);
+        authority_release(authority);
+    }
+    free(path);
+    return code;
+}

@@ -1,0 +1,266 @@
+/* holdfast token: secrets are made here, and only their hashes leave this machine. */
+#include <openssl/sha.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "base/core/check.h"
+#include "base/text/hex.h"
+#include "tools/client/authorization.h"
+#include "tools/commands/cli_access.h"
+
+#define KIND      "token"
+#define ANONYMOUS "anonymous"
+
+struct secret {
+    char token[sizeof TOKEN_PREFIX + TOKEN_DIGITS];
+    char sha256[2 * SHA256_DIGEST_LENGTH + 1];
+};
+
+static void make_secret(struct secret *secret)
+{
+    uint8_t random[TOKEN_DIGITS / 2];
+    uint8_t hash[SHA256_DIGEST_LENGTH];
+
+    CHECK(getrandom(random, sizeof random, 0) == sizeof random);
+    memcpy(secret->token, TOKEN_PREFIX, sizeof TOKEN_PREFIX);
+    hex_text(random, sizeof random, secret->token + strlen(TOKEN_PREFIX));
+    (void)SHA256((const uint8_t *)secret->token, strlen(secret->token), hash); /* Gives @hash. */
+    hex_text(hash, sizeof hash, secret->sha256);
+}
+
+/* Add the rights in the operands behind the name. */
+static void add_rights(const struct cli *cli, json_t *document)
+{
+    const struct cli_options *options = cli->options;
+    json_t *rights = cli_access_words(options->operands + 1, options->n_operands - 1);
+
+    CHECK(json_object_set_new(document, "rights", rights) == 0);
+}
+
+/* Takes @document. */
+static void print_secret(struct cli *cli, const struct secret *secret, json_t *document)
+{
+    if (cli->options->as_json) {
+        CHECK(json_object_set_new(document, "token", json_string(secret->token)) == 0);
+        cli_print_json(cli, document);
+    } else {
+        buffer_append_format(&cli->out, "%s\n", secret->token);
+    }
+    json_decref(document);
+    if (cli->is_terminal) {
+        (void)fprintf(stderr, "Keep this token: nobody can show it again.\n");
+    }
+}
+
+/* --- create --- */
+
+enum cli_exit run_token_create(struct cli *cli)
+{
+    struct client_request request;
+    struct secret secret;
+    json_t *document;
+    enum cli_exit code;
+
+    if (strcmp(cli->options->operands[0], ANONYMOUS) == 0) {
+        return cli_fail(cli, CLI_USAGE,
+                        "\"" ANONYMOUS "\" stands for requests without a token: change what they "
+                        "may do with \"holdfast token set\"");
+    }
+    make_secret(&secret);
+    document = json_pack("{s:[s]}", "sha256", secret.sha256);
+    add_rights(cli, document);
+    if (cli->options->ttl_ms > 0) {
+        CHECK(json_object_set_new(document, "ttl_ms",
+                                  json_integer((json_int_t)cli->options->ttl_ms)) == 0);
+    }
+    request = cli_access_request(cli, "PUT", KIND);
+    request.if_none_match = "*";
+    cli_set_json(&request, document);
+    code = cli_send_for_json(cli, &request, &document, NULL);
+    if (code == CLI_OK) {
+        print_secret(cli, &secret, document);
+    } else if (code == CLI_CONFLICT) {
+        const char *name = cli->options->operands[0];
+
+        return cli_fail(cli, code,
+                        "token \"%s\" exists already: \"holdfast token rotate %s\" makes a new "
+                        "secret for it, and \"holdfast token set\" changes its rights",
+                        name, name);
+    }
+    return code;
+}
+
+/* --- set --- */
+
+enum cli_exit run_token_set(struct cli *cli)
+{
+    /* In clusters that were always open, there is no such entry yet. */
+    bool is_anonymous = strcmp(cli->options->operands[0], ANONYMOUS) == 0;
+    struct client_request request = cli_access_request(cli, is_anonymous ? "PUT" : "PATCH", KIND);
+    json_t *document = json_object();
+    enum cli_exit code;
+
+    add_rights(cli, document);
+    cli_set_json(&request, document);
+    cli_add_flags(cli, &request);
+    code = cli_send_for_json(cli, &request, &document, NULL);
+    if (code == CLI_OK) {
+        cli_access_print(cli, "changed", document);
+    }
+    return code;
+}
+
+/* --- rotate --- */
+
+/* Replace the hashes of @token, if nobody else has changed it, and give it as it is then. Takes
+ * @hashes. */
+static enum cli_exit put_hashes(struct cli *cli, json_t **token, json_t *hashes)
+{
+    struct client_request request = cli_access_request(cli, "PATCH", KIND);
+    json_int_t revision = json_integer_value(json_object_get(*token, "revision"));
+    json_t *changed;
+    enum cli_exit code;
+
+    buffer_append_format(&request.if_match, "\"%lld\"", (long long)revision);
+    buffer_append_byte(&request.if_match, '\0');
+    cli_set_json(&request, json_pack("{s:o}", "sha256", hashes));
+    code = cli_send_for_json(cli, &request, &changed, NULL);
+    if (code == CLI_OK) {
+        json_decref(*token);
+        *token = changed;
+    }
+    return code;
+}
+
+static enum cli_exit begin_rotation(struct cli *cli, json_t *token)
+{
+    const char *name = cli->options->operands[0];
+    json_t *hashes = json_object_get(token, "sha256");
+    struct secret secret;
+    enum cli_exit code;
+
+    if (json_array_size(hashes) > 1) {
+        code = cli_fail(cli, CLI_CONFLICT,
+                        "\"%s\" has a second secret already: end the first one with \"holdfast "
+                        "token rotate %s --finish\", or drop the second with --undo",
+                        name, name);
+    } else {
+        make_secret(&secret);
+        code =
+            put_hashes(cli, &token, json_pack("[s,O]", secret.sha256, json_array_get(hashes, 0)));
+    }
+    if (code == CLI_OK) {
+        print_secret(cli, &secret, json_incref(token));
+    }
+    json_decref(token);
+    return code;
+}
+
+/* Keep the new secret, or with --undo the old one. */
+static enum cli_exit end_rotation(struct cli *cli, json_t *token, bool is_undone)
+{
+    const char *name = cli->options->operands[0];
+    json_t *hashes = json_object_get(token, "sha256");
+    enum cli_exit code;
+
+    if (json_array_size(hashes) < 2) {
+        code = cli_fail(cli, CLI_CONFLICT,
+                        "\"%s\" has only one secret: run \"holdfast token rotate %s\" first", name,
+                        name);
+    } else {
+        code = put_hashes(cli, &token, json_pack("[O]", json_array_get(hashes, is_undone ? 1 : 0)));
+    }
+    if (code == CLI_OK && cli->options->as_json) {
+        cli_print_json(cli, token);
+    } else if (code == CLI_OK) {
+        text_append_escaped(&cli->out, slice_of_string(name), TEXT_LINE);
+        buffer_append_format(&cli->out, " has only the %s secret\n", is_undone ? "old" : "new");
+    }
+    json_decref(token);
+    return code;
+}
+
+enum cli_exit run_token_rotate(struct cli *cli)
+{
+    bool is_finished = cli_given(cli->options, CLI_FINISH);
+    bool is_undone = cli_given(cli->options, CLI_UNDO);
+    struct client_request request;
+    json_t *token;
+    enum cli_exit code;
+
+    if (is_finished && is_undone) {
+        return cli_fail(cli, CLI_USAGE, "--finish and --undo exclude each other");
+    }
+    if (strcmp(cli->options->operands[0], ANONYMOUS) == 0) {
+        return cli_fail(cli, CLI_USAGE, "\"" ANONYMOUS "\" has no secret");
+    }
+    request = cli_access_request(cli, "GET", KIND);
+    code = cli_send_for_json(cli, &request, &token, NULL);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return is_finished || is_undone ? end_rotation(cli, token, is_undone)
+                                    : begin_rotation(cli, token);
+}
+
+/* --- show, list, delete --- */
+
+enum cli_exit run_token_show(struct cli *cli)
+{
+    struct client_request request = cli_access_request(cli, "GET", KIND);
+    json_t *document;
+    enum cli_exit code;
+
+    cli_add_flags(cli, &request);
+    code = cli_send_for_json(cli, &request, &document, NULL);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (cli->options->as_json) {
+        cli_print_json(cli, document);
+    } else {
+        cli_print_document(cli, document);
+    }
+    json_decref(document);
+    return code;
+}
+
+static void print_tokens(struct cli *cli, const json_t *page)
+{
+    static const char *const names[] = {"NAME", "CREATED", "EXPIRES", "SECRETS", "RIGHTS", NULL};
+    struct table table;
+    size_t i;
+    json_t *row;
+
+    table_init(&table, names);
+    table.ends_with_text = true;
+    json_array_foreach(json_object_get(page, "items"), i, row)
+    {
+        char count[24];
+
+        (void)snprintf(count, sizeof count, "%zu", json_array_size(json_object_get(row, "sha256")));
+        cli_add_cell(&table, row, "name");
+        cli_add_time(&table, row, "created_at");
+        cli_add_time(&table, row, "expires_at");
+        table_add_string(&table, count);
+        cli_access_add_cell(&table, row, "rights");
+    }
+    cli_print_table(cli, &table);
+    cli_print_cursor(cli, page);
+}
+
+enum cli_exit run_token_list(struct cli *cli)
+{
+    struct client_request request = {.method = "GET"};
+
+    buffer_append_string(&request.path, "/v1/tokens");
+    return cli_show_list(cli, &request, NULL, print_tokens);
+}
+
+enum cli_exit run_token_delete(struct cli *cli)
+{
+    struct client_request request = cli_access_request(cli, "DELETE", KIND);
+
+    return cli_delete(cli, &request);
+}

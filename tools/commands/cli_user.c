@@ -1,0 +1,69 @@
+/* holdfast user delete, erasure. */
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "tools/cli/cli_run.h"
+
+#define AGAIN_MS 200u
+
+static enum cli_exit print_erasure(struct cli *cli, json_t *erasure)
+{
+    if (cli->options->as_json) {
+        cli_print_json(cli, erasure);
+    } else {
+        cli_print_document(cli, erasure);
+    }
+    json_decref(erasure);
+    return CLI_OK;
+}
+
+/* With --wait, ask until it is done. */
+static enum cli_exit show_erasure(struct cli *cli, const char *id)
+{
+    bool waits = cli_given(cli->options, CLI_WAIT);
+
+    for (;;) {
+        struct client_request request = cli_request(cli, "GET", "erasures/", id);
+        json_t *erasure;
+        enum cli_exit code = cli_send_for_json(cli, &request, &erasure, NULL);
+
+        if (code != CLI_OK) {
+            return code;
+        }
+        if (!waits || !json_is_null(json_object_get(erasure, "purged_at"))) {
+            return print_erasure(cli, erasure);
+        }
+        json_decref(erasure);
+        if (!client_has_time(cli->client)) {
+            return cli_fail(cli, CLI_UNAVAILABLE,
+                            "the erasure goes on, but is not done within --timeout; to wait for "
+                            "it, run holdfast user erasure %s --wait",
+                            id);
+        }
+        clock_sleep_ms(AGAIN_MS);
+    }
+}
+
+enum cli_exit run_user_erasure(struct cli *cli)
+{
+    return show_erasure(cli, cli->options->operands[0]);
+}
+
+enum cli_exit run_user_delete(struct cli *cli)
+{
+    struct client_request request = cli_request(cli, "DELETE", "users/", cli->options->operands[0]);
+    json_t *erasure;
+    enum cli_exit code = cli_send_for_json(cli, &request, &erasure, NULL);
+    const char *id;
+
+    if (code != CLI_OK) {
+        return code;
+    }
+    id = json_string_value(json_object_get(erasure, "id"));
+    if (id == NULL || !cli_given(cli->options, CLI_WAIT)) {
+        return print_erasure(cli, erasure);
+    }
+    code = show_erasure(cli, id);
+    json_decref(erasure);
+    return code;
+}

@@ -1,0 +1,320 @@
+/* For tools/bench-compare: one of three nodes that do no more than any such system has to. A write
+ * goes to the leader, and is answered when two of the three have it on their disks. Every other
+ * request is answered at once. There is no state, no check and no failover, and all answers are the
+ * same. What these nodes take is the price of the machine's network and disk.
+ *
+ * usage: bench-floor NUMBER LOG_FILE PORT LEADER_PORT
+ *
+ * Number 1 leads, and has to be started first. The ports are of loopback: for clients, and where
+ * the leader waits for the two others. */
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/core/buffer.h"
+
+#define NODES            3u
+#define MAJORITY         2u
+#define MOST_DESCRIPTORS 4096
+#define EVENTS           256
+#define READ_BYTES       65536u
+#define BLOCK_BYTES      4096u
+#define LOG_BYTES        (8u << 20) /* Written in a circle. */
+#define ANSWER_BYTES     390        /* As long as Holdfast's to a put. */
+#define ANSWER_HEAD      "HTTP/1.1 200 OK\r\nContent-Length: %3zu\r\n\r\n"
+
+enum kind {
+    FORWARD,  /* To the leader: so many writes, which follow. */
+    ENTRY,    /* To the others: the entry with this index, which follows. */
+    STORED,   /* To the leader: the entry with this index is on the disk. */
+    COMMITTED /* To the others: answer so many writes. */
+};
+
+struct head {
+    enum kind kind;
+    uint32_t number;
+    uint32_t size;
+};
+
+/* Nodes are counted from this one; on the others, the leader is the second. */
+static bool is_leader;
+static int peers[NODES] = {-1, -1, -1};
+static int events;
+static struct buffer inputs[MOST_DESCRIPTORS];
+static struct buffer waiting;      /* Descriptors of the clients whose writes are under way. */
+static struct buffer gathered;     /* Writes that have not left this node yet, ... */
+static uint32_t n_gathered[NODES]; /* ... by the node that took them. */
+static uint32_t n_proposed[NODES]; /* Those of the entry that is under way. */
+static uint32_t last_index;
+static unsigned n_copies = MAJORITY; /* Of that entry. */
+static int log_fd;
+static uint8_t *log_blocks;
+static char answer[ANSWER_BYTES];
+
+static void require(bool is_true, const char *what)
+{
+    if (!is_true) {
+        (void)fprintf(stderr, "bench-floor: could not %s: %s\n", what, strerror(errno));
+        exit(EXIT_FAILURE);
+    }
+}
+
+/* --- The log --- */
+
+static void store(struct slice bytes)
+{
+    static size_t offset;
+    size_t size = (bytes.size + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
+
+    require(size <= LOG_BYTES, "store so many writes at once");
+    offset = offset + size > LOG_BYTES ? 0 : offset;
+    memcpy(log_blocks, bytes.data, bytes.size);
+    require(pwrite(log_fd, log_blocks, size, (off_t)offset) == (ssize_t)size, "write the log");
+    offset += size;
+}
+
+/* It is written once first, so that later writes need nothing of the file system's journal. */
+static void open_log(const char *path)
+{
+    log_fd = open(path, O_WRONLY | O_CREAT | O_DIRECT | O_DSYNC, 0600);
+    log_blocks = aligned_alloc(BLOCK_BYTES, LOG_BYTES);
+    require(log_fd >= 0 && log_blocks != NULL, "open the log");
+    memset(log_blocks, 0, LOG_BYTES);
+    require(write(log_fd, log_blocks, LOG_BYTES) == LOG_BYTES, "fill the log");
+}
+
+/* --- Clients --- */
+
+static void send_answer(int fd)
+{
+    require(send(fd, answer, sizeof answer, MSG_NOSIGNAL) == sizeof answer, "answer");
+}
+
+static void answer_writes(uint32_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        int fd;
+
+        memcpy(&fd, waiting.data + i * sizeof fd, sizeof fd);
+        send_answer(fd);
+    }
+    buffer_consume(&waiting, n * sizeof(int));
+}
+
+/* Gives the size of the request with which @input begins; 0: it is not whole yet. */
+static size_t take_request(int fd, struct slice input)
+{
+    static const char field[] = "Content-Length: ";
+    const uint8_t *end = memmem(input.data, input.size, "\r\n\r\n", 4);
+    size_t size = end == NULL ? 0 : (size_t)(end - input.data) + 4;
+    const char *length = memmem(input.data, size, field, sizeof field - 1);
+
+    size += length == NULL ? 0 : strtoul(length + sizeof field - 1, NULL, 10);
+    if (size == 0 || size > input.size) {
+        return 0;
+    }
+    if (length == NULL) {
+        send_answer(fd);
+        return size;
+    }
+    buffer_append(&gathered, input.data, size);
+    buffer_append(&waiting, &fd, sizeof fd);
+    n_gathered[0]++;
+    return size;
+}
+
+/* --- Nodes --- */
+
+static void tell(unsigned node, enum kind kind, uint32_t number, struct slice bytes)
+{
+    struct head head = {.kind = kind, .number = number, .size = (uint32_t)bytes.size};
+    struct iovec parts[] = {{&head, sizeof head}, {(void *)bytes.data, bytes.size}};
+    const struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
+
+    require(sendmsg(peers[node], &message, MSG_NOSIGNAL) == (ssize_t)(sizeof head + bytes.size),
+            "send to another node");
+}
+
+static void count_copy(uint32_t index)
+{
+    if (index != last_index || ++n_copies != MAJORITY) {
+        return;
+    }
+    for (unsigned node = 1; node < NODES; node++) {
+        if (n_proposed[node] > 0) {
+            tell(node, COMMITTED, n_proposed[node], slice_of(NULL, 0));
+        }
+    }
+    answer_writes(n_proposed[0]);
+}
+
+/* As take_request(), for a message of @node. */
+static size_t take_message(unsigned node, struct slice input)
+{
+    struct head head;
+    struct slice bytes;
+
+    if (input.size < sizeof head) {
+        return 0;
+    }
+    memcpy(&head, input.data, sizeof head);
+    if (input.size - sizeof head < head.size) {
+        return 0;
+    }
+    bytes = slice_of(input.data + sizeof head, head.size);
+    switch (head.kind) {
+    case FORWARD:
+        buffer_append_slice(&gathered, bytes);
+        n_gathered[node] += head.number;
+        break;
+    case ENTRY:
+        store(bytes);
+        tell(node, STORED, head.number, slice_of(NULL, 0));
+        break;
+    case STORED:
+        count_copy(head.number);
+        break;
+    case COMMITTED:
+        answer_writes(head.number);
+        break;
+    }
+    return sizeof head + head.size;
+}
+
+/* The leader has one entry under way at a time, which the others get before its own disk does. */
+static void send_gathered(void)
+{
+    if (gathered.size == 0 || n_copies < MAJORITY) {
+        return;
+    }
+    if (is_leader) {
+        last_index++;
+        memcpy(n_proposed, n_gathered, sizeof n_proposed);
+        for (unsigned node = 1; node < NODES; node++) {
+            tell(node, ENTRY, last_index, buffer_slice(&gathered));
+        }
+        store(buffer_slice(&gathered));
+        n_copies = 1;
+    } else {
+        tell(1, FORWARD, n_gathered[0], buffer_slice(&gathered));
+    }
+    buffer_clear(&gathered);
+    memset(n_gathered, 0, sizeof n_gathered);
+}
+
+/* --- Sockets --- */
+
+static int watch(int fd)
+{
+    struct epoll_event event = {.events = EPOLLIN, .data.fd = fd};
+    int on = 1;
+
+    require(fd >= 0 && fd < MOST_DESCRIPTORS &&
+                setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) == 0 &&
+                epoll_ctl(events, EPOLL_CTL_ADD, fd, &event) == 0,
+            "take a connection");
+    return fd;
+}
+
+static struct sockaddr_in address_of(const char *port)
+{
+    return (struct sockaddr_in){.sin_family = AF_INET,
+                                .sin_port = htons((uint16_t)strtoul(port, NULL, 10)),
+                                .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+}
+
+static int listen_at(const char *port)
+{
+    struct sockaddr_in address = address_of(port);
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+    require(fd >= 0 && bind(fd, (struct sockaddr *)&address, sizeof address) == 0 &&
+                listen(fd, MOST_DESCRIPTORS) == 0,
+            "listen");
+    return fd;
+}
+
+static int connect_to(const char *port)
+{
+    struct sockaddr_in address = address_of(port);
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+    require(fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof address) == 0,
+            "reach the leader");
+    return fd;
+}
+
+static void receive(int fd)
+{
+    static uint8_t bytes[READ_BYTES];
+    struct buffer *input = &inputs[fd];
+    unsigned node = fd == peers[1] ? 1 : fd == peers[2] ? 2 : 0;
+    ssize_t got = read(fd, bytes, sizeof bytes);
+    size_t taken = 1;
+
+    if (got <= 0) {
+        buffer_clear(input);
+        require(close(fd) == 0, "close a connection");
+        return;
+    }
+    buffer_append(input, bytes, (size_t)got);
+    while (input->size > 0 && taken > 0) {
+        taken = node == 0 ? take_request(fd, buffer_slice(input))
+                          : take_message(node, buffer_slice(input));
+        buffer_consume(input, taken);
+    }
+}
+
+static void accept_one(int listener, bool is_node)
+{
+    int fd = watch(accept(listener, NULL, NULL));
+
+    if (is_node) {
+        peers[peers[1] < 0 ? 1 : 2] = fd;
+    }
+}
+
+int main(int argc, char **argv)
+{
+    struct epoll_event ready[EVENTS];
+    int nodes = -1;
+    int clients;
+
+    if (argc != 5) {
+        (void)fprintf(stderr, "usage: bench-floor NUMBER LOG_FILE PORT LEADER_PORT\n");
+        return 2;
+    }
+    (void)snprintf(answer, sizeof answer, ANSWER_HEAD,
+                   sizeof answer - (size_t)snprintf(NULL, 0, ANSWER_HEAD, sizeof answer));
+    is_leader = strcmp(argv[1], "1") == 0;
+    events = epoll_create1(0);
+    open_log(argv[2]);
+    if (is_leader) {
+        nodes = watch(listen_at(argv[4]));
+    } else {
+        peers[1] = watch(connect_to(argv[4]));
+    }
+    clients = watch(listen_at(argv[3]));
+    for (;;) {
+        int n = epoll_wait(events, ready, EVENTS, -1);
+
+        require(n >= 0 || errno == EINTR, "wait");
+        for (int i = 0; i < n; i++) {
+            int fd = ready[i].data.fd;
+
+            if (fd == nodes || fd == clients) {
+                accept_one(fd, fd == nodes);
+            } else {
+                receive(fd);
+            }
+        }
+        send_gathered();
+    }
+}
