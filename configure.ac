@@ -20,7 +20,10 @@ AC_ARG_ENABLE([sanitizers],
 AC_ARG_ENABLE([fuzzers],
     [AS_HELP_STRING([--enable-fuzzers], [build the fuzz targets (needs CC=clang)])],
     [], [enable_fuzzers=no])
-
+AC_ARG_ENABLE([suites],
+    [AS_HELP_STRING([--enable-suites], [let "make check" also run the suites that need root and more servers])],
+    [], [enable_suites=no])
+AM_CONDITIONAL([SUITES], [test "x$enable_suites" = xyes])
 AC_ARG_ENABLE([mutations],
     [AS_HELP_STRING([--enable-mutations], [build with planted bugs that can be selected, to test the tests])],
     [], [enable_mutations=no])

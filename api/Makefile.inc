@@ -1,0 +1,258 @@
+# The HTTP API.
+
+EXTRA_DIST += api/README.md
+
+libapi_a_SOURCES = \
+	api/access/access.c api/access/access.h \
+	api/access/caller.c api/access/caller.h \
+	api/access/cors.c api/access/cors.h \
+	api/access/host.c api/access/host.h \
+	api/access/issuer_origins.c api/access/issuer_origins.h \
+	api/access/proxies.c api/access/proxies.h \
+	api/access/scope.c api/access/scope.h \
+	api/admin/archives.c \
+	api/admin/cluster.c \
+	api/admin/images.c api/admin/images.h \
+	api/admin/issuer_fields.c api/admin/issuer_fields.h \
+	api/admin/issuers.c \
+	api/admin/members.c \
+	api/admin/snapshot.c \
+	api/admin/token_fields.c api/admin/token_fields.h \
+	api/admin/tokens.c \
+	api/data/erasures.c \
+	api/data/events.c \
+	api/data/items.c \
+	api/data/items_by_key.c \
+	api/data/namespaces.c \
+	api/data/sessions.c \
+	api/data/transaction_reads.c api/data/transaction_reads.h \
+	api/data/transactions.c \
+	api/dispatch/handlers.h \
+	api/dispatch/operations.h \
+	api/dispatch/router.c api/dispatch/router.h \
+	api/dispatch/write.c api/dispatch/write.h \
+	api/http/arena.c api/http/arena.h \
+	api/http/base64.c api/http/base64.h \
+	api/http/body_source.h \
+	api/http/http.c api/http/http.h \
+	api/http/problem.c api/http/problem.h \
+	api/http/problem_pages.c \
+	api/http/request.c api/http/request.h \
+	api/http/response.c api/http/response.h \
+	api/input/cursor.c api/input/cursor.h \
+	api/input/fields.c api/input/fields.h \
+	api/input/input.c api/input/input.h \
+	api/input/params.c api/input/params.h \
+	api/input/place.c api/input/place.h \
+	api/input/ranges.c api/input/ranges.h \
+	api/input/words.c api/input/words.h \
+	api/keys/certificate_files.c api/keys/certificate_files.h \
+	api/keys/certificates.c api/keys/certificates.h \
+	api/keys/jwt.c api/keys/jwt.h \
+	api/keys/jwt_key_files.c api/keys/jwt_key_files.h \
+	api/keys/jwt_keys.c api/keys/jwt_keys.h \
+	api/keys/known_issuers.c api/keys/known_issuers.h \
+	api/keys/recent_tokens.c api/keys/recent_tokens.h \
+	api/keys/user_tokens.c api/keys/user_tokens.h \
+	api/metrics/archives.h \
+	api/metrics/metrics.c api/metrics/metrics.h \
+	api/metrics/metrics_archive.c \
+	api/metrics/metrics_mirror.c \
+	api/metrics/metrics_node.c api/metrics/metrics_node.h \
+	api/metrics/metrics_process.c \
+	api/metrics/metrics_state.c \
+	api/metrics/mirrors.h \
+	api/render/page.c api/render/page.h \
+	api/render/render.c api/render/render.h \
+	api/render/render_issuers.c api/render/render_issuers.h \
+	api/render/render_tasks.c api/render/render_tasks.h \
+	api/render/render_tokens.c api/render/render_tokens.h \
+	api/render/write_render.c \
+	api/server/client_socket.c api/server/client_socket.h \
+	api/server/connection.c api/server/connection.h \
+	api/server/connection_output.c \
+	api/server/connection_private.h \
+	api/server/connections.c \
+	api/server/health.c \
+	api/server/listener.c api/server/listener.h \
+	api/server/openapi.c \
+	api/server/routes.c \
+	api/server/server.c api/server/server.h \
+	api/streams/change_feed.c \
+	api/streams/draft_follower.c api/streams/draft_follower.h \
+	api/streams/drafts.c \
+	api/streams/event_stream.c \
+	api/streams/live_body.c api/streams/live_body.h \
+	api/streams/task_follower.c api/streams/task_follower.h \
+	api/thread/client_rates.c api/thread/client_rates.h \
+	api/thread/cluster_warnings.c api/thread/cluster_warnings.h \
+	api/thread/context.h \
+	api/thread/deadlines.c api/thread/deadlines.h \
+	api/thread/late_refusal.c api/thread/late_refusal.h \
+	api/thread/reads.c api/thread/reads.h \
+	api/thread/subscription.c api/thread/subscription.h \
+	api/thread/watches.c api/thread/watches.h \
+	api/workers/agents.c \
+	api/workers/claims.c \
+	api/workers/poll_requests.c \
+	api/workers/poll_shares.c api/workers/poll_shares.h \
+	api/workers/poll_turns.c api/workers/poll_turns.h \
+	api/workers/polls.c api/workers/polls.h \
+	api/workers/schedule_fields.c api/workers/schedule_fields.h \
+	api/workers/schedules.c \
+	api/workers/task_fields.c api/workers/task_fields.h \
+	api/workers/tasks.c \
+	api/workers/worker_fields.c api/workers/worker_fields.h
+
+# Its bytes are part of the program.
+api/server/openapi.$(OBJEXT): $(top_srcdir)/docs/openapi.json
+
+if LLHTTP_FROM_SOURCES
+# The package installs sources only; they are compiled as they are.
+noinst_LIBRARIES += libllhttp.a
+libllhttp_a_SOURCES =
+libllhttp_a_LIBADD = llhttp-llhttp.o llhttp-api.o llhttp-http.o
+LLHTTP_LIBRARY = libllhttp.a
+COMPILE_LLHTTP = $(AM_V_CC)$(CC) $(LLHTTP_CFLAGS) -DLLHTTP_STRICT_MODE=1 $(SANITIZERS) $(CFLAGS) -c -o $@
+llhttp-llhttp.o: $(LLHTTP_SOURCES)/llhttp.c
+	$(COMPILE_LLHTTP) $(LLHTTP_SOURCES)/llhttp.c
+llhttp-api.o: $(LLHTTP_SOURCES)/api.c
+	$(COMPILE_LLHTTP) $(LLHTTP_SOURCES)/api.c
+llhttp-http.o: $(LLHTTP_SOURCES)/http.c
+	$(COMPILE_LLHTTP) $(LLHTTP_SOURCES)/http.c
+CLEANFILES += $(libllhttp_a_LIBADD)
+else
+LLHTTP_LIBRARY = $(LLHTTP_LIBS)
+endif
+
+# --- tests ------------------------------------------------------------------------------------------
+
+unit_tests += \
+	tests/unit/api/access/test_access \
+	tests/unit/api/access/test_cors \
+	tests/unit/api/access/test_host \
+	tests/unit/api/access/test_own_sessions \
+	tests/unit/api/access/test_proxies_setting \
+	tests/unit/api/access/test_scope \
+	tests/unit/api/admin/test_archives_api \
+	tests/unit/api/admin/test_issuers_api \
+	tests/unit/api/admin/test_members_api \
+	tests/unit/api/admin/test_snapshot_api \
+	tests/unit/api/admin/test_tokens_api \
+	tests/unit/api/data/test_erasures_api \
+	tests/unit/api/data/test_items_api \
+	tests/unit/api/data/test_limits_api \
+	tests/unit/api/data/test_namespaces_api \
+	tests/unit/api/data/test_restored_twice \
+	tests/unit/api/data/test_sessions_api \
+	tests/unit/api/data/test_transactions_api \
+	tests/unit/api/dispatch/test_large_writes \
+	tests/unit/api/dispatch/test_random_requests \
+	tests/unit/api/dispatch/test_router \
+	tests/unit/api/http/test_http \
+	tests/unit/api/http/test_problem \
+	tests/unit/api/input/test_cursor \
+	tests/unit/api/input/test_invalid_names \
+	tests/unit/api/input/test_params \
+	tests/unit/api/input/test_ranges \
+	tests/unit/api/keys/test_certificates \
+	tests/unit/api/keys/test_jwt \
+	tests/unit/api/keys/test_jwt_keys \
+	tests/unit/api/keys/test_recent_tokens \
+	tests/unit/api/keys/test_user_tokens \
+	tests/unit/api/render/test_render \
+	tests/unit/api/server/test_listener \
+	tests/unit/api/server/test_server \
+	tests/unit/api/server/test_server_clients \
+	tests/unit/api/server/test_server_clients_tls \
+	tests/unit/api/server/test_server_handshakes \
+	tests/unit/api/server/test_server_health \
+	tests/unit/api/server/test_server_health_tls \
+	tests/unit/api/server/test_server_memory \
+	tests/unit/api/server/test_server_open_bodies \
+	tests/unit/api/server/test_server_open_bodies_tls \
+	tests/unit/api/server/test_server_streams \
+	tests/unit/api/server/test_server_streams_tls \
+	tests/unit/api/server/test_server_tls \
+	tests/unit/api/streams/test_change_feed \
+	tests/unit/api/streams/test_drafts_api \
+	tests/unit/api/streams/test_event_stream \
+	tests/unit/api/thread/test_client_rates \
+	tests/unit/api/thread/test_deadlines \
+	tests/unit/api/thread/test_reads \
+	tests/unit/api/thread/test_subscription \
+	tests/unit/api/thread/test_watches \
+	tests/unit/api/workers/test_owners_api \
+	tests/unit/api/workers/test_poll_turns \
+	tests/unit/api/workers/test_polls_api \
+	tests/unit/api/workers/test_schedules_api \
+	tests/unit/api/workers/test_task_patterns_api \
+	tests/unit/api/workers/test_tasks_api
+
+tests_unit_api_access_test_access_SOURCES = tests/unit/api/access/test_access.c $(TEST_AUTHORITY) $(FAKE_NODE)
+tests_unit_api_access_test_cors_SOURCES = tests/unit/api/access/test_cors.c $(FAKE_NODE)
+tests_unit_api_access_test_host_SOURCES = tests/unit/api/access/test_host.c $(FAKE_NODE)
+tests_unit_api_access_test_own_sessions_SOURCES = tests/unit/api/access/test_own_sessions.c $(FAKE_NODE)
+tests_unit_api_access_test_scope_SOURCES = tests/unit/api/access/test_scope.c $(FAKE_NODE)
+tests_unit_api_admin_test_archives_api_SOURCES = tests/unit/api/admin/test_archives_api.c $(FAKE_NODE)
+tests_unit_api_admin_test_issuers_api_SOURCES = tests/unit/api/admin/test_issuers_api.c $(FAKE_NODE)
+tests_unit_api_admin_test_members_api_SOURCES = \
+	tests/unit/api/admin/test_members_api.c $(TEST_AUTHORITY) $(FAKE_NODE)
+tests_unit_api_admin_test_snapshot_api_SOURCES = tests/unit/api/admin/test_snapshot_api.c $(FAKE_NODE)
+tests_unit_api_admin_test_tokens_api_SOURCES = tests/unit/api/admin/test_tokens_api.c $(FAKE_NODE)
+tests_unit_api_data_test_erasures_api_SOURCES = tests/unit/api/data/test_erasures_api.c $(FAKE_NODE)
+tests_unit_api_data_test_items_api_SOURCES = tests/unit/api/data/test_items_api.c $(FAKE_NODE)
+tests_unit_api_data_test_limits_api_SOURCES = tests/unit/api/data/test_limits_api.c $(FAKE_NODE)
+tests_unit_api_data_test_namespaces_api_SOURCES = tests/unit/api/data/test_namespaces_api.c $(FAKE_NODE)
+tests_unit_api_data_test_restored_twice_SOURCES = tests/unit/api/data/test_restored_twice.c $(FAKE_NODE)
+tests_unit_api_data_test_sessions_api_SOURCES = tests/unit/api/data/test_sessions_api.c $(FAKE_NODE)
+tests_unit_api_data_test_transactions_api_SOURCES = tests/unit/api/data/test_transactions_api.c $(FAKE_NODE)
+tests_unit_api_dispatch_test_large_writes_SOURCES = tests/unit/api/dispatch/test_large_writes.c $(FAKE_NODE)
+tests_unit_api_dispatch_test_random_requests_SOURCES = \
+	tests/unit/api/dispatch/test_random_requests.c tests/lib/api/random_requests.c \
+	tests/lib/api/random_requests.h $(FAKE_NODE)
+tests_unit_api_input_test_invalid_names_SOURCES = tests/unit/api/input/test_invalid_names.c $(FAKE_NODE)
+tests_unit_api_input_test_params_SOURCES = tests/unit/api/input/test_params.c $(FAKE_NODE)
+tests_unit_api_keys_test_certificates_SOURCES = \
+	tests/unit/api/keys/test_certificates.c tests/lib/base/test_certificate.c \
+	tests/lib/base/test_certificate.h $(TEST_AUTHORITY)
+tests_unit_api_keys_test_user_tokens_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=jwt_verify
+tests_unit_api_server_test_server_SOURCES = tests/unit/api/server/test_server.c $(SERVER_FIXTURE)
+tests_unit_api_server_test_server_clients_SOURCES = \
+	tests/unit/api/server/test_server_clients.c $(SERVER_FIXTURE)
+tests_unit_api_server_test_server_clients_tls_SOURCES = \
+	$(tests_unit_api_server_test_server_clients_SOURCES) $(SECURE_COVER)
+tests_unit_api_server_test_server_handshakes_SOURCES = \
+	tests/unit/api/server/test_server_handshakes.c $(SECURE_CLIENT) $(SERVER_FIXTURE)
+tests_unit_api_server_test_server_health_SOURCES = \
+	tests/unit/api/server/test_server_health.c $(SERVER_FIXTURE)
+tests_unit_api_server_test_server_health_tls_SOURCES = \
+	$(tests_unit_api_server_test_server_health_SOURCES) $(SECURE_COVER)
+tests_unit_api_server_test_server_memory_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=realloc
+tests_unit_api_server_test_server_memory_SOURCES = \
+	tests/unit/api/server/test_server_memory.c $(SERVER_FIXTURE)
+tests_unit_api_server_test_server_open_bodies_SOURCES = \
+	tests/unit/api/server/test_server_open_bodies.c $(STREAM_CLIENT) $(SERVER_FIXTURE)
+tests_unit_api_server_test_server_open_bodies_tls_SOURCES = \
+	$(tests_unit_api_server_test_server_open_bodies_SOURCES) $(SECURE_COVER)
+tests_unit_api_server_test_server_streams_SOURCES = \
+	tests/unit/api/server/test_server_streams.c $(SERVER_FIXTURE)
+tests_unit_api_server_test_server_streams_tls_SOURCES = \
+	$(tests_unit_api_server_test_server_streams_SOURCES) $(SECURE_COVER)
+tests_unit_api_server_test_server_tls_SOURCES = $(tests_unit_api_server_test_server_SOURCES) $(SECURE_COVER)
+tests_unit_api_streams_test_change_feed_SOURCES = tests/unit/api/streams/test_change_feed.c $(FAKE_NODE)
+tests_unit_api_streams_test_drafts_api_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=draft_was_appended
+tests_unit_api_streams_test_drafts_api_SOURCES = tests/unit/api/streams/test_drafts_api.c $(FAKE_NODE)
+tests_unit_api_streams_test_event_stream_SOURCES = tests/unit/api/streams/test_event_stream.c $(FAKE_NODE)
+tests_unit_api_thread_test_client_rates_SOURCES = tests/unit/api/thread/test_client_rates.c $(FAKE_NODE)
+tests_unit_api_thread_test_reads_SOURCES = tests/unit/api/thread/test_reads.c $(FAKE_NODE)
+tests_unit_api_thread_test_subscription_SOURCES = tests/unit/api/thread/test_subscription.c $(FAKE_NODE)
+tests_unit_api_thread_test_watches_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=change_read,--wrap=look_task
+tests_unit_api_thread_test_watches_SOURCES = tests/unit/api/thread/test_watches.c $(FAKE_NODE)
+tests_unit_api_workers_test_owners_api_SOURCES = tests/unit/api/workers/test_owners_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_poll_turns_SOURCES = tests/unit/api/workers/test_poll_turns.c $(FAKE_NODE)
+tests_unit_api_workers_test_polls_api_SOURCES = tests/unit/api/workers/test_polls_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_schedules_api_SOURCES = tests/unit/api/workers/test_schedules_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_task_patterns_api_SOURCES = \
+	tests/unit/api/workers/test_task_patterns_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_tasks_api_SOURCES = tests/unit/api/workers/test_tasks_api.c $(FAKE_NODE)

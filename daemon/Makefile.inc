@@ -1,0 +1,44 @@
+# holdfastd.
+
+sbin_PROGRAMS = holdfastd
+EXTRA_DIST += daemon/README.md
+
+# Also tested by themselves: no library has them.
+SETTINGS = \
+	daemon/config_file.c daemon/config_file.h \
+	daemon/config_text.c daemon/config_text.h \
+	daemon/options.c daemon/options.h \
+	daemon/setting.c daemon/setting.h
+
+holdfastd_SOURCES = \
+	daemon/encryption.c daemon/encryption.h \
+	daemon/join.c daemon/join.h \
+	daemon/main.c \
+	daemon/options_help.c \
+	daemon/resources.c daemon/resources.h \
+	daemon/signals.c daemon/signals.h \
+	daemon/start.c daemon/start.h \
+	daemon/supervisor.c daemon/supervisor.h \
+	$(SETTINGS)
+holdfastd_LDADD = $(ROOMS)
+
+# --- tests ------------------------------------------------------------------------------------------
+
+unit_tests += \
+	tests/unit/daemon/test_config_file \
+	tests/unit/daemon/test_join \
+	tests/unit/daemon/test_options \
+	tests/unit/daemon/test_start
+
+# The daemon as a later program: it knows one feature level more.
+EXTRA_PROGRAMS += tests/holdfastd_next
+CLEANFILES += tests/holdfastd_next
+tests_holdfastd_next_SOURCES = $(holdfastd_SOURCES)
+tests_holdfastd_next_CPPFLAGS = $(AM_CPPFLAGS) -DFEATURE_LEVEL=4
+tests_holdfastd_next_LDADD = $(holdfastd_LDADD)
+
+tests_unit_daemon_test_config_file_SOURCES = tests/unit/daemon/test_config_file.c $(SETTINGS)
+tests_unit_daemon_test_join_SOURCES = tests/unit/daemon/test_join.c daemon/join.c $(TEST_AUTHORITY)
+tests_unit_daemon_test_options_SOURCES = tests/unit/daemon/test_options.c $(SETTINGS)
+tests_unit_daemon_test_start_SOURCES = \
+	tests/unit/daemon/test_start.c daemon/encryption.c daemon/start.c $(SETTINGS)

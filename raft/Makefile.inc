@@ -1,0 +1,139 @@
+# Replication.
+
+EXTRA_DIST += raft/README.md
+
+libraftroom_a_SOURCES = \
+	raft/agreement/agreement.c raft/agreement/agreement.h \
+	raft/agreement/agreement_backlog.c \
+	raft/agreement/agreement_drafts.c \
+	raft/agreement/agreement_execution.c \
+	raft/agreement/agreement_features.c \
+	raft/agreement/agreement_joining.c \
+	raft/agreement/agreement_leading.c \
+	raft/agreement/agreement_leases.c \
+	raft/agreement/agreement_members.c \
+	raft/agreement/agreement_private.h \
+	raft/agreement/agreement_reads.c \
+	raft/agreement/agreement_states.c \
+	raft/agreement/agreement_succession.c \
+	raft/agreement/agreement_watch.c \
+	raft/agreement/batch.c raft/agreement/batch.h \
+	raft/log/disk.c raft/log/disk.h \
+	raft/log/loaded.c raft/log/loaded.h \
+	raft/log/log_submitter.c raft/log/log_submitter.h \
+	raft/log/nowhere.c raft/log/nowhere.h \
+	raft/log/pointers.c raft/log/pointers.h \
+	raft/log/preallocation.c raft/log/preallocation.h \
+	raft/log/promise.c raft/log/promise.h \
+	raft/log/segments.c raft/log/segments.h \
+	raft/log/temporary_file.c raft/log/temporary_file.h \
+	raft/members/bootstrap.c raft/members/bootstrap.h \
+	raft/members/forming.c raft/members/forming.h \
+	raft/members/joining.c raft/members/joining.h \
+	raft/members/level_age.c raft/members/level_age.h \
+	raft/members/members.c raft/members/members.h \
+	raft/members/membership.c raft/members/membership.h \
+	raft/members/membership_judge.c \
+	raft/members/membership_replace.c \
+	raft/members/membership_restart.c \
+	raft/members/membership_table.c \
+	raft/members/warnings.c raft/members/warnings.h \
+	raft/model/draft_table.c raft/model/draft_table.h \
+	raft/model/frame.c raft/model/frame.h \
+	raft/model/identity.c raft/model/identity.h \
+	raft/model/initial_cluster.c raft/model/initial_cluster.h \
+	raft/model/member_name.c raft/model/member_name.h \
+	raft/net/channel.c raft/net/channel.h \
+	raft/net/dial.c raft/net/dial.h \
+	raft/net/known_places.c raft/net/known_places.h \
+	raft/net/peer.c raft/net/peer.h \
+	raft/net/peer_guests.c \
+	raft/net/peer_keys.c raft/net/peer_keys.h \
+	raft/net/peer_private.h \
+	raft/node/inbox.c raft/node/inbox.h \
+	raft/node/node.c raft/node/node.h \
+	raft/node/node_archive.c \
+	raft/node/node_identity.c \
+	raft/node/node_messages.c \
+	raft/node/node_parts.c \
+	raft/node/node_private.h \
+	raft/node/node_state.c \
+	raft/node/presence.c raft/node/presence.h \
+	raft/node/watcher.c raft/node/watcher.h \
+	raft/protocols/backlog.c raft/protocols/backlog.h \
+	raft/protocols/cluster_time.c raft/protocols/cluster_time.h \
+	raft/protocols/comparison.c raft/protocols/comparison.h \
+	raft/protocols/drafts.c raft/protocols/drafts.h \
+	raft/protocols/due_schedules.c raft/protocols/due_schedules.h \
+	raft/protocols/journal_need.c raft/protocols/journal_need.h \
+	raft/protocols/lease_table.c raft/protocols/lease_table.h \
+	raft/protocols/proposer.c raft/protocols/proposer.h \
+	raft/protocols/read_index.c raft/protocols/read_index.h \
+	raft/protocols/timekeeper.c raft/protocols/timekeeper.h \
+	raft/recovery/donor_link.c raft/recovery/donor_link.h \
+	raft/recovery/offline.c raft/recovery/offline.h \
+	raft/recovery/offline_members.c raft/recovery/offline_members.h \
+	raft/recovery/received.c raft/recovery/received.h \
+	raft/recovery/state_receiver.c raft/recovery/state_receiver.h \
+	raft/recovery/state_sender.c raft/recovery/state_sender.h \
+	raft/recovery/state_transfer.c raft/recovery/state_transfer.h \
+	raft/recovery/step_receiver.c raft/recovery/step_receiver.h \
+	raft/seam/allocator.c raft/seam/allocator.h \
+	raft/seam/log_age.c raft/seam/log_age.h \
+	raft/seam/messages.c raft/seam/messages.h \
+	raft/seam/seam.c raft/seam/seam.h \
+	raft/seam/seam_io.c \
+	raft/seam/seam_members.c \
+	raft/seam/seam_private.h \
+	raft/seam/seam_receive.c \
+	raft/seam/seam_send.c \
+	raft/seam/seed.c raft/seam/seed.h \
+	raft/seam/transport.c raft/seam/transport.h
+
+# --- tests ------------------------------------------------------------------------------------------
+
+unit_tests += \
+	tests/unit/raft/agreement/test_batch \
+	tests/unit/raft/agreement/test_renewals \
+	tests/unit/raft/log/test_disk \
+	tests/unit/raft/log/test_file_systems \
+	tests/unit/raft/log/test_log_submitter \
+	tests/unit/raft/log/test_pointers \
+	tests/unit/raft/log/test_promise \
+	tests/unit/raft/log/test_segments \
+	tests/unit/raft/members/test_bootstrap \
+	tests/unit/raft/members/test_joining \
+	tests/unit/raft/members/test_level_age \
+	tests/unit/raft/members/test_membership \
+	tests/unit/raft/members/test_warnings \
+	tests/unit/raft/model/test_frame \
+	tests/unit/raft/model/test_identity \
+	tests/unit/raft/model/test_initial_cluster \
+	tests/unit/raft/net/test_dial \
+	tests/unit/raft/net/test_known_places \
+	tests/unit/raft/net/test_peer \
+	tests/unit/raft/net/test_peer_keys \
+	tests/unit/raft/net/test_reach \
+	tests/unit/raft/node/test_inbox \
+	tests/unit/raft/node/test_invited_node \
+	tests/unit/raft/node/test_node \
+	tests/unit/raft/node/test_removal \
+	tests/unit/raft/protocols/test_cluster_time \
+	tests/unit/raft/protocols/test_comparison \
+	tests/unit/raft/protocols/test_drafts \
+	tests/unit/raft/protocols/test_journal_need \
+	tests/unit/raft/protocols/test_lease_table \
+	tests/unit/raft/protocols/test_leases \
+	tests/unit/raft/protocols/test_read_index \
+	tests/unit/raft/recovery/test_offline \
+	tests/unit/raft/recovery/test_offline_faults \
+	tests/unit/raft/recovery/test_state_transfer \
+	tests/unit/raft/seam/test_messages \
+	tests/unit/raft/seam/test_transport
+
+tests_unit_raft_log_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
+tests_unit_raft_log_test_pointers_LDFLAGS = $(FAULTS)
+tests_unit_raft_log_test_promise_LDFLAGS = $(FAULTS)
+tests_unit_raft_log_test_segments_LDFLAGS = $(FAULTS)
+tests_unit_raft_model_test_identity_LDFLAGS = $(FAULTS) -Wl,--wrap=setmntent
+tests_unit_raft_recovery_test_offline_faults_LDFLAGS = $(FAULTS)

@@ -1,0 +1,274 @@
+# The state, and the archive.
+
+EXTRA_DIST += storage/README.md storage/archive/README.md storage/tasks/README.md
+
+libstorage_a_SOURCES = \
+	storage/archive/archiver/archive.c storage/archive/archiver/archive.h \
+	storage/archive/archiver/archiver.c storage/archive/archiver/archiver.h \
+	storage/archive/archiver/archiver_chain.c \
+	storage/archive/archiver/archiver_history.c \
+	storage/archive/archiver/archiver_lag.c \
+	storage/archive/archiver/archiver_loss.c \
+	storage/archive/archiver/archiver_merge.c \
+	storage/archive/archiver/archiver_private.h \
+	storage/archive/archiver/archiver_prune.c \
+	storage/archive/archiver/archiver_upkeep.c \
+	storage/archive/archiver/full_due.c storage/archive/archiver/full_due.h \
+	storage/archive/backup/ahead.c storage/archive/backup/ahead.h \
+	storage/archive/backup/catalog.c storage/archive/backup/catalog.h \
+	storage/archive/backup/catalog_order.c \
+	storage/archive/backup/contents.c storage/archive/backup/contents.h \
+	storage/archive/backup/copy.c storage/archive/backup/copy.h \
+	storage/archive/backup/delta.c storage/archive/backup/delta.h \
+	storage/archive/backup/full.c storage/archive/backup/full.h \
+	storage/archive/backup/manifest.c storage/archive/backup/manifest.h \
+	storage/archive/backup/marks.c storage/archive/backup/marks.h \
+	storage/archive/backup/merge.c storage/archive/backup/merge.h \
+	storage/archive/backup/prune.c storage/archive/backup/prune.h \
+	storage/archive/backup/restore.c storage/archive/backup/restore.h \
+	storage/archive/backup/restore_private.h \
+	storage/archive/backup/restore_replay.c \
+	storage/archive/backup/retention.c storage/archive/backup/retention.h \
+	storage/archive/mirror/mirror.c storage/archive/mirror/mirror.h \
+	storage/archive/mirror/mirror_batch.c storage/archive/mirror/mirror_batch.h \
+	storage/archive/mirror/mirror_reader.c storage/archive/mirror/mirror_reader.h \
+	storage/archive/mirror/mirror_round.c storage/archive/mirror/mirror_round.h \
+	storage/archive/mirror/mirror_sink.h \
+	storage/archive/mirror/mirror_tables.c storage/archive/mirror/mirror_tables.h \
+	storage/archive/mirror/mirror_transaction.c storage/archive/mirror/mirror_transaction.h \
+	storage/archive/mirror/mirror_walk.c storage/archive/mirror/mirror_walk.h \
+	storage/archive/postgres/postgres.c storage/archive/postgres/postgres.h \
+	storage/archive/postgres/postgres_connection.c storage/archive/postgres/postgres_connection.h \
+	storage/archive/postgres/postgres_errors.c storage/archive/postgres/postgres_errors.h \
+	storage/archive/postgres/postgres_schema.c storage/archive/postgres/postgres_schema.h \
+	storage/archive/postgres/postgres_statement.c storage/archive/postgres/postgres_statement.h \
+	storage/archive/postgres/postgres_tables.c storage/archive/postgres/postgres_tables.h \
+	storage/archive/postgres/postgres_targets.c storage/archive/postgres/postgres_targets.h \
+	storage/archive/postgres/postgres_upload.c storage/archive/postgres/postgres_upload.h \
+	storage/archive/postgres/postgres_url.c storage/archive/postgres/postgres_url.h \
+	storage/archive/repository/directory.c \
+	storage/archive/repository/master_keys.c storage/archive/repository/master_keys.h \
+	storage/archive/repository/names.c storage/archive/repository/names.h \
+	storage/archive/repository/object.c storage/archive/repository/object.h \
+	storage/archive/repository/repository.c storage/archive/repository/repository.h \
+	storage/archive/repository/repository_private.h \
+	storage/archive/s3/aws_credentials.c storage/archive/s3/aws_credentials.h \
+	storage/archive/s3/aws_endpoints.c storage/archive/s3/aws_endpoints.h \
+	storage/archive/s3/aws_key.c \
+	storage/archive/s3/aws_secret.c storage/archive/s3/aws_secret.h \
+	storage/archive/s3/s3.c storage/archive/s3/s3.h \
+	storage/archive/s3/s3_answer.c storage/archive/s3/s3_answer.h \
+	storage/archive/s3/s3_call.c storage/archive/s3/s3_call.h \
+	storage/archive/s3/s3_create.c storage/archive/s3/s3_create.h \
+	storage/archive/s3/s3_settings.c storage/archive/s3/s3_settings.h \
+	storage/archive/s3/sigv4.c storage/archive/s3/sigv4.h \
+	storage/archive/s3/xml.c storage/archive/s3/xml.h \
+	storage/json/document.c storage/json/document.h \
+	storage/json/jsontext.c storage/json/jsontext.h \
+	storage/json/jsontext_token.c \
+	storage/json/outline.c storage/json/outline.h \
+	storage/json/patch.c storage/json/patch.h \
+	storage/json/rewrite.c storage/json/rewrite.h \
+	storage/kv/bulk.c storage/kv/bulk.h \
+	storage/kv/cursor.c \
+	storage/kv/flush.c \
+	storage/kv/front.c \
+	storage/kv/gap.c storage/kv/gap.h \
+	storage/kv/memtable.c storage/kv/memtable.h \
+	storage/kv/paced_writes.c storage/kv/paced_writes.h \
+	storage/kv/read_ahead.c storage/kv/read_ahead.h \
+	storage/kv/record.c storage/kv/record.h \
+	storage/kv/row_format.c storage/kv/row_format.h \
+	storage/kv/scrub.c storage/kv/scrub.h \
+	storage/kv/store.c storage/kv/store.h \
+	storage/kv/store_private.h \
+	storage/kv/throttle.c storage/kv/throttle.h \
+	storage/kv/txn.c \
+	storage/kv/volume.c storage/kv/volume.h \
+	storage/machine/applier.c storage/machine/applier.h \
+	storage/machine/catch_up.c storage/machine/catch_up.h \
+	storage/machine/journal.c storage/machine/journal.h \
+	storage/machine/journal_files.c storage/machine/journal_files.h \
+	storage/machine/machine.c storage/machine/machine.h \
+	storage/machine/rates.c storage/machine/rates.h \
+	storage/machine/rebase.c storage/machine/rebase.h \
+	storage/machine/replay.c storage/machine/replay.h \
+	storage/machine/step.c storage/machine/step.h \
+	storage/machine/totals.c storage/machine/totals.h \
+	storage/nouns/draft.c storage/nouns/draft.h \
+	storage/nouns/erasure.c storage/nouns/erasure.h \
+	storage/nouns/event.c storage/nouns/event.h \
+	storage/nouns/event_log.c storage/nouns/event_log.h \
+	storage/nouns/get.c \
+	storage/nouns/idempotency.c storage/nouns/idempotency.h \
+	storage/nouns/issuer.c storage/nouns/issuer.h \
+	storage/nouns/item.c storage/nouns/item.h \
+	storage/nouns/maintenance.c storage/nouns/maintenance.h \
+	storage/nouns/member.c \
+	storage/nouns/namespace.c storage/nouns/namespace.h \
+	storage/nouns/noun.c storage/nouns/noun.h \
+	storage/nouns/session.c storage/nouns/session.h \
+	storage/nouns/session_index.c storage/nouns/session_index.h \
+	storage/nouns/session_user.c storage/nouns/session_user.h \
+	storage/nouns/token.c storage/nouns/token.h \
+	storage/schema/command.c storage/schema/command.h \
+	storage/schema/entry.c storage/schema/entry.h \
+	storage/schema/feature.c storage/schema/feature.h \
+	storage/schema/keys.c storage/schema/keys.h \
+	storage/schema/operation.c storage/schema/operation.h \
+	storage/schema/operation_codec.c storage/schema/operation_codec.h \
+	storage/schema/origin.c storage/schema/origin.h \
+	storage/schema/preconditions.c storage/schema/preconditions.h \
+	storage/schema/quota.c storage/schema/quota.h \
+	storage/schema/result.c storage/schema/result.h \
+	storage/schema/rights.c storage/schema/rights.h \
+	storage/schema/rows.c storage/schema/rows.h \
+	storage/schema/tasks/codec.c \
+	storage/schema/tasks/fields.h \
+	storage/schema/tasks/result.c storage/schema/tasks/result.h \
+	storage/schema/tasks/rows.c storage/schema/tasks/rows.h \
+	storage/snapshot/image.c storage/snapshot/image.h \
+	storage/snapshot/image_export.c storage/snapshot/image_export.h \
+	storage/snapshot/image_file.c storage/snapshot/image_file.h \
+	storage/snapshot/image_import.c storage/snapshot/image_import.h \
+	storage/snapshot/image_spool.c storage/snapshot/image_spool.h \
+	storage/snapshot/image_spool_make.c \
+	storage/snapshot/image_spool_private.h \
+	storage/state/change.c storage/state/change.h \
+	storage/state/execution.c storage/state/execution.h \
+	storage/state/expiry.c storage/state/expiry.h \
+	storage/state/item_record.c storage/state/item_record.h \
+	storage/state/merge.c storage/state/merge.h \
+	storage/state/metadata.c storage/state/metadata.h \
+	storage/state/view.c storage/state/view.h \
+	storage/state/view_walk.h \
+	storage/tasks/agent.c storage/tasks/agent.h \
+	storage/tasks/create.c \
+	storage/tasks/held.c storage/tasks/held.h \
+	storage/tasks/instance.c storage/tasks/instance.h \
+	storage/tasks/life.c storage/tasks/life.h \
+	storage/tasks/look.c storage/tasks/look.h \
+	storage/tasks/owner.c storage/tasks/owner.h \
+	storage/tasks/poll.c \
+	storage/tasks/schedule.c storage/tasks/schedule.h \
+	storage/tasks/steps.c \
+	storage/tasks/task.c storage/tasks/task.h
+
+# --- tests ------------------------------------------------------------------------------------------
+
+unit_tests += \
+	tests/unit/storage/archive/archiver/test_archive \
+	tests/unit/storage/archive/archiver/test_archive_lag \
+	tests/unit/storage/archive/archiver/test_archive_lessons \
+	tests/unit/storage/archive/archiver/test_archive_lessons_objects \
+	tests/unit/storage/archive/archiver/test_archive_loss \
+	tests/unit/storage/archive/archiver/test_archive_trials \
+	tests/unit/storage/archive/archiver/test_full_due \
+	tests/unit/storage/archive/backup/test_archive_ahead \
+	tests/unit/storage/archive/backup/test_archive_chain \
+	tests/unit/storage/archive/backup/test_archive_damage \
+	tests/unit/storage/archive/backup/test_archive_merge \
+	tests/unit/storage/archive/backup/test_archive_merge_faults \
+	tests/unit/storage/archive/mirror/test_mirror_batch \
+	tests/unit/storage/archive/mirror/test_mirror_source \
+	tests/unit/storage/archive/postgres/test_postgres_url \
+	tests/unit/storage/archive/repository/test_archive_directory \
+	tests/unit/storage/archive/repository/test_archive_no_links \
+	tests/unit/storage/archive/repository/test_archive_object \
+	tests/unit/storage/archive/s3/test_aws_credentials \
+	tests/unit/storage/archive/s3/test_s3 \
+	tests/unit/storage/archive/s3/test_s3_reads \
+	tests/unit/storage/archive/s3/test_s3_refusals \
+	tests/unit/storage/archive/s3/test_sigv4 \
+	tests/unit/storage/json/test_document \
+	tests/unit/storage/json/test_jsontext \
+	tests/unit/storage/json/test_outline \
+	tests/unit/storage/kv/test_flush_faults \
+	tests/unit/storage/kv/test_front \
+	tests/unit/storage/kv/test_gap \
+	tests/unit/storage/kv/test_layers \
+	tests/unit/storage/kv/test_memtable \
+	tests/unit/storage/kv/test_paced_writes \
+	tests/unit/storage/kv/test_read_ahead \
+	tests/unit/storage/kv/test_record \
+	tests/unit/storage/kv/test_scrub \
+	tests/unit/storage/kv/test_store \
+	tests/unit/storage/kv/test_throttle \
+	tests/unit/storage/kv/test_volume \
+	tests/unit/storage/machine/test_applier \
+	tests/unit/storage/machine/test_journal \
+	tests/unit/storage/machine/test_journal_hold \
+	tests/unit/storage/machine/test_machine \
+	tests/unit/storage/machine/test_rates \
+	tests/unit/storage/machine/test_rebase \
+	tests/unit/storage/machine/test_replay \
+	tests/unit/storage/machine/test_replicas \
+	tests/unit/storage/machine/test_totals \
+	tests/unit/storage/nouns/test_erasure \
+	tests/unit/storage/nouns/test_event \
+	tests/unit/storage/nouns/test_event_log \
+	tests/unit/storage/nouns/test_issuer \
+	tests/unit/storage/nouns/test_item \
+	tests/unit/storage/nouns/test_member \
+	tests/unit/storage/nouns/test_namespace \
+	tests/unit/storage/nouns/test_quotas \
+	tests/unit/storage/nouns/test_session \
+	tests/unit/storage/nouns/test_session_user \
+	tests/unit/storage/nouns/test_statistics \
+	tests/unit/storage/nouns/test_token \
+	tests/unit/storage/schema/test_command \
+	tests/unit/storage/schema/test_entry \
+	tests/unit/storage/schema/test_keys \
+	tests/unit/storage/schema/test_preconditions \
+	tests/unit/storage/schema/test_result \
+	tests/unit/storage/schema/test_rights \
+	tests/unit/storage/schema/test_rows \
+	tests/unit/storage/snapshot/test_image \
+	tests/unit/storage/snapshot/test_image_import \
+	tests/unit/storage/snapshot/test_image_spool \
+	tests/unit/storage/state/test_change \
+	tests/unit/storage/state/test_expiry \
+	tests/unit/storage/state/test_item_record \
+	tests/unit/storage/state/test_large_changes \
+	tests/unit/storage/state/test_merge \
+	tests/unit/storage/tasks/test_joins \
+	tests/unit/storage/tasks/test_lanes \
+	tests/unit/storage/tasks/test_long_tasks \
+	tests/unit/storage/tasks/test_schedule_interrupts \
+	tests/unit/storage/tasks/test_schedule_times \
+	tests/unit/storage/tasks/test_schedules \
+	tests/unit/storage/tasks/test_task_growth \
+	tests/unit/storage/tasks/test_tasks \
+	tests/unit/storage/tasks/test_tasks_model
+
+MERGE_FAULTS = $(AM_LDFLAGS) \
+	-Wl,--wrap=repository_create,--wrap=repository_read,--wrap=repository_remove
+
+tests_unit_storage_archive_archiver_test_archive_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_remove
+tests_unit_storage_archive_archiver_test_archive_lag_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_create
+tests_unit_storage_archive_archiver_test_archive_lessons_objects_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=clock_gettime,--wrap=repository_create
+tests_unit_storage_archive_archiver_test_archive_loss_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=repository_create,--wrap=repository_remove
+tests_unit_storage_archive_backup_test_archive_ahead_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_read
+tests_unit_storage_archive_backup_test_archive_merge_LDFLAGS = $(MERGE_FAULTS)
+tests_unit_storage_archive_backup_test_archive_merge_faults_LDFLAGS = $(MERGE_FAULTS)
+tests_unit_storage_archive_mirror_test_mirror_source_SOURCES = \
+	tests/unit/storage/archive/mirror/test_mirror_source.c tests/lib/archive/mirror_rows_state.c
+tests_unit_storage_archive_repository_test_archive_directory_LDFLAGS = $(FAULTS) -Wl,--wrap=setmntent
+tests_unit_storage_archive_repository_test_archive_no_links_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=link
+tests_unit_storage_kv_test_flush_faults_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=mdb_env_create,--wrap=mdb_env_open,--wrap=mdb_txn_begin,--wrap=mdb_txn_renew \
+	-Wl,--wrap=mdb_txn_commit,--wrap=mdb_dbi_open,--wrap=mdb_get,--wrap=mdb_put \
+	-Wl,--wrap=mdb_cursor_open,--wrap=mdb_cursor_get,--wrap=mdb_cursor_put,--wrap=mdb_cursor_del
+tests_unit_storage_machine_test_journal_LDFLAGS = $(FAULTS)
+tests_unit_storage_machine_test_journal_hold_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=files_space
+tests_unit_storage_machine_test_replay_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit
+tests_unit_storage_machine_test_totals_SOURCES = tests/unit/storage/machine/test_totals.c $(FAKE_NODE)
+tests_unit_storage_snapshot_test_image_import_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=mdb_env_open,--wrap=mdb_txn_begin,--wrap=mdb_txn_commit,--wrap=mdb_dbi_open \
+	-Wl,--wrap=mdb_put,--wrap=mdb_cursor_open,--wrap=mdb_cursor_put
+tests_unit_storage_tasks_test_schedule_times_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open
+tests_unit_storage_tasks_test_task_growth_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=memtable_get,--wrap=memtable_next,--wrap=memtable_put \
+	-Wl,--wrap=memtable_seek,--wrap=mdb_cursor_get,--wrap=mdb_get

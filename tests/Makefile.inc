@@ -1,0 +1,343 @@
+# The tests that belong to no single folder of the product, and what tests share. docs/testing.md explains
+# the tiers.
+
+# --- what tests share -------------------------------------------------------------------------------
+
+EXTRA_LIBRARIES = tests/lib/libtests.a tests/sim/libsim.a
+CLEANFILES += $(EXTRA_LIBRARIES)
+tests_lib_libtests_a_SOURCES = \
+	tests/lib/api/api_fixture.c tests/lib/api/api_fixture.h \
+	tests/lib/api/cli_fixture.c tests/lib/api/cli_fixture.h \
+	tests/lib/api/jwt_issuer.c tests/lib/api/jwt_issuer.h \
+	tests/lib/api/openapi_comparison.c tests/lib/api/openapi_comparison.h \
+	tests/lib/api/stub_server.c tests/lib/api/stub_server.h \
+	tests/lib/archive/archive_chain.c tests/lib/archive/archive_chain.h \
+	tests/lib/archive/archive_fixture.c tests/lib/archive/archive_fixture.h \
+	tests/lib/archive/merge_fixture.c tests/lib/archive/merge_fixture.h \
+	tests/lib/archive/mirror_fixture.c tests/lib/archive/mirror_fixture.h \
+	tests/lib/archive/mirror_model.c tests/lib/archive/mirror_model.h \
+	tests/lib/archive/mirror_rows.c tests/lib/archive/mirror_rows.h \
+	tests/lib/archive/mirror_rows_tables.c \
+	tests/lib/archive/repository_contract.c tests/lib/archive/repository_contract.h \
+	tests/lib/archive/s3_fixture.c tests/lib/archive/s3_fixture.h \
+	tests/lib/archive/s3_stub.c tests/lib/archive/s3_stub.h \
+	tests/lib/base/command_line.c tests/lib/base/command_line.h \
+	tests/lib/base/deadline.c tests/lib/base/deadline.h \
+	tests/lib/base/fault.c tests/lib/base/fault.h \
+	tests/lib/base/fstab.c tests/lib/base/fstab.h \
+	tests/lib/base/golden.c tests/lib/base/golden.h \
+	tests/lib/base/ports.c tests/lib/base/ports.h \
+	tests/lib/base/process.c tests/lib/base/process.h \
+	tests/lib/base/random_json.c tests/lib/base/random_json.h \
+	tests/lib/base/scratch.c tests/lib/base/scratch.h \
+	tests/lib/base/split_key_update.c tests/lib/base/split_key_update.h \
+	tests/lib/base/two_addresses.c tests/lib/base/two_addresses.h \
+	tests/lib/cluster/archived_cluster.c tests/lib/cluster/archived_cluster.h \
+	tests/lib/cluster/cluster.c tests/lib/cluster/cluster.h \
+	tests/lib/cluster/event_log_client.c tests/lib/cluster/event_log_client.h \
+	tests/lib/cluster/expect.c tests/lib/cluster/expect.h \
+	tests/lib/cluster/http_client.c tests/lib/cluster/http_client.h \
+	tests/lib/cluster/member_changes.c tests/lib/cluster/member_changes.h \
+	tests/lib/cluster/releases.c tests/lib/cluster/releases.h \
+	tests/lib/cluster/sample_data.c tests/lib/cluster/sample_data.h \
+	tests/lib/cluster/served_cluster.c tests/lib/cluster/served_cluster.h \
+	tests/lib/cluster/users_fixture.c tests/lib/cluster/users_fixture.h \
+	tests/lib/faults/disk_counts.h \
+	tests/lib/faults/faulty_disk.c tests/lib/faults/faulty_disk.h \
+	tests/lib/faults/network.c tests/lib/faults/network.h \
+	tests/lib/faults/relay.c tests/lib/faults/relay.h \
+	tests/lib/load/archive_watch.c tests/lib/load/archive_watch.h \
+	tests/lib/load/linearizability.c tests/lib/load/linearizability.h \
+	tests/lib/load/logs.c tests/lib/load/logs.h \
+	tests/lib/load/registers.c tests/lib/load/registers.h \
+	tests/lib/load/under_load.c tests/lib/load/under_load.h \
+	tests/lib/load/writers.c tests/lib/load/writers.h \
+	tests/lib/raft/disk_fixture.c tests/lib/raft/disk_fixture.h \
+	tests/lib/raft/lease_fixture.c tests/lib/raft/lease_fixture.h \
+	tests/lib/raft/offline_fixture.c tests/lib/raft/offline_fixture.h \
+	tests/lib/raft/peer_fixture.c tests/lib/raft/peer_fixture.h \
+	tests/lib/servers/archive_place.c tests/lib/servers/archive_place.h \
+	tests/lib/servers/browser.c tests/lib/servers/browser.h \
+	tests/lib/servers/postgres_fixture.c tests/lib/servers/postgres_fixture.h \
+	tests/lib/servers/postgres_server.c tests/lib/servers/postgres_server.h \
+	tests/lib/servers/rgw_server.c tests/lib/servers/rgw_server.h \
+	tests/lib/storage/event_fixture.c tests/lib/storage/event_fixture.h \
+	tests/lib/storage/execution_fixture.c tests/lib/storage/execution_fixture.h \
+	tests/lib/storage/log_model.c tests/lib/storage/log_model.h \
+	tests/lib/storage/state.c tests/lib/storage/state.h \
+	tests/lib/storage/state_work.c tests/lib/storage/state_work.h \
+	tests/lib/storage/task_fixture.c tests/lib/storage/task_fixture.h \
+	tests/lib/storage/tree_merge.c tests/lib/storage/tree_merge.h \
+	tests/lib/storage/walked_counters.c tests/lib/storage/walked_counters.h
+
+# A helper that replaces a part of the product, or that has a twin, is not in the library. The programs
+# that use it list it.
+CLIENT = tests/lib/api/client.c tests/lib/api/client.h
+FAKE_NODE = tests/lib/api/fake_node.c tests/lib/api/fake_node.h
+STREAM_CLIENT = tests/lib/cluster/stream_client.c tests/lib/cluster/stream_client.h
+TEST_AUTHORITY = tests/lib/base/test_authority.c tests/lib/base/test_authority.h
+SERVER_FIXTURE = tests/lib/api/server_fixture.c tests/lib/api/server_fixture.h $(CLIENT)
+SECURE_CLIENT = tests/lib/api/secure_client.c tests/lib/api/secure_client.h $(TEST_AUTHORITY)
+# With this, a program runs its tests over TLS.
+SECURE_COVER = tests/lib/api/secure_cover.c $(SECURE_CLIENT)
+
+# System calls of what is tested fail one after the other (tests/lib/base/fault.h).
+FAULTS = $(AM_LDFLAGS) \
+	-Wl,--wrap=open,--wrap=openat,--wrap=read,--wrap=write,--wrap=fsync,--wrap=close \
+	-Wl,--wrap=renameat,--wrap=link,--wrap=mkdir,--wrap=flock,--wrap=fstat,--wrap=mmap \
+	-Wl,--wrap=opendir,--wrap=readdir,--wrap=fdatasync,--wrap=pwrite
+
+# Loaded into daemons.
+preloads = \
+	tests/lib/faults/clock_shift.so \
+	tests/lib/faults/die_at_step.so \
+	tests/lib/faults/interpose.so \
+	tests/lib/faults/nosync.so \
+	tests/lib/faults/silent_resolver.so \
+	tests/lib/faults/stall.so
+EXTRA_DIST += $(preloads:.so=.c) tests/lib/servers/ceph-rgw tests/lib/shell
+CLEANFILES += $(preloads)
+.c.so:
+	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -D_GNU_SOURCE $(HOLDFAST_CFLAGS) $(CFLAGS) -shared -fPIC \
+		-o $@ $<
+
+# A file system that loses what was not synced.
+EXTRA_PROGRAMS += tests/lib/faults/powercut_fs
+CLEANFILES += tests/lib/faults/powercut_fs
+tests_lib_faults_powercut_fs_CFLAGS = $(AM_CFLAGS) $(FUSE_CFLAGS)
+tests_lib_faults_powercut_fs_LDADD = $(FUSE_LIBS)
+if HAVE_FUSE
+suite_helpers += tests/lib/faults/powercut_fs
+endif
+
+# --- formats, and the helpers themselves ------------------------------------------------------------
+
+unit_tests += \
+	tests/unit/formats/test_golden_files \
+	tests/unit/formats/test_golden_image \
+	tests/unit/formats/test_golden_log \
+	tests/unit/formats/test_golden_numbers \
+	tests/unit/formats/test_golden_results \
+	tests/unit/formats/test_golden_rows \
+	tests/unit/formats/test_golden_state \
+	tests/unit/formats/test_golden_tasks \
+	tests/unit/formats/test_released_interface \
+	tests/unit/lib/test_linearizability
+EXTRA_DIST += tests/golden tests/released
+
+# --- real processes: the default tier ---------------------------------------------------------------
+
+cluster_tests = \
+	tests/cluster/api/test_api \
+	tests/cluster/api/test_cut_off \
+	tests/cluster/api/test_drafts \
+	tests/cluster/api/test_erasure \
+	tests/cluster/api/test_event_streams \
+	tests/cluster/api/test_http \
+	tests/cluster/api/test_large_requests \
+	tests/cluster/api/test_lost_workers \
+	tests/cluster/api/test_polls \
+	tests/cluster/api/test_quotas \
+	tests/cluster/api/test_rates \
+	tests/cluster/api/test_tasks \
+	tests/cluster/api/test_tokens \
+	tests/cluster/api/test_users \
+	tests/cluster/backup/test_archive \
+	tests/cluster/backup/test_mirror \
+	tests/cluster/backup/test_mirror_roles \
+	tests/cluster/backup/test_mirror_tables \
+	tests/cluster/backup/test_postgres \
+	tests/cluster/backup/test_snapshot \
+	tests/cluster/nodes/test_bootstrap \
+	tests/cluster/nodes/test_disk \
+	tests/cluster/nodes/test_durability \
+	tests/cluster/nodes/test_encryption \
+	tests/cluster/nodes/test_feature_level \
+	tests/cluster/nodes/test_invitations \
+	tests/cluster/nodes/test_kill \
+	tests/cluster/nodes/test_lost_disks \
+	tests/cluster/nodes/test_members \
+	tests/cluster/nodes/test_process \
+	tests/cluster/nodes/test_restarts \
+	tests/cluster/nodes/test_run_nodes \
+	tests/cluster/nodes/test_scrub \
+	tests/cluster/nodes/test_shutdown \
+	tests/cluster/nodes/test_state_transfer \
+	tests/cluster/nodes/test_watchdog
+EXTRA_DIST += tests/cluster/README.md
+
+tests_cluster_api_test_cut_off_SOURCES = tests/cluster/api/test_cut_off.c $(CLIENT) $(STREAM_CLIENT)
+tests_cluster_api_test_drafts_SOURCES = tests/cluster/api/test_drafts.c $(CLIENT) $(STREAM_CLIENT)
+tests_cluster_backup_test_mirror_SOURCES = \
+	tests/cluster/backup/test_mirror.c tests/lib/archive/mirror_rows_node.c
+tests_cluster_backup_test_mirror_roles_SOURCES = \
+	tests/cluster/backup/test_mirror_roles.c tests/lib/archive/mirror_rows_state.c
+tests_cluster_backup_test_mirror_tables_SOURCES = \
+	tests/cluster/backup/test_mirror_tables.c tests/lib/archive/mirror_rows_state.c
+
+# --- real processes: the suites ---------------------------------------------------------------------
+
+faults_programs = \
+	tests/faults/test_archive_soak \
+	tests/faults/test_catch_up \
+	tests/faults/test_chaos \
+	tests/faults/test_many_streams \
+	tests/faults/test_postgres_failover \
+	tests/faults/test_postgres_faults \
+	tests/faults/test_powercut \
+	tests/faults/test_upgrade
+faults_scripts = \
+	tests/faults/test_encrypted_nodes \
+	tests/faults/test_idle_clients \
+	tests/faults/platform/test_long_chat \
+	tests/faults/platform/test_memory_limit \
+	tests/faults/platform/test_platform \
+	tests/faults/platform/test_resource_limits
+
+interop_programs = \
+	tests/interop/test_browser \
+	tests/interop/test_pages \
+	tests/interop/test_s3 \
+	tests/interop/test_user_pages
+interop_scripts = \
+	tests/interop/test_proxies \
+	tests/interop/test_rolling_restart \
+	tests/interop/test_tls_clients
+
+manual_scripts = \
+	tests/manual/test_manual \
+	tests/manual/test_manual_archive \
+	tests/manual/test_manual_cli \
+	tests/manual/test_manual_postgres \
+	tests/manual/test_manual_security \
+	tests/manual/test_manual_workers \
+	tests/manual/test_missing_packages \
+	tests/manual/test_runbooks
+
+deploy_scripts = \
+	tests/deploy/test_alerts \
+	tests/deploy/test_chart \
+	tests/deploy/test_image \
+	tests/deploy/test_package \
+	tests/deploy/test_package_on_debian_13 \
+	tests/deploy/test_proxies
+
+suite_programs = $(faults_programs) $(interop_programs)
+suite_scripts = $(faults_scripts) $(interop_scripts) $(manual_scripts) $(deploy_scripts)
+EXTRA_PROGRAMS += $(suite_programs)
+CLEANFILES += $(suite_programs)
+EXTRA_DIST += $(suite_scripts) tests/deploy/alerts.yml tests/faults/platform
+
+tests_faults_test_chaos_SOURCES = \
+	tests/faults/test_chaos.c tests/faults/nemesis.h tests/faults/nemesis_bits.c \
+	tests/faults/nemesis_clock.c tests/faults/nemesis_disk.c tests/faults/nemesis_members.c \
+	tests/faults/nemesis_network.c tests/faults/nemesis_process.c
+tests_faults_test_postgres_failover_SOURCES = \
+	tests/faults/test_postgres_failover.c tests/lib/archive/mirror_rows_state.c
+tests_faults_test_upgrade_SOURCES = tests/faults/test_upgrade.c tests/lib/archive/mirror_rows_node.c
+
+# --- the simulator: clusters in one process -------------------------------------------------------
+
+unit_tests += \
+	tests/sim/test_backlog \
+	tests/sim/test_leaders \
+	tests/sim/test_leases \
+	tests/sim/test_lost_disks \
+	tests/sim/test_restarts \
+	tests/sim/test_seam \
+	tests/sim/test_sim
+
+tests_sim_libsim_a_SOURCES = \
+	tests/sim/bounds.c \
+	tests/sim/checks.c \
+	tests/sim/churn.c \
+	tests/sim/clients.c \
+	tests/sim/workers.c \
+	tests/sim/cluster.c tests/sim/cluster.h \
+	tests/sim/cluster_private.h \
+	tests/sim/crowd.c \
+	tests/sim/executor.c tests/sim/executor.h \
+	tests/sim/faults.c tests/sim/faults.h \
+	tests/sim/fixture.c tests/sim/fixture.h \
+	tests/sim/history.c tests/sim/history.h \
+	tests/sim/model.c tests/sim/model.h \
+	tests/sim/network.c \
+	tests/sim/node.c \
+	tests/sim/run.c tests/sim/run.h \
+	tests/sim/sim.c tests/sim/sim.h \
+	tests/sim/sim_io.c tests/sim/sim_io.h
+EXTRA_DIST += tests/sim/README.md tests/sim/mutations
+EXTRA_PROGRAMS += tests/sim/sim
+CLEANFILES += tests/sim/sim
+tests_sim_sim_SOURCES = tests/sim/main.c
+tests_sim_sim_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_backlog_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_leaders_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_leases_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_lost_disks_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_restarts_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_seam_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_sim_LDADD = tests/sim/libsim.a $(LDADD)
+
+# Random simulated clusters for SIM_SECONDS, on all cores.
+SIM_SECONDS = 60
+SIM_FROM =
+if HAVE_CMOCKA
+sim: tests/sim/sim$(EXEEXT)
+	tests/sim/sim --seconds $(SIM_SECONDS) $(SIM_FROM:%=--from %)
+
+# Every planted bug until it is caught, in a build configured with --enable-mutations.
+sim-mutations: tests/sim/sim$(EXEEXT)
+	$(top_srcdir)/tests/sim/mutations tests/sim/sim
+else
+sim sim-mutations:
+	$(AM_V_at)$(NO_CMOCKA)
+endif
+
+# --- fuzzing --------------------------------------------------------------------------------------
+
+# One target per parser of outside bytes. Built by "make fuzzers" after configuring with
+# --enable-fuzzers CC=clang.
+fuzz_targets = \
+	tests/fuzz/fuzz_archive \
+	tests/fuzz/fuzz_client_tls \
+	tests/fuzz/fuzz_command \
+	tests/fuzz/fuzz_credentials \
+	tests/fuzz/fuzz_cursor \
+	tests/fuzz/fuzz_entry \
+	tests/fuzz/fuzz_frame \
+	tests/fuzz/fuzz_http \
+	tests/fuzz/fuzz_image \
+	tests/fuzz/fuzz_input \
+	tests/fuzz/fuzz_jsontext \
+	tests/fuzz/fuzz_jwt \
+	tests/fuzz/fuzz_jwt_keys \
+	tests/fuzz/fuzz_merge \
+	tests/fuzz/fuzz_messages \
+	tests/fuzz/fuzz_options \
+	tests/fuzz/fuzz_pointers \
+	tests/fuzz/fuzz_postgres_url \
+	tests/fuzz/fuzz_s3 \
+	tests/fuzz/fuzz_segments \
+	tests/fuzz/fuzz_zone
+EXTRA_PROGRAMS += $(fuzz_targets)
+CLEANFILES += $(fuzz_targets)
+EXTRA_DIST += tests/fuzz/credentials.dict tests/fuzz/input.dict tests/fuzz/jwt.dict tests/fuzz/jwt_keys.dict \
+	tests/fuzz/merge.dict tests/fuzz/options.dict tests/fuzz/postgres_url.dict tests/fuzz/run tests/fuzz/s3.dict
+tests_fuzz_fuzz_client_tls_SOURCES = \
+	tests/fuzz/fuzz_client_tls.c tests/lib/base/test_authority.c tests/lib/base/test_authority.h
+tests_fuzz_fuzz_input_SOURCES = tests/fuzz/fuzz_input.c $(FAKE_NODE)
+tests_fuzz_fuzz_options_SOURCES = tests/fuzz/fuzz_options.c $(SETTINGS)
+if !HAVE_CMOCKA
+fuzzers:
+	$(AM_V_at)$(NO_CMOCKA)
+else
+if FUZZERS
+fuzzers: $(fuzz_targets)
+else
+fuzzers:
+	@echo '$@: this build has no fuzz targets: configure one with --enable-fuzzers CC=clang (Debian: clang)' \
+		>&2; exit 1
+endif
+endif
+$(fuzz_targets): AM_LDFLAGS += -fsanitize=fuzzer

@@ -1,0 +1,115 @@
+# The command line, the benchmarks, and the developer's scripts.
+
+bin_PROGRAMS = holdfast holdfast-bench
+noinst_PROGRAMS = tools/compare/bench-delivery tools/compare/bench-floor tools/compare/bench-handshakes
+if HAVE_NGHTTP2
+noinst_PROGRAMS += tools/compare/bench-etcd
+endif
+
+EXTRA_DIST += \
+	tools/README.md \
+	tools/bench-compare \
+	tools/bench-recovery \
+	tools/check-execution \
+	tools/check-includes \
+	tools/configure-in \
+	tools/dev \
+	tools/free-ports.sh \
+	tools/lint \
+	tools/run-nodes \
+	tools/run-tests \
+	tools/compare/bench-compare \
+	tools/compare/bench-feeds.sh \
+	tools/compare/bench-load.sh \
+	tools/compare/bench-patches.sh \
+	tools/compare/bench-recovery \
+	tools/compare/bench-replace.sh
+
+libtools_a_SOURCES = \
+	tools/backup/cli_archive.c tools/backup/cli_archive.h \
+	tools/backup/cli_archive_copy.c \
+	tools/backup/cli_archive_full.c \
+	tools/backup/cli_archive_prune.c \
+	tools/backup/cli_offline.c \
+	tools/backup/cli_snapshot.c tools/backup/cli_snapshot.h \
+	tools/backup/cli_snapshot_save.c \
+	tools/backup/cli_snapshot_stream.c \
+	tools/backup/data_owner.c tools/backup/data_owner.h \
+	tools/bench/bench_connection.c tools/bench/bench_connection.h \
+	tools/bench/bench_failover.c tools/bench/bench_failover.h \
+	tools/bench/bench_load.c tools/bench/bench_load.h \
+	tools/bench/bench_options.c tools/bench/bench_options.h \
+	tools/bench/bench_report.c tools/bench/bench_report.h \
+	tools/bench/bench_request.c tools/bench/bench_request.h \
+	tools/bench/bench_tasks.c tools/bench/bench_tasks.h \
+	tools/bench/bench_ticker.c tools/bench/bench_ticker.h \
+	tools/bench/bench_work.c tools/bench/bench_work.h \
+	tools/bench/histogram.c tools/bench/histogram.h \
+	tools/cli/cli_command.c tools/cli/cli_command.h \
+	tools/cli/cli_completion.c \
+	tools/cli/cli_help.c \
+	tools/cli/cli_options.c tools/cli/cli_options.h \
+	tools/cli/cli_run.c tools/cli/cli_run.h \
+	tools/client/authorization.c tools/client/authorization.h \
+	tools/client/cli_client.c tools/client/cli_client.h \
+	tools/client/cli_download.c tools/client/cli_download.h \
+	tools/client/cli_problem.c tools/client/cli_problem.h \
+	tools/client/cli_progress.c tools/client/cli_progress.h \
+	tools/client/cli_retry.c tools/client/cli_retry.h \
+	tools/client/cli_table.c tools/client/cli_table.h \
+	tools/client/cli_text.c tools/client/cli_text.h \
+	tools/client/endpoint.h \
+	tools/client/node_socket.c tools/client/node_socket.h \
+	tools/client/output_file.c tools/client/output_file.h \
+	tools/commands/cli_access.c tools/commands/cli_access.h \
+	tools/commands/cli_follow.c \
+	tools/commands/cli_invite.c \
+	tools/commands/cli_issuer.c \
+	tools/commands/cli_item.c \
+	tools/commands/cli_member.c \
+	tools/commands/cli_namespace.c \
+	tools/commands/cli_ping.c \
+	tools/commands/cli_session.c \
+	tools/commands/cli_status.c \
+	tools/commands/cli_task.c \
+	tools/commands/cli_tls.c \
+	tools/commands/cli_token.c \
+	tools/commands/cli_user.c \
+	tools/commands/issuer_keys.c tools/commands/issuer_keys.h
+
+holdfast_SOURCES = tools/commands/holdfast.c
+holdfast_LDADD = libtools.a $(ROOMS)
+holdfast_bench_SOURCES = tools/bench/holdfast-bench.c
+holdfast_bench_LDADD = libtools.a $(ROOMS)
+tools_compare_bench_delivery_SOURCES = tools/compare/bench-delivery.c
+tools_compare_bench_delivery_LDADD = libbase.a
+tools_compare_bench_etcd_SOURCES = tools/compare/bench-etcd.c
+tools_compare_bench_etcd_CFLAGS = $(AM_CFLAGS) $(NGHTTP2_CFLAGS)
+tools_compare_bench_etcd_LDADD = libtools.a libbase.a $(NGHTTP2_LIBS)
+tools_compare_bench_floor_SOURCES = tools/compare/bench-floor.c
+tools_compare_bench_floor_LDADD = libbase.a
+tools_compare_bench_handshakes_SOURCES = tools/compare/bench-handshakes.c
+tools_compare_bench_handshakes_LDADD = libbase.a $(CRYPTO_LIBS)
+
+# --- tests ------------------------------------------------------------------------------------------
+
+unit_tests += \
+	tests/unit/tools/backup/test_cli_archive \
+	tests/unit/tools/backup/test_data_owner \
+	tests/unit/tools/bench/test_bench_load \
+	tests/unit/tools/bench/test_bench_work \
+	tests/unit/tools/bench/test_histogram \
+	tests/unit/tools/cli/test_cli \
+	tests/unit/tools/cli/test_cli_completion \
+	tests/unit/tools/cli/test_cli_run \
+	tests/unit/tools/client/test_cli_download \
+	tests/unit/tools/client/test_cli_table \
+	tests/unit/tools/client/test_cli_text \
+	tests/unit/tools/client/test_output_file \
+	tests/unit/tools/commands/test_cli_follow \
+	tests/unit/tools/commands/test_cli_issuer \
+	tests/unit/tools/commands/test_cli_members \
+	tests/unit/tools/commands/test_cli_status \
+	tests/unit/tools/commands/test_cli_tls \
+	tests/unit/tools/commands/test_cli_token
+unit_scripts += tests/unit/tools/test_check_execution
