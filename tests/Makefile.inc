@@ -26,6 +26,7 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/base/fault.c tests/lib/base/fault.h \
 	tests/lib/base/fstab.c tests/lib/base/fstab.h \
 	tests/lib/base/golden.c tests/lib/base/golden.h \
+	tests/lib/base/patience.c tests/lib/base/patience.h \
 	tests/lib/base/ports.c tests/lib/base/ports.h \
 	tests/lib/base/process.c tests/lib/base/process.h \
 	tests/lib/base/random_json.c tests/lib/base/random_json.h \

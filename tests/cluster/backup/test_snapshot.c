@@ -237,7 +237,7 @@ static void parts_may_come_from_different_nodes(void **state)
     char headers[256];
     char tag[128];
     char text[512];
-    size_t half;
+    size_t half = 0;
 
     start_writers(f);
     write_much(f);

@@ -158,7 +158,7 @@ static void a_full_is_what_its_name_says(void **state)
         assert_true(names_parse(name, &parsed));
         assert_int_equal(parsed.index, fulls[i].index);
         assert_int_equal(fulls[i].revision, point->revision);
-        (void)snprintf(f->url, sizeof f->url, "%s-%zu", url, i);
+        (void)snprintf(f->url, sizeof f->url, "%.70s-%zu", url, i);
         copy_full(f, &fulls[i], f->url);
         archive_fixture_check_restore(f, UINT64_MAX, UINT64_MAX, point);
     }
@@ -306,7 +306,7 @@ static void a_repository_that_keeps_other_bytes_is_found_out(void **state)
                 (harm == ADDS_A_BYTE || harm == CUTS_THE_END)) {
                 continue; /* White space behind JSON means nothing. */
             }
-            (void)snprintf(f->url, sizeof f->url, "%s-%zu-%u", url, i, harm);
+            (void)snprintf(f->url, sizeof f->url, "%.70s-%zu-%u", url, i, harm);
             check_that_harm_is_told(f, victims[i], (enum harm)harm);
         }
     }
