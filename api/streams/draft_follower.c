@@ -154,7 +154,7 @@ static bool skip_if_sent(void *data, const struct draft *draft)
     struct pass *pass = data;
     const struct shown_draft *shown = find(pass->follower, draft->key.id);
     struct progress has = {.version = draft->version};
-    struct slice parts = draft->parts; /* Its data is NULL if the draft has ended. */
+    struct slice parts;
 
     if (shown != NULL && shown->progress.version == draft->version &&
         shown->progress.n_parts <= draft->n_parts) {
@@ -163,7 +163,7 @@ static bool skip_if_sent(void *data, const struct draft *draft)
     if (draft->n_parts == 0 ? shown == NULL : has.n_parts == draft->n_parts) {
         return true;
     }
-    parts = cut(has.size == 0 ? parts : slice_from(parts, has.size));
+    parts = cut(slice_from(draft->parts, has.size));
     render(&pass->frame, draft->key.id, has.n_parts, parts);
     memcpy(pass->id, draft->key.id.data, draft->key.id.size);
     pass->key.id = slice_of(pass->id, draft->key.id.size);

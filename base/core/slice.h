@@ -53,7 +53,8 @@ static inline bool slice_starts_with(struct slice whole, struct slice start)
 /* The bytes of @whole from @offset on; @offset is at most its size. */
 static inline struct slice slice_from(struct slice whole, size_t offset)
 {
-    return slice_of(whole.data + offset, whole.size - offset);
+    /* C does not allow adding even 0 to NULL. */
+    return offset == 0 ? whole : slice_of(whole.data + offset, whole.size - offset);
 }
 
 /* @text without the spaces and tabs around it. */

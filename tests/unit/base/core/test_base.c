@@ -401,6 +401,15 @@ static void heap_gives_the_smallest_whatever_leaves(void **state)
     }
 }
 
+static void the_rest_of_an_empty_slice_without_data_is_empty(void **state)
+{
+    struct slice rest = slice_from(slice_of(NULL, 0), 0);
+
+    (void)state;
+    assert_null(rest.data);
+    assert_int_equal(rest.size, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -420,6 +429,7 @@ int main(void)
         cmocka_unit_test(a_pace_that_was_not_used_comes_back_as_a_short_burst),
         cmocka_unit_test(a_debt_tells_how_long_it_lasts),
         cmocka_unit_test(mailbox_delivers_in_order_from_another_thread),
+        cmocka_unit_test(the_rest_of_an_empty_slice_without_data_is_empty),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
