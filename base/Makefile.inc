@@ -27,6 +27,7 @@ libbase_a_SOURCES = \
 	base/net/tls.c base/net/tls.h \
 	base/os/backtrace.c base/os/backtrace.h \
 	base/os/clock.c base/os/clock.h \
+	base/os/cron.c base/os/cron.h \
 	base/os/files.c base/os/files.h \
 	base/os/interposed.c base/os/interposed.h \
 	base/os/log.c base/os/log.h \
@@ -39,7 +40,6 @@ libbase_a_SOURCES = \
 	base/os/watchdog.c base/os/watchdog.h \
 	base/os/zone.c base/os/zone.h \
 	base/text/calendar.c base/text/calendar.h \
-	base/text/cron.c base/text/cron.h \
 	base/text/flags.c base/text/flags.h \
 	base/text/grammar.c base/text/grammar.h \
 	base/text/hex.c base/text/hex.h \
@@ -66,15 +66,15 @@ unit_tests += \
 	tests/unit/base/net/test_invitation \
 	tests/unit/base/net/test_lookup \
 	tests/unit/base/net/test_tls \
+	tests/unit/base/os/test_cron \
 	tests/unit/base/os/test_saved_text \
 	tests/unit/base/os/test_usage \
 	tests/unit/base/os/test_zone \
-	tests/unit/base/text/test_cron \
 	tests/unit/base/text/test_grammar \
 	tests/unit/base/text/test_quantity \
 	tests/unit/base/text/test_suggestion \
 	tests/unit/base/text/test_timestamp
 
 tests_unit_base_net_test_acceptor_SOURCES = tests/unit/base/net/test_acceptor.c $(CLIENT)
+tests_unit_base_os_test_cron_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_offset
 tests_unit_base_os_test_zone_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open
-tests_unit_base_text_test_cron_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_offset

@@ -59,15 +59,15 @@ static void raise_descriptor_limit(void)
 
 static bool counts_reserved_memory(void)
 {
-    return usage_resource_limit(RLIMIT_AS) != UINT64_MAX ||
-           usage_resource_limit(RLIMIT_DATA) != UINT64_MAX;
+    return shortage_limit(RLIMIT_AS) != UINT64_MAX ||
+           shortage_limit(RLIMIT_DATA) != UINT64_MAX;
 }
 
 /* The memory that the node can fill. */
 static uint64_t usable_memory_bytes(void)
 {
-    uint64_t unmapped = budget_unmapped_bytes(usage_resource_limit(RLIMIT_AS));
-    uint64_t data = usage_resource_limit(RLIMIT_DATA);
+    uint64_t unmapped = budget_unmapped_bytes(shortage_limit(RLIMIT_AS));
+    uint64_t data = shortage_limit(RLIMIT_DATA);
     uint64_t reservable = unmapped < data ? unmapped : data;
     uint64_t usable = reservable > ALL_STACKS_BYTES ? reservable - ALL_STACKS_BYTES : 0;
     uint64_t resident = usage_memory_limit_bytes("");
@@ -112,7 +112,7 @@ static struct budget plan_memory(void)
     if (counts_reserved_memory()) {
         budget.kept_bytes = budget_of(0).kept_bytes;
     }
-    if (usage_resource_limit(RLIMIT_AS) != UINT64_MAX) {
+    if (shortage_limit(RLIMIT_AS) != UINT64_MAX) {
         /* The malloc() of a sanitizer takes no options. */
         (void)mallopt(M_ARENA_MAX, (int)(1 + memory_bytes / BYTES_PER_HEAP));
     }
@@ -150,7 +150,7 @@ static void start_thread_pool(void)
     struct sigaction before;
     uv_loop_t loop;
     uv_work_t work;
-    int rv = usage_resource_limit(RLIMIT_NOFILE) < LEAST_FILES ? UV_EMFILE : uv_loop_init(&loop);
+    int rv = shortage_limit(RLIMIT_NOFILE) < LEAST_FILES ? UV_EMFILE : uv_loop_init(&loop);
 
     if (rv != 0) {
         log_error("daemon", "could not create an event loop: %s", uv_strerror(rv));

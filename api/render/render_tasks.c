@@ -2,7 +2,7 @@
 
 #include "api/render/render.h"
 #include "base/os/clock.h"
-#include "base/text/cron.h"
+#include "base/os/cron.h"
 #include "storage/schema/tasks/result.h"
 
 static void member_json_or_null(struct buffer *text, const char *lead, struct slice json)

@@ -2,7 +2,7 @@
 
 #include "api/input/place.h"
 #include "api/workers/task_fields.h"
-#include "base/text/cron.h"
+#include "base/os/cron.h"
 
 const struct outline schedule_fields_outline[] = {OUTLINE_OBJECT("task", task_fields_one_outline),
                                                   {0}};

@@ -1,11 +1,10 @@
 #include "base/core/check.h"
 
 #include <errno.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
-#include "base/os/log.h"
 #include "base/core/shortage.h"
 
 void check_failed(const char *file, int line, const char *fact)
@@ -15,8 +14,7 @@ void check_failed(const char *file, int line, const char *fact)
     /* Unbuffered and without the log: what failed may be the log itself. */
     (void)fprintf(stderr, "%s:%d: this must hold: %s\n", file, line, fact);
     if (is_out_of_memory) { /* Some library calls fail for no other reason. */
-        log_error("memory", "an allocation failed: %s", shortage_of_memory().text);
-        _exit(EXIT_FAILURE);
+        shortage_exit("an allocation failed");
     }
     abort();
 }

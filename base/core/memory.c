@@ -2,21 +2,22 @@
 
 #include <stdatomic.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
 #include "base/core/check.h"
-#include "base/os/log.h"
 #include "base/core/shortage.h"
 
 #define CACHED_BYTES 1024u /* malloc() has blocks up to this size at hand for each thread. */
 
 __attribute__((noreturn, cold)) static void out_of_memory(size_t size)
 {
-    log_error("memory", "could not allocate %zu bytes: %s", size, shortage_of_memory().text);
-    _exit(EXIT_FAILURE);
+    char failure[64];
+
+    (void)snprintf(failure, sizeof failure, "could not allocate %zu bytes", size); /* It fits. */
+    shortage_exit(failure);
 }
 
 void *memory_new(size_t size)

@@ -7,13 +7,23 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/os/usage.h"
+#include "base/core/check.h"
 
 /* The most that a thread's stack takes, with its guard page. */
 #define STACK_BYTES (9u << 20)
 /* Columns of /proc/self/statm; see proc(5). */
 #define STATM_SIZE 0u
 #define STATM_DATA 5u
+
+static shortage_report_cb report;
+
+uint64_t shortage_limit(int resource)
+{
+    struct rlimit limit;
+
+    CHECK(getrlimit((unsigned)resource, &limit) == 0); /* glibc has an enum there. */
+    return limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : limit.rlim_cur;
+}
 
 /* 0: unknown. */
 static uint64_t read_statm_bytes(unsigned column)
@@ -45,8 +55,8 @@ static uint64_t room_bytes(uint64_t limit_bytes, unsigned column)
 /* Name the limit of memory that has the least room left, if that is less than @wanted_bytes. */
 static void blame_memory_limit(struct shortage *shortage, uint64_t wanted_bytes)
 {
-    uint64_t addresses = usage_resource_limit(RLIMIT_AS);
-    uint64_t data = usage_resource_limit(RLIMIT_DATA);
+    uint64_t addresses = shortage_limit(RLIMIT_AS);
+    uint64_t data = shortage_limit(RLIMIT_DATA);
     uint64_t address_room = room_bytes(addresses, STATM_SIZE);
     uint64_t data_room = room_bytes(data, STATM_DATA);
     bool is_data = data_room < address_room;
@@ -77,4 +87,21 @@ struct shortage shortage_of_threads(void)
 
     blame_memory_limit(&shortage, STACK_BYTES);
     return shortage;
+}
+
+void shortage_report_to(shortage_report_cb cb)
+{
+    report = cb;
+}
+
+void shortage_exit(const char *failure)
+{
+    struct shortage cause = shortage_of_memory();
+
+    if (report != NULL) {
+        report(failure, cause.text);
+    } else {
+        (void)fprintf(stderr, "%s: %s\n", failure, cause.text); /* There is no other place. */
+    }
+    _exit(EXIT_FAILURE);
 }

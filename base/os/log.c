@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/core/shortage.h"
 #include "base/text/calendar.h"
 #include "base/text/utf8.h"
 
@@ -97,9 +98,15 @@ void log_write_in_handler(const char *line)
     errno = number;
 }
 
+static void log_shortage(const char *failure, const char *cause)
+{
+    log_error("memory", "%s: %s", failure, cause);
+}
+
 void log_configure(enum log_level level, enum log_format format)
 {
     open_output();
+    shortage_report_to(log_shortage);
     if (format == LOG_FORMAT_AUTO) {
         format = isatty(STDERR_FILENO) ? LOG_FORMAT_TEXT : LOG_FORMAT_JSON;
     }

@@ -14,7 +14,8 @@
 enum log_level { LOG_ERROR, LOG_WARN, LOG_INFO, LOG_DEBUG };
 enum log_format { LOG_FORMAT_AUTO, LOG_FORMAT_TEXT, LOG_FORMAT_JSON };
 
-/* Before other threads start. The default is LOG_INFO and LOG_FORMAT_AUTO. */
+/* Before other threads start. The default is LOG_INFO and LOG_FORMAT_AUTO. From now on, running out
+ * of memory is logged, too. */
 void log_configure(enum log_level level, enum log_format format);
 
 /* "error", "warn" or "warning", "info", "debug", in any letter case. STATUS_INVALID for anything

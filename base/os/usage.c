@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -124,14 +123,6 @@ uint64_t usage_memory_limit_bytes(const char *root)
 }
 
 /* --- The rest --- */
-
-uint64_t usage_resource_limit(int resource)
-{
-    struct rlimit limit;
-
-    CHECK(getrlimit((unsigned)resource, &limit) == 0); /* glibc has an enum there. */
-    return limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : limit.rlim_cur;
-}
 
 uint64_t usage_processor_ns(void)
 {

@@ -13,9 +13,6 @@ uint64_t usage_memory_bytes(void);
  */
 uint64_t usage_memory_limit_bytes(const char *root);
 
-/* The soft limit of a resource of getrlimit(), such as RLIMIT_DATA; UINT64_MAX: none. */
-uint64_t usage_resource_limit(int resource);
-
 /* Processor time of all its threads. */
 uint64_t usage_processor_ns(void);
 

@@ -4,7 +4,7 @@
 
 #include "base/core/limits.h"
 #include "base/os/clock.h"
-#include "base/text/cron.h"
+#include "base/os/cron.h"
 #include "storage/tasks/look.h"
 
 struct search {

@@ -129,7 +129,7 @@ struct claim_operation {
 /* PUT: what is not given gets its default. PATCH: it stays. DELETE: the id alone. */
 struct schedule_operation {
     struct slice id;
-    struct slice cron;      /* base/text/cron.h; empty: not given. */
+    struct slice cron;      /* base/os/cron.h; empty: not given. */
     struct slice time_zone; /* Likewise. */
     bool has_paused;
     bool is_paused;

@@ -10,9 +10,9 @@
 
 #include <cmocka.h>
 
+#include "base/os/cron.h"
 #include "base/os/zone.h"
 #include "base/text/calendar.h"
-#include "base/text/cron.h"
 #include "tests/lib/base/scratch.h"
 
 #define HOUR_S    INT64_C(3600)

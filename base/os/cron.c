@@ -1,6 +1,6 @@
 /* A time zone tells which local time it is at a moment. The way back is computed here, with the
  * rules of cron.h for times that the clocks skip or repeat. */
-#include "base/text/cron.h"
+#include "base/os/cron.h"
 
 #include <string.h>
 #include <strings.h>

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
+#include "base/os/cron.h"
 #include "base/os/zone.h"
-#include "base/text/cron.h"
 
 static uint64_t ms_of(const char *text)
 {
