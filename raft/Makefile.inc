@@ -43,6 +43,8 @@ libraftroom_a_SOURCES = \
 	raft/model/identity.c raft/model/identity.h \
 	raft/model/initial_cluster.c raft/model/initial_cluster.h \
 	raft/model/member_name.c raft/model/member_name.h \
+	raft/model/requests.h \
+	raft/model/status.h \
 	raft/net/channel.c raft/net/channel.h \
 	raft/net/dial.c raft/net/dial.h \
 	raft/net/known_places.c raft/net/known_places.h \

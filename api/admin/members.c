@@ -3,7 +3,7 @@
  * 1. The request is read into a struct member_change, and handed to the node.
  * 2. on_changed() gets the outcome, within 5 s, and answers.
  *
- * What can go wrong: see member_change in raft/node/node.h. Every change may be asked for again: what is
+ * What can go wrong: see member_change in raft/model/requests.h. Every change may be asked for again: what is
  * so already is answered like what was just done. */
 #include <inttypes.h>
 #include <stdlib.h>

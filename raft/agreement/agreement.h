@@ -28,7 +28,8 @@
 
 #include "raft/model/frame.h"
 #include "raft/members/membership.h"
-#include "raft/node/node.h"
+#include "raft/model/requests.h"
+#include "raft/model/status.h"
 #include "storage/machine/applier.h"
 
 struct agreement;

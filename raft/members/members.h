@@ -5,7 +5,7 @@
 
 #include "raft/model/identity.h"
 #include "raft/members/membership.h"
-#include "raft/node/node.h"
+#include "raft/model/status.h"
 #include "storage/state/view.h"
 
 struct members;

@@ -16,7 +16,8 @@
 #ifndef HOLDFAST_RAFT_MEMBERSHIP_H
 #define HOLDFAST_RAFT_MEMBERSHIP_H
 
-#include "raft/node/node.h"
+#include "raft/model/requests.h"
+#include "raft/model/status.h"
 #include "storage/state/view.h"
 
 /* A follower so many entries behind what is committed has caught up, but for what is under way. */

@@ -3,7 +3,7 @@
 #ifndef HOLDFAST_RAFT_WARNINGS_H
 #define HOLDFAST_RAFT_WARNINGS_H
 
-#include "raft/node/node.h"
+#include "raft/model/status.h"
 
 enum warning_kind {
     WARNING_STATE_DIFFERS, /* A member has another state. */

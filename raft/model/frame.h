@@ -11,7 +11,8 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 #include "base/core/limits.h"
-#include "raft/node/node.h"
+#include "raft/model/requests.h"
+#include "raft/model/status.h"
 
 #define FRAME_PROTOCOL     2
 #define FRAME_HEADER_BYTES 12

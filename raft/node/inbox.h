@@ -11,7 +11,7 @@
 
 #include "base/core/queue.h"
 #include "base/os/wakeup.h"
-#include "raft/node/node.h"
+#include "raft/model/requests.h"
 #include "storage/machine/applier.h"
 
 /* Mailboxes for which the answers of one entry are gathered before they are posted. */

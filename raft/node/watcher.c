@@ -10,6 +10,7 @@
 #include "base/os/log.h"
 #include "base/core/memory.h"
 #include "base/os/thread.h"
+#include "raft/node/node.h"
 #include "raft/node/presence.h"
 #include "storage/schema/command.h"
 

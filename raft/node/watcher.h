@@ -8,6 +8,7 @@
 #include "raft/net/known_places.h"
 #include "raft/members/members.h"
 
+struct node;
 struct watcher;
 
 struct watcher_options {

@@ -20,7 +20,7 @@
 
 #include "base/core/queue.h"
 #include "raft/model/frame.h"
-#include "raft/node/node.h"
+#include "raft/model/requests.h"
 
 /* The feature level from which on all members know the frames. */
 #define DRAFTS_LEVEL 2

@@ -20,7 +20,7 @@
 
 #include "base/core/queue.h"
 #include "raft/model/frame.h"
-#include "raft/node/node.h"
+#include "raft/model/requests.h"
 
 /* Rounds under way at the same time; beyond that, reads wait and share. */
 #define READ_INDEX_ROUNDS 8u

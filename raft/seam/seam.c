@@ -12,7 +12,7 @@
 #include "base/core/memory.h"
 #include "base/core/mutation.h"
 #include "base/core/wire.h"
-#include "raft/node/node.h"
+#include "raft/model/status.h"
 #include "raft/seam/seam_private.h"
 
 #define DEFAULT_THRESHOLD_BYTES (64u << 20)

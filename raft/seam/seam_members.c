@@ -3,7 +3,7 @@
 
 #include "base/core/check.h"
 #include "base/text/hex.h"
-#include "raft/node/node.h"
+#include "raft/model/status.h"
 #include "raft/seam/seam_private.h"
 
 /* --- Leadership --- */

@@ -11,7 +11,8 @@
 
 #include "base/os/log.h"
 #include "raft/members/warnings.h"
-#include "raft/node/node.h"
+#include "raft/model/requests.h"
+#include "raft/model/status.h"
 #include "storage/schema/feature.h"
 #include "tests/sim/cluster.h"
 

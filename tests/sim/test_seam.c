@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/os/log.h"
-#include "raft/node/node.h"
+#include "raft/model/status.h"
 #include "raft/seam/seam.h"
 #include "storage/schema/entry.h"
 #include "tests/sim/sim.h"

@@ -10,7 +10,8 @@
 #include <cmocka.h>
 
 #include "base/os/log.h"
-#include "raft/node/node.h"
+#include "raft/model/requests.h"
+#include "raft/model/status.h"
 #include "storage/schema/entry.h"
 #include "storage/schema/feature.h"
 #include "tests/sim/fixture.h"

@@ -1,0 +1,144 @@
+/* What other threads ask of the consensus thread: writes, reads, drafts and changes of members.
+ *
+ * Each kind has a struct of its own, which begins with struct node_request. Zero it, set
+ * @base.message.deliver, @base.home and what the kind needs, and pass it to the kind's function in
+ * raft/node/node.h. The message is delivered to @home once, when @status and the result are filled
+ * in; until then the memory belongs to the node. */
+#ifndef HOLDFAST_RAFT_REQUESTS_H
+#define HOLDFAST_RAFT_REQUESTS_H
+
+#include <stdatomic.h>
+
+#include "base/core/buffer.h"
+#include "base/core/error.h"
+#include "base/core/limits.h"
+#include "base/net/tls.h"
+#include "base/os/mailbox.h"
+#include "raft/model/draft_table.h"
+#include "storage/schema/command.h"
+
+enum node_request_kind {
+    NODE_REQUEST_WRITE,  /* struct submission */
+    NODE_REQUEST_READ,   /* struct read_ticket */
+    NODE_REQUEST_CHANGE, /* struct member_change */
+    NODE_REQUEST_DRAFT,  /* struct draft_addition */
+    NODE_REQUEST_KINDS
+};
+
+struct node_request {
+    struct message message;
+    struct mailbox *home;
+    enum status status;
+    /* Private. */
+    enum node_request_kind kind;
+    uint64_t submitted_ms;
+};
+
+/* A command that the cluster executes. @status and what it says:
+ * STATUS_OK: executed, with @result.
+ * STATUS_NO_LEADER, STATUS_BUSY, STATUS_CLOSED: certainly not executed.
+ * STATUS_NOT_FOUND: nor this one; the node has no state yet, but receives another member's.
+ * STATUS_UNSUPPORTED: nor this one; the cluster's feature level is below @feature_level.
+ * STATUS_UNCERTAIN: it may or may not have been. */
+struct submission {
+    struct node_request base;
+    struct buffer command;  /* Encoded (command.h). The caller closes it, and @result. */
+    unsigned feature_level; /* That it needs: command_feature_level(). */
+    atomic_bool abandoned;  /* The caller no longer waits: it is not sent again. */
+    struct buffer result;   /* Filled in (result.h). */
+};
+
+/* A linearizable read: the index that must be visible before reading. STATUS_OK and @index, or
+ * STATUS_NO_LEADER, STATUS_BUSY, STATUS_CLOSED, STATUS_NOT_FOUND as above. */
+struct read_ticket {
+    struct node_request base;
+    uint64_t index;   /* Filled in, ... */
+    uint64_t time_ms; /* ... with the cluster's time at that moment; 0: not known. */
+};
+
+/* Parts for a draft: STATUS_OK: all members that can be reached are told, and this one has them.
+ * STATUS_MISMATCH: it has another number of parts, @n_parts. STATUS_TOO_LARGE: more than
+ * LIMIT_DRAFT_BYTES. STATUS_UNSUPPORTED, STATUS_NO_LEADER, STATUS_BUSY, STATUS_CLOSED. */
+struct draft_addition {
+    struct node_request base;
+    struct draft_key key;
+    uint32_t from;       /* How many there are already; 0: it begins anew. */
+    struct slice parts;  /* As in struct draft; without any, and 0, it is taken back. */
+    uint32_t n_parts;    /* Filled in: how many there are. */
+    struct buffer bytes; /* The caller's, who closes it: what the slices borrow. */
+    /* Private. */
+    uint64_t number;
+    bool was_repeated; /* It was sent before, and may have arrived. */
+};
+
+/* A change of the members, or of who leads, as an operator asks for it. Sent: never change or reuse
+ * a number. */
+enum member_change_kind {
+    MEMBER_CHANGE_ADD = 0, /* The node at @peer_address, which waits to join. */
+    MEMBER_CHANGE_ROLE = 1,
+    MEMBER_CHANGE_REMOVE = 2,
+    MEMBER_CHANGE_DRAIN = 3, /* It hands leadership over, and takes none until it is undrained or
+                            started again. */
+    MEMBER_CHANGE_UNDRAIN = 4,
+    MEMBER_CHANGE_TRANSFER = 5, /* Leadership goes to @name; "": to whoever can take it best. */
+    MEMBER_CHANGE_UPDATE = 6,   /* It is reached at other addresses now. Needs feature level 2. */
+    MEMBER_CHANGE_RESTART = 7,  /* DRAIN, if it is its turn to restart. STATUS_TIMEOUT, at once: it
+                                   is  not yet, and @text says for whom it waits. Needs a leader of
+                                   feature  level 2. */
+    MEMBER_CHANGE_REPLACE = 8, /* ADD; if there is a member of that name, in its place, should it be
+                                  lost. Needs a leader of feature level 2. */
+    MEMBER_CHANGE_KINDS
+};
+
+/* Why a change was refused. Sent: never change or reuse a number. */
+enum member_reason {
+    MEMBER_REASON_NONE = 0,
+    MEMBER_REASON_UNKNOWN = 1,     /* There is no member of that name. */
+    MEMBER_REASON_UNREACHABLE = 2, /* The new node did not answer the leader. */
+    MEMBER_REASON_NAME_TAKEN = 3,
+    MEMBER_REASON_ADDRESS_TAKEN = 4,
+    MEMBER_REASON_OTHER_CLUSTER = 5, /* The new node belongs to another one. */
+    MEMBER_REASON_NOT_JOINING = 6,   /* The new node does not wait to join. */
+    MEMBER_REASON_VERSION = 7,       /* The new node speaks another protocol. */
+    MEMBER_REASON_CLOCK = 8,         /* The clocks differ too much. */
+    MEMBER_REASON_REMOVED = 9,       /* The new node was a member that was removed. */
+    MEMBER_REASON_TOO_MANY = 10,
+    MEMBER_REASON_LAST_VOTER = 11,
+    MEMBER_REASON_QUORUM = 12,     /* Too few of the resulting voters are well. */
+    MEMBER_REASON_INCOMPLETE = 13, /* The member waits for state. */
+    MEMBER_REASON_UNHEALTHY = 14,  /* The member itself was not heard of late, or is far behind. */
+    MEMBER_REASON_ROLE = 15,       /* The member's role does not allow it. */
+    MEMBER_REASON_DRAINED = 16,
+    MEMBER_REASON_BUSY = 17,    /* Another change has to be done first. */
+    MEMBER_REASON_RUNNING = 18, /* The member runs, and says itself where it is reached. */
+    MEMBER_REASONS
+};
+
+/* STATUS_OK: it is so. STATUS_TIMEOUT: the cluster agreed and will do it, and @text says what it
+ * waits for. STATUS_PERMISSION: refused, nothing changes, with @reason and @text. STATUS_NO_LEADER:
+ * no leader was asked. STATUS_UNCERTAIN: the leader did not answer. STATUS_CLOSED. */
+struct member_change {
+    struct node_request base;
+    enum member_change_kind kind;
+    char name[LIMIT_NAME_BYTES + 1];
+    char peer_address[LIMIT_ADDRESS_BYTES + 1]; /* ADD; UPDATE, "": as it is. */
+    char api_address[LIMIT_ADDRESS_BYTES + 1];  /* The same. */
+    char zone[LIMIT_NAME_BYTES + 1];            /* ADD; "": none. */
+    /* ADD: how the leader shows itself to the node (invitation_identify()); "": by the authority.
+     */
+    char invitation[TLS_IDENTITY_BYTES + 1];
+    enum member_wanted wanted; /* ADD, ROLE. */
+    bool is_forced;            /* Also while voters are missing, as long as a majority is well. */
+    /* Filled in. */
+    enum member_reason reason;
+    uint64_t id; /* Of the member; 0 if it is not known. */
+    char text[ERROR_MAX_TEXT];
+    /* Private. */
+    uint64_t number;
+    uint64_t asked_ms;
+    uint64_t from; /* TRANSFER: who led when it began. */
+    bool was_asked;
+    bool was_agreed;
+};
+
+#endif

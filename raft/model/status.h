@@ -1,0 +1,132 @@
+/* What a node reports: its status, its view of the members, and why its process must end.
+ *
+ * Plain values without pointers, so any thread may keep a copy. */
+#ifndef HOLDFAST_RAFT_STATUS_H
+#define HOLDFAST_RAFT_STATUS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/core/limits.h"
+#include "storage/schema/operation.h"
+
+enum node_exit {
+    NODE_EXIT_DAMAGED,  /* A disk, log or record cannot be trusted. */
+    NODE_EXIT_REMOVED,  /* This node is no member any more. */
+    NODE_EXIT_RESTART,  /* A restart cures it: the supervisor should do that. */
+    NODE_EXIT_RELOAD,   /* A state was received: the process starts itself again with it. */
+    NODE_EXIT_OUTDATED, /* The cluster has features that this program does not know. */
+    NODE_EXIT_SETTINGS, /* A setting is wrong. */
+};
+
+enum node_role { NODE_ROLE_NONE, NODE_ROLE_VOTER, NODE_ROLE_STANDBY, NODE_ROLE_SPARE };
+enum node_state {
+    NODE_FORMING,
+    NODE_JOINING,
+    NODE_FOLLOWER,
+    NODE_CANDIDATE,
+    NODE_LEADER,
+    NODE_CLOSING
+};
+
+/* How this node reaches another one. */
+enum node_link { NODE_LINK_NONE, NODE_LINK_PLAIN, NODE_LINK_ENCRYPTED };
+
+/* How far a member is that receives the state of another one. */
+struct state_progress {
+    uint64_t donor;            /* 0: nobody, at the moment. */
+    uint64_t bytes;            /* Received of this image, and ... */
+    uint64_t total_bytes;      /* ... so many there are; 0: not known. */
+    uint64_t bytes_per_second; /* Over the last seconds. */
+    /* After the image, it executes the steps of the donor's journal. Then @bytes counts these. */
+    uint64_t missing_steps;
+    bool is_falling_behind; /* More are missing than some seconds ago. */
+};
+
+struct node_member {
+    uint64_t id;
+    char name[LIMIT_NAME_BYTES + 1];
+    char peer_address[LIMIT_ADDRESS_BYTES + 1];
+    char api_address[LIMIT_ADDRESS_BYTES + 1];
+    char version[32];
+    unsigned feature_level; /* That its program knows; 0: it was not heard. */
+    enum node_role role;
+    uint64_t match_index;     /* As the leader knows it; elsewhere what the member reported. */
+    uint64_t applied_index;   /* As the member reported it. */
+    uint64_t last_contact_ms; /* Milliseconds since it was heard; UINT64_MAX: never. 0 for self. */
+    uint64_t watched_ms;      /* So long this node has listened for it. */
+    bool state_differs;       /* It has another state at the same index than this node. */
+    bool healthy;             /* Heard within a second, reached, and not short of disk. */
+    uint64_t unreached_ms;    /* Since this node has no connection to it; 0: it has, ... */
+    enum node_link link;      /* ... and of this kind. */
+    bool is_short_of_disk;    /* It said so last ... */
+    uint64_t free_disk_bytes; /* ... with so much free; UINT64_MAX: it is not known. */
+    bool needs_state;         /* It is further behind than the leader's log, or new and far, ... */
+    struct state_progress receiving; /* ... and so far with getting another member's state. */
+    bool is_drained;
+    bool is_leaving; /* It is being removed. */
+    enum member_wanted wanted;
+};
+
+/* Why this node is not ready; bits. */
+#define NODE_CAUSE_FORMING     1u  /* The cluster is not formed yet. */
+#define NODE_CAUSE_NO_LEADER   2u  /* It sees no leader. */
+#define NODE_CAUSE_BEHIND      4u  /* It has not executed what was committed when it started. */
+#define NODE_CAUSE_NEEDS_STATE 8u  /* It waits for the state from another member. */
+#define NODE_CAUSE_SLOW_DISK   16u /* A log write is pending for over a second. */
+#define NODE_CAUSE_CLOSING     32u
+#define NODE_CAUSE_JOINING     64u  /* It waits to be taken in, or for its first state. */
+#define NODE_CAUSE_APPLY_STUCK 128u /* The apply thread spins (base/os/watchdog.h). */
+
+/* What is wrong though it may serve; bits. */
+#define NODE_WARNING_STATE_DIFFERS 1u /* A member has another state than this node. */
+#define NODE_WARNING_STATES_SPLIT  2u /* No majority of the voters has the same state. */
+
+/* More than clocks differ that are set by NTP: worth a warning. */
+#define NODE_CLOCK_OFFSET_WARNING_MS 10000
+
+/* A copy of what the consensus thread knew at its last turn (100 ms old at most). */
+struct node_status {
+    char cluster_id[37]; /* UUID, or "" while forming. */
+    uint64_t id;
+    enum node_state state;
+    uint64_t leader_id; /* 0: none known. */
+    uint64_t term;
+    uint64_t last_index; /* Of this node's log. */
+    uint64_t commit_index;
+    uint64_t applied_index;
+    uint32_t causes;         /* NODE_CAUSE_*: 0 is ready. */
+    uint32_t warnings;       /* NODE_WARNING_*. */
+    uint64_t time_ms;        /* The cluster's; this machine's while that is not known. */
+    int64_t clock_offset_ms; /* How far the cluster's time is ahead of the voters' clocks. */
+    unsigned feature_level;  /* The cluster's (storage/schema/feature.h). */
+    uint64_t compared_index; /* The newest at which a majority has the same state; 0: none. */
+    bool storage_full;       /* A voter is short of disk: what adds is refused. */
+    uint64_t free_disk_floor_bytes; /* Of this node. */
+    uint64_t replace_dead_ms;       /* The same; the leader's counts. */
+    uint64_t leaderless_ms;         /* Since there is no leader that it can reach; 0: there is. */
+    uint64_t elections;             /* Leader changes seen since start. */
+    uint64_t pending_commands;
+    uint64_t pending_bytes;
+    uint64_t forwarded_bundles;
+    uint64_t resubmitted_bundles;
+    uint64_t entries_proposed;
+    uint64_t commands_proposed; /* With the above: the batch size. */
+    uint64_t bytes_proposed;
+    uint64_t read_rounds;
+    uint64_t reads;
+    uint64_t log_appends;
+    uint64_t log_append_nanoseconds; /* Sum of the time to write to this node's log. */
+    uint64_t snapshots;
+    /* State transfer (state_transfer.h). */
+    struct state_progress receiving; /* This node's. */
+    uint64_t sent_state_bytes;
+    uint64_t state_receivers; /* Members that get state from this one. */
+    bool has_authority;       /* Members should be reached encrypted. */
+    bool needs_no_token;      /* Requests without one may do everything ... */
+    bool is_api_exposed;      /* ... and may come from other machines. */
+    unsigned n_members;
+    struct node_member members[LIMIT_MEMBERS];
+};
+
+#endif
