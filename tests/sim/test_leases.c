@@ -1,6 +1,5 @@
 /* Many leases in clusters whose leaders stall and die. That none ends early is checked by crowd.c.
- *
- * HOLDFAST_TEST_ROUNDS says how many leaders die (12). */
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,13 +10,14 @@
 
 #include "base/os/log.h"
 #include "storage/schema/feature.h"
+#include "tests/lib/base/patience.h"
 #include "tests/sim/cluster.h"
 
-#define DEFAULT_ROUNDS 12u
-#define MANY_BYTES     (64u << 20)
-#define STALL_MS       10000u /* Longer than a lease. */
-#define WATCH_MS       20000u
-#define LATE_MS        500u /* When leases end that are not renewed. */
+#define ROUNDS     12u
+#define MANY_BYTES (64u << 20)
+#define STALL_MS   10000u /* Longer than a lease. */
+#define WATCH_MS   20000u
+#define LATE_MS    500u /* When leases end that are not renewed. */
 
 struct fixture {
     struct sim *sim;
@@ -95,19 +95,12 @@ static void a_stalled_leader_ends_no_lease_early(void **state)
     }
 }
 
-static unsigned rounds(void)
-{
-    const char *text = getenv("HOLDFAST_TEST_ROUNDS");
-
-    return text == NULL ? DEFAULT_ROUNDS : (unsigned)strtoul(text, NULL, 10);
-}
-
 static void no_lease_is_lost_while_leaders_die(void **state)
 {
     struct fixture f = open_crowd(3, 1000);
 
     (void)state;
-    for (unsigned round = 0; round < rounds(); round++) {
+    for (unsigned round = 0; round < test_rounds(ROUNDS, ROUNDS); round++) {
         unsigned leader = leader_of(&f);
 
         cluster_crash(f.cluster, leader);

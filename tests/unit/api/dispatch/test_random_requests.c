@@ -2,7 +2,7 @@
  * maintenance ends, the counters stay exact, and deleting the namespaces leaves none of their
  * records.
  *
- * HOLDFAST_TEST_ROUNDS says how many runs there are (20), HOLDFAST_TEST_SEED which is the first.
+ * HOLDFAST_TEST_ROUNDS multiplies the 20 runs, and HOLDFAST_TEST_SEED says which is the first.
  * With HOLDFAST_TEST_TRACE, each step is printed. */
 #include <inttypes.h>
 #include <setjmp.h>
@@ -20,6 +20,7 @@
 #include "storage/tasks/look.h"
 #include "tests/lib/api/api_fixture.h"
 #include "tests/lib/api/random_requests.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/storage/task_fixture.h"
 #include "tests/lib/storage/walked_counters.h"
 
@@ -287,7 +288,7 @@ static uint64_t number_of(const char *variable, uint64_t otherwise)
 static void no_sequence_of_requests_stops_a_node(void **state)
 {
     uint64_t from = number_of("HOLDFAST_TEST_SEED", 1);
-    uint64_t rounds = number_of("HOLDFAST_TEST_ROUNDS", ROUNDS);
+    uint64_t rounds = test_rounds(ROUNDS, ROUNDS);
     struct run run = {
         .n_accepted = memory_new_zeroed(random_requests_kinds(), sizeof *run.n_accepted),
         .is_traced = getenv("HOLDFAST_TEST_TRACE") != NULL,

@@ -1,6 +1,6 @@
 /* What tasks cost while there are many, and what is left of them.
  *
- * HOLDFAST_TEST_ROUNDS says how many thousands of tasks end (10). */
+ * HOLDFAST_TEST_ROUNDS multiplies the 10 000 tasks that end. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,6 +14,7 @@
 #include "storage/kv/memtable.h"
 #include "storage/schema/tasks/result.h"
 #include "storage/tasks/look.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/storage/state.h"
 
 #define AGENT        "a"
@@ -139,9 +140,7 @@ static void do_many(struct state_fixture *f, uint64_t epoch, unsigned first, uns
 
 static unsigned thousands(void)
 {
-    const char *text = getenv("HOLDFAST_TEST_ROUNDS");
-
-    return text == NULL ? 10 : (unsigned)strtoul(text, NULL, 10);
+    return test_rounds(10, 10);
 }
 
 struct size {

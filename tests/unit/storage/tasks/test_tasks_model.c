@@ -3,7 +3,7 @@
  * more than it may, and none less while tasks wait; nobody ends a task that another has taken,
  * nothing is given twice, and all comes to an end.
  *
- * HOLDFAST_TEST_ROUNDS says how many runs there are (60), each of 400 random steps and as many as
+ * HOLDFAST_TEST_ROUNDS multiplies the 60 runs, each of 400 random steps and as many as
  * it takes to end all; HOLDFAST_TEST_SEED, which one is the first. */
 #include <inttypes.h>
 #include <setjmp.h>
@@ -15,6 +15,7 @@
 
 #include <cmocka.h>
 
+#include "tests/lib/base/patience.h"
 #include "tests/lib/storage/task_fixture.h"
 
 #define WORKERS    3u
@@ -274,7 +275,7 @@ static uint64_t number_of(const char *variable, uint64_t otherwise)
 static void no_lane_exceeds_its_limit_and_none_stands_still(void **state)
 {
     uint64_t from = number_of("HOLDFAST_TEST_SEED", 1);
-    uint64_t rounds = number_of("HOLDFAST_TEST_ROUNDS", 60);
+    uint64_t rounds = test_rounds(60, 60);
     uint64_t n_steps = 0;
 
     (void)state;
