@@ -384,6 +384,7 @@ enum status seam_start(struct seam *seam, struct error *error)
     /* The tick's period is what the heartbeat was; from now on a write that follows a pause goes
      * out at once instead of with the next tick. */
     raft_set_heartbeat_timeout(&seam->raft, SEAM_HEARTBEAT_MS);
+    seam->hasten_until_ms = seam->io->time(seam->io) + seam->options.election_timeout_ms;
     return STATUS_OK;
 }
 

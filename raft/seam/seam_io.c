@@ -438,6 +438,7 @@ static void on_tick(struct raft_io *io)
     struct seam *seam = seam_of(io);
 
     if (!seam->failed) {
+        seam_hasten_first_election(seam);
         seam_ask_before_standing(seam);
         seam->tick(io);
     }

@@ -6,6 +6,9 @@
 #include "raft/model/status.h"
 #include "raft/seam/seam_private.h"
 
+/* The election timeout of a node that has just started, unless the configured one is shorter. */
+#define FIRST_ELECTION_MS 150u
+
 /* --- Leadership --- */
 
 static void on_transferred(struct raft_transfer *request)
@@ -81,6 +84,29 @@ enum status seam_stand(struct seam *seam, uint64_t leader_id)
     }
     seam_receive(seam, &message);
     return STATUS_OK;
+}
+
+/* The pre-vote keeps this from disturbing a leader. It ends after one election timeout, because a
+ * slow network needs the whole timeout for an election. */
+void seam_hasten_first_election(struct seam *seam)
+{
+    struct raft *raft = &seam->raft;
+    uint64_t now_ms = seam->io->time(seam->io);
+    unsigned timeout_ms = seam->options.election_timeout_ms;
+    uint64_t drawn_ms;
+
+    if (raft->state == RAFT_CANDIDATE) {
+        drawn_ms = raft->candidate_state.randomized_election_timeout;
+    } else if (raft->state == RAFT_FOLLOWER && raft->follower_state.current_leader.id == 0) {
+        drawn_ms = raft->follower_state.randomized_election_timeout;
+    } else {
+        seam->hasten_until_ms = 0;
+        return;
+    }
+    if (now_ms < seam->hasten_until_ms && timeout_ms > FIRST_ELECTION_MS &&
+        now_ms - raft->election_timer_start >= drawn_ms * FIRST_ELECTION_MS / timeout_ms) {
+        raft->election_timer_start = now_ms - drawn_ms; /* May wrap; only differences count. */
+    }
 }
 
 /* libraft asks once at most, and not at all when leadership was handed over. From then on it begins

@@ -60,6 +60,7 @@ struct seam {
     raft_io_tick_cb tick;
     raft_io_recv_cb recv;
     bool started;
+    uint64_t hasten_until_ms; /* See seam_hasten_first_election(); 0: that time is over. */
     bool failed; /* on_fatal() was called: libraft's state is not to be trusted any more. */
     struct error *start_error; /* Where load and restore tell seam_start() what is wrong. */
 
@@ -119,6 +120,10 @@ void *seam_new(size_t size);
 
 enum status seam_status(int rv); /* Of what libraft gives. */
 int seam_role_to_raft(int role);
+
+/* Before a tick: a node that has just started, and has not heard of a leader yet, stands for
+ * election without waiting for a long election timeout. */
+void seam_hasten_first_election(struct seam *seam);
 
 /* Before a tick: a candidate that is about to try again begins with a pre-vote. */
 void seam_ask_before_standing(struct seam *seam);

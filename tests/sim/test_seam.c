@@ -30,6 +30,7 @@ struct fixture {
     uint64_t told[THIRD + 1];    /* The commit index that each was sent last ... */
     uint64_t sent[THIRD + 1];    /* ... and the last entry. */
     uint64_t refused[THIRD + 1]; /* Behind which it was sent some, and lacks that; 0: not. */
+    unsigned n_asked;            /* Requests for the vote of OTHER. */
     unsigned n_votes;            /* Granted. */
     uint64_t vote_term;          /* That the last answer to a candidate told. */
     unsigned n_changes;          /* Configurations that were sent, ... */
@@ -72,6 +73,7 @@ static unsigned on_send(void *data, const struct raft_message *message)
         f->vote_term = message->request_vote_result.term;
     }
     f->n_results += message->type == RAFT_APPEND_ENTRIES_RESULT ? 1 : 0;
+    f->n_asked += message->type == RAFT_REQUEST_VOTE && message->server_id == OTHER ? 1 : 0;
     if (message->type == RAFT_APPEND_ENTRIES) {
         f->told[message->server_id] = message->append_entries.leader_commit;
         take_entries(f, message->server_id, &message->append_entries);
@@ -129,13 +131,13 @@ static void bootstrap(struct seam *seam, const int roles[3])
     assert_int_equal(seam_bootstrap(seam, &configuration, NULL), STATUS_OK);
 }
 
-static int set_up_at(void **state, const int roles[3], uint64_t state_index)
+static int set_up_at(void **state, const int roles[3], uint64_t state_index, unsigned election_ms)
 {
     static struct fixture f;
     struct seam_options options = {.io = &f.io.io,
                                    .self = SELF,
                                    .cluster_id = "00000000-0000-4000-8000-000000000001",
-                                   .election_timeout_ms = ELECTION_MS,
+                                   .election_timeout_ms = election_ms,
                                    .heartbeat_ms = HEARTBEAT_MS,
                                    .state_applied_index = state_index,
                                    .on_commit = on_commit,
@@ -159,7 +161,7 @@ static int set_up_at(void **state, const int roles[3], uint64_t state_index)
 
 static int set_up_as(void **state, const int roles[3])
 {
-    return set_up_at(state, roles, 0);
+    return set_up_at(state, roles, 0, ELECTION_MS);
 }
 
 #define RECEIVED_INDEX 1000u
@@ -169,7 +171,7 @@ static int set_up_received(void **state)
 {
     const int roles[] = {NODE_ROLE_STANDBY, NODE_ROLE_VOTER, NODE_ROLE_VOTER};
 
-    return set_up_at(state, roles, RECEIVED_INDEX);
+    return set_up_at(state, roles, RECEIVED_INDEX, ELECTION_MS);
 }
 
 /* A voter of three. */
@@ -178,6 +180,15 @@ static int set_up(void **state)
     const int roles[] = {NODE_ROLE_VOTER, NODE_ROLE_VOTER, NODE_ROLE_VOTER};
 
     return set_up_as(state, roles);
+}
+
+#define LONG_ELECTION_MS 3000u
+
+static int set_up_with_long_timeout(void **state)
+{
+    const int roles[] = {NODE_ROLE_VOTER, NODE_ROLE_VOTER, NODE_ROLE_VOTER};
+
+    return set_up_at(state, roles, 0, LONG_ELECTION_MS);
 }
 
 /* One of two, with a standby. */
@@ -260,6 +271,25 @@ static void run_to_candidate(struct fixture *f)
     while (view_of(f).state != SEAM_CANDIDATE && sim_step(f->sim, until_ms)) {
     }
     assert_int_equal(view_of(f).state, SEAM_CANDIDATE);
+}
+
+static unsigned count_attempts_until(struct fixture *f, uint64_t until_ms)
+{
+    f->n_asked = 0;
+    while (sim_step(f->sim, until_ms)) {
+    }
+    return f->n_asked;
+}
+
+static void a_long_timeout_does_not_delay_the_first_election(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t start_ms = sim_now_ms(f->sim);
+
+    run_to_candidate(f);
+    assert_true(count_attempts_until(f, start_ms + LONG_ELECTION_MS) > 5);
+    /* From now on, an election has the whole timeout. */
+    assert_in_range(count_attempts_until(f, start_ms + (uint64_t)3 * LONG_ELECTION_MS), 1, 2);
 }
 
 static void votes_that_come_late_change_nothing(void **state)
@@ -755,6 +785,8 @@ int main(void)
                                         set_up_standby, tear_down),
         cmocka_unit_test_setup_teardown(one_without_a_vote_votes_for_who_asks, set_up_standby,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_long_timeout_does_not_delay_the_first_election,
+                                        set_up_with_long_timeout, tear_down),
         cmocka_unit_test_setup_teardown(a_candidate_that_is_refused_learns_the_higher_term, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(the_only_voter_tells_that_when_it_is_on_its_disk,
