@@ -33,20 +33,25 @@ struct options {
     char *zone;
     uint64_t target_voters;
     uint64_t replace_dead_s;
+    uint64_t replace_lost_s;
     char *authority; /* File with the cluster's keys; NULL: start_prepare() chooses it. */
     bool makes_authority; /* See encryption.h. */
     bool allow_insecure_peers;
     uint64_t api_threads;     /* 0: by the number of cores. */
     uint64_t max_connections; /* Of clients. */
     uint64_t idle_timeout_s;  /* Of a client's connection. */
+    uint64_t receive_timeout_s;
+    uint64_t send_timeout_s;
     uint64_t shutdown_delay_s;
     uint64_t client_rate;     /* Requests per second; 0: any number. */
     char *cors_origin;        /* A list; NULL: none. */
     char *proxies;            /* The same. */
     char *tls_certificate;    /* Both or neither. */
     char *tls_key;
+    uint64_t reload_interval_s; /* Of the authority, the certificate and its key. */
     uint64_t election_timeout_ms;
     uint64_t heartbeat_ms;
+    uint64_t checkpoint_bytes;
     uint64_t free_disk_floor_bytes;
     uint64_t scrub_interval_s; /* 0: never. */
     char *archive;             /* Repositories: a list. */

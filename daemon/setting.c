@@ -41,7 +41,12 @@ static const struct setting settings[] = {
      "invite)"},
     {"replace-lost", SETTING_SWITCH, FIELD(replace_lost), "false", 0, 0, 0, NULL,
      "with --join: an empty node takes the place of the member with its name, if that was silent "
-     "for 30 s and all other voters are healthy; only where nothing else can have the name"},
+     "for --replace-lost-after and all other voters are healthy; only where nothing else can have "
+     "the name"},
+    {"replace-lost-after", SETTING_DURATION, FIELD(replace_lost_s), "30s", 5, 86400,
+     QUANTITY_SECOND, "TIME",
+     "silence after which a node with --replace-lost may take the place of a member (the leader's "
+     "value counts)"},
     {"role", SETTING_WORD, FIELD(role), "auto", 0, 0, 0, "ROLE",
      "with --join: auto becomes a voter if the cluster needs one (--target-voters), standby never"},
     {"zone", SETTING_NAME, FIELD(zone), NULL, 0, 0, 0, "ZONE",
@@ -66,6 +71,12 @@ static const struct setting settings[] = {
      "beyond is answered with 429 (0: any number)"},
     {"idle-timeout", SETTING_DURATION, FIELD(idle_timeout_s), "3660s", 1, 1000000, QUANTITY_SECOND,
      "TIME", "time without a request after which the connection of a client is closed"},
+    {"receive-timeout", SETTING_DURATION, FIELD(receive_timeout_s), "10s", 1, 3600, QUANTITY_SECOND,
+     "TIME",
+     "time in which a client must send the headers of a request, and after which its body must "
+     "arrive at 4 KiB/s"},
+    {"send-timeout", SETTING_DURATION, FIELD(send_timeout_s), "30s", 1, 3600, QUANTITY_SECOND,
+     "TIME", "time after which a client that reads nothing of a response is disconnected"},
     {"shutdown-delay", SETTING_DURATION, FIELD(shutdown_delay_s), "0", 0, 3600, QUANTITY_SECOND,
      "TIME",
      "time for which the node still serves after SIGTERM, while /readyz tells balancers to use the "
@@ -83,11 +94,17 @@ static const struct setting settings[] = {
      "(PEM)"},
     {"tls-key", SETTING_PATH, FIELD(tls_key), NULL, 0, 0, 0, "FILE",
      "private key of --tls-cert (PEM, without a password)"},
+    {"reload-interval", SETTING_DURATION, FIELD(reload_interval_s), "10s", 1, 10, QUANTITY_SECOND,
+     "TIME", "interval at which the files of --authority, --tls-cert and --tls-key are read again"},
     {"election-timeout", SETTING_DURATION, FIELD(election_timeout_ms), "150ms", 50, 60000,
      QUANTITY_MS, "TIME",
      "time without a sign of the leader after which another node stands for election"},
     {"heartbeat", SETTING_DURATION, FIELD(heartbeat_ms), "30ms", 5, 10000, QUANTITY_MS, "TIME",
      "interval at which an idle leader shows that it is alive"},
+    {"checkpoint-size", SETTING_SIZE, FIELD(checkpoint_bytes), "64M", 1u << 20, 64u << 20, 0,
+     "SIZE",
+     "amount of the Raft log between two checkpoints, and kept after one; less saves memory, but a "
+     "member that was away needs the whole state sooner"},
     {"free-disk-floor", SETTING_SIZE, FIELD(free_disk_floor_bytes), "256M", 16u << 20, UINT64_MAX,
      0, "SIZE", "free disk space below which writes that add data are refused"},
     {"scrub-interval", SETTING_DURATION, FIELD(scrub_interval_s), "1h", 0, 2592000, QUANTITY_SECOND,

@@ -313,6 +313,13 @@ static void init_connections(struct server_thread *thread, const struct server_o
     if (options->idle_timeout_ms != 0) {
         connections->times.idle_ms = options->idle_timeout_ms;
     }
+    if (options->receive_timeout_ms != 0) {
+        connections->times.head_ms = options->receive_timeout_ms;
+        connections->times.body_grace_ms = options->receive_timeout_ms;
+    }
+    if (options->send_timeout_ms != 0) {
+        connections->times.write_ms = options->send_timeout_ms;
+    }
     connections_start(connections);
 }
 

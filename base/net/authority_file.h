@@ -5,7 +5,7 @@
 
 #include "base/net/authority.h"
 
-/* Whoever calls authority_file_look() does so this often. */
+/* Whoever calls authority_file_look() does so at least this often. */
 #define AUTHORITY_LOOK_MS 10000u
 
 struct authority_file;

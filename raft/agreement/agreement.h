@@ -72,6 +72,7 @@ struct agreement_options {
     const uint64_t *state_hash;   /* Its hash, two words, copied; NULL: not known. */
     unsigned target_voters;       /* Up to so many of those that join get a vote; 0: 3. */
     uint64_t replace_dead_ms;     /* A voter silent for so long loses its seat; 0: never. */
+    uint64_t replace_lost_ms;     /* A member silent for so long may be replaced; 0: 30 s. */
     bool replaces_lost;           /* Not ready without the vote that it is to have. */
     uint64_t feature_delay_ms; /* All members know a feature level for so long before it is used. */
     bool is_new_cluster;       /* This node has just formed it: that delay is over. */

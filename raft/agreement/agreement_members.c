@@ -107,6 +107,7 @@ void agreement_look(const struct agreement *agreement, struct membership_view *v
         .commit_index = seam->commit_index,
         .last_index = seam->last_index,
         .target_voters = agreement->options.target_voters,
+        .lost_ms = agreement->options.replace_lost_ms,
     };
     if (agreement->own_role != NODE_ROLE_NONE) {
         view->members[view->n_members++] = (struct membership_member){

@@ -83,6 +83,7 @@ struct membership_view {
     uint64_t commit_index;
     uint64_t last_index;
     unsigned target_voters;
+    uint64_t lost_ms; /* A member that is silent for so long may be replaced; 0: 30 s. */
     unsigned n_members;
     struct membership_member members[LIMIT_MEMBERS];
 };

@@ -36,18 +36,19 @@ bool membership_is_lost(const struct membership_table *table, const struct membe
 {
     const struct membership_member *member = membership_find_member(view, row->id);
     const struct membership_member *other = find_changing(table, view, row->id);
+    uint64_t lost_ms = view->lost_ms == 0 ? LOST_MS : view->lost_ms;
     char missing[LIMIT_NAME_BYTES + 64];
 
     if (member == NULL) {
         (void)snprintf(text, size, "the member \"%s\" is just being added", row->name); /* Fits. */
         return false;
     }
-    if (member->is_well || member->unheard_ms < LOST_MS || member->silent_ms < LED_MS) {
+    if (member->is_well || member->unheard_ms < lost_ms || member->silent_ms < LED_MS) {
         (void)snprintf(
             text, size,
             "there is already a member \"%s\", which was added or heard less than %u s ago: a "
             "new node can only replace it when it has been silent for that long",
-            row->name, LOST_MS / 1000); /* Fits. */
+            row->name, (unsigned)(lost_ms / 1000)); /* Fits. */
         return false;
     }
     if (other != NULL) {

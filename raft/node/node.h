@@ -38,6 +38,9 @@ struct node_options {
     const char *zone;            /* NULL: none. */
     unsigned target_voters;      /* Up to so many are made of those that join. 0: 3. */
     uint64_t replace_dead_ms;    /* A voter silent for so long loses its seat; 0: never. */
+    uint64_t replace_lost_ms;    /* A new node may replace a member silent for so long. 0: 30 s. */
+    uint64_t checkpoint_bytes;   /* Of the log between two checkpoints. 0: 64 MiB. */
+    unsigned authority_look_ms;  /* Between two reads of the authority. 0: AUTHORITY_LOOK_MS. */
     const char *version;
     unsigned feature_level;         /* That the program knows (storage/schema/feature.h) ... */
     unsigned shown_level;           /* ... and says that it does: holds the cluster. 0: the same. */

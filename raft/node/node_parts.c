@@ -460,6 +460,7 @@ static enum status open_log(struct node *node, struct error *error)
         .cluster_id = node->identity.cluster_id,
         .election_timeout_ms = node->options.election_timeout_ms,
         .heartbeat_ms = node->options.heartbeat_ms,
+        .snapshot_threshold_bytes = node->options.checkpoint_bytes,
         .state_applied_index = node->position.applied_index,
         .state_stored = node->position.stored,
         .apply_bytes = node->options.budget.apply_bytes,
@@ -494,6 +495,7 @@ static enum status open_agreement(struct node *node, struct error *error)
         .state_hash = node->position.hash,
         .target_voters = node->options.target_voters,
         .replace_dead_ms = node->options.replace_dead_ms,
+        .replace_lost_ms = node->options.replace_lost_ms,
         .replaces_lost = node->options.replaces_lost,
         .feature_delay_ms = node->options.feature_delay_ms,
         .is_new_cluster = node->has_formed,
@@ -547,6 +549,7 @@ static enum status open_watcher(struct node *node, struct error *error)
         .files = files,
         .places = node->places,
         .authority = node->authority,
+        .authority_look_ms = node->options.authority_look_ms,
         .data = node,
         .on_lost_files = on_lost_files,
     };

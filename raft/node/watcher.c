@@ -16,7 +16,6 @@
 
 #define LOOK_MS      100
 #define DISK_PERIODS 10 /* The free space is asked for with every tenth look. */
-#define AUTHORITY_PERIODS (AUTHORITY_LOOK_MS / LOOK_MS)
 
 struct watcher {
     struct watcher_options options;
@@ -46,6 +45,13 @@ static void read_free_disk(struct watcher *watcher)
         return;
     }
     atomic_store(&watcher->free_disk_bytes, space.free_bytes);
+}
+
+static unsigned authority_periods(const struct watcher *watcher)
+{
+    unsigned look_ms = watcher->options.authority_look_ms;
+
+    return ((look_ms == 0 ? AUTHORITY_LOOK_MS : look_ms) + LOOK_MS - 1) / LOOK_MS;
 }
 
 static void look_at_files(struct watcher *watcher)
@@ -170,7 +176,8 @@ static void *run(void *data)
         if (watcher->looks % DISK_PERIODS == 0) {
             read_free_disk(watcher);
         }
-        if (watcher->looks++ % AUTHORITY_PERIODS == 0 && watcher->options.authority != NULL) {
+        if (watcher->looks++ % authority_periods(watcher) == 0 &&
+            watcher->options.authority != NULL) {
             authority_file_look(watcher->options.authority);
         }
         look_at_files(watcher);

@@ -21,7 +21,8 @@ struct watcher_options {
     /* Files that must stay where they are (raft/node/presence.h); ends with NULL. */
     const char *const *files;
     struct known_places *places; /* Saved by the thread. */
-    struct authority_file *authority; /* Looked at every AUTHORITY_LOOK_MS; or NULL. */
+    struct authority_file *authority; /* Or NULL. */
+    unsigned authority_look_ms;       /* Between two reads of it. 0: AUTHORITY_LOOK_MS. */
     void *data;
     /* One of them is gone, so the node must end. From the thread, once. */
     void (*on_lost_files)(void *data, const struct error *error);

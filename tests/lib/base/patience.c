@@ -40,3 +40,8 @@ unsigned test_rounds(unsigned few, unsigned many)
     }
     return factor == 0 ? few : (unsigned)factor * many;
 }
+
+bool test_is_full(void)
+{
+    return test_rounds(0, 1) > 0;
+}

@@ -29,4 +29,7 @@ bool patience_is_left(struct patience *patience, uint64_t progress);
  * HOLDFAST_TEST_ROUNDS=N. */
 unsigned test_rounds(unsigned few, unsigned many);
 
+/* Whether HOLDFAST_TEST_ROUNDS asks for more than the default tier: slow cases run only then. */
+bool test_is_full(void);
+
 #endif

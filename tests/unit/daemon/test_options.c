@@ -226,6 +226,32 @@ static void times_have_their_old_unit_or_any(void **state)
     assert_string_equal(f->error.text, "--heartbeat: 1m is out of range (5ms to 10s)");
 }
 
+static void waits_and_the_checkpoint_size_have_defaults_and_ranges(void **state)
+{
+    static const char *const ranges[][5] = {
+        /* The flag, its least and its greatest value, and one beyond each. */
+        {"--replace-lost-after", "5", "86400", "4", "86401"},
+        {"--receive-timeout", "1", "3600", "0", "3601"},
+        {"--send-timeout", "1", "3600", "0", "3601"},
+        {"--reload-interval", "1", "10", "0", "11"},
+        {"--checkpoint-size", "1M", "64M", "1048575", "67108865"},
+    };
+    struct fixture *f = *state;
+
+    assert_int_equal(parse(f, "--name", "n1", NULL), STATUS_OK);
+    assert_int_equal(f->options.replace_lost_s, 30);
+    assert_int_equal(f->options.receive_timeout_s, 10);
+    assert_int_equal(f->options.send_timeout_s, 30);
+    assert_int_equal(f->options.reload_interval_s, 10);
+    assert_int_equal(f->options.checkpoint_bytes, 64 << 20);
+    for (size_t i = 0; i < sizeof ranges / sizeof *ranges; i++) {
+        for (size_t k = 1; k <= 4; k++) {
+            assert_int_equal(parse(f, "--name", "n1", ranges[i][0], ranges[i][k], NULL),
+                             k <= 2 ? STATUS_OK : STATUS_INVALID);
+        }
+    }
+}
+
 static void paths_become_absolute(void **state)
 {
     struct fixture *f = *state;
@@ -337,6 +363,7 @@ int main(void)
         TEST(addresses_get_their_default_port),
         TEST(what_is_no_address_is_told_with_its_flag),
         TEST(times_have_their_old_unit_or_any),
+        TEST(waits_and_the_checkpoint_size_have_defaults_and_ranges),
         TEST(paths_become_absolute),
         TEST(variables_may_be_quoted_or_empty),
         TEST(mistyped_variables_are_warned_of),

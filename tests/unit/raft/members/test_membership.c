@@ -458,6 +458,13 @@ static void a_member_is_replaced_when_it_is_lost_and_all_others_are_well(void **
     judge_replacement(f, "n3");
     assert_refused(f, MEMBER_REASON_BUSY, "heard less than 30 s ago");
     lost->silent_ms = 5000;
+    f->view.lost_ms = 31000;
+    judge_replacement(f, "n3");
+    assert_refused(f, MEMBER_REASON_BUSY, "heard less than 31 s ago");
+    f->view.lost_ms = 5000;
+    lost->unheard_ms = 5000;
+    judge_replacement(f, "n3");
+    assert_allowed(f);
     make_ill(&f->view.members[1]);
     judge_replacement(f, "n3");
     assert_refused(f, MEMBER_REASON_QUORUM, "n2");
