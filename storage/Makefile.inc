@@ -25,6 +25,7 @@ libstorage_a_SOURCES = \
 	storage/archive/backup/marks.c storage/archive/backup/marks.h \
 	storage/archive/backup/merge.c storage/archive/backup/merge.h \
 	storage/archive/backup/prune.c storage/archive/backup/prune.h \
+	storage/archive/backup/repository_open.c storage/archive/backup/repository_open.h \
 	storage/archive/backup/restore.c storage/archive/backup/restore.h \
 	storage/archive/backup/restore_private.h \
 	storage/archive/backup/restore_replay.c \
@@ -90,11 +91,13 @@ libstorage_a_SOURCES = \
 	storage/machine/journal.c storage/machine/journal.h \
 	storage/machine/journal_files.c storage/machine/journal_files.h \
 	storage/machine/machine.c storage/machine/machine.h \
+	storage/machine/operation_table.c storage/machine/operation_table.h \
 	storage/machine/rates.c storage/machine/rates.h \
 	storage/machine/rebase.c storage/machine/rebase.h \
 	storage/machine/replay.c storage/machine/replay.h \
 	storage/machine/step.c storage/machine/step.h \
 	storage/machine/totals.c storage/machine/totals.h \
+	storage/nouns/claim.c \
 	storage/nouns/draft.c storage/nouns/draft.h \
 	storage/nouns/erasure.c storage/nouns/erasure.h \
 	storage/nouns/event.c storage/nouns/event.h \
@@ -107,6 +110,7 @@ libstorage_a_SOURCES = \
 	storage/nouns/member.c \
 	storage/nouns/namespace.c storage/nouns/namespace.h \
 	storage/nouns/noun.c storage/nouns/noun.h \
+	storage/nouns/operations.h \
 	storage/nouns/session.c storage/nouns/session.h \
 	storage/nouns/session_index.c storage/nouns/session_index.h \
 	storage/nouns/session_user.c storage/nouns/session_user.h \
@@ -140,6 +144,7 @@ libstorage_a_SOURCES = \
 	storage/state/item_record.c storage/state/item_record.h \
 	storage/state/merge.c storage/state/merge.h \
 	storage/state/metadata.c storage/state/metadata.h \
+	storage/state/quota_check.c storage/state/quota_check.h \
 	storage/state/view.c storage/state/view.h \
 	storage/state/view_walk.h \
 	storage/tasks/agent.c storage/tasks/agent.h \
@@ -148,6 +153,7 @@ libstorage_a_SOURCES = \
 	storage/tasks/instance.c storage/tasks/instance.h \
 	storage/tasks/life.c storage/tasks/life.h \
 	storage/tasks/look.c storage/tasks/look.h \
+	storage/tasks/operations.h \
 	storage/tasks/owner.c storage/tasks/owner.h \
 	storage/tasks/poll.c \
 	storage/tasks/schedule.c storage/tasks/schedule.h \

@@ -20,16 +20,18 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "base/core/wire.h"
-#include "storage/state/change.h"
-#include "storage/schema/entry.h"
+#include "storage/machine/operation_table.h"
 #include "storage/nouns/idempotency.h"
-#include "storage/schema/keys.h"
 #include "storage/nouns/maintenance.h"
 #include "storage/nouns/namespace.h"
-#include "storage/schema/origin.h"
 #include "storage/nouns/session_user.h"
-#include "storage/tasks/task.h"
 #include "storage/nouns/token.h"
+#include "storage/schema/entry.h"
+#include "storage/schema/keys.h"
+#include "storage/schema/origin.h"
+#include "storage/state/change.h"
+#include "storage/state/quota_check.h"
+#include "storage/tasks/task.h"
 
 #define LOCAL_MACHINE   "machine"
 #define MACHINE_VERSION 1
@@ -254,7 +256,7 @@ static enum status execute_operation(struct execution *execution, const struct o
     if (status != STATUS_OK || result->outcome != OUTCOME_OK) {
         return status;
     }
-    return operation_type(operation->kind)->execute(execution, operation, result);
+    return operation_table_execute(execution, operation, result);
 }
 
 /* The cluster's own commands are exempt: they would be proposed again for ever. */

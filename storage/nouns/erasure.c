@@ -10,6 +10,7 @@
 
 #include "base/core/check.h"
 #include "storage/nouns/item.h"
+#include "storage/nouns/operations.h"
 #include "storage/nouns/session.h"
 #include "storage/schema/keys.h"
 #include "storage/state/item_record.h"

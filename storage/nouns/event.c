@@ -6,11 +6,12 @@
 #include "base/core/limits.h"
 #include "base/core/mutation.h"
 #include "storage/json/document.h"
-#include "storage/nouns/event_log.h"
-#include "storage/state/expiry.h"
-#include "storage/schema/keys.h"
 #include "storage/kv/row_format.h"
+#include "storage/nouns/event_log.h"
+#include "storage/nouns/operations.h"
 #include "storage/nouns/session.h"
+#include "storage/schema/keys.h"
+#include "storage/state/expiry.h"
 
 /* --- Ids -------------------------------------------------------------------------------------- */
 

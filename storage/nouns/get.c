@@ -1,5 +1,6 @@
 /* Reading in a command that also writes: what its operations before it have left, at the moment at
  * which it is executed. What is missing is an answer, and no reason to undo the others. */
+#include "storage/nouns/operations.h"
 #include "storage/state/execution.h"
 #include "storage/state/view.h"
 

@@ -2,9 +2,10 @@
 
 #include "base/core/limits.h"
 #include "base/core/mutation.h"
-#include "storage/state/expiry.h"
-#include "storage/schema/keys.h"
 #include "storage/kv/row_format.h"
+#include "storage/schema/keys.h"
+#include "storage/state/expiry.h"
+#include "storage/state/quota_check.h"
 
 static const struct row_field fields[] = {
     ROW_FIELD(idempotency_record, request_hash[0]),
@@ -46,7 +47,7 @@ enum status idempotency_find(struct txn *txn, uint64_t namespace_id, struct slic
 
 static uint64_t counted_bytes(struct slice key, const struct idempotency_record *record)
 {
-    return record->is_counted ? idempotency_bytes(key, record->result.size) : 0;
+    return record->is_counted ? quota_answer_bytes(key, record->result.size) : 0;
 }
 
 enum status idempotency_keep(struct execution *execution, const struct command *command,

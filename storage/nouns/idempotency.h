@@ -15,14 +15,6 @@ struct idempotency_record {
     bool is_counted; /* In answer_bytes of its namespace: kept from QUOTA_ANSWERS_LEVEL on. */
 };
 
-/* What an answer counts for in answer_bytes. It is subtracted a day later, so this never changes. */
-static inline uint64_t idempotency_bytes(struct slice key, size_t result_bytes)
-{
-    const uint64_t overhead_bytes = 128; /* The record, and its place in the queue of expiry. */
-
-    return overhead_bytes + key.size + result_bytes;
-}
-
 /* STATUS_NOT_FOUND: none, or it has expired at @now_ms. */
 MUST_USE enum status idempotency_find(struct txn *txn, uint64_t namespace_id, struct slice key,
                                       uint64_t now_ms, struct idempotency_record *record);

@@ -2,6 +2,7 @@
 #include "storage/nouns/issuer.h"
 
 #include "storage/kv/row_format.h"
+#include "storage/nouns/operations.h"
 #include "storage/schema/keys.h"
 #include "storage/state/view_walk.h"
 

@@ -9,11 +9,12 @@
 #include "base/core/check.h"
 #include "base/core/limits.h"
 #include "base/core/mutation.h"
-#include "storage/state/expiry.h"
-#include "storage/schema/feature.h"
-#include "storage/state/item_record.h"
 #include "storage/json/jsontext.h"
+#include "storage/nouns/operations.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/state/expiry.h"
+#include "storage/state/item_record.h"
 #include "storage/state/merge.h"
 
 struct found {
@@ -21,24 +22,6 @@ struct found {
     bool is_live; /* Stored, and not expired. */
     struct item_row row;
 };
-
-enum status item_read(struct txn *txn, uint64_t namespace_id, struct slice key,
-                      struct item_row *row)
-{
-    struct key place = key_item(namespace_id, key);
-    struct slice payload;
-    struct item_row decoded;
-    enum status status = txn_get(txn, key_slice(&place), &payload);
-
-    if (status == STATUS_OK) {
-        status = item_record_decode(key_slice(&place), payload, &decoded);
-        decoded.key = key; /* @place ends here. */
-    }
-    if (status == STATUS_OK) {
-        *row = decoded;
-    }
-    return status;
-}
 
 static enum status find(struct execution *execution, struct slice key, struct found *found)
 {

@@ -1,16 +1,12 @@
 /* Items: a key and a JSON or binary value, with a revision and perhaps a time to live.
  *
- * execution.h declares what executes operations on them. An item that has expired is absent
+ * operations.h declares what executes operations on them. An item that has expired is absent
  * for everything, although its record and its place in the counters remain until it is purged or
  * written over. */
 #ifndef HOLDFAST_STORAGE_ITEM_H
 #define HOLDFAST_STORAGE_ITEM_H
 
 #include "storage/state/execution.h"
-
-/* The item, expired or not; borrows from @txn and @key. STATUS_NOT_FOUND. */
-MUST_USE enum status item_read(struct txn *txn, uint64_t namespace_id, struct slice key,
-                               struct item_row *row);
 
 /* Note, count and remove @row, which was read from the execution's transaction. */
 MUST_USE enum status item_remove(struct execution *execution, const struct item_row *row);

@@ -11,10 +11,11 @@
 #include "storage/nouns/maintenance.h"
 
 #include "base/core/check.h"
+#include "storage/nouns/noun.h"
+#include "storage/nouns/operations.h"
+#include "storage/schema/keys.h"
 #include "storage/state/change.h"
 #include "storage/state/expiry.h"
-#include "storage/schema/keys.h"
-#include "storage/nouns/noun.h"
 
 static enum status missing_is_fine(enum status status)
 {

@@ -1,4 +1,4 @@
-/* When there is something to expire or to purge; execute_maintain() in execution.h does it. */
+/* When there is something to expire or to purge; execute_maintain() does it. */
 #ifndef HOLDFAST_STORAGE_MAINTENANCE_H
 #define HOLDFAST_STORAGE_MAINTENANCE_H
 

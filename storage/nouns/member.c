@@ -7,8 +7,10 @@
  *
  * A member that was removed leaves its id for good: a row of the other kind, so that what its
  * process still says of itself makes no member of it again. */
-#include "storage/state/execution.h"
+#include "storage/nouns/operations.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/state/execution.h"
 
 /* Refuse what is about a member that was removed. */
 static enum status check_removed(struct execution *execution, uint64_t id,
@@ -192,4 +194,18 @@ enum status execute_member_remove(struct execution *execution, const struct oper
     result->outcome = OUTCOME_OK;
     status = txn_put(execution->txn, key_slice(&removed_key), buffer_slice(&execution->scratch));
     return status == STATUS_OK && was_there ? txn_delete(execution->txn, key_slice(&key)) : status;
+}
+
+/* The leader raises the level when all members know the new one. */
+enum status execute_feature_raise(struct execution *execution, const struct operation *operation,
+                                  struct operation_result *result)
+{
+    unsigned level;
+    enum status status = feature_level_read(execution->txn, &level);
+
+    if (status == STATUS_OK && operation->feature_level > level) {
+        status = feature_level_write(execution->txn, operation->feature_level);
+    }
+    result->outcome = OUTCOME_OK; /* Also if it was raised before. */
+    return status;
 }

@@ -6,10 +6,11 @@
 
 #include "base/core/check.h"
 #include "base/core/limits.h"
-#include "storage/state/expiry.h"
-#include "storage/schema/keys.h"
-#include "storage/state/metadata.h"
 #include "storage/nouns/noun.h"
+#include "storage/nouns/operations.h"
+#include "storage/schema/keys.h"
+#include "storage/state/expiry.h"
+#include "storage/state/metadata.h"
 
 static enum status read_row(struct txn *txn, struct slice name, struct namespace_row *row)
 {

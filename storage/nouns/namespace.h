@@ -1,4 +1,4 @@
-/* Namespaces: see execution.h for what executes operations on them. */
+/* Namespaces: see operations.h for what executes operations on them. */
 #ifndef HOLDFAST_STORAGE_NAMESPACE_H
 #define HOLDFAST_STORAGE_NAMESPACE_H
 

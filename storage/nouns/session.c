@@ -2,15 +2,16 @@
 
 #include "base/core/check.h"
 #include "base/core/limits.h"
+#include "storage/kv/row_format.h"
 #include "storage/nouns/event.h"
-#include "storage/state/expiry.h"
+#include "storage/nouns/operations.h"
+#include "storage/nouns/session_index.h"
 #include "storage/schema/keys.h"
+#include "storage/state/expiry.h"
 #include "storage/state/merge.h"
 #include "storage/state/metadata.h"
-#include "storage/kv/row_format.h"
-#include "storage/nouns/session_index.h"
-#include "storage/tasks/owner.h"
 #include "storage/state/view.h"
+#include "storage/tasks/owner.h"
 
 /* What is left of a deleted session. */
 struct tombstone {

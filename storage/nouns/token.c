@@ -3,6 +3,7 @@
 
 #include "base/core/check.h"
 #include "storage/kv/row_format.h"
+#include "storage/nouns/operations.h"
 #include "storage/schema/keys.h"
 #include "storage/state/expiry.h"
 #include "storage/state/view_walk.h"

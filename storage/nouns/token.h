@@ -9,12 +9,11 @@
 #ifndef HOLDFAST_STORAGE_TOKEN_H
 #define HOLDFAST_STORAGE_TOKEN_H
 
+#include "storage/schema/rights.h"
 #include "storage/state/execution.h"
 #include "storage/state/view.h"
 
-#define TOKEN_ANONYMOUS  "anonymous"
-#define TOKEN_HASHES     2u
-#define TOKEN_HASH_BYTES 32u
+#define TOKEN_HASHES 2u
 
 struct token_row {
     struct slice name;

@@ -1,6 +1,5 @@
 #include "storage/schema/feature.h"
 
-#include "storage/state/execution.h"
 #include "storage/schema/keys.h"
 
 #define STATE_FORMAT 1 /* Of the records of the state as a whole. */
@@ -33,17 +32,4 @@ enum status feature_level_write(struct txn *txn, unsigned level)
     struct key key = key_header();
 
     return txn_put(txn, key_slice(&key), slice_of(header, sizeof header));
-}
-
-enum status execute_feature_raise(struct execution *execution, const struct operation *operation,
-                                  struct operation_result *result)
-{
-    unsigned level;
-    enum status status = feature_level_read(execution->txn, &level);
-
-    if (status == STATUS_OK && operation->feature_level > level) {
-        status = feature_level_write(execution->txn, operation->feature_level);
-    }
-    result->outcome = OUTCOME_OK; /* Also if it was raised before. */
-    return status;
 }

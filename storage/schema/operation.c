@@ -2,7 +2,6 @@
 
 #include "storage/schema/feature.h"
 #include "storage/schema/operation_codec.h"
-#include "storage/state/execution.h"
 
 #define IN_NAMESPACE true
 #define OF_CLUSTER   false
@@ -11,14 +10,14 @@
 
 static const struct operation_type types[UINT8_MAX + 1] = {
 #define OPERATION_ROW(number, name, level, scope, growth, body, execute)                           \
-    [number] = {#name, level, scope, growth, &operation_body_##body, execute},
+    [number] = {#name, level, scope, growth, &operation_body_##body},
     OPERATION_LIST(OPERATION_ROW)
 #undef OPERATION_ROW
 };
 
 const struct operation_type *operation_type(unsigned number)
 {
-    return number <= UINT8_MAX && types[number].execute != NULL ? &types[number] : NULL;
+    return number <= UINT8_MAX && types[number].name != NULL ? &types[number] : NULL;
 }
 
 static unsigned highest(unsigned a, unsigned b)

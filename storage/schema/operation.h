@@ -1,7 +1,7 @@
 /* One operation of a command: its fields, and the table of all kinds of them.
  *
  * A row of OPERATION_LIST is what the whole program knows of a kind. Adding one takes its row, the
- * function that executes it, and the handler that makes it from a request; README.md in this folder
+ * function that executes it, and the handler that makes it from a request; storage/README.md
  * shows it. Pure, any thread. */
 #ifndef HOLDFAST_STORAGE_OPERATION_H
 #define HOLDFAST_STORAGE_OPERATION_H
@@ -20,9 +20,12 @@
  *   scope     IN_NAMESPACE, or OF_CLUSTER: the command names no namespace
  *   growth    ADDS to what is stored, so that a full disk refuses it, or KEEPS it as it is or less
  *   body      the form of its fields: operation_body_... in operation_codec.h
- *   execute   declared by execution.h
+ *   execute   the function that executes it (storage/state/execution.h)
  */
-#define OPERATION_LIST(X)                                                                          \
+#define OPERATION_LIST(X) NOUN_OPERATION_LIST(X) TASK_OPERATION_LIST(X)
+
+/* Executed in storage/nouns. */
+#define NOUN_OPERATION_LIST(X)                                                                     \
     /* Items. */                                                                                   \
     X(1, ITEM_PUT, 1, IN_NAMESPACE, ADDS, item, execute_item_put)                                  \
     X(2, ITEM_PATCH, 1, IN_NAMESPACE, ADDS, item_patch, execute_item_patch)                        \
@@ -41,27 +44,8 @@
     X(12, EVENTS_APPEND, 1, IN_NAMESPACE, ADDS, append, execute_events_append)                     \
     X(13, EVENTS_DELETE, 1, IN_NAMESPACE, KEEPS, trim, execute_events_delete)                      \
     X(25, SESSION_GET, 2, IN_NAMESPACE, KEEPS, session, execute_session_get)                       \
-    /* Agents, their instances and tasks. */                                                       \
-    X(26, AGENT_PUT, 2, IN_NAMESPACE, ADDS, agent, execute_agent_put)                              \
-    X(27, AGENT_PATCH, 2, IN_NAMESPACE, KEEPS, agent, execute_agent_patch)                         \
-    X(28, AGENT_DELETE, 2, IN_NAMESPACE, KEEPS, agent, execute_agent_delete)                       \
-    X(29, AGENT_RETRY, 2, IN_NAMESPACE, KEEPS, agent, execute_agent_retry)                         \
-    X(30, INSTANCE_REGISTER, 2, IN_NAMESPACE, KEEPS, instance, execute_instance_register)          \
-    X(31, INSTANCE_LEAVE, 2, IN_NAMESPACE, KEEPS, instance, execute_instance_leave)                \
-    X(32, POLL, 2, IN_NAMESPACE, KEEPS, poll, execute_poll)                                        \
-    X(33, TASKS_CREATE, 2, IN_NAMESPACE, ADDS, tasks, execute_tasks_create)                        \
-    X(34, TASK_PROGRESS, 2, IN_NAMESPACE, KEEPS, task, execute_task_progress)                      \
-    X(35, TASK_COMPLETE, 2, IN_NAMESPACE, KEEPS, task, execute_task_complete)                      \
-    X(36, TASK_FAIL, 2, IN_NAMESPACE, KEEPS, task, execute_task_fail)                              \
-    X(37, TASK_RELEASE, 2, IN_NAMESPACE, KEEPS, task, execute_task_release)                        \
-    X(38, TASK_CANCEL, 2, IN_NAMESPACE, KEEPS, task, execute_task_cancel)                          \
-    X(39, TASK_RETRY, 2, IN_NAMESPACE, KEEPS, task, execute_task_retry)                            \
     X(41, SESSION_CLAIM, 2, IN_NAMESPACE, KEEPS, claim, execute_session_claim)                     \
     X(42, SESSION_RELEASE, 2, IN_NAMESPACE, KEEPS, claim, execute_session_release)                 \
-    X(43, SCHEDULE_PUT, 2, IN_NAMESPACE, ADDS, schedule, execute_schedule_put)                     \
-    X(44, SCHEDULE_PATCH, 2, IN_NAMESPACE, ADDS, schedule, execute_schedule_patch)                 \
-    X(45, SCHEDULE_DELETE, 2, IN_NAMESPACE, KEEPS, schedule, execute_schedule_delete)              \
-    X(46, SCHEDULES_RUN, 2, OF_CLUSTER, KEEPS, runs, execute_schedules_run)                        \
     /* All that belongs to a user. */                                                              \
     X(47, USER_ERASE, 2, IN_NAMESPACE, KEEPS, erasure, execute_user_erase)                         \
     /* Namespaces. */                                                                              \
@@ -83,7 +67,30 @@
     X(19, MEMBER_ADD, 1, OF_CLUSTER, KEEPS, member, execute_member_add)                            \
     X(20, MEMBER_CHANGE, 1, OF_CLUSTER, KEEPS, member, execute_member_change)                      \
     X(21, MEMBER_REMOVE, 1, OF_CLUSTER, KEEPS, member, execute_member_remove)                      \
-    X(22, FEATURE_RAISE, 1, OF_CLUSTER, KEEPS, feature, execute_feature_raise)                     \
+    X(22, FEATURE_RAISE, 1, OF_CLUSTER, KEEPS, feature, execute_feature_raise)
+
+/* Executed in storage/tasks. */
+#define TASK_OPERATION_LIST(X)                                                                     \
+    /* Agents, their instances and tasks. */                                                       \
+    X(26, AGENT_PUT, 2, IN_NAMESPACE, ADDS, agent, execute_agent_put)                              \
+    X(27, AGENT_PATCH, 2, IN_NAMESPACE, KEEPS, agent, execute_agent_patch)                         \
+    X(28, AGENT_DELETE, 2, IN_NAMESPACE, KEEPS, agent, execute_agent_delete)                       \
+    X(29, AGENT_RETRY, 2, IN_NAMESPACE, KEEPS, agent, execute_agent_retry)                         \
+    X(30, INSTANCE_REGISTER, 2, IN_NAMESPACE, KEEPS, instance, execute_instance_register)          \
+    X(31, INSTANCE_LEAVE, 2, IN_NAMESPACE, KEEPS, instance, execute_instance_leave)                \
+    X(32, POLL, 2, IN_NAMESPACE, KEEPS, poll, execute_poll)                                        \
+    X(33, TASKS_CREATE, 2, IN_NAMESPACE, ADDS, tasks, execute_tasks_create)                        \
+    X(34, TASK_PROGRESS, 2, IN_NAMESPACE, KEEPS, task, execute_task_progress)                      \
+    X(35, TASK_COMPLETE, 2, IN_NAMESPACE, KEEPS, task, execute_task_complete)                      \
+    X(36, TASK_FAIL, 2, IN_NAMESPACE, KEEPS, task, execute_task_fail)                              \
+    X(37, TASK_RELEASE, 2, IN_NAMESPACE, KEEPS, task, execute_task_release)                        \
+    X(38, TASK_CANCEL, 2, IN_NAMESPACE, KEEPS, task, execute_task_cancel)                          \
+    X(39, TASK_RETRY, 2, IN_NAMESPACE, KEEPS, task, execute_task_retry)                            \
+    X(43, SCHEDULE_PUT, 2, IN_NAMESPACE, ADDS, schedule, execute_schedule_put)                     \
+    X(44, SCHEDULE_PATCH, 2, IN_NAMESPACE, ADDS, schedule, execute_schedule_patch)                 \
+    X(45, SCHEDULE_DELETE, 2, IN_NAMESPACE, KEEPS, schedule, execute_schedule_delete)              \
+    X(46, SCHEDULES_RUN, 2, OF_CLUSTER, KEEPS, runs, execute_schedules_run)                        \
+    /* The cluster's own. */                                                                       \
     X(40, LEASES_END, 2, OF_CLUSTER, KEEPS, leases, execute_leases_end)
 
 enum operation_kind {
@@ -285,9 +292,7 @@ struct operation {
 /* The feature level that brought is_optional (feature.h). */
 #define OPERATION_OPTIONAL_LEVEL 2
 
-struct execution;
 struct operation_body;
-struct operation_result;
 
 /* What is common to all operations of a kind. */
 struct operation_type {
@@ -296,8 +301,6 @@ struct operation_type {
     bool is_in_namespace;
     bool adds;
     const struct operation_body *body;
-    enum status (*execute)(struct execution *execution, const struct operation *operation,
-                           struct operation_result *result);
 };
 
 /* The type of the operations with this number; NULL: this program does not know it. */

@@ -13,7 +13,6 @@
 #include "base/core/memory.h"
 #include "base/text/grammar.h"
 #include "base/text/utf8.h"
-#include "storage/nouns/token.h"
 #include "storage/schema/rights.h"
 
 /* Added to the kind of If-Match. */

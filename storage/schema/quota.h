@@ -24,29 +24,12 @@ enum quota {
 /* The level from which answers are counted, and QUOTA_ANSWER_BYTES can be given. */
 #define QUOTA_ANSWERS_LEVEL 3
 
-struct command;
-struct execution;
 struct namespace_counters;
-struct operation_result;
 
 /* As clients call it. */
 const char *quota_name(enum quota quota);
 
 /* How much of it a namespace with these counts uses; 0 for QUOTA_WRITES. */
 uint64_t quota_used(enum quota quota, const struct namespace_counters *counters);
-
-/* How many more tasks may be unfinished in the namespace. */
-uint64_t quota_room_for_tasks(const struct execution *execution);
-
-/* Before @command is executed: its answer would exceed QUOTA_ANSWER_BYTES, however small it is. */
-bool quota_has_no_room_for_answer(const struct execution *execution, const struct command *command);
-
-/* @command was executed in a namespace that had @before, and its encoded result has @result_bytes.
- * True if it has to be undone, for the reason in @result: the namespace has more than it may, and
- * more than before, or has no room to keep the answer. What ends tasks is not refused for its
- * bytes. @result borrows from execution->row. */
-bool quota_refuses(struct execution *execution, const struct command *command,
-                   const struct namespace_counters *before, size_t result_bytes,
-                   struct operation_result *result);
 
 #endif

@@ -18,6 +18,9 @@
 
 #define RIGHTS_BYTES 4096u /* Of one token, at most. */
 
+#define TOKEN_ANONYMOUS  "anonymous" /* The entry for requests without a token. */
+#define TOKEN_HASH_BYTES 32u         /* The SHA-256 of a secret. */
+
 /* What a request needs. Nobody has 0, so what names no right is refused. */
 enum right { RIGHT_FREE = 1, RIGHT_READ, RIGHT_WRITE, RIGHT_MONITOR, RIGHT_BACKUP, RIGHT_ADMIN };
 

@@ -2,7 +2,6 @@
 
 #include "base/core/check.h"
 #include "storage/schema/keys.h"
-#include "storage/tasks/agent.h"
 
 /* What a missing part of a namespace's records means. */
 static enum status must_exist(enum status status)
@@ -105,11 +104,35 @@ static enum status save_namespace(struct execution *execution)
     return status;
 }
 
+enum status execution_write_agent_counts(struct execution *execution, uint64_t agent,
+                                         const struct agent_counts *counts)
+{
+    struct key key = key_agent_counts(agent);
+    struct buffer payload = BUFFER_EMPTY;
+    enum status status;
+
+    agent_counts_encode(counts, &payload);
+    status = txn_put(execution->txn, key_slice(&key), buffer_slice(&payload));
+    buffer_close(&payload);
+    return status;
+}
+
+enum status execution_save_tally(struct execution *execution)
+{
+    struct agent_tally *tally = &execution->tally;
+
+    if (tally->agent == 0 || memcmp(&tally->counts, &tally->stored, sizeof tally->counts) == 0) {
+        return STATUS_OK;
+    }
+    tally->stored = tally->counts;
+    return execution_write_agent_counts(execution, tally->agent, &tally->counts);
+}
+
 enum status execution_save_counters(struct execution *execution)
 {
     enum status status = save_namespace(execution);
 
-    return status == STATUS_OK ? agent_save_tally(execution) : status;
+    return status == STATUS_OK ? execution_save_tally(execution) : status;
 }
 
 enum status execution_leave(struct execution *execution)

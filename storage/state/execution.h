@@ -58,7 +58,7 @@ struct execution {
     uint64_t revision;      /* That this command makes if it takes one: the last plus one. */
     bool took_revision;
     bool in_transaction; /* The command is one; set by the machine. */
-    bool has_no_room_for_answer; /* See quota.h; set by the machine. */
+    bool has_no_room_for_answer; /* See quota_check.h; set by the machine. */
     /* Event numbers are above it: the cluster before a restore may have given out those up to it.
      */
     uint64_t numbers_above;
@@ -88,6 +88,11 @@ struct execution {
  * commands go where the one before went. STATUS_NOT_FOUND leaves none. */
 MUST_USE enum status execution_enter(struct execution *execution, struct slice name);
 MUST_USE enum status execution_enter_id(struct execution *execution, uint64_t id);
+/* Write the tally if it changed. */
+MUST_USE enum status execution_save_tally(struct execution *execution);
+/* Write @counts as those of the agent with this object id. */
+MUST_USE enum status execution_write_agent_counts(struct execution *execution, uint64_t agent,
+                                                  const struct agent_counts *counts);
 /* Write the counters and the tally if they changed. */
 MUST_USE enum status execution_save_counters(struct execution *execution);
 /* Save, and forget the namespace. */
@@ -110,13 +115,11 @@ static inline uint64_t execution_current_epoch(const struct execution *execution
     return epoch > execution->numbers_above ? epoch : 0;
 }
 
-/* What executes each kind of operation: operation_type.execute of operation.h. Each fills @result
- * (zeroed by the machine) and gives STATUS_OK also for a refusal; any other status (STATUS_CORRUPT,
- * STATUS_IO, STATUS_DISK_FULL) stops the process. */
+/* Declares the function that executes a row of OPERATION_LIST. It fills @result (zeroed by the
+ * machine) and returns STATUS_OK also for a refusal; any other status (STATUS_CORRUPT, STATUS_IO,
+ * STATUS_DISK_FULL) stops the process. */
 #define EXECUTION_DECLARE(number, name, level, scope, growth, body, execute)                       \
     MUST_USE enum status execute(struct execution *execution, const struct operation *operation,   \
                                  struct operation_result *result);
-OPERATION_LIST(EXECUTION_DECLARE)
-#undef EXECUTION_DECLARE
 
 #endif

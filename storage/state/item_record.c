@@ -112,3 +112,21 @@ enum status item_record_decode(struct slice key, struct slice payload, struct it
     }
     return decode_short(&reader, row);
 }
+
+enum status item_read(struct txn *txn, uint64_t namespace_id, struct slice key,
+                      struct item_row *row)
+{
+    struct key place = key_item(namespace_id, key);
+    struct slice payload;
+    struct item_row decoded;
+    enum status status = txn_get(txn, key_slice(&place), &payload);
+
+    if (status == STATUS_OK) {
+        status = item_record_decode(key_slice(&place), payload, &decoded);
+        decoded.key = key; /* @place ends here. */
+    }
+    if (status == STATUS_OK) {
+        *row = decoded;
+    }
+    return status;
+}

@@ -1,11 +1,10 @@
 #include "storage/state/view.h"
 
 #include "base/core/limits.h"
-#include "storage/state/expiry.h"
 #include "storage/schema/feature.h"
-#include "storage/nouns/item.h"
-#include "storage/state/item_record.h"
 #include "storage/schema/keys.h"
+#include "storage/state/expiry.h"
+#include "storage/state/item_record.h"
 #include "storage/state/view_walk.h"
 
 enum status view_begin(struct store *store, struct view *view, struct error *error)

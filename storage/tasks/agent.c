@@ -3,6 +3,7 @@
 #include "base/core/check.h"
 #include "storage/schema/keys.h"
 #include "storage/state/metadata.h"
+#include "storage/tasks/operations.h"
 
 enum status agent_read(struct txn *txn, uint64_t namespace_id, struct slice id,
                        struct agent_row *row)
@@ -39,29 +40,6 @@ uint64_t agent_room(const struct agent_row *row, const struct agent_counts *coun
 
 /* --- Writing --- */
 
-static enum status write_counts(struct txn *txn, uint64_t agent, const struct agent_counts *counts)
-{
-    struct key key = key_agent_counts(agent);
-    struct buffer payload = BUFFER_EMPTY;
-    enum status status;
-
-    agent_counts_encode(counts, &payload);
-    status = txn_put(txn, key_slice(&key), buffer_slice(&payload));
-    buffer_close(&payload);
-    return status;
-}
-
-enum status agent_save_tally(struct execution *execution)
-{
-    struct agent_tally *tally = &execution->tally;
-
-    if (tally->agent == 0 || memcmp(&tally->counts, &tally->stored, sizeof tally->counts) == 0) {
-        return STATUS_OK;
-    }
-    tally->stored = tally->counts;
-    return write_counts(execution->txn, tally->agent, &tally->counts);
-}
-
 enum status agent_count(struct execution *execution, uint64_t agent, struct agent_counts **counts)
 {
     struct agent_tally *tally = &execution->tally;
@@ -71,7 +49,7 @@ enum status agent_count(struct execution *execution, uint64_t agent, struct agen
     if (tally->agent == agent) {
         return STATUS_OK;
     }
-    status = agent_save_tally(execution);
+    status = execution_save_tally(execution);
     tally->agent = 0;
     if (status == STATUS_OK) {
         status = agent_read_counts(execution->txn, agent, &tally->counts);
@@ -103,7 +81,7 @@ static enum status write_new(struct execution *execution, struct agent_row *row)
 
     row->object_id = txn_state(execution->txn)->next_object_id++;
     row->created_at_ms = execution->now_ms;
-    status = write_counts(execution->txn, row->object_id, &none);
+    status = execution_write_agent_counts(execution, row->object_id, &none);
     return status == STATUS_OK ? write_row(execution, row) : status;
 }
 

@@ -19,8 +19,6 @@ MUST_USE enum status agent_read_counts(struct txn *txn, uint64_t agent,
 /* The counts of @agent, to be read and changed until another one is asked for. */
 MUST_USE enum status agent_count(struct execution *execution, uint64_t agent,
                                  struct agent_counts **counts);
-/* Write them if they changed. */
-MUST_USE enum status agent_save_tally(struct execution *execution);
 
 /* The agent @id of the command's namespace, which is made if there is none. */
 MUST_USE enum status agent_ensure(struct execution *execution, struct slice id,

@@ -11,6 +11,7 @@
 #include "storage/schema/tasks/result.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/life.h"
+#include "storage/tasks/operations.h"
 
 struct creation {
     struct execution *execution;

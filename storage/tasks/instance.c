@@ -6,6 +6,7 @@
 #include "storage/tasks/agent.h"
 #include "storage/tasks/held.h"
 #include "storage/tasks/life.h"
+#include "storage/tasks/operations.h"
 
 #define FORGET_MS (24ull * 3600 * 1000)
 #define SEPARATOR '/' /* No id has it. */

@@ -5,6 +5,15 @@
 
 #include "storage/kv/store.h"
 #include "storage/schema/rows.h"
+#include "storage/schema/tasks/rows.h"
+
+#define OWNER_SEPARATOR '/' /* An owner is AGENT/INSTANCE; no id has this character. */
+
+/* STATUS_NOT_FOUND: the instance is not registered, or its lease has ended. */
+MUST_USE enum status owner_find_alive(struct txn *txn, uint64_t namespace_id, struct slice agent_id,
+                                      struct slice id, struct instance_row *row);
+
+void owner_remove(struct session_row *row);
 
 /* Take the owner out of @row if its lease has ended, or if it has another registration by now; and
  * the epoch too if it is from before a restore. */

@@ -13,6 +13,7 @@
 #include "storage/tasks/held.h"
 #include "storage/tasks/instance.h"
 #include "storage/tasks/life.h"
+#include "storage/tasks/operations.h"
 
 /* From this feature level on, LIMIT_POLL_BYTES also holds for the tasks that come again. */
 #define LIMITED_REPEAT_LEVEL 3

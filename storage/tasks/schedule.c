@@ -6,6 +6,7 @@
 #include "storage/schema/keys.h"
 #include "storage/state/change.h"
 #include "storage/tasks/life.h"
+#include "storage/tasks/operations.h"
 
 #define UTC "UTC"
 

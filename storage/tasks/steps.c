@@ -4,8 +4,10 @@
  * ended meanwhile and nobody has taken the task since. */
 #include "base/core/mutation.h"
 #include "storage/schema/keys.h"
+#include "storage/state/quota_check.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/life.h"
+#include "storage/tasks/operations.h"
 
 #define RETRIES_AT_A_TIME 1000u
 

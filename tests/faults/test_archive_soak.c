@@ -15,10 +15,11 @@
 
 #include <cmocka.h>
 
+#include "storage/archive/backup/repository_open.h"
 #include "storage/archive/backup/restore.h"
 #include "tests/lib/archive/archive_chain.h"
-#include "tests/lib/load/archive_watch.h"
 #include "tests/lib/base/deadline.h"
+#include "tests/lib/load/archive_watch.h"
 
 #define DEFAULT_SECONDS 40
 #define MORE_SECONDS    600  /* To start, to wait at the end, and to restore. */

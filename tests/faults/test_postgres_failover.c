@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "storage/archive/backup/repository_open.h"
 #include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/archive/mirror_fixture.h"
 #include "tests/lib/archive/repository_contract.h"

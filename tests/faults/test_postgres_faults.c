@@ -14,12 +14,13 @@
 #include <cmocka.h>
 
 #include "base/core/queue.h"
+#include "storage/archive/backup/repository_open.h"
 #include "storage/archive/postgres/postgres.h"
+#include "tests/lib/archive/repository_contract.h"
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/base/ports.h"
-#include "tests/lib/servers/postgres_fixture.h"
 #include "tests/lib/base/process.h"
-#include "tests/lib/archive/repository_contract.h"
+#include "tests/lib/servers/postgres_fixture.h"
 
 #define ROUNDS 30
 #define NODES  4

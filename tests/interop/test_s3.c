@@ -12,9 +12,10 @@
 
 #include <cmocka.h>
 
+#include "storage/archive/backup/repository_open.h"
 #include "storage/archive/s3/s3_call.h"
-#include "tests/lib/base/process.h"
 #include "tests/lib/archive/repository_contract.h"
+#include "tests/lib/base/process.h"
 #include "tests/lib/servers/rgw_server.h"
 
 #define NOT_RUN 77 /* Automake calls it SKIP. */

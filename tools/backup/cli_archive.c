@@ -9,11 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/core/memory.h"
 #include "base/os/clock.h"
 #include "base/os/files.h"
-#include "base/core/memory.h"
 #include "base/text/timestamp.h"
 #include "storage/archive/backup/catalog.h"
+#include "storage/archive/backup/repository_open.h"
 
 #define POLL_MS 200
 

@@ -10,11 +10,12 @@
 
 #include "base/core/buffer.h"
 #include "base/core/check.h"
-#include "base/os/files.h"
 #include "base/core/limits.h"
 #include "base/core/memory.h"
+#include "base/os/files.h"
 #include "base/text/word_list.h"
 #include "storage/archive/backup/contents.h"
+#include "storage/archive/backup/repository_open.h"
 
 struct archive {
     struct archive_options options;

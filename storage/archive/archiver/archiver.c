@@ -26,12 +26,13 @@
 
 #include "base/core/backoff.h"
 #include "base/core/check.h"
-#include "base/os/clock.h"
 #include "base/core/limits.h"
-#include "base/os/log.h"
 #include "base/core/memory.h"
+#include "base/os/clock.h"
+#include "base/os/log.h"
 #include "base/os/thread.h"
 #include "storage/archive/archiver/archiver_private.h"
+#include "storage/archive/backup/repository_open.h"
 
 #define TURN_MS         1000u
 #define SHORT_MS        3000u /* Failures that pass by then are not told. */

@@ -11,9 +11,10 @@
 #include <string.h>
 
 #include "base/core/check.h"
-#include "base/os/clock.h"
 #include "base/core/memory.h"
+#include "base/os/clock.h"
 #include "base/os/thread.h"
+#include "storage/archive/backup/repository_open.h"
 #include "storage/archive/repository/object.h"
 #include "storage/archive/repository/repository_private.h"
 

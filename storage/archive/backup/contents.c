@@ -13,15 +13,16 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/net/authority_file.h"
 #include "base/core/check.h"
-#include "base/os/clock.h"
-#include "base/net/exchange.h"
-#include "base/os/files.h"
 #include "base/core/memory.h"
-#include "base/net/node_token.h"
 #include "base/core/pace.h"
+#include "base/net/authority_file.h"
+#include "base/net/exchange.h"
+#include "base/net/node_token.h"
+#include "base/os/clock.h"
+#include "base/os/files.h"
 #include "storage/archive/backup/full.h"
+#include "storage/archive/backup/repository_open.h"
 
 #define PART_BYTES  (8u << 20)
 #define CONNECT_MS  3000u

@@ -6,6 +6,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "storage/archive/backup/full.h"
+#include "storage/archive/backup/repository_open.h"
 #include "storage/archive/backup/restore_private.h"
 #include "storage/snapshot/image_import.h"
 

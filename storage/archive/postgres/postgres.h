@@ -37,4 +37,7 @@
  * minutes), and how long it waits for one answer (90 s), in milliseconds. */
 void postgres_set_patience(struct repository *repository, unsigned retry_ms, unsigned answer_ms);
 
+/* For repository_open(). */
+extern const struct repository_kind repository_postgres;
+
 #endif

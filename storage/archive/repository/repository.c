@@ -5,25 +5,6 @@
 #include "base/os/clock.h"
 #include "storage/archive/repository/repository_private.h"
 
-static const struct repository_kind *const kinds[] = {
-    &repository_directory,
-    &repository_postgres,
-    &repository_s3,
-};
-
-static bool begins_with_scheme_of(const char *url, const struct repository_kind *kind)
-{
-    for (size_t i = 0; i < sizeof kind->schemes / sizeof kind->schemes[0]; i++) {
-        size_t size = kind->schemes[i] == NULL ? 0 : strlen(kind->schemes[i]);
-
-        if (size > 0 && strncmp(url, kind->schemes[i], size) == 0 &&
-            strncmp(url + size, "://", 3) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool repository_is_name(const char *name, bool is_prefix)
 {
     bool at_start = true; /* Of a component. */
@@ -44,26 +25,6 @@ bool repository_is_name(const char *name, bool is_prefix)
         at_start = c == '/';
     }
     return size <= REPOSITORY_NAME_BYTES && (is_prefix || !at_start);
-}
-
-enum status repository_open(const struct repository_options *options,
-                            struct repository **repository, struct error *error)
-{
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        if (begins_with_scheme_of(options->url, kinds[i])) {
-            enum status status = kinds[i]->open(options, repository, error);
-
-            if (status == STATUS_OK) {
-                (*repository)->kind = kinds[i];
-                (*repository)->options = *options;
-                (*repository)->options.url = NULL;
-            }
-            return status;
-        }
-    }
-    /* What is wrong with it may be a password, so it is not repeated. */
-    return error_set(error, STATUS_INVALID,
-                     "the URL of a repository must begin with file://, s3:// or postgres://");
 }
 
 void repository_note_retry(const struct repository_options *options, uint64_t failing_since_ms,

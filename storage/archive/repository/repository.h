@@ -3,12 +3,8 @@
  * them STATUS_EXISTS. What is not there whole is not there at all.
  *
  * A name is components of letters, digits, "-", "_" and ".", none of which begins with ".", with
- * "/" between them, and at most REPOSITORY_NAME_BYTES long. Its kind is chosen by a URL:
- *
- *   file:///DIR               a directory of this node
- *   file:///DIR?shared        a directory that all nodes have, by NFS say
- *   s3://BUCKET/PREFIX?...    S3 (s3.h)
- *   postgres://...            PostgreSQL (postgres.h)
+ * "/" between them, and at most REPOSITORY_NAME_BYTES long.
+ * backup/repository_open.h opens one.
  *
  * One thread at a time uses a repository. Its functions wait for disks and networks, some minutes
  * at worst. Errors say what could not be done, to what, and why, and never hold a secret. */
@@ -37,11 +33,6 @@ struct repository_options {
      * be NULL. */
     void (*on_retry)(void *data, uint64_t failing_ms, const struct error *error);
 };
-
-/* Nothing is asked of a server yet, and no directory made. STATUS_INVALID: the URL is not one, or
- * a setting in it or for it is missing or wrong. */
-MUST_USE enum status repository_open(const struct repository_options *options,
-                                     struct repository **repository, struct error *error);
 
 /* The URL, without what is secret in it, for messages and lists. */
 const char *repository_url(const struct repository *repository);

@@ -33,12 +33,9 @@ void repository_note_retry(const struct repository_options *options, uint64_t fa
                            const struct error *error);
 
 extern const struct repository_kind repository_directory;
-extern const struct repository_kind repository_s3;
 
 /* Whether @name may name an object; with @is_prefix: begin the name of one. What others put into a
  * place that they share with a repository has other names, perhaps, and is none of its objects. */
 bool repository_is_name(const char *name, bool is_prefix);
-
-extern const struct repository_kind repository_postgres;
 
 #endif

@@ -43,4 +43,7 @@ struct s3_limits {
 /* For tests, of a repository of this kind. */
 void s3_set_limits(struct repository *repository, const struct s3_limits *limits);
 
+/* For repository_open(). */
+extern const struct repository_kind repository_s3;
+
 #endif

@@ -12,9 +12,10 @@
 
 #include <cmocka.h>
 
+#include "storage/archive/backup/repository_open.h"
 #include "storage/archive/repository/repository.h"
-#include "tests/lib/cluster/archived_cluster.h"
 #include "tests/lib/base/deadline.h"
+#include "tests/lib/cluster/archived_cluster.h"
 
 #define MANY_WRITES 1500
 #define LAG_MS      5000

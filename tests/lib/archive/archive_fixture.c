@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "storage/archive/backup/repository_open.h"
 #include "tests/lib/archive/archive_chain.h"
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/base/scratch.h"

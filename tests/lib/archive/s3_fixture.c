@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "storage/archive/backup/repository_open.h"
 #include "storage/archive/s3/s3.h"
 #include "tests/lib/archive/repository_contract.h"
 

@@ -11,6 +11,7 @@
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
+#include "storage/machine/operation_table.h"
 #include "tests/lib/base/scratch.h"
 
 static void put(struct execution_fixture *f, struct key key, struct buffer *payload)
@@ -120,7 +121,7 @@ enum outcome execution_run(struct execution_fixture *f, const struct operation *
     tally = f->execution.tally;
     txn_mark(f->execution.txn);
     assert_int_equal(
-        operation_type((operation)->kind)->execute(&f->execution, operation, &f->result),
+        operation_table_execute(&f->execution, operation, &f->result),
         STATUS_OK);
     undo_refused(f, operation, &counters, &tally);
     assert_int_equal(execution_save_counters(&f->execution), STATUS_OK);
@@ -148,7 +149,7 @@ struct maintained_row execution_maintain(struct execution_fixture *f, uint32_t m
     begin(f);
     assert_int_equal(execution_leave(&f->execution), STATUS_OK);
     assert_int_equal(
-        operation_type((&operation)->kind)->execute(&f->execution, &operation, &f->result),
+        operation_table_execute(&f->execution, &operation, &f->result),
         STATUS_OK);
     assert_int_equal(f->result.row_kind, ROW_MAINTAINED);
     assert_int_equal(maintained_row_decode(f->result.row, &row), STATUS_OK);

@@ -9,6 +9,7 @@
 #include "storage/schema/keys.h"
 #include "storage/schema/tasks/rows.h"
 #include "storage/state/item_record.h"
+#include "storage/state/quota_check.h"
 #include "storage/state/view.h"
 
 struct walk {
@@ -67,7 +68,7 @@ static void on_answer(struct walk *walk, struct slice payload)
     (void)payload;
     CHECK(key_parse_id_name(walk->key, KEY_IDEMPOTENCY, &namespace_id, &key));
     CHECK(idempotency_find(walk->txn, namespace_id, key, 0, &record) == STATUS_OK);
-    walk->found.answer_bytes += record.is_counted ? idempotency_bytes(key, record.result.size) : 0;
+    walk->found.answer_bytes += record.is_counted ? quota_answer_bytes(key, record.result.size) : 0;
 }
 
 static bool on_event(void *data, const struct event_row *row)

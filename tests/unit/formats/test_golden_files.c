@@ -14,6 +14,7 @@
 #include "raft/seam/seam_private.h"
 #include "storage/archive/backup/delta.h"
 #include "storage/archive/backup/manifest.h"
+#include "storage/archive/backup/repository_open.h"
 #include "storage/machine/journal.h"
 #include "tests/lib/base/golden.h"
 #include "tests/lib/base/scratch.h"

@@ -9,6 +9,7 @@
 
 #include "storage/nouns/idempotency.h"
 #include "storage/schema/keys.h"
+#include "storage/state/quota_check.h"
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/storage/state_work.h"
 #include "tests/lib/storage/task_fixture.h"
@@ -254,7 +255,7 @@ static void the_last_answer_fits_and_no_more(void **state)
 
     raise_level(f, QUOTA_ANSWERS_LEVEL);
     assert_int_equal(with_key(f, "k1", item_put("a", "1")), OUTCOME_CREATED);
-    one = idempotency_bytes(slice_of_string("k1"), f->results[0].size);
+    one = quota_answer_bytes(slice_of_string("k1"), f->results[0].size);
     assert_int_equal(state_counters(f).answer_bytes, one);
 
     limit_answers(f, 2 * one - 1);

@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "storage/archive/backup/copy.h"
+#include "storage/archive/backup/repository_open.h"
 #include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/base/ports.h"

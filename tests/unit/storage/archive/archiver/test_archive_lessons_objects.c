@@ -15,9 +15,10 @@
 #include <cmocka.h>
 
 #include "storage/archive/backup/copy.h"
+#include "storage/archive/backup/repository_open.h"
 #include "tests/lib/archive/archive_fixture.h"
-#include "tests/lib/base/deadline.h"
 #include "tests/lib/archive/repository_contract.h"
+#include "tests/lib/base/deadline.h"
 
 #define HOUR_S 3600l
 

@@ -16,6 +16,7 @@
 
 #include "storage/archive/backup/ahead.h"
 #include "storage/archive/backup/full.h"
+#include "storage/archive/backup/repository_open.h"
 #include "storage/archive/repository/object.h"
 #include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/base/deadline.h"

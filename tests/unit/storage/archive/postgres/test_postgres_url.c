@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "storage/archive/backup/repository_open.h"
 #include "storage/archive/postgres/postgres_errors.h"
 #include "storage/archive/postgres/postgres_targets.h"
 #include "storage/archive/postgres/postgres_url.h"

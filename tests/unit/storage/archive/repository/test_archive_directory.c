@@ -14,9 +14,10 @@
 
 #include <cmocka.h>
 
+#include "storage/archive/backup/repository_open.h"
+#include "tests/lib/archive/repository_contract.h"
 #include "tests/lib/base/fault.h"
 #include "tests/lib/base/fstab.h"
-#include "tests/lib/archive/repository_contract.h"
 #include "tests/lib/base/scratch.h"
 
 struct fixture {

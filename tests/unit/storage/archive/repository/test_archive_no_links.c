@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "storage/archive/backup/repository_open.h"
 #include "tests/lib/archive/repository_contract.h"
 #include "tests/lib/base/scratch.h"
 

@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "storage/archive/backup/repository_open.h"
 #include "storage/archive/repository/object.h"
 #include "tests/lib/base/scratch.h"
 

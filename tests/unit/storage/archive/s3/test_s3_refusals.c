@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "storage/archive/backup/repository_open.h"
 #include "storage/archive/s3/s3.h"
 #include "storage/archive/s3/s3_settings.h"
 #include "tests/lib/archive/s3_fixture.h"

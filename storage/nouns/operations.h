@@ -1,0 +1,10 @@
+/* The functions that execute operations on items, sessions, events, namespaces, tokens, issuers
+ * and members. Only the apply thread. */
+#ifndef HOLDFAST_STORAGE_NOUNS_OPERATIONS_H
+#define HOLDFAST_STORAGE_NOUNS_OPERATIONS_H
+
+#include "storage/state/execution.h"
+
+NOUN_OPERATION_LIST(EXECUTION_DECLARE)
+
+#endif
