@@ -12,6 +12,7 @@ libapi_a_SOURCES = \
 	api/access/scope.c api/access/scope.h \
 	api/admin/archives.c \
 	api/admin/cluster.c \
+	api/admin/handlers.h \
 	api/admin/images.c api/admin/images.h \
 	api/admin/issuer_fields.c api/admin/issuer_fields.h \
 	api/admin/issuers.c \
@@ -21,14 +22,13 @@ libapi_a_SOURCES = \
 	api/admin/tokens.c \
 	api/data/erasures.c \
 	api/data/events.c \
+	api/data/handlers.h \
 	api/data/items.c \
 	api/data/items_by_key.c \
 	api/data/namespaces.c \
 	api/data/sessions.c \
 	api/data/transaction_reads.c api/data/transaction_reads.h \
 	api/data/transactions.c \
-	api/dispatch/handlers.h \
-	api/dispatch/operations.h \
 	api/dispatch/router.c api/dispatch/router.h \
 	api/dispatch/write.c api/dispatch/write.h \
 	api/http/arena.c api/http/arena.h \
@@ -39,6 +39,7 @@ libapi_a_SOURCES = \
 	api/http/problem_pages.c \
 	api/http/request.c api/http/request.h \
 	api/http/response.c api/http/response.h \
+	api/input/consistency.c api/input/consistency.h \
 	api/input/cursor.c api/input/cursor.h \
 	api/input/fields.c api/input/fields.h \
 	api/input/input.c api/input/input.h \
@@ -67,21 +68,23 @@ libapi_a_SOURCES = \
 	api/render/render_issuers.c api/render/render_issuers.h \
 	api/render/render_tasks.c api/render/render_tasks.h \
 	api/render/render_tokens.c api/render/render_tokens.h \
-	api/render/write_render.c \
+	api/render/write_render.c api/render/write_render.h \
 	api/server/client_socket.c api/server/client_socket.h \
 	api/server/connection.c api/server/connection.h \
 	api/server/connection_output.c \
 	api/server/connection_private.h \
 	api/server/connections.c \
+	api/server/handlers.h \
 	api/server/health.c \
 	api/server/listener.c api/server/listener.h \
 	api/server/openapi.c \
-	api/server/routes.c \
+	api/server/routes.c api/server/routes.h \
 	api/server/server.c api/server/server.h \
 	api/streams/change_feed.c \
 	api/streams/draft_follower.c api/streams/draft_follower.h \
 	api/streams/drafts.c \
 	api/streams/event_stream.c \
+	api/streams/handlers.h \
 	api/streams/live_body.c api/streams/live_body.h \
 	api/streams/task_follower.c api/streams/task_follower.h \
 	api/thread/client_rates.c api/thread/client_rates.h \
@@ -89,11 +92,13 @@ libapi_a_SOURCES = \
 	api/thread/context.h \
 	api/thread/deadlines.c api/thread/deadlines.h \
 	api/thread/late_refusal.c api/thread/late_refusal.h \
+	api/thread/node_status.c api/thread/node_status.h \
 	api/thread/reads.c api/thread/reads.h \
 	api/thread/subscription.c api/thread/subscription.h \
 	api/thread/watches.c api/thread/watches.h \
 	api/workers/agents.c \
 	api/workers/claims.c \
+	api/workers/handlers.h \
 	api/workers/poll_requests.c \
 	api/workers/poll_shares.c api/workers/poll_shares.h \
 	api/workers/poll_turns.c api/workers/poll_turns.h \

@@ -9,14 +9,15 @@
 #include "api/access/caller.h"
 #include "api/access/host.h"
 #include "api/access/scope.h"
-#include "api/dispatch/write.h"
 #include "api/http/problem.h"
+#include "api/input/consistency.h"
 #include "api/keys/jwt.h"
 #include "api/render/render.h"
 #include "api/render/render_tokens.h"
 #include "api/thread/client_rates.h"
 #include "api/thread/context.h"
 #include "api/thread/late_refusal.h"
+#include "api/thread/node_status.h"
 #include "api/thread/reads.h"
 #include "base/os/log.h"
 #include "base/text/hex.h"
@@ -72,7 +73,7 @@ static bool may_lack_rights(const struct request *request)
     const uint32_t lacking =
         NODE_CAUSE_FORMING | NODE_CAUSE_BEHIND | NODE_CAUSE_NEEDS_STATE | NODE_CAUSE_JOINING;
 
-    return (write_node_status(request->thread)->causes & lacking) != 0;
+    return (api_node_status(request->thread)->causes & lacking) != 0;
 }
 
 /* @why: with STATUS_INVALID. */
@@ -250,7 +251,7 @@ static enum status find_again(struct api_thread *thread, struct view *view,
 static bool has_ended(struct api_thread *thread, const struct view *view,
                       const struct access_grant *grant)
 {
-    uint64_t now_ms = write_node_status(thread)->time_ms;
+    uint64_t now_ms = api_node_status(thread)->time_ms;
 
     now_ms = now_ms > view->state->time_ms ? now_ms : view->state->time_ms;
     return grant->expires_at_ms > 0 && jwt_has_expired(grant->expires_at_ms, now_ms);
@@ -317,7 +318,7 @@ void access_call(struct request *request, struct route_handler handler)
     } else if (may_be_known_elsewhere(request, status)) {
         request->handler = handler.call;
         request->on_unconfirmed = on_unconfirmed;
-        reads_start(request, on_confirmed);
+        consistency_read(request, on_confirmed);
     } else {
         refuse_caller(request, handler.right, status, &why);
     }
@@ -405,7 +406,7 @@ void whoami_get(struct request *request)
     if (request->caller_size == 0 && may_be_known_elsewhere(request, status)) {
         response_close(&response);
         request->on_unconfirmed = on_whoami_unconfirmed;
-        reads_start(request, on_whoami_confirmed);
+        consistency_read(request, on_whoami_confirmed);
     } else {
         answer_whoami(request, status, &response, &why);
     }

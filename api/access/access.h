@@ -6,7 +6,6 @@
 #ifndef HOLDFAST_API_ACCESS_H
 #define HOLDFAST_API_ACCESS_H
 
-#include "api/dispatch/router.h"
 #include "api/http/arena.h"
 #include "api/http/request.h"
 #include "storage/nouns/token.h"

@@ -4,10 +4,10 @@
 
 #include <openssl/sha.h>
 
-#include "api/dispatch/write.h"
 #include "api/keys/certificates.h"
 #include "api/keys/user_tokens.h"
 #include "api/thread/context.h"
+#include "api/thread/node_status.h"
 #include "base/net/authority_file.h"
 #include "base/net/node_token.h"
 
@@ -106,7 +106,7 @@ static enum status find_user(const struct request *request, struct view *view, s
     if (thread->user_tokens == NULL) {
         thread->user_tokens = user_tokens_create();
     }
-    user_tokens_set_time(thread->user_tokens, write_node_status(thread)->time_ms);
+    user_tokens_set_time(thread->user_tokens, api_node_status(thread)->time_ms);
     status = user_tokens_find(thread->user_tokens, view, token, &user, error);
     if (status == STATUS_OK) {
         *caller = (struct caller){.name = user.issuer,

@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/thread/context.h"
-#include "api/dispatch/handlers.h"
+#include "api/admin/handlers.h"
 #include "api/admin/images.h"
 #include "api/http/problem.h"
 #include "api/render/render.h"
+#include "api/thread/context.h"
 #include "base/core/memory.h"
 #include "raft/node/node.h"
 #include "storage/archive/archiver/archive.h"

@@ -1,14 +1,14 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "api/admin/handlers.h"
+#include "api/http/problem.h"
 #include "api/metrics/archives.h"
+#include "api/metrics/mirrors.h"
+#include "api/render/render.h"
 #include "api/thread/cluster_warnings.h"
 #include "api/thread/context.h"
-#include "api/dispatch/handlers.h"
-#include "api/metrics/mirrors.h"
-#include "api/http/problem.h"
 #include "api/thread/reads.h"
-#include "api/render/render.h"
 #include "base/core/memory.h"
 
 /* The zones of members, which the state knows and the consensus thread does not. */

@@ -1,6 +1,6 @@
 /* Issuers: who may vouch for users, and with which keys. */
+#include "api/admin/handlers.h"
 #include "api/admin/issuer_fields.h"
-#include "api/dispatch/handlers.h"
 #include "api/dispatch/write.h"
 #include "api/input/params.h"
 #include "api/render/page.h"

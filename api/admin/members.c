@@ -9,17 +9,18 @@
 #include <stdlib.h>
 
 #include "api/access/access.h"
-#include "api/thread/context.h"
-#include "api/input/fields.h"
-#include "api/dispatch/handlers.h"
-#include "api/input/params.h"
+#include "api/admin/handlers.h"
 #include "api/dispatch/write.h"
+#include "api/input/fields.h"
+#include "api/input/params.h"
+#include "api/thread/context.h"
+#include "api/thread/node_status.h"
+#include "base/core/memory.h"
 #include "base/net/address.h"
 #include "base/net/authority_file.h"
+#include "base/net/invitation.h"
 #include "base/os/clock.h"
 #include "base/text/grammar.h"
-#include "base/net/invitation.h"
-#include "base/core/memory.h"
 #include "raft/members/membership.h"
 #include "storage/json/document.h"
 
@@ -291,7 +292,7 @@ static enum status take_invitation(struct input *input, const json_t *object,
                 input_refuse_body(input, PROBLEM_INVALID_FIELD, "/invitation", "%s", error.text);
         } else {
             CONTAINER_OF(change, struct changing, change)->is_invited = true;
-            if (write_feature_level(input->request->thread) >= INVITATION_LEVEL) {
+            if (api_feature_level(input->request->thread) >= INVITATION_LEVEL) {
                 invitation_identify(&invitation, change->invitation);
             } /* Else the node is reached by the cluster's keys, if it has them. */
         }

@@ -4,10 +4,11 @@
  * 2. An image of that index or a later one is the answer: see images.c. */
 #include <stdlib.h>
 
-#include "api/thread/context.h"
-#include "api/dispatch/handlers.h"
+#include "api/admin/handlers.h"
 #include "api/admin/images.h"
 #include "api/http/problem.h"
+#include "api/input/consistency.h"
+#include "api/thread/context.h"
 #include "api/thread/reads.h"
 #include "base/core/memory.h"
 
@@ -45,6 +46,6 @@ void snapshot_get(struct request *request)
 
     if (request_allows_parameters(request, names) &&
         !images_answer_named(request, node_spools(request->thread->node), "")) {
-        reads_start(request, on_view);
+        consistency_read(request, on_view);
     }
 }

@@ -1,6 +1,6 @@
 /* Tokens: like namespaces, but only hashes of secrets come in and go out. */
+#include "api/admin/handlers.h"
 #include "api/admin/token_fields.h"
-#include "api/dispatch/handlers.h"
 #include "api/dispatch/write.h"
 #include "api/input/params.h"
 #include "api/render/page.h"

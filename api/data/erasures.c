@@ -1,6 +1,7 @@
 /* Erasing users, and how far that is. */
-#include "api/dispatch/handlers.h"
+#include "api/data/handlers.h"
 #include "api/dispatch/write.h"
+#include "api/input/consistency.h"
 #include "api/input/params.h"
 #include "api/metrics/archives.h"
 #include "api/render/page.h"
@@ -59,6 +60,6 @@ void erasure_get(struct request *request)
     static const char *const names[] = {"consistency", "min_revision", NULL};
 
     if (request_allows_parameters(request, names)) {
-        reads_start(request, look_up);
+        consistency_read(request, look_up);
     }
 }

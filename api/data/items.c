@@ -1,12 +1,12 @@
-#include "api/input/cursor.h"
-#include "api/dispatch/handlers.h"
-#include "api/dispatch/operations.h"
-#include "api/render/page.h"
-#include "api/input/params.h"
-#include "api/thread/reads.h"
-#include "api/render/render.h"
 #include "api/access/scope.h"
+#include "api/data/handlers.h"
 #include "api/dispatch/write.h"
+#include "api/input/consistency.h"
+#include "api/input/cursor.h"
+#include "api/input/params.h"
+#include "api/render/page.h"
+#include "api/render/render.h"
+#include "api/thread/reads.h"
 #include "base/text/grammar.h"
 #include "storage/json/jsontext.h"
 
@@ -301,7 +301,7 @@ void items_get_from(struct request *request, struct view *view)
     if (read_item_query(&input, &query) != STATUS_OK) {
         input_answer_refusal(&input);
     } else if (view == NULL) {
-        reads_start(request, items_get_from);
+        consistency_read(request, items_get_from);
     } else {
         look_up_item(request, view, &query);
     }

@@ -2,7 +2,8 @@
 #include <stdio.h>
 
 #include "api/access/scope.h"
-#include "api/dispatch/handlers.h"
+#include "api/data/handlers.h"
+#include "api/input/consistency.h"
 #include "api/input/fields.h"
 #include "api/render/page.h"
 #include "api/render/render.h"
@@ -140,7 +141,7 @@ static void run(struct request *request, struct view *view)
     if (read_keys(&input, &keys) != STATUS_OK) {
         input_answer_refusal(&input);
     } else if (view == NULL) {
-        reads_start(request, run);
+        consistency_read(request, run);
     } else {
         answer_keys(request, view, keys);
     }

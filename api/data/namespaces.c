@@ -1,10 +1,10 @@
-#include "api/input/fields.h"
-#include "api/dispatch/handlers.h"
-#include "api/render/page.h"
-#include "api/input/params.h"
-#include "api/thread/reads.h"
-#include "api/render/render.h"
+#include "api/data/handlers.h"
 #include "api/dispatch/write.h"
+#include "api/input/fields.h"
+#include "api/input/params.h"
+#include "api/render/page.h"
+#include "api/render/render.h"
+#include "api/thread/reads.h"
 
 /* --- writes: from what the client asks for to operations --- */
 

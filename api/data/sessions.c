@@ -1,14 +1,14 @@
 
+#include "api/access/scope.h"
+#include "api/data/handlers.h"
+#include "api/dispatch/write.h"
+#include "api/input/consistency.h"
 #include "api/input/cursor.h"
 #include "api/input/fields.h"
-#include "api/dispatch/handlers.h"
-#include "api/dispatch/operations.h"
-#include "api/render/page.h"
 #include "api/input/params.h"
-#include "api/thread/reads.h"
+#include "api/render/page.h"
 #include "api/render/render.h"
-#include "api/access/scope.h"
-#include "api/dispatch/write.h"
+#include "api/thread/reads.h"
 #include "base/os/clock.h"
 #include "base/text/uuid.h"
 
@@ -181,7 +181,7 @@ void session_get_from(struct request *request, struct view *view)
     if (read_get(&input, &id) != STATUS_OK) {
         input_answer_refusal(&input);
     } else if (view == NULL) {
-        reads_start(request, session_get_from);
+        consistency_read(request, session_get_from);
     } else {
         look_up_session(request, view, id);
     }

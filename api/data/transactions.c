@@ -4,20 +4,22 @@
 #include <stdlib.h>
 
 #include "api/access/access.h"
-#include "api/http/base64.h"
-#include "api/input/fields.h"
-#include "api/dispatch/handlers.h"
-#include "api/dispatch/operations.h"
-#include "api/input/params.h"
-#include "api/dispatch/router.h"
+#include "api/data/handlers.h"
 #include "api/data/transaction_reads.h"
+#include "api/dispatch/router.h"
 #include "api/dispatch/write.h"
+#include "api/http/base64.h"
+#include "api/input/consistency.h"
+#include "api/input/fields.h"
+#include "api/input/params.h"
+#include "api/thread/context.h"
+#include "api/workers/handlers.h"
 #include "base/core/memory.h"
 #include "storage/json/document.h"
 
 /* One operation while it is read. Its operation borrows from it, so it stays until the command is
  * encoded. */
-struct step {
+struct transaction_step {
     struct input input;
     struct request request;
 };
@@ -25,7 +27,7 @@ struct step {
 struct transaction {
     struct input *input; /* Of the whole. */
     uint32_t n_steps;
-    struct step *steps;
+    struct transaction_step *steps;
     bool is_read_only;              /* It has only GETs: */
     struct transaction_read *reads; /* These; else: */
     struct operation *operations;
@@ -97,7 +99,7 @@ static enum status take_path(struct transaction *transaction, uint32_t index, co
     request->target = arena_copy(&transaction->input->arena, buffer_slice(&target));
     buffer_close(&target);
 
-    *route = router_resolve(routes, request, &failure);
+    *route = router_resolve(transaction->input->request->thread->routes, request, &failure);
     if (*route == NULL) {
         return refuse(transaction, index, "/path", failure.detail);
     }
@@ -273,7 +275,7 @@ static enum status take_target(struct transaction *transaction, uint32_t index, 
 static enum status take_operation(struct transaction *transaction, uint32_t index, const json_t *op,
                                   operation_from_input make)
 {
-    struct step *step = &transaction->steps[index];
+    struct transaction_step *step = &transaction->steps[index];
     enum status status;
 
     if (make == NULL) {
@@ -453,7 +455,7 @@ static void run(struct request *request, struct view *view)
             write_command(&input, &command, WRITE_ANSWER_RESULTS);
         }
     } else if (view == NULL) {
-        reads_start(request, run);
+        consistency_read(request, run);
     } else {
         transaction_reads_answer(request, view, transaction.reads, transaction.n_steps);
     }

@@ -1,4 +1,4 @@
-/* Which handler answers a request: one table of all routes, in routes.c. */
+/* Which handler answers a request: by a table of routes, which ends with a NULL pattern. */
 #ifndef HOLDFAST_API_ROUTER_H
 #define HOLDFAST_API_ROUTER_H
 
@@ -7,14 +7,6 @@
 #include "api/http/problem.h"
 #include "api/http/request.h"
 #include "storage/schema/rights.h"
-
-typedef void (*handler_cb)(struct request *request);
-
-/* Who may call it: a handler without a right is there for nobody. */
-struct route_handler {
-    handler_cb call;
-    enum right right;
-};
 
 /* A pattern is a path with {captures}; a last "{key...}" takes the rest. The same pattern stands
  * once, with a handler per method; HEAD uses GET's, OPTIONS and 405 come from the table. */
@@ -30,9 +22,6 @@ struct route {
     bool in_part;
     bool local; /* Answered also when the node is not ready: health, metrics, problem pages. */
 };
-
-/* The table; ends with a NULL pattern. */
-extern const struct route routes[];
 
 #define ROUTE_NONE UINT_MAX /* request->route_number where no pattern matched. */
 

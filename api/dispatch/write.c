@@ -18,25 +18,19 @@
 #include <xxhash.h>
 
 #include "api/access/access.h"
+#include "api/access/scope.h"
+#include "api/input/params.h"
+#include "api/render/render.h"
 #include "api/thread/cluster_warnings.h"
 #include "api/thread/context.h"
 #include "api/thread/late_refusal.h"
-#include "api/input/params.h"
-#include "api/workers/polls.h"
-#include "api/render/render.h"
-#include "api/access/scope.h"
+#include "api/thread/node_status.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "storage/machine/rates.h"
 
-/* The node's status is that old at most anyway. */
-#define STATUS_REFRESH_MS 100
-
 struct writes {
     struct api_thread *thread;
-    struct node_status status; /* Large, so kept here. */
-    uint64_t status_at_ms;
-    bool has_status;
     bool has_enqueued; /* Since the last writes_flush(). */
 };
 
@@ -72,24 +66,6 @@ void writes_flush(struct writes *writes)
 void writes_free(struct writes *writes)
 {
     free(writes);
-}
-
-const struct node_status *write_node_status(struct api_thread *thread)
-{
-    struct writes *writes = thread->writes;
-    uint64_t now_ms = api_now_ms(thread);
-
-    if (!writes->has_status || now_ms - writes->status_at_ms >= STATUS_REFRESH_MS) {
-        node_status(thread->node, &writes->status);
-        writes->status_at_ms = now_ms;
-        writes->has_status = true;
-    }
-    return &writes->status;
-}
-
-unsigned write_feature_level(struct api_thread *thread)
-{
-    return write_node_status(thread)->feature_level;
 }
 
 /* Could the machine know this command from before? Then only it can say what to answer. */
@@ -239,7 +215,7 @@ void write_command(struct input *input, struct command *command, enum write_answ
     if (command->idempotency_key.size > 0) {
         hash_request(request, command->request_hash);
     }
-    if (write_node_status(request->thread)->storage_full && command_adds(command) &&
+    if (api_node_status(request->thread)->storage_full && command_adds(command) &&
         !may_be_repetition(command)) {
         cluster_warnings_full_disk(&why, request->thread->node);
         request_fail(request, PROBLEM_STORAGE_FULL, "%.*s", (int)why.size, (const char *)why.data);
@@ -370,7 +346,7 @@ static void on_submission(struct message *message)
         struct response response = {0};
 
         write_render(request, write->answer, buffer_slice(&submission->result), &response);
-        if (write->answer != WRITE_ANSWER_POLL || !polls_take_back(request, &response)) {
+        if (request->on_written == NULL || !request->on_written(request, &response)) {
             request_respond(request, &response);
         }
     }

@@ -5,7 +5,9 @@
 #ifndef HOLDFAST_API_WRITE_H
 #define HOLDFAST_API_WRITE_H
 
-#include "api/dispatch/operations.h"
+#include "api/input/input.h"
+#include "api/render/write_render.h"
+#include "storage/schema/command.h"
 
 struct writes;
 struct api_thread;
@@ -18,17 +20,9 @@ void writes_flush(struct writes *writes);
 /* Nothing may be outstanding. The memory is released from the loop, later. */
 void writes_free(struct writes *writes);
 
-enum write_answer {
-    WRITE_ANSWER_ROW,     /* Of the one operation. */
-    WRITE_ANSWER_LOCATED, /* The same, and Location: the server made the id. */
-    WRITE_ANSWER_RESULTS, /* Of a transaction. */
-    WRITE_ANSWER_POLL,    /* As the first, unless it waits again: polls.h. */
-};
-
-/* What this node knew a moment ago. */
-const struct node_status *write_node_status(struct api_thread *thread);
-/* The cluster's feature level (storage/schema/feature.h), as in that. */
-unsigned write_feature_level(struct api_thread *thread);
+/* Makes the operation that a client asks for, the same for a request and for an operation of a
+ * transaction. It borrows from @input. STATUS_INVALID: the refusal is in @input. */
+typedef enum status (*operation_from_input)(struct input *input, struct operation *operation);
 
 /* Make the operation by @make, submit it as a command and answer; or answer the refusal. */
 void write_request(struct request *request, operation_from_input make, enum write_answer answer);
@@ -39,12 +33,6 @@ void write_operation(struct input *input, struct operation *operation, enum writ
 /* Submit @command, whose idempotency key is filled in here from the input, and answer. */
 void write_command(struct input *input, struct command *command, enum write_answer answer);
 
-/* Render an encoded result; used for fresh ones and replays alike. */
-void write_render(const struct request *request, enum write_answer answer, struct slice result,
-                  struct response *response);
-/* The same of one operation that was refused. */
-void write_render_refusal(const struct request *request, const struct operation_result *operation,
-                          struct response *response);
 /* Answer that the cluster took nothing, or that this is not known (enum status of a submission). */
 void write_answer_failure(struct request *request, enum status status);
 

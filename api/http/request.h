@@ -35,6 +35,14 @@ struct http;       /* http.h */
 struct request;
 struct response;
 
+typedef void (*handler_cb)(struct request *request);
+
+/* Who may call it: a handler without a right is there for nobody. */
+struct route_handler {
+    handler_cb call;
+    enum right right;
+};
+
 #define REQUEST_MAX_SEGMENTS   8
 #define REQUEST_MAX_PARAMETERS 16
 
@@ -86,9 +94,12 @@ struct request {
     /* Set by a handler that waits for an event before it answers: a client that closes its sending
      * side then counts as gone. Without this it still gets its answer. */
     bool is_long_poll;
-    /* Set by a handler before reads_start(), or NULL: answers instead of a 503, if nobody confirms
+    /* Set by a handler before a read, or NULL: answers instead of a 503, if nobody confirms
      * that this node is up to date. */
     void (*on_unconfirmed)(struct request *request);
+    /* Set by a handler before a write, or NULL: called with the response to the executed write. If
+     * it returns true, it has taken the response and answers the request later. */
+    bool (*on_written)(struct request *request, struct response *response);
     /* Private: of who made the request (connection.c, or a test). */
     void (*respond)(struct request *request, struct response *response);
     void *owner;

@@ -4,9 +4,9 @@
 #include <stdio.h>
 
 #include "api/input/params.h"
-#include "api/dispatch/write.h"
-#include "base/text/grammar.h"
+#include "api/thread/node_status.h"
 #include "base/core/limits.h"
+#include "base/text/grammar.h"
 #include "storage/state/merge.h"
 
 /* Long names of a client are cut in what we answer. */
@@ -543,7 +543,7 @@ enum status fields_namespace(struct input *input, const json_t *object, enum fie
     }
     /* A cluster that does not know this quota yet has none to remove. */
     if (ns->quotas[QUOTA_ANSWER_BYTES] == 0 &&
-        write_feature_level(input->request->thread) < QUOTA_ANSWERS_LEVEL) {
+        api_feature_level(input->request->thread) < QUOTA_ANSWERS_LEVEL) {
         ns->given_quotas &= (uint8_t)~(1u << QUOTA_ANSWER_BYTES);
     }
     return status;

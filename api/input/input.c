@@ -5,12 +5,12 @@
 #include <strings.h>
 
 #include "api/thread/context.h"
+#include "api/thread/node_status.h"
 #include "api/thread/reads.h"
-#include "api/dispatch/write.h"
 #include "base/core/check.h"
-#include "storage/schema/feature.h"
 #include "storage/json/jsontext.h"
 #include "storage/json/rewrite.h"
+#include "storage/schema/feature.h"
 
 #define MAX_HEADER_NAME 64
 
@@ -343,7 +343,7 @@ struct slice input_keep(struct input *input, struct slice text)
 {
     struct buffer rewritten = BUFFER_EMPTY;
 
-    if (write_feature_level(input->request->thread) >= JSONTEXT_LEVEL) {
+    if (api_feature_level(input->request->thread) >= JSONTEXT_LEVEL) {
         return text;
     }
     if (rewrite_document(text, &rewritten)) {

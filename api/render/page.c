@@ -1,5 +1,6 @@
 #include "api/render/page.h"
 
+#include "api/input/consistency.h"
 #include "api/input/cursor.h"
 #include "api/input/params.h"
 #include "api/render/render.h"
@@ -145,7 +146,7 @@ void page_run_list(struct request *request, struct view *view, const struct page
     if (list->read(&input, list->list) != STATUS_OK) {
         input_answer_refusal(&input);
     } else if (view == NULL) {
-        reads_start(request, list->run);
+        consistency_read(request, list->run);
     } else {
         list->answer(request, view, list->list);
     }
@@ -208,7 +209,7 @@ void page_get(struct request *request, reads_serve_cb serve)
     static const char *const names[] = {"consistency", "min_revision", NULL};
 
     if (request_allows_parameters(request, names)) {
-        reads_start(request, serve);
+        consistency_read(request, serve);
     }
 }
 

@@ -1,11 +1,12 @@
+#include "api/render/write_render.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "api/thread/cluster_warnings.h"
-#include "api/thread/context.h"
 #include "api/http/problem.h"
 #include "api/render/render.h"
-#include "api/dispatch/write.h"
+#include "api/thread/cluster_warnings.h"
+#include "api/thread/context.h"
 #include "storage/nouns/issuer.h"
 
 /* Why the cluster refuses a field that was good by itself. */

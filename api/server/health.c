@@ -1,14 +1,14 @@
 /* What each node says about itself, without asking the cluster or the state. */
 #include <stdlib.h>
 
+#include "api/http/problem.h"
 #include "api/metrics/archives.h"
-#include "api/thread/cluster_warnings.h"
-#include "api/thread/context.h"
-#include "api/dispatch/handlers.h"
 #include "api/metrics/metrics.h"
 #include "api/metrics/mirrors.h"
-#include "api/http/problem.h"
+#include "api/server/handlers.h"
 #include "api/server/server.h"
+#include "api/thread/cluster_warnings.h"
+#include "api/thread/context.h"
 #include "base/os/watchdog.h"
 
 static const char *const no_parameters[] = {NULL};

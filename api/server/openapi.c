@@ -1,6 +1,6 @@
 /* docs/openapi.json, kept inside the program so that every node can serve its own contract. */
-#include "api/dispatch/handlers.h"
 #include "api/http/problem.h"
+#include "api/server/handlers.h"
 
 #if __has_include("docs/openapi.json")
 

@@ -1,6 +1,11 @@
+#include "api/server/routes.h"
+
 #include "api/access/access.h"
-#include "api/dispatch/handlers.h"
-#include "api/dispatch/router.h"
+#include "api/admin/handlers.h"
+#include "api/data/handlers.h"
+#include "api/server/handlers.h"
+#include "api/streams/handlers.h"
+#include "api/workers/handlers.h"
 
 #define NS "/v1/namespaces/{ns}"
 

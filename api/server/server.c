@@ -18,26 +18,27 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "api/keys/certificates.h"
-#include "api/thread/client_rates.h"
-#include "api/server/connection.h"
 #include "api/access/cors.h"
 #include "api/access/issuer_origins.h"
-#include "api/server/listener.h"
+#include "api/access/proxies.h"
+#include "api/dispatch/write.h"
+#include "api/keys/certificates.h"
+#include "api/keys/user_tokens.h"
 #include "api/metrics/metrics.h"
+#include "api/server/connection.h"
+#include "api/server/listener.h"
+#include "api/server/routes.h"
+#include "api/thread/client_rates.h"
+#include "api/thread/reads.h"
+#include "api/thread/watches.h"
 #include "api/workers/poll_turns.h"
 #include "api/workers/polls.h"
-#include "api/access/proxies.h"
-#include "api/thread/reads.h"
-#include "api/keys/user_tokens.h"
-#include "api/thread/watches.h"
-#include "api/dispatch/write.h"
+#include "base/core/check.h"
+#include "base/core/memory.h"
 #include "base/net/acceptor.h"
 #include "base/net/address.h"
-#include "base/core/check.h"
 #include "base/os/clock.h"
 #include "base/os/log.h"
-#include "base/core/memory.h"
 #include "base/os/thread.h"
 #include "base/os/usage.h"
 #include "base/os/watchdog.h"
@@ -358,6 +359,7 @@ static enum status add_thread(struct server *server, const struct server_options
     thread->api.turns = server->turns;
     thread->api.client_rates = server->client_rates;
     thread->api.certificates = server->certificates;
+    thread->api.routes = routes;
     thread->api.metrics = metrics_new(routes);
     thread->drain.deliver = on_drain;
     thread->close.deliver = on_close;

@@ -10,10 +10,11 @@
 #include <stdlib.h>
 
 #include "api/access/scope.h"
-#include "api/dispatch/handlers.h"
+#include "api/input/consistency.h"
 #include "api/input/params.h"
 #include "api/render/page.h"
 #include "api/render/render.h"
+#include "api/streams/handlers.h"
 #include "api/streams/live_body.h"
 #include "api/thread/reads.h"
 #include "api/thread/watches.h"
@@ -289,7 +290,7 @@ static void feed_from(struct request *request, struct view *view)
         input_answer_refusal(&input);
     } else if (view == NULL) {
         request->on_unconfirmed = live_body_respond_later;
-        reads_start(request, feed_from);
+        consistency_read(request, feed_from);
     } else {
         answer(request, view, &asked);
     }

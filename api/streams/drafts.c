@@ -7,12 +7,13 @@
 #include <stdlib.h>
 
 #include "api/access/scope.h"
-#include "api/dispatch/handlers.h"
 #include "api/dispatch/write.h"
+#include "api/input/consistency.h"
 #include "api/input/fields.h"
 #include "api/input/params.h"
 #include "api/render/page.h"
 #include "api/render/render.h"
+#include "api/streams/handlers.h"
 #include "api/thread/context.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
@@ -214,7 +215,7 @@ static void post_from(struct request *request, struct view *view)
     if (read_wanted(&input, &wanted) != STATUS_OK) {
         input_answer_refusal(&input);
     } else if (view == NULL) {
-        reads_start(request, post_from);
+        consistency_read(request, post_from);
     } else {
         judge(request, view, &wanted);
     }

@@ -13,11 +13,12 @@
 #include <stdlib.h>
 
 #include "api/access/scope.h"
-#include "api/dispatch/handlers.h"
+#include "api/input/consistency.h"
 #include "api/input/params.h"
 #include "api/render/page.h"
 #include "api/render/render.h"
 #include "api/streams/draft_follower.h"
+#include "api/streams/handlers.h"
 #include "api/streams/live_body.h"
 #include "api/streams/task_follower.h"
 #include "api/thread/reads.h"
@@ -287,7 +288,7 @@ static void stream_from(struct request *request, struct view *view)
         input_answer_refusal(&input);
     } else if (view == NULL) {
         request->on_unconfirmed = live_body_respond_later;
-        reads_start(request, stream_from);
+        consistency_read(request, stream_from);
     } else {
         answer(request, view, session_id, last);
     }

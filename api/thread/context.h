@@ -16,6 +16,7 @@
 
 struct certificates;
 struct reads;
+struct route;
 struct writes;
 struct metrics;
 struct polls;
@@ -57,6 +58,10 @@ struct api_thread {
     const char *name;
     const char *version;
     struct server *server;
+    const struct route *routes; /* For the operations of transactions (router.h). */
+    /* Private to node_status.c; zeroed at first. */
+    uint64_t status_expires_ms;
+    struct node_status status;
 };
 
 /* Milliseconds, monotonic, cached per loop turn. */

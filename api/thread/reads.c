@@ -1,6 +1,6 @@
 /* A linearizable read:
  *
- * 1. reads_start() puts it into the round that this loop turn collects.
+ * 1. reads_linearizable() puts it into the round that this loop turn collects.
  * 2. reads_flush() asks the node for a ticket: the index that must be visible (docs/libraft.md,
  *    rule 16).
  * 3. on_ticket() has the index, and the cluster's time; applier_wait_visible() waits until this node
@@ -20,8 +20,8 @@
 
 #include <stdlib.h>
 
+#include "api/http/problem.h"
 #include "api/thread/context.h"
-#include "api/input/params.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "base/os/watchdog.h"
@@ -412,29 +412,16 @@ static void start_local(struct reads *reads, struct read *read, uint64_t min_rev
     wait_visible(round);
 }
 
-void reads_start(struct request *request, reads_serve_cb serve)
+void reads_linearizable(struct request *request, reads_serve_cb serve)
 {
     struct reads *reads = request->thread->reads;
-    enum consistency consistency = CONSISTENCY_LINEARIZABLE;
-    uint64_t min_revision = 0;
 
-    if (request->n_parameters > 0) {
-        struct input input;
-        enum status status;
+    start_linearizable(reads, new_read(reads, request, serve));
+}
 
-        input_init(&input, request);
-        status = param_consistency(&input, &consistency, &min_revision);
-        if (status != STATUS_OK) {
-            input_answer_refusal(&input);
-        }
-        input_close(&input);
-        if (status != STATUS_OK) {
-            return;
-        }
-    }
-    if (consistency == CONSISTENCY_STALE) {
-        start_local(reads, new_read(reads, request, serve), min_revision);
-    } else {
-        start_linearizable(reads, new_read(reads, request, serve));
-    }
+void reads_stale(struct request *request, uint64_t min_revision, reads_serve_cb serve)
+{
+    struct reads *reads = request->thread->reads;
+
+    start_local(reads, new_read(reads, request, serve), min_revision);
 }

@@ -23,9 +23,11 @@ void reads_free(struct reads *reads);
 /* Answers the request out of @view, which is open during the call only. */
 typedef void (*reads_serve_cb)(struct request *request, struct view *view);
 
-/* Wait as the request's consistency and min_revision demand, then call @serve, once; or answer 503.
- * A bad value of those parameters answers 400. @serve may run before this returns. */
-void reads_start(struct request *request, reads_serve_cb serve);
+/* Call @serve once, when this node has all that was acknowledged before now; or answer 503. */
+void reads_linearizable(struct request *request, reads_serve_cb serve);
+
+/* The same when this node has @min_revision. @serve may run before this returns. */
+void reads_stale(struct request *request, uint64_t min_revision, reads_serve_cb serve);
 
 /* A look at the local state as it is, within one call: NULL if it cannot be opened. May be used
  * while reads are served. */

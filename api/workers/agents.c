@@ -1,12 +1,12 @@
 /* Agents and their instances. How an instance asks for work is polls.c's. */
-#include "api/dispatch/handlers.h"
-#include "api/dispatch/operations.h"
 #include "api/dispatch/write.h"
+#include "api/input/consistency.h"
 #include "api/input/cursor.h"
 #include "api/input/params.h"
 #include "api/render/page.h"
 #include "api/render/render.h"
 #include "api/render/render_tasks.h"
+#include "api/workers/handlers.h"
 #include "api/workers/worker_fields.h"
 #include "base/text/grammar.h"
 
@@ -142,7 +142,7 @@ static void get_one(struct request *request, reads_serve_cb serve)
         status = take_id(&input, i, &id);
     }
     if (status == STATUS_OK) {
-        reads_start(request, serve);
+        consistency_read(request, serve);
     } else {
         input_answer_refusal(&input);
     }

@@ -1,7 +1,7 @@
 /* Who owns a session: an instance claims it, and gives it back. */
-#include "api/dispatch/handlers.h"
 #include "api/dispatch/write.h"
 #include "api/input/params.h"
+#include "api/workers/handlers.h"
 #include "api/workers/worker_fields.h"
 
 static enum status begin(struct input *input, enum operation_kind kind, struct operation *operation,

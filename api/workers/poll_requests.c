@@ -6,13 +6,14 @@
  * 3. Else it waits with the others of its agent (polls.c), until one of them can go on with step 2.
  */
 #include "api/access/access.h"
-#include "api/dispatch/handlers.h"
 #include "api/dispatch/write.h"
+#include "api/input/consistency.h"
 #include "api/input/params.h"
 #include "api/render/page.h"
 #include "api/render/render.h"
 #include "api/thread/context.h"
 #include "api/thread/reads.h"
+#include "api/workers/handlers.h"
 #include "api/workers/polls.h"
 #include "api/workers/worker_fields.h"
 #include "base/core/memory.h"
@@ -55,7 +56,8 @@ static enum status poll_operation(struct input *input, struct operation *operati
 void poll_go(struct request *request)
 {
     if (access_allow(request, request->right)) { /* Tokens change meanwhile. */
-        write_request(request, poll_operation, WRITE_ANSWER_POLL);
+        request->on_written = polls_take_back;
+        write_request(request, poll_operation, WRITE_ANSWER_ROW);
     }
 }
 
@@ -125,7 +127,8 @@ static void limit_wait(struct poll *poll, uint64_t ttl_ms)
 static void take(struct input *input, struct operation *operation, uint64_t wait_ms)
 {
     (void)keep(input->request, &operation->poll, wait_ms);
-    write_operation(input, operation, WRITE_ANSWER_POLL);
+    input->request->on_written = polls_take_back;
+    write_operation(input, operation, WRITE_ANSWER_ROW);
 }
 
 static void wait_or_answer(struct poll *poll, const struct view *view,
@@ -210,7 +213,7 @@ static void poll_from(struct request *request, struct view *view)
         if (operation.poll.n_done > 0 || sees_task(request, &operation.poll)) {
             take(&input, &operation, wait_ms);
         } else {
-            reads_start(request, poll_from);
+            consistency_read(request, poll_from);
         }
     }
     input_close(&input);

@@ -12,6 +12,7 @@
 
 #include "api/dispatch/write.h"
 #include "api/thread/context.h"
+#include "api/thread/node_status.h"
 #include "api/thread/reads.h"
 #include "api/workers/poll_shares.h"
 #include "api/workers/poll_turns.h"
@@ -404,7 +405,7 @@ static uint32_t count_own(struct polled_agent *agent, const struct poll_turn *tu
     if (now_ms < poll_turn_alone_until(turn)) {
         return ready->n_tasks;
     }
-    n = poll_share(write_node_status(thread), agent->changed, ready->n_tasks);
+    n = poll_share(api_node_status(thread), agent->changed, ready->n_tasks);
     if (n < ready->n_tasks) {
         leave_to_nodes(agent, ready->first);
     }
@@ -417,7 +418,7 @@ static void serve_agent(struct polls *polls, struct view *view, struct polled_ag
     const struct poll_turn turn = turn_of(agent);
     struct link *link = queue_first(&agent->waiting);
     uint32_t wanted = count_wanted(agent);
-    uint32_t n_members = write_node_status(polls->thread)->n_members;
+    uint32_t n_members = api_node_status(polls->thread)->n_members;
     struct ready_view ready;
     uint32_t n_own;
     uint32_t n;

@@ -1,11 +1,12 @@
 /* Schedules: what creates tasks at certain times. */
-#include "api/dispatch/handlers.h"
 #include "api/dispatch/write.h"
+#include "api/input/consistency.h"
 #include "api/input/params.h"
 #include "api/render/page.h"
 #include "api/render/render.h"
 #include "api/render/render_tasks.h"
 #include "api/thread/reads.h"
+#include "api/workers/handlers.h"
 #include "api/workers/schedule_fields.h"
 #include "base/text/grammar.h"
 
@@ -113,7 +114,7 @@ void schedule_get(struct request *request)
 
     input_init(&input, request);
     if (input_allow(&input, names) == STATUS_OK && take_id(&input, &id) == STATUS_OK) {
-        reads_start(request, look_up);
+        consistency_read(request, look_up);
     } else {
         input_answer_refusal(&input);
     }

@@ -3,9 +3,8 @@
 #include <stdlib.h>
 
 #include "api/access/access.h"
-#include "api/dispatch/handlers.h"
-#include "api/dispatch/operations.h"
 #include "api/dispatch/write.h"
+#include "api/input/consistency.h"
 #include "api/input/cursor.h"
 #include "api/input/params.h"
 #include "api/render/page.h"
@@ -13,6 +12,7 @@
 #include "api/render/render_tasks.h"
 #include "api/thread/context.h"
 #include "api/thread/watches.h"
+#include "api/workers/handlers.h"
 #include "api/workers/task_fields.h"
 #include "base/core/memory.h"
 #include "base/text/grammar.h"
@@ -273,7 +273,7 @@ static void get_from(struct request *request, struct view *view)
     if (read_get(&input, &id, &wait_ms) != STATUS_OK) {
         input_answer_refusal(&input);
     } else if (view == NULL) {
-        reads_start(request, get_from);
+        consistency_read(request, get_from);
     } else {
         look_up_task(request, view, id, wait_ms);
     }

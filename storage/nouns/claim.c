@@ -80,8 +80,8 @@ enum status execute_session_claim(struct execution *execution, const struct oper
         result->outcome = OUTCOME_SESSION_CLOSED;
         return STATUS_OK;
     }
-    status =
-        owner_find_alive(execution->txn, execution->ns.id, given->agent_id, given->instance_id, &holder);
+    status = owner_find_alive(execution->txn, execution->ns.id, given->agent_id, given->instance_id,
+                              &holder);
     if (status == STATUS_NOT_FOUND ||
         (status == STATUS_OK &&
          execution_current_epoch(execution, holder.epoch) != given->holder_epoch)) {

@@ -5,7 +5,8 @@
 
 #include "storage/state/execution.h"
 
-/* What an answer counts for in answer_bytes. It is subtracted a day later, so this never changes. */
+/* What an answer counts for in answer_bytes. It is subtracted a day later, so this never changes.
+ */
 static inline uint64_t quota_answer_bytes(struct slice key, size_t result_bytes)
 {
     const uint64_t overhead_bytes = 128; /* The record, and its place in the queue of expiry. */

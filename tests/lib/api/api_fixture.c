@@ -9,13 +9,13 @@
 #include <cmocka.h>
 
 #include "api/access/issuer_origins.h"
-#include "api/metrics/metrics.h"
-#include "api/workers/polls.h"
-#include "api/thread/reads.h"
-#include "api/dispatch/router.h"
-#include "api/keys/user_tokens.h"
-#include "api/thread/watches.h"
 #include "api/dispatch/write.h"
+#include "api/keys/user_tokens.h"
+#include "api/metrics/metrics.h"
+#include "api/server/routes.h"
+#include "api/thread/reads.h"
+#include "api/thread/watches.h"
+#include "api/workers/polls.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
 
@@ -37,6 +37,7 @@ int api_setup(void **state)
     f->thread.version = "1.0.0";
     f->thread.read_wait_ms = 1;
     f->thread.write_wait_ms = 1;
+    f->thread.routes = routes;
     f->thread.metrics = metrics_new(routes);
     f->thread.reads = reads_new(&f->thread);
     f->thread.writes = writes_new(&f->thread);

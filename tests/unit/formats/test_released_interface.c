@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "api/dispatch/router.h"
+#include "api/server/routes.h"
 #include "tests/lib/api/openapi_comparison.h"
 #include "tests/lib/cluster/releases.h"
 

@@ -11,8 +11,8 @@
 #include <openssl/sha.h>
 
 #include "api/access/access.h"
-#include "api/dispatch/router.h"
 #include "api/keys/certificates.h"
+#include "api/server/routes.h"
 #include "base/net/node_token.h"
 #include "storage/nouns/issuer.h"
 #include "storage/nouns/token.h"

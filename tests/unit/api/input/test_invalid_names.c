@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "api/dispatch/router.h"
+#include "api/server/routes.h"
 #include "base/core/limits.h"
 #include "tests/lib/api/api_fixture.h"
 

@@ -15,7 +15,8 @@
 #include <cmocka.h>
 
 #include "api/server/connection.h"
-#include "api/dispatch/handlers.h"
+#include "api/server/handlers.h"
+#include "api/server/routes.h"
 #include "base/os/clock.h"
 #include "tests/lib/api/client.h"
 #include "tests/lib/api/server_fixture.h"

@@ -14,9 +14,10 @@
 #include <cmocka.h>
 #include <openssl/ssl.h>
 
-#include "api/dispatch/handlers.h"
 #include "api/server/client_socket.h"
 #include "api/server/connection.h"
+#include "api/server/handlers.h"
+#include "api/server/routes.h"
 #include "tests/lib/api/client.h"
 #include "tests/lib/api/secure_client.h"
 #include "tests/lib/api/server_fixture.h"

@@ -7,7 +7,8 @@
 
 #include <cmocka.h>
 
-#include "api/dispatch/handlers.h"
+#include "api/server/handlers.h"
+#include "api/server/routes.h"
 #include "tests/lib/api/client.h"
 #include "tests/lib/api/server_fixture.h"
 

@@ -12,8 +12,9 @@
 #include <cmocka.h>
 #include <netinet/in.h>
 
-#include "api/dispatch/handlers.h"
 #include "api/server/connection.h"
+#include "api/server/handlers.h"
+#include "api/server/routes.h"
 #include "api/thread/context.h"
 #include "base/core/memory.h"
 #include "base/os/clock.h"

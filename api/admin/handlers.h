@@ -1,0 +1,41 @@
+/* The handlers of members, tokens, issuers, snapshots and archives.
+ *
+ * A handler answers exactly once, at once or later from the same thread (api/http/request.h). */
+#ifndef HOLDFAST_API_ADMIN_HANDLERS_H
+#define HOLDFAST_API_ADMIN_HANDLERS_H
+
+struct request;
+
+/* archives.c */
+void archives_list(struct request *request);
+void archives_post(struct request *request);
+void archive_get(struct request *request);
+void archive_get_content(struct request *request);
+
+/* cluster.c */
+void cluster_get(struct request *request);
+
+/* issuers.c */
+void issuers_list(struct request *request);
+void issuer_get(struct request *request);
+void issuer_put(struct request *request);
+void issuer_patch(struct request *request);
+void issuer_delete(struct request *request);
+
+/* members.c */
+void members_post(struct request *request);
+void member_patch(struct request *request);
+void member_delete(struct request *request);
+void transfer_post(struct request *request);
+
+/* snapshot.c */
+void snapshot_get(struct request *request);
+
+/* tokens.c */
+void tokens_list(struct request *request);
+void token_get(struct request *request);
+void token_put(struct request *request);
+void token_patch(struct request *request);
+void token_delete(struct request *request);
+
+#endif

@@ -1,0 +1,18 @@
+/* The handlers of health, metrics and documentation.
+ *
+ * A handler answers exactly once, at once or later from the same thread (api/http/request.h). */
+#ifndef HOLDFAST_API_SERVER_HANDLERS_H
+#define HOLDFAST_API_SERVER_HANDLERS_H
+
+struct request;
+
+/* health.c */
+void livez_get(struct request *request);
+void readyz_get(struct request *request);
+void metrics_get(struct request *request);
+void problem_get(struct request *request);
+
+/* openapi.c */
+void openapi_get(struct request *request);
+
+#endif

@@ -1,0 +1,18 @@
+/* The handlers of event streams, drafts and the change feed.
+ *
+ * A handler answers exactly once, at once or later from the same thread (api/http/request.h). */
+#ifndef HOLDFAST_API_STREAMS_HANDLERS_H
+#define HOLDFAST_API_STREAMS_HANDLERS_H
+
+struct request;
+
+/* change_feed.c */
+void change_feed(struct request *request);
+
+/* drafts.c */
+void draft_post(struct request *request);
+
+/* event_stream.c */
+void event_stream(struct request *request);
+
+#endif

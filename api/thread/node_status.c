@@ -1,0 +1,20 @@
+#include "api/thread/node_status.h"
+
+/* The node's status is that old at most anyway. */
+#define REFRESH_MS 100
+
+const struct node_status *api_node_status(struct api_thread *thread)
+{
+    uint64_t now_ms = api_now_ms(thread);
+
+    if (now_ms >= thread->status_expires_ms) {
+        node_status(thread->node, &thread->status);
+        thread->status_expires_ms = now_ms + REFRESH_MS;
+    }
+    return &thread->status;
+}
+
+unsigned api_feature_level(struct api_thread *thread)
+{
+    return api_node_status(thread)->feature_level;
+}

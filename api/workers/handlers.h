@@ -1,0 +1,54 @@
+/* The handlers of agents, polls, tasks and schedules.
+ *
+ * A handler answers exactly once, at once or later from the same thread (api/http/request.h).
+ * The functions that end in _operation are an operation_from_input (api/dispatch/write.h). */
+#ifndef HOLDFAST_API_WORKERS_HANDLERS_H
+#define HOLDFAST_API_WORKERS_HANDLERS_H
+
+#include "api/input/input.h"
+#include "storage/schema/command.h"
+
+/* agents.c */
+void agents_list(struct request *request);
+void agent_get(struct request *request);
+void agent_put(struct request *request);
+void agent_patch(struct request *request);
+void agent_delete(struct request *request);
+void agent_retry(struct request *request);
+void instances_list(struct request *request);
+void instance_get(struct request *request);
+void instance_put(struct request *request);
+void instance_delete(struct request *request);
+
+/* claims.c */
+void session_claim(struct request *request);
+void session_release(struct request *request);
+
+/* poll_requests.c */
+void instance_poll(struct request *request);
+
+/* schedules.c */
+void schedule_get(struct request *request);
+void schedule_put(struct request *request);
+void schedule_patch(struct request *request);
+void schedule_delete(struct request *request);
+void schedules_list(struct request *request);
+
+/* tasks.c */
+void tasks_list(struct request *request);
+void tasks_create(struct request *request);
+void task_get(struct request *request);
+void task_progress(struct request *request);
+void task_complete(struct request *request);
+void task_fail(struct request *request);
+void task_release(struct request *request);
+void task_cancel(struct request *request);
+void task_retry(struct request *request);
+MUST_USE enum status tasks_create_operation(struct input *input, struct operation *operation);
+MUST_USE enum status task_progress_operation(struct input *input, struct operation *operation);
+MUST_USE enum status task_complete_operation(struct input *input, struct operation *operation);
+MUST_USE enum status task_fail_operation(struct input *input, struct operation *operation);
+MUST_USE enum status task_release_operation(struct input *input, struct operation *operation);
+MUST_USE enum status task_cancel_operation(struct input *input, struct operation *operation);
+
+#endif
