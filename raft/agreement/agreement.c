@@ -35,13 +35,6 @@ static void dissolve_refused(struct agreement *agreement, struct pending_bundle 
     agreement->hold_ms = agreement->now_ms + HOLD_MS;
 }
 
-uint64_t agreement_leader_connection(struct agreement *agreement)
-{
-    return agreement->view.state == SEAM_LEADER
-               ? 0
-               : agreement_link(agreement, agreement->view.leader_id)->connection;
-}
-
 /* Give a bundle to the leader of the current term. False if it did not leave this node. */
 bool agreement_send_bundle(struct agreement *agreement, struct pending_bundle *bundle)
 {
@@ -68,7 +61,7 @@ bool agreement_send_bundle(struct agreement *agreement, struct pending_bundle *b
     }
     bundle->was_repeated = bundle->term != 0;
     bundle->term = agreement->view.term;
-    bundle->connection = agreement_leader_connection(agreement);
+    bundle->connection = roster_leader_connection(&agreement->roster, &agreement->view);
     agreement->n_forwarded++;
     return true;
 }
@@ -91,7 +84,7 @@ static bool must_send_again(struct agreement *agreement, const struct pending_bu
         return false;
     }
     return bundle->term == agreement->view.term &&
-           bundle->connection != agreement_leader_connection(agreement);
+           bundle->connection != roster_leader_connection(&agreement->roster, &agreement->view);
 }
 
 static void send_bundles(struct agreement *agreement)
@@ -99,8 +92,8 @@ static void send_bundles(struct agreement *agreement)
     struct batch *batch = &agreement->batch;
     struct pending_bundle *bundle;
 
-    if (!agreement_can_reach_leader(agreement) || agreement->now_ms < agreement->hold_ms ||
-        batch_is_unsettled(batch, agreement->view.term)) {
+    if (!roster_reaches_leader(&agreement->roster, &agreement->view) ||
+        agreement->now_ms < agreement->hold_ms || batch_is_unsettled(batch, agreement->view.term)) {
         return;
     }
     for (bundle = batch_find(batch, 0); bundle != NULL; bundle = batch_after(batch, bundle)) {
@@ -224,13 +217,11 @@ void agreement_request(struct agreement *agreement, struct node_request *request
 void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct frame *frame,
                      uint64_t now_ms)
 {
-    struct agreement_peer *peer = agreement_peer(agreement, peer_id);
-
     agreement->now_ms = now_ms;
     if (frame->type == FRAME_STATUS || frame->type == FRAME_STATUS_STEPS) {
-        agreement_on_any_status(agreement, peer_id, &frame->status);
+        roster_hear(&agreement->roster, peer_id, &frame->status, now_ms);
     }
-    if (peer == NULL) {
+    if (roster_find(&agreement->roster, peer_id) == NULL) {
         return; /* No member, or not one any more. */
     }
     switch (frame->type) {
@@ -251,7 +242,7 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
         return;
     case FRAME_STATUS:
     case FRAME_STATUS_STEPS:
-        agreement_on_status(agreement, peer, &frame->status);
+        agreement_on_status(agreement, peer_id, &frame->status);
         return;
     case FRAME_BACKLOG:
         agreement_on_backlog(agreement, peer_id, frame->waited_ms);
@@ -288,11 +279,8 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
 
 void agreement_peer_up(struct agreement *agreement, uint64_t peer_id, uint64_t now_ms)
 {
-    struct agreement_link *link = agreement_link(agreement, peer_id);
-
     agreement->now_ms = now_ms;
-    link->is_up = true;
-    link->connection = ++agreement->n_connections;
+    roster_link_up(&agreement->roster, peer_id);
     agreement_observe(agreement);
     comparison_forget(&agreement->comparison, peer_id);
     drafts_peer_lost(&agreement->drafts, peer_id);
@@ -300,11 +288,8 @@ void agreement_peer_up(struct agreement *agreement, uint64_t peer_id, uint64_t n
 
 void agreement_peer_down(struct agreement *agreement, uint64_t peer_id, uint64_t now_ms)
 {
-    struct agreement_link *link = agreement_link(agreement, peer_id);
-
     agreement->now_ms = now_ms;
-    link->is_up = false;
-    link->down_ms = now_ms;
+    roster_link_down(&agreement->roster, peer_id, now_ms);
     drafts_peer_lost(&agreement->drafts, peer_id);
 }
 
@@ -313,7 +298,7 @@ static void expire(struct agreement *agreement)
 {
     uint64_t now_ms = agreement->now_ms;
 
-    if (agreement_can_reach_leader(agreement)) {
+    if (roster_reaches_leader(&agreement->roster, &agreement->view)) {
         agreement->has_no_leader = false;
         if (now_ms > LIMIT_OUTCOME_WAIT_MS) {
             batch_expire(&agreement->batch, now_ms - LIMIT_OUTCOME_WAIT_MS, STATUS_BUSY);
@@ -338,7 +323,8 @@ static void check_invariants(const struct agreement *agreement)
 
     CHECK(view->leader_id != agreement->options.self || is_leader);
     CHECK(agreement->proposer.term == (is_leader ? view->term : 0));
-    CHECK(agreement->n_peers < LIMIT_MEMBERS || agreement->own_role == NODE_ROLE_NONE);
+    CHECK(agreement->roster.n_peers < LIMIT_MEMBERS ||
+          agreement->roster.own_role == NODE_ROLE_NONE);
     CHECK(agreement->executed_index <= view->applied_index ||
           agreement->executed_index == agreement->options.state_applied_index);
     CHECK(!agreement->has_caught_up || agreement->executed_index >= agreement->caught_up_index);
@@ -411,6 +397,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
     set_maxima(&agreement->options);
     agreement->cluster_id = memory_copy_string(options->cluster_id);
     agreement->seam = seam;
+    agreement->roster.self = options->self;
     agreement->now_ms = now_ms;
     agreement->ticked_ms = now_ms;
     agreement->leaderless_ms = now_ms;

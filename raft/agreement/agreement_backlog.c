@@ -16,7 +16,7 @@ void agreement_on_backlog(struct agreement *agreement, uint64_t member, uint64_t
 
 void agreement_watch_backlog(struct agreement *agreement)
 {
-    const struct agreement_peer *leader = agreement_peer(agreement, agreement->view.leader_id);
+    const struct roster_peer *leader = roster_find(&agreement->roster, agreement->view.leader_id);
     struct link *oldest = queue_first(&agreement->awaited);
     struct frame frame = {.type = FRAME_BACKLOG};
 

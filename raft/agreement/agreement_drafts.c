@@ -37,13 +37,13 @@ void agreement_flush_drafts(struct agreement *agreement)
     if (agreement->options.drafts == NULL || agreement_feature_level(agreement) < DRAFTS_LEVEL) {
         return;
     }
-    if (agreement_can_reach_leader(agreement)) {
+    if (roster_reaches_leader(&agreement->roster, &agreement->view)) {
         view.leader_id = view.is_leader ? agreement->options.self : agreement->view.leader_id;
-        view.connection = agreement_leader_connection(agreement);
+        view.connection = roster_leader_connection(&agreement->roster, &agreement->view);
     }
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        if (agreement_link(agreement, agreement->peers[i].id)->is_up) {
-            view.others[view.n_others++] = agreement->peers[i].id;
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        if (roster_link(&agreement->roster, agreement->roster.peers[i].id)->is_up) {
+            view.others[view.n_others++] = agreement->roster.peers[i].id;
         }
     }
     drafts_flush(&agreement->drafts, &view, agreement->now_ms);

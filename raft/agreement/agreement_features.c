@@ -18,8 +18,8 @@ static unsigned known_level(const struct agreement *agreement)
 {
     unsigned lowest = agreement->options.feature_level;
 
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        const struct agreement_peer *peer = &agreement->peers[i];
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        const struct roster_peer *peer = &agreement->roster.peers[i];
 
         if (!peer->was_heard) {
             return 0;
@@ -28,7 +28,7 @@ static unsigned known_level(const struct agreement *agreement)
             lowest = peer->status.feature_level;
         }
     }
-    return agreement->own_role == NODE_ROLE_NONE ? 0 : lowest;
+    return agreement->roster.own_role == NODE_ROLE_NONE ? 0 : lowest;
 }
 
 /* Until the level rises, each node can go back to its earlier program. */

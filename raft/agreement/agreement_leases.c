@@ -44,7 +44,7 @@ static void remove_repeats(struct buffer *epochs)
  * answered for all that. */
 static void tell_again(struct agreement *agreement)
 {
-    uint64_t connection = agreement_leader_connection(agreement);
+    uint64_t connection = roster_leader_connection(&agreement->roster, &agreement->view);
 
     if (agreement->view.term != agreement->told_term || connection != agreement->told_connection) {
         agreement->told_term = agreement->view.term;
@@ -100,7 +100,7 @@ static void tell_leader(struct agreement *agreement)
 {
     struct buffer *untold = &agreement->untold_leases;
 
-    if (!agreement_can_reach_leader(agreement)) {
+    if (!roster_reaches_leader(&agreement->roster, &agreement->view)) {
         return;
     }
     tell_again(agreement);

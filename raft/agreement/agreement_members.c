@@ -27,7 +27,6 @@
 
 #define ASK_PERIOD_MS  100u
 #define CHANGE_WAIT_MS 5000u /* Then the asker is told how far it came. */
-#define FRESH_MS       1000u
 #define QUIET_PAUSE_MS 1000u /* Between two times that nothing is proposed for a new voter. */
 #define TARGET_VOTERS  3u
 /* Of MEMBER_CHANGE_UPDATE. */
@@ -40,52 +39,23 @@
 /* Of members that make place and may vote again: leaders before would leave them their vote. */
 #define REPLACED_FEATURE_LEVEL 2u
 
-/* --- Links --- */
-
-/* A place that was never used comes first: what is down may be a member still. */
-struct agreement_link *agreement_link(struct agreement *agreement, uint64_t id)
-{
-    struct agreement_link *unused = NULL;
-
-    for (unsigned i = 0; i < AGREEMENT_LINKS; i++) {
-        struct agreement_link *link = &agreement->links[i];
-
-        if (link->id == id) {
-            return link;
-        }
-        if (!link->is_up && (unused == NULL || (link->id == 0 && unused->id != 0))) {
-            unused = link;
-        }
-    }
-    CHECK(unused != NULL); /* There is one more than can be up. */
-    *unused = (struct agreement_link){.id = id};
-    return unused;
-}
-
-bool agreement_can_reach_leader(struct agreement *agreement)
-{
-    uint64_t leader = agreement->view.leader_id;
-
-    return agreement->view.state == SEAM_LEADER ||
-           (agreement_peer(agreement, leader) != NULL && agreement_link(agreement, leader)->is_up);
-}
-
 /* --- What the leader knows --- */
 
 /* A leader that was elected just now has no word on how long others were silent before. */
-static uint64_t last_sign(const struct agreement *agreement, const struct agreement_peer *peer)
+static uint64_t last_sign(const struct agreement *agreement, const struct roster_peer *peer)
 {
     return peer->was_heard && peer->heard_ms > agreement->elected_ms ? peer->heard_ms
                                                                      : agreement->elected_ms;
 }
 
-static void add_peer(const struct agreement *agreement, const struct agreement_peer *peer,
+static void add_peer(const struct agreement *agreement, const struct roster_peer *peer,
                      struct membership_view *view)
 {
     view->members[view->n_members++] = (struct membership_member){
         .id = peer->id,
         .role = peer->role,
-        .is_well = agreement_is_fresh(agreement, peer, FRESH_MS) && !peer->status.needs_state,
+        .is_well =
+            roster_is_fresh(peer, ROSTER_FRESH_MS, agreement->now_ms) && !peer->status.needs_state,
         .needs_state = peer->status.needs_state,
         .was_heard = peer->was_heard,
         .silent_ms = agreement->now_ms - last_sign(agreement, peer),
@@ -109,18 +79,18 @@ void agreement_look(const struct agreement *agreement, struct membership_view *v
         .target_voters = agreement->options.target_voters,
         .lost_ms = agreement->options.replace_lost_ms,
     };
-    if (agreement->own_role != NODE_ROLE_NONE) {
+    if (agreement->roster.own_role != NODE_ROLE_NONE) {
         view->members[view->n_members++] = (struct membership_member){
             .id = agreement->options.self,
-            .role = agreement->own_role,
+            .role = agreement->roster.own_role,
             .is_well = true,
             .was_heard = true,
             .feature_level = agreement->options.feature_level,
             .match_index = seam->stored_index,
         };
     }
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        add_peer(agreement, &agreement->peers[i], view);
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        add_peer(agreement, &agreement->roster.peers[i], view);
     }
 }
 
@@ -240,7 +210,7 @@ static void replace_lost(struct agreement *agreement, const struct member_change
                          uint64_t id, const struct membership_row *lost)
 {
     const struct member_change removal = {.kind = MEMBER_CHANGE_REMOVE};
-    const struct agreement_peer *peer = agreement_peer(agreement, lost->id);
+    const struct roster_peer *peer = roster_find(&agreement->roster, lost->id);
     struct operation operations[2];
 
     operation_of(agreement, &removal, lost->id, &operations[0]);
@@ -376,7 +346,7 @@ void agreement_tell(struct agreement *agreement, uint64_t asker, uint64_t number
  * @change has to wait, or was refused. */
 static bool knows_request(struct agreement *agreement, struct member_change *change)
 {
-    const struct agreement_peer *leader = agreement_peer(agreement, agreement->view.leader_id);
+    const struct roster_peer *leader = roster_find(&agreement->roster, agreement->view.leader_id);
 
     if (leader == NULL || !leader->was_heard) {
         return false;
@@ -515,7 +485,7 @@ static void serve(struct agreement *agreement, struct member_change *change)
                                    : STATUS_NO_LEADER);
         return;
     }
-    if (!agreement_can_reach_leader(agreement)) {
+    if (!roster_reaches_leader(&agreement->roster, &agreement->view)) {
         if (!change->was_asked && waited_ms >= LIMIT_NO_LEADER_WAIT_MS) {
             finish(agreement, change, STATUS_NO_LEADER);
         }
@@ -689,7 +659,7 @@ static void watch_removal(struct agreement *agreement)
 {
     struct error error;
 
-    if (agreement->own_role != NODE_ROLE_NONE || agreement->n_peers == 0 ||
+    if (agreement->roster.own_role != NODE_ROLE_NONE || agreement->roster.n_peers == 0 ||
         agreement->view.commit_index < agreement->changes.table.applied_index ||
         membership_find_removed(&agreement->changes.table, agreement->options.self) == NULL) {
         return;

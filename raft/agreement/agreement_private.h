@@ -5,29 +5,17 @@
 
 #include "base/os/log.h"
 #include "raft/agreement/agreement.h"
-#include "raft/protocols/backlog.h"
 #include "raft/agreement/batch.h"
+#include "raft/members/level_age.h"
+#include "raft/protocols/backlog.h"
 #include "raft/protocols/cluster_time.h"
 #include "raft/protocols/comparison.h"
 #include "raft/protocols/drafts.h"
-#include "raft/protocols/journal_need.h"
-#include "raft/members/level_age.h"
 #include "raft/protocols/proposer.h"
 #include "raft/protocols/read_index.h"
+#include "raft/protocols/roster.h"
 #include "raft/seam/seam.h"
 #include "storage/schema/command.h"
-
-/* A control connection, to a member or to one that is to be one. */
-struct agreement_link {
-    uint64_t id; /* 0: unused. */
-    bool is_up;
-    uint64_t down_ms;    /* If not, since when. */
-    uint64_t connection; /* Its number among all that came up. */
-    /* From its last status: a node without state knows no configuration, so it has no peers. */
-    uint64_t heard_ms;
-    uint64_t applied_index; /* 0: not heard, or it needs state itself. */
-};
-#define AGREEMENT_LINKS (LIMIT_KNOWN_MEMBERS + 1u)
 
 /* Changes of the members that this node was asked for (struct member_change, by base.message.link),
  * and what it does for them as the leader. */
@@ -52,25 +40,6 @@ struct agreement_changes {
     struct log_limit log;
 };
 
-/* Another member, as it was last heard. */
-struct agreement_peer {
-    uint64_t id;
-    int role;
-    uint64_t known_ms; /* When this node learned of it, or started. */
-    bool was_heard;
-    uint64_t heard_ms;
-    struct frame_status status;
-    struct clock_low clock;
-    struct journal_need journal_need;
-    uint64_t needed_state_ms; /* When it last said that it needs state; 0: never. */
-    bool state_differs;       /* The log says so. */
-
-    /* Of the leader of match_term: where its log is known to agree, and since when. */
-    uint64_t match_term;
-    uint64_t match_index;
-    uint64_t match_ms;
-};
-
 struct agreement {
     struct agreement_options options;
     char *cluster_id;
@@ -82,13 +51,9 @@ struct agreement {
     struct read_index reads;
     struct drafts drafts;
     struct cluster_time time;
-    unsigned n_peers;
-    struct agreement_peer peers[LIMIT_MEMBERS]; /* Without this node. */
-    struct agreement_link links[AGREEMENT_LINKS];
-    uint64_t n_connections; /* That came up, on all links. */
+    struct roster roster;
     struct agreement_changes changes;
     struct level_age level_age;
-    int own_role;
     uint64_t now_ms;
     bool is_resigning;
     bool has_resigned;
@@ -157,20 +122,12 @@ struct agreement {
     struct log_reminder backlog_reminder;
 };
 
-struct agreement_peer *agreement_peer(struct agreement *agreement, uint64_t id);
-
 /* Read the seam again; notice a change of leader. */
 void agreement_observe(struct agreement *agreement);
-
-/* How many voters the cluster has, this node included. */
-unsigned agreement_voters(const struct agreement *agreement);
 
 /* May this node, as the leader, stamp an entry: is the cluster's time known, or the clocks by which
  * it starts after a full stop? */
 bool agreement_knows_time(struct agreement *agreement);
-
-bool agreement_is_fresh(const struct agreement *agreement, const struct agreement_peer *peer,
-                        uint64_t limit_ms);
 
 /* Hand leadership to the voter that can take it best. */
 void agreement_hand_over(struct agreement *agreement);
@@ -242,11 +199,6 @@ void agreement_tell(struct agreement *agreement, uint64_t asker, uint64_t number
 void agreement_begin_dial(struct agreement *agreement, uint64_t asker,
                           const struct member_change *change,
                           struct membership_judgement *judgement);
-struct agreement_link *agreement_link(struct agreement *agreement, uint64_t id);
-/* Which connection to the leader there is; 0 if this node leads itself. */
-uint64_t agreement_leader_connection(struct agreement *agreement);
-/* Leads this node, or is a leader known that is connected? */
-bool agreement_can_reach_leader(struct agreement *agreement);
 /* One command on members or the feature level at a time. */
 void agreement_propose_members(struct agreement *agreement, struct operation *operations,
                                uint32_t n);
@@ -265,10 +217,8 @@ void agreement_flush_reads(struct agreement *agreement);
 /* A leader asks whether this node is still in its term. */
 void agreement_on_probe(struct agreement *agreement, uint64_t peer, const struct frame_read *read);
 
-/* Of a member or not; agreement_on_status() for a member. */
-void agreement_on_any_status(struct agreement *agreement, uint64_t id,
-                             const struct frame_status *status);
-void agreement_on_status(struct agreement *agreement, struct agreement_peer *peer,
+/* What a member reports of storage and time. */
+void agreement_on_status(struct agreement *agreement, uint64_t peer,
                          const struct frame_status *status);
 
 #endif

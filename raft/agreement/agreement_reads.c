@@ -40,14 +40,7 @@ void agreement_flush_reads(struct agreement *agreement)
         view.is_ready = agreement_knows_time(agreement);
         view.time_ms = cluster_time_now(&agreement->time, agreement->now_ms);
     }
-    if (agreement->own_role == NODE_ROLE_VOTER) {
-        view.voters[view.n_voters++] = agreement->options.self;
-    }
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        if (agreement->peers[i].role == NODE_ROLE_VOTER) {
-            view.voters[view.n_voters++] = agreement->peers[i].id;
-        }
-    }
+    view.n_voters = roster_voters(&agreement->roster, view.voters);
     if (MUTATION(rule16_barrier_not_awaited)) {
         view.is_ready = true;
     }

@@ -12,17 +12,18 @@ static void tell_others(struct agreement *agreement)
     struct frame frame = {.type = FRAME_MARKS};
 
     comparison_tell(&agreement->comparison, &frame.marks);
-    for (unsigned i = 0; frame.marks.n_marks > 0 && i < agreement->n_peers; i++) {
+    for (unsigned i = 0; frame.marks.n_marks > 0 && i < agreement->roster.n_peers; i++) {
         /* If it is lost, the next one says it again. */
-        (void)agreement->options.send(agreement->options.data, agreement->peers[i].id, &frame);
+        (void)agreement->options.send(agreement->options.data, agreement->roster.peers[i].id,
+                                      &frame);
     }
 }
 
 /* Let the log say who differs, once, and who does not any more. */
 static void note_differences(struct agreement *agreement)
 {
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        struct agreement_peer *peer = &agreement->peers[i];
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        struct roster_peer *peer = &agreement->roster.peers[i];
         bool differs = comparison_differs(&agreement->comparison, peer->id);
 
         if (differs && !peer->state_differs) {
@@ -65,16 +66,8 @@ static void judge(struct agreement *agreement)
 {
     struct comparison_verdict verdict;
     uint64_t voters[LIMIT_MEMBERS];
-    unsigned n_voters = 0;
+    unsigned n_voters = roster_voters(&agreement->roster, voters);
 
-    if (agreement->own_role == NODE_ROLE_VOTER) {
-        voters[n_voters++] = agreement->options.self;
-    }
-    for (unsigned i = 0; i < agreement->n_peers && n_voters < LIMIT_MEMBERS; i++) {
-        if (agreement->peers[i].role == NODE_ROLE_VOTER) {
-            voters[n_voters++] = agreement->peers[i].id;
-        }
-    }
     comparison_judge(&agreement->comparison, voters, n_voters, &verdict);
     note_differences(agreement);
     note_split(agreement, verdict.split_index);
@@ -97,10 +90,10 @@ void agreement_watch_states(struct agreement *agreement)
         return;
     }
     agreement->told_ms = agreement->now_ms;
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        ids[i] = agreement->peers[i].id;
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        ids[i] = agreement->roster.peers[i].id;
     }
-    comparison_keep(&agreement->comparison, ids, agreement->n_peers);
+    comparison_keep(&agreement->comparison, ids, agreement->roster.n_peers);
     judge(agreement);
     tell_others(agreement);
 }

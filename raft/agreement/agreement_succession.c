@@ -17,11 +17,12 @@ static bool find_place_in_line(struct agreement *agreement, uint64_t leader_id, 
     unsigned n_there = 1;
 
     *place = 0;
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        const struct agreement_peer *peer = &agreement->peers[i];
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        const struct roster_peer *peer = &agreement->roster.peers[i];
 
         if (peer->role == NODE_ROLE_VOTER) {
-            bool is_there = peer->id != leader_id && agreement_link(agreement, peer->id)->is_up;
+            bool is_there =
+                peer->id != leader_id && roster_link(&agreement->roster, peer->id)->is_up;
 
             n_voters++;
             n_there += is_there;
@@ -38,7 +39,7 @@ void agreement_peer_absent(struct agreement *agreement, uint64_t peer, uint64_t 
 
     agreement->now_ms = now_ms;
     agreement_observe(agreement);
-    if (agreement->own_role != NODE_ROLE_VOTER || agreement->is_closing ||
+    if (agreement->roster.own_role != NODE_ROLE_VOTER || agreement->is_closing ||
         view->state != SEAM_FOLLOWER || view->leader_id != peer ||
         agreement->absent_leader == peer || !find_place_in_line(agreement, peer, &place)) {
         return;

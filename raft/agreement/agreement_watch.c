@@ -8,7 +8,6 @@
 #include "raft/model/member_name.h"
 
 #define STATUS_PERIOD_MS   100u
-#define FRESH_MS           1000u /* A status is of now. */
 #define REMEMBERED_MS      5000u /* A full disk is remembered when its node falls silent. */
 #define TRANSFER_PERIOD_MS 200u  /* Between two tries to hand leadership over. */
 #define TIME_WAIT_MS       5000u /* So long the clocks of a majority are awaited silently. */
@@ -19,32 +18,6 @@
 #define STUCK_PERIOD_MS    60000u /* Between two times that this costs the leadership. */
 #define STATELESS_WAIT_MS  5000u  /* A node without state waits for a leader. */
 
-struct agreement_peer *agreement_peer(struct agreement *agreement, uint64_t id)
-{
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        if (agreement->peers[i].id == id) {
-            return &agreement->peers[i];
-        }
-    }
-    return NULL;
-}
-
-unsigned agreement_voters(const struct agreement *agreement)
-{
-    unsigned n = agreement->own_role == NODE_ROLE_VOTER ? 1 : 0;
-
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        n += agreement->peers[i].role == NODE_ROLE_VOTER ? 1 : 0;
-    }
-    return n;
-}
-
-bool agreement_is_fresh(const struct agreement *agreement, const struct agreement_peer *peer,
-                        uint64_t limit_ms)
-{
-    return peer->was_heard && agreement->now_ms - peer->heard_ms < limit_ms;
-}
-
 void agreement_exit(struct agreement *agreement, enum node_exit why, const struct error *error)
 {
     if (!agreement->is_ending) {
@@ -54,36 +27,6 @@ void agreement_exit(struct agreement *agreement, enum node_exit why, const struc
 }
 
 /* --- Who is there, and who leads --- */
-
-/* Keep what is known of members that are still there. */
-static void observe_members(struct agreement *agreement)
-{
-    struct agreement_peer before[LIMIT_MEMBERS];
-    struct seam_configuration configuration;
-    unsigned n_before = agreement->n_peers;
-
-    seam_configuration(agreement->seam, &configuration);
-    memcpy(before, agreement->peers, n_before * sizeof *before);
-    agreement->n_peers = 0;
-    agreement->own_role = NODE_ROLE_NONE;
-    for (unsigned i = 0; i < configuration.n_members; i++) {
-        struct agreement_peer *peer = &agreement->peers[agreement->n_peers];
-
-        if (configuration.members[i].id == agreement->options.self) {
-            agreement->own_role = configuration.members[i].role;
-            continue;
-        }
-        *peer = (struct agreement_peer){.id = configuration.members[i].id,
-                                        .known_ms = agreement->now_ms};
-        for (unsigned j = 0; j < n_before; j++) {
-            if (before[j].id == peer->id) {
-                *peer = before[j];
-            }
-        }
-        peer->role = configuration.members[i].role;
-        agreement->n_peers++;
-    }
-}
 
 static void on_new_leader(struct agreement *agreement)
 {
@@ -107,9 +50,11 @@ void agreement_observe(struct agreement *agreement)
 {
     uint64_t led = agreement->proposer.term;
     struct seam_view *view = &agreement->view;
+    struct seam_configuration configuration;
 
     seam_view(agreement->seam, view);
-    observe_members(agreement);
+    seam_configuration(agreement->seam, &configuration);
+    roster_configure(&agreement->roster, &configuration, agreement->now_ms);
     if (view->leader_id != 0 && view->term != agreement->leader_term) {
         on_new_leader(agreement);
     }
@@ -129,28 +74,11 @@ void agreement_observe(struct agreement *agreement)
 
 /* --- Statuses --- */
 
-void agreement_on_any_status(struct agreement *agreement, uint64_t id,
-                             const struct frame_status *status)
-{
-    struct agreement_link *link = agreement_link(agreement, id);
-
-    link->heard_ms = agreement->now_ms;
-    link->applied_index = status->needs_state ? 0 : status->applied_index;
-}
-
-void agreement_on_status(struct agreement *agreement, struct agreement_peer *peer,
+void agreement_on_status(struct agreement *agreement, uint64_t peer,
                          const struct frame_status *status)
 {
-    bool is_leader = peer->id == agreement->view.leader_id && status->term == agreement->view.term;
+    bool is_leader = peer == agreement->view.leader_id && status->term == agreement->view.term;
 
-    peer->was_heard = true;
-    peer->heard_ms = agreement->now_ms;
-    peer->status = *status;
-    clock_low_hear(&peer->clock, status->wall_ms, agreement->now_ms);
-    if (status->needs_state) {
-        peer->needed_state_ms = agreement->now_ms;
-    }
-    journal_need_hear(&peer->journal_need, status->needs_state, agreement->now_ms);
     if (is_leader) {
         agreement->storage_full = status->storage_full;
     }
@@ -181,10 +109,11 @@ static void send_status(struct agreement *agreement)
         frame.status.time_ms = cluster_time_now(&agreement->time, agreement->now_ms);
     }
     /* Also to those that this node does not know as members yet: it may be the new one. */
-    for (unsigned i = 0; i < AGREEMENT_LINKS; i++) {
-        if (agreement->links[i].is_up) {
+    for (unsigned i = 0; i < ROSTER_LINKS; i++) {
+        if (agreement->roster.links[i].is_up) {
             /* A lost status is followed by another. */
-            (void)agreement->options.send(agreement->options.data, agreement->links[i].id, &frame);
+            (void)agreement->options.send(agreement->options.data, agreement->roster.links[i].id,
+                                          &frame);
         }
     }
 }
@@ -197,13 +126,14 @@ static size_t collect_clocks(const struct agreement *agreement,
 {
     size_t n = 0;
 
-    if (agreement->own_role == NODE_ROLE_VOTER && agreement->wall_ms != 0) {
+    if (agreement->roster.own_role == NODE_ROLE_VOTER && agreement->wall_ms != 0) {
         clocks[n++] = &agreement->own_clock;
     }
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        const struct agreement_peer *peer = &agreement->peers[i];
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        const struct roster_peer *peer = &agreement->roster.peers[i];
 
-        if (peer->role == NODE_ROLE_VOTER && agreement_is_fresh(agreement, peer, FRESH_MS)) {
+        if (peer->role == NODE_ROLE_VOTER &&
+            roster_is_fresh(peer, ROSTER_FRESH_MS, agreement->now_ms)) {
             clocks[n++] = &peer->clock;
         }
     }
@@ -216,12 +146,13 @@ static bool hear_walls(struct agreement *agreement)
 {
     const struct clock_low *clocks[LIMIT_MEMBERS];
     uint64_t walls[LIMIT_MEMBERS];
+    uint64_t voters[LIMIT_MEMBERS];
     size_t n = collect_clocks(agreement, clocks);
 
     if (!cluster_time_is_running(&agreement->time)) {
         n = clock_low_comparable(clocks, n);
     }
-    if (n <= agreement_voters(agreement) / 2) {
+    if (n <= roster_voters(&agreement->roster, voters) / 2) {
         return false;
     }
     for (size_t i = 0; i < n; i++) {
@@ -268,12 +199,12 @@ static void watch_space(struct agreement *agreement)
     if (agreement->view.state != SEAM_LEADER) {
         return;
     }
-    is_full = agreement->is_short_of_disk && agreement->own_role == NODE_ROLE_VOTER;
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        const struct agreement_peer *peer = &agreement->peers[i];
+    is_full = agreement->is_short_of_disk && agreement->roster.own_role == NODE_ROLE_VOTER;
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        const struct roster_peer *peer = &agreement->roster.peers[i];
 
         if (peer->role == NODE_ROLE_VOTER && peer->status.short_of_disk &&
-            agreement_is_fresh(agreement, peer, REMEMBERED_MS)) {
+            roster_is_fresh(peer, REMEMBERED_MS, agreement->now_ms)) {
             is_full = true;
         }
     }
@@ -339,11 +270,12 @@ static uint64_t best_successor(const struct agreement *agreement, bool only_fit)
     uint64_t best = 0;
     uint64_t best_index = 0;
 
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        const struct agreement_peer *peer = &agreement->peers[i];
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        const struct roster_peer *peer = &agreement->roster.peers[i];
         uint64_t index = seam_match_index(agreement->seam, peer->id);
 
-        if (peer->role == NODE_ROLE_VOTER && agreement_is_fresh(agreement, peer, FRESH_MS) &&
+        if (peer->role == NODE_ROLE_VOTER &&
+            roster_is_fresh(peer, ROSTER_FRESH_MS, agreement->now_ms) &&
             !peer->status.needs_state &&
             (!only_fit || membership_may_lead(&agreement->changes.table, peer->id)) &&
             (best == 0 || index > best_index)) {
@@ -392,14 +324,14 @@ static void watch_resignation(struct agreement *agreement)
 
 /* Has this voter been behind what is committed for too long at the same place, though it answers?
  */
-static bool is_stuck(struct agreement *agreement, struct agreement_peer *peer)
+static bool is_stuck(struct agreement *agreement, struct roster_peer *peer)
 {
     const struct seam_view *view = &agreement->view;
     uint64_t index = seam_match_index(agreement->seam, peer->id);
 
     if (peer->match_term != view->term || peer->match_index != index ||
         index >= view->commit_index || peer->role != NODE_ROLE_VOTER || peer->status.needs_state ||
-        !agreement_is_fresh(agreement, peer, FRESH_MS)) {
+        !roster_is_fresh(peer, ROSTER_FRESH_MS, agreement->now_ms)) {
         peer->match_term = view->term;
         peer->match_index = index;
         peer->match_ms = agreement->now_ms;
@@ -415,8 +347,8 @@ static void watch_followers(struct agreement *agreement)
     if (agreement->view.state != SEAM_LEADER) {
         return;
     }
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        struct agreement_peer *peer = &agreement->peers[i];
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        struct roster_peer *peer = &agreement->roster.peers[i];
 
         if (!is_stuck(agreement, peer) ||
             (agreement->stuck_ms != 0 &&
@@ -435,8 +367,8 @@ static void watch_needy(struct agreement *agreement)
 {
     bool hold = false;
 
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        const struct agreement_peer *peer = &agreement->peers[i];
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        const struct roster_peer *peer = &agreement->roster.peers[i];
 
         hold = hold || (peer->needed_state_ms != 0 &&
                         agreement->now_ms - peer->needed_state_ms < LIMIT_HOLD_MS);
@@ -511,7 +443,7 @@ void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t wall_
 }
 
 /* How gladly @peer is asked for its state: a leader has other things to do. */
-static int cost_of_donor(const struct agreement *agreement, const struct agreement_peer *peer)
+static int cost_of_donor(const struct agreement *agreement, const struct roster_peer *peer)
 {
     return peer->id == agreement->view.leader_id ? 2 : peer->role == NODE_ROLE_VOTER ? 1 : 0;
 }
@@ -523,11 +455,11 @@ static unsigned linked_donors(const struct agreement *agreement, uint64_t ids[LI
     unsigned n = 0;
 
     for (unsigned is_leader = 0; is_leader <= 1; is_leader++) {
-        for (unsigned i = 0; i < AGREEMENT_LINKS && n < LIMIT_MEMBERS; i++) {
-            const struct agreement_link *link = &agreement->links[i];
+        for (unsigned i = 0; i < ROSTER_LINKS && n < LIMIT_MEMBERS; i++) {
+            const struct roster_link *link = &agreement->roster.links[i];
 
             if (link->is_up && (link->id == agreement->view.leader_id) == (is_leader == 1) &&
-                agreement->now_ms - link->heard_ms < FRESH_MS &&
+                agreement->now_ms - link->heard_ms < ROSTER_FRESH_MS &&
                 link->applied_index >= agreement->view.needed_index) {
                 ids[n++] = link->id;
             }
@@ -541,11 +473,12 @@ unsigned agreement_donors(const struct agreement *agreement, uint64_t ids[LIMIT_
     unsigned n = 0;
 
     for (int cost = 0; cost <= 2; cost++) {
-        for (unsigned i = 0; i < agreement->n_peers; i++) {
-            const struct agreement_peer *peer = &agreement->peers[i];
+        for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+            const struct roster_peer *peer = &agreement->roster.peers[i];
 
             if (cost_of_donor(agreement, peer) == cost &&
-                agreement_is_fresh(agreement, peer, FRESH_MS) && !peer->status.needs_state &&
+                roster_is_fresh(peer, ROSTER_FRESH_MS, agreement->now_ms) &&
+                !peer->status.needs_state &&
                 peer->status.applied_index >= agreement->view.needed_index) {
                 ids[n++] = peer->id;
             }
@@ -561,8 +494,8 @@ bool agreement_is_state_urgent(const struct agreement *agreement)
 
 bool agreement_holds_journal(const struct agreement *agreement)
 {
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        if (journal_need_exists(&agreement->peers[i].journal_need, agreement->now_ms)) {
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        if (journal_need_exists(&agreement->roster.peers[i].journal_need, agreement->now_ms)) {
             return true;
         }
     }
@@ -582,7 +515,7 @@ static bool lacks_vote(const struct agreement *agreement)
     const struct membership_row *row =
         membership_find(&agreement->changes.table, agreement->options.self);
 
-    return agreement->options.replaces_lost && agreement->own_role != NODE_ROLE_VOTER &&
+    return agreement->options.replaces_lost && agreement->roster.own_role != NODE_ROLE_VOTER &&
            (row == NULL || row->wanted == MEMBER_VOTER);
 }
 
@@ -604,8 +537,8 @@ static uint32_t warnings_of(const struct agreement *agreement)
 {
     uint32_t warnings = agreement->states_are_split ? NODE_WARNING_STATES_SPLIT : 0;
 
-    for (unsigned i = 0; i < agreement->n_peers; i++) {
-        warnings |= agreement->peers[i].state_differs ? NODE_WARNING_STATE_DIFFERS : 0;
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        warnings |= agreement->roster.peers[i].state_differs ? NODE_WARNING_STATE_DIFFERS : 0;
     }
     return warnings;
 }
@@ -644,7 +577,7 @@ static void describe_self(const struct agreement *agreement, struct node_member 
 {
     member->id = agreement->options.self;
     member->feature_level = agreement->options.feature_level;
-    member->role = (enum node_role)agreement->own_role;
+    member->role = (enum node_role)agreement->roster.own_role;
     member->match_index = agreement->view.stored_index;
     member->applied_index = agreement->executed_index;
     member->last_contact_ms = 0;
@@ -656,25 +589,7 @@ static void describe_self(const struct agreement *agreement, struct node_member 
     describe_wanted(agreement, member);
 }
 
-/* Since when this node has no connection to @peer; 0: it has one. */
-static uint64_t unreached_ms(const struct agreement *agreement, const struct agreement_peer *peer)
-{
-    uint64_t since_ms = peer->known_ms;
-
-    for (unsigned i = 0; i < AGREEMENT_LINKS; i++) {
-        const struct agreement_link *link = &agreement->links[i];
-
-        if (link->id == peer->id && link->is_up) {
-            return 0;
-        }
-        if (link->id == peer->id && link->down_ms > since_ms) {
-            since_ms = link->down_ms;
-        }
-    }
-    return agreement->now_ms - since_ms + 1;
-}
-
-static void describe_peer(const struct agreement *agreement, const struct agreement_peer *peer,
+static void describe_peer(const struct agreement *agreement, const struct roster_peer *peer,
                           struct node_member *member)
 {
     member->id = peer->id;
@@ -687,9 +602,9 @@ static void describe_peer(const struct agreement *agreement, const struct agreem
     member->last_contact_ms = peer->was_heard ? agreement->now_ms - peer->heard_ms : UINT64_MAX;
     member->watched_ms = agreement->now_ms - peer->known_ms;
     member->state_differs = peer->state_differs;
-    member->unreached_ms = unreached_ms(agreement, peer);
-    member->healthy = agreement_is_fresh(agreement, peer, FRESH_MS) && member->unreached_ms == 0 &&
-                      !peer->status.short_of_disk;
+    member->unreached_ms = roster_unreached_ms(&agreement->roster, peer, agreement->now_ms);
+    member->healthy = roster_is_fresh(peer, ROSTER_FRESH_MS, agreement->now_ms) &&
+                      member->unreached_ms == 0 && !peer->status.short_of_disk;
     member->is_short_of_disk = peer->status.short_of_disk;
     member->free_disk_bytes = peer->was_heard ? peer->status.free_disk_bytes : UINT64_MAX;
     member->needs_state = peer->status.needs_state;
@@ -745,10 +660,11 @@ void agreement_status(struct agreement *agreement, uint64_t now_ms, struct node_
     status->feature_level = agreement_feature_level(agreement);
     describe_counts(agreement, status);
     status->n_members = 0;
-    if (agreement->own_role != NODE_ROLE_NONE) {
+    if (agreement->roster.own_role != NODE_ROLE_NONE) {
         describe_self(agreement, &status->members[status->n_members++]);
     }
-    for (unsigned i = 0; i < agreement->n_peers && status->n_members < LIMIT_MEMBERS; i++) {
-        describe_peer(agreement, &agreement->peers[i], &status->members[status->n_members++]);
+    for (unsigned i = 0; i < agreement->roster.n_peers && status->n_members < LIMIT_MEMBERS; i++) {
+        describe_peer(agreement, &agreement->roster.peers[i],
+                      &status->members[status->n_members++]);
     }
 }

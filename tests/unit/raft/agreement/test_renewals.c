@@ -60,9 +60,9 @@ static int setup(void **state)
         .data = f, .send = on_send, .take_renewals = on_take_renewals, .take_due = on_take_due};
     f->agreement.view.state = SEAM_FOLLOWER;
     f->agreement.view.leader_id = LEADER;
-    f->agreement.n_peers = 1;
-    f->agreement.peers[0].id = LEADER;
-    f->agreement.links[0] = (struct agreement_link){.id = LEADER, .is_up = true};
+    f->agreement.roster.n_peers = 1;
+    f->agreement.roster.peers[0].id = LEADER;
+    f->agreement.roster.links[0] = (struct roster_link){.id = LEADER, .is_up = true};
     *state = f;
     return 0;
 }
@@ -104,7 +104,7 @@ static void renewals_do_not_pile_up_while_connections_keep_breaking(void **state
 
     f->n_leases = 100000;
     for (unsigned i = 0; i < 12; i++) {
-        f->agreement.links[0].connection++;
+        f->agreement.roster.links[0].connection++;
 
         turn(f);
 
