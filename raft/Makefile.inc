@@ -71,6 +71,7 @@ libraftroom_a_SOURCES = \
 	raft/protocols/lease_table.c raft/protocols/lease_table.h \
 	raft/protocols/proposer.c raft/protocols/proposer.h \
 	raft/protocols/read_index.c raft/protocols/read_index.h \
+	raft/protocols/renewals.c raft/protocols/renewals.h \
 	raft/protocols/roster.c raft/protocols/roster.h \
 	raft/protocols/timekeeper.c raft/protocols/timekeeper.h \
 	raft/recovery/donor_link.c raft/recovery/donor_link.h \

@@ -251,8 +251,8 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
         agreement_on_state(agreement, peer_id, &frame->marks);
         return;
     case FRAME_LEASES:
-        if (agreement->view.state == SEAM_LEADER) {
-            agreement_on_leases(agreement, &frame->leases);
+        if (agreement->view.state == SEAM_LEADER && agreement->options.take_due != NULL) {
+            renewals_hear(&agreement->renewals, &frame->leases);
         }
         return;
     case FRAME_DRAFT_ADD:
@@ -412,6 +412,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
     agreement->proposer.max_bytes = agreement->options.pending_bytes;
     read_index_init(&agreement->reads, &reads);
     agreement_open_drafts(agreement);
+    agreement_open_leases(agreement);
     comparison_init(&agreement->comparison, options->self);
     if (options->state_hash != NULL) {
         comparison_executed(&agreement->comparison, options->state_applied_index,
@@ -453,9 +454,7 @@ void agreement_close(struct agreement *agreement)
     batch_close(&agreement->batch);
     read_index_close(&agreement->reads);
     drafts_close(&agreement->drafts);
-    buffer_close(&agreement->untold_leases);
-    buffer_close(&agreement->told_leases[0]);
-    buffer_close(&agreement->told_leases[1]);
+    renewals_close(&agreement->renewals);
     proposer_close(&agreement->proposer);
     free(agreement->cluster_id);
     free(agreement);

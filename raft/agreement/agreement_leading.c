@@ -75,7 +75,6 @@ void agreement_maintain(struct agreement *agreement)
 {
     struct operation operation = {.kind = OPERATION_MAINTAIN};
     struct command command = {.n_operations = 1, .operations = &operation};
-    struct pending_bundle *bundle;
 
     if (!agreement->proposer.has_begun || agreement->is_closing ||
         agreement->executed_index < agreement->maintain_index ||
@@ -84,9 +83,7 @@ void agreement_maintain(struct agreement *agreement)
             cluster_time_now(&agreement->time, agreement->now_ms)) {
         return;
     }
-    bundle = batch_find(&agreement->batch, agreement->maintain_sequence);
-    if (agreement->maintain_sequence != 0 && bundle != NULL &&
-        bundle->sequence == agreement->maintain_sequence) {
+    if (batch_has(&agreement->batch, agreement->maintain_sequence)) {
         return; /* Under way. */
     }
     operation.maintain.max_records = LIMIT_MAINTENANCE_RECORDS;

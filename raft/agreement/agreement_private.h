@@ -13,6 +13,7 @@
 #include "raft/protocols/drafts.h"
 #include "raft/protocols/proposer.h"
 #include "raft/protocols/read_index.h"
+#include "raft/protocols/renewals.h"
 #include "raft/protocols/roster.h"
 #include "raft/seam/seam.h"
 #include "storage/schema/command.h"
@@ -50,6 +51,7 @@ struct agreement {
     struct backlog backlog;
     struct read_index reads;
     struct drafts drafts;
+    struct renewals renewals;
     struct cluster_time time;
     struct roster roster;
     struct agreement_changes changes;
@@ -99,18 +101,6 @@ struct agreement {
     bool is_told_of_clocks; /* The log says that this leader lacks the clocks of a majority. */
     bool is_short_of_disk;
     bool storage_full;
-
-    struct buffer untold_leases; /* Renewals that the leader was not told yet. */
-    /* Those that it was told of late, the newest first: the leader of another term has to hear of
-     * them too. */
-    struct buffer told_leases[2];
-    uint64_t told_since_ms;
-    uint64_t told_term;
-    uint64_t told_connection;
-    /* Of the bundle with what was due last; and of the one that reads wait for, as it ends a lease
-     * that was renewed meanwhile (0: none). */
-    uint64_t due_sequence;
-    uint64_t awaited_sequence;
 
     /* Comparing states. */
     struct comparison comparison;
@@ -162,10 +152,10 @@ uint64_t agreement_propose_own(struct agreement *agreement, const struct command
 uint64_t agreement_propose_encoded(struct agreement *agreement, struct slice command);
 
 /* Leases (agreement_leases.c): tell the leader, and propose what has ended. */
+void agreement_open_leases(struct agreement *agreement);
 void agreement_flush_leases(struct agreement *agreement);
-void agreement_on_leases(struct agreement *agreement, const struct frame_leases *leases);
 /* As the leader: must reads that begin now wait for the end of leases that is under way? */
-bool agreement_awaits_leases(struct agreement *agreement);
+bool agreement_awaits_leases(const struct agreement *agreement);
 
 /* Drafts (agreement_drafts.c). */
 void agreement_open_drafts(struct agreement *agreement);

@@ -126,6 +126,13 @@ struct pending_bundle *batch_find(const struct batch *batch, uint64_t sequence)
     return bundle;
 }
 
+bool batch_has(const struct batch *batch, uint64_t sequence)
+{
+    const struct pending_bundle *bundle = sequence == 0 ? NULL : batch_find(batch, sequence);
+
+    return bundle != NULL && bundle->sequence == sequence;
+}
+
 struct pending_bundle *batch_after(const struct batch *batch, const struct pending_bundle *bundle)
 {
     return bundle_of(queue_next(&batch->bundles, &bundle->link));

@@ -46,6 +46,9 @@ struct pending_bundle *batch_own(struct batch *batch, struct slice command);
 struct pending_bundle *batch_find(const struct batch *batch, uint64_t sequence);
 struct pending_bundle *batch_after(const struct batch *batch, const struct pending_bundle *bundle);
 
+/* Is the outcome of the bundle @sequence still open? No bundle has the number 0. */
+bool batch_has(const struct batch *batch, uint64_t sequence);
+
 /* The bundle is in a committed entry: it is the caller's, who ends with batch_release(). NULL if it
  * is not known here. */
 struct pending_bundle *batch_take(struct batch *batch, uint64_t boot, uint64_t sequence);

@@ -8,12 +8,14 @@
 #include <cmocka.h>
 
 #include "base/core/wire.h"
-#include "raft/agreement/agreement_private.h"
+#include "raft/protocols/renewals.h"
 
 #define LEADER 2u
 
 struct fixture {
-    struct agreement agreement;
+    struct renewals renewals;
+    struct renewals_view view;
+    uint64_t now_ms;
     uint64_t n_leases; /* Each is renewed once in each turn. */
     uint64_t n_sent;   /* Renewals in the last turn, ... */
     uint64_t sum_sent; /* ... and the sum of their epochs. */
@@ -26,13 +28,6 @@ static void on_take_renewals(void *data, struct buffer *epochs)
     for (uint64_t epoch = 1; epoch <= f->n_leases; epoch++) {
         wire_put_u64(epochs, epoch);
     }
-}
-
-static bool on_take_due(void *data, struct buffer *command)
-{
-    (void)data;
-    (void)command;
-    return false;
 }
 
 static bool on_send(void *data, uint64_t peer, const struct frame *frame)
@@ -54,15 +49,11 @@ static bool on_send(void *data, uint64_t peer, const struct frame *frame)
 static int setup(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
+    const struct renewals_options options = {.data = f, .send = on_send, .take = on_take_renewals};
 
     assert_non_null(f);
-    f->agreement.options = (struct agreement_options){
-        .data = f, .send = on_send, .take_renewals = on_take_renewals, .take_due = on_take_due};
-    f->agreement.view.state = SEAM_FOLLOWER;
-    f->agreement.view.leader_id = LEADER;
-    f->agreement.roster.n_peers = 1;
-    f->agreement.roster.peers[0].id = LEADER;
-    f->agreement.roster.links[0] = (struct roster_link){.id = LEADER, .is_up = true};
+    renewals_init(&f->renewals, &options);
+    f->view = (struct renewals_view){.reaches_leader = true, .leader_id = LEADER};
     *state = f;
     return 0;
 }
@@ -71,9 +62,7 @@ static int teardown(void **state)
 {
     struct fixture *f = *state;
 
-    buffer_close(&f->agreement.untold_leases);
-    buffer_close(&f->agreement.told_leases[0]);
-    buffer_close(&f->agreement.told_leases[1]);
+    renewals_close(&f->renewals);
     free(f);
     return 0;
 }
@@ -82,8 +71,8 @@ static void turn(struct fixture *f)
 {
     f->n_sent = 0;
     f->sum_sent = 0;
-    f->agreement.now_ms += 1000;
-    agreement_flush_leases(&f->agreement);
+    f->now_ms += 1000;
+    renewals_flush(&f->renewals, &f->view, f->now_ms);
 }
 
 static void more_renewals_than_a_frame_holds_all_reach_the_leader(void **state)
@@ -104,7 +93,7 @@ static void renewals_do_not_pile_up_while_connections_keep_breaking(void **state
 
     f->n_leases = 100000;
     for (unsigned i = 0; i < 12; i++) {
-        f->agreement.roster.links[0].connection++;
+        f->view.connection++;
 
         turn(f);
 

@@ -1,0 +1,143 @@
+#include "raft/protocols/renewals.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/core/wire.h"
+
+/* Renewals that are kept while the leader cannot be told: longer, and another one leads, who gives
+ * each lease its full time. */
+#define MAX_UNTOLD_BYTES (1u << 20)
+/* What was told so long ago, or twice as long, a new leader need not hear. */
+#define LATE_MS 5000u
+/* Of one renewal, and of those in one frame. */
+#define EPOCH_BYTES sizeof(uint64_t)
+#define PIECE_BYTES (1u << 20)
+
+static int compare_epochs(const void *a, const void *b)
+{
+    return memcmp(a, b, EPOCH_BYTES);
+}
+
+/* Keep one renewal of each lease. @epochs is not empty. */
+static void remove_repeats(struct buffer *epochs)
+{
+    size_t kept = EPOCH_BYTES;
+
+    qsort(epochs->data, epochs->size / EPOCH_BYTES, EPOCH_BYTES, compare_epochs);
+    for (size_t at = EPOCH_BYTES; at < epochs->size; at += EPOCH_BYTES) {
+        if (compare_epochs(epochs->data + at, epochs->data + kept - EPOCH_BYTES) != 0) {
+            memmove(epochs->data + kept, epochs->data + at, EPOCH_BYTES);
+            kept += EPOCH_BYTES;
+        }
+    }
+    epochs->size = kept;
+}
+
+/* Somebody else may have led already when they were sent, or the connection broke, and they are
+ * answered for all that. */
+static void tell_again(struct renewals *renewals, const struct renewals_view *view)
+{
+    if (view->term != renewals->told_term || view->connection != renewals->told_connection) {
+        renewals->told_term = view->term;
+        renewals->told_connection = view->connection;
+        for (size_t i = 0; i < 2; i++) {
+            buffer_append_slice(&renewals->untold, buffer_slice(&renewals->told[i]));
+            buffer_clear(&renewals->told[i]);
+        }
+        /* They count as newly told, so none of them expires while connections keep breaking. */
+        if (renewals->untold.size > MAX_UNTOLD_BYTES) {
+            remove_repeats(&renewals->untold);
+        }
+    }
+}
+
+static void note_told(struct renewals *renewals, uint64_t now_ms)
+{
+    struct buffer *told = renewals->told;
+
+    if (now_ms - renewals->told_since_ms > LATE_MS) {
+        struct buffer oldest = told[1];
+
+        told[1] = told[0];
+        told[0] = oldest;
+        buffer_clear(&told[0]);
+        renewals->told_since_ms = now_ms;
+    }
+    buffer_append_slice(&told[0], buffer_slice(&renewals->untold));
+    buffer_clear(&renewals->untold);
+}
+
+/* False: there is no connection to the leader. */
+static bool send_renewals(struct renewals *renewals, const struct renewals_view *view,
+                          struct slice epochs)
+{
+    struct frame frame = {.type = FRAME_LEASES};
+
+    while (epochs.size > 0) {
+        frame.leases.epochs =
+            slice_of(epochs.data, epochs.size < PIECE_BYTES ? epochs.size : PIECE_BYTES);
+        epochs = slice_from(epochs, frame.leases.epochs.size);
+        if (view->is_leader) {
+            renewals_hear(renewals, &frame.leases);
+        } else if (!renewals->options.send(renewals->options.data, view->leader_id, &frame)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void renewals_init(struct renewals *renewals, const struct renewals_options *options)
+{
+    *renewals = (struct renewals){.options = *options};
+}
+
+void renewals_flush(struct renewals *renewals, const struct renewals_view *view, uint64_t now_ms)
+{
+    struct buffer *untold = &renewals->untold;
+
+    renewals->options.take(renewals->options.data, untold);
+    if (view->reaches_leader) {
+        tell_again(renewals, view);
+        if (untold->size > 0 && send_renewals(renewals, view, buffer_slice(untold))) {
+            note_told(renewals, now_ms);
+        }
+    }
+    if (untold->size > MAX_UNTOLD_BYTES) {
+        buffer_clear(untold);
+    }
+}
+
+void renewals_hear(struct renewals *renewals, const struct frame_leases *leases)
+{
+    struct wire_reader reader = wire_reader_of(leases->epochs);
+
+    while (reader.rest.size > 0 && !reader.failed) {
+        uint64_t epochs[64];
+        uint32_t n = 0;
+
+        while (n < 64 && reader.rest.size > 0 && !reader.failed) {
+            epochs[n++] = wire_get_u64(&reader);
+        }
+        if (renewals->options.renewed(renewals->options.data, epochs, n)) {
+            renewals->awaited_sequence = renewals->due_sequence;
+        }
+    }
+}
+
+void renewals_proposed_due(struct renewals *renewals, uint64_t sequence)
+{
+    renewals->due_sequence = sequence;
+}
+
+uint64_t renewals_awaited_bundle(const struct renewals *renewals)
+{
+    return renewals->awaited_sequence;
+}
+
+void renewals_close(struct renewals *renewals)
+{
+    buffer_close(&renewals->untold);
+    buffer_close(&renewals->told[0]);
+    buffer_close(&renewals->told[1]);
+}
