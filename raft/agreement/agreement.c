@@ -293,6 +293,16 @@ void agreement_peer_down(struct agreement *agreement, uint64_t peer_id, uint64_t
     drafts_peer_lost(&agreement->drafts, peer_id);
 }
 
+void agreement_peer_absent(struct agreement *agreement, uint64_t peer_id, uint64_t now_ms)
+{
+    agreement->now_ms = now_ms;
+    agreement_observe(agreement);
+    if (!agreement->is_closing && succession_begin(&agreement->succession, &agreement->roster,
+                                                   &agreement->view, peer_id, now_ms)) {
+        succession_tick(&agreement->succession, agreement->seam, now_ms);
+    }
+}
+
 /* Commands do not wait forever for a leader, nor for one that takes nothing. */
 static void expire(struct agreement *agreement)
 {

@@ -15,6 +15,7 @@
 #include "raft/protocols/read_index.h"
 #include "raft/protocols/renewals.h"
 #include "raft/protocols/roster.h"
+#include "raft/protocols/succession.h"
 #include "raft/seam/seam.h"
 #include "storage/schema/command.h"
 
@@ -52,6 +53,7 @@ struct agreement {
     struct read_index reads;
     struct drafts drafts;
     struct renewals renewals;
+    struct succession succession;
     struct cluster_time time;
     struct roster roster;
     struct agreement_changes changes;
@@ -73,10 +75,6 @@ struct agreement {
     uint64_t n_forwarded;
     uint64_t n_elections;
     uint64_t leader_term; /* Of the last leader seen. */
-
-    /* Following a leader whose process has ended (agreement_succession.c). */
-    uint64_t absent_leader; /* 0: nothing is to be done. */
-    uint64_t stand_ms;      /* When this node stands for election, unless another one leads. */
 
     /* Executing. */
     uint64_t executed_index;
@@ -139,8 +137,6 @@ void agreement_propose(struct agreement *agreement);
 void agreement_maintain(struct agreement *agreement);
 /* agreement.c: to the leader, who may be this node. False: it did not get there. */
 bool agreement_send_bundle(struct agreement *agreement, struct pending_bundle *bundle);
-/* agreement_succession.c: stand for election if it is time to. */
-void agreement_watch_succession(struct agreement *agreement);
 
 /* Compare states, and tell the others, now and then. */
 void agreement_watch_states(struct agreement *agreement);

@@ -417,7 +417,7 @@ void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t wall_
         read_index_discard(&agreement->reads);
     }
     (void)hear_walls(agreement); /* Without a majority it goes on as before. */
-    agreement_watch_succession(agreement);
+    succession_tick(&agreement->succession, agreement->seam, now_ms);
     watch_time(agreement);
     watch_space(agreement);
     watch_writes(agreement);

@@ -1,0 +1,47 @@
+#include "raft/protocols/succession.h"
+
+#define NEXT_MS 50u
+
+/* How many voters come before this node? False: too few are there to elect anybody. */
+static bool find_place_in_line(struct roster *roster, uint64_t leader_id, unsigned *place)
+{
+    unsigned n_voters = 1;
+    unsigned n_there = 1;
+
+    *place = 0;
+    for (unsigned i = 0; i < roster->n_peers; i++) {
+        const struct roster_peer *peer = &roster->peers[i];
+
+        if (peer->role == NODE_ROLE_VOTER) {
+            bool is_there = peer->id != leader_id && roster_link(roster, peer->id)->is_up;
+
+            n_voters++;
+            n_there += is_there;
+            *place += is_there && peer->id < roster->self;
+        }
+    }
+    return n_there > n_voters / 2;
+}
+
+bool succession_begin(struct succession *succession, struct roster *roster,
+                      const struct seam_view *view, uint64_t peer, uint64_t now_ms)
+{
+    unsigned place;
+
+    if (roster->own_role != NODE_ROLE_VOTER || view->state != SEAM_FOLLOWER ||
+        view->leader_id != peer || succession->absent_leader == peer ||
+        !find_place_in_line(roster, peer, &place)) {
+        return false;
+    }
+    succession->absent_leader = peer;
+    succession->stand_ms = now_ms + place * (uint64_t)NEXT_MS;
+    return true;
+}
+
+void succession_tick(struct succession *succession, struct seam *seam, uint64_t now_ms)
+{
+    if (succession->absent_leader != 0 && now_ms >= succession->stand_ms &&
+        seam_stand(seam, succession->absent_leader) != STATUS_BUSY) {
+        succession->absent_leader = 0;
+    }
+}

@@ -1,0 +1,32 @@
+/* A leader whose process has ended is replaced at once, and not after an election timeout.
+ *
+ * 1. The connection to it ends, and nobody listens at its address any more.
+ * 2. The voter with the lowest id stands for election, without waiting as usual.
+ * 3. If nobody has stood after NEXT_MS, the voter with the next id does, and so on.
+ *
+ * If none of them is elected, as its log is too short, the usual timeouts decide. If the leader
+ * lives after all, it is replaced without need, which costs writes some milliseconds.
+ *
+ * The consensus thread. */
+#ifndef HOLDFAST_RAFT_SUCCESSION_H
+#define HOLDFAST_RAFT_SUCCESSION_H
+
+#include "raft/protocols/roster.h"
+#include "raft/seam/seam.h"
+
+/* Zero it before use. */
+struct succession {
+    /* Private. */
+    uint64_t absent_leader; /* 0: nothing is to be done. */
+    uint64_t stand_ms;      /* When this node stands for election, unless another one leads. */
+};
+
+/* The process of @peer has ended. True: it was the leader, and this node now waits for its turn,
+ * which may be at once. */
+bool succession_begin(struct succession *succession, struct roster *roster,
+                      const struct seam_view *view, uint64_t peer, uint64_t now_ms);
+
+/* Stand for election if it is this node's turn. */
+void succession_tick(struct succession *succession, struct seam *seam, uint64_t now_ms);
+
+#endif
