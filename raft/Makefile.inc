@@ -14,7 +14,6 @@ libraftroom_a_SOURCES = \
 	raft/agreement/agreement_members.c \
 	raft/agreement/agreement_private.h \
 	raft/agreement/agreement_reads.c \
-	raft/agreement/agreement_states.c \
 	raft/agreement/agreement_watch.c \
 	raft/agreement/batch.c raft/agreement/batch.h \
 	raft/log/disk.c raft/log/disk.h \
@@ -72,6 +71,7 @@ libraftroom_a_SOURCES = \
 	raft/protocols/read_index.c raft/protocols/read_index.h \
 	raft/protocols/renewals.c raft/protocols/renewals.h \
 	raft/protocols/roster.c raft/protocols/roster.h \
+	raft/protocols/state_check.c raft/protocols/state_check.h \
 	raft/protocols/succession.c raft/protocols/succession.h \
 	raft/protocols/timekeeper.c raft/protocols/timekeeper.h \
 	raft/recovery/donor_link.c raft/recovery/donor_link.h \

@@ -15,6 +15,28 @@
 /* Pause after the leader refused a bundle. */
 #define HOLD_MS 5u
 
+bool agreement_send(void *data, uint64_t peer, const struct frame *frame)
+{
+    const struct agreement *agreement = data;
+
+    return agreement->options.send(agreement->options.data, peer, frame);
+}
+
+void agreement_answer(void *data, struct node_request *request)
+{
+    const struct agreement *agreement = data;
+
+    agreement->options.answer(agreement->options.data, request);
+}
+
+void agreement_exit(struct agreement *agreement, enum node_exit why, const struct error *error)
+{
+    if (!agreement->is_ending) {
+        agreement->is_ending = true;
+        agreement->options.exit(agreement->options.data, why, error);
+    }
+}
+
 /* --- Sending commands to the leader --- */
 
 static void dissolve_refused(struct agreement *agreement, struct pending_bundle *bundle,
@@ -248,7 +270,7 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
         agreement_on_backlog(agreement, peer_id, frame->waited_ms);
         return;
     case FRAME_MARKS:
-        agreement_on_state(agreement, peer_id, &frame->marks);
+        state_check_hear(&agreement->state_check, peer_id, &frame->marks);
         return;
     case FRAME_LEASES:
         if (agreement->view.state == SEAM_LEADER && agreement->options.take_due != NULL) {
@@ -282,7 +304,7 @@ void agreement_peer_up(struct agreement *agreement, uint64_t peer_id, uint64_t n
     agreement->now_ms = now_ms;
     roster_link_up(&agreement->roster, peer_id);
     agreement_observe(agreement);
-    comparison_forget(&agreement->comparison, peer_id);
+    state_check_forget(&agreement->state_check, peer_id);
     drafts_peer_lost(&agreement->drafts, peer_id);
 }
 
@@ -387,6 +409,27 @@ static void set_maxima(struct agreement_options *options)
     }
 }
 
+static void on_wrong_state(void *data, const struct error *error)
+{
+    agreement_exit(data, NODE_EXIT_DAMAGED, error);
+}
+
+static void open_state_check(struct agreement *agreement)
+{
+    const struct state_check_options options = {
+        .roster = &agreement->roster,
+        .data = agreement,
+        .send = agreement_send,
+        .on_wrong = on_wrong_state,
+    };
+
+    state_check_init(&agreement->state_check, &options);
+    if (agreement->options.state_hash != NULL) {
+        state_check_executed(&agreement->state_check, agreement->options.state_applied_index,
+                             agreement->options.state_hash);
+    }
+}
+
 struct agreement *agreement_open(const struct agreement_options *options, struct seam *seam,
                                  uint64_t now_ms)
 {
@@ -396,7 +439,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
         .first_round = options->boot,
         .timeout_ms = options->election_timeout_ms,
         .send = agreement_send_read,
-        .answer = agreement_answer_read,
+        .answer = agreement_answer,
     };
 
     CHECK(options->self != 0);
@@ -423,11 +466,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
     read_index_init(&agreement->reads, &reads);
     agreement_open_drafts(agreement);
     agreement_open_leases(agreement);
-    comparison_init(&agreement->comparison, options->self);
-    if (options->state_hash != NULL) {
-        comparison_executed(&agreement->comparison, options->state_applied_index,
-                            options->state_hash);
-    }
+    open_state_check(agreement);
     cluster_time_init(&agreement->time, options->state_time_ms, now_ms);
     agreement_members_init(agreement);
     agreement_listen(agreement);

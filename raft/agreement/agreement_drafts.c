@@ -1,27 +1,13 @@
 /* What drafts (drafts.h) have to know of the cluster. */
 #include "raft/agreement/agreement_private.h"
 
-static void answer(void *data, struct node_request *request)
-{
-    const struct agreement *agreement = data;
-
-    agreement->options.answer(agreement->options.data, request);
-}
-
-static bool send_frame(void *data, uint64_t peer, const struct frame *frame)
-{
-    const struct agreement *agreement = data;
-
-    return agreement->options.send(agreement->options.data, peer, frame);
-}
-
 void agreement_open_drafts(struct agreement *agreement)
 {
     const struct drafts_options options = {
         .table = agreement->options.drafts,
         .data = agreement,
-        .send = send_frame,
-        .answer = answer,
+        .send = agreement_send,
+        .answer = agreement_answer,
     };
 
     drafts_init(&agreement->drafts, &options, agreement->options.boot);

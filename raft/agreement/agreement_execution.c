@@ -144,7 +144,7 @@ void agreement_executed(struct agreement *agreement, struct applied *work, uint6
     }
     agreement->has_genesis = agreement->has_genesis || work->kind == APPLIED_ENTRY;
     if (work->state_index != 0) {
-        comparison_executed(&agreement->comparison, work->state_index, work->state_hash);
+        state_check_executed(&agreement->state_check, work->state_index, work->state_hash);
     }
     for (uint32_t i = 0; bundles != NULL && i < bundles->n_bundles; i++) {
         if (bundles->own[i] != NULL) {

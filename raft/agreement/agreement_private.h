@@ -9,12 +9,12 @@
 #include "raft/members/level_age.h"
 #include "raft/protocols/backlog.h"
 #include "raft/protocols/cluster_time.h"
-#include "raft/protocols/comparison.h"
 #include "raft/protocols/drafts.h"
 #include "raft/protocols/proposer.h"
 #include "raft/protocols/read_index.h"
 #include "raft/protocols/renewals.h"
 #include "raft/protocols/roster.h"
+#include "raft/protocols/state_check.h"
 #include "raft/protocols/succession.h"
 #include "raft/seam/seam.h"
 #include "storage/schema/command.h"
@@ -53,6 +53,7 @@ struct agreement {
     struct read_index reads;
     struct drafts drafts;
     struct renewals renewals;
+    struct state_check state_check;
     struct succession succession;
     struct cluster_time time;
     struct roster roster;
@@ -100,11 +101,6 @@ struct agreement {
     bool is_short_of_disk;
     bool storage_full;
 
-    /* Comparing states. */
-    struct comparison comparison;
-    uint64_t told_ms; /* When the others were last told. */
-    bool states_are_split;
-
     struct log_limit refused_log;
     struct log_reminder checkpoint_reminder;
     struct log_reminder backlog_reminder;
@@ -119,6 +115,10 @@ bool agreement_knows_time(struct agreement *agreement);
 
 /* Hand leadership to the voter that can take it best. */
 void agreement_hand_over(struct agreement *agreement);
+
+/* options.send() and options.answer(), for parts whose callbacks get the agreement as @data. */
+bool agreement_send(void *data, uint64_t peer, const struct frame *frame);
+void agreement_answer(void *data, struct node_request *request);
 
 /* The process must end; said once. */
 void agreement_exit(struct agreement *agreement, enum node_exit why, const struct error *error);
@@ -137,11 +137,6 @@ void agreement_propose(struct agreement *agreement);
 void agreement_maintain(struct agreement *agreement);
 /* agreement.c: to the leader, who may be this node. False: it did not get there. */
 bool agreement_send_bundle(struct agreement *agreement, struct pending_bundle *bundle);
-
-/* Compare states, and tell the others, now and then. */
-void agreement_watch_states(struct agreement *agreement);
-void agreement_on_state(struct agreement *agreement, uint64_t peer,
-                        const struct frame_marks *state);
 
 /* As the leader: have @command executed, in a bundle of its own that nobody waits for. */
 uint64_t agreement_propose_own(struct agreement *agreement, const struct command *command);
@@ -198,7 +193,6 @@ uint64_t agreement_successor(const struct agreement *agreement);
 /* For read_index_init(). Who is told that it may read as of an index waits until it has executed
  * that. */
 bool agreement_send_read(void *data, uint64_t peer, const struct frame *frame);
-void agreement_answer_read(void *data, struct node_request *request);
 void agreement_flush_reads(struct agreement *agreement);
 /* A leader asks whether this node is still in its term. */
 void agreement_on_probe(struct agreement *agreement, uint64_t peer, const struct frame_read *read);

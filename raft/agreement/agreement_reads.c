@@ -14,13 +14,6 @@ bool agreement_send_read(void *data, uint64_t peer, const struct frame *frame)
     return agreement->options.send(agreement->options.data, peer, frame);
 }
 
-void agreement_answer_read(void *data, struct node_request *request)
-{
-    const struct agreement *agreement = data;
-
-    agreement->options.answer(agreement->options.data, request);
-}
-
 void agreement_flush_reads(struct agreement *agreement)
 {
     const struct seam_view *seam = &agreement->view;

@@ -18,14 +18,6 @@
 #define STUCK_PERIOD_MS    60000u /* Between two times that this costs the leadership. */
 #define STATELESS_WAIT_MS  5000u  /* A node without state waits for a leader. */
 
-void agreement_exit(struct agreement *agreement, enum node_exit why, const struct error *error)
-{
-    if (!agreement->is_ending) {
-        agreement->is_ending = true;
-        agreement->options.exit(agreement->options.data, why, error);
-    }
-}
-
 /* --- Who is there, and who leads --- */
 
 static void on_new_leader(struct agreement *agreement)
@@ -426,7 +418,7 @@ void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t wall_
     agreement_watch_backlog(agreement);
     watch_needy(agreement);
     watch_state(agreement, passed_ms);
-    agreement_watch_states(agreement);
+    state_check_tick(&agreement->state_check, now_ms);
     agreement_members_tick(agreement);
     read_index_tick(&agreement->reads, now_ms);
     if (agreement->options.drafts != NULL) {
@@ -533,16 +525,6 @@ static uint32_t causes_of(const struct agreement *agreement)
     return causes;
 }
 
-static uint32_t warnings_of(const struct agreement *agreement)
-{
-    uint32_t warnings = agreement->states_are_split ? NODE_WARNING_STATES_SPLIT : 0;
-
-    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
-        warnings |= agreement->roster.peers[i].state_differs ? NODE_WARNING_STATE_DIFFERS : 0;
-    }
-    return warnings;
-}
-
 static enum node_state state_of(const struct agreement *agreement)
 {
     if (agreement->is_closing) {
@@ -647,12 +629,11 @@ void agreement_status(struct agreement *agreement, uint64_t now_ms, struct node_
     status->commit_index = view->commit_index;
     status->applied_index = agreement->executed_index;
     status->causes = causes_of(agreement);
-    status->warnings = warnings_of(agreement);
     status->time_ms = cluster_time_is_running(&agreement->time)
                           ? cluster_time_now(&agreement->time, now_ms)
                           : agreement->wall_ms;
     status->clock_offset_ms = cluster_time_offset(&agreement->time, now_ms);
-    status->compared_index = agreement->comparison.agreed_index;
+    state_check_describe(&agreement->state_check, status);
     status->storage_full = agreement->storage_full;
     status->free_disk_floor_bytes = agreement->options.free_disk_floor_bytes;
     status->replace_dead_ms = agreement->options.replace_dead_ms;
