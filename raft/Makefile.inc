@@ -12,8 +12,10 @@ libraftroom_a_SOURCES = \
 	raft/agreement/agreement_leading.c \
 	raft/agreement/agreement_leases.c \
 	raft/agreement/agreement_members.c \
+	raft/agreement/agreement_peers.c \
 	raft/agreement/agreement_private.h \
 	raft/agreement/agreement_reads.c \
+	raft/agreement/agreement_status.c \
 	raft/agreement/agreement_watch.c \
 	raft/agreement/batch.c raft/agreement/batch.h \
 	raft/log/disk.c raft/log/disk.h \
@@ -63,8 +65,10 @@ libraftroom_a_SOURCES = \
 	raft/protocols/backlog.c raft/protocols/backlog.h \
 	raft/protocols/cluster_time.c raft/protocols/cluster_time.h \
 	raft/protocols/comparison.c raft/protocols/comparison.h \
+	raft/protocols/donors.c raft/protocols/donors.h \
 	raft/protocols/drafts.c raft/protocols/drafts.h \
 	raft/protocols/due_schedules.c raft/protocols/due_schedules.h \
+	raft/protocols/handover.c raft/protocols/handover.h \
 	raft/protocols/journal_need.c raft/protocols/journal_need.h \
 	raft/protocols/lease_table.c raft/protocols/lease_table.h \
 	raft/protocols/proposer.c raft/protocols/proposer.h \

@@ -430,6 +430,18 @@ static void open_state_check(struct agreement *agreement)
     }
 }
 
+static void open_handover(struct agreement *agreement)
+{
+    const struct handover_options options = {
+        .seam = agreement->seam,
+        .view = &agreement->view,
+        .roster = &agreement->roster,
+        .table = &agreement->table,
+    };
+
+    handover_init(&agreement->handover, &options);
+}
+
 struct agreement *agreement_open(const struct agreement_options *options, struct seam *seam,
                                  uint64_t now_ms)
 {
@@ -467,6 +479,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
     agreement_open_drafts(agreement);
     agreement_open_leases(agreement);
     open_state_check(agreement);
+    open_handover(agreement);
     cluster_time_init(&agreement->time, options->state_time_ms, now_ms);
     agreement_members_init(agreement);
     agreement_listen(agreement);
@@ -475,7 +488,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
 
 void agreement_resign(struct agreement *agreement)
 {
-    agreement->is_resigning = true;
+    handover_resign(&agreement->handover);
 }
 
 void agreement_leave(struct agreement *agreement, uint64_t now_ms)
@@ -483,7 +496,7 @@ void agreement_leave(struct agreement *agreement, uint64_t now_ms)
     agreement->now_ms = now_ms;
     agreement->is_closing = true;
     agreement_observe(agreement);
-    agreement_hand_over(agreement);
+    handover_try(&agreement->handover, agreement->now_ms);
 }
 
 bool agreement_has_left(const struct agreement *agreement)
@@ -491,7 +504,7 @@ bool agreement_has_left(const struct agreement *agreement)
     const struct batch *batch = &agreement->batch;
 
     return agreement->is_closing && batch->n_waiting == 0 && batch->n_sent == 0 &&
-           (agreement->view.state != SEAM_LEADER || agreement->cannot_transfer);
+           (agreement->view.state != SEAM_LEADER || agreement->handover.is_impossible);
 }
 
 void agreement_close(struct agreement *agreement)

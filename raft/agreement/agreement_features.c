@@ -8,7 +8,7 @@
 
 unsigned agreement_feature_level(const struct agreement *agreement)
 {
-    unsigned level = agreement->changes.table.feature_level;
+    unsigned level = agreement->table.feature_level;
 
     return level > 0 ? level : FEATURE_LEVEL_FIRST; /* Nothing was read yet. */
 }
@@ -67,7 +67,7 @@ void agreement_raise_level(struct agreement *agreement)
         return;
     }
     agreement_look(agreement, &view);
-    level = membership_next_level(&agreement->changes.table, &view);
+    level = membership_next_level(&agreement->table, &view);
     if (level == 0 || is_delayed(agreement, level)) {
         return;
     }

@@ -67,7 +67,7 @@ static bool is_acceptable(struct agreement *agreement, const struct frame_hello 
         return false;
     }
     if (hello->identity != IDENTITY_EMPTY &&
-        membership_find_removed(&changes->table, hello->id) != NULL) {
+        membership_find_removed(&agreement->table, hello->id) != NULL) {
         (void)snprintf(text, sizeof text,
                        "the node was removed from this cluster (id %016" PRIx64
                        "): remove its data directory, and let it join as a new member",
@@ -89,7 +89,7 @@ static bool is_acceptable(struct agreement *agreement, const struct frame_hello 
 
 static void make_offer(struct agreement *agreement, struct frame *offer)
 {
-    const struct membership_table *table = &agreement->changes.table;
+    const struct membership_table *table = &agreement->table;
 
     *offer = (struct frame){.type = FRAME_JOIN_OFFER};
     offer->join_offer.cluster_id = slice_of_string(agreement->cluster_id);
@@ -160,7 +160,7 @@ bool agreement_met(struct agreement *agreement, const struct frame_hello *hello,
         return false;
     }
     lost = changes->dialled.kind == MEMBER_CHANGE_REPLACE
-               ? membership_find_name(&changes->table, changes->dialled.name)
+               ? membership_find_name(&agreement->table, changes->dialled.name)
                : NULL;
     /* A used invitation could push out a node that restarts. */
     if (lost != NULL && lost->id != known_id && !has_authority) {
@@ -169,13 +169,13 @@ bool agreement_met(struct agreement *agreement, const struct frame_hello *hello,
                       "this one has none");
         return false;
     }
-    row = membership_find(&changes->table, known_id);
+    row = membership_find(&agreement->table, known_id);
     if (row != NULL && hello->identity == IDENTITY_MEMBER && has_moved(row, hello)) {
         move_member(agreement, hello);
         return false;
     }
     agreement_look(agreement, &view);
-    membership_judge(&changes->table, &view, &changes->dialled, known_id, &judgement);
+    membership_judge(&agreement->table, &view, &changes->dialled, known_id, &judgement);
     if (judgement.verdict != MEMBERSHIP_MAY) {
         end_dial(agreement, &judgement);
         return false;
@@ -206,7 +206,7 @@ void agreement_joined(struct agreement *agreement, enum member_reason why, const
             struct membership_view view;
 
             agreement_look(agreement, &view);
-            membership_judge(&changes->table, &view, &changes->dialled, changes->offered_id,
+            membership_judge(&agreement->table, &view, &changes->dialled, changes->offered_id,
                              &judgement);
         }
         if (judgement.verdict == MEMBERSHIP_MAY) {

@@ -103,7 +103,7 @@ bool agreement_may_judge(const struct agreement *agreement)
     if (MUTATION(rule10_earlier_table)) {
         return true;
     }
-    return agreement->changes.table.applied_index >= agreement->view.barrier_index;
+    return agreement->table.applied_index >= agreement->view.barrier_index;
 }
 
 bool agreement_is_proposing(const struct agreement *agreement)
@@ -115,7 +115,7 @@ bool agreement_is_proposing(const struct agreement *agreement)
         return false;
     }
     if (changes->index != 0) {
-        return changes->table.applied_index < changes->index;
+        return agreement->table.applied_index < changes->index;
     }
     bundle = batch_find(&agreement->batch, changes->sequence);
     return bundle != NULL && bundle->sequence == changes->sequence;
@@ -136,7 +136,7 @@ void agreement_propose_members(struct agreement *agreement, struct operation *op
 static void operation_of(const struct agreement *agreement, const struct member_change *change,
                          uint64_t id, struct operation *operation)
 {
-    const struct membership_row *row = membership_find(&agreement->changes.table, id);
+    const struct membership_row *row = membership_find(&agreement->table, id);
     struct member_operation *member = &operation->member;
 
     *operation = (struct operation){.kind = OPERATION_MEMBER_CHANGE};
@@ -216,7 +216,7 @@ static void replace_lost(struct agreement *agreement, const struct member_change
     operation_of(agreement, &removal, lost->id, &operations[0]);
     operation_of(agreement, change, id, &operations[1]);
     if (peer != NULL && peer->role == NODE_ROLE_VOTER && change->wanted == MEMBER_AUTO &&
-        !membership_loses_vote(&agreement->changes.table, lost->id)) {
+        !membership_loses_vote(&agreement->table, lost->id)) {
         operations[1].member.wanted = MEMBER_VOTER;
     }
     log_warn("cluster", "replacing a lost member by an empty node name=%s", lost->name);
@@ -232,7 +232,9 @@ void agreement_carry_out(struct agreement *agreement, const struct member_change
 
     if (change->kind == MEMBER_CHANGE_TRANSFER) {
         status = seam_transfer(agreement->seam,
-                               judgement->id != 0 ? judgement->id : agreement_successor(agreement));
+                               judgement->id != 0
+                                   ? judgement->id
+                                   : handover_successor(&agreement->handover, agreement->now_ms));
         if (status == STATUS_OK) {
             log_info("raft", "handing over leadership as requested term=%" PRIu64,
                      agreement->view.term);
@@ -240,7 +242,7 @@ void agreement_carry_out(struct agreement *agreement, const struct member_change
         return; /* If not, it is asked again. */
     }
     lost = change->kind == MEMBER_CHANGE_REPLACE
-               ? membership_find_name(&agreement->changes.table, change->name)
+               ? membership_find_name(&agreement->table, change->name)
                : NULL;
     if (lost != NULL && lost->id != judgement->id) {
         replace_lost(agreement, change, judgement->id, lost);
@@ -255,7 +257,6 @@ void agreement_carry_out(struct agreement *agreement, const struct member_change
 static bool handle(struct agreement *agreement, uint64_t asker, const struct member_change *change,
                    struct membership_judgement *judgement)
 {
-    const struct agreement_changes *changes = &agreement->changes;
     struct membership_view view;
 
     if (!agreement_may_judge(agreement) || agreement_is_proposing(agreement)) {
@@ -265,11 +266,11 @@ static bool handle(struct agreement *agreement, uint64_t asker, const struct mem
     agreement_look(agreement, &view);
     /* Only the new node itself knows whether it was offered an id before. */
     if (membership_is_addition(change->kind) &&
-        (change->id == 0 || membership_find(&changes->table, change->id) == NULL)) {
+        (change->id == 0 || membership_find(&agreement->table, change->id) == NULL)) {
         agreement_begin_dial(agreement, asker, change, judgement);
         return true;
     }
-    membership_judge(&changes->table, &view, change, change->id, judgement);
+    membership_judge(&agreement->table, &view, change, change->id, judgement);
     if (judgement->verdict == MEMBERSHIP_MAY) {
         agreement_carry_out(agreement, change, judgement);
     }
@@ -458,7 +459,7 @@ void agreement_add_change(struct agreement *agreement, struct member_change *cha
     change->number = agreement->changes.next_number++;
     queue_push(&agreement->changes.waiting, &change->base.message.link);
     /* Asked for twice, a removal must not find the name gone. */
-    row = membership_find_name(&agreement->changes.table, change->name);
+    row = membership_find_name(&agreement->table, change->name);
     if (row != NULL && !membership_is_addition(change->kind)) {
         change->id = row->id;
     }
@@ -551,9 +552,7 @@ static void take_step(struct agreement *agreement, const struct membership_step 
     case MEMBERSHIP_NOTHING:
         return;
     case MEMBERSHIP_HAND_OVER:
-        if (agreement_successor(agreement) != 0) {
-            agreement_hand_over(agreement);
-        }
+        handover_try_successor(&agreement->handover, agreement->now_ms);
         return;
     case MEMBERSHIP_ADD:
         status = seam_add(agreement->seam, step->id);
@@ -588,7 +587,7 @@ static void step(struct agreement *agreement)
         return;
     }
     agreement_look(agreement, &view);
-    membership_next(&agreement->changes.table, &view, &next);
+    membership_next(&agreement->table, &view, &next);
     if (next.action != MEMBERSHIP_ASSIGN || next.role != NODE_ROLE_VOTER) {
         end_quiet(agreement);
     }
@@ -620,12 +619,12 @@ static void replace_dead(struct agreement *agreement)
         return;
     }
     agreement_look(agreement, &view);
-    if (membership_find_replaced(&agreement->changes.table, &view, &dead)) {
+    if (membership_find_replaced(&agreement->table, &view, &dead)) {
         release_replaced(agreement, dead);
         return;
     }
-    if (!membership_find_dead(&agreement->changes.table, &view, agreement->options.replace_dead_ms,
-                              &dead, &successor)) {
+    if (!membership_find_dead(&agreement->table, &view, agreement->options.replace_dead_ms, &dead,
+                              &successor)) {
         return;
     }
     log_warn("cluster", "replacing a dead voter by a standby dead=%s standby=%s", MEMBER_NAME(dead),
@@ -644,12 +643,11 @@ static void replace_dead(struct agreement *agreement)
 /* One that is drained leads only if nobody else can. */
 static void watch_drain(struct agreement *agreement)
 {
-    const struct membership_row *row =
-        membership_find(&agreement->changes.table, agreement->options.self);
+    const struct membership_row *row = membership_find(&agreement->table, agreement->options.self);
 
     if (agreement->view.state == SEAM_LEADER && row != NULL && row->is_drained &&
-        agreement_may_judge(agreement) && agreement_successor(agreement) != 0) {
-        agreement_hand_over(agreement);
+        agreement_may_judge(agreement)) {
+        handover_try_successor(&agreement->handover, agreement->now_ms);
     }
 }
 
@@ -660,8 +658,8 @@ static void watch_removal(struct agreement *agreement)
     struct error error;
 
     if (agreement->roster.own_role != NODE_ROLE_NONE || agreement->roster.n_peers == 0 ||
-        agreement->view.commit_index < agreement->changes.table.applied_index ||
-        membership_find_removed(&agreement->changes.table, agreement->options.self) == NULL) {
+        agreement->view.commit_index < agreement->table.applied_index ||
+        membership_find_removed(&agreement->table, agreement->options.self) == NULL) {
         return;
     }
     (void)error_set(&error, STATUS_CLOSED,
@@ -695,17 +693,12 @@ void agreement_members_flush(struct agreement *agreement)
     }
 }
 
-void agreement_set_receiving(struct agreement *agreement, const struct state_progress *receiving)
-{
-    agreement->receiving = *receiving;
-}
-
 void agreement_set_table(struct agreement *agreement, const struct membership_table *table,
                          uint64_t now_ms)
 {
     agreement->now_ms = now_ms;
-    if (table->applied_index >= agreement->changes.table.applied_index) {
-        membership_table_copy(table, &agreement->changes.table);
+    if (table->applied_index >= agreement->table.applied_index) {
+        membership_table_copy(table, &agreement->table);
     }
 }
 
@@ -729,5 +722,5 @@ void agreement_members_close(struct agreement *agreement)
         finish(agreement, CONTAINER_OF(link, struct member_change, base.message.link),
                STATUS_CLOSED);
     }
-    membership_table_close(&agreement->changes.table);
+    membership_table_close(&agreement->table);
 }

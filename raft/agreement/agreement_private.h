@@ -10,6 +10,7 @@
 #include "raft/protocols/backlog.h"
 #include "raft/protocols/cluster_time.h"
 #include "raft/protocols/drafts.h"
+#include "raft/protocols/handover.h"
 #include "raft/protocols/proposer.h"
 #include "raft/protocols/read_index.h"
 #include "raft/protocols/renewals.h"
@@ -19,10 +20,12 @@
 #include "raft/seam/seam.h"
 #include "storage/schema/command.h"
 
+/* A write to the log that takes so long makes the disk slow. */
+#define AGREEMENT_SLOW_DISK_MS 1000u
+
 /* Changes of the members that this node was asked for (struct member_change, by base.message.link),
  * and what it does for them as the leader. */
 struct agreement_changes {
-    struct membership_table table;
     struct queue waiting;
     uint64_t next_number;
 
@@ -53,15 +56,15 @@ struct agreement {
     struct read_index reads;
     struct drafts drafts;
     struct renewals renewals;
+    struct handover handover;
     struct state_check state_check;
     struct succession succession;
     struct cluster_time time;
     struct roster roster;
+    struct membership_table table;
     struct agreement_changes changes;
     struct level_age level_age;
     uint64_t now_ms;
-    bool is_resigning;
-    bool has_resigned;
     bool is_closing;
     bool is_ending; /* options.exit() was called. */
     bool is_gathering;
@@ -92,11 +95,8 @@ struct agreement {
     struct clock_low own_clock;
     uint64_t free_disk_bytes;
     uint64_t status_ms;   /* When the last status was sent. */
-    uint64_t transfer_ms; /* When handing over was last tried. */
-    uint64_t stuck_ms;    /* When leadership was last handed over because a follower was stuck. */
     uint64_t unled_ms;    /* For so long this node has needed the state, and heard no leader. */
     struct state_progress receiving;
-    bool cannot_transfer;
     bool is_told_of_clocks; /* The log says that this leader lacks the clocks of a majority. */
     bool is_short_of_disk;
     bool storage_full;
@@ -109,12 +109,13 @@ struct agreement {
 /* Read the seam again; notice a change of leader. */
 void agreement_observe(struct agreement *agreement);
 
+void agreement_tell_status(struct agreement *agreement);
+bool agreement_hear_walls(struct agreement *agreement);
+void agreement_watch_time(struct agreement *agreement);
+
 /* May this node, as the leader, stamp an entry: is the cluster's time known, or the clocks by which
  * it starts after a full stop? */
 bool agreement_knows_time(struct agreement *agreement);
-
-/* Hand leadership to the voter that can take it best. */
-void agreement_hand_over(struct agreement *agreement);
 
 /* options.send() and options.answer(), for parts whose callbacks get the agreement as @data. */
 bool agreement_send(void *data, uint64_t peer, const struct frame *frame);
@@ -187,8 +188,6 @@ void agreement_propose_members(struct agreement *agreement, struct operation *op
 void agreement_raise_level(struct agreement *agreement);
 /* The cluster's feature level, as this node has executed it. */
 unsigned agreement_feature_level(const struct agreement *agreement);
-/* A voter that is well and may lead; 0: none. */
-uint64_t agreement_successor(const struct agreement *agreement);
 
 /* For read_index_init(). Who is told that it may read as of an index waits until it has executed
  * that. */

@@ -15,7 +15,7 @@
  *
  * What can go wrong: the process ends at any point of that. Before 2 the transfer goes on where it
  * was; before the end of 3 either the one or the other state is there; in 5 it continues from what
- * was flushed. Members hold their logs and journals for all that time (agreement_watch.c). */
+ * was flushed. Members hold their logs and journals for all that time (donors.h). */
 #include <inttypes.h>
 
 #include "raft/node/node_private.h"

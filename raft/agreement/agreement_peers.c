@@ -1,0 +1,173 @@
+/* Observing the cluster: who leads, the statuses that members exchange, and their clocks. */
+#include <inttypes.h>
+
+#include "raft/agreement/agreement_private.h"
+#include "raft/model/member_name.h"
+
+#define STATUS_PERIOD_MS 100u
+#define TIME_WAIT_MS     5000u /* So long the clocks of a majority are awaited silently. */
+
+/* --- Who is there, and who leads --- */
+
+static void on_new_leader(struct agreement *agreement)
+{
+    const struct seam_view *view = &agreement->view;
+
+    agreement->leader_term = view->term;
+    agreement->n_elections++;
+    handover_new_leader(&agreement->handover);
+    agreement->is_told_of_clocks = false;
+    if (view->state == SEAM_LEADER) {
+        agreement->elected_ms = agreement->now_ms;
+        log_info("raft", "this node leads term=%" PRIu64 " last_index=%" PRIu64, view->term,
+                 view->last_index);
+    } else {
+        log_info("raft", "another node leads leader=%s term=%" PRIu64, MEMBER_NAME(view->leader_id),
+                 view->term);
+    }
+}
+
+void agreement_observe(struct agreement *agreement)
+{
+    uint64_t led = agreement->proposer.term;
+    struct seam_view *view = &agreement->view;
+    struct seam_configuration configuration;
+
+    seam_view(agreement->seam, view);
+    seam_configuration(agreement->seam, &configuration);
+    roster_configure(&agreement->roster, &configuration, agreement->now_ms);
+    if (view->leader_id != 0 && view->term != agreement->leader_term) {
+        on_new_leader(agreement);
+    }
+    if (led != 0 && view->state != SEAM_LEADER) {
+        log_info("raft", "lost leadership term=%" PRIu64, view->term);
+    }
+    proposer_lead(&agreement->proposer, view->state == SEAM_LEADER ? view->term : 0);
+    if (agreement->caught_up_index == 0) {
+        agreement->caught_up_index =
+            view->state == SEAM_LEADER ? view->barrier_index : view->heard_commit_index;
+    }
+    if (!agreement->has_caught_up && agreement->caught_up_index != 0 && agreement->has_genesis &&
+        agreement->executed_index >= agreement->caught_up_index) {
+        agreement->has_caught_up = true;
+    }
+}
+
+/* --- Statuses --- */
+
+void agreement_on_status(struct agreement *agreement, uint64_t peer,
+                         const struct frame_status *status)
+{
+    bool is_leader = peer == agreement->view.leader_id && status->term == agreement->view.term;
+
+    if (is_leader) {
+        agreement->storage_full = status->storage_full;
+    }
+    if (status->time_ms != 0 && (is_leader || !cluster_time_is_running(&agreement->time))) {
+        cluster_time_executed(&agreement->time, status->time_ms, true, agreement->now_ms);
+    }
+}
+
+static void send_status(struct agreement *agreement)
+{
+    const struct seam_view *view = &agreement->view;
+    /* A node executes steps only at a feature level at which all members know that frame. */
+    struct frame frame = {.type = agreement->receiving.missing_steps > 0 ? FRAME_STATUS_STEPS
+                                                                         : FRAME_STATUS};
+
+    frame.status.wall_ms = agreement->wall_ms;
+    frame.status.free_disk_bytes = agreement->free_disk_bytes;
+    frame.status.short_of_disk = agreement->is_short_of_disk;
+    frame.status.term = view->term;
+    frame.status.leader_id = view->leader_id;
+    frame.status.last_index = view->last_index;
+    frame.status.applied_index = agreement->executed_index;
+    frame.status.needs_state = view->needs_state;
+    frame.status.receiving = agreement->receiving;
+    frame.status.feature_level = (uint8_t)agreement->options.feature_level;
+    frame.status.storage_full = view->state == SEAM_LEADER && agreement->storage_full;
+    if (cluster_time_is_running(&agreement->time)) {
+        frame.status.time_ms = cluster_time_now(&agreement->time, agreement->now_ms);
+    }
+    /* Also to those that this node does not know as members yet: it may be the new one. */
+    for (unsigned i = 0; i < ROSTER_LINKS; i++) {
+        if (agreement->roster.links[i].is_up) {
+            /* A lost status is followed by another. */
+            (void)agreement->options.send(agreement->options.data, agreement->roster.links[i].id,
+                                          &frame);
+        }
+    }
+}
+
+void agreement_tell_status(struct agreement *agreement)
+{
+    if (agreement->now_ms - agreement->status_ms >= STATUS_PERIOD_MS) {
+        agreement->status_ms = agreement->now_ms;
+        send_status(agreement);
+    }
+}
+
+/* --- Time --- */
+
+/* The clocks of the voters that were heard of late; gives their number. */
+static size_t collect_clocks(const struct agreement *agreement,
+                             const struct clock_low *clocks[LIMIT_MEMBERS])
+{
+    size_t n = 0;
+
+    if (agreement->roster.own_role == NODE_ROLE_VOTER && agreement->wall_ms != 0) {
+        clocks[n++] = &agreement->own_clock;
+    }
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        const struct roster_peer *peer = &agreement->roster.peers[i];
+
+        if (peer->role == NODE_ROLE_VOTER &&
+            roster_is_fresh(peer, ROSTER_FRESH_MS, agreement->now_ms)) {
+            clocks[n++] = &peer->clock;
+        }
+    }
+    return n;
+}
+
+/* Follow the voters' clocks, if those of a majority are heard: one that jumped must not move the
+ * cluster. */
+bool agreement_hear_walls(struct agreement *agreement)
+{
+    const struct clock_low *clocks[LIMIT_MEMBERS];
+    uint64_t walls[LIMIT_MEMBERS];
+    uint64_t voters[LIMIT_MEMBERS];
+    size_t n = collect_clocks(agreement, clocks);
+
+    if (!cluster_time_is_running(&agreement->time)) {
+        n = clock_low_comparable(clocks, n);
+    }
+    if (n <= roster_voters(&agreement->roster, voters) / 2) {
+        return false;
+    }
+    for (size_t i = 0; i < n; i++) {
+        walls[i] = clock_low_wall(clocks[i], agreement->now_ms);
+    }
+    cluster_time_hear_walls(&agreement->time, walls, n, agreement->now_ms);
+    return true;
+}
+
+/* After a full stop there is no going on without the clocks of a majority. That costs nothing: it
+ * takes a majority to commit, too, and its statuses come on the connections that reads need. */
+bool agreement_knows_time(struct agreement *agreement)
+{
+    return cluster_time_is_running(&agreement->time) || agreement_hear_walls(agreement);
+}
+
+void agreement_watch_time(struct agreement *agreement)
+{
+    if (agreement->view.state != SEAM_LEADER || agreement->is_told_of_clocks ||
+        agreement->now_ms - agreement->elected_ms < TIME_WAIT_MS ||
+        agreement_knows_time(agreement)) {
+        return;
+    }
+    agreement->is_told_of_clocks = true;
+    log_warn(
+        "raft",
+        "nothing can be written: no recent clock reading from a majority of voters term=%" PRIu64,
+        agreement->view.term);
+}

@@ -1,0 +1,183 @@
+/* What agreement reports: the status of this node and its members, and what state transfer needs.
+ */
+#include <string.h>
+
+#include "raft/agreement/agreement_private.h"
+#include "raft/protocols/donors.h"
+
+/* --- The status --- */
+
+/* Who stops one node after the other would stop the next voter too early. */
+static bool lacks_vote(const struct agreement *agreement)
+{
+    const struct membership_row *row = membership_find(&agreement->table, agreement->options.self);
+
+    return agreement->options.replaces_lost && agreement->roster.own_role != NODE_ROLE_VOTER &&
+           (row == NULL || row->wanted == MEMBER_VOTER);
+}
+
+static uint32_t causes_of(const struct agreement *agreement)
+{
+    const struct seam_view *view = &agreement->view;
+    uint32_t causes = 0;
+
+    causes |= view->leader_id == 0 ? NODE_CAUSE_NO_LEADER : 0;
+    causes |= agreement->has_caught_up ? 0 : NODE_CAUSE_BEHIND;
+    causes |= view->needs_state ? NODE_CAUSE_NEEDS_STATE : 0;
+    causes |= view->oldest_append_ms >= AGREEMENT_SLOW_DISK_MS ? NODE_CAUSE_SLOW_DISK : 0;
+    causes |= agreement->is_closing ? NODE_CAUSE_CLOSING : 0;
+    causes |= lacks_vote(agreement) ? NODE_CAUSE_JOINING : 0;
+    return causes;
+}
+
+static enum node_state state_of(const struct agreement *agreement)
+{
+    if (agreement->is_closing) {
+        return NODE_CLOSING;
+    }
+    switch (agreement->view.state) {
+    case SEAM_LEADER:
+        return NODE_LEADER;
+    case SEAM_CANDIDATE:
+        return NODE_CANDIDATE;
+    case SEAM_FOLLOWER:
+        return NODE_FOLLOWER;
+    case SEAM_UNAVAILABLE:
+        break;
+    }
+    return NODE_FORMING;
+}
+
+static void describe_wanted(const struct agreement *agreement, struct node_member *member)
+{
+    const struct membership_table *table = &agreement->table;
+    const struct membership_row *row = membership_find(table, member->id);
+
+    member->is_leaving = membership_find_removed(table, member->id) != NULL;
+    if (row != NULL) {
+        member->wanted = row->wanted;
+        member->is_drained = row->is_drained;
+    }
+}
+
+static void describe_self(const struct agreement *agreement, struct node_member *member)
+{
+    member->id = agreement->options.self;
+    member->feature_level = agreement->options.feature_level;
+    member->role = (enum node_role)agreement->roster.own_role;
+    member->match_index = agreement->view.stored_index;
+    member->applied_index = agreement->executed_index;
+    member->last_contact_ms = 0;
+    member->healthy = !agreement->is_short_of_disk;
+    member->is_short_of_disk = agreement->is_short_of_disk;
+    member->free_disk_bytes = agreement->free_disk_bytes;
+    member->needs_state = agreement->view.needs_state;
+    member->receiving = agreement->receiving;
+    describe_wanted(agreement, member);
+}
+
+static void describe_peer(const struct agreement *agreement, const struct roster_peer *peer,
+                          struct node_member *member)
+{
+    member->id = peer->id;
+    member->feature_level = peer->status.feature_level;
+    member->role = (enum node_role)peer->role;
+    member->match_index = agreement->view.state == SEAM_LEADER
+                              ? seam_match_index(agreement->seam, peer->id)
+                              : peer->status.last_index;
+    member->applied_index = peer->status.applied_index;
+    member->last_contact_ms = peer->was_heard ? agreement->now_ms - peer->heard_ms : UINT64_MAX;
+    member->watched_ms = agreement->now_ms - peer->known_ms;
+    member->state_differs = peer->state_differs;
+    member->unreached_ms = roster_unreached_ms(&agreement->roster, peer, agreement->now_ms);
+    member->healthy = roster_is_fresh(peer, ROSTER_FRESH_MS, agreement->now_ms) &&
+                      member->unreached_ms == 0 && !peer->status.short_of_disk;
+    member->is_short_of_disk = peer->status.short_of_disk;
+    member->free_disk_bytes = peer->was_heard ? peer->status.free_disk_bytes : UINT64_MAX;
+    member->needs_state = peer->status.needs_state;
+    member->receiving = peer->status.receiving;
+    describe_wanted(agreement, member);
+}
+
+static void describe_counts(const struct agreement *agreement, struct node_status *status)
+{
+    const struct seam_view *view = &agreement->view;
+
+    status->elections = agreement->n_elections;
+    status->pending_commands = agreement->batch.n_waiting + agreement->batch.n_sent;
+    status->pending_bytes = agreement->batch.bytes;
+    status->forwarded_bundles = agreement->n_forwarded;
+    status->resubmitted_bundles = agreement->batch.n_resubmitted;
+    status->entries_proposed = agreement->proposer.n_entries;
+    status->commands_proposed = agreement->proposer.n_commands;
+    status->bytes_proposed = agreement->proposer.n_bytes;
+    status->read_rounds = agreement->reads.n_rounds;
+    status->reads = agreement->reads.n_reads;
+    status->log_appends = view->appends;
+    status->log_append_nanoseconds = view->append_nanoseconds;
+    status->snapshots = view->snapshots;
+}
+
+void agreement_status(struct agreement *agreement, uint64_t now_ms, struct node_status *status)
+{
+    const struct seam_view *view = &agreement->view;
+
+    agreement->now_ms = now_ms;
+    agreement_observe(agreement);
+    strncpy(status->cluster_id, agreement->cluster_id, sizeof status->cluster_id - 1);
+    status->cluster_id[sizeof status->cluster_id - 1] = '\0';
+    status->id = agreement->options.self;
+    status->state = state_of(agreement);
+    status->leader_id = view->leader_id;
+    status->term = view->term;
+    status->last_index = view->last_index;
+    status->commit_index = view->commit_index;
+    status->applied_index = agreement->executed_index;
+    status->causes = causes_of(agreement);
+    status->time_ms = cluster_time_is_running(&agreement->time)
+                          ? cluster_time_now(&agreement->time, now_ms)
+                          : agreement->wall_ms;
+    status->clock_offset_ms = cluster_time_offset(&agreement->time, now_ms);
+    state_check_describe(&agreement->state_check, status);
+    status->storage_full = agreement->storage_full;
+    status->free_disk_floor_bytes = agreement->options.free_disk_floor_bytes;
+    status->replace_dead_ms = agreement->options.replace_dead_ms;
+    status->leaderless_ms = agreement->has_no_leader ? now_ms - agreement->leaderless_ms : 0;
+    status->feature_level = agreement_feature_level(agreement);
+    describe_counts(agreement, status);
+    status->n_members = 0;
+    if (agreement->roster.own_role != NODE_ROLE_NONE) {
+        describe_self(agreement, &status->members[status->n_members++]);
+    }
+    for (unsigned i = 0; i < agreement->roster.n_peers && status->n_members < LIMIT_MEMBERS; i++) {
+        describe_peer(agreement, &agreement->roster.peers[i],
+                      &status->members[status->n_members++]);
+    }
+}
+
+/* --- State transfer --- */
+
+unsigned agreement_donors(const struct agreement *agreement, uint64_t ids[LIMIT_MEMBERS])
+{
+    return donors_choose(&agreement->roster, &agreement->view, agreement->now_ms, ids);
+}
+
+bool agreement_holds_journal(const struct agreement *agreement)
+{
+    return donors_must_hold_journal(&agreement->roster, agreement->now_ms);
+}
+
+bool agreement_is_state_urgent(const struct agreement *agreement)
+{
+    return agreement->view.is_log_long;
+}
+
+uint64_t agreement_needed_index(const struct agreement *agreement)
+{
+    return agreement->view.needs_state ? agreement->view.needed_index : 0;
+}
+
+void agreement_set_receiving(struct agreement *agreement, const struct state_progress *receiving)
+{
+    agreement->receiving = *receiving;
+}

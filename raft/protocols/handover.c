@@ -1,0 +1,128 @@
+#include "raft/protocols/handover.h"
+
+#include <inttypes.h>
+
+#include "base/os/log.h"
+#include "raft/model/member_name.h"
+
+#define TRANSFER_PERIOD_MS 200u   /* Between two tries to hand leadership over. */
+#define STUCK_MATCH_MS     5000u  /* A follower answers, and its log does not move. */
+#define STUCK_PERIOD_MS    60000u /* Between two times that this costs the leadership. */
+
+void handover_init(struct handover *handover, const struct handover_options *options)
+{
+    *handover = (struct handover){.options = *options};
+}
+
+void handover_new_leader(struct handover *handover)
+{
+    handover->is_impossible = false;
+}
+
+/* The voter with the longest log among those that were heard of late, and, if @only_fit, are
+ * neither drained nor about to lose their vote. */
+static uint64_t best_successor(const struct handover *handover, bool only_fit, uint64_t now_ms)
+{
+    uint64_t best = 0;
+    uint64_t best_index = 0;
+
+    for (unsigned i = 0; i < handover->options.roster->n_peers; i++) {
+        const struct roster_peer *peer = &handover->options.roster->peers[i];
+        uint64_t index = seam_match_index(handover->options.seam, peer->id);
+
+        if (peer->role == NODE_ROLE_VOTER && roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms) &&
+            !peer->status.needs_state &&
+            (!only_fit || membership_may_lead(handover->options.table, peer->id)) &&
+            (best == 0 || index > best_index)) {
+            best = peer->id;
+            best_index = index;
+        }
+    }
+    return best;
+}
+
+uint64_t handover_successor(const struct handover *handover, uint64_t now_ms)
+{
+    return best_successor(handover, true, now_ms);
+}
+
+void handover_try(struct handover *handover, uint64_t now_ms)
+{
+    uint64_t successor = handover_successor(handover, now_ms);
+    enum status status;
+
+    if (handover->options.view->state != SEAM_LEADER ||
+        (handover->tried_ms != 0 && now_ms - handover->tried_ms < TRANSFER_PERIOD_MS)) {
+        return;
+    }
+    handover->tried_ms = now_ms;
+    status = seam_transfer(handover->options.seam,
+                           successor != 0 ? successor : best_successor(handover, false, now_ms));
+    handover->is_impossible = status == STATUS_NOT_FOUND;
+    if (status == STATUS_OK) {
+        log_info("raft", "handing over leadership term=%" PRIu64, handover->options.view->term);
+    }
+}
+
+void handover_try_successor(struct handover *handover, uint64_t now_ms)
+{
+    if (handover_successor(handover, now_ms) != 0) {
+        handover_try(handover, now_ms);
+    }
+}
+
+void handover_resign(struct handover *handover)
+{
+    handover->is_resigning = true;
+}
+
+/* Has this voter been behind what is committed for too long at the same place, though it answers?
+ */
+static bool is_stuck(struct handover *handover, struct roster_peer *peer, uint64_t now_ms)
+{
+    const struct seam_view *view = handover->options.view;
+    uint64_t index = seam_match_index(handover->options.seam, peer->id);
+
+    if (peer->match_term != view->term || peer->match_index != index ||
+        index >= view->commit_index || peer->role != NODE_ROLE_VOTER || peer->status.needs_state ||
+        !roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms)) {
+        peer->match_term = view->term;
+        peer->match_index = index;
+        peer->match_ms = now_ms;
+        return false;
+    }
+    return now_ms - peer->match_ms >= STUCK_MATCH_MS;
+}
+
+/* The fault may be this leader's view of the follower, which another leader does not share. If it
+ * is not, changing leaders all the time would only add to it. */
+void handover_watch_followers(struct handover *handover, uint64_t now_ms)
+{
+    if (handover->options.view->state != SEAM_LEADER) {
+        return;
+    }
+    for (unsigned i = 0; i < handover->options.roster->n_peers; i++) {
+        struct roster_peer *peer = &handover->options.roster->peers[i];
+
+        if (!is_stuck(handover, peer, now_ms) ||
+            (handover->stuck_ms != 0 && now_ms - handover->stuck_ms < STUCK_PERIOD_MS)) {
+            continue;
+        }
+        handover->stuck_ms = now_ms;
+        log_warn("raft", "a follower responds, but its log does not advance peer=%s index=%" PRIu64,
+                 MEMBER_NAME(peer->id), peer->match_index);
+        handover_try(handover, now_ms);
+    }
+}
+
+void handover_watch_resignation(struct handover *handover, uint64_t now_ms)
+{
+    if (!handover->is_resigning || handover->has_resigned) {
+        return;
+    }
+    if (handover->options.view->state != SEAM_LEADER) {
+        handover->has_resigned = true;
+    } else {
+        handover_try_successor(handover, now_ms);
+    }
+}
