@@ -7,8 +7,6 @@ libraftroom_a_SOURCES = \
 	raft/agreement/agreement_backlog.c \
 	raft/agreement/agreement_drafts.c \
 	raft/agreement/agreement_execution.c \
-	raft/agreement/agreement_features.c \
-	raft/agreement/agreement_joining.c \
 	raft/agreement/agreement_leading.c \
 	raft/agreement/agreement_leases.c \
 	raft/agreement/agreement_members.c \
@@ -18,6 +16,12 @@ libraftroom_a_SOURCES = \
 	raft/agreement/agreement_status.c \
 	raft/agreement/agreement_watch.c \
 	raft/agreement/batch.c raft/agreement/batch.h \
+	raft/agreement/change_requests.c raft/agreement/change_requests.h \
+	raft/agreement/changes.c raft/agreement/changes.h \
+	raft/agreement/changes_features.c \
+	raft/agreement/changes_joining.c \
+	raft/agreement/changes_private.h \
+	raft/agreement/changes_steps.c \
 	raft/log/disk.c raft/log/disk.h \
 	raft/log/loaded.c raft/log/loaded.h \
 	raft/log/log_submitter.c raft/log/log_submitter.h \

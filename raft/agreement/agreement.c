@@ -232,7 +232,8 @@ void agreement_request(struct agreement *agreement, struct node_request *request
         return;
     default:
         CHECK(request->kind == NODE_REQUEST_CHANGE);
-        agreement_add_change(agreement, CONTAINER_OF(request, struct member_change, base));
+        change_requests_add(&agreement->change_requests,
+                            CONTAINER_OF(request, struct member_change, base));
     }
 }
 
@@ -350,7 +351,6 @@ static void expire(struct agreement *agreement)
 static void check_invariants(const struct agreement *agreement)
 {
     const struct seam_view *view = &agreement->view;
-    const struct agreement_changes *changes = &agreement->changes;
     bool is_leader = view->state == SEAM_LEADER;
 
     CHECK(view->leader_id != agreement->options.self || is_leader);
@@ -361,8 +361,7 @@ static void check_invariants(const struct agreement *agreement)
           agreement->executed_index == agreement->options.state_applied_index);
     CHECK(!agreement->has_caught_up || agreement->executed_index >= agreement->caught_up_index);
     CHECK(!agreement->is_gathering || is_leader);
-    CHECK(!changes->is_quiet || is_leader);
-    CHECK(changes->index == 0 || changes->sequence != 0);
+    changes_check_invariants(&agreement->changes);
 }
 
 void agreement_flush(struct agreement *agreement, uint64_t now_ms)
@@ -376,7 +375,7 @@ void agreement_flush(struct agreement *agreement, uint64_t now_ms)
     if (agreement->view.state == SEAM_LEADER) {
         agreement_maintain(agreement);
     }
-    agreement_members_flush(agreement);
+    changes_flush(&agreement->changes, now_ms);
     agreement_flush_leases(agreement); /* Before the reads that confirm the polls behind them. */
     send_bundles(agreement);
     agreement_propose(agreement);
@@ -481,7 +480,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
     open_state_check(agreement);
     open_handover(agreement);
     cluster_time_init(&agreement->time, options->state_time_ms, now_ms);
-    agreement_members_init(agreement);
+    agreement_open_members(agreement);
     agreement_listen(agreement);
     return agreement;
 }
@@ -495,6 +494,7 @@ void agreement_leave(struct agreement *agreement, uint64_t now_ms)
 {
     agreement->now_ms = now_ms;
     agreement->is_closing = true;
+    changes_stop(&agreement->changes);
     agreement_observe(agreement);
     handover_try(&agreement->handover, agreement->now_ms);
 }
@@ -512,7 +512,8 @@ void agreement_close(struct agreement *agreement)
     if (agreement == NULL) {
         return;
     }
-    agreement_members_close(agreement);
+    change_requests_close(&agreement->change_requests);
+    membership_table_close(&agreement->table);
     batch_close(&agreement->batch);
     read_index_close(&agreement->reads);
     drafts_close(&agreement->drafts);

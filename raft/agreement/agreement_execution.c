@@ -49,8 +49,8 @@ static struct committed_bundles *find_own(struct agreement *agreement, const str
             if (found->own[i] != NULL && bundle.sequence == agreement->maintain_sequence) {
                 agreement->maintain_index = index;
             }
-            if (found->own[i] != NULL && bundle.sequence == agreement->changes.sequence) {
-                agreement->changes.index = index;
+            if (found->own[i] != NULL) {
+                changes_committed(&agreement->changes, bundle.sequence, index);
             }
         } else if (agreement->view.state == SEAM_LEADER) {
             seam_await_commit(agreement->seam, bundle.origin, index);

@@ -19,6 +19,7 @@ static void on_new_leader(struct agreement *agreement)
     agreement->is_told_of_clocks = false;
     if (view->state == SEAM_LEADER) {
         agreement->elected_ms = agreement->now_ms;
+        changes_elected(&agreement->changes, agreement->now_ms);
         log_info("raft", "this node leads term=%" PRIu64 " last_index=%" PRIu64, view->term,
                  view->last_index);
     } else {

@@ -1,12 +1,13 @@
-/* What agreement.c (commands and entries) and agreement_watch.c (the state of the cluster) share.
- */
+/* What agreement.c and the agreement_*.c files share: the struct that embeds the parts, and the
+ * functions that connect them. The parts themselves do not include this header. */
 #ifndef HOLDFAST_RAFT_AGREEMENT_PRIVATE_H
 #define HOLDFAST_RAFT_AGREEMENT_PRIVATE_H
 
 #include "base/os/log.h"
 #include "raft/agreement/agreement.h"
 #include "raft/agreement/batch.h"
-#include "raft/members/level_age.h"
+#include "raft/agreement/change_requests.h"
+#include "raft/agreement/changes.h"
 #include "raft/protocols/backlog.h"
 #include "raft/protocols/cluster_time.h"
 #include "raft/protocols/drafts.h"
@@ -22,28 +23,6 @@
 
 /* A write to the log that takes so long makes the disk slow. */
 #define AGREEMENT_SLOW_DISK_MS 1000u
-
-/* Changes of the members that this node was asked for (struct member_change, by base.message.link),
- * and what it does for them as the leader. */
-struct agreement_changes {
-    struct queue waiting;
-    uint64_t next_number;
-
-    /* Leading. */
-    uint64_t sequence; /* Of the bundle with the last command; 0: none. */
-    uint64_t index;    /* Where it was committed; 0: not yet. */
-    bool is_dialling;
-    uint64_t asker; /* For whom: the member, and its number. */
-    uint64_t asker_number;
-    struct member_change dialled;
-    uint64_t offered_id;
-    unsigned awaited_level; /* The log says that the cluster will rise to it; 0: to none. */
-    unsigned raised_level; /* Proposed as the cluster's feature level in this term; 0: none. */
-    bool is_quiet;         /* Nothing is proposed, until a new voter has all there is. */
-    uint64_t quiet_ms;
-    uint64_t no_quiet_before_ms;
-    struct log_limit log;
-};
 
 struct agreement {
     struct agreement_options options;
@@ -62,8 +41,8 @@ struct agreement {
     struct cluster_time time;
     struct roster roster;
     struct membership_table table;
-    struct agreement_changes changes;
-    struct level_age level_age;
+    struct changes changes;
+    struct change_requests change_requests;
     uint64_t now_ms;
     bool is_closing;
     bool is_ending; /* options.exit() was called. */
@@ -94,8 +73,8 @@ struct agreement {
     uint64_t wall_ms;
     struct clock_low own_clock;
     uint64_t free_disk_bytes;
-    uint64_t status_ms;   /* When the last status was sent. */
-    uint64_t unled_ms;    /* For so long this node has needed the state, and heard no leader. */
+    uint64_t status_ms; /* When the last status was sent. */
+    uint64_t unled_ms;  /* For so long this node has needed the state, and heard no leader. */
     struct state_progress receiving;
     bool is_told_of_clocks; /* The log says that this leader lacks the clocks of a majority. */
     bool is_short_of_disk;
@@ -106,98 +85,94 @@ struct agreement {
     struct log_reminder backlog_reminder;
 };
 
-/* Read the seam again; notice a change of leader. */
-void agreement_observe(struct agreement *agreement);
+/* The cluster's feature level, as this node has executed it. */
+static inline unsigned agreement_feature_level(const struct agreement *agreement)
+{
+    return membership_feature_level(&agreement->table);
+}
 
-void agreement_tell_status(struct agreement *agreement);
-bool agreement_hear_walls(struct agreement *agreement);
-void agreement_watch_time(struct agreement *agreement);
-
-/* May this node, as the leader, stamp an entry: is the cluster's time known, or the clocks by which
- * it starts after a full stop? */
-bool agreement_knows_time(struct agreement *agreement);
+/* --- agreement.c --- */
 
 /* options.send() and options.answer(), for parts whose callbacks get the agreement as @data. */
 bool agreement_send(void *data, uint64_t peer, const struct frame *frame);
 void agreement_answer(void *data, struct node_request *request);
-
 /* The process must end; said once. */
 void agreement_exit(struct agreement *agreement, enum node_exit why, const struct error *error);
-
-/* agreement_execution.c: take the seam's callbacks. */
-void agreement_listen(struct agreement *agreement);
-/* agreement_backlog.c: at each tick, tell the leader if this node's clients wait long for
- * execution; and, as the leader, hear that of @member. */
-void agreement_watch_backlog(struct agreement *agreement);
-void agreement_on_backlog(struct agreement *agreement, uint64_t member, uint64_t waited_ms);
-/* agreement_leading.c: a bundle came from @peer; and make entries of what waits. */
-void agreement_on_forward(struct agreement *agreement, uint64_t peer,
-                          const struct frame_forward *forward);
-void agreement_propose(struct agreement *agreement);
-/* As the leader: propose maintenance if something is due. */
-void agreement_maintain(struct agreement *agreement);
-/* agreement.c: to the leader, who may be this node. False: it did not get there. */
+/* To the leader, which may be this node. False: it did not get there. */
 bool agreement_send_bundle(struct agreement *agreement, struct pending_bundle *bundle);
 
-/* As the leader: have @command executed, in a bundle of its own that nobody waits for. */
+/* --- agreement_peers.c --- */
+
+/* Read the seam again; notice a change of leader. */
+void agreement_observe(struct agreement *agreement);
+/* Take what a member reports of storage and time. */
+void agreement_on_status(struct agreement *agreement, uint64_t peer,
+                         const struct frame_status *status);
+/* Send this node's status, if that is due. */
+void agreement_tell_status(struct agreement *agreement);
+/* Follow the voters' clocks. False: those of a majority were not heard. */
+bool agreement_hear_walls(struct agreement *agreement);
+/* May this node, as the leader, stamp an entry: is the cluster's time known, or the clocks by which
+ * it starts after a full stop? */
+bool agreement_knows_time(struct agreement *agreement);
+/* Warn if a leader does not know the time for long. */
+void agreement_watch_time(struct agreement *agreement);
+
+/* --- agreement_leading.c --- */
+
+/* A bundle came from @peer. */
+void agreement_on_forward(struct agreement *agreement, uint64_t peer,
+                          const struct frame_forward *forward);
+/* Have @command executed, in a bundle of its own that nobody waits for. Returns its number. */
 uint64_t agreement_propose_own(struct agreement *agreement, const struct command *command);
 uint64_t agreement_propose_encoded(struct agreement *agreement, struct slice command);
+/* Propose maintenance if something is due. */
+void agreement_maintain(struct agreement *agreement);
+/* Make entries of what waits. */
+void agreement_propose(struct agreement *agreement);
 
-/* Leases (agreement_leases.c): tell the leader, and propose what has ended. */
-void agreement_open_leases(struct agreement *agreement);
-void agreement_flush_leases(struct agreement *agreement);
-/* As the leader: must reads that begin now wait for the end of leases that is under way? */
-bool agreement_awaits_leases(const struct agreement *agreement);
+/* --- agreement_execution.c --- */
 
-/* Drafts (agreement_drafts.c). */
-void agreement_open_drafts(struct agreement *agreement);
-void agreement_flush_drafts(struct agreement *agreement);
+/* Take the seam's callbacks. */
+void agreement_listen(struct agreement *agreement);
 
-/* Members (agreement_members.c). */
-/* Takes @change until it is answered. */
-void agreement_add_change(struct agreement *agreement, struct member_change *change);
-void agreement_members_init(struct agreement *agreement);
-void agreement_members_close(struct agreement *agreement);
-void agreement_members_tick(struct agreement *agreement);
-/* Take the next step, if a member is about to become a voter and nothing is proposed meanwhile. */
-void agreement_members_flush(struct agreement *agreement);
-void agreement_on_change_ask(struct agreement *agreement, uint64_t peer,
-                             const struct frame_change_ask *ask);
-void agreement_on_change_answer(struct agreement *agreement, uint64_t peer,
-                                const struct frame_change_answer *answer);
-/* Leads, and knows all that earlier leaders had agreed upon. */
-bool agreement_may_judge(const struct agreement *agreement);
-/* The last command on members that this leader proposed is not in the table yet. */
-bool agreement_is_proposing(const struct agreement *agreement);
-/* The members as this leader knows them. */
-void agreement_look(const struct agreement *agreement, struct membership_view *view);
-/* What was judged to be allowed begins. */
-void agreement_carry_out(struct agreement *agreement, const struct member_change *change,
-                         const struct membership_judgement *judgement);
-/* How it stands with the change that @asker, this node maybe, knows by @number. */
-void agreement_tell(struct agreement *agreement, uint64_t asker, uint64_t number,
-                    const struct membership_judgement *judgement);
-/* Dial the node that @change is to add (agreement_joining.c); one at a time. */
-void agreement_begin_dial(struct agreement *agreement, uint64_t asker,
-                          const struct member_change *change,
-                          struct membership_judgement *judgement);
-/* One command on members or the feature level at a time. */
-void agreement_propose_members(struct agreement *agreement, struct operation *operations,
-                               uint32_t n);
-/* At each tick: raise the feature level if it is time. */
-void agreement_raise_level(struct agreement *agreement);
-/* The cluster's feature level, as this node has executed it. */
-unsigned agreement_feature_level(const struct agreement *agreement);
+/* --- agreement_backlog.c --- */
 
-/* For read_index_init(). Who is told that it may read as of an index waits until it has executed
+/* At each tick, tell the leader if this node's clients wait long for execution; and, as the leader,
+ * hear that of @member. */
+void agreement_watch_backlog(struct agreement *agreement);
+void agreement_on_backlog(struct agreement *agreement, uint64_t member, uint64_t waited_ms);
+
+/* --- agreement_reads.c --- */
+
+/* For read_index_init(). A member that is told to read as of an index waits until it has executed
  * that. */
 bool agreement_send_read(void *data, uint64_t peer, const struct frame *frame);
 void agreement_flush_reads(struct agreement *agreement);
 /* A leader asks whether this node is still in its term. */
 void agreement_on_probe(struct agreement *agreement, uint64_t peer, const struct frame_read *read);
 
-/* What a member reports of storage and time. */
-void agreement_on_status(struct agreement *agreement, uint64_t peer,
-                         const struct frame_status *status);
+/* --- agreement_leases.c --- */
+
+void agreement_open_leases(struct agreement *agreement);
+/* Tell the leader what was renewed; as the leader, propose what has ended. */
+void agreement_flush_leases(struct agreement *agreement);
+/* As the leader: must reads that begin now wait for the end of leases that is under way? */
+bool agreement_awaits_leases(const struct agreement *agreement);
+
+/* --- agreement_drafts.c --- */
+
+void agreement_open_drafts(struct agreement *agreement);
+void agreement_flush_drafts(struct agreement *agreement);
+
+/* --- agreement_members.c --- */
+
+void agreement_open_members(struct agreement *agreement);
+/* At each tick. */
+void agreement_watch_members(struct agreement *agreement);
+void agreement_on_change_ask(struct agreement *agreement, uint64_t peer,
+                             const struct frame_change_ask *ask);
+void agreement_on_change_answer(struct agreement *agreement, uint64_t peer,
+                                const struct frame_change_answer *answer);
 
 #endif

@@ -141,7 +141,7 @@ void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t wall_
     seam_hold_log(agreement->seam, donors_must_hold_log(&agreement->roster, now_ms));
     watch_state(agreement, passed_ms);
     state_check_tick(&agreement->state_check, now_ms);
-    agreement_members_tick(agreement);
+    agreement_watch_members(agreement);
     read_index_tick(&agreement->reads, now_ms);
     if (agreement->options.drafts != NULL) {
         drafts_tick(&agreement->drafts, now_ms);

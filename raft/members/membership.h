@@ -56,6 +56,9 @@ MUST_USE enum status membership_table_read(struct membership_table *table, struc
 void membership_table_copy(const struct membership_table *from, struct membership_table *to);
 void membership_table_close(struct membership_table *table);
 
+/* The cluster's feature level; the first one while nothing was read yet. */
+unsigned membership_feature_level(const struct membership_table *table);
+
 const struct membership_row *membership_find(const struct membership_table *table, uint64_t id);
 const struct membership_row *membership_find_name(const struct membership_table *table,
                                                   const char *name);

@@ -4,8 +4,9 @@
 
 #include "base/core/memory.h"
 #include "raft/members/membership.h"
-#include "storage/schema/rights.h"
 #include "storage/nouns/token.h"
+#include "storage/schema/feature.h"
+#include "storage/schema/rights.h"
 
 /* Cut what is too long: that comes from a table that a later version wrote. */
 static void copy(struct slice from, char *to, size_t size)
@@ -105,4 +106,9 @@ void membership_table_close(struct membership_table *table)
 {
     free(table->removed);
     *table = (struct membership_table){.applied_index = 0};
+}
+
+unsigned membership_feature_level(const struct membership_table *table)
+{
+    return table->feature_level > 0 ? table->feature_level : FEATURE_LEVEL_FIRST;
 }

@@ -3,14 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raft/agreement/agreement_private.h"
+#include "raft/agreement/changes_private.h"
 
-void agreement_begin_dial(struct agreement *agreement, uint64_t asker,
+void changes_begin_dial(struct changes *changes, uint64_t asker,
                           const struct member_change *change,
                           struct membership_judgement *judgement)
 {
-    struct agreement_changes *changes = &agreement->changes;
-
     judgement->verdict = MEMBERSHIP_MAY;
     if (changes->is_dialling) {
         (void)snprintf(judgement->text, sizeof judgement->text,
@@ -22,28 +20,27 @@ void agreement_begin_dial(struct agreement *agreement, uint64_t asker,
     changes->asker_number = change->number;
     changes->dialled = *change;
     changes->offered_id = 0;
-    agreement->options.dial(agreement->options.data, changes->dialled.peer_address,
+    changes->options.dial(changes->options.data, changes->dialled.peer_address,
                             changes->dialled.invitation);
 }
 
-static void end_dial(struct agreement *agreement, struct membership_judgement *judgement)
+static void end_dial(struct changes *changes, struct membership_judgement *judgement)
 {
-    agreement->changes.is_dialling = false;
-    agreement_tell(agreement, agreement->changes.asker, agreement->changes.asker_number, judgement);
+    changes->is_dialling = false;
+    changes->options.tell(changes->options.data, changes->asker, changes->asker_number, judgement);
 }
 
-static void refuse_joiner(struct agreement *agreement, enum member_reason reason, const char *text)
+static void refuse_joiner(struct changes *changes, enum member_reason reason, const char *text)
 {
     struct membership_judgement judgement = {.verdict = MEMBERSHIP_REFUSED, .reason = reason};
 
     (void)snprintf(judgement.text, sizeof judgement.text, "%s", text); /* Cut is fine. */
-    end_dial(agreement, &judgement);
+    end_dial(changes, &judgement);
 }
 
 /* Is it one that can be offered a place, by what it says of itself? Refuses it, if not. */
-static bool is_acceptable(struct agreement *agreement, const struct frame_hello *hello)
+static bool is_acceptable(struct changes *changes, const struct frame_hello *hello)
 {
-    const struct agreement_changes *changes = &agreement->changes;
     char text[ERROR_MAX_TEXT];
 
     if (!slice_equals_string(hello->name, changes->dialled.name)) {
@@ -52,49 +49,49 @@ static bool is_acceptable(struct agreement *agreement, const struct frame_hello 
             "the node at %s is called \"%.*s\", not \"%s\": check the name and the address",
             changes->dialled.peer_address, (int)hello->name.size, (const char *)hello->name.data,
             changes->dialled.name);
-        refuse_joiner(agreement, MEMBER_REASON_NAME_TAKEN, text);
+        refuse_joiner(changes, MEMBER_REASON_NAME_TAKEN, text);
         return false;
     }
     if (hello->identity != IDENTITY_EMPTY &&
-        !slice_equals_string(hello->cluster_id, agreement->cluster_id)) {
+        !slice_equals_string(hello->cluster_id, changes->options.cluster_id)) {
         (void)snprintf(
             text, sizeof text,
             "the node belongs to cluster %.*s, not to this one (%s): start it with an empty "
             "data directory, or send the request to its own cluster",
             (int)hello->cluster_id.size, (const char *)hello->cluster_id.data,
-            agreement->cluster_id);
-        refuse_joiner(agreement, MEMBER_REASON_OTHER_CLUSTER, text);
+            changes->options.cluster_id);
+        refuse_joiner(changes, MEMBER_REASON_OTHER_CLUSTER, text);
         return false;
     }
     if (hello->identity != IDENTITY_EMPTY &&
-        membership_find_removed(&agreement->table, hello->id) != NULL) {
+        membership_find_removed(changes->options.table, hello->id) != NULL) {
         (void)snprintf(text, sizeof text,
                        "the node was removed from this cluster (id %016" PRIx64
                        "): remove its data directory, and let it join as a new member",
                        hello->id);
-        refuse_joiner(agreement, MEMBER_REASON_REMOVED, text);
+        refuse_joiner(changes, MEMBER_REASON_REMOVED, text);
         return false;
     }
-    if (hello->feature_level < agreement_feature_level(agreement)) {
+    if (hello->feature_level < membership_feature_level(changes->options.table)) {
         (void)snprintf(text, sizeof text,
                        "the cluster uses feature level %u, but the program of \"%s\" only knows "
                        "levels up to %u: install the version that the other nodes run",
-                       agreement_feature_level(agreement), changes->dialled.name,
+                       membership_feature_level(changes->options.table), changes->dialled.name,
                        hello->feature_level);
-        refuse_joiner(agreement, MEMBER_REASON_VERSION, text);
+        refuse_joiner(changes, MEMBER_REASON_VERSION, text);
         return false;
     }
     return true;
 }
 
-static void make_offer(struct agreement *agreement, struct frame *offer)
+static void make_offer(struct changes *changes, uint64_t wall_ms, struct frame *offer)
 {
-    const struct membership_table *table = &agreement->table;
+    const struct membership_table *table = changes->options.table;
 
     *offer = (struct frame){.type = FRAME_JOIN_OFFER};
-    offer->join_offer.cluster_id = slice_of_string(agreement->cluster_id);
-    offer->join_offer.id = agreement->changes.offered_id;
-    offer->join_offer.wall_ms = agreement->wall_ms;
+    offer->join_offer.cluster_id = slice_of_string(changes->options.cluster_id);
+    offer->join_offer.id = changes->offered_id;
+    offer->join_offer.wall_ms = wall_ms;
     for (unsigned i = 0; i < table->n_rows && i < LIMIT_MEMBERS; i++) {
         offer->join_offer.members[offer->join_offer.n_members++] = (struct frame_bootstrap_member){
             .id = table->rows[i].id,
@@ -123,95 +120,91 @@ static bool copy_address(struct slice from, char to[LIMIT_ADDRESS_BYTES + 1])
 
 /* Who answers is a member already, and was started again with other addresses: the others have to
  * know them, or nothing reaches it. */
-static void move_member(struct agreement *agreement, const struct frame_hello *hello)
+static void move_member(struct changes *changes, const struct frame_hello *hello)
 {
     const struct membership_judgement allowed = {.verdict = MEMBERSHIP_MAY, .id = hello->id};
     struct membership_judgement judgement = {.verdict = MEMBERSHIP_MAY};
-    struct member_change update = agreement->changes.dialled;
+    struct member_change update = changes->dialled;
 
     update.kind = MEMBER_CHANGE_UPDATE;
     if (copy_address(hello->peer_address, update.peer_address) &&
         copy_address(hello->api_address, update.api_address)) {
-        agreement_carry_out(agreement, &update, &allowed);
+        changes_carry_out(changes, &update, &allowed);
     }
-    end_dial(agreement, &judgement); /* It is asked for again, and is done then. */
+    end_dial(changes, &judgement); /* It is asked for again, and is done then. */
 }
 
-bool agreement_met(struct agreement *agreement, const struct frame_hello *hello, bool has_authority,
-                   uint64_t random, struct frame *offer, uint64_t now_ms)
+bool changes_met(struct changes *changes, const struct frame_hello *hello, bool has_authority,
+                   uint64_t random, struct frame *offer, uint64_t wall_ms, uint64_t now_ms)
 {
-    struct agreement_changes *changes = &agreement->changes;
     struct membership_judgement judgement = {.verdict = MEMBERSHIP_MAY};
     struct membership_view view;
     uint64_t known_id = hello->identity == IDENTITY_EMPTY ? 0 : hello->id;
     const struct membership_row *lost;
     const struct membership_row *row;
 
-    agreement->now_ms = now_ms;
-    agreement_observe(agreement);
+    changes->now_ms = now_ms;
     if (!changes->is_dialling) {
         return false;
     }
-    if (!agreement_may_judge(agreement) || agreement_is_proposing(agreement)) {
-        end_dial(agreement, &judgement); /* It is asked for again. */
+    if (!changes_may_judge(changes) || changes_is_proposing(changes)) {
+        end_dial(changes, &judgement); /* It is asked for again. */
         return false;
     }
-    if (!is_acceptable(agreement, hello)) {
+    if (!is_acceptable(changes, hello)) {
         return false;
     }
     lost = changes->dialled.kind == MEMBER_CHANGE_REPLACE
-               ? membership_find_name(&agreement->table, changes->dialled.name)
+               ? membership_find_name(changes->options.table, changes->dialled.name)
                : NULL;
     /* A used invitation could push out a node that restarts. */
     if (lost != NULL && lost->id != known_id && !has_authority) {
-        refuse_joiner(agreement, MEMBER_REASON_NAME_TAKEN,
+        refuse_joiner(changes, MEMBER_REASON_NAME_TAKEN,
                       "only a node with the cluster's authority.pem can replace a lost member, and "
                       "this one has none");
         return false;
     }
-    row = membership_find(&agreement->table, known_id);
+    row = membership_find(changes->options.table, known_id);
     if (row != NULL && hello->identity == IDENTITY_MEMBER && has_moved(row, hello)) {
-        move_member(agreement, hello);
+        move_member(changes, hello);
         return false;
     }
-    agreement_look(agreement, &view);
-    membership_judge(&agreement->table, &view, &changes->dialled, known_id, &judgement);
+    changes_look(changes, &view);
+    membership_judge(changes->options.table, &view, &changes->dialled, known_id, &judgement);
     if (judgement.verdict != MEMBERSHIP_MAY) {
-        end_dial(agreement, &judgement);
+        end_dial(changes, &judgement);
         return false;
     }
     changes->offered_id = known_id != 0 ? known_id : random;
-    make_offer(agreement, offer);
+    make_offer(changes, wall_ms, offer);
     return true;
 }
 
-void agreement_joined(struct agreement *agreement, enum member_reason why, const char *text,
+void changes_joined(struct changes *changes, enum member_reason why, const char *text,
                       uint64_t now_ms)
 {
-    struct agreement_changes *changes = &agreement->changes;
     struct membership_judgement judgement = {.verdict = MEMBERSHIP_MAY};
 
-    agreement->now_ms = now_ms;
-    agreement_observe(agreement);
+    changes->now_ms = now_ms;
     if (!changes->is_dialling) {
         return;
     }
     if (why != MEMBER_REASON_NONE) {
-        refuse_joiner(agreement, why, text);
+        refuse_joiner(changes, why, text);
         return;
     }
-    if (agreement_may_judge(agreement) && !agreement_is_proposing(agreement)) {
+    if (changes_may_judge(changes) && !changes_is_proposing(changes)) {
         judgement.id = changes->offered_id;
         if (changes->dialled.kind == MEMBER_CHANGE_REPLACE) { /* The lost one may be back. */
             struct membership_view view;
 
-            agreement_look(agreement, &view);
-            membership_judge(&agreement->table, &view, &changes->dialled, changes->offered_id,
+            changes_look(changes, &view);
+            membership_judge(changes->options.table, &view, &changes->dialled, changes->offered_id,
                              &judgement);
         }
         if (judgement.verdict == MEMBERSHIP_MAY) {
-            agreement_carry_out(agreement, &changes->dialled, &judgement);
+            changes_carry_out(changes, &changes->dialled, &judgement);
         }
     }
-    end_dial(agreement, &judgement); /* The asker sees it come, or asks again. */
+    end_dial(changes, &judgement); /* The asker sees it come, or asks again. */
 }

@@ -1,0 +1,71 @@
+/* The cluster's feature level (storage/schema/feature.h): the leader raises it when all members
+ * know more.
+ */
+#include <inttypes.h>
+
+#include "raft/agreement/changes_private.h"
+#include "storage/schema/feature.h"
+
+/* What all say that they know, those that are away as they said last; 0: not all have. */
+static unsigned known_level(const struct changes *changes)
+{
+    unsigned lowest = changes->options.feature_level;
+
+    for (unsigned i = 0; i < changes->options.roster->n_peers; i++) {
+        const struct roster_peer *peer = &changes->options.roster->peers[i];
+
+        if (!peer->was_heard) {
+            return 0;
+        }
+        if (peer->status.feature_level < lowest) {
+            lowest = peer->status.feature_level;
+        }
+    }
+    return changes->options.roster->own_role == NODE_ROLE_NONE ? 0 : lowest;
+}
+
+/* Until the level rises, each node can go back to its earlier program. */
+static bool is_delayed(struct changes *changes, unsigned level)
+{
+    uint64_t delay_ms = changes->options.feature_delay_ms;
+
+    if (delay_ms == 0 ||
+        level_age_is_over(&changes->level_age, level, delay_ms, changes->now_ms)) {
+        return false;
+    }
+    if (changes->awaited_level != level) {
+        changes->awaited_level = level;
+        log_info("cluster",
+                 "all members know feature level %u; the cluster will use it when they have known "
+                 "it for %" PRIu64 " s",
+                 level, delay_ms / 1000);
+    }
+    return true;
+}
+
+void changes_raise_level(struct changes *changes)
+{
+    struct operation operation = {.kind = OPERATION_FEATURE_RAISE};
+    struct membership_view view;
+    unsigned level;
+
+    if (changes->options.view->state != SEAM_LEADER) {
+        changes->raised_level = 0;
+        changes->awaited_level = 0;
+    }
+    level_age_see(&changes->level_age, known_level(changes), changes->now_ms);
+    /* Whoever is dialled may know less. */
+    if (!changes_may_judge(changes) || changes_is_proposing(changes) ||
+        changes->is_dialling) {
+        return;
+    }
+    changes_look(changes, &view);
+    level = membership_next_level(changes->options.table, &view);
+    if (level == 0 || is_delayed(changes, level)) {
+        return;
+    }
+    log_info("cluster", "raising the cluster to feature level %u, which all members know", level);
+    changes->raised_level = level;
+    operation.feature_level = (uint8_t)level;
+    changes_propose(changes, &operation, 1);
+}
