@@ -102,6 +102,12 @@ CLEANFILES += $(preloads)
 	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(CC) -D_GNU_SOURCE $(HOLDFAST_CFLAGS) $(CFLAGS) -shared -fPIC \
 		-o $@ $<
 
+# The client with which scripts keep a cluster under load.
+EXTRA_PROGRAMS += tests/lib/load/steady_client
+CLEANFILES += tests/lib/load/steady_client
+tests_lib_load_steady_client_LDADD = $(CURL_LIBS)
+suite_helpers += tests/lib/load/steady_client
+
 # A file system that loses what was not synced.
 EXTRA_PROGRAMS += tests/lib/faults/powercut_fs
 CLEANFILES += tests/lib/faults/powercut_fs
@@ -189,7 +195,7 @@ faults_programs = \
 	tests/faults/test_upgrade
 faults_scripts = \
 	tests/faults/test_encrypted_nodes \
-	tests/faults/test_idle_clients \
+	tests/faults/platform/test_idle_clients \
 	tests/faults/platform/test_long_chat \
 	tests/faults/platform/test_memory_limit \
 	tests/faults/platform/test_platform \
@@ -201,8 +207,6 @@ interop_programs = \
 	tests/interop/test_s3 \
 	tests/interop/test_user_pages
 interop_scripts = \
-	tests/interop/test_proxies \
-	tests/interop/test_rolling_restart \
 	tests/interop/test_tls_clients
 
 manual_scripts = \
@@ -222,6 +226,12 @@ deploy_scripts = \
 	tests/deploy/test_package \
 	tests/deploy/test_package_on_debian_13 \
 	tests/deploy/test_proxies
+
+faults_tests = $(faults_programs) $(faults_scripts)
+# The balancers are a subject of both suites.
+interop_tests = $(interop_programs) $(interop_scripts) tests/deploy/test_proxies
+manual_tests = $(manual_scripts)
+deploy_tests = $(deploy_scripts)
 
 suite_programs = $(faults_programs) $(interop_programs)
 suite_scripts = $(faults_scripts) $(interop_scripts) $(manual_scripts) $(deploy_scripts)

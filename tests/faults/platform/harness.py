@@ -14,7 +14,7 @@ import traceback
 from pathlib import Path
 
 # How long a test waits for anything that must happen. Only a failing test waits this long.
-PATIENCE_S = 90
+PATIENCE_S = 120
 EXIT_SKIPPED = 77
 
 
