@@ -42,13 +42,17 @@ NO_CMOCKA = { echo '$@: cmocka is missing: install it (Debian: libcmocka-dev; "t
 if HAVE_CMOCKA
 check_PROGRAMS = $(unit_tests) $(cluster_tests)
 check_SCRIPTS = $(unit_scripts)
-check_DATA = $(preloads) tests/holdfastd_next $(suite_helpers)
+check_DATA = $(preloads) tests/holdfastd_next
+if SUITES
+check_DATA += $(suite_helpers)
+endif
 endif
 EXTRA_DIST += $(unit_scripts)
 TESTS = $(check_PROGRAMS) $(check_SCRIPTS)
 if SUITES
 TESTS += $(suite_programs) $(suite_scripts)
 endif
+LOG_COMPILER = $(top_srcdir)/tests/lib/shell/timed
 
 # The tests find by these what they start and what they load into it.
 AM_TESTS_ENVIRONMENT = \
@@ -68,24 +72,29 @@ AM_TESTS_ENVIRONMENT = \
 # One part of the tests alone.
 run_tests = $(MAKE) check-TESTS TEST_SUITE_LOG=$@.log
 if HAVE_CMOCKA
-check-unit: all $(unit_tests)
+unit-programs: all $(preloads) $(unit_tests)
+default-programs: unit-programs $(check_DATA) $(cluster_tests)
+suite-programs: all $(check_DATA) $(cluster_tests) $(suite_programs) $(suite_helpers)
+
+check-unit: unit-programs
 	$(run_tests) TESTS='$(unit_tests) $(unit_scripts)'
 check-cluster: all $(check_DATA) $(cluster_tests)
 	$(run_tests) TESTS='$(cluster_tests)'
-check-faults: all $(check_DATA) $(cluster_tests) $(faults_programs)
-	$(run_tests) TESTS='$(faults_programs) $(faults_scripts)'
-check-interop: all $(check_DATA) $(interop_programs)
-	$(run_tests) TESTS='$(interop_programs) $(interop_scripts)'
-check-manual: all $(check_DATA)
-	$(run_tests) TESTS='$(manual_scripts)'
-check-deploy: all $(check_DATA)
-	$(run_tests) TESTS='$(deploy_scripts)'
+check-faults: suite-programs
+	$(run_tests) TESTS='$(faults_tests)'
+check-interop: suite-programs
+	$(run_tests) TESTS='$(interop_tests)'
+check-manual: suite-programs
+	$(run_tests) TESTS='$(manual_tests)'
+check-deploy: suite-programs
+	$(run_tests) TESTS='$(deploy_tests)'
 
 # CHAOS_SECONDS=N continues for that long; without it, each nemesis runs once.
-chaos: all $(check_DATA) tests/faults/test_chaos
+chaos: all $(check_DATA) $(suite_helpers) tests/faults/test_chaos
 	$(AM_TESTS_ENVIRONMENT) HOLDFAST_CHAOS_SECONDS=$${CHAOS_SECONDS:-0} tests/faults/test_chaos
 else
-check-unit check-cluster check-faults check-interop check-manual check-deploy chaos:
+unit-programs default-programs suite-programs check-unit check-cluster check-faults check-interop \
+		check-manual check-deploy chaos:
 	$(AM_V_at)$(NO_CMOCKA)
 endif
 
@@ -112,4 +121,4 @@ lint:
 		$(CPPFLAGS) $(HOLDFAST_CFLAGS)
 
 .PHONY: chaos check-cluster check-deploy check-execution check-faults check-includes check-interop \
-	check-manual check-unit fuzzers lint sim sim-mutations
+	check-manual check-unit default-programs fuzzers lint sim sim-mutations suite-programs unit-programs

@@ -1,7 +1,7 @@
 # The command line, the benchmarks, and the developer's scripts.
 
 bin_PROGRAMS = holdfast holdfast-bench
-noinst_PROGRAMS = tools/compare/bench-delivery tools/compare/bench-floor tools/compare/bench-handshakes
+noinst_PROGRAMS = tools/compare/bench-delivery tools/compare/bench-floor
 if HAVE_NGHTTP2
 noinst_PROGRAMS += tools/compare/bench-etcd
 endif
@@ -16,14 +16,13 @@ EXTRA_DIST += \
 	tools/dev \
 	tools/free-ports.sh \
 	tools/lint \
+	tools/run-compose \
 	tools/run-nodes \
 	tools/run-tests \
 	tools/compare/bench-compare \
-	tools/compare/bench-feeds.sh \
-	tools/compare/bench-load.sh \
-	tools/compare/bench-patches.sh \
 	tools/compare/bench-recovery \
-	tools/compare/bench-replace.sh
+	tools/compare/lib \
+	tools/compare/modes
 
 libtools_a_SOURCES = \
 	tools/backup/cli_archive.c tools/backup/cli_archive.h \
@@ -88,8 +87,6 @@ tools_compare_bench_etcd_CFLAGS = $(AM_CFLAGS) $(NGHTTP2_CFLAGS)
 tools_compare_bench_etcd_LDADD = libtools.a libbase.a $(NGHTTP2_LIBS)
 tools_compare_bench_floor_SOURCES = tools/compare/bench-floor.c
 tools_compare_bench_floor_LDADD = libbase.a
-tools_compare_bench_handshakes_SOURCES = tools/compare/bench-handshakes.c
-tools_compare_bench_handshakes_LDADD = libbase.a $(CRYPTO_LIBS)
 
 # --- tests ------------------------------------------------------------------------------------------
 
@@ -112,4 +109,4 @@ unit_tests += \
 	tests/unit/tools/commands/test_cli_status \
 	tests/unit/tools/commands/test_cli_tls \
 	tests/unit/tools/commands/test_cli_token
-unit_scripts += tests/unit/tools/test_check_execution
+unit_scripts += tests/unit/tools/test_check_execution tests/unit/tools/test_dev
