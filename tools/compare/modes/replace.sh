@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# For tools/bench-compare, which reads this file: can a node join while more is written than the logs hold?
-# shellcheck disable=SC2154 # The variables are set there.
+# tools/bench-compare replace
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 replace_items=48000 # Of 64 KiB.
 replace_limit_s=150

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# For tools/bench-compare, which reads this file: what idle change feeds and waiting requests add to a write.
-# shellcheck disable=SC2034,SC2154 # Some variables are only set here, or only used.
+# tools/bench-compare feeds
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # Name, and the target of each request; N is its number.
 idlers=(

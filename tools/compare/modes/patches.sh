@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# For tools/bench-compare, which reads this file: what merge patches of large documents cost.
-# shellcheck disable=SC2154 # The variables are set there.
+# tools/bench-compare patches
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 # send_file METHOD PATH FILE: print the status, which is 504 if the nodes take long.
 send_file() {

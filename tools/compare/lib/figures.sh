@@ -1,0 +1,35 @@
+#!/usr/bin/env bash
+# For tools/bench-compare: medians, ratios and other figures that several modes print.
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+# The median of the numbers on standard input.
+median() { sort -g | awk '{v[NR] = $1} END {print NR == 0 ? "" : NR % 2 ? v[(NR + 1) / 2] : (v[NR / 2] + v[NR / 2 + 1]) / 2}'; }
+worst() { sort -g | tail -n 1; }
+
+# Field $1 of what each holdfast-bench --failover wrote to the files $2...
+summaries() {
+    local field=$1
+    shift
+    sed -n "s/.*\"event\":\"summary\".*\"$field\":\([0-9.]*\).*/\1/p" "$@"
+}
+
+describe_machine() {
+    echo "$(nproc) cores, $(awk -F': ' '/^model name/ {print $2; exit}' /proc/cpuinfo), data on $(stat -f -c %T "$parent")," \
+        "$("$build/holdfast" --version)$(! $with_etcd || printf ', etcd %s' "$(etcd --version | sed -n 's/^etcd Version: //p')")."
+}
+
+# Field $2 of the median of file $1.
+figure() { [ ! -s "$1" ] || awk "{print \$$2}" "$1" | median; }
+
+ratio() { awk "BEGIN {printf \"%.${3:-1}f\", $1 / $2}"; }
+
+milliseconds() { echo $((($(date +%s%N) - $1) / 1000000)); }
+
+anonymous_kib() { awk '/^RssAnon:/ {print $2}' "/proc/$1/status" 2>/dev/null || echo 0; }
+
+# The p99 of writes at the given rate, in milliseconds, over $1 seconds.
+write_p99() {
+    "$build/holdfast-bench" --endpoint "$holdfast_endpoints" --workload put --connections 32 \
+        --rate "$rate" --duration "$1" --warmup 0 --output json |
+        sed 's/.*"latency_ms":{.*"p99":\([0-9.eE+-]*\),"p99.9".*"latency_ms_by_op".*/\1/'
+}

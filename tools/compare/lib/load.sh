@@ -1,0 +1,109 @@
+#!/usr/bin/env bash
+# For tools/bench-compare: loads of one kind of request, and what they cost.
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+# Name, workload for Holdfast, for etcd and the floor (-: none), clients.
+cases=(
+    'put, 1 client|put|put|1'
+    'put, 64 clients|put|put|64'
+    'put, 1000 clients|put|put|1000'
+    'append, 64 clients|append|-|64'
+    'linearizable get, 64 clients|get|get|64'
+    'stale get, 64 clients|stale-get|stale-get|64'
+)
+
+# The disk of the data has written so many sectors of 512 bytes, for anybody; 0 if it is no block device.
+sectors_written() {
+    local file
+    file=/sys/dev/block/$(stat -c %Hd:%Ld "$work")/stat
+    if [ -r "$file" ]; then awk '{print $7}' "$file"; else echo 0; fi
+}
+
+# What the three nodes have used, and the load generators that have ended:
+# "MICROSECONDS CONTEXT_SWITCHES MICROSECONDS_IN_THE_KERNEL MICROSECONDS_OF_GENERATORS BYTES_TO_THE_DISK".
+effort() {
+    local pid ticks=0 kernel=0 switches=0 tick_us
+    local -a stat
+    tick_us=$((1000000 / $(getconf CLK_TCK)))
+    for pid in "${pids[@]}"; do
+        read -ra stat <"/proc/$pid/stat"
+        ticks=$((ticks + stat[13] + stat[14]))
+        kernel=$((kernel + stat[14]))
+        # A thread may end before it is read.
+        switches=$((switches + $({ grep -hs ctxt_switches "/proc/$pid/task/"*/status || true; } | awk '{n += $2} END {print n}')))
+    done
+    read -ra stat <"/proc/$$/stat"
+    echo "$((ticks * tick_us)) $switches $((kernel * tick_us)) $(((stat[15] + stat[16]) * tick_us)) $((512 * $(sectors_written)))"
+}
+
+figures='"rate_per_s":([0-9.eE+]*).*"latency_ms":\{"p50":([0-9.eE+-]*),.*"p99":([0-9.eE+-]*),"p99.9".*"latency_ms_by_op"'
+
+# A single client writes through a node that does not lead, as two of three do.
+begin_at_follower() {
+    local i
+    for i in $(seq "$(leader)"); do
+        holdfast_endpoints=${holdfast_endpoints#*,},${holdfast_endpoints%%,*}
+        etcd_endpoints=${etcd_endpoints#*,},${etcd_endpoints%%,*}
+    done
+}
+
+# load_holdfast WORKLOAD CLIENTS SECONDS [FLAG...], and likewise for the others: print "RATE P50 P99".
+load_holdfast() {
+    local line
+    line=$("$build/holdfast-bench" --endpoint "$holdfast_endpoints" --workload "$1" --connections "$2" \
+        --duration "$3" --warmup 0 --output json "${@:4}") || die "errors were counted: $line"
+    [[ $line =~ $figures ]] || die "not understood: $line"
+    echo "${BASH_REMATCH[*]:1}"
+}
+load_floor() { load_holdfast "$@"; }
+load_etcd() {
+    local line
+    if [ -z "$etcd_client" ]; then
+        "$build/tools/compare/bench-etcd" "${etcd_endpoints//127.0.0.1:/}" "$1" "$2" "$3" || die 'etcd failed'
+        return
+    fi
+    line=$($etcd_client -e "$etcd_endpoints" -op "${1/stale-get/sget}" -clients "$2" -d "$3s" | tail -n 1)
+    sed -nE 's,(.*[ :]|)([0-9.]+)/s p50 ([0-9.]+) ms p99 ([0-9.]+) ms.*,\2 \3 \4,p' <<<"$line"
+}
+
+# measure SYSTEM WORKLOAD CLIENTS FILE [FLAG...]: append "RATE P50 P99", and the effort for each request.
+measure() {
+    local result before after
+    "load_$1" "$2" "$3" 1 "${@:5}" >/dev/null
+    before=$(effort)
+    result=$("load_$1" "$2" "$3" "$seconds" "${@:5}")
+    after=$(effort)
+    say "$1: $2 x $3: ${result%% *}/s"
+    awk -v seconds="$seconds" '{printf "%s %s %s", $1, $2, $3; for (i = 4; i <= 8; i++) printf " %f", ($(i + 5) - $i) / ($1 * seconds); print ""}' \
+        <<<"$result $before $after" >>"$4"
+}
+
+# limit CONTROLLER FILE FILE_OF_VERSION_2 VALUE: one control group for each node, so that they do not share it.
+limit() {
+    local node group root=/sys/fs/cgroup file=$3
+    [ ! -d "$root/$1" ] || root=$root/$1 file=$2
+    for node in 1 2 3; do
+        group=$root/$(basename "$work")-n$node
+        if [ ! -d "$group" ]; then
+            mkdir "$group" || die 'limits need root, and control groups'
+            groups+=("$group")
+        fi
+        echo "$4" >"$group/$file" || die "$file: the system does not take \"$4\""
+        echo "${pids[$node]}" >"$group/cgroup.procs"
+    done
+}
+
+limit_nodes() {
+    local device rate
+    [ -z "$memory" ] || limit memory memory.limit_in_bytes memory.max "$(numfmt --from=iec "$memory")"
+    [ -n "$disk_rate" ] || return 0
+    device=$(findmnt -no MAJ:MIN -T "$work")
+    rate=$(numfmt --from=iec "$disk_rate")
+    [ -d /sys/fs/cgroup/blkio ] || rate=wbps=$rate
+    limit blkio blkio.throttle.write_bps_device io.max "$device $rate"
+}
+
+# The end of the sentence below a table.
+describe_limits() {
+    printf '%s%s.\n' "${memory:+, $memory of memory for each node}" "${disk_rate:+, which writes $disk_rate per second}"
+}

@@ -1,0 +1,199 @@
+#!/usr/bin/env bash
+# For tools/bench-compare: three nodes, and stopping all that was started.
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+work=$(mktemp -d "$parent/bench-compare-XXXXXX")
+declare -a pids=() api=() peer=()
+system=
+joiner_data=
+postgres_pid=
+standby_pid=
+redis_pid=
+replica_pids=()
+holder_pid=
+rgw_pid=
+groups=() # Control groups of the nodes.
+
+end_nodes() {
+    local pid
+    for pid in "${pids[@]}"; do kill "-$1" "$pid" 2>/dev/null || true; done
+    for pid in "${pids[@]}"; do wait "$pid" 2>/dev/null || true; done
+    pids=()
+    [ ${#groups[@]} -eq 0 ] || rmdir "${groups[@]}"
+    groups=()
+}
+end_postgres() {
+    if [ -n "$postgres_pid" ]; then
+        kill -INT "$postgres_pid" 2>/dev/null || true
+        wait "$postgres_pid" 2>/dev/null || true
+        postgres_pid=
+    fi
+    if [ -n "$standby_pid" ]; then
+        kill -INT "$standby_pid" 2>/dev/null || true
+        wait "$standby_pid" 2>/dev/null || true
+        standby_pid=
+    fi
+}
+end_redis() {
+    local pid
+    for pid in "${replica_pids[@]}"; do
+        kill "$pid" 2>/dev/null || true
+        wait "$pid" 2>/dev/null || true
+    done
+    replica_pids=()
+    if [ -n "$redis_pid" ]; then
+        kill "$redis_pid" 2>/dev/null || true
+        wait "$redis_pid" 2>/dev/null || true
+        redis_pid=
+    fi
+}
+end_streams() {
+    if [ -n "$holder_pid" ]; then
+        kill -KILL "$holder_pid" 2>/dev/null || true
+        wait "$holder_pid" 2>/dev/null || true
+        holder_pid=
+    fi
+}
+end_rgw() {
+    if [ -n "$rgw_pid" ]; then
+        kill "$rgw_pid" 2>/dev/null || true
+        wait "$rgw_pid" 2>/dev/null || true
+        rgw_pid=
+    fi
+}
+clean_up() {
+    end_streams
+    end_nodes KILL
+    end_postgres
+    end_redis
+    end_rgw
+    rm -rf "$work"
+    [ -z "$joiner_data" ] || rm -rf "$joiner_data"
+}
+trap clean_up EXIT
+trap 'exit 1' INT TERM
+
+# await WHAT LOG COMMAND...: until it succeeds. What is late ends the benchmark, with the end of its log.
+await() {
+    local what=$1 log=$2 begin=$SECONDS
+    shift 2
+    until "$@" >/dev/null 2>&1; do
+        [ $((SECONDS - begin)) -le 60 ] || die "$what within 60 s: $(tail -n 3 "$log")"
+        sleep 0.1
+    done
+}
+
+# shellcheck source=/dev/null
+. "$top/tools/free-ports.sh"
+
+choose_ports() {
+    local node
+    for node in 1 2 3 4; do # The fourth one joins, if any does.
+        take_port "api[$node]"
+        take_port "peer[$node]"
+    done
+    holdfast_endpoints=http://127.0.0.1:${api[1]},http://127.0.0.1:${api[2]},http://127.0.0.1:${api[3]}
+    etcd_endpoints=${holdfast_endpoints//http:\/\//}
+}
+
+start_holdfast_node() {
+    "$build/holdfastd" --name "n$1" --data-dir "$work/holdfast/n$1" \
+        --api-address "127.0.0.1:${api[$1]}" --peer-address "127.0.0.1:${peer[$1]}" \
+        --transfer-rate "$transfer_rate" --archive "${archive:-local}" ${mirror:+--mirror "$mirror"} \
+        ${authority:+--authority "$authority"} \
+        --initial-cluster "n1=127.0.0.1:${peer[1]},n2=127.0.0.1:${peer[2]},n3=127.0.0.1:${peer[3]}" \
+        2>>"$work/n$1.log" &
+    pids[$1]=$!
+}
+
+start_holdfast_joiner() {
+    joiner_data=$(mktemp -d "${joiner_parent:-$work/holdfast}/bench-joiner-XXXXXX")
+    "$build/holdfastd" --name n4 --data-dir "$joiner_data" --role standby --archive "$archive" \
+        --api-address "127.0.0.1:${api[4]}" --peer-address "127.0.0.1:${peer[4]}" \
+        --join "$holdfast_endpoints" 2>>"$work/n4.log" &
+    pids[4]=$!
+}
+
+start_etcd_node() {
+    local client=http://127.0.0.1:${api[$1]} own=http://127.0.0.1:${peer[$1]}
+    etcd --name "n$1" --data-dir "$work/etcd/n$1" --listen-client-urls "$client" \
+        --advertise-client-urls "$client" --listen-peer-urls "$own" \
+        --initial-advertise-peer-urls "$own" --initial-cluster \
+        "n1=http://127.0.0.1:${peer[1]},n2=http://127.0.0.1:${peer[2]},n3=http://127.0.0.1:${peer[3]}" \
+        >>"$work/n$1.log" 2>&1 &
+    pids[$1]=$!
+}
+
+start_floor_node() {
+    [ "$1" -eq 1 ] || wait_ready 1
+    "$build/tools/compare/bench-floor" "$1" "$work/floor/n$1" "${api[$1]}" "${peer[1]}" 2>>"$work/n$1.log" &
+    pids[$1]=$!
+}
+
+node_is_ready() {
+    case $system in
+    holdfast | floor) curl -sf -m 2 -o /dev/null "http://127.0.0.1:${api[$1]}/readyz" ;;
+    etcd) curl -sf -m 2 "http://127.0.0.1:${api[$1]}/health" 2>/dev/null | grep -q '"health":"true"' ;;
+    esac
+}
+
+# Wait until node $1 is ready.
+wait_ready() {
+    local begin=$SECONDS
+    until node_is_ready "$1"; do
+        if ! kill -0 "${pids[$1]}" 2>/dev/null; then
+            tail -n 20 "$work/n$1.log" >&2
+            die "node n$1 of $system stopped"
+        fi
+        if [ $((SECONDS - begin)) -gt 30 ]; then
+            curl -s -m 2 "http://127.0.0.1:${api[$1]}/readyz" >&2 || true
+            die "node n$1 of $system was not ready within 30 s"
+        fi
+        sleep 0.02
+    done
+}
+
+# Three nodes of system $1 with the data that is there, if any.
+start_nodes() {
+    local node
+    system=$1
+    mkdir -p "$work/$system"
+    for node in 1 2 3; do "start_${system}_node" "$node"; done
+    for node in 1 2 3; do wait_ready "$node"; done
+}
+
+# Three empty nodes of system $1 on new ports.
+start_fresh() {
+    rm -rf "${work:?}/$1"
+    choose_ports
+    start_nodes "$1"
+    sleep 1 # What a start leaves to do is not what is measured.
+    # A cluster with a key begins closed, and nothing here is about tokens.
+    if [ "$1" = holdfast ] && [ -n "$authority" ]; then
+        curl -sf --unix-socket "$work/holdfast/n1/api.sock" -X PUT -H 'Content-Type: application/json' \
+            -d '{"rights":["admin"]}' http://localhost/v1/tokens/anonymous >/dev/null
+    fi
+}
+
+# The number of the node that leads.
+leader() {
+    local name
+    case $system in
+    holdfast)
+        name=$("$build/holdfast" -e "$holdfast_endpoints" status -o json |
+            sed -n 's/.*"leader": *"n\([123]\)".*/\1/p')
+        ;;
+    etcd)
+        # ENDPOINT, ID, VERSION, SIZE, IS LEADER, ...
+        name=$(etcdctl --endpoints="$etcd_endpoints" endpoint status -w simple 2>/dev/null |
+            awk -F', ' '$5 == "true" {print NR; exit}')
+        ;;
+    floor) name=1 ;;
+    esac
+    [[ $name =~ ^[123]$ ]] || die "$system has no leader"
+    echo "$name"
+}
+
+open_connections() { curl -sf -m 5 "http://127.0.0.1:${api[1]}/metrics" | sed -n 's/^holdfast_http_connections \([0-9]*\)$/\1/p'; }
+
+has_no_streams() { [ "$(open_connections)" -lt 100 ]; }

@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# For tools/bench-compare: a PostgreSQL server.
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+# A program of the newest PostgreSQL, not as root, which it refuses.
+postgres_program() {
+    local name=$1 bin
+    shift
+    bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
+    if [ "$(id -u)" = 0 ]; then
+        exec setpriv --reuid=postgres --regid=postgres --clear-groups "$bin/$name" "$@"
+    fi
+    exec "$bin/$name" "$@"
+}
+
+# A server with its defaults, which syncs, on this disk.
+run_postgres() {
+    (postgres_program postgres -D "$work/postgres/data" -p "$postgres_port" -k "$work/postgres" \
+        -c listen_addresses=127.0.0.1 >>"$work/postgres.log" 2>&1) &
+    postgres_pid=$!
+    await 'PostgreSQL did not start' "$work/postgres.log" ask_postgres 'SELECT 1'
+}
+start_postgres() {
+    command -v psql >/dev/null || die 'psql is not installed (apt-get install postgresql)'
+    mkdir "$work/postgres"
+    if [ "$(id -u)" = 0 ]; then
+        chmod 711 "$work"
+        chown postgres "$work/postgres"
+    fi
+    take_port postgres_port
+    (postgres_program initdb -D "$work/postgres/data" -U bench -A trust -E UTF8 --locale=C.UTF-8 \
+        >>"$work/postgres.log" 2>&1) || die "initdb failed: $(tail -n 3 "$work/postgres.log")"
+    run_postgres
+}
+
+psql_bench() { psql -h 127.0.0.1 -p "$postgres_port" -U bench -d postgres -XAtq "$@"; }
+ask_postgres() { psql_bench -c "$1"; }

@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# tools/bench-compare growth
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+few_items=100000
+
+# Until the nodes have archived what was written, and use less than a tenth of a processor.
+wait_idle() {
+    local before after
+    before=$(effort)
+    until
+        sleep 2
+        after=$(effort)
+        [ $((${after%% *} - ${before%% *})) -lt 200000 ]
+    do before=$after; done
+}
+
+# Medians of all rounds with $1 items, which are written first, go to $2.*; what an item takes on disk to $2.bytes.
+measure_items() {
+    local round
+    say "writing $1 items"
+    load_holdfast put 64 0 --fill --keys "$1" >/dev/null
+    wait_idle
+    for round in $(seq "$rounds"); do
+        measure holdfast put 64 "$work/$2.put" --keys "$1"
+        measure holdfast get 64 "$work/$2.get" --keys "$1"
+    done
+    awk -v items="$1" -v bytes="$(du -B1 "$work/holdfast/n1/state/data.mdb" | cut -f 1)" \
+        'BEGIN {print bytes / items}' >"$work/$2.bytes"
+}
+
+run_growth() {
+    start_fresh holdfast
+    limit_nodes
+    measure_items $few_items few
+    measure_items "$items" many
+    end_nodes TERM
+    describe_machine
+    printf '\n| 64 clients | %s items | %s items | |\n| --- | --- | --- | --- |\n' $few_items "$items"
+    printf '| random puts | %.0f/s | %.0f/s | %s times fewer |\n' "$(figure "$work/few.put" 1)" "$(figure "$work/many.put" 1)" \
+        "$(ratio "$(figure "$work/few.put" 1)" "$(figure "$work/many.put" 1)" 2)"
+    printf '| their p99 | %.2f ms | %.2f ms | %s times |\n' "$(figure "$work/few.put" 3)" "$(figure "$work/many.put" 3)" \
+        "$(ratio "$(figure "$work/many.put" 3)" "$(figure "$work/few.put" 3)" 2)"
+    printf '| processor time of the three nodes for each | %.0f us | %.0f us | |\n' "$(figure "$work/few.put" 4)" "$(figure "$work/many.put" 4)"
+    printf '| written to the disk for each | %.0f bytes | %.0f bytes | |\n' "$(figure "$work/few.put" 8)" "$(figure "$work/many.put" 8)"
+    printf '| linearizable gets | %.0f/s | %.0f/s | %s times fewer |\n' "$(figure "$work/few.get" 1)" "$(figure "$work/many.get" 1)" \
+        "$(ratio "$(figure "$work/few.get" 1)" "$(figure "$work/many.get" 1)" 2)"
+    printf '| on disk for each value of 256 bytes | %.0f bytes | %.0f bytes | |\n' "$(cat "$work/few.bytes")" "$(cat "$work/many.bytes")"
+    printf '\nMedians of %s rounds of %s s each' "$rounds" "$seconds"
+    describe_limits
+}

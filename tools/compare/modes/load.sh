@@ -1,0 +1,89 @@
+#!/usr/bin/env bash
+# tools/bench-compare load
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+# print_floor RIVAL
+print_floor() {
+    local rival=$1 i file
+    printf '\n| network and disk alone | rate | p50 | p99 | times %s | the three nodes | its load generator |\n' "$rival"
+    printf '| --- | --- | --- | --- | --- | --- | --- |\n'
+    for i in "${!cases[@]}"; do
+        file=$work/floor.$i
+        [ -s "$file" ] || continue
+        printf '| %s | %.0f/s | %.2f ms | %.2f ms |' "${cases[i]%%|*}" "$(figure "$file" 1)" "$(figure "$file" 2)" "$(figure "$file" 3)"
+        [ ! -s "$work/$rival.$i" ] || printf ' %s' "$(ratio "$(figure "$file" 1)" "$(figure "$work/$rival.$i" 1)" 2)"
+        printf ' | %.0f us | %.0f us |\n' "$(figure "$file" 4)" "$(figure "$file" 7)"
+    done
+}
+
+# print_load RIVAL
+print_load() {
+    local rival=$1 i system_now file
+    describe_machine
+    printf '\n| load | Holdfast | p50 | p99 | %s | p50 | p99 | ratio |\n| --- | --- | --- | --- | --- | --- | --- | --- |\n' "$rival"
+    for i in "${!cases[@]}"; do
+        printf '| %s |' "${cases[i]%%|*}"
+        for system_now in holdfast "$rival"; do
+            file=$work/$system_now.$i
+            if [ -s "$file" ]; then
+                printf ' %.0f/s | %.2f ms | %.2f ms |' "$(figure "$file" 1)" "$(figure "$file" 2)" "$(figure "$file" 3)"
+            else
+                printf ' - | - | - |'
+            fi
+        done
+        [ ! -s "$work/$rival.$i" ] || printf ' %s' "$(ratio "$(figure "$work/holdfast.$i" 1)" "$(figure "$work/$rival.$i" 1)" 2)"
+        printf ' |\n'
+    done
+    printf '\n| each costs the three nodes |'
+    printf ' %s | in the kernel | context switches | its load generator |' Holdfast "$rival"
+    printf '\n| --- | --- | --- | --- | --- | --- | --- | --- | --- |\n'
+    for i in "${!cases[@]}"; do
+        printf '| %s |' "${cases[i]%%|*}"
+        for system_now in holdfast "$rival"; do
+            file=$work/$system_now.$i
+            if [ -s "$file" ]; then
+                printf ' %.0f us | %.0f us | %.2f | %.0f us |' "$(figure "$file" 4)" "$(figure "$file" 6)" \
+                    "$(figure "$file" 5)" "$(figure "$file" 7)"
+            else
+                printf ' - | - | - | - |'
+            fi
+        done
+        printf '\n'
+    done
+    print_floor "$rival"
+    printf '\nMedians of %s rounds of %s s each, 256-byte values, a million keys' "$rounds" "$seconds"
+    describe_limits
+}
+
+# load_all NAME: all cases on the nodes that were just started, which end then.
+load_all() {
+    local i workload theirs clients
+    begin_at_follower
+    limit_nodes
+    for i in "${!cases[@]}"; do
+        IFS='|' read -r _ workload theirs clients <<<"${cases[$i]}"
+        [ "$system" = holdfast ] || workload=$theirs
+        [ "$workload" = - ] || measure "$system" "$workload" "$clients" "$work/$1.$i"
+    done
+    end_nodes TERM
+}
+
+run_load() {
+    local round rival=etcd
+    [ -z "$earlier" ] || rival=earlier
+    for round in $(seq "$rounds"); do
+        say "round $round of $rounds"
+        start_fresh holdfast
+        load_all holdfast
+        if [ -n "$earlier" ]; then
+            build=$earlier start_fresh holdfast
+            load_all earlier
+        elif $with_etcd; then
+            start_fresh etcd
+            load_all etcd
+        fi
+        start_fresh floor
+        load_all floor
+    done
+    print_load $rival
+}
