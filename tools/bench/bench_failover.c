@@ -7,23 +7,16 @@
  * refusal that no retry cures, and ends the run. */
 #include "tools/bench/bench_failover.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <llhttp.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/random.h>
-#include <sys/socket.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "base/core/check.h"
 #include "base/os/clock.h"
 #include "base/core/memory.h"
+#include "tools/bench/bench_connection.h"
 #include "tools/bench/bench_request.h"
 
 #define RETRY_WAIT_MS 2 /* Between attempts: a node that refuses at once is not hammered. */
@@ -35,10 +28,12 @@ struct writer {
     const struct bench_options *options;
     struct sockaddr_storage addresses[ENDPOINTS_MAX];
     size_t endpoint; /* The current one. */
-    int fd;          /* Connected to it, or -1. */
-    llhttp_t parser;
-    llhttp_settings_t settings;
-    bool is_answered;
+    uv_loop_t loop;
+    uv_timer_t timer; /* Of the attempt. */
+    struct bench_connections connections;
+    struct bench_connection connection; /* To the current endpoint; zeroed if there is none. */
+    enum { UNSENT, SENT, OVER } state;  /* Of the attempt. */
+    unsigned status;                    /* With which it is over. */
     struct bench_request request;
     uint8_t *bytes;
     uint64_t acknowledged, attempts, longest_ns;
@@ -59,122 +54,84 @@ static void format_time(char text[32], uint64_t ago_ns)
     (void)snprintf(text, 32, "%s.%03uZ", day, (unsigned)(ms % 1000));
 }
 
-/* Wait until @fd can be read or written. False when the time is over. */
-static bool wait_for(int fd, short events, uint64_t deadline_ns)
-{
-    for (;;) {
-        uint64_t now = clock_ns();
-        struct pollfd poll_fd = {.fd = fd, .events = events};
-        int rv;
+/* --- One attempt --- */
 
-        if (now >= deadline_ns) {
-            return false;
-        }
-        rv = poll(&poll_fd, 1, (int)((deadline_ns - now) / 1000000) + 1);
-        if (rv > 0) {
-            return true;
-        }
-        if (rv < 0 && errno != EINTR) {
-            return false;
-        }
+static struct writer *writer_of(const struct bench_connection *connection)
+{
+    return connection->all->loop->data;
+}
+
+static void end_attempt(struct writer *writer, unsigned status)
+{
+    if (writer->state != OVER) {
+        writer->state = OVER;
+        writer->status = status;
+        (void)uv_timer_stop(&writer->timer); /* Cannot fail. */
+        uv_stop(&writer->loop);
     }
+}
+
+static void on_ready(struct bench_connection *connection)
+{
+    struct writer *writer = writer_of(connection);
+
+    if (writer->state == UNSENT) {
+        writer->state = SENT;
+        buffer_append(&connection->out, writer->bytes, writer->request.bytes.size);
+        (void)bench_connection_send(connection); /* on_broken() has heard of a failure. */
+    }
+}
+
+static bool on_answer(struct bench_connection *connection, unsigned status, struct slice body)
+{
+    struct writer *writer = writer_of(connection);
+    bool was_asked = writer->state == SENT;
+
+    (void)body;
+    end_attempt(writer, was_asked ? status : NO_ANSWER);
+    return was_asked;
+}
+
+static void on_broken(struct bench_connection *connection, enum bench_breach breach)
+{
+    (void)breach;
+    end_attempt(writer_of(connection), NO_ANSWER);
+}
+
+static void on_late(uv_timer_t *timer)
+{
+    end_attempt(timer->loop->data, NO_ANSWER);
 }
 
 static void disconnect(struct writer *writer)
 {
-    if (writer->fd >= 0) {
-        (void)close(writer->fd); /* Nothing that is still needed was written. */
-        writer->fd = -1;
+    if (writer->connection.all != NULL) {
+        bench_connection_close(&writer->connection);
+        (void)uv_run(&writer->loop, UV_RUN_DEFAULT); /* Until it is closed. */
+        bench_connection_free(&writer->connection);
+        writer->connection = (struct bench_connection){0};
     }
-}
-
-static bool connect_to_endpoint(struct writer *writer, uint64_t deadline_ns)
-{
-    const struct sockaddr *address = (const struct sockaddr *)&writer->addresses[writer->endpoint];
-    int failure = 0;
-    socklen_t size = sizeof failure;
-    int yes = 1;
-
-    writer->fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (writer->fd < 0) {
-        return false;
-    }
-    if (connect(writer->fd, address, sizeof writer->addresses[0]) != 0 &&
-        (errno != EINPROGRESS || !wait_for(writer->fd, POLLOUT, deadline_ns) ||
-         getsockopt(writer->fd, SOL_SOCKET, SO_ERROR, &failure, &size) != 0 || failure != 0)) {
-        disconnect(writer);
-        return false;
-    }
-    /* Slower without, not wrong. */
-    (void)setsockopt(writer->fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-    llhttp_init(&writer->parser, HTTP_RESPONSE, &writer->settings);
-    writer->parser.data = writer;
-    return true;
-}
-
-static bool send_all(struct writer *writer, uint64_t deadline_ns)
-{
-    size_t sent = 0;
-
-    while (sent < writer->request.bytes.size) {
-        ssize_t n =
-            send(writer->fd, writer->bytes + sent, writer->request.bytes.size - sent, MSG_NOSIGNAL);
-
-        if (n > 0) {
-            sent += (size_t)n;
-        } else if ((errno != EAGAIN && errno != EINTR) ||
-                   !wait_for(writer->fd, POLLOUT, deadline_ns)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static int on_answer(llhttp_t *parser)
-{
-    struct writer *writer = parser->data;
-
-    writer->is_answered = true;
-    return 0;
-}
-
-static bool receive_answer(struct writer *writer, uint64_t deadline_ns)
-{
-    char input[4096];
-
-    writer->is_answered = false;
-    while (!writer->is_answered) {
-        ssize_t n;
-
-        if (!wait_for(writer->fd, POLLIN, deadline_ns)) {
-            return false;
-        }
-        n = recv(writer->fd, input, sizeof input, 0);
-        if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
-            continue;
-        }
-        if (n <= 0 || llhttp_execute(&writer->parser, input, (size_t)n) != HPE_OK) {
-            return false;
-        }
-    }
-    return true;
 }
 
 /* Send the write once. Gives the status, or NO_ANSWER. */
 static unsigned attempt(struct writer *writer)
 {
-    uint64_t deadline_ns = clock_ns() + writer->options->attempt_ms * 1000000;
-
     writer->attempts++;
-    if (writer->fd < 0 && !connect_to_endpoint(writer, deadline_ns)) {
-        return NO_ANSWER;
+    writer->state = UNSENT;
+    uv_update_time(&writer->loop);
+    CHECK(uv_timer_start(&writer->timer, on_late, writer->options->attempt_ms, 0) == 0);
+    if (writer->connection.all == NULL) {
+        bench_connection_open(&writer->connection, &writer->connections,
+                              (const struct sockaddr *)&writer->addresses[writer->endpoint],
+                              &writer->options->endpoints.list[writer->endpoint]);
+    } else if (bench_connection_is_ready(&writer->connection)) {
+        on_ready(&writer->connection);
     }
-    if (!send_all(writer, deadline_ns) || !receive_answer(writer, deadline_ns)) {
-        disconnect(writer); /* A late answer must not be taken for that of the next write. */
-        return NO_ANSWER;
-    }
-    return (unsigned)writer->parser.status_code;
+    (void)uv_run(&writer->loop, UV_RUN_DEFAULT); /* Until end_attempt(). */
+    return writer->status;
 }
+
+/* --- Writing --- */
 
 static bool is_worth_a_retry(unsigned status)
 {
@@ -276,7 +233,10 @@ static enum status write_on(struct writer *writer, struct error *error)
 
 enum status bench_failover_run(const struct bench_options *options, struct error *error)
 {
-    struct writer writer = {.options = options, .fd = -1};
+    struct writer writer = {
+        .options = options,
+        .connections = {.on_ready = on_ready, .on_answer = on_answer, .on_broken = on_broken},
+    };
     enum status status;
 
     for (size_t i = 0; i < options->endpoints.count; i++) {
@@ -285,11 +245,19 @@ enum status bench_failover_run(const struct bench_options *options, struct error
             return status;
         }
     }
-    writer.settings.on_message_complete = on_answer;
+    CHECK(uv_loop_init(&writer.loop) == 0);
+    CHECK(uv_timer_init(&writer.loop, &writer.timer) == 0);
+    writer.loop.data = &writer;
+    writer.connections.loop = &writer.loop;
+    bench_connections_init(&writer.connections);
     writer.request = bench_request_keyed_put(options);
     writer.bytes = memory_new(writer.request.bytes.size);
     status = write_on(&writer, error);
     disconnect(&writer);
+    uv_close((uv_handle_t *)&writer.timer, NULL);
+    (void)uv_run(&writer.loop, UV_RUN_DEFAULT); /* Until it is closed. */
+    CHECK(uv_loop_close(&writer.loop) == 0);
+    bench_connections_free(&writer.connections);
     free(writer.bytes);
     bench_request_close(&writer.request);
     return status;
