@@ -101,6 +101,7 @@ void peer_hear(struct member *member, struct channel *channel)
 {
     drop_in(member); /* An older one is dead, or the member would not have made this one. */
     member->in = channel;
+    member->has_called = member->out == NULL;
     channel_lift_limit(channel);
     channel_set_owner(channel, &in_events, member);
 }
@@ -227,6 +228,7 @@ static void connect_member(struct member *member, enum dial_way way)
     };
     struct error error;
 
+    member->has_called = false;
     retry_later(member, RETRY_REFUSED_MS);
     if (!peers->options.lookup(peers->options.data, member->id, address)) {
         return;
@@ -314,7 +316,8 @@ static void on_tick(uv_timer_t *timer)
     for (unsigned i = 0; i < peers->n_members; i++) {
         struct member *member = peers->members[i];
 
-        if (member->out == NULL && member->dial == NULL && now_ms >= member->retry_at_ms) {
+        if (member->out == NULL && member->dial == NULL &&
+            (member->has_called || now_ms >= member->retry_at_ms)) {
             connect_member(member, DIAL_EITHER);
         }
     }

@@ -15,6 +15,9 @@ struct member {
     struct channel *out; /* Made by this node, welcomed; NULL: down. */
     struct channel *in;  /* Made by the member. */
     uint64_t retry_at_ms;
+    /* It has connected to this node since this node last dialled. So it runs and knows this node,
+     * and a pause after a failure or refusal is no longer needed. */
+    bool has_called;
     uint64_t up_ms; /* Since when "out" is there. */
     uint64_t replace_at_ms;
     uint64_t old_out_ms; /* Since when its key is gone; 0: it is not. */

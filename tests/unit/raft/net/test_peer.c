@@ -12,6 +12,7 @@
 
 #include "base/core/wire.h"
 #include "raft/net/peer.h"
+#include "raft/net/peer_private.h"
 #include "tests/lib/raft/peer_fixture.h"
 
 static void send_round(struct peer_node *node, uint64_t round)
@@ -324,6 +325,30 @@ static void one_that_knows_nobody_meets_members_too(void **state)
     peer_run_until(f, peer_both_up);
 }
 
+static bool second_has_dialled(struct peer_fixture *f)
+{
+    const struct member *first = peer_find(f->nodes[1].peers, 1);
+
+    return first->retry_at_ms != 0 && first->dial == NULL;
+}
+
+static void one_that_was_refused_dials_again_when_the_member_connects(void **state)
+{
+    struct peer_fixture *f = *state;
+    const uint64_t first = 1;
+    const uint64_t other = 77;
+
+    peers_set(f->nodes[0].peers, &other, 1);
+    peers_set(f->nodes[1].peers, &first, 1);
+    peer_run_until(f, second_has_dialled);
+    assert_false(f->nodes[1].is_up);
+    peer_find(f->nodes[1].peers, 1)->retry_at_ms = UINT64_MAX; /* Its pause never ends. */
+
+    peer_meet(f);
+
+    peer_run_until(f, peer_both_up);
+}
+
 static void a_node_that_joins_may_be_visited_and_may_connect(void **state)
 {
     struct peer_fixture *f = *state;
@@ -508,6 +533,7 @@ int main(void)
         TEST(one_that_is_no_member_any_more_is_down),
         TEST(a_member_that_is_not_known_yet_is_met),
         TEST(one_that_knows_nobody_meets_members_too),
+        TEST(one_that_was_refused_dials_again_when_the_member_connects),
         TEST(a_node_that_joins_may_be_visited_and_may_connect),
         TEST(garbage_ends_the_connection),
         TEST(who_says_nothing_is_cut),
