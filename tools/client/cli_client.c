@@ -26,6 +26,7 @@
 #define REFUSAL_MS        1200 /* A node needs so long to say that there is no leader. */
 
 struct client {
+    char refusal_reason[PROBLEM_REASON_BYTES];
     const struct endpoints *endpoints;
     size_t endpoint; /* The one that answered last. */
     uint64_t deadline_ms;
@@ -269,6 +270,7 @@ enum cli_exit client_send(struct client *client, const struct client_request *re
     retry_init(&retry, client->endpoints->count, client->last_ms);
     uuid_make(key);
     client->n_sent = 0;
+    client->refusal_reason[0] = '\0';
     for (;;) {
         enum attempt attempt = attempt_once(client, request, is_write ? key : NULL, &got, error);
         uint64_t dice;
@@ -287,6 +289,7 @@ enum cli_exit client_send(struct client *client, const struct client_request *re
             !retry_next(&retry, attempt, got.status, asked_pause_ms(&got), clock_ms(), dice,
                         &pause_ms) ||
             (is_write && would_be_cut(client, &retry, attempt, pause_ms))) {
+            problem_reason(buffer_slice(&got.body), client->refusal_reason);
             explain(client, request, &retry, &failure, error);
             break;
         }
@@ -304,6 +307,11 @@ enum cli_exit client_send(struct client *client, const struct client_request *re
 bool client_sent_again(const struct client *client)
 {
     return client->n_sent > 1;
+}
+
+const char *client_refusal_reason(const struct client *client)
+{
+    return client->refusal_reason;
 }
 
 bool client_has_time(const struct client *client)

@@ -42,6 +42,9 @@ enum cli_exit client_send(struct client *client, const struct client_request *re
 /* Did the last client_send() reach a node more than once? */
 bool client_sent_again(const struct client *client);
 
+/* The "reason" in the answer that ended the last client_send(); "": it had none. Borrowed. */
+const char *client_refusal_reason(const struct client *client);
+
 /* False when the time of client_open() is over: nothing more should be begun. */
 bool client_has_time(const struct client *client);
 

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <jansson.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "tools/client/cli_text.h"
@@ -206,4 +207,13 @@ uint64_t problem_retry_after_ms(struct slice body)
 
     json_decref(problem);
     return ms <= 0 ? 0 : ms > MAX_WAIT_MS ? MAX_WAIT_MS : (uint64_t)ms;
+}
+
+void problem_reason(struct slice body, char reason[PROBLEM_REASON_BYTES])
+{
+    json_t *problem = json_loadb((const char *)body.data, body.size, 0, NULL);
+    const char *text = json_string_value(json_object_get(problem, "reason"));
+
+    (void)snprintf(reason, PROBLEM_REASON_BYTES, "%s", text == NULL ? "" : text); /* Cut is fine. */
+    json_decref(problem);
 }

@@ -38,4 +38,8 @@ void problem_append_no_leader(struct buffer *out, const struct problem_subject *
 /* The retry_after_ms of a problem document; 0 if there is none. */
 uint64_t problem_retry_after_ms(struct slice body);
 
+/* Copy the "reason" of a problem document; "" if there is none. A longer one is cut. */
+#define PROBLEM_REASON_BYTES 32
+void problem_reason(struct slice body, char reason[PROBLEM_REASON_BYTES]);
+
 #endif

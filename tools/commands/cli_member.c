@@ -13,6 +13,7 @@
 #define MEMBERS    "/v1/cluster/members"
 #define AGAIN_MS   200
 #define MAX_DETAIL 400
+#define HEARD_MS   1000 /* The leader counts on a member that it heard within this time. */
 
 static const char *operand(const struct cli *cli, size_t i)
 {
@@ -32,9 +33,8 @@ static struct client_request member_request(const char *method, const char *name
 /* --- Until it is done --- */
 
 /* Tell what it waits for, once for each thing. */
-static void tell_progress(const json_t *answer, char told[MAX_DETAIL])
+static void tell_progress(const char *detail, char told[MAX_DETAIL])
 {
-    const char *detail = json_string_value(json_object_get(answer, "detail"));
     struct buffer text = BUFFER_EMPTY;
 
     if (detail == NULL || strncmp(detail, told, MAX_DETAIL - 1) == 0) {
@@ -93,7 +93,7 @@ static enum cli_exit change(struct cli *cli, struct client_request *request, jso
             break;
         }
         is_agreed = true;
-        tell_progress(*answer, told);
+        tell_progress(json_string_value(json_object_get(*answer, "detail")), told);
         wait_to_ask_again(cli, begin_ms);
         if (!client_has_time(cli->client)) {
             code = CLI_UNAVAILABLE;
@@ -248,32 +248,146 @@ static enum cli_exit get_cluster(struct cli *cli, json_t **cluster)
     return cli_send_for_json(cli, &request, cluster, NULL);
 }
 
-/* One that is well keeps its vote until the other has one; one that is not holds everything up, and
- * so goes first. */
-enum cli_exit run_member_replace(struct cli *cli)
+/* The leader refuses to promote a member that it does not hear, or that waits for the state. */
+static bool is_ready_to_vote(const json_t *member)
 {
-    const char *old = operand(cli, 0);
-    const char *new = operand(cli, 1);
-    bool is_well;
+    const json_t *contact_ms = json_object_get(member, "last_contact_ms");
+    const char *role = json_string_value(json_object_get(member, "role"));
+
+    if (role != NULL && strcmp(role, "voter") == 0) {
+        return true;
+    }
+    return !json_is_true(json_object_get(member, "needs_state")) &&
+           (json_is_true(json_object_get(member, "healthy")) ||
+            (json_is_integer(contact_ms) && json_integer_value(contact_ms) < HEARD_MS));
+}
+
+struct replacement {
+    const char *old;
+    const char *new;
+    bool is_old_healthy;
+    bool is_new_ready;
+};
+
+static enum cli_exit look_at_members(struct cli *cli, struct replacement *replacement)
+{
+    const json_t *old;
+    const json_t *new;
     json_t *cluster;
     enum cli_exit code = get_cluster(cli, &cluster);
 
     if (code != CLI_OK) {
         return code;
     }
-    is_well = json_is_true(json_object_get(find_member(cluster, old), "healthy"));
-    if (find_member(cluster, old) == NULL || find_member(cluster, new) == NULL) {
+    old = find_member(cluster, replacement->old);
+    new = find_member(cluster, replacement->new);
+    replacement->is_old_healthy = json_is_true(json_object_get(old, "healthy"));
+    replacement->is_new_ready = is_ready_to_vote(new);
+    if (new == NULL) {
         code = cli_fail(cli, CLI_NOT_FOUND,
                         "\"%s\" is not a member; holdfast member list shows the members, and a new "
                         "node first has to join (holdfastd --join)",
-                        find_member(cluster, old) == NULL ? old : new);
+                        replacement->new);
+    } else if (old == NULL) {
+        code = cli_fail(cli, CLI_NOT_FOUND,
+                        "\"%s\" is not a member; holdfast member list shows the members. If it was "
+                        "already removed, finish with: holdfast member promote %s",
+                        replacement->old, replacement->new);
     }
     json_decref(cluster);
-    if (code == CLI_OK) {
-        code = is_well ? set_role(cli, new, "voter") : remove_member(cli, old);
+    return code;
+}
+
+/* A removal cannot be undone, so it comes first only when the promotion can follow. */
+static enum cli_exit wait_until_replaceable(struct cli *cli, struct replacement *replacement)
+{
+    uint64_t begin_ms = clock_ms();
+    char told[MAX_DETAIL] = "";
+
+    do {
+        enum cli_exit code = look_at_members(cli, replacement);
+
+        if (code != CLI_OK || replacement->is_old_healthy || replacement->is_new_ready) {
+            return code;
+        }
+        tell_progress("waiting until the new member responds and has the complete state", told);
+        wait_to_ask_again(cli, begin_ms);
+    } while (client_has_time(cli->client));
+    return cli_fail(cli, CLI_CONFLICT,
+                    "\"%s\" cannot become a voter: it does not respond, or does not have the "
+                    "complete state yet (holdfast status); nothing was changed",
+                    replacement->new);
+}
+
+enum replacement_step { STEP_PROMOTE, STEP_REMOVE };
+
+/* May the last refusal end by itself? Missing voters are worth waiting for only when the
+ * replacement is half done. */
+static bool is_refusal_temporary(const struct cli *cli, bool is_half_done)
+{
+    const char *reason = client_refusal_reason(cli->client);
+
+    return strcmp(reason, "unhealthy") == 0 || strcmp(reason, "incomplete") == 0 ||
+           strcmp(reason, "busy") == 0 || (is_half_done && strcmp(reason, "quorum") == 0);
+}
+
+static enum cli_exit take_step(struct cli *cli, const struct replacement *replacement,
+                               enum replacement_step step, bool is_half_done)
+{
+    uint64_t begin_ms = clock_ms();
+    char told[MAX_DETAIL] = "";
+    enum cli_exit code;
+
+    do {
+        code = step == STEP_PROMOTE ? set_role(cli, replacement->new, "voter")
+                                    : remove_member(cli, replacement->old);
+        if (code != CLI_CONFLICT || !is_refusal_temporary(cli, is_half_done)) {
+            break;
+        }
+        tell_progress(cli->error.text, told);
+        wait_to_ask_again(cli, begin_ms);
+    } while (client_has_time(cli->client));
+    return code;
+}
+
+/* One that is healthy keeps its vote until the other has one; one that is not holds everything up,
+ * and so goes first. */
+enum cli_exit run_member_replace(struct cli *cli)
+{
+    struct replacement replacement = {.old = operand(cli, 0), .new = operand(cli, 1)};
+    const char *force = cli_given(cli->options, CLI_FORCE) ? " --force" : "";
+    enum replacement_step first;
+    enum cli_exit code;
+
+    if (strcmp(replacement.old, replacement.new) == 0) {
+        return cli_fail(cli, CLI_USAGE, "a member cannot replace itself");
     }
-    if (code == CLI_OK) {
-        code = is_well ? remove_member(cli, old) : set_role(cli, new, "voter");
+    code = wait_until_replaceable(cli, &replacement);
+    if (code != CLI_OK) {
+        return code;
+    }
+    first = replacement.is_old_healthy ? STEP_PROMOTE : STEP_REMOVE;
+    code = take_step(cli, &replacement, first, false);
+    if (code == CLI_UNAVAILABLE) { /* The step may still happen. */
+        (void)error_prefix(&cli->error,
+                           "the replacement is not complete; run this command again, or, if %s is "
+                           "gone by then, \"holdfast member promote %s%s\"",
+                           replacement.old, replacement.new, force); /* @code is the result. */
+    }
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = take_step(cli, &replacement, first == STEP_PROMOTE ? STEP_REMOVE : STEP_PROMOTE, true);
+    if (code != CLI_OK && first == STEP_PROMOTE) {
+        (void)error_prefix(&cli->error,
+                           "%s is now a voter, but %s is not removed yet; finish with \"holdfast "
+                           "member remove %s%s\"",
+                           replacement.new, replacement.old, replacement.old, force);
+    } else if (code != CLI_OK) {
+        (void)error_prefix(&cli->error,
+                           "%s was removed, but %s is not a voter yet; finish with \"holdfast "
+                           "member promote %s%s\"",
+                           replacement.old, replacement.new, replacement.new, force);
     }
     return code;
 }

@@ -140,6 +140,119 @@ static void a_replacement_takes_the_safe_order(void **state)
     assert_int_equal(stub_server_count(server), 7);
 }
 
+/* A cluster with the dead voter n3 and the standby n4. */
+#define WITH_N4(fields)                                                                            \
+    "{\"members\":[{\"name\":\"n1\",\"healthy\":true},{\"name\":\"n3\",\"healthy\":false},"        \
+    "{\"name\":\"n4\"," fields "}]}"
+#define N4_READY        WITH_N4("\"healthy\":true")
+#define N4_UNHEARD      WITH_N4("\"healthy\":false,\"last_contact_ms\":null")
+#define REFUSED(reason) "{\"title\":\"Refused\",\"detail\":\"not now\",\"reason\":\"" reason "\"}"
+
+static void nothing_is_removed_before_the_new_member_can_vote(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, JSON, N4_UNHEARD},
+        {STUB_ANSWER, 200, JSON, WITH_N4("\"healthy\":true,\"needs_state\":true")},
+        {STUB_ANSWER, 200, JSON, WITH_N4("\"healthy\":false,\"last_contact_ms\":1000")},
+        {STUB_ANSWER, 200, JSON, WITH_N4("\"healthy\":false,\"last_contact_ms\":999")},
+        {STUB_ANSWER, 204, NULL, NULL},
+        {STUB_ANSWER, 200, JSON, DONE},
+        STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n3", "n4", NULL),
+                     CLI_OK);
+
+    cli_assert_request(server, 3, "GET /v1/cluster ", "");
+    cli_assert_request(server, 4, "DELETE /v1/cluster/members/n3 ", "");
+    cli_assert_request(server, 5, "PATCH /v1/cluster/members/n4 ", "voter");
+}
+
+static void a_new_member_that_stays_silent_replaces_nobody(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, N4_UNHEARD}, STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_not_equal(
+        cli_call(f, run_member_replace, "member", "replace", "n3", "n4", "-t", "2s", NULL), CLI_OK);
+
+    for (size_t i = 0; i < stub_server_count(server); i++) {
+        cli_assert_request(server, i, "GET /v1/cluster ", "");
+    }
+}
+
+static void a_replacement_retries_temporary_refusals(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, N4_READY},
+                                              {STUB_ANSWER, 204, NULL, NULL},
+                                              {STUB_ANSWER, 409, JSON, REFUSED("unhealthy")},
+                                              {STUB_ANSWER, 409, JSON, REFUSED("incomplete")},
+                                              {STUB_ANSWER, 409, JSON, REFUSED("busy")},
+                                              {STUB_ANSWER, 409, JSON, REFUSED("quorum")},
+                                              {STUB_ANSWER, 200, JSON, DONE},
+                                              STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n3", "n4", NULL),
+                     CLI_OK);
+
+    assert_int_equal(stub_server_count(server), 7);
+    assert_string_equal(cli_output(f), "n3 is no longer a member\nn4 is now a voter\n");
+}
+
+static void a_replacement_without_a_quorum_is_refused_at_once(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, N4_READY},
+                                              {STUB_ANSWER, 409, JSON, REFUSED("quorum")},
+                                              STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n3", "n4", NULL),
+                     CLI_CONFLICT);
+
+    assert_int_equal(stub_server_count(server), 2);
+}
+
+static void a_replacement_that_stops_halfway_names_the_command_that_finishes_it(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, JSON, N4_READY},        {STUB_ANSWER, 204, NULL, NULL},
+        {STUB_ANSWER, 409, JSON, REFUSED("role")}, {STUB_ANSWER, 200, JSON, N4_READY},
+        {STUB_ANSWER, 200, JSON, DONE},            {STUB_ANSWER, 409, JSON, REFUSED("role")},
+        {STUB_ANSWER, 200, JSON, N4_READY},        STUB_LAST};
+    struct cli_fixture *f = *state;
+
+    (void)cli_serve(f, script);
+    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n3", "n4", NULL),
+                     CLI_CONFLICT);
+    assert_non_null(strstr(f->cli.error.text, "n3 was removed, but n4 is not a voter yet; finish "
+                                              "with \"holdfast member promote n4\""));
+    assert_non_null(strstr(f->cli.error.text, "not now"));
+    assert_int_equal(
+        cli_call(f, run_member_replace, "member", "replace", "n1", "n4", "--force", NULL),
+        CLI_CONFLICT);
+    assert_non_null(strstr(f->cli.error.text, "\"holdfast member remove n1 --force\""));
+    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n2", "n4", NULL),
+                     CLI_NOT_FOUND);
+    assert_non_null(strstr(f->cli.error.text, "holdfast member promote n4"));
+}
+
+static void a_member_does_not_replace_itself(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, N4_READY}, STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n4", "n4", NULL),
+                     CLI_USAGE);
+
+    assert_int_equal(stub_server_count(server), 0);
+}
+
 static void transfer_says_who_leads_then(void **state)
 {
     static const struct stub_step script[] = {
@@ -179,6 +292,12 @@ int main(void)
         TEST(what_is_not_done_in_time_is_told_as_committed),
         TEST(a_refused_change_is_a_conflict_with_its_reason),
         TEST(a_replacement_takes_the_safe_order),
+        TEST(nothing_is_removed_before_the_new_member_can_vote),
+        TEST(a_new_member_that_stays_silent_replaces_nobody),
+        TEST(a_replacement_retries_temporary_refusals),
+        TEST(a_replacement_without_a_quorum_is_refused_at_once),
+        TEST(a_replacement_that_stops_halfway_names_the_command_that_finishes_it),
+        TEST(a_member_does_not_replace_itself),
         TEST(transfer_says_who_leads_then),
         TEST(drain_can_be_undone),
     };
