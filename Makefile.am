@@ -104,8 +104,10 @@ clean-local:
 
 # --- checks of the source ---------------------------------------------------------------------------
 
-check-includes:
-	$(AM_V_at)$(top_srcdir)/tools/check-includes $(top_srcdir)
+product_objects = $(libbase_a_OBJECTS) $(libstorage_a_OBJECTS) $(libraftroom_a_OBJECTS) $(libapi_a_OBJECTS) \
+	$(holdfastd_OBJECTS) $(libtools_a_OBJECTS) $(holdfast_OBJECTS) $(holdfast_bench_OBJECTS)
+check-includes: $(product_objects)
+	$(AM_V_at)$(top_srcdir)/tools/check-includes $(top_srcdir) $(product_objects)
 
 check-execution: libbase.a libstorage.a
 	$(AM_V_at)$(top_srcdir)/tools/check-execution $(top_srcdir) $(libbase_a_OBJECTS) $(libstorage_a_OBJECTS)

@@ -109,4 +109,7 @@ unit_tests += \
 	tests/unit/tools/commands/test_cli_status \
 	tests/unit/tools/commands/test_cli_tls \
 	tests/unit/tools/commands/test_cli_token
-unit_scripts += tests/unit/tools/test_check_execution tests/unit/tools/test_dev
+unit_scripts += \
+	tests/unit/tools/test_check_execution \
+	tests/unit/tools/test_check_includes \
+	tests/unit/tools/test_dev
