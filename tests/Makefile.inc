@@ -42,12 +42,14 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/cluster/releases.c tests/lib/cluster/releases.h \
 	tests/lib/cluster/sample_data.c tests/lib/cluster/sample_data.h \
 	tests/lib/cluster/served_cluster.c tests/lib/cluster/served_cluster.h \
+	tests/lib/cluster/soon.c tests/lib/cluster/soon.h \
 	tests/lib/cluster/users_fixture.c tests/lib/cluster/users_fixture.h \
 	tests/lib/faults/disk_counts.h \
 	tests/lib/faults/faulty_disk.c tests/lib/faults/faulty_disk.h \
 	tests/lib/faults/network.c tests/lib/faults/network.h \
 	tests/lib/faults/relay.c tests/lib/faults/relay.h \
 	tests/lib/load/archive_watch.c tests/lib/load/archive_watch.h \
+	tests/lib/load/changing_cluster.c tests/lib/load/changing_cluster.h \
 	tests/lib/load/linearizability.c tests/lib/load/linearizability.h \
 	tests/lib/load/logs.c tests/lib/load/logs.h \
 	tests/lib/load/registers.c tests/lib/load/registers.h \
@@ -141,6 +143,7 @@ cluster_tests = \
 	tests/cluster/api/test_erasure \
 	tests/cluster/api/test_event_streams \
 	tests/cluster/api/test_http \
+	tests/cluster/api/test_https \
 	tests/cluster/api/test_large_requests \
 	tests/cluster/api/test_lost_workers \
 	tests/cluster/api/test_polls \
@@ -150,6 +153,7 @@ cluster_tests = \
 	tests/cluster/api/test_tokens \
 	tests/cluster/api/test_users \
 	tests/cluster/backup/test_archive \
+	tests/cluster/backup/test_archive_s3 \
 	tests/cluster/backup/test_mirror \
 	tests/cluster/backup/test_mirror_roles \
 	tests/cluster/backup/test_mirror_tables \
@@ -161,6 +165,7 @@ cluster_tests = \
 	tests/cluster/nodes/test_encryption \
 	tests/cluster/nodes/test_feature_level \
 	tests/cluster/nodes/test_invitations \
+	tests/cluster/nodes/test_joiners \
 	tests/cluster/nodes/test_kill \
 	tests/cluster/nodes/test_lost_disks \
 	tests/cluster/nodes/test_members \
@@ -170,11 +175,13 @@ cluster_tests = \
 	tests/cluster/nodes/test_scrub \
 	tests/cluster/nodes/test_shutdown \
 	tests/cluster/nodes/test_state_transfer \
+	tests/cluster/nodes/test_voters \
 	tests/cluster/nodes/test_watchdog
 EXTRA_DIST += tests/cluster/README.md
 
 tests_cluster_api_test_cut_off_SOURCES = tests/cluster/api/test_cut_off.c $(CLIENT) $(STREAM_CLIENT)
 tests_cluster_api_test_drafts_SOURCES = tests/cluster/api/test_drafts.c $(CLIENT) $(STREAM_CLIENT)
+tests_cluster_api_test_users_SOURCES = tests/cluster/api/test_users.c $(CLIENT) $(STREAM_CLIENT)
 tests_cluster_backup_test_mirror_SOURCES = \
 	tests/cluster/backup/test_mirror.c tests/lib/archive/mirror_rows_node.c
 tests_cluster_backup_test_mirror_roles_SOURCES = \
@@ -188,6 +195,7 @@ faults_programs = \
 	tests/faults/test_archive_soak \
 	tests/faults/test_catch_up \
 	tests/faults/test_chaos \
+	tests/faults/test_first_process \
 	tests/faults/test_many_streams \
 	tests/faults/test_postgres_failover \
 	tests/faults/test_postgres_faults \

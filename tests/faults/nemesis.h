@@ -69,6 +69,11 @@ bool chaos_part_victim(struct chaos *chaos);
 /* Undo what network_block() did, and count what it dropped: each of the rules has to have. */
 bool chaos_heal_network(struct chaos *chaos);
 
+/* A fault ends only after it had an effect. With the value of @count at its beginning in
+ * chaos->effect, wait until that has grown, and leave the difference there. */
+typedef uint64_t (*chaos_count_cb)(const struct chaos *chaos);
+bool chaos_await_effect(struct chaos *chaos, chaos_count_cb count);
+
 void chaos_kill(struct chaos *chaos, unsigned node);
 void chaos_kill_all(struct chaos *chaos);
 

@@ -13,17 +13,15 @@
 #include <unistd.h>
 
 #include "tests/faults/nemesis.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/member_changes.h"
+#include "tests/lib/cluster/soon.h"
 
-#define NOTICE_MS      15000
 #define ASK_MS         2000
-#define COMMITTED_MS   30000
 #define MIN_RECORDS    500 /* Of all kinds. */
 #define STATUS_DAMAGED 3
 #define MAX_PATH       400
 #define LARGE_BYTES    900000
-#define SNAPSHOT_MS    60000
 #define VOTE_BYTES     32
 
 static const struct cluster_node *victim_of(const struct chaos *chaos)
@@ -129,7 +127,7 @@ static bool flip_log(struct chaos *chaos)
     }
     chaos->effect++;
     process = &chaos->cluster.nodes[chaos->victim].process;
-    return process_wait(process, NOTICE_MS) && process_exited_with(process, STATUS_DAMAGED);
+    return process_await(process) && process_exited_with(process, STATUS_DAMAGED);
 }
 
 static bool restore_all(struct chaos *chaos)
@@ -224,7 +222,7 @@ static bool flip_snapshot(struct chaos *chaos)
     node = &chaos->cluster.nodes[chaos->victim];
     filling.node = node;
     filling.client = cluster_client(node);
-    found = wait_until(has_snapshot, &filling, SNAPSHOT_MS);
+    found = await_condition(has_snapshot, &filling);
     http_client_close(&filling.client);
     if (!found || !kill_and_keep_copy(chaos) || !find_snapshot(node, meta, path) ||
         stat(path, &status) != 0 || !flip(chaos, path, 0, status.st_size)) {
@@ -257,14 +255,13 @@ static bool restore_if_it_ended(struct chaos *chaos, const char *reason)
 {
     struct cluster_node *node = &chaos->cluster.nodes[chaos->victim];
 
-    if (process_wait(&node->process, NOTICE_MS)) {
+    if (!cluster_wait_node_ready(&chaos->cluster, chaos->victim)) {
         return process_exited_with(&node->process, STATUS_DAMAGED) &&
                cluster_log_has(node, reason) && restore_all(chaos);
     }
     (void)printf("  n%u takes part\n", chaos->victim + 1);
     chaos->is_down[chaos->victim] = false;
-    return cluster_wait_node_ready(&chaos->cluster, chaos->victim, CLUSTER_READY_MS) &&
-           process_run(node->log_path, "rm -rf %s.kept", node->data_directory);
+    return process_run(node->log_path, "rm -rf %s.kept", node->data_directory);
 }
 
 static bool restore_snapshot(struct chaos *chaos)
@@ -325,15 +322,6 @@ static unsigned flip_records_of(const struct cluster_node *node)
     return n;
 }
 
-/* As the daemon counts what is flushed: a flush that a kill interrupts leaves pages in the file
- * that are not part of it. */
-static bool state_has_records(void *data)
-{
-    uint64_t records = 0;
-
-    return cluster_metric(data, "holdfast_store_records", &records) && records > MIN_RECORDS;
-}
-
 static bool flip_state(struct chaos *chaos)
 {
     struct cluster_node *node;
@@ -342,9 +330,11 @@ static bool flip_state(struct chaos *chaos)
     if (!chaos_choose_follower(chaos)) {
         return false;
     }
-    /* What was executed gets into the state's file some time later. */
+    /* What was executed gets into the state's file some time later. The daemon's count leaves out
+     * the pages of a flush that is not complete. */
     node = &chaos->cluster.nodes[chaos->victim];
-    if (!wait_until(state_has_records, node, COMMITTED_MS) || !kill_and_keep_copy(chaos)) {
+    expect_metric_reaches(node, "holdfast_store_records", MIN_RECORDS + 1);
+    if (!kill_and_keep_copy(chaos)) {
         return false;
     }
     n = flip_records_of(node);
@@ -382,7 +372,7 @@ static bool was_noticed(struct chaos *chaos)
 {
     struct reading reading = {.node = &chaos->cluster.nodes[chaos->victim]};
 
-    if (!wait_until(has_ended_when_asked, &reading, NOTICE_MS) || reading.served ||
+    if (!await_condition(has_ended_when_asked, &reading) || reading.served ||
         !process_exited_with(&reading.node->process, STATUS_DAMAGED)) {
         (void)fprintf(stderr, "damaged records were %s; status %d\n",
                       reading.served ? "served" : "not noticed", reading.node->process.status);

@@ -79,13 +79,12 @@ static bool shift_all(struct chaos *chaos)
 
 static bool set_right(struct chaos *chaos)
 {
-    bool set = true;
+    bool set = chaos_await_effect(chaos, seen_by_all);
     unsigned i;
 
     for (i = 0; i < CLUSTER_NODES; i++) {
         set = clock_set(&chaos->cluster.nodes[i], 0) && set;
     }
-    chaos->effect = seen_by_all(chaos) - chaos->effect;
     return set;
 }
 

@@ -4,11 +4,10 @@
 #include <stdio.h>
 
 #include "tests/faults/nemesis.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
 #define SHORTEST_STALL_MS 1000
 #define LONGEST_STALL_MS  10000
-#define ALARM_MS          15000
 
 /* --- What the disks say that they did --- */
 
@@ -26,6 +25,21 @@ static uint64_t sum(const struct chaos *chaos, size_t offset)
 }
 
 #define SUM(chaos, count) sum(chaos, offsetof(struct disk_counts, count))
+
+static uint64_t count_stalled(const struct chaos *chaos)
+{
+    return SUM(chaos, stalled_ms);
+}
+
+static uint64_t count_failed(const struct chaos *chaos)
+{
+    return SUM(chaos, failed);
+}
+
+static uint64_t count_refused(const struct chaos *chaos)
+{
+    return SUM(chaos, refused) + SUM(chaos, told_short);
+}
 
 /* --- Power --- */
 
@@ -133,7 +147,7 @@ static bool cut_all_twice(struct chaos *chaos)
 
 static bool stall_leader(struct chaos *chaos)
 {
-    chaos->effect = SUM(chaos, stalled_ms);
+    chaos->effect = count_stalled(chaos);
     return chaos_choose_leader(chaos) &&
            faulty_disk_set(&chaos->disks[chaos->victim], "stall", true);
 }
@@ -142,8 +156,8 @@ static bool stall_leader(struct chaos *chaos)
 static bool end_stall(struct chaos *chaos)
 {
     pause_ms(chaos_draw(chaos, LONGEST_STALL_MS - SHORTEST_STALL_MS));
-    chaos->effect = SUM(chaos, stalled_ms) - chaos->effect;
-    return faulty_disk_set(&chaos->disks[chaos->victim], "stall", false);
+    return chaos_await_effect(chaos, count_stalled) &&
+           faulty_disk_set(&chaos->disks[chaos->victim], "stall", false);
 }
 
 static bool fail_disk(struct chaos *chaos)
@@ -151,14 +165,14 @@ static bool fail_disk(struct chaos *chaos)
     bool chosen =
         chaos_draw(chaos, 2) == 0 ? chaos_choose_leader(chaos) : chaos_choose_follower(chaos);
 
-    chaos->effect = SUM(chaos, failed);
+    chaos->effect = count_failed(chaos);
     return chosen && faulty_disk_set(&chaos->disks[chaos->victim], "eio", true);
 }
 
 static bool end_failing(struct chaos *chaos)
 {
-    chaos->effect = SUM(chaos, failed) - chaos->effect;
-    return faulty_disk_set(&chaos->disks[chaos->victim], "eio", false);
+    return chaos_await_effect(chaos, count_failed) &&
+           faulty_disk_set(&chaos->disks[chaos->victim], "eio", false);
 }
 
 static bool set_all(struct chaos *chaos, const char *fault, bool active)
@@ -172,26 +186,20 @@ static bool set_all(struct chaos *chaos, const char *fault, bool active)
     return set;
 }
 
-static void count_refused(struct chaos *chaos)
-{
-    chaos->effect = SUM(chaos, refused) + SUM(chaos, told_short) - chaos->effect;
-}
-
 static bool fill_disks(struct chaos *chaos)
 {
-    count_refused(chaos);
+    chaos->effect = count_refused(chaos);
     return set_all(chaos, "full", true);
 }
 
 static bool empty_disks(struct chaos *chaos)
 {
-    count_refused(chaos);
-    return set_all(chaos, "full", false);
+    return chaos_await_effect(chaos, count_refused) && set_all(chaos, "full", false);
 }
 
 static bool fill_follower(struct chaos *chaos)
 {
-    count_refused(chaos);
+    chaos->effect = count_refused(chaos);
     return chaos_choose_follower(chaos) &&
            faulty_disk_set(&chaos->disks[chaos->victim], "full", true);
 }
@@ -219,21 +227,20 @@ static bool fill_one_nearly(struct chaos *chaos)
     struct refusal refusal = {.status = 507};
     bool refused;
 
-    count_refused(chaos);
+    chaos->effect = count_refused(chaos);
     if (!chaos_choose_follower(chaos) ||
         !faulty_disk_set(&chaos->disks[chaos->victim], "low", true)) {
         return false;
     }
     refusal.client = cluster_client(&chaos->cluster.nodes[chaos_draw(chaos, CLUSTER_NODES)]);
-    refused = wait_until(is_refused_with, &refusal, ALARM_MS);
+    refused = await_condition(is_refused_with, &refusal);
     http_client_close(&refusal.client);
     return refused;
 }
 
 static bool empty_nearly(struct chaos *chaos)
 {
-    count_refused(chaos);
-    return set_all(chaos, "low", false);
+    return chaos_await_effect(chaos, count_refused) && set_all(chaos, "low", false);
 }
 
 const struct nemesis disk_nemeses[] = {

@@ -5,7 +5,6 @@
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/cluster/member_changes.h"
 
-#define PART_MS     1500 /* Long enough to count as not well. */
 #define KILL_MIN_MS 20
 #define KILL_MAX_MS 400
 
@@ -31,7 +30,7 @@ static bool replace_leader(struct chaos *chaos)
 static bool change_and_kill(struct chaos *chaos, const char *target, const char *body)
 {
     struct cluster *cluster = &chaos->cluster;
-    unsigned leader = cluster_find_leader(cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
+    unsigned leader = cluster_find_leader(cluster, CLUSTER_NOBODY);
     struct http_client client;
     struct http_response response = {0};
 
@@ -81,7 +80,6 @@ static bool part_and_remove(struct chaos *chaos)
     if (!is_chosen || !chaos_part_victim(chaos)) {
         return false;
     }
-    pause_ms(PART_MS);
     member_forget(&chaos->cluster, chaos->victim);
     return true;
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "tests/faults/nemesis.h"
+#include "tests/lib/base/patience.h"
 
 static bool block_both(struct chaos *chaos, unsigned a, unsigned b)
 {
@@ -72,11 +73,15 @@ static bool make_bridge(struct chaos *chaos)
 /* Each rule has to have dropped something, unless chance decides. */
 static bool heal_as(struct chaos *chaos, bool by_chance)
 {
+    struct patience patience = patience_start();
     struct network_drops drops;
 
-    if (!network_count_drops(&chaos->network, &drops)) {
-        return false;
-    }
+    do {
+        if (!network_count_drops(&chaos->network, &drops)) {
+            return false;
+        }
+    } while ((by_chance ? drops.packets == 0 : drops.idle_rules > 0) &&
+             patience_pause(&patience, 0));
     chaos->effect += drops.packets;
     if (drops.idle_rules > 0 && !by_chance) {
         (void)fprintf(stderr, "%u rules dropped nothing\n", drops.idle_rules);
@@ -117,12 +122,18 @@ static bool delay(struct chaos *chaos)
     return true;
 }
 
+static uint64_t count_held(const struct chaos *chaos)
+{
+    return atomic_load(&chaos->network.relay.held);
+}
+
 static bool hasten(struct chaos *chaos)
 {
+    bool was_held = chaos_await_effect(chaos, count_held);
+
     atomic_store(&chaos->network.relay.delay_ms, 0);
     atomic_store(&chaos->network.relay.jitter_ms, 0);
-    chaos->effect = atomic_load(&chaos->network.relay.held) - chaos->effect;
-    return true;
+    return was_held;
 }
 
 #define DROPS   .effect = "packets dropped", .hold_ms = 5000, .needs = NEEDS_NETWORK

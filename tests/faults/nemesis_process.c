@@ -4,10 +4,7 @@
 #include <sys/wait.h>
 
 #include "tests/faults/nemesis.h"
-#include "tests/lib/base/deadline.h"
-
-#define TERM_MS 20000
-#define STOP_MS 2000
+#include "tests/lib/base/patience.h"
 
 /* Those that this killed: they did not end by themselves before. */
 static bool count_killed(struct chaos *chaos)
@@ -70,7 +67,7 @@ static bool stop_node(struct chaos *chaos, unsigned node)
 {
     struct process *process = &chaos->cluster.nodes[node].process;
 
-    return process_signal(process, SIGSTOP) && wait_until(is_stopped, process, STOP_MS);
+    return process_signal(process, SIGSTOP) && await_condition(is_stopped, process);
 }
 
 /* It counts if it stood still to the end. */
@@ -132,9 +129,9 @@ static bool restart_each(struct chaos *chaos)
     for (i = 0; i < CLUSTER_NODES; i++) {
         struct process *process = &chaos->cluster.nodes[i].process;
 
-        if (!process_signal(process, SIGTERM) || !process_wait(process, TERM_MS) ||
+        if (!process_signal(process, SIGTERM) || !process_await(process) ||
             !process_exited_with(process, 0) || !cluster_start_node(&chaos->cluster, i) ||
-            !cluster_wait_ready(&chaos->cluster, CLUSTER_READY_MS)) {
+            !cluster_wait_ready(&chaos->cluster)) {
             return false;
         }
         chaos->effect++;

@@ -2,8 +2,8 @@
  * repository are killed at random: it has no hole, no overlap and nothing that stays unused, every
  * point of it is what it was, and what was shown as archived is in it.
  *
- * HOLDFAST_ARCHIVE_SECONDS says for how long (40), HOLDFAST_ARCHIVE_REPOSITORY where to
- * (archive_place.h). */
+ * HOLDFAST_ARCHIVE_SECONDS says for how long (each fault once; 40 with rounds),
+ * HOLDFAST_ARCHIVE_REPOSITORY where to (archive_place.h). */
 #include <inttypes.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -18,13 +18,12 @@
 #include "storage/archive/backup/repository_open.h"
 #include "storage/archive/backup/restore.h"
 #include "tests/lib/archive/archive_chain.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/load/archive_watch.h"
 
-#define DEFAULT_SECONDS 40
-#define MORE_SECONDS    600  /* To start, to wait at the end, and to restore. */
+#define DEFAULT_SECONDS test_rounds(0, 40)
 #define FULL_MS         3000 /* It begins, if it does. */
-#define LAST_RESTORES   20
+#define LAST_RESTORES   (test_is_full() ? 20u : 5u)
 #define MAX_TRIES       400
 #define AWAY_MS         6000  /* At most, mostly, ... */
 #define LONG_AWAY_MS    25000 /* ... and sometimes. */
@@ -163,7 +162,7 @@ static void check_random_points(struct soak *soak)
 static void start_again(struct soak *soak, unsigned node)
 {
     assert_true(cluster_start_node(&soak->f->cluster, node));
-    assert_true(cluster_wait_node_ready(&soak->f->cluster, node, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&soak->f->cluster, node));
 }
 
 /* False: nobody was there to be killed. */
@@ -185,7 +184,7 @@ static bool kill_archiver(struct soak *soak)
 
 static bool kill_leader(struct soak *soak)
 {
-    return kill_one(soak, cluster_find_leader(&soak->f->cluster, CLUSTER_NOBODY, CLUSTER_READY_MS));
+    return kill_one(soak, cluster_find_leader(&soak->f->cluster, CLUSTER_NOBODY));
 }
 
 static bool kill_all(struct soak *soak)
@@ -361,7 +360,7 @@ static void make_last_full(struct archived_cluster *f)
     made.fulls = json_integer_value(json_object_get(view, "fulls"));
     json_decref(view);
     archived_cluster_ask_for_full(f, made.node);
-    assert_true(wait_until(has_new_full, &made, ARCHIVED_MS));
+    assert_true(await_condition(has_new_full, &made));
 }
 
 static void whoever_is_killed_the_archive_is_whole_and_has_what_it_showed(void **state)
@@ -401,6 +400,6 @@ int main(void)
             teardown),
     };
 
-    process_limit_test(seconds() + MORE_SECONDS);
+    process_limit_test(seconds() + PROCESS_LIMIT_S);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

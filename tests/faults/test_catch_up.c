@@ -14,8 +14,9 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/soon.h"
 #include "tests/lib/load/under_load.h"
 
 #define JOINER  CLUSTER_NODES
@@ -26,47 +27,17 @@
 /* Of items: members hold 256 MiB of log during a transfer. */
 #define WRITES_BEYOND_THE_LOG 280
 #define REPLAYED_ENTRIES      4096 /* A new node gets the state instead of more. */
-#define WAIT_MS               240000
-#define KILLS                 4
+#define KILLS                 test_rounds(1, 4)
 #define KILL_AFTER_MS         900 /* At most. */
 
 struct fixture {
     struct under_load *load;
     struct cluster *cluster;
     struct cluster_node *joiner;
-    const char *awaited; /* In the log of the joiner. */
     bool has_seen_steps;
 };
 
 /* --- What the nodes say --- */
-
-static unsigned count_in_log(const struct cluster_node *node, const char *text)
-{
-    FILE *file = fopen(node->log_path, "re");
-    char line[1024];
-    unsigned n = 0;
-
-    while (file != NULL && fgets(line, sizeof line, file) != NULL) {
-        n += strstr(line, text) != NULL ? 1 : 0;
-    }
-    assert_true(file == NULL || fclose(file) == 0);
-    return n;
-}
-
-static bool joiner_has_logged(void *data)
-{
-    const struct fixture *f = data;
-
-    return cluster_log_has(f->joiner, f->awaited);
-}
-
-static void wait_for_log(struct fixture *f, const char *text)
-{
-    f->awaited = text;
-    if (!wait_until(joiner_has_logged, f, WAIT_MS)) {
-        fail_msg("%s does not say \"%s\"", f->joiner->log_path, text);
-    }
-}
 
 static json_int_t integer_of(const json_t *object, const char *name)
 {
@@ -77,7 +48,7 @@ static json_int_t integer_of(const json_t *object, const char *name)
 static bool leader_sees_missing_steps(void *data)
 {
     struct fixture *f = data;
-    unsigned leader = cluster_find_leader(f->cluster, JOINER, WAIT_MS);
+    unsigned leader = cluster_find_leader(f->cluster, JOINER);
     json_t *view = leader == CLUSTER_NOBODY ? NULL : cluster_view(&f->cluster->nodes[leader]);
     const json_t *members = json_object_get(view, "members");
 
@@ -92,13 +63,6 @@ static bool leader_sees_missing_steps(void *data)
     }
     json_decref(view);
     return f->has_seen_steps;
-}
-
-static bool is_too_far_to_replay(void *data)
-{
-    uint64_t index = 0;
-
-    return cluster_metric(data, "holdfast_raft_commit_index", &index) && index > REPLAYED_ENTRIES;
 }
 
 static unsigned find_sender(const struct fixture *f)
@@ -144,7 +108,7 @@ static void write_items(const struct fixture *f, unsigned n, uint64_t noise)
 {
     struct http_response response = {0};
     char *value = calloc(1, ITEM_BYTES + 1);
-    uint64_t until_ms = now_ms() + WAIT_MS;
+    struct patience patience = patience_start();
     char target[64];
 
     assert_non_null(value);
@@ -163,24 +127,16 @@ static void write_items(const struct fixture *f, unsigned n, uint64_t noise)
             written++;
         }
         http_client_close(&client);
-        assert_true(now_ms() < until_ms);
+        assert_true(patience_is_left(&patience, written));
     }
     free(value);
     http_response_close(&response);
 }
 
-static bool has_first_pieces(void *data)
-{
-    const struct fixture *f = data;
-    uint64_t bytes = 0;
-
-    return cluster_metric(f->joiner, "holdfast_state_received_bytes", &bytes) && bytes > ITEM_BYTES;
-}
-
 static void start_joiner(struct fixture *f)
 {
     assert_true(cluster_start_node(f->cluster, JOINER));
-    assert_true(wait_until(has_first_pieces, f, WAIT_MS));
+    expect_metric_reaches(f->joiner, "holdfast_state_received_bytes", ITEM_BYTES + 1);
 }
 
 static void outrun_the_frozen_joiner(struct fixture *f)
@@ -194,14 +150,14 @@ static void assert_joined(struct fixture *f, unsigned n_snapshots)
 {
     unsigned n_requests = 0;
 
-    assert_true(cluster_wait_node_ready(f->cluster, JOINER, WAIT_MS));
+    assert_true(cluster_wait_node_ready(f->cluster, JOINER));
     assert_true(cluster_start(f->cluster));
     for (unsigned node = 0; node < CLUSTER_NODES; node++) {
-        n_requests += count_in_log(&f->cluster->nodes[node], REQUEST);
+        n_requests += cluster_log_count(&f->cluster->nodes[node], REQUEST);
     }
     assert_int_equal(n_requests, n_snapshots);
-    assert_int_equal(count_in_log(f->joiner, "replacing this node's state"), n_snapshots);
-    assert_true(cluster_log_has(f->joiner, "catching up from the journal"));
+    assert_int_equal(cluster_log_count(f->joiner, "replacing this node's state"), n_snapshots);
+    expect_log_soon(f->joiner, "catching up from the journal");
     atomic_store(&f->joiner->is_absent, false);
     under_load_goes_on(f->load);
     under_load_verify(f->load);
@@ -226,7 +182,8 @@ static struct fixture *open_fixture(const char *archive)
     assert_true(cluster_start(f->cluster));
     under_load_begin(f->load);
     write_items(f, ITEMS, test_seed());
-    assert_true(wait_until(is_too_far_to_replay, &f->cluster->nodes[0], WAIT_MS));
+    expect_metric_reaches(&f->cluster->nodes[0], "holdfast_raft_commit_index",
+                          REPLAYED_ENTRIES + 1);
     return f;
 }
 
@@ -258,12 +215,12 @@ static void one_snapshot_is_enough_though_its_sender_is_killed(void **state)
     assert_true(journals_are_empty(f));
     outrun_the_frozen_joiner(f);
     assert_true(process_signal(&f->joiner->process, SIGCONT));
-    wait_for_log(f, "received the state");
+    expect_log_soon(f->joiner, "received the state");
     cluster_kill(f->cluster, find_sender(f));
 
-    assert_true(wait_until(leader_sees_missing_steps, f, WAIT_MS));
+    assert_true(await_condition(leader_sees_missing_steps, f));
     assert_joined(f, 1);
-    assert_true(wait_until(journals_are_empty, f, WAIT_MS));
+    assert_true(await_condition(journals_are_empty, f));
     f->load->passed = true;
 }
 
@@ -279,7 +236,7 @@ static void one_snapshot_is_enough_though_the_joiner_is_killed(void **state)
     write_items(f, WRITES_BEYOND_THE_LOG, 0);
     for (size_t i = 0; i < sizeof moments / sizeof *moments; i++) {
         assert_true(cluster_start_node(f->cluster, JOINER));
-        wait_for_log(f, moments[i]);
+        expect_log_soon(f->joiner, moments[i]);
         cluster_kill(f->cluster, JOINER);
         for (unsigned kills = 0; i == 1 && kills < KILLS; kills++) {
             assert_true(cluster_start_node(f->cluster, JOINER));
@@ -309,7 +266,7 @@ static void a_gap_in_all_journals_takes_another_snapshot(void **state)
     assert_true(process_signal(&f->joiner->process, SIGCONT));
 
     assert_joined(f, 2);
-    assert_true(cluster_log_has(f->joiner, "no member has the next entry in its journal"));
+    expect_log_soon(f->joiner, "no member has the next entry in its journal");
     f->load->passed = true;
 }
 

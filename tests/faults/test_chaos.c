@@ -1,4 +1,4 @@
-/* Each nemesis in turn: a fresh cluster under a load of mixed operations, the nemesis twice, and
+/* Each nemesis in turn: a fresh cluster under a load of mixed operations, the nemesis, and
  * then the history is held against what the nodes have.
  *
  * HOLDFAST_CHAOS_SECONDS repeats all of them until that time is over (0: each once);
@@ -15,15 +15,14 @@
 #include <sys/mount.h>
 
 #include "tests/faults/nemesis.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/soon.h"
 
-#define ROUNDS         2
-#define GO_ON_MS       30000 /* Failover and a little: machines are busy. */
+#define ROUNDS         test_rounds(1, 2)
 #define WARM_UP_WRITES 30
 #define MAX_NEMESES    40
 #define SCRUB_S        "2"
-#define COMPARED_MS    30000
 #define STATUS_OUTSIDE 1 /* See docs/operations.md: a start may cure it. */
 
 /* What this machine cannot do, by bit of enum nemesis_needs; NULL: it can. */
@@ -52,7 +51,7 @@ unsigned chaos_draw(struct chaos *chaos, unsigned n)
 
 bool chaos_choose_leader(struct chaos *chaos)
 {
-    chaos->victim = cluster_find_leader(&chaos->cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
+    chaos->victim = cluster_find_leader(&chaos->cluster, CLUSTER_NOBODY);
     return chaos->victim != CLUSTER_NOBODY;
 }
 
@@ -63,6 +62,16 @@ bool chaos_choose_follower(struct chaos *chaos)
     }
     chaos->victim = (chaos->victim + 1 + chaos_draw(chaos, CLUSTER_NODES - 1)) % CLUSTER_NODES;
     return true;
+}
+
+bool chaos_await_effect(struct chaos *chaos, chaos_count_cb count)
+{
+    struct patience patience = patience_start();
+
+    while (count(chaos) == chaos->effect && patience_pause(&patience, 0)) {
+    }
+    chaos->effect = count(chaos) - chaos->effect;
+    return chaos->effect > 0;
 }
 
 void chaos_kill(struct chaos *chaos, unsigned node)
@@ -155,6 +164,7 @@ static int setup(void **state)
     }
     assert_int_equal(setenv("HOLDFAST_SCRUB_INTERVAL", nemesis->scrubs_not ? "0" : SCRUB_S, 1), 0);
     assert_true(cluster_open(&chaos->cluster));
+    chaos->cluster.elects_quickly = true;
     open_surroundings(chaos);
     assert_true(cluster_start(&chaos->cluster));
     start_load(chaos);
@@ -206,11 +216,11 @@ static void assert_writes_go_on(struct chaos *chaos, unsigned count)
     unsigned i;
 
     for (i = 0; i < count; i++) {
-        bool progress = writers_wait_progress(&chaos->writers, GO_ON_MS);
+        bool progress = writers_wait_progress(&chaos->writers);
 
         assert_load_is_well(chaos);
         if (!progress) {
-            fail_msg("no write was acknowledged for %u ms", GO_ON_MS);
+            fail_msg("no write was acknowledged for %u ms", PATIENCE_MS);
         }
     }
 }
@@ -241,7 +251,12 @@ static bool are_all_back(void *data)
     struct chaos *chaos = data;
 
     start_what_is_down(chaos);
-    return cluster_wait_ready(&chaos->cluster, 0);
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        if (!cluster_is_ready_within(&chaos->cluster, i, 0)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static struct tally *tally_of(const struct nemesis *nemesis)
@@ -283,8 +298,8 @@ static void suffer_once(struct chaos *chaos)
     assert_writes_go_on(chaos, 2);
     print_message("  writes went on %llu ms after it ended\n",
                   (unsigned long long)(now_ms() - healed));
-    if (!wait_until(are_all_back, chaos, CLUSTER_READY_MS)) {
-        fail_msg("not all nodes were ready %u ms after it ended", CLUSTER_READY_MS);
+    if (!await_condition(are_all_back, chaos)) {
+        fail_msg("not all nodes were ready %u ms after it ended", PATIENCE_MS);
     }
 }
 
@@ -304,13 +319,10 @@ static void assert_nodes_watch_their_state(struct chaos *chaos)
     unsigned node;
 
     for (node = 0; node < CLUSTER_NODES; node++) {
-        uint64_t split = 1;
-
-        if (!wait_until(state_was_compared, &chaos->cluster.nodes[node], COMPARED_MS)) {
+        if (!await_condition(state_was_compared, &chaos->cluster.nodes[node])) {
             fail_msg("n%u has not compared its state", node + 1);
         }
-        assert_true(cluster_metric(&chaos->cluster.nodes[node], "holdfast_states_split", &split));
-        assert_int_equal(split, 0);
+        assert_int_equal(expect_metric(&chaos->cluster.nodes[node], "holdfast_states_split"), 0);
     }
 }
 

@@ -17,13 +17,12 @@
 #include <cmocka.h>
 
 #include "base/core/memory.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
 
 #define MOST_PAGES      10000u
 #define OWN_DESCRIPTORS 600u /* Of the limit, which may be too low for so many pages. */
 #define SESSION         "/v1/namespaces/default/sessions/s"
-#define LIMIT_MS        60000
 #define TURN_EVENTS     256
 #define SECONDS         4u /* In which the pages return: the second to the fifth. */
 
@@ -146,14 +145,14 @@ static void read_page(struct fixture *f, struct page *page)
 /* Until so many streams have ended, and each page has @text on one that is open. */
 static void follow_until(struct fixture *f, unsigned n_ended, const char *text)
 {
-    uint64_t end = now_ms() + LIMIT_MS;
+    struct patience patience = patience_start();
     struct epoll_event events[TURN_EVENTS];
     unsigned n_have = 0;
 
     while (f->n_ended < n_ended || n_have < f->n_pages) {
         int n = epoll_wait(f->epoll, events, TURN_EVENTS, 10);
 
-        assert_true(now_ms() < end);
+        assert_true(patience_is_left(&patience, f->n_ended + n_have));
         for (int i = 0; i < n; i++) {
             read_page(f, &f->pages[events[i].data.u32]);
         }
@@ -172,7 +171,7 @@ static void follow_until(struct fixture *f, unsigned n_ended, const char *text)
 static void pages_of_a_node_that_stops_return_one_after_the_other(void **state)
 {
     struct fixture *f = *state;
-    unsigned leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
+    unsigned leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY);
     struct http_client client = cluster_client(&f->cluster.nodes[leader % CLUSTER_NODES]);
     struct process *process;
 
@@ -187,7 +186,7 @@ static void pages_of_a_node_that_stops_return_one_after_the_other(void **state)
     process = &f->cluster.nodes[f->stopped].process;
     assert_true(process_signal(process, SIGTERM));
     follow_until(f, f->n_pages, "retry: ");
-    assert_true(process_wait(process, LIMIT_MS));
+    assert_true(process_await(process));
     assert_true(process_exited_with(process, 0));
     assert_true(f->n_whole > 0);
     for (unsigned i = 0; i < SECONDS; i++) {

@@ -16,7 +16,7 @@
 #include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/archive/mirror_fixture.h"
 #include "tests/lib/archive/repository_contract.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/process.h"
 #include "tests/lib/base/two_addresses.h"
 #include "tests/lib/servers/postgres_fixture.h"
@@ -27,7 +27,6 @@ static void an_address_that_hangs_is_not_the_last_one(void **state)
     char url[256];
     int silent;
 
-    postgres_fixture_need(f);
     silent = two_addresses_listen(f->server->port);
     (void)snprintf(url, sizeof url,
                    "postgres://admin@" TWO_ADDRESSES ":%u/postgres?schema=%s&connect_timeout=1",
@@ -75,7 +74,6 @@ static void a_server_that_became_read_only_is_left(void **state)
     struct repository *repository;
     unsigned n;
 
-    postgres_fixture_need(f);
     postgres_fixture_put(f, "a", slice_of_string("1"));
     lead_to_standby(f, true);
     repository = postgres_fixture_repository(f, postgres_fixture_url(f, "keeper", f->server->port));
@@ -94,7 +92,6 @@ static void a_server_that_counts_from_the_beginning_harms_no_object(void **state
     struct postgres_fixture *f = *state;
     char name[8];
 
-    postgres_fixture_need(f);
     for (unsigned i = 0; i < 6; i++) {
         (void)snprintf(name, sizeof name, "old-%u", i);
         postgres_fixture_put(f, name, postgres_fixture_large((uint8_t)i));
@@ -130,11 +127,9 @@ static int open_failover(void **state)
     assert_non_null(f);
     assert_int_equal(postgres_fixture_open((void **)&f->server), 0);
     assert_int_equal(archive_fixture_setup((void **)&f->archive), 0);
-    if (f->server->missing == NULL) {
-        (void)snprintf(url, sizeof url, "postgres://admin@127.0.0.1:%u/postgres?schema=%s",
-                       f->server->server->port, f->server->schema);
-        archive_fixture_use_url(f->archive, url);
-    }
+    (void)snprintf(url, sizeof url, "postgres://admin@127.0.0.1:%u/postgres?schema=%s",
+                   f->server->server->port, f->server->schema);
+    archive_fixture_use_url(f->archive, url);
     *state = f;
     return 0;
 }
@@ -179,7 +174,6 @@ static void what_a_failover_lost_is_archived_again(void **state)
 {
     struct failover *f = *state;
 
-    postgres_fixture_need(f->server);
     archive_fixture_open_archiver(f->archive);
     archive_fixture_await_first_full(f->archive);
     archive_more(f);
@@ -192,7 +186,7 @@ static void what_a_failover_lost_is_archived_again(void **state)
     stop(f);
     assert_true(postgres_server_go_back(f->server->server));
     start(f);
-    assert_true(wait_until(has_found_loss, f, POSTGRES_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(has_found_loss, f));
     archive_fixture_catch_up(f->archive);
     archive_fixture_check_latest(f->archive);
     archive_more(f);
@@ -233,7 +227,7 @@ static void what_a_failover_lost_is_mirrored_again(void **state)
     assert_true(postgres_server_go_back(f->pg->server));
     assert_true(postgres_server_start(f->pg->server));
     assert_false(is_mirrored(f));
-    assert_true(wait_until(is_mirrored, f, MIRROR_FIXTURE_MS));
+    assert_true(await_condition(is_mirrored, f));
     mirror_fixture_check(f);
     mirror_fixture_end(f);
 }

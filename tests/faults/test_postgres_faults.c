@@ -17,12 +17,12 @@
 #include "storage/archive/backup/repository_open.h"
 #include "storage/archive/postgres/postgres.h"
 #include "tests/lib/archive/repository_contract.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/ports.h"
 #include "tests/lib/base/process.h"
 #include "tests/lib/servers/postgres_fixture.h"
 
-#define ROUNDS 30
+#define ROUNDS test_rounds(5, 30)
 #define NODES  4
 #define NAME   "a/b"
 
@@ -76,7 +76,6 @@ static void of_several_nodes_one_creates(void **state)
     struct node nodes[NODES];
     pthread_barrier_t barrier;
 
-    postgres_fixture_need(f);
     assert_int_equal(pthread_barrier_init(&barrier, NULL, NODES), 0);
     for (unsigned i = 0; i < NODES; i++) {
         const struct repository_options options = {
@@ -86,7 +85,7 @@ static void of_several_nodes_one_creates(void **state)
         postgres_fixture_check_ok(repository_open(&options, &nodes[i].repository, &f->error),
                                   &f->error);
     }
-    for (int round = 0; round < ROUNDS; round++) {
+    for (unsigned round = 0; round < ROUNDS; round++) {
         unsigned winner = create_by_all(nodes, &barrier);
 
         postgres_fixture_check_object(f, NAME, nodes[winner].bytes);
@@ -150,7 +149,7 @@ static void begin_as_another(struct postgres_fixture *f)
     struct other_node *other = CONTAINER_OF(f, struct other_node, fixture);
 
     assert_int_equal(pthread_create(&other->node.thread, NULL, create_now, other), 0);
-    assert_true(wait_until(is_done_or_waits, other, POSTGRES_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(is_done_or_waits, other));
 }
 
 /* Another node creates the object at each step of the creation: one of them has it. */
@@ -162,7 +161,6 @@ static void a_name_that_is_taken_meanwhile_is_taken(void **state)
     unsigned nth = 0;
     bool has_struck;
 
-    postgres_fixture_need(f);
     other.fixture = *f;
     repository_close(f->repository);
     f->repository = postgres_fixture_repository(&other.fixture,
@@ -199,7 +197,6 @@ static void a_lost_connection_harms_nothing(void **state)
     unsigned nth = 0;
     bool has_struck;
 
-    postgres_fixture_need(f);
     do {
         postgres_fixture_arm(f, ++nth, postgres_fixture_terminate, false);
         postgres_fixture_put(f, NAME, postgres_fixture_large(1));
@@ -219,7 +216,6 @@ static void a_lost_connection_does_not_harm_reading_listing_and_removing(void **
     unsigned nth = 0;
     bool has_struck;
 
-    postgres_fixture_need(f);
     do {
         unsigned n = 0;
 
@@ -243,7 +239,6 @@ static void a_dead_creator_is_in_nobodys_way(void **state)
     unsigned nth = 0;
     bool has_struck;
 
-    postgres_fixture_need(f);
     do {
         enum status status;
         enum status next;
@@ -272,7 +267,6 @@ static void what_a_dead_creator_left_is_removed_after_a_day(void **state)
 {
     struct postgres_fixture *f = *state;
 
-    postgres_fixture_need(f);
     postgres_fixture_put(f, "x",
                          slice_of_string("1")); /* Makes the tables, and looked for left-overs. */
     free(postgres_server_ask(
@@ -312,7 +306,6 @@ static void a_creator_that_was_taken_for_dead_notices(void **state)
     unsigned n_noticed = 0;
     bool has_struck;
 
-    postgres_fixture_need(f);
     postgres_fixture_put(f, "x", slice_of_string("1"));
     do {
         enum status status;
@@ -348,7 +341,6 @@ static void what_is_not_whole_becomes_no_object(void **state)
     unsigned n_noticed = 0;
     bool has_struck;
 
-    postgres_fixture_need(f);
     postgres_fixture_put(f, "x", slice_of_string("1"));
     do {
         enum status status;
@@ -387,7 +379,6 @@ static void an_object_whose_answer_was_lost_is_found(void **state)
 {
     struct postgres_fixture *f = *state;
 
-    postgres_fixture_need(f);
     go_through_relay(f);
     for (unsigned nth = 1; nth <= 2; nth++) {
         relay_lose(&f->relay, RELAY_LOSE_ANSWER, "COMMIT", nth, false);
@@ -404,7 +395,6 @@ static void an_object_whose_commit_was_lost_is_made_again(void **state)
 {
     struct postgres_fixture *f = *state;
 
-    postgres_fixture_need(f);
     go_through_relay(f);
     for (unsigned nth = 1; nth <= 2; nth++) {
         relay_lose(&f->relay, RELAY_LOSE_REQUEST, "COMMIT", nth, false);
@@ -427,9 +417,8 @@ static void who_never_gets_the_answer_says_so(void **state)
     static const enum relay_loss losses[] = {RELAY_LOSE_REQUEST, RELAY_LOSE_ANSWER};
     struct postgres_fixture *f = *state;
 
-    postgres_fixture_need(f);
     go_through_relay(f);
-    postgres_set_patience(f->repository, 0, POSTGRES_FIXTURE_LIMIT_MS);
+    postgres_set_patience(f->repository, 0, PATIENCE_MS);
     for (size_t i = 0; i < 2; i++) {
         relay_lose(&f->relay, losses[i], "COMMIT", 2, true);
         assert_int_equal(repository_put(f->repository, NAME, postgres_fixture_large(1), &f->error),
@@ -437,13 +426,13 @@ static void who_never_gets_the_answer_says_so(void **state)
         assert_int_equal(f->error.status, STATUS_UNCERTAIN);
         assert_non_null(strstr(f->error.text, NAME));
         refuse_no_more(f);
-        postgres_set_patience(f->repository, POSTGRES_FIXTURE_LIMIT_MS, POSTGRES_FIXTURE_LIMIT_MS);
+        postgres_set_patience(f->repository, PATIENCE_MS, PATIENCE_MS);
         assert_int_equal(repository_put(f->repository, NAME, postgres_fixture_large(1), &f->error),
                          losses[i] == RELAY_LOSE_ANSWER ? STATUS_EXISTS : STATUS_OK);
         postgres_fixture_check_object(f, NAME, postgres_fixture_large(1));
         postgres_fixture_check(f);
         postgres_fixture_check_ok(repository_remove(f->repository, NAME, &f->error), &f->error);
-        postgres_set_patience(f->repository, 0, POSTGRES_FIXTURE_LIMIT_MS);
+        postgres_set_patience(f->repository, 0, PATIENCE_MS);
     }
 }
 
@@ -462,7 +451,6 @@ static void another_object_than_the_one_whose_commit_was_lost_is_known(void **st
 {
     struct postgres_fixture *f = *state;
 
-    postgres_fixture_need(f);
     go_through_relay(f);
     relay_lose(&f->relay, RELAY_LOSE_REQUEST, "COMMIT", 2, true);
     postgres_fixture_arm(f, 1, create_when_lost, false);
@@ -490,7 +478,6 @@ static void an_object_in_the_place_of_the_one_whose_answer_was_lost_is_known(voi
 {
     struct postgres_fixture *f = *state;
 
-    postgres_fixture_need(f);
     go_through_relay(f);
     relay_lose(&f->relay, RELAY_LOSE_ANSWER, "COMMIT", 2, true);
     postgres_fixture_arm(f, 1, replace_when_lost, false);
@@ -505,7 +492,6 @@ static void remove_does_not_remove_what_came_after(void **state)
 {
     struct postgres_fixture *f = *state;
 
-    postgres_fixture_need(f);
     go_through_relay(f);
     postgres_fixture_put(f, NAME, postgres_fixture_large(1));
     relay_lose(&f->relay, RELAY_LOSE_ANSWER, "DELETE FROM objects", 1, true);
@@ -527,7 +513,7 @@ static void create_when_cut_off(struct postgres_fixture *f)
     atomic_store(&f->relay.delay_ms, PROCESS_LIMIT_S * 1000);
     create_as_another(f);
     atomic_store(&f->relay.delay_ms, 0);
-    postgres_set_patience(f->repository, POSTGRES_FIXTURE_LIMIT_MS, 2000);
+    postgres_set_patience(f->repository, PATIENCE_MS, 2000);
 }
 
 /* The server gives up what is silent in a transaction (after 30 s), and what it had done. */
@@ -535,7 +521,6 @@ static void a_silent_creator_is_in_nobodys_way_for_long(void **state)
 {
     struct postgres_fixture *f = *state;
 
-    postgres_fixture_need(f);
     go_through_relay(f);
     postgres_fixture_arm(f, 1, create_when_cut_off, false);
     assert_int_equal(repository_put(f->repository, NAME, postgres_fixture_large(1), &f->error),
@@ -549,14 +534,13 @@ static void a_server_that_says_nothing_is_given_up(void **state)
 {
     struct postgres_fixture *f = *state;
 
-    postgres_fixture_need(f);
     go_through_relay(f);
     postgres_set_patience(f->repository, 0, 200);
-    atomic_store(&f->relay.delay_ms, POSTGRES_FIXTURE_LIMIT_MS);
+    atomic_store(&f->relay.delay_ms, PATIENCE_MS);
     assert_int_equal(repository_put(f->repository, NAME, postgres_fixture_large(1), &f->error),
                      STATUS_TIMEOUT);
     atomic_store(&f->relay.delay_ms, 0);
-    postgres_set_patience(f->repository, POSTGRES_FIXTURE_LIMIT_MS, POSTGRES_FIXTURE_LIMIT_MS);
+    postgres_set_patience(f->repository, PATIENCE_MS, PATIENCE_MS);
     postgres_fixture_put(f, NAME, postgres_fixture_large(1));
 }
 
@@ -584,7 +568,6 @@ static void a_server_that_is_started_again_is_found_again(void **state)
     /* In the middle of sending, before the last COMMIT, and while idle. */
     static const unsigned steps[] = {1, 8, 17};
 
-    postgres_fixture_need(f);
     postgres_fixture_put(f, "first", slice_of_string("1"));
     for (size_t i = 0; i < 2 * sizeof steps / sizeof steps[0]; i++) {
         postgres_fixture_arm(f, steps[i / 2], i % 2 == 0 ? restart_in_order : crash, false);
@@ -606,15 +589,14 @@ static void a_server_that_is_down_is_waited_for(void **state)
     struct postgres_fixture *f = *state;
     unsigned n;
 
-    postgres_fixture_need(f);
     postgres_fixture_put(f, NAME, slice_of_string("1"));
     assert_true(postgres_server_stop(f->server, SIGINT));
-    postgres_set_patience(f->repository, 0, POSTGRES_FIXTURE_LIMIT_MS);
+    postgres_set_patience(f->repository, 0, PATIENCE_MS);
     assert_int_equal(repository_put(f->repository, "x", slice_of_string("1"), &f->error),
                      STATUS_IO);
     assert_int_equal(postgres_fixture_list(f->repository, &n, &f->error), STATUS_IO);
 
-    postgres_set_patience(f->repository, POSTGRES_FIXTURE_LIMIT_MS, POSTGRES_FIXTURE_LIMIT_MS);
+    postgres_set_patience(f->repository, PATIENCE_MS, PATIENCE_MS);
     postgres_fixture_arm(f, 5, start, false); /* After some attempts. */
     postgres_fixture_put(f, "x", slice_of_string("1"));
     assert_true(postgres_fixture_disarm(f));
@@ -636,7 +618,6 @@ static void what_waits_for_the_server_can_be_canceled(void **state)
     struct postgres_fixture *f = *state;
     PGconn *locker;
 
-    postgres_fixture_need(f);
     postgres_fixture_put(f, NAME, slice_of_string("1"));
     locker = postgres_server_connect(f->server);
     PQclear(PQexec(locker, "BEGIN"));
@@ -648,7 +629,7 @@ static void what_waits_for_the_server_can_be_canceled(void **state)
     assert_int_equal(repository_put(f->repository, "x", slice_of_string("1"), &f->error),
                      STATUS_CANCELED);
     assert_true(postgres_fixture_disarm(f));
-    assert_true(wait_until(nobody_waits, f, POSTGRES_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(nobody_waits, f));
     /* By that, and not at last by its own limit. */
     assert_true(postgres_server_has_logged(f->server, "canceling statement due to user request"));
     PQfinish(locker);
@@ -663,7 +644,6 @@ static void waiting_for_a_server_can_be_canceled(void **state)
     char url[256];
     unsigned n;
 
-    postgres_fixture_need(f);
     (void)snprintf(url, sizeof url, "postgres://admin@127.0.0.1:%u/postgres", port_take());
     repository = postgres_fixture_repository(f, url);
     postgres_fixture_arm(f, 10, NULL, true);

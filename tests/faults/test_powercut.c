@@ -25,7 +25,6 @@
 #define BLOCK       4096
 #define TORN_BLOCKS 64
 #define WRITES      50
-#define CUT_MS      20000
 
 static const char *missing;
 
@@ -260,7 +259,7 @@ static void a_cut_that_is_asked_for_comes_with_the_next_sync(void **state)
 
     assert_int_equal(fsync(fd), -1);
 
-    assert_true(process_wait(&f->disk.process, CUT_MS));
+    assert_true(process_await(&f->disk.process));
     assert_true(faulty_disk_set(&f->disk, "cut-raft", false));
     (void)close(fd);
     (void)close(elsewhere);
@@ -340,7 +339,8 @@ static unsigned count_kept(struct cluster *cluster, const char *prefix)
 
     for (i = 0; i < WRITES; i++) {
         (void)snprintf(target, sizeof target, "/v1/namespaces/default/items/%s%u", prefix, i);
-        assert_int_equal(http_call(&client, &response, "GET", target, NULL, NULL), HTTP_ANSWERED);
+        assert_int_equal(http_call_patiently(&client, &response, "GET", target, NULL, NULL),
+                         HTTP_ANSWERED);
         assert_true(response.status == 200 || response.status == 404);
         kept += response.status == 200;
     }

@@ -16,17 +16,17 @@
 
 #include "base/net/authority_file.h"
 #include "tests/lib/base/command_line.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
 #include "tests/lib/cluster/member_changes.h"
 #include "tests/lib/cluster/releases.h"
 #include "tests/lib/cluster/sample_data.h"
+#include "tests/lib/cluster/soon.h"
 #include "tests/lib/load/under_load.h"
 #include "tests/lib/storage/walked_counters.h"
 
 #define BUILD_LIMIT_S 1200
 #define NO_HISTORY    3 /* Exit status of tests/released/build. */
-#define ARCHIVED_MS   30000
 #define REMOVED_NODE  CLUSTER_NODES
 
 /* The release that is upgraded from. */
@@ -321,7 +321,7 @@ static void nodes_are_upgraded_one_by_one_and_may_go_back(void **state)
     assert_host_rule_is_kept(&cluster->nodes[1]);
     assert_archive_is_whole(f, &cluster->nodes[0]);
     /* It waits until the nodes know that all others know tasks. */
-    assert_true(command_line_run(&f->new, "task create a 1 -t 60s -e http://127.0.0.1:%u",
+    assert_true(command_line_run(&f->new, "task create a 1 -e http://127.0.0.1:%u",
                                  cluster->nodes[0].api_port));
     cluster->nodes[REMOVED_NODE].daemon = NULL;
     assert_true(cluster_start_node(cluster, REMOVED_NODE));
@@ -382,7 +382,7 @@ static bool is_archived(void *data)
 
 static long long revision_of(const struct cluster_node *node)
 {
-    json_t *view = cluster_view(node);
+    json_t *view = expect_view(node);
     long long revision = json_integer_value(json_object_get(view, "revision"));
 
     assert_int_not_equal(revision, 0);
@@ -408,11 +408,13 @@ static void it_is_encrypted_and_closed_while_clients_write(void **state)
     }
     cluster_give_authority(&f->load->cluster, authority);
     authority_release(authority);
-    pause_ms(AUTHORITY_LOOK_MS + 1000); /* As operators do: nothing else tells. */
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        expect_log_soon(&nodes[i], "the authority was replaced");
+    }
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f->load, i, NULL); /* From now on it takes no plain connection. */
     }
-    assert_true(command_line_run(&f->new, "-e 127.0.0.1:%u -t 60s -o json token create ann admin",
+    assert_true(command_line_run(&f->new, "-e 127.0.0.1:%u -o json token create ann admin",
                                  nodes[0].api_port));
     (void)snprintf(header, sizeof header, "Authorization: Bearer %s\r\n",
                    command_line_text(&f->new, "token"));
@@ -446,7 +448,7 @@ static void restore(struct fixture *f, unsigned number, const char *source)
     node->initial_cluster = f->alone[number];
     node->daemon = NULL;
     assert_true(cluster_start_node(cluster, number));
-    assert_true(cluster_wait_node_ready(cluster, number, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(cluster, number));
 }
 
 /* What the released command line says of stored data, for scripts, this version says too. */
@@ -480,7 +482,7 @@ static void its_snapshot_and_its_archive_are_restored(void **state)
     awaited = (struct awaited){&cluster->nodes[2], revision_of(&cluster->nodes[2])};
     assert_true(command_line_run(&f->old, "snapshot save '%s/image' -e http://127.0.0.1:%u",
                                  cluster->directory, cluster->nodes[2].api_port));
-    assert_true(wait_until(is_archived, &awaited, ARCHIVED_MS));
+    assert_true(await_condition(is_archived, &awaited));
     cluster_kill_all(cluster);
     assert_counters_are_exact(&cluster->nodes[0]);
     assert_same_names_told(f);

@@ -16,17 +16,15 @@
 
 #include "base/core/memory.h"
 #include "tests/lib/api/stub_server.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
 #include "tests/lib/servers/browser.h"
 
 #define NOT_RUN   77
 #define NS        "/v1/namespaces/default/"
 #define STREAMS   (2 * CLUSTER_NODES) /* Of the session first, then of the changes. */
-#define ELECTIONS 20u
+#define ELECTIONS test_rounds(3, 20)
 #define EVENTS    20u /* Between two steps. */
-#define PAGE_MS   60000
-#define ATTEMPTS  1000u
 
 /* What the page has told of one EventSource. */
 struct stream {
@@ -206,7 +204,7 @@ static void none_has_given_up(struct fixture *f)
 static void await(condition_cb condition, struct progress *progress, unsigned wanted)
 {
     progress->wanted = wanted;
-    if (!wait_until(condition, progress, PAGE_MS)) {
+    if (!await_condition(condition, progress)) {
         none_has_given_up(progress->f);
         fail_msg("the browser does not return to n%u", progress->node + 1);
     }
@@ -219,16 +217,17 @@ static void write_events(struct fixture *f)
 {
     for (unsigned i = 0; i < EVENTS; i++) {
         struct http_response response = {0};
+        struct patience patience = patience_start();
         unsigned attempt = 0;
         char body[96];
 
         (void)snprintf(body, sizeof body,
                        "{\"events\":[{\"id\":\"e%u\",\"type\":\"t\",\"data\":1}]}", f->n_events++);
         while (response.status != 200 && response.status != 201) {
-            struct http_client client = cluster_client(&f->cluster.nodes[attempt % CLUSTER_NODES]);
+            struct http_client client =
+                cluster_client(&f->cluster.nodes[attempt++ % CLUSTER_NODES]);
 
-            assert_true(attempt++ < ATTEMPTS);
-            client.timeout_ms = 2000;
+            assert_true(patience_is_left(&patience, 0));
             http_response_close(&response);
             response = (struct http_response){0};
             if (http_call(&client, &response, "POST", NS "sessions/s/events", NULL, body) !=
@@ -244,14 +243,14 @@ static void write_events(struct fixture *f)
 static void end_node(struct fixture *f, unsigned node, int number)
 {
     assert_true(process_signal(&f->cluster.nodes[node].process, number));
-    assert_true(process_wait(&f->cluster.nodes[node].process, CLUSTER_READY_MS));
+    assert_true(process_await(&f->cluster.nodes[node].process));
 }
 
 /* End the leader, as a failure or an operator does, and start it again: at once, or when the
  * browser has come in vain. */
 static void restart_leader(struct fixture *f, struct progress *of_nodes, unsigned round)
 {
-    unsigned leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
+    unsigned leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY);
 
     assert_int_not_equal(leader, CLUSTER_NOBODY);
     await(were_opened, &of_nodes[leader], 1);
@@ -262,7 +261,7 @@ static void restart_leader(struct fixture *f, struct progress *of_nodes, unsigne
         await(have_failed, &of_nodes[leader], 2);
     }
     assert_true(cluster_start_node(&f->cluster, leader));
-    assert_true(cluster_wait_node_ready(&f->cluster, leader, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, leader));
     write_events(f);
 }
 
@@ -321,7 +320,7 @@ static void a_page_gets_everything_while_leaders_are_restarted(void **state)
     }
     restart_all(f, of_nodes);
     none_has_given_up(f);
-    assert_true(wait_until(all_have_come, f, PAGE_MS));
+    assert_true(await_condition(all_have_come, f));
     process_kill(&f->browser);
     for (unsigned i = 0; i < STREAMS; i++) {
         check_stream(&f->streams[i], f->n_events, i < CLUSTER_NODES);

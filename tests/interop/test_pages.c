@@ -13,13 +13,12 @@
 #include "base/core/memory.h"
 #include "tests/lib/api/stub_server.h"
 #include "tests/lib/base/command_line.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
 #include "tests/lib/servers/browser.h"
 
 #define NOT_RUN 77
 #define NS      "/v1/namespaces/default/items/"
-#define PAGE_MS 60000
 #define KEY                                                                                        \
     "{\"kty\":\"OKP\",\"crv\":\"Ed25519\",\"x\":\"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo\"}"
 
@@ -92,7 +91,7 @@ static bool has_reported(void *data)
 static const char *visit(struct fixture *f, struct site *site)
 {
     browser_start(&f->browser, f->cluster.directory, stub_server_url(site->server));
-    assert_true(wait_until(has_reported, site, PAGE_MS));
+    assert_true(await_condition(has_reported, site));
     process_kill(&f->browser);
     return report_of(site);
 }
@@ -108,7 +107,7 @@ static void a_page_writes_if_an_issuer_names_its_origin(void **state)
     site_open(&strange, f, "strange");
     assert_true(process_run("/dev/null", "echo '%s' >'%s/keys'", KEY, f->cluster.directory));
     assert_true(command_line_run(&f->cli,
-                                 "-e 127.0.0.1:%u -t 60s issuer create users none --issuer a "
+                                 "-e 127.0.0.1:%u issuer create users none --issuer a "
                                  "--audience b --keys %s/keys --origins %s",
                                  f->cluster.nodes[0].api_port, f->cluster.directory,
                                  stub_server_url(known.server)));

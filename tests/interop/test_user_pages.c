@@ -12,14 +12,13 @@
 #include <cmocka.h>
 
 #include "tests/lib/api/stub_server.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/users_fixture.h"
 #include "tests/lib/servers/browser.h"
 
 #define MANUAL      HOLDFAST_SOURCE "/docs/streams.md"
 #define NOT_RUN     77
 #define NS          "/v1/namespaces/default/"
-#define PAGE_MS     120000
 #define ENDS_SOON_S (-40) /* Nodes take it for a minute longer. */
 
 /* A web server with a page that does what its user wants. */
@@ -139,7 +138,7 @@ static bool have_come(void *data)
 static void expect_reports(struct site *site, const char *reports)
 {
     struct awaited awaited = {site, reports};
-    bool is_there = wait_until(have_come, &awaited, PAGE_MS);
+    bool is_there = await_condition(have_come, &awaited);
 
     (void)pthread_mutex_lock(&site->mutex);
     assert_string_equal(site->reports.size == 0 ? "" : (const char *)site->reports.data, reports);

@@ -10,13 +10,12 @@
 
 #include <cmocka.h>
 
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
-#include "tests/lib/base/deadline.h"
 #include "tests/lib/cluster/expect.h"
 
 #define N_TESTS  13
 #define NS       "/v1/namespaces/default"
-#define STALE_MS 20000
 #define MEBIBYTE (1u << 20)
 #define LARGEST  (4 * MEBIBYTE)
 
@@ -39,6 +38,7 @@ static int start_all(void **state)
     assert_true(cluster_start(&f->cluster));
     for (i = 0; i < CLUSTER_NODES; i++) {
         f->clients[i] = cluster_client(&f->cluster.nodes[i]);
+        f->clients[i].adds_no_keys = true; /* Requests are sent as they are written here. */
     }
     return 0;
 }
@@ -498,7 +498,7 @@ static void assert_stale_reads_follow(struct fixture *f, const char *expected)
 {
     struct stale_read read = {.f = f, .expected = expected};
 
-    assert_true(wait_until(stale_read_is_current, &read, STALE_MS));
+    assert_true(await_condition(stale_read_is_current, &read));
 }
 
 /* Read on the next node what was written here: at once, by revision, and stale. */

@@ -26,10 +26,9 @@ static int setup(void **state)
 
     (void)state;
     assert_true(cluster_open(&cluster) && cluster_start(&cluster));
-    survivor = cluster_find_leader(&cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
+    survivor = cluster_find_leader(&cluster, CLUSTER_NOBODY);
     assert_int_not_equal(survivor, CLUSTER_NOBODY);
     client = cluster_client(&cluster.nodes[survivor]);
-    client.timeout_ms = CLUSTER_READY_MS;
     expect(&answer, &client, 201, "POST", NS "/sessions/s/events", NULL,
            "{\"create\":{},\"events\":[{\"type\":\"t\",\"data\":1}]}");
     stream_open(&streams[0], cluster.nodes[survivor].api_port, "GET " NS "/sessions/s/events" REST);

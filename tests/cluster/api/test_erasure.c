@@ -10,11 +10,10 @@
 #include <cmocka.h>
 
 #include "base/core/buffer.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/served_cluster.h"
 
 #define NS       "/v1/namespaces/default"
-#define LIMIT_MS 60000
 #define REQUESTS 60u
 /* Of each request; half of them are the user's. */
 #define SESSIONS 4u
@@ -95,10 +94,12 @@ static bool is_purged(void *data)
 static void a_user_is_erased_though_the_leader_dies(void **state)
 {
     struct fixture *f = *state;
-    unsigned leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY, LIMIT_MS);
+    unsigned leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY);
     unsigned other = (leader + 1) % CLUSTER_NODES;
     char *erasures[2];
     char text[512];
+
+    assert_int_not_equal(leader, CLUSTER_NOBODY);
 
     for (unsigned i = 0; i < REQUESTS; i++) {
         fill(f, i);
@@ -112,7 +113,7 @@ static void a_user_is_erased_though_the_leader_dies(void **state)
     f->node = leader;
     for (unsigned i = 0; i < 2; i++) {
         f->erasure = erasures[i];
-        assert_true(wait_until(is_purged, f, LIMIT_MS));
+        assert_true(await_condition(is_purged, f));
         assert_int_equal(answer_integer(&f->answer, "deleted.items"),
                          i == 0 ? REQUESTS * ITEMS / 2 : 0);
         assert_int_equal(answer_integer(&f->answer, "deleted.sessions"),
@@ -130,5 +131,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_user_is_erased_though_the_leader_dies)};
 
+    process_limit_test(PROCESS_LIMIT_S);
     return cmocka_run_group_tests_name("erasure", tests, start_all, end_all);
 }

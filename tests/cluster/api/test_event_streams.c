@@ -15,20 +15,20 @@
 #include <jansson.h>
 #include <llhttp.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/event_log_client.h"
 #include "tests/lib/cluster/expect.h"
 #include "tests/lib/load/under_load.h"
 
-#define NS        "/v1/namespaces/default/sessions/"
-#define FOLLOWERS 100u
-#define KILLS     6u
-#define KILL_MS   3000u /* Between two. */
-#define CHANGE_MS 20u   /* Between two changes of the log that is also cut. */
-#define PARTS     30u   /* Of a draft, before its event is appended. */
-#define RETURN_MS 100u
-#define END_MS    30000u
-#define READ_SIZE 65536u
+#define NS            "/v1/namespaces/default/sessions/"
+#define FOLLOWERS     100u
+#define KILLS         test_rounds(2, 6)
+#define ANSWERS       test_rounds(1, 4) /* That are written before a kill, ... */
+#define ANSWERS_AFTER test_rounds(1, 2) /* ... and after it. */
+#define CHANGE_MS     20u               /* Between two changes of the log that is also cut. */
+#define PARTS         30u               /* Of a draft, before its event is appended. */
+#define RETURN_MS     100u
+#define READ_SIZE     65536u
 
 struct follower {
     const char *session;
@@ -149,7 +149,6 @@ static void change_log(struct page_test *test)
     char target[128];
     const char *last;
 
-    client.timeout_ms = 1000;
     (void)snprintf(target, sizeof target, NS "cut/events?%s=%llu",
                    draw % 2 == 0 ? "after_seq" : "before_seq",
                    (unsigned long long)(test->newest > back ? test->newest - back : 0));
@@ -185,7 +184,6 @@ static void write_more(struct page_test *test)
     char target[128];
     const char *n_parts;
 
-    client.timeout_ms = 1000;
     if (is_whole) {
         (void)snprintf(target, sizeof target, NS "written/events");
         buffer_append_format(&body, "{\"events\":[{\"id\":\"a%u\",\"type\":\"t\",\"data\":[",
@@ -213,14 +211,31 @@ static void write_more(struct page_test *test)
     http_client_close(&client);
 }
 
-static void live(struct page_test *test, unsigned duration_ms)
+static unsigned count_rewinds(const struct page_test *test)
 {
-    uint64_t end = now_ms() + duration_ms;
+    unsigned n = 0;
 
-    while (now_ms() < end) {
+    for (unsigned i = 0; i < FOLLOWERS; i++) {
+        n += test->followers[i].client.n_rewinds;
+    }
+    return n;
+}
+
+/* Work until @n_answers more are written, and a page has seen a rewind. */
+static void live(struct page_test *test, unsigned n_answers)
+{
+    struct patience patience = patience_start();
+    unsigned last = test->answer + n_answers;
+
+    while (test->answer < last || count_rewinds(test) == 0) {
         change_log(test);
         write_more(test);
         follow(test, CHANGE_MS);
+        if (!patience_is_left(&patience,
+                              test->answer < last ? test->answer * PARTS + test->parts : 0)) {
+            fail_msg("no progress at part %u of answer %u, with %u rewinds", test->parts,
+                     test->answer, count_rewinds(test));
+        }
     }
 }
 
@@ -261,13 +276,13 @@ static bool has_log(const struct follower *follower, const json_t *page)
 static void all_end_with(struct page_test *test, const char *session)
 {
     json_t *page = read_log(test, session);
-    uint64_t end = now_ms() + END_MS;
+    struct patience patience = patience_start();
 
     for (unsigned i = 0; i < FOLLOWERS; i++) {
         const struct follower *follower = &test->followers[i];
 
         while (strcmp(follower->session, session) == 0 && !has_log(follower, page)) {
-            if (now_ms() > end) {
+            if (!patience_is_left(&patience, 0)) {
                 fail_msg("follower %u has %zu events of %s, the last is %llu", i,
                          follower->client.n, session,
                          (unsigned long long)(follower->client.n == 0
@@ -284,12 +299,13 @@ static void all_end_with(struct page_test *test, const char *session)
 static void all_see_the_draft(struct page_test *test)
 {
     struct cluster *cluster = &test->load->cluster;
-    unsigned leader = cluster_find_leader(cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
-    uint64_t end = now_ms() + END_MS;
+    unsigned leader = cluster_find_leader(cluster, CLUSTER_NOBODY);
+    struct patience patience = patience_start();
 
+    assert_int_not_equal(leader, CLUSTER_NOBODY);
     while (test->parts != PARTS / 2) {
         write_more(test);
-        assert_true(now_ms() < end);
+        assert_true(patience_is_left(&patience, 0));
     }
     cluster_kill(cluster, leader);
     for (unsigned i = 0; i < FOLLOWERS; i++) {
@@ -297,14 +313,14 @@ static void all_see_the_draft(struct page_test *test)
 
         while (strcmp(follower->session, "written") == 0 &&
                (!follower->is_there || follower->client.n_parts != PARTS / 2)) {
-            if (now_ms() > end) {
+            if (!patience_is_left(&patience, 0)) {
                 fail_msg("follower %u has %u parts of the draft", i, follower->client.n_parts);
             }
             follow(test, 50);
         }
     }
     assert_true(cluster_start_node(cluster, leader));
-    assert_true(cluster_wait_ready(cluster, CLUSTER_READY_MS));
+    assert_true(cluster_wait_ready(cluster));
 }
 
 static void create_session(struct page_test *test, const char *target)
@@ -322,7 +338,7 @@ static void each_sees_each_event_once_while_leaders_are_killed(void **state)
     struct page_test *test = calloc(1, sizeof *test);
     static const char *const sessions[] = {"shared", "cut", "written"};
     unsigned n_connections = 0;
-    unsigned n_rewinds = 0;
+    unsigned n_rewinds;
 
     assert_non_null(test);
     test->load = *state;
@@ -339,25 +355,22 @@ static void each_sees_each_event_once_while_leaders_are_killed(void **state)
     for (unsigned i = 0; i < KILLS; i++) {
         unsigned leader;
 
-        do { /* On a busy machine an answer takes longer. */
-            live(test, KILL_MS);
-        } while (test->answer <= i + 1);
-        leader = cluster_find_leader(&test->load->cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
+        live(test, ANSWERS);
+        leader = cluster_find_leader(&test->load->cluster, CLUSTER_NOBODY);
         assert_int_not_equal(leader, CLUSTER_NOBODY);
         cluster_kill(&test->load->cluster, leader);
-        live(test, KILL_MS / 2);
+        live(test, ANSWERS_AFTER);
         assert_true(cluster_start_node(&test->load->cluster, leader));
     }
-    assert_true(cluster_wait_ready(&test->load->cluster, CLUSTER_READY_MS));
+    assert_true(cluster_wait_ready(&test->load->cluster));
     under_load_verify(test->load);
     all_end_with(test, "shared");
     all_end_with(test, "cut");
     all_see_the_draft(test);
     all_end_with(test, "written");
-    assert_true(test->answer > KILLS);
+    n_rewinds = count_rewinds(test);
     for (unsigned i = 0; i < FOLLOWERS; i++) {
         n_connections += test->followers[i].n_connections;
-        n_rewinds += test->followers[i].client.n_rewinds;
         if (test->followers[i].client.n_rewinds == 0 && i % 3 == 0) {
             assert_int_equal(test->followers[i].client.n,
                              test->followers[i].client.seqs[test->followers[i].client.n - 1]);
@@ -367,7 +380,7 @@ static void each_sees_each_event_once_while_leaders_are_killed(void **state)
     }
     print_message("%u pages connected %u times, and were rewound %u times\n", FOLLOWERS,
                   n_connections, n_rewinds);
-    assert_true(n_connections > FOLLOWERS && n_rewinds > 0);
+    assert_true(n_connections > FOLLOWERS);
     test->load->passed = true;
     free(test);
 }

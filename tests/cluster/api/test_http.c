@@ -16,16 +16,10 @@
 #include <stdatomic.h>
 #include <sys/socket.h>
 
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
-#include "tests/lib/base/deadline.h"
 #include "tests/lib/cluster/expect.h"
 
-#define N_TESTS         8
-#define ANSWER_MS       5000
-#define CUT_MS          8000
-#define SLOW_HEAD_MS    20000
-#define SLOW_BODY_MS    30000
-#define NEVER_READS_MS  60000
 #define GROWTH_LIMIT_KB (128 * 1024)
 #define GIGABYTE        (1ull << 30)
 #define POUR_BYTES      65536
@@ -55,7 +49,8 @@ struct fixture {
     struct http_client client;
     struct answer answer;
     long memory_kb; /* RssAnon of the first node, before anything happened. */
-    unsigned passed;
+    unsigned n_begun;
+    unsigned n_passed;
 };
 
 static bool ask_as_neighbour(struct neighbour *n, const char *method, const char *target,
@@ -92,9 +87,9 @@ static void *be_neighbour(void *data)
 static void assert_neighbour_noticed_nothing(struct fixture *f)
 {
     unsigned before = atomic_load(&f->neighbour.requests);
-    uint64_t end = now_ms() + ANSWER_MS;
+    struct patience patience = patience_start();
 
-    while (!atomic_load(&f->neighbour.failed) && now_ms() < end &&
+    while (!atomic_load(&f->neighbour.failed) && patience_is_left(&patience, 0) &&
            atomic_load(&f->neighbour.requests) < before + 8) {
         pause_ms(5);
     }
@@ -131,20 +126,44 @@ static void assert_memory_is_bounded(struct fixture *f)
     }
 }
 
-static int start_all(void **state)
+/* @flags: two for the first node, or NULL. */
+static int start_all(void **state, const char *const flags[2])
 {
     struct fixture *f = calloc(1, sizeof *f);
 
     assert_non_null(f);
     *state = f;
     assert_true(cluster_open(&f->cluster));
+    if (flags != NULL) {
+        memcpy(f->cluster.nodes[0].extra, flags, 2 * sizeof *flags);
+    }
     assert_true(cluster_start(&f->cluster));
     f->client = cluster_client(&f->cluster.nodes[0]);
-    f->client.timeout_ms = ANSWER_MS;
     f->neighbour.client = f->client;
     expect(&f->answer, &f->client, 201, "PUT", SESSION, NULL, "{}");
     f->memory_kb = anonymous_memory_kb(f);
     assert_int_equal(pthread_create(&f->neighbour.thread, NULL, be_neighbour, &f->neighbour), 0);
+    return 0;
+}
+
+/* So that a request is not refused just because it took too long. */
+static int start_without_timeouts(void **state)
+{
+    return start_all(state, (const char *const[]){"--receive-timeout=1h", "--send-timeout=1h"});
+}
+
+static int start_with_timeouts(void **state)
+{
+    static const char *const short_ones[] = {"--receive-timeout=2", "--send-timeout=2"};
+
+    return start_all(state, test_is_full() ? NULL : short_ones);
+}
+
+static int begin_test(void **state)
+{
+    struct fixture *f = *state;
+
+    f->n_begun++;
     return 0;
 }
 
@@ -156,7 +175,7 @@ static int end_all(void **state)
     (void)pthread_join(f->neighbour.thread, NULL);
     answer_close(&f->answer);
     http_client_close(&f->client);
-    cluster_close(&f->cluster, f->passed == N_TESTS);
+    cluster_close(&f->cluster, f->n_passed == f->n_begun);
     free(f);
     return 0;
 }
@@ -170,7 +189,7 @@ static void assert_nothing_happened(struct fixture *f)
     assert_true(process_is_alive(&f->cluster.nodes[0].process));
     assert_memory_is_bounded(f);
     assert_neighbour_noticed_nothing(f);
-    f->passed++;
+    f->n_passed++;
 }
 
 struct malformed {
@@ -270,7 +289,7 @@ static void assert_is_refused(struct fixture *f, const struct malformed *m)
         (response.status < 400 || (response.status >= 500 && response.status != 505))) {
         fail_msg("%s: answered with %u", m->what, response.status);
     }
-    if (!http_wait_closed(&client, CUT_MS)) {
+    if (!http_wait_closed(&client)) {
         fail_msg("%s: the connection stays open", m->what);
     }
     http_response_close(&response);
@@ -351,7 +370,7 @@ static const struct endless endless[] = {
 static void assert_is_ended(struct fixture *f, const struct endless *e, struct slice piece,
                             bool stubborn)
 {
-    struct http_client client = {.port = f->client.port, .timeout_ms = ANSWER_MS};
+    struct http_client client = {.port = f->client.port};
     struct http_response response = {0};
     enum http_outcome outcome;
     uint64_t sent;
@@ -370,7 +389,7 @@ static void assert_is_ended(struct fixture *f, const struct endless *e, struct s
                                      (e->status != 0 && response.status != e->status))) {
         fail_msg("%s: answered with %u", e->what, response.status);
     }
-    assert_true(http_wait_closed(&client, CUT_MS));
+    assert_true(http_wait_closed(&client));
     http_response_close(&response);
 }
 
@@ -399,7 +418,6 @@ struct slow {
     const char *what;
     const char *start;
     char byte;
-    unsigned limit_ms;
     struct http_client client;
     bool ended;
 };
@@ -409,7 +427,7 @@ static bool send_one(struct slow *slow)
     return send(slow->client.fd, &slow->byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1;
 }
 
-static void assert_ended_in_time(struct slow *slow, uint64_t start)
+static void send_or_end(struct slow *slow, struct patience *patience)
 {
     struct http_response response = {0};
 
@@ -417,7 +435,7 @@ static void assert_ended_in_time(struct slow *slow, uint64_t start)
         return;
     }
     if (!is_readable(&slow->client) && send_one(slow)) {
-        if (now_ms() > start + slow->limit_ms) {
+        if (!patience_is_left(patience, 0)) {
             fail_msg("%s: still connected", slow->what);
         }
         return;
@@ -425,7 +443,7 @@ static void assert_ended_in_time(struct slow *slow, uint64_t start)
     if (http_receive(&slow->client, false, &response) == HTTP_ANSWERED && response.status != 408) {
         fail_msg("%s: answered with %u", slow->what, response.status);
     }
-    assert_true(http_wait_closed(&slow->client, CUT_MS));
+    assert_true(http_wait_closed(&slow->client));
     http_response_close(&response);
     slow->ended = true;
 }
@@ -434,27 +452,20 @@ static void clients_that_send_a_byte_per_second_are_cut(void **state)
 {
     struct fixture *f = *state;
     struct slow slow[] = {
-        {.what = "request line", .start = "GET /", .byte = 'a', .limit_ms = SLOW_HEAD_MS},
-        {.what = "header",
-         .start = "GET /livez HTTP/1.1\r\nHost: n\r\nX: ",
-         .byte = 'y',
-         .limit_ms = SLOW_HEAD_MS},
-        {.what = "body",
-         .start = PUT_HEAD("Content-Length: 1000\r\n"),
-         .byte = '1',
-         .limit_ms = SLOW_BODY_MS},
+        {.what = "request line", .start = "GET /", .byte = 'a'},
+        {.what = "header", .start = "GET /livez HTTP/1.1\r\nHost: n\r\nX: ", .byte = 'y'},
+        {.what = "body", .start = PUT_HEAD("Content-Length: 1000\r\n"), .byte = '1'},
         {.what = "chunk",
          .start = PUT_HEAD("Transfer-Encoding: chunked\r\n") "3e8\r\n",
-         .byte = '1',
-         .limit_ms = SLOW_BODY_MS},
+         .byte = '1'},
     };
     const size_t n = sizeof slow / sizeof slow[0];
-    uint64_t start = now_ms();
+    struct patience patience = patience_start();
     size_t ended;
     size_t i;
 
     for (i = 0; i < n; i++) {
-        slow[i].client = (struct http_client){.port = f->client.port, .timeout_ms = ANSWER_MS};
+        slow[i].client = (struct http_client){.port = f->client.port};
         assert_true(http_connect(&slow[i].client));
         assert_true(http_send(&slow[i].client, slice_of_string(slow[i].start)));
     }
@@ -462,7 +473,7 @@ static void clients_that_send_a_byte_per_second_are_cut(void **state)
         pause_ms(1000); /* That is what these clients are about. */
         ended = 0;
         for (i = 0; i < n; i++) {
-            assert_ended_in_time(&slow[i], start);
+            send_or_end(&slow[i], &patience);
             ended += slow[i].ended;
         }
     } while (ended < n);
@@ -500,7 +511,7 @@ static void clients_that_never_read_are_cut(void **state)
                                .target = ITEMS "large",
                                .content_type = "application/octet-stream",
                                .has_body = true};
-    uint64_t end = now_ms() + NEVER_READS_MS;
+    struct patience patience = patience_start();
     unsigned cut;
     unsigned i;
 
@@ -518,7 +529,7 @@ static void clients_that_never_read_are_cut(void **state)
         for (i = 0; i < SILENT_CLIENTS; i++) {
             cut += is_cut(&silent[i]);
         }
-    } while (cut < SILENT_CLIENTS && now_ms() < end);
+    } while (cut < SILENT_CLIENTS && patience_is_left(&patience, 0));
     assert_int_equal(cut, SILENT_CLIENTS);
 
     for (i = 0; i < SILENT_CLIENTS; i++) {
@@ -619,19 +630,21 @@ static void requests_sent_ahead_are_answered_in_order(void **state)
     assert_nothing_happened(f);
 }
 
+#define TEST(name) cmocka_unit_test_setup(name, begin_test)
+
 int main(void)
 {
-    const struct CMUnitTest tests[N_TESTS] = {
-        cmocka_unit_test(unusual_but_correct_requests_are_served),
-        cmocka_unit_test(a_request_in_single_bytes_is_served),
-        cmocka_unit_test(requests_sent_ahead_are_answered_in_order),
-        cmocka_unit_test(malformed_requests_are_refused),
-        cmocka_unit_test(a_page_s_name_for_this_machine_is_refused),
-        cmocka_unit_test(endless_requests_are_ended),
-        cmocka_unit_test(clients_that_send_a_byte_per_second_are_cut),
-        cmocka_unit_test(clients_that_never_read_are_cut),
+    const struct CMUnitTest tests[] = {
+        TEST(unusual_but_correct_requests_are_served),   TEST(a_request_in_single_bytes_is_served),
+        TEST(requests_sent_ahead_are_answered_in_order), TEST(malformed_requests_are_refused),
+        TEST(a_page_s_name_for_this_machine_is_refused), TEST(endless_requests_are_ended),
+    };
+    const struct CMUnitTest slow_clients[] = {
+        TEST(clients_that_send_a_byte_per_second_are_cut),
+        TEST(clients_that_never_read_are_cut),
     };
 
     process_limit_test(PROCESS_LIMIT_S);
-    return cmocka_run_group_tests(tests, start_all, end_all);
+    return cmocka_run_group_tests(tests, start_without_timeouts, end_all) +
+           cmocka_run_group_tests(slow_clients, start_with_timeouts, end_all);
 }

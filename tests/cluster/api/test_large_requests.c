@@ -17,7 +17,6 @@
 #define NS          "/v1/namespaces/default"
 #define EXTRA_BYTES (256u << 20)
 #define PATCHERS    100u
-#define ANSWER_MS   60000u
 
 struct fixture {
     struct cluster cluster;
@@ -56,7 +55,6 @@ static int setup(void **state)
     served_cluster_start(&f->cluster, f->clients);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         limit_memory(f->cluster.nodes[i].process.pid);
-        f->clients[i].timeout_ms = ANSWER_MS;
     }
     return 0;
 }
@@ -91,32 +89,14 @@ static const char *fill(struct fixture *f, const char *head, const char *value, 
     return (const char *)f->body.data;
 }
 
-struct write {
-    struct fixture *f;
-    const char *method;
-    const char *target;
-    const char *body;
-};
-
-/* A busy machine may not execute it in time. All writes here can be repeated. */
-static bool is_written(void *data)
-{
-    const struct write *write = data;
-    struct http_response response = {0};
-    unsigned status;
-
-    assert_int_equal(http_call(&write->f->clients[0], &response, write->method, write->target, NULL,
-                               write->body),
-                     HTTP_ANSWERED);
-    status = response.status;
-    http_response_close(&response);
-    assert_true(status < 300 || status == 503 || status == 504);
-    return status < 300;
-}
-
 static void must_write(struct fixture *f, const char *method, const char *target, const char *body)
 {
-    assert_true(wait_until(is_written, &(struct write){f, method, target, body}, ANSWER_MS));
+    struct http_response response = {0};
+
+    assert_int_equal(http_call_patiently(&f->clients[0], &response, method, target, NULL, body),
+                     HTTP_ANSWERED);
+    assert_in_range(response.status, 200, 299);
+    http_response_close(&response);
 }
 
 static void conclude(struct fixture *f)
@@ -156,7 +136,7 @@ static void many_small_patches_of_a_large_item_are_executed(void **state)
     must_write(f, "PUT", NS "/items/large",
                fill(f, "{\"a\":[", "\"a string that is skipped quickly\"", "]}"));
     for (unsigned i = 0; i < PATCHERS; i++) {
-        patchers[i] = (struct http_client){.port = f->clients[1].port, .timeout_ms = ANSWER_MS};
+        patchers[i] = (struct http_client){.port = f->clients[1].port};
         assert_true(http_connect(&patchers[i]));
     }
     for (unsigned i = 0; i < PATCHERS; i++) {

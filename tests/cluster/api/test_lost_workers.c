@@ -10,15 +10,14 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/served_cluster.h"
 #include "tests/lib/faults/relay.h"
 
-#define N_TESTS  3
-#define NS       "/v1/namespaces/default"
-#define SESSION  NS "/sessions/s"
-#define LIMIT_MS 60000
-#define ROUNDS   20u
+#define N_TESTS 3
+#define NS      "/v1/namespaces/default"
+#define SESSION NS "/sessions/s"
+#define ROUNDS  20u
 
 struct fixture {
     struct cluster cluster;
@@ -104,7 +103,7 @@ static void a_task_comes_again_if_a_proxy_drops_the_answer(void **state)
     expect(&f->answer, worker.client, 201, "POST", NS "/tasks", NULL,
            "{\"tasks\":[{\"id\":\"p\",\"agent_id\":\"proxied\"}]}");
 
-    proxied = (struct http_client){.port = relay->targets[1].relay_port, .timeout_ms = LIMIT_MS};
+    proxied = (struct http_client){.port = relay->targets[1].relay_port};
     relay_lose(relay, RELAY_LOSE_ANSWER, "/poll", 1, false);
     (void)snprintf(target, sizeof target, "%s/poll", worker.path);
     (void)snprintf(body, sizeof body, "{\"epoch\":%lld,\"take\":1}", worker.epoch);
@@ -137,6 +136,7 @@ static void a_worker_that_stalled_keeps_what_nobody_took_and_writes_for_nothing_
     struct fixture *f = *state;
     struct worker slow = start_worker(f, 1, "stalling/instances/slow", 1000);
     struct worker quick = start_worker(f, 2, "stalling/instances/quick", 60000);
+    struct patience patience = patience_start();
     const char *lost;
     const char *kept;
     long long epochs[2];
@@ -154,7 +154,9 @@ static void a_worker_that_stalled_keeps_what_nobody_took_and_writes_for_nothing_
     append(&slow, "a", epochs[0], 201);
     append(&slow, "b", epochs[1], 201);
 
-    poll_for(&quick, "{}", 1, 20000); /* Until the lease of the other one has ended. */
+    do { /* Until the lease of the other one has ended. */
+        poll_for(&quick, "{}", 1, 20000);
+    } while (value_at(f->answer.body, "tasks[0]") == NULL && patience_is_left(&patience, 0));
     lost = strcmp(answer_string(&f->answer, "tasks[0].id"), "a") == 0 ? "a" : "b";
     kept = lost[0] == 'a' ? "b" : "a";
     newer = answer_integer(&f->answer, "tasks[0].epoch");
@@ -259,5 +261,6 @@ int main(void)
         cmocka_unit_test(of_two_gateways_that_take_over_one_wins),
     };
 
+    process_limit_test(PROCESS_LIMIT_S);
     return cmocka_run_group_tests(tests, start_all, end_all);
 }

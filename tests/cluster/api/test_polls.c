@@ -1,4 +1,5 @@
 /* Workers that wait on all nodes, and what reaches them, also after all nodes were killed. */
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,8 +10,9 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
-#include "tests/lib/cluster/cluster.h"
+#include "tests/lib/base/patience.h"
+#include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/soon.h"
 
 #define NS               "/v1/namespaces/default"
 #define API_THREADS      8u
@@ -18,8 +20,6 @@
 #define POLLS            1000u
 #define TASKS            20u /* That come one by one. */
 #define BATCH            245u
-#define WAIT_MS          60000u
-#define PAUSE_MS         5u
 
 static struct cluster cluster;
 
@@ -27,10 +27,7 @@ static struct cluster cluster;
 
 static struct http_client client_of(unsigned node)
 {
-    struct http_client client = cluster_client(&cluster.nodes[node % CLUSTER_NODES]);
-
-    client.timeout_ms = WAIT_MS;
-    return client;
+    return cluster_client(&cluster.nodes[node % CLUSTER_NODES]);
 }
 
 static json_t *read_answer(const struct http_response *response)
@@ -45,16 +42,12 @@ static json_t *read_answer(const struct http_response *response)
 static json_t *ask(struct http_client *client, const char *method, const char *target,
                    const char *body)
 {
-    uint64_t end = now_ms() + WAIT_MS;
+    struct patience patience = patience_start();
     struct http_response response = {0};
     json_t *json;
 
-    while (http_call(client, &response, method, target, NULL, body) != HTTP_ANSWERED ||
-           response.status == 503) {
-        assert_true(now_ms() < end);
-        http_response_close(&response);
-        response = (struct http_response){0};
-        pause_ms(PAUSE_MS);
+    while (http_call_patiently(client, &response, method, target, NULL, body) != HTTP_ANSWERED) {
+        assert_true(patience_pause(&patience, 0)); /* The node may have been restarted. */
     }
     json = read_answer(&response);
     http_response_close(&response);
@@ -149,13 +142,57 @@ static long long take(struct http_client *client, const char *instance, long lon
 
 struct crowd {
     struct http_client clients[POLLS];
-    bool has_task[POLLS];
+    long long epochs[POLLS];
+    bool is_taken[POLLS]; /* By the number of the task. */
+    unsigned n_taken;
 };
+
+static void start_crowd_poll(struct crowd *crowd, unsigned i)
+{
+    char instance[32];
+
+    (void)snprintf(instance, sizeof instance, "crowd/instances/w%u", i);
+    start_poll(&crowd->clients[i], instance, crowd->epochs[i], "");
+}
+
+/* Take the answers that have come. A worker whose poll ended without a task polls again. */
+static void take_answers(struct crowd *crowd)
+{
+    for (unsigned i = 0; i < POLLS; i++) {
+        struct pollfd poller = {.fd = crowd->clients[i].fd, .events = POLLIN};
+        const char *id;
+        json_t *polled;
+
+        if (!crowd->clients[i].connected || poll(&poller, 1, 0) != 1) {
+            continue;
+        }
+        polled = finish(&crowd->clients[i]);
+        id = json_string_value(value_at(polled, "tasks[0].id"));
+        if (id == NULL) {
+            start_crowd_poll(crowd, i);
+        } else {
+            unsigned long number = strtoul(id + 1, NULL, 10);
+
+            assert_true(number < POLLS && !crowd->is_taken[number]);
+            crowd->is_taken[number] = true;
+            crowd->n_taken++;
+            http_client_close(&crowd->clients[i]);
+        }
+        json_decref(polled);
+    }
+}
+
+static void await_taken(struct crowd *crowd, unsigned n)
+{
+    struct patience patience = patience_start();
+
+    for (take_answers(crowd); crowd->n_taken < n; take_answers(crowd)) {
+        assert_true(patience_pause(&patience, crowd->n_taken));
+    }
+}
 
 static void gather(struct crowd *crowd)
 {
-    long long epochs[POLLS];
-    char instance[32];
     char target[96];
 
     for (unsigned i = 0; i < POLLS; i++) {
@@ -169,26 +206,17 @@ static void gather(struct crowd *crowd)
     for (unsigned i = 0; i < POLLS; i++) {
         json_t *row = finish(&crowd->clients[i]);
 
-        epochs[i] = epoch_in(row);
+        crowd->epochs[i] = epoch_in(row);
         json_decref(row);
     }
     for (unsigned i = 0; i < POLLS; i++) {
-        (void)snprintf(instance, sizeof instance, "crowd/instances/w%u", i);
-        start_poll(&crowd->clients[i], instance, epochs[i], "");
+        start_crowd_poll(crowd, i);
     }
-}
-
-static bool read_commands(void *n)
-{
-    return cluster_metric(&cluster.nodes[0], "holdfast_executed_commands_total", n);
 }
 
 static uint64_t count_commands(void)
 {
-    uint64_t n;
-
-    assert_true(wait_until(read_commands, &n, WAIT_MS));
-    return n;
+    return expect_metric(&cluster.nodes[0], "holdfast_executed_commands_total");
 }
 
 static void create_some(struct http_client *client, unsigned first, unsigned n)
@@ -206,20 +234,18 @@ static void create_some(struct http_client *client, unsigned first, unsigned n)
 }
 
 /* Create one and wait until a worker has it. Gives how many commands that took. */
-static uint64_t hand_out(struct http_client *client, unsigned number)
+static uint64_t hand_out(struct crowd *crowd, struct http_client *client, unsigned number)
 {
     uint64_t before = count_commands();
-    bool is_running = false;
     char target[64];
+    json_t *row;
 
     create_some(client, number, 1);
+    await_taken(crowd, number + 1);
     (void)snprintf(target, sizeof target, NS "/tasks/c%u", number);
-    while (!is_running) {
-        json_t *row = ask(client, "GET", target, NULL);
-
-        is_running = json_integer_value(json_object_get(row, "attempt")) == 1;
-        json_decref(row);
-    }
+    row = ask(client, "GET", target, NULL); /* After this, the node has executed the poll. */
+    assert_int_equal(json_integer_value(json_object_get(row, "attempt")), 1);
+    json_decref(row);
     return count_commands() - before;
 }
 
@@ -238,11 +264,12 @@ static void a_task_that_a_thousand_polls_wait_for_wakes_one(void **state)
 
     (void)state;
     gather(crowd);
-    while (hand_out(&client, n++) > FEWEST_COMMANDS) { /* Some polls are still on their way. */
-        assert_true(n < TASKS);
+    while (hand_out(crowd, &client, n++) >
+           FEWEST_COMMANDS) { /* Some polls are still on their way. */
+        assert_true(n < POLLS / 2);
     }
     for (unsigned i = 0; i < TASKS; i++) {
-        uint64_t n_of_it = hand_out(&client, n++);
+        uint64_t n_of_it = hand_out(crowd, &client, n++);
 
         n_commands += n_of_it;
         n_alone += n_of_it == FEWEST_COMMANDS ? 1 : 0;
@@ -255,18 +282,7 @@ static void a_task_that_a_thousand_polls_wait_for_wakes_one(void **state)
     for (; n < POLLS; n += BATCH < POLLS - n ? BATCH : POLLS - n) {
         create_some(&client, n, BATCH < POLLS - n ? BATCH : POLLS - n);
     }
-    for (unsigned i = 0; i < POLLS; i++) {
-        json_t *polled = finish(&crowd->clients[i]);
-        const json_t *task = json_array_get(json_object_get(polled, "tasks"), 0);
-        unsigned long number;
-
-        assert_non_null(task);
-        number = strtoul(json_string_value(json_object_get(task, "id")) + 1, NULL, 10);
-        assert_true(number < POLLS && !crowd->has_task[number]);
-        crowd->has_task[number] = true;
-        json_decref(polled);
-        http_client_close(&crowd->clients[i]);
-    }
+    await_taken(crowd, POLLS);
     http_client_close(&client);
     free(crowd);
 }
@@ -364,7 +380,10 @@ int main(void)
         cmocka_unit_test(a_busy_worker_hears_of_a_cancel_also_after_a_restart),
         cmocka_unit_test(a_session_goes_on_after_all_was_killed_during_its_task),
     };
-    int failed = cmocka_run_group_tests_name("polls", tests, start_cluster, NULL);
+    int failed;
+
+    process_limit_test(PROCESS_LIMIT_S);
+    failed = cmocka_run_group_tests_name("polls", tests, start_cluster, NULL);
 
     cluster_close(&cluster, failed == 0);
     return failed;

@@ -12,17 +12,16 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/served_cluster.h"
 
 #define NS           "/v1/namespaces/default"
-#define LIMIT_MS     60000
 #define WRITERS      6u
 #define KEY          "%u-%06u" /* Of a writer: 8 bytes, ... */
 #define VALUE        "12345678"
 #define ITEM_BYTES   16u /* ... and as many of its value. */
-#define ITEMS        6000u
-#define TASKS        2000u
+#define ITEMS        test_rounds(1500, 6000)
+#define TASKS        test_rounds(1000, 2000)
 #define BEFORE_DEATH 500u
 
 struct fixture;
@@ -57,10 +56,10 @@ static enum http_outcome write_one(const struct writer *writer, unsigned nth,
     if (writer->f->creates_tasks) {
         (void)snprintf(body, sizeof body, "{\"tasks\":[{\"id\":\"" KEY "\",\"agent_id\":\"a\"}]}",
                        writer->number, nth);
-        return http_call(client, response, "POST", NS "/tasks", header, body);
+        return http_call_patiently(client, response, "POST", NS "/tasks", header, body);
     }
     (void)snprintf(target, sizeof target, NS "/items/" KEY, writer->number, nth);
-    return http_call(client, response, "PUT", target, header, VALUE);
+    return http_call_patiently(client, response, "PUT", target, header, VALUE);
 }
 
 /* Write one after the other, each on the next node, until there is no more room. */
@@ -140,13 +139,14 @@ static void set_quota(struct fixture *f, const char *name, unsigned limit)
 /* All writers write until they are refused; the leader dies on the way, and comes back. */
 static void write_until_refused(struct fixture *f)
 {
-    unsigned leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY, LIMIT_MS);
+    unsigned leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY);
 
+    assert_int_not_equal(leader, CLUSTER_NOBODY);
     atomic_store(&f->n_written, 0);
     for (unsigned i = 0; i < WRITERS; i++) {
         assert_int_equal(pthread_create(&f->writers[i].thread, NULL, write_all, &f->writers[i]), 0);
     }
-    assert_true(wait_until(is_under_way, f, LIMIT_MS));
+    assert_true(await_condition(is_under_way, f));
     cluster_kill(&f->cluster, leader);
     http_client_close(&f->clients[leader]); /* It connects again. */
     assert_true(cluster_start(&f->cluster));

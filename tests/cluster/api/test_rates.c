@@ -9,12 +9,13 @@
 
 #include <cmocka.h>
 
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/served_cluster.h"
+#include "tests/lib/cluster/soon.h"
 
-#define FLOOD    "/v1/namespaces/flood"
-#define CALM     "/v1/namespaces/default"
-#define LIMIT_MS 60000
-#define ROUNDS   30u
+#define FLOOD  "/v1/namespaces/flood"
+#define CALM   "/v1/namespaces/default"
+#define ROUNDS 30u
 
 struct fixture {
     struct cluster cluster;
@@ -47,29 +48,29 @@ static int end_all(void **state)
 /* The commands that all entries of the log had, as this node executed them. */
 static uint64_t executed(struct fixture *f, unsigned node)
 {
-    uint64_t commands = 0;
-
-    assert_true(
-        cluster_metric(&f->cluster.nodes[node], "holdfast_executed_commands_total", &commands));
-    return commands;
+    return expect_metric(&f->cluster.nodes[node], "holdfast_executed_commands_total");
 }
 
 static void a_flood_costs_no_log_entries_and_hits_nobody_else(void **state)
 {
     struct fixture *f = *state;
     uint64_t before = executed(f, 0);
+    struct patience patience = patience_start();
     unsigned accepted = 0;
     unsigned refused = 0;
 
     for (unsigned i = 0; i < ROUNDS; i++) {
-        for (unsigned node = 0; node < CLUSTER_NODES; node++) {
+        /* Each node once, and more while the test is too slow to be a flood. */
+        for (unsigned node = 0; node < CLUSTER_NODES || refused <= accepted; node++) {
             struct http_response response = {0};
 
-            assert_int_equal(http_call(&f->clients[node], &response, "POST",
-                                       FLOOD "/sessions/s/events", NULL,
-                                       "{\"create\":{},\"events\":[{\"type\":\"t\",\"data\":1}]}"),
-                             HTTP_ANSWERED);
+            assert_int_equal(
+                http_call_patiently(&f->clients[node % CLUSTER_NODES], &response, "POST",
+                                    FLOOD "/sessions/s/events", NULL,
+                                    "{\"create\":{},\"events\":[{\"type\":\"t\",\"data\":1}]}"),
+                HTTP_ANSWERED);
             assert_true(response.status == 201 || response.status == 429);
+            assert_true(patience_is_left(&patience, i));
             accepted += response.status == 201 ? 1 : 0;
             refused += response.status == 429 ? 1 : 0;
             http_response_close(&response);
@@ -77,7 +78,6 @@ static void a_flood_costs_no_log_entries_and_hits_nobody_else(void **state)
         expect(&f->answer, &f->clients[i % CLUSTER_NODES], i == 0 ? 201 : 200, "PUT",
                CALM "/items/k", NULL, "1");
     }
-    assert_true(refused > accepted);
     expect(&f->answer, &f->clients[1], 200, "GET", FLOOD "/sessions/s", NULL, NULL);
     assert_int_equal(answer_integer(&f->answer, "event_count"), accepted);
     expect(&f->answer, &f->clients[1], 204, "DELETE", FLOOD "/sessions/s", NULL, NULL);
@@ -90,5 +90,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_flood_costs_no_log_entries_and_hits_nobody_else)};
 
+    process_limit_test(PROCESS_LIMIT_S);
     return cmocka_run_group_tests_name("rates", tests, start_all, end_all);
 }

@@ -1,8 +1,8 @@
 /* Workers that poll on all nodes while leaders are killed: each task is done once, no two of one
  * lane at a time, and no lease is lost.
  *
- * HOLDFAST_TEST_ROUNDS says how often the leader is killed (6), HOLDFAST_TEST_WORKERS how many
- * there are (24), and HOLDFAST_TEST_TASKS how many tasks are created each time (350). */
+ * HOLDFAST_TEST_WORKERS says how many workers there are (24), and HOLDFAST_TEST_TASKS how many
+ * tasks are created for each leader (350). */
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,13 +14,12 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
 
 #define MOST_WORKERS 2000u
 #define MOST_LANES   (40u + MOST_WORKERS / 4)
 #define BATCH        50u
-#define GIVE_UP_MS   120000u
 #define PAUSE_MS     20u
 #define NS           "/v1/namespaces/default"
 
@@ -60,9 +59,9 @@ static void complain(struct work *work, const char *what, const char *text)
 static bool ask(struct worker *worker, const char *method, const char *target, const char *headers,
                 const char *body, struct http_response *response)
 {
-    uint64_t end = now_ms() + GIVE_UP_MS;
+    struct patience patience = patience_start();
 
-    while (now_ms() < end && !atomic_load(&worker->work->has_failed)) {
+    while (patience_is_left(&patience, 0) && !atomic_load(&worker->work->has_failed)) {
         enum http_outcome outcome =
             http_call(&worker->clients[worker->node], response, method, target, headers, body);
 
@@ -181,10 +180,8 @@ static void create_tasks(struct worker *creator, unsigned from)
     buffer_close(&body);
 }
 
-static bool is_done(void *data)
+static bool is_done(struct work *work)
 {
-    struct work *work = data;
-
     return atomic_load(&work->has_failed) ||
            atomic_load(&work->n_done) >= work->workers[work->n_workers].n_sent;
 }
@@ -262,11 +259,11 @@ static void each_task_is_done_once_whoever_leads(void **state)
 {
     struct cluster *cluster = calloc(1, sizeof *cluster);
     struct work *work = calloc(1, sizeof *work);
-    unsigned n_rounds = number_of("HOLDFAST_TEST_ROUNDS", 6);
+    unsigned n_rounds = test_rounds(2, 6);
     unsigned per_round = number_of("HOLDFAST_TEST_TASKS", 350);
     struct worker *creator;
     unsigned n = 0;
-    bool in_time;
+    struct patience patience;
 
     (void)state;
     work->n_workers = number_of("HOLDFAST_TEST_WORKERS", 24);
@@ -281,7 +278,7 @@ static void each_task_is_done_once_whoever_leads(void **state)
             create_tasks(creator, n);
             n += BATCH;
         }
-        leader = cluster_find_leader(cluster, CLUSTER_NOBODY, CLUSTER_SETTLE_MS);
+        leader = cluster_find_leader(cluster, CLUSTER_NOBODY);
         assert_int_not_equal(leader, CLUSTER_NOBODY);
         cluster_kill(cluster, leader);
         create_tasks(creator, n);
@@ -289,9 +286,11 @@ static void each_task_is_done_once_whoever_leads(void **state)
         assert_true(cluster_start(cluster));
     }
     creator->n_sent = n;
-    in_time = wait_until(is_done, work, GIVE_UP_MS);
+    patience = patience_start();
+    while (!is_done(work) && patience_pause(&patience, atomic_load(&work->n_done))) {
+    }
     if (!atomic_load(&work->has_failed)) {
-        assert_true(in_time);
+        assert_true(is_done(work));
         check_rows(creator, n);
     }
     close_work(work);
@@ -313,15 +312,24 @@ static void each_task_is_done_once_whoever_leads(void **state)
 /* Claim the session for a new registration with a short lease; gives the epoch. */
 static uint64_t claim(struct worker *worker)
 {
+    struct patience patience = patience_start();
+    struct http_response response = {0};
     char body[96];
     uint64_t epoch;
     json_t *row;
 
-    row = ask_json(worker, "PUT", NS "/agents/gw/instances/w", NULL, "{\"ttl_ms\":1000}");
-    (void)snprintf(body, sizeof body, "{\"holder\":\"gw/w\",\"holder_epoch\":%lld}",
-                   json_integer_value(json_object_get(row, "epoch")));
-    json_decref(row);
-    row = ask_json(worker, "POST", SESSION "/claim", NULL, body);
+    do { /* The lease may end before the claim arrives. */
+        row = ask_json(worker, "PUT", NS "/agents/gw/instances/w", NULL, "{\"ttl_ms\":1000}");
+        (void)snprintf(body, sizeof body, "{\"holder\":\"gw/w\",\"holder_epoch\":%lld}",
+                       json_integer_value(json_object_get(row, "epoch")));
+        json_decref(row);
+        assert_int_equal(http_call_patiently(&worker->clients[worker->node], &response, "POST",
+                                             SESSION "/claim", NULL, body),
+                         HTTP_ANSWERED);
+    } while (response.status == 409 && patience_pause(&patience, 0));
+    assert_int_equal(response.status, 200);
+    row = json_loadb((const char *)response.body.data, response.body.size, 0, NULL);
+    http_response_close(&response);
     epoch = (uint64_t)json_integer_value(json_object_get(row, "epoch"));
     json_decref(row);
     return epoch;
@@ -351,11 +359,11 @@ static void a_session_is_free_once_its_owner_is_silent(void **state)
     json_decref(ask_json(worker, "PUT", SESSION, NULL, "{}"));
     epoch = claim(worker);
     assert_int_not_equal(epoch, 0);
-    leader = cluster_find_leader(cluster, CLUSTER_NOBODY, CLUSTER_SETTLE_MS);
+    leader = cluster_find_leader(cluster, CLUSTER_NOBODY);
     assert_int_not_equal(leader, CLUSTER_NOBODY);
     cluster_kill(cluster, leader); /* Its successor has to watch the lease. */
 
-    assert_true(wait_until(has_no_owner, worker, GIVE_UP_MS));
+    assert_true(await_condition(has_no_owner, worker));
     assert_true(claim(worker) > epoch);
     assert_false(atomic_load(&work->has_failed));
     close_worker(worker);
@@ -366,7 +374,7 @@ static void a_session_is_free_once_its_owner_is_silent(void **state)
 
 /* --- Schedules --- */
 
-#define SCHEDULED 8u
+#define SCHEDULED test_rounds(4, 8)
 
 static json_t *get_scheduled(struct worker *worker)
 {
@@ -402,13 +410,13 @@ static void each_time_has_one_task_whoever_leads(void **state)
                          "{\"cron\":\"@every 1s\",\"task\":{\"agent_id\":\"clock\",\"lane\":null,"
                          "\"when_busy\":\"queue\"}}"));
     for (unsigned round = 0; round < 2; round++) {
-        unsigned leader = cluster_find_leader(cluster, CLUSTER_NOBODY, CLUSTER_SETTLE_MS);
+        unsigned leader = cluster_find_leader(cluster, CLUSTER_NOBODY);
 
         assert_int_not_equal(leader, CLUSTER_NOBODY);
         cluster_kill(cluster, leader);
         assert_true(cluster_start(cluster));
     }
-    assert_true(wait_until(has_scheduled, worker, GIVE_UP_MS));
+    assert_true(await_condition(has_scheduled, worker));
     page = get_scheduled(worker);
     json_array_foreach(json_object_get(page, "items"), i, task)
     {
@@ -434,5 +442,6 @@ int main(void)
         cmocka_unit_test(each_time_has_one_task_whoever_leads),
     };
 
+    process_limit_test(PROCESS_LIMIT_S);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,9 +13,10 @@
 #include <cmocka.h>
 
 #include "tests/lib/base/command_line.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
 #include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/soon.h"
 
 #define ITEM    "/v1/namespaces/default/items/a"
 #define NEEDLE  "what was stored is found here"
@@ -75,7 +76,7 @@ static int teardown(void **state)
 /* Run "holdfast token ARGUMENTS", which prints a token. */
 static void make_token(struct fixture *f, unsigned nth, const char *arguments)
 {
-    assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u -t 60s -o json token %s",
+    assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u -o json token %s",
                                  f->cluster.nodes[0].api_port, arguments));
     (void)snprintf(f->headers[nth], HEADERS, "Authorization: Bearer %s\r\n",
                    command_line_text(&f->cli, "token"));
@@ -140,7 +141,7 @@ static void assert_no_trace(struct fixture *f, const char *needle, const char *p
 static void stop(struct cluster_node *node)
 {
     assert_true(process_signal(&node->process, SIGTERM));
-    assert_true(process_wait(&node->process, CLUSTER_READY_MS));
+    assert_true(process_await(&node->process));
 }
 
 /* The node's directory is that of a cluster of its own, which has the tokens. */
@@ -152,7 +153,7 @@ static void check_alone(struct fixture *f, unsigned number)
     (void)snprintf(f->alone, sizeof f->alone, "%s=127.0.0.1:%u", node->name, node->peer_port);
     node->initial_cluster = f->alone;
     assert_true(cluster_start_node(&f->cluster, number));
-    assert_true(cluster_wait_node_ready(&f->cluster, number, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, number));
     expect(&f->answer, &client, 200, "GET", TOKEN, f->headers[0], NULL);
     assert_string_equal(answer_string(&f->answer, "rights[0]"), "admin");
     assert_int_equal(json_array_size(answer_member(&f->answer, "sha256")), TOKENS);
@@ -189,8 +190,8 @@ static void tokens_are_on_no_disk_and_survive_a_restore(void **state)
     }
     assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u snapshot save %s/image",
                                  f->cluster.nodes[0].api_port, f->cluster.directory));
-    assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u -t 60s archive now",
-                                 f->cluster.nodes[0].api_port));
+    assert_true(
+        command_line_run(&f->cli, "-e 127.0.0.1:%u archive now", f->cluster.nodes[0].api_port));
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         stop(&f->cluster.nodes[i]);
         assert_no_trace(f, NEEDLE, f->cluster.nodes[i].data_directory);
@@ -276,7 +277,7 @@ static void a_token_that_one_node_deletes_opens_no_other_one(void **state)
     fd = holder.client.fd;
     assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u token delete web",
                                  f->cluster.nodes[0].api_port));
-    assert_true(wait_until(is_locked_out, &holder, CLUSTER_READY_MS));
+    assert_true(await_condition(is_locked_out, &holder));
     assert_true(holder.client.connected && holder.client.fd == fd); /* It was open all the time. */
     http_client_close(&holder.client);
     f->passed = true;
@@ -311,8 +312,8 @@ static void a_cluster_with_an_authority_is_never_open(void **state)
         f->cluster.nodes[i].extra[3] = authority;
         assert_true(cluster_start_node(&f->cluster, i));
     }
-    assert_true(wait_until(is_refused, f, CLUSTER_READY_MS));
-    assert_true(cluster_wait_ready(&f->cluster, CLUSTER_READY_MS));
+    assert_true(await_condition(is_refused, f));
+    assert_true(cluster_wait_ready(&f->cluster));
 
     assert_true(command_line_run(&f->cli, "-e %s token create web write:default -o json",
                                  node->data_directory));
@@ -340,11 +341,6 @@ static unsigned long count_lines(struct fixture *f, const char *pattern)
     return strtoul(text, NULL, 10);
 }
 
-static bool has_told_of_others(void *data)
-{
-    return count_lines(data, "refused more requests than are listed count=") > 0;
-}
-
 /* What came on the same connection before does not matter. */
 static void the_log_has_a_line_for_each_change_and_read_of_all_data(void **state)
 {
@@ -358,6 +354,8 @@ static void the_log_has_a_line_for_each_change_and_read_of_all_data(void **state
     expect(&f->answer, &client, 200, "HEAD", "/v1/tokens", f->headers[0], NULL);
     expect(&f->answer, &client, 200, "GET", "/v1/tokens", f->headers[0], NULL);
     expect(&f->answer, &client, 201, "PUT", "/v1/namespaces/shop", f->headers[0], NULL);
+    expect_log_soon(&f->cluster.nodes[0], "path=/v1/snapshot status=200");
+    expect_log_soon(&f->cluster.nodes[0], "path=/v1/namespaces/shop status=201");
     assert_int_equal(count_lines(f, "token=ann "), 2);
     assert_int_equal(count_lines(f, "token=ann .*method=GET path=/v1/snapshot status=200"), 1);
     assert_int_equal(count_lines(f, "token=ann .*path=/v1/namespaces/shop status=201 rev.*=[1-9]"),
@@ -367,7 +365,7 @@ static void the_log_has_a_line_for_each_change_and_read_of_all_data(void **state
         expect(&f->answer, &client, 401, "GET", TOKEN, "Authorization: Bearer holdfast_0\r\n",
                NULL);
     }
-    assert_true(wait_until(has_told_of_others, f, CLUSTER_READY_MS));
+    expect_log_soon(&f->cluster.nodes[0], "refused more requests than are listed count=");
     assert_in_range(count_lines(f, "refused a request .*status=401"), 1, 99);
     http_client_close(&client);
     f->passed = true;
@@ -388,5 +386,6 @@ int main(void)
                                         setup, teardown),
     };
 
+    process_limit_test(PROCESS_LIMIT_S);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,13 +12,13 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
+#include "tests/lib/cluster/stream_client.h"
 #include "tests/lib/cluster/users_fixture.h"
 
-#define NS        "/v1/namespaces/default/"
-#define HOUR_S    3600
-#define GRACE_S   60 /* So much longer nodes take a token. */
-#define STREAM_MS 120000
+#define NS      "/v1/namespaces/default/"
+#define HOUR_S  3600
+#define GRACE_S 60 /* So much longer nodes take a token. */
 
 static int open_users(void **state)
 {
@@ -92,9 +92,18 @@ static void a_node_with_a_wrong_clock_takes_the_same_tokens(void **state)
 static void a_token_ends_also_while_nobody_writes(void **state)
 {
     struct users_fixture *f = *state;
+    struct patience patience = patience_start();
+    int life_s = test_is_full() ? 10 : 2;
+    unsigned status;
 
-    assert_int_equal(users_ask(f, 0, NS "sessions/s1", users_headers(f, "ann", 10 - GRACE_S)), 404);
-    assert_true(wait_until(is_over, f, CLUSTER_READY_MS));
+    /* A token that ended before it arrived is followed by one that lives longer. */
+    while ((status = users_ask(f, 0, NS "sessions/s1",
+                               users_headers(f, "ann", life_s - GRACE_S))) == 401 &&
+           patience_is_left(&patience, 0)) {
+        life_s++;
+    }
+    assert_int_equal(status, 404);
+    assert_true(await_condition(is_over, f));
     f->passed = true;
 }
 
@@ -147,7 +156,6 @@ static void follow(struct users_fixture *f, unsigned node, int ends_in_s, const 
     (void)snprintf(headers, sizeof headers,
                    "%sAccept: text/event-stream\r\nLast-Event-ID: %s\r\nConnection: close\r\n",
                    users_headers(f, "ann", ends_in_s), last_id);
-    client.timeout_ms = STREAM_MS;
     expect(&f->answer, &client, 200, "GET", NS "sessions/s1/events", headers, NULL);
     assert_true(time(NULL) >= last_s + GRACE_S - 1); /* It did not end before. */
     http_client_close(&client);
@@ -161,6 +169,23 @@ static bool has_event(const struct users_fixture *f, unsigned seq)
     return strstr((const char *)f->answer.response.body.data, line) != NULL;
 }
 
+static void assert_continues_with_second_event(struct users_fixture *f, unsigned node)
+{
+    struct stream_client stream;
+    char request[sizeof f->headers + 256];
+
+    (void)snprintf(request, sizeof request,
+                   "GET " NS "sessions/s1/events HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+                   "Accept: text/event-stream\r\nLast-Event-ID: 1\r\n%s\r\n",
+                   users_headers(f, "ann", 300));
+    stream_open(&stream, f->cluster.nodes[node].api_port, request);
+    stream_expect(&stream, "}\n\n");
+    buffer_append_byte(&stream.body, 0);
+    assert_null(strstr((const char *)stream.body.data, "\nid: 1\n"));
+    assert_non_null(strstr((const char *)stream.body.data, "\nid: 2\n"));
+    stream_close(&stream);
+}
+
 static void a_stream_ends_with_its_token_and_goes_on_with_a_new_one(void **state)
 {
     static const char event[] = "{\"events\":[{\"type\":\"t\",\"data\":1}],\"create\":{}}";
@@ -169,13 +194,17 @@ static void a_stream_ends_with_its_token_and_goes_on_with_a_new_one(void **state
 
     expect(&f->answer, &client, 201, "POST", NS "sessions/s1/events", users_headers(f, "ann", 300),
            event);
-    follow(f, 0, 20 - GRACE_S, ""); /* Nodes look after 15 s, and again. */
+    /* Nodes check the token after 10 to 15 s; with rounds, it outlives the first check. */
+    follow(f, 0, (test_is_full() ? 20 : 9) - GRACE_S, "");
     assert_true(has_event(f, 1));
     expect(&f->answer, &client, 201, "POST", NS "sessions/s1/events", users_headers(f, "ann", 300),
            event);
-    follow(f, 1, 10 - GRACE_S, "1");
-    assert_false(has_event(f, 1));
-    assert_true(has_event(f, 2));
+    if (test_is_full()) {
+        follow(f, 1, 10 - GRACE_S, "1");
+        assert_false(has_event(f, 1));
+        assert_true(has_event(f, 2));
+    }
+    assert_continues_with_second_event(f, 1);
     http_client_close(&client);
     f->passed = true;
 }

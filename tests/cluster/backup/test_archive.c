@@ -14,10 +14,10 @@
 
 #include "storage/archive/backup/repository_open.h"
 #include "storage/archive/repository/repository.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/archived_cluster.h"
 
-#define MANY_WRITES 1500
+#define MANY_WRITES test_rounds(300, 1500)
 #define LAG_MS      5000
 
 #define FINGERPRINT_BYTES 64
@@ -26,19 +26,6 @@ struct digest {
     unsigned n;
     uint64_t hash;
 };
-
-static bool has_written_enough(void *data)
-{
-    struct writers *writers = data;
-
-    return atomic_load(&writers->acknowledged) >= MANY_WRITES || writers_failure(writers) != NULL;
-}
-
-static void write_much(struct archived_cluster *f)
-{
-    assert_true(wait_until(has_written_enough, &f->writers, 60000));
-    assert_null(writers_failure(&f->writers));
-}
 
 static bool add_object(void *data, const struct repository_object *object)
 {
@@ -82,7 +69,7 @@ static void a_lost_cluster_comes_back_from_its_archive(void **state)
 
     archived_cluster_need(f);
     archived_cluster_write(f);
-    write_much(f);
+    archived_cluster_await_writes(f, MANY_WRITES);
     archived_cluster_stop_writing(f);
     assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u archive now -o json",
                                  f->cluster.nodes[1].api_port));
@@ -123,14 +110,14 @@ static void nothing_is_restored_over_data_or_without_being_asked_for(void **stat
 
     archived_cluster_need(f);
     archived_cluster_write(f);
-    write_much(f);
+    archived_cluster_await_writes(f, MANY_WRITES);
     archived_cluster_stop_writing(f);
     archived_cluster_await(f, atomic_load(&f->writers.revision));
     check_refused(f, 1, "is not empty");
     cluster_kill(&f->cluster, 1);
     check_refused(f, 1, "is not empty");
     assert_true(cluster_start_node(&f->cluster, 1));
-    assert_true(cluster_wait_node_ready(&f->cluster, 1, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, 1));
     archived_cluster_check_writes(f);
 
     cluster_kill_all(&f->cluster);
@@ -139,9 +126,9 @@ static void nothing_is_restored_over_data_or_without_being_asked_for(void **stat
     }
     assert_true(cluster_start(&f->cluster));
     client = cluster_client(&f->cluster.nodes[0]);
-    assert_int_equal(
-        http_call(&client, &response, "GET", "/v1/namespaces/default/sessions/shared", NULL, NULL),
-        HTTP_ANSWERED);
+    assert_int_equal(http_call_patiently(&client, &response, "GET",
+                                         "/v1/namespaces/default/sessions/shared", NULL, NULL),
+                     HTTP_ANSWERED);
     assert_int_equal(response.status, 404);
     http_response_close(&response);
     http_client_close(&client);
@@ -173,8 +160,8 @@ static void a_repository_that_is_away_holds_up_nobody(void **state)
     archived_cluster_write(f);
     archived_cluster_await(f, 2);
     archive_place_take_away(&f->place);
-    write_much(f);
-    assert_true(wait_until(lag_shows, f, ARCHIVED_MS));
+    archived_cluster_await_writes(f, MANY_WRITES);
+    assert_true(await_condition(lag_shows, f));
     archived_cluster_await_progress(f);
     archive_place_bring_back(&f->place);
     archived_cluster_stop_writing(f);

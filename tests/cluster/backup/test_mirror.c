@@ -13,15 +13,15 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/cluster/cluster.h"
-#include "tests/lib/base/command_line.h"
-#include "tests/lib/base/deadline.h"
-#include "tests/lib/cluster/expect.h"
 #include "tests/lib/archive/mirror_rows.h"
+#include "tests/lib/base/command_line.h"
+#include "tests/lib/base/patience.h"
+#include "tests/lib/cluster/cluster.h"
+#include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/soon.h"
 #include "tests/lib/servers/postgres_server.h"
 
-#define MATCH_MS 60000
-#define KILLS    4
+#define KILLS    test_rounds(1, 4)
 #define MAX_WHY  2048
 #define READER   "reporter"
 
@@ -110,7 +110,6 @@ static void *run_work(void *data)
 
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         clients[i] = cluster_client(&f->cluster.nodes[i]);
-        clients[i].timeout_ms = 6000;
     }
     while (!atomic_load(&f->stopping)) {
         bool is_good;
@@ -143,23 +142,14 @@ static void stop_work(struct fixture *f)
     }
 }
 
-struct wanted {
-    struct fixture *f;
-    unsigned n_done;
-};
-
-static bool has_done(void *data)
-{
-    const struct wanted *wanted = data;
-
-    return atomic_load(&wanted->f->n_done) >= wanted->n_done;
-}
-
 static void await_work(struct fixture *f, unsigned n)
 {
-    struct wanted wanted = {.f = f, .n_done = atomic_load(&f->n_done) + n};
+    struct patience patience = patience_start();
+    unsigned wanted = atomic_load(&f->n_done) + n;
 
-    assert_true(wait_until(has_done, &wanted, MATCH_MS));
+    while (atomic_load(&f->n_done) < wanted) {
+        assert_true(patience_pause(&patience, atomic_load(&f->n_done)));
+    }
 }
 
 /* --- The fixture --- */
@@ -167,18 +157,13 @@ static void await_work(struct fixture *f, unsigned n)
 static int setup_group(void **state)
 {
     (void)state;
-    if (postgres_server_missing() != NULL) {
-        return 0;
-    }
-    return postgres_server_make(&server) && postgres_server_start(&server) ? 0 : -1;
+    return postgres_server_open(&server) ? 0 : -1;
 }
 
 static int teardown_group(void **state)
 {
     (void)state;
-    if (postgres_server_missing() == NULL) {
-        postgres_server_remove(&server);
-    }
+    postgres_server_remove(&server);
     return 0;
 }
 
@@ -189,9 +174,6 @@ static int setup(void **state)
 
     assert_non_null(f);
     *state = f;
-    if (postgres_server_missing() != NULL) {
-        return 0;
-    }
     f->random = test_seed();
     (void)snprintf(f->url, sizeof f->url,
                    "postgres://admin@127.0.0.1:%u/postgres?schema=mirror_%u&reader=" READER,
@@ -215,21 +197,11 @@ static int teardown(void **state)
 {
     struct fixture *f = *state;
 
-    if (postgres_server_missing() == NULL) {
-        stop_work(f);
-        command_line_close(&f->cli);
-        cluster_close(&f->cluster, f->passed);
-    }
+    stop_work(f);
+    command_line_close(&f->cli);
+    cluster_close(&f->cluster, f->passed);
     free(f);
     return 0;
-}
-
-static void need_server(void)
-{
-    if (postgres_server_missing() != NULL) {
-        print_message("*** NOT RUN: %s ***\n", postgres_server_missing());
-        skip();
-    }
 }
 
 /* --- Comparing --- */
@@ -244,7 +216,7 @@ static const char *schema_of(const struct fixture *f)
 
 static long long revision_of(const struct cluster_node *node)
 {
-    json_t *view = cluster_view(node);
+    json_t *view = expect_view(node);
     long long revision = (long long)json_integer_value(json_object_get(view, "revision"));
 
     json_decref(view);
@@ -306,7 +278,7 @@ static void check_tables(struct fixture *f, unsigned node)
 {
     struct comparison comparison = {.f = f, .node = node};
 
-    if (!wait_until(do_match, &comparison, MATCH_MS)) {
+    if (!await_condition(do_match, &comparison)) {
         fail_msg("%s", comparison.why);
     }
 }
@@ -321,7 +293,6 @@ static json_t *mirror_of(struct fixture *f, unsigned node)
     json_t *answer = NULL;
     json_t *mirror;
 
-    client.timeout_ms = 2000;
     if (http_call(&client, &response, "GET", "/v1/archives", NULL, NULL) == HTTP_ANSWERED) {
         answer = json_loadb((const char *)response.body.data, response.body.size, 0, NULL);
     }
@@ -355,7 +326,7 @@ static unsigned find_mirroring(struct fixture *f)
 {
     struct comparison comparison = {.f = f};
 
-    assert_true(wait_until(is_mirroring, &comparison, MATCH_MS));
+    assert_true(await_condition(is_mirroring, &comparison));
     return comparison.node;
 }
 
@@ -375,7 +346,7 @@ static unsigned find_current(struct fixture *f)
 {
     struct comparison comparison = {.f = f, .node = find_mirroring(f)};
 
-    assert_true(wait_until(knows_it_is_current, &comparison, MATCH_MS));
+    assert_true(await_condition(knows_it_is_current, &comparison));
     return comparison.node;
 }
 
@@ -384,23 +355,22 @@ static unsigned find_current(struct fixture *f)
 static void each_row_is_what_the_api_answers(void **state)
 {
     struct fixture *f = *state;
+    struct patience patience = patience_start();
     size_t n_events = 0;
     char *count;
-    uint64_t lag;
     unsigned node;
 
-    need_server();
-    for (unsigned round = 0; round < 3; round++) {
+    /* Also until enough events were compared. */
+    for (unsigned round = 0; round < test_rounds(1, 3) || n_events <= 10; round++) {
+        assert_true(patience_is_left(&patience, n_events));
         start_work(f);
         await_work(f, 400);
         stop_work(f);
         check_tables(f, round % CLUSTER_NODES);
         n_events += f->n_events;
     }
-    assert_true(n_events > 10); /* Something was compared. */
     node = find_current(f);
-    assert_true(cluster_metric(&f->cluster.nodes[node], "holdfast_mirror_lag_revisions", &lag));
-    assert_int_equal(lag, 0);
+    expect_metric_soon(&f->cluster.nodes[node], "holdfast_mirror_lag_revisions", 0);
     count = postgres_server_ask(
         &server, "SET ROLE " READER "; SELECT count(*) > 0 FROM %s.namespaces", schema_of(f));
     assert_string_equal(count, "t");
@@ -414,7 +384,6 @@ static void the_command_line_shows_the_mirror(void **state)
     unsigned node;
     json_t *mirror;
 
-    need_server();
     check_tables(f, 0);
     node = find_current(f);
     mirror = mirror_of(f, node);
@@ -433,7 +402,6 @@ static void nodes_that_are_killed_lose_nothing(void **state)
 {
     struct fixture *f = *state;
 
-    need_server();
     check_tables(f, 0);
     start_work(f);
     for (unsigned i = 0; i < KILLS; i++) {
@@ -446,7 +414,7 @@ static void nodes_that_are_killed_lose_nothing(void **state)
             (void)find_mirroring(f); /* Another one. */
         }
         assert_true(cluster_start_node(&f->cluster, node));
-        assert_true(cluster_wait_node_ready(&f->cluster, node, CLUSTER_READY_MS));
+        assert_true(cluster_wait_node_ready(&f->cluster, node));
     }
     stop_work(f);
     check_tables(f, 1);
@@ -457,9 +425,8 @@ static void a_server_that_crashes_loses_nothing(void **state)
 {
     struct fixture *f = *state;
 
-    need_server();
     start_work(f);
-    for (unsigned i = 0; i < 3; i++) {
+    for (unsigned i = 0; i < test_rounds(1, 3); i++) {
         await_work(f, 150);
         assert_true(postgres_server_stop(&server, i == 1 ? SIGINT : SIGQUIT));
         await_work(f, 200); /* The cluster does not mind. */

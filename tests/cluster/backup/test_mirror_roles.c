@@ -12,9 +12,9 @@
 
 #include "storage/archive/postgres/postgres_connection.h"
 #include "storage/archive/postgres/postgres_statement.h"
-#include "tests/lib/base/deadline.h"
 #include "tests/lib/archive/mirror_fixture.h"
 #include "tests/lib/archive/mirror_rows.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/process.h"
 
 #define OTHER "11234567-89ab-cdef-0123-456789abcdef"
@@ -26,7 +26,7 @@ static void await_failure(struct mirror_fixture *f, const char *words)
 {
     struct mirror_status status;
 
-    assert_true(wait_until(mirror_fixture_has_failed, f, MIRROR_FIXTURE_MS));
+    assert_true(await_condition(mirror_fixture_has_failed, f));
     status = mirror_fixture_status(f);
     if (strstr(status.error, words) == NULL) {
         fail_msg("\"%s\" is not in: %s", words, status.error);
@@ -69,7 +69,6 @@ static void a_wrong_password_is_told_and_mended(void **state)
 {
     struct mirror_fixture *f = *state;
 
-    postgres_fixture_need(f->pg);
     free(postgres_server_ask(f->pg->server, "ALTER ROLE keeper PASSWORD 'other'"));
     mirror_fixture_begin(f);
     await_failure(f, "28P01");
@@ -161,7 +160,6 @@ static void a_reader_that_is_not_there_is_told(void **state)
     struct mirror_fixture *f = *state;
     char url[300];
 
-    postgres_fixture_need(f->pg);
     (void)snprintf(url, sizeof url, "%s&reader=nobody_1",
                    postgres_fixture_url(f->pg, "keeper", f->pg->server->port));
     mirror_fixture_start(f, 0, url);
@@ -197,7 +195,6 @@ static void an_archive_and_a_mirror_do_not_share_a_schema(void **state)
 {
     struct mirror_fixture *f = *state;
 
-    postgres_fixture_need(f->pg);
     postgres_fixture_put(f->pg, "a/b", slice_of_string("1"));
     mirror_fixture_begin(f);
     await_failure(f, "already used by Holdfast for something else");
@@ -244,7 +241,6 @@ static void a_later_step_keeps_the_data(void **state)
 {
     struct mirror_fixture *f = *state;
 
-    postgres_fixture_need(f->pg);
     postgres_fixture_check_ok(run_with(f, &earlier, "INSERT INTO marked VALUES (1), (2)"),
                               &f->pg->error);
     postgres_fixture_check_ok(run_with(f, &later, "INSERT INTO marked VALUES (3, 3)"),
@@ -284,7 +280,6 @@ static void a_database_of_another_encoding_is_refused(void **state)
 {
     struct mirror_fixture *f = *state;
 
-    postgres_fixture_need(f->pg);
     mirror_fixture_work(f, 50);
     mirror_to_database(f, "ascii", "ENCODING 'SQL_ASCII' LOCALE 'C' LOCALE_PROVIDER libc");
     await_failure(f, "\"ascii\" has the encoding SQL_ASCII, but a mirror needs UTF8");
@@ -300,7 +295,6 @@ static void warnings_of_the_server_are_logged(void **state)
 {
     struct mirror_fixture *f = *state;
 
-    postgres_fixture_need(f->pg);
     postgres_fixture_check_ok(run_with(f, &earlier, "DO $$ BEGIN RAISE NOTICE 'not this'; END $$"),
                               &f->pg->error);
     assert_string_equal(warning, "");
@@ -321,7 +315,6 @@ static void timeouts_of_a_role_do_not_count(void **state)
         "('transaction_timeout', 'idle_session_timeout') AND setting <> '0'";
     struct mirror_fixture *f = *state;
 
-    postgres_fixture_need(f->pg);
     free(postgres_server_ask(f->pg->server, set));
     postgres_fixture_check_ok(run_with(f, &earlier, check), &f->pg->error);
     free(postgres_server_ask(f->pg->server, "ALTER ROLE keeper RESET ALL"));

@@ -13,12 +13,12 @@
 #include <jansson.h>
 
 #include "base/core/limits.h"
-#include "tests/lib/base/deadline.h"
 #include "tests/lib/archive/mirror_fixture.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/process.h"
 #include "tests/lib/storage/state_work.h"
 
-#define ROUNDS 12
+#define ROUNDS test_rounds(3, 12)
 
 static void the_tables_are_what_the_state_is(void **state)
 {
@@ -26,7 +26,7 @@ static void the_tables_are_what_the_state_is(void **state)
 
     mirror_fixture_begin(f);
     for (unsigned round = 0; round < ROUNDS; round++) {
-        mirror_fixture_work(f, 60);
+        mirror_fixture_work(f, test_is_full() ? 60 : 240);
         mirror_fixture_check(f);
     }
     assert_int_equal(mirror_fixture_status(f).copies, 1);
@@ -39,7 +39,6 @@ static void a_state_that_is_there_is_copied(void **state)
 {
     struct mirror_fixture *f = *state;
 
-    postgres_fixture_need(f->pg);
     mirror_fixture_work(f, 500);
     mirror_fixture_begin(f);
     mirror_fixture_check(f);
@@ -118,6 +117,11 @@ static void two_that_mirror_at_once_do_no_harm(void **state)
     assert_int_equal(other.copies + mirror_fixture_status(f).copies, 1);
 }
 
+static bool stands_by(void *data)
+{
+    return mirror_fixture_status(data).activity == MIRROR_STANDBY;
+}
+
 static void who_is_not_chosen_stands_by(void **state)
 {
     struct mirror_fixture *f = *state;
@@ -126,9 +130,7 @@ static void who_is_not_chosen_stands_by(void **state)
     mirror_fixture_work(f, 50);
     mirror_fixture_check(f);
     atomic_store(&f->is_chosen, false);
-    while (mirror_fixture_status(f).activity != MIRROR_STANDBY) {
-        pause_ms(10); /* The limit of the test ends it. */
-    }
+    assert_true(await_condition(stands_by, f));
     mirror_fixture_work(f, 50);
     assert_int_equal(mirror_fixture_status(f).lag_ms, 0);
     atomic_store(&f->is_chosen, true);
@@ -177,13 +179,13 @@ static void a_server_that_crashes_loses_nothing(void **state)
 
     mirror_fixture_begin(f);
     mirror_fixture_await(f);
-    for (unsigned round = 0; round < 3; round++) {
+    for (unsigned round = 0; round < test_rounds(1, 3); round++) {
         mirror_fixture_work(f, 100);
         pause_ms((unsigned)(random_next(&f->random) % 400));
         assert_true(postgres_server_stop(f->pg->server, SIGQUIT));
         mirror_fixture_work(f, 100);
         if (round == 0) { /* It is not that patient. */
-            assert_true(wait_until(mirror_fixture_has_failed, f, MIRROR_FIXTURE_MS));
+            assert_true(await_condition(mirror_fixture_has_failed, f));
         }
         assert_true(postgres_server_start(f->pg->server));
         mirror_fixture_check(f);
@@ -198,7 +200,6 @@ static void commits_whose_answers_are_lost_count_once(void **state)
 {
     struct mirror_fixture *f = *state;
 
-    postgres_fixture_need(f->pg);
     f->pg->relay.targets[0].address = "127.0.0.1";
     f->pg->relay.targets[0].port = f->pg->server->port;
     assert_true(relay_start(&f->pg->relay, test_seed()));
@@ -270,7 +271,7 @@ static void who_reads_sees_the_old_rows_until_a_copy_is_done(void **state)
                    f->pg->schema);
     PQclear(PQexec(pg, sql));
     mirror_fixture_begin(f);
-    assert_true(wait_until(waits_for_lock, f, MIRROR_FIXTURE_MS));
+    assert_true(await_condition(waits_for_lock, f));
     assert_int_equal(mirror_fixture_status(f).activity, MIRROR_COPYING);
     assert_true(n_namespaces > 0);
     assert_int_equal(postgres_fixture_count(f->pg, "FROM namespaces"), n_namespaces);
@@ -278,6 +279,13 @@ static void who_reads_sees_the_old_rows_until_a_copy_is_done(void **state)
 
     PQfinish(pg);
     mirror_fixture_check(f);
+}
+
+static bool waits_for_own_state(void *data)
+{
+    struct mirror_status status = mirror_fixture_status(data);
+
+    return status.activity == MIRROR_WAITING && status.revision != 0;
 }
 
 /* Another node, that has executed more, wrote last. */
@@ -291,10 +299,7 @@ static void a_node_that_is_behind_waits(void **state)
     mirror_fixture_end(f);
     mirror_fixture_ask(f, "UPDATE %s.position SET newest_revision = newest_revision + 5");
     mirror_fixture_begin(f);
-    while (mirror_fixture_status(f).activity != MIRROR_WAITING ||
-           mirror_fixture_status(f).revision == 0) {
-        pause_ms(10);
-    }
+    assert_true(await_condition(waits_for_own_state, f));
     assert_false(mirror_fixture_status(f).is_exact);
     assert_int_equal(mirror_fixture_status(f).transactions, 0);
     mirror_fixture_work(f, 100);
@@ -308,6 +313,7 @@ static void who_listens_hears_of_each_transaction(void **state)
     struct mirror_fixture *f = *state;
     PGconn *pg;
     char sql[100];
+    struct patience patience = patience_start();
     json_int_t heard = 0;
     json_int_t items = 0;
 
@@ -326,7 +332,7 @@ static void who_listens_hears_of_each_transaction(void **state)
         PQclear(PQexec(pg, "SELECT 1"));
         notification = PQnotifies(pg);
         if (notification == NULL) {
-            pause_ms(10);
+            assert_true(patience_pause(&patience, (uint64_t)heard));
             continue;
         }
         assert_string_equal(notification->relname, f->pg->schema);

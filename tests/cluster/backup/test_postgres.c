@@ -23,7 +23,6 @@ static void a_database_keeps_the_contract(void **state)
 {
     struct postgres_fixture *f = *state;
 
-    postgres_fixture_need(f);
     repository_contract(f->repository);
     assert_int_equal(postgres_fixture_count(f, "FROM chunks"), 0);
     assert_int_equal(postgres_fixture_count(f, "FROM uploads"), 0);
@@ -33,7 +32,6 @@ static void a_database_is_not_local_and_is_shown_without_its_password(void **sta
 {
     struct postgres_fixture *f = *state;
 
-    postgres_fixture_need(f);
     assert_false(repository_is_local(f->repository));
     assert_null(strstr(repository_url(f->repository), "cr%40t"));
     assert_non_null(strstr(repository_url(f->repository), "postgres://keeper@127.0.0.1:"));
@@ -44,7 +42,6 @@ static void the_largest_object_is_kept(void **state)
     struct postgres_fixture *f = *state;
     uint8_t *bytes;
 
-    postgres_fixture_need(f);
     bytes = calloc(1, REPOSITORY_OBJECT_BYTES);
     assert_non_null(bytes);
     bytes[REPOSITORY_OBJECT_BYTES - 1] = 7;
@@ -59,7 +56,6 @@ static void content_that_is_not_what_its_hash_says_leaves_nothing(void **state)
     struct repository_content content = {.size_bytes = 3};
     FILE *file = tmpfile();
 
-    postgres_fixture_need(f);
     assert_non_null(file);
     assert_true(fputs("abc", file) >= 0 && fflush(file) == 0);
     content.fd = fileno(file);
@@ -80,7 +76,6 @@ static void an_object_that_lost_a_chunk_is_damaged(void **state)
     struct postgres_fixture *f = *state;
     struct buffer bytes = BUFFER_EMPTY;
 
-    postgres_fixture_need(f);
     postgres_fixture_put(f, NAME, postgres_fixture_large(1));
     for (int number = 2; number >= 0; number--) {
         free(postgres_server_ask(f->server, "DELETE FROM %s.chunks WHERE number = %d", f->schema,
@@ -112,7 +107,6 @@ static void a_wrong_password_is_told_at_once_and_not_repeated(void **state)
     struct postgres_fixture *f = *state;
     char url[256];
 
-    postgres_fixture_need(f);
     (void)snprintf(url, sizeof url, "postgres://keeper:wrongish@127.0.0.1:%u/postgres",
                    f->server->port);
     assert_int_equal(try_as(f, url), STATUS_PERMISSION);
@@ -127,7 +121,6 @@ static void a_database_that_is_not_there_is_told(void **state)
     struct postgres_fixture *f = *state;
     char url[256];
 
-    postgres_fixture_need(f);
     (void)snprintf(url, sizeof url, "postgres://admin@127.0.0.1:%u/nowhere", f->server->port);
     assert_int_equal(try_as(f, url), STATUS_NOT_FOUND);
     assert_non_null(strstr(f->error.text, "\"nowhere\" does not exist"));
@@ -139,7 +132,6 @@ static void who_may_not_make_the_schema_is_told_what_to_run(void **state)
     static const char advice[] = "CREATE SCHEMA \"wanted\" AUTHORIZATION \"daily\"";
     char url[256];
 
-    postgres_fixture_need(f);
     strcpy(f->schema, "wanted");
     (void)snprintf(url, sizeof url, "%s", postgres_fixture_url(f, "daily", f->server->port));
     assert_int_equal(try_as(f, url), STATUS_PERMISSION);
@@ -155,7 +147,6 @@ static void who_may_not_make_tables_is_told_what_to_run(void **state)
     struct postgres_fixture *f = *state;
     char advice[128];
 
-    postgres_fixture_need(f);
     (void)snprintf(advice, sizeof advice, "GRANT USAGE, CREATE ON SCHEMA \"%s\" TO \"daily\"",
                    f->schema);
     free(postgres_server_ask(f->server, "GRANT USAGE ON SCHEMA %s TO daily", f->schema));
@@ -175,7 +166,6 @@ static void a_role_of_least_rights_is_enough_from_day_to_day(void **state)
     struct repository *daily;
     char advice[256];
 
-    postgres_fixture_need(f);
     postgres_fixture_put(f, NAME, slice_of_string("1"));
     assert_int_equal(try_as(f, postgres_fixture_url(f, "daily", f->server->port)),
                      STATUS_PERMISSION);
@@ -198,7 +188,6 @@ static void who_may_only_read_can_do_that(void **state)
     struct buffer bytes = BUFFER_EMPTY;
     struct repository *looker;
 
-    postgres_fixture_need(f);
     postgres_fixture_put(f, NAME, slice_of_string("1"));
     free(postgres_server_ask(f->server,
                              "GRANT USAGE ON SCHEMA %s TO looker; "
@@ -221,7 +210,6 @@ static void a_server_that_is_read_only_is_told(void **state)
     struct postgres_fixture *f = *state;
     struct repository *repository;
 
-    postgres_fixture_need(f);
     postgres_fixture_put(f, NAME, slice_of_string("1"));
     free(
         postgres_server_ask(f->server, "ALTER ROLE keeper SET default_transaction_read_only = on"));
@@ -243,7 +231,6 @@ static void tables_of_a_later_program_are_left_alone(void **state)
 {
     struct postgres_fixture *f = *state;
 
-    postgres_fixture_need(f);
     postgres_fixture_put(f, NAME, slice_of_string("1"));
     free(postgres_server_ask(f->server, "UPDATE %s.schema_version SET version = 999", f->schema));
     assert_int_equal(try_as(f, postgres_fixture_url(f, "keeper", f->server->port)),
@@ -258,7 +245,6 @@ static void of_several_hosts_the_one_that_works_is_found(void **state)
     char url[256];
     unsigned n;
 
-    postgres_fixture_need(f);
     (void)snprintf(url, sizeof url, "postgres://admin@127.0.0.1:%u,127.0.0.1:%u/postgres?schema=%s",
                    port_take(), f->server->port, f->schema);
     repository = postgres_fixture_repository(f, url);

@@ -13,17 +13,16 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/cluster/cluster.h"
 #include "tests/lib/base/command_line.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
+#include "tests/lib/cluster/cluster.h"
 #include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/member_changes.h"
+#include "tests/lib/cluster/soon.h"
 #include "tests/lib/load/writers.h"
 
-#define PROGRESS_MS 60000
-#define MANY_WRITES 2000
+#define MANY_WRITES test_rounds(300, 2000)
 #define SNAPSHOT    "/v1/snapshot"
-#define REFUSED_MS  30000
-#define GROW_MS     40000
 
 struct fixture {
     struct cluster cluster;
@@ -93,17 +92,13 @@ static void start_writers(struct fixture *f)
     f->is_writing = true;
 }
 
-static bool has_written_enough(void *data)
-{
-    struct writers *writers = data;
-
-    return atomic_load(&writers->acknowledged) >= MANY_WRITES || writers_failure(writers) != NULL;
-}
-
 static void write_much(struct fixture *f)
 {
-    assert_true(wait_until(has_written_enough, &f->writers, 60000));
-    assert_null(writers_failure(&f->writers));
+    if (!writers_wait_total(&f->writers, MANY_WRITES)) {
+        const char *failure = writers_failure(&f->writers);
+
+        fail_msg("%s", failure == NULL ? "no write is acknowledged" : failure);
+    }
 }
 
 static void assert_all_there(struct fixture *f, unsigned node)
@@ -132,22 +127,7 @@ static void start_alone(struct fixture *f, unsigned node)
 {
     leave_alone(f, node);
     assert_true(cluster_start_node(&f->cluster, node));
-    assert_true(cluster_wait_node_ready(&f->cluster, node, CLUSTER_READY_MS));
-}
-
-static bool has_three_voters(void *data)
-{
-    json_t *view = cluster_view(data);
-    const json_t *member;
-    unsigned n = 0;
-    size_t i;
-
-    json_array_foreach(json_object_get(view, "members"), i, member)
-    {
-        n += strcmp(json_string_value(json_object_get(member, "role")), "voter") == 0;
-    }
-    json_decref(view);
-    return n == 3;
+    assert_true(cluster_wait_node_ready(&f->cluster, node));
 }
 
 /* The others join the node that is alone, with empty directories, and get its state: its log begins
@@ -166,8 +146,10 @@ static void grow_from(struct fixture *f, unsigned first)
             assert_true(cluster_start_node(&f->cluster, i));
         }
     }
-    assert_true(cluster_wait_ready(&f->cluster, GROW_MS));
-    assert_true(wait_until(has_three_voters, &f->cluster.nodes[first], GROW_MS));
+    assert_true(cluster_wait_ready(&f->cluster));
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        member_wait_role(&f->cluster, i, "voter");
+    }
     if (!cluster_states_are_equal(&f->cluster, text, sizeof text)) {
         fail_msg("%s", text);
     }
@@ -176,9 +158,8 @@ static void grow_from(struct fixture *f, unsigned first)
 /* It leads a cluster of one, whose id is @cluster_id. */
 static void assert_cluster_of_one(struct fixture *f, unsigned node, const char *cluster_id)
 {
-    json_t *view = cluster_view(&f->cluster.nodes[node]);
+    json_t *view = expect_view(&f->cluster.nodes[node]);
 
-    assert_non_null(view);
     assert_string_equal(json_string_value(json_object_get(view, "cluster_id")), cluster_id);
     assert_string_equal(json_string_value(json_object_get(view, "leader")),
                         f->cluster.nodes[node].name);
@@ -188,10 +169,9 @@ static void assert_cluster_of_one(struct fixture *f, unsigned node, const char *
 
 static char *cluster_id_of(struct fixture *f, unsigned node)
 {
-    json_t *view = cluster_view(&f->cluster.nodes[node]);
+    json_t *view = expect_view(&f->cluster.nodes[node]);
     char *id;
 
-    assert_non_null(view);
     id = strdup(json_string_value(json_object_get(view, "cluster_id")));
     json_decref(view);
     return id;
@@ -289,7 +269,7 @@ static void the_content_of_an_archive_comes_from_any_node(void **state)
     char path[256];
     long long revision;
 
-    assert_true(wait_until(has_archived, &archived, PROGRESS_MS));
+    assert_true(await_condition(has_archived, &archived));
     (void)snprintf(path, sizeof path, "/v1/archives/%s/content", archived.id);
     expect(&f->answers[0], &owner, 200, "GET", path, NULL, NULL);
     expect(&f->answers[1], &other, 200, "GET", path, NULL, NULL);
@@ -334,7 +314,7 @@ static void a_client_that_does_not_read_stops_nobody(void **state)
         assert_true(http_send(&idle[i], slice_of_string(request)));
     }
     for (unsigned i = 0; i < 3; i++) {
-        assert_true(writers_wait_progress(&f->writers, PROGRESS_MS));
+        assert_true(writers_wait_progress(&f->writers));
         expect(&f->answers[0], &client, 200, "GET", SNAPSHOT "?consistency=stale", NULL, NULL);
     }
     for (unsigned i = 0; i < 8; i++) {
@@ -365,7 +345,7 @@ static void a_snapshot_under_load_becomes_a_cluster(void **state)
                                  f->cluster.nodes[1].api_port, f->cluster.nodes[0].api_port,
                                  image));
     assert_true(command_line_integer(&f->cli, "revision") >= (long long)acknowledged);
-    assert_true(writers_wait_progress(&f->writers, PROGRESS_MS));
+    assert_true(writers_wait_progress(&f->writers));
     stop_writers(f);
     assert_null(writers_failure(&f->writers));
     assert_true(command_line_run(&f->cli, "snapshot inspect %s -o json", image));
@@ -441,7 +421,7 @@ static void start_as_printed(struct fixture *f, unsigned node)
     free(absolute);
     assert_true(process_start(&f->cluster.nodes[node].process, arguments, NULL,
                               f->cluster.nodes[node].log_path));
-    assert_true(cluster_wait_node_ready(&f->cluster, node, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, node));
 }
 
 /* Directories have blanks and quotes, and are named from where the operator is. */
@@ -504,11 +484,6 @@ static void the_newest_survivor_has_every_acknowledged_write(void **state)
     f->passed = true;
 }
 
-static bool log_tells_of_another_cluster(void *data)
-{
-    return cluster_log_has(data, "belongs to cluster");
-}
-
 /* A majority is lost for good; what is left goes on, and when the others come back all the same,
  * they neither join it nor disturb it. */
 static void old_nodes_are_kept_out(void **state)
@@ -525,7 +500,7 @@ static void old_nodes_are_kept_out(void **state)
     assert_true(cluster_states_are_equal(&f->cluster, text, sizeof text));
     /* In order: a kill could take the end of its log, which only the others' disks must have. */
     assert_true(process_signal(&f->cluster.nodes[1].process, SIGTERM));
-    assert_true(process_wait(&f->cluster.nodes[1].process, CLUSTER_READY_MS));
+    assert_true(process_await(&f->cluster.nodes[1].process));
     cluster_kill_all(&f->cluster);
     cluster_id = recover(f, 1);
     assert_string_not_equal(cluster_id, old_id);
@@ -534,8 +509,8 @@ static void old_nodes_are_kept_out(void **state)
 
     assert_true(cluster_start_node(&f->cluster, 0));
     assert_true(cluster_start_node(&f->cluster, 2));
-    assert_true(wait_until(log_tells_of_another_cluster, &f->cluster.nodes[0], REFUSED_MS));
-    assert_true(cluster_wait_node_ready(&f->cluster, 0, CLUSTER_READY_MS)); /* Two of three. */
+    expect_log_soon(&f->cluster.nodes[0], "belongs to cluster");
+    assert_true(cluster_wait_node_ready(&f->cluster, 0)); /* Two of three. */
     for (unsigned i = 0; i < 50; i++) {
         expect(&f->answers[0], &client, i == 0 ? 201 : 200, "PUT",
                "/v1/namespaces/default/items/only-here", NULL, "1");
@@ -557,7 +532,7 @@ static void a_running_node_is_not_recovered(void **state)
 
     assert_false(command_line_run(&f->cli, "recover --data-dir %s --yes",
                                   f->cluster.nodes[0].data_directory));
-    assert_true(cluster_wait_ready(&f->cluster, CLUSTER_READY_MS));
+    assert_true(cluster_wait_ready(&f->cluster));
     f->passed = true;
 }
 

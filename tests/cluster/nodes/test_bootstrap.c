@@ -10,13 +10,12 @@
 #include <cmocka.h>
 #include <signal.h>
 
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
-#include "tests/lib/base/deadline.h"
 #include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/soon.h"
 
-#define REFUSES_MS     30000
-#define STAYS_ALONE_MS 1500 /* Ten election time-outs. */
-#define TERMINATES_MS  30000
+#define STAYS_ALONE_MS test_rounds(600, 1500) /* A first election takes 150 to 300 ms. */
 #define ITEM           "/v1/namespaces/default/items/k"
 
 struct fixture {
@@ -50,10 +49,10 @@ static int teardown(void **state)
     return 0;
 }
 
-/* The UUID of the cluster that a node belongs to; "" while it belongs to none. */
+/* The UUID of the cluster that a node belongs to. */
 static void get_cluster_id(const struct cluster_node *node, char id[64])
 {
-    json_t *view = cluster_view(node);
+    json_t *view = expect_view(node);
     const char *text = json_string_value(json_object_get(view, "cluster_id"));
 
     (void)snprintf(id, 64, "%s", text == NULL ? "" : text);
@@ -93,21 +92,7 @@ static void assert_reads(struct fixture *f, unsigned node, const char *body)
 
 static bool node_is_ready(struct fixture *f, unsigned node, unsigned limit_ms)
 {
-    return cluster_wait_node_ready(&f->cluster, node, limit_ms);
-}
-
-static bool log_contains(const struct cluster_node *node, const char *text)
-{
-    FILE *file = fopen(node->log_path, "r");
-    char line[4096];
-    bool found = false;
-
-    assert_non_null(file);
-    while (!found && fgets(line, sizeof line, file) != NULL) {
-        found = strstr(line, text) != NULL;
-    }
-    (void)fclose(file); /* Only read. */
-    return found;
+    return cluster_is_ready_within(&f->cluster, node, limit_ms);
 }
 
 /* The node ends by itself, not with success, and says why. */
@@ -115,12 +100,10 @@ static void assert_refuses(struct cluster *cluster, unsigned node, const char *w
 {
     struct process *process = &cluster->nodes[node].process;
 
-    assert_true(process_wait(process, REFUSES_MS));
+    assert_true(process_await(process));
     assert_false(process_exited_with(process, 0));
     assert_false(process_exited_with(process, 127)); /* Not even started. */
-    if (!log_contains(&cluster->nodes[node], why)) {
-        fail_msg("%s does not say \"%s\"", cluster->nodes[node].log_path, why);
-    }
+    expect_log_soon(&cluster->nodes[node], why);
 }
 
 static void form_in_order(struct fixture *f, const unsigned order[CLUSTER_NODES])
@@ -133,7 +116,7 @@ static void form_in_order(struct fixture *f, const unsigned order[CLUSTER_NODES]
             assert_false(node_is_ready(f, order[i], STAYS_ALONE_MS / 2));
         }
     }
-    assert_true(cluster_wait_ready(&f->cluster, CLUSTER_READY_MS));
+    assert_true(cluster_wait_ready(&f->cluster));
     assert_is_one_cluster(f);
     put(f, order[0], 201, "1");
     assert_reads(f, order[2], "1");
@@ -164,16 +147,16 @@ static void nodes_that_die_while_forming_still_form_one_cluster(void **state)
     for (i = 0; i < CLUSTER_NODES; i++) {
         assert_true(cluster_start_node(&f->cluster, i));
     }
-    for (i = 0; i < 12; i++) {
+    for (i = 0; i < test_rounds(4, 12); i++) {
         unsigned node = (unsigned)(random_next(&random) >> 32) % CLUSTER_NODES;
 
-        (void)cluster_wait_node_ready(&f->cluster, node,
+        (void)cluster_is_ready_within(&f->cluster, node,
                                       (unsigned)(random_next(&random) >> 32) % 150);
         cluster_kill(&f->cluster, node);
         assert_true(cluster_start_node(&f->cluster, node));
     }
 
-    assert_true(cluster_wait_ready(&f->cluster, CLUSTER_READY_MS));
+    assert_true(cluster_wait_ready(&f->cluster));
     assert_is_one_cluster(f);
     put(f, 1, 201, "1");
     assert_reads(f, 2, "1");
@@ -203,7 +186,7 @@ static void a_cluster_that_was_stopped_goes_on_with_its_data(void **state)
 static void an_empty_node_beside_a_living_cluster_refuses(void **state)
 {
     struct fixture *f = *state;
-    char id[64];
+    json_t *view;
 
     assert_true(cluster_start(&f->cluster));
     put(f, 0, 201, "1");
@@ -212,10 +195,11 @@ static void an_empty_node_beside_a_living_cluster_refuses(void **state)
 
     assert_true(cluster_start_node(&f->cluster, 2));
 
+    expect_log_soon(&f->cluster.nodes[2], "cluster");
     assert_false(node_is_ready(f, 2, STAYS_ALONE_MS));
-    get_cluster_id(&f->cluster.nodes[2], id);
-    assert_string_equal(id, "");
-    assert_true(log_contains(&f->cluster.nodes[2], "cluster"));
+    view = cluster_view(&f->cluster.nodes[2]); /* It need not answer. */
+    assert_int_equal(json_string_length(json_object_get(view, "cluster_id")), 0);
+    json_decref(view);
     put(f, 0, 200, "2");
     assert_reads(f, 1, "2");
     f->passed = true;
@@ -270,12 +254,12 @@ static void a_directory_of_another_cluster_is_not_taken_in(void **state)
     assert_true(cluster_start_node(&f->other, 1));
 
     /* It may end or wait for its own cluster, but is never part of this one. */
-    assert_false(cluster_wait_node_ready(&f->other, 1, STAYS_ALONE_MS));
+    assert_false(cluster_is_ready_within(&f->other, 1, STAYS_ALONE_MS));
     put(f, 0, 201, "1");
     assert_reads(f, 2, "1");
     cluster_kill(&f->other, 1);
     assert_true(cluster_start_node(&f->cluster, 1));
-    assert_true(cluster_wait_ready(&f->cluster, CLUSTER_READY_MS));
+    assert_true(cluster_wait_ready(&f->cluster));
     assert_is_one_cluster(f);
     f->passed = true;
 }
@@ -309,22 +293,6 @@ static void a_data_directory_in_use_is_refused(void **state)
     f->passed = true;
 }
 
-static void write_until_it_works(struct fixture *f, unsigned node)
-{
-    struct http_client client = cluster_client(&f->cluster.nodes[node]);
-    struct http_response response = {0};
-    uint64_t end = now_ms() + CLUSTER_READY_MS;
-    bool done;
-
-    do {
-        done = http_call(&client, &response, "PUT", ITEM, NULL, "2") == HTTP_ANSWERED &&
-               response.status < 300;
-    } while (!done && now_ms() < end);
-    assert_true(done);
-    http_response_close(&response);
-    http_client_close(&client);
-}
-
 static void a_leader_asked_to_end_hands_over_and_ends_with_success(void **state)
 {
     struct fixture *f = *state;
@@ -332,15 +300,15 @@ static void a_leader_asked_to_end_hands_over_and_ends_with_success(void **state)
 
     assert_true(cluster_start(&f->cluster));
     put(f, 0, 201, "1");
-    leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
+    leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY);
     assert_int_not_equal(leader, CLUSTER_NOBODY);
 
     assert_true(process_signal(&f->cluster.nodes[leader].process, SIGTERM));
-    assert_true(process_wait(&f->cluster.nodes[leader].process, TERMINATES_MS));
-    write_until_it_works(f, (leader + 1) % CLUSTER_NODES);
+    assert_true(process_await(&f->cluster.nodes[leader].process));
+    put(f, (leader + 1) % CLUSTER_NODES, 200, "2");
 
     assert_true(process_exited_with(&f->cluster.nodes[leader].process, 0));
-    assert_true(cluster_log_has(&f->cluster.nodes[leader], "handing over leadership"));
+    expect_log_soon(&f->cluster.nodes[leader], "handing over leadership");
     assert_true(cluster_start(&f->cluster));
     assert_reads(f, leader, "2");
     f->passed = true;
@@ -360,7 +328,7 @@ static void all_nodes_asked_to_end_do_so_with_success(void **state)
     }
 
     for (i = 0; i < CLUSTER_NODES; i++) {
-        assert_true(process_wait(&f->cluster.nodes[i].process, TERMINATES_MS));
+        assert_true(process_await(&f->cluster.nodes[i].process));
         assert_true(process_exited_with(&f->cluster.nodes[i].process, 0));
     }
     assert_true(cluster_start(&f->cluster));
@@ -377,7 +345,7 @@ static void a_node_that_still_waits_for_its_cluster_ends_when_asked(void **state
 
     assert_true(process_signal(&f->cluster.nodes[0].process, SIGTERM));
 
-    assert_true(process_wait(&f->cluster.nodes[0].process, TERMINATES_MS));
+    assert_true(process_await(&f->cluster.nodes[0].process));
     assert_true(process_exited_with(&f->cluster.nodes[0].process, 0));
     f->passed = true;
 }

@@ -11,9 +11,10 @@
 
 #include <cmocka.h>
 
+#include "tests/lib/base/patience.h"
+#include "tests/lib/cluster/soon.h"
 #include "tests/lib/load/under_load.h"
 
-#define END_MS      30000 /* A node has to end by then. */
 #define EXIT_FAILED 1     /* A restart may cure it: docs/operations.md. */
 
 static int setup(void **state)
@@ -31,16 +32,14 @@ static void break_and_mend(struct under_load *f, unsigned number, const char *wh
     under_load_goes_on(f);
     assert_true(cluster_break_disk(node, what));
 
-    assert_true(process_wait(&node->process, END_MS));
+    assert_true(process_await(&node->process));
     assert_true(process_exited_with(&node->process, EXIT_FAILED));
-    if (!cluster_log_has(node, why)) {
-        fail_msg("n%u did not say \"%s\"", number + 1, why);
-    }
+    expect_log_soon(node, why);
     under_load_goes_on(f);
 
     assert_true(cluster_mend_disk(node, what));
     assert_true(cluster_start_node(&f->cluster, number));
-    assert_true(cluster_wait_node_ready(&f->cluster, number, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, number));
     under_load_goes_on(f);
     under_load_verify(f);
     f->passed = true;
@@ -101,11 +100,15 @@ int main(void)
         TEST(a_leader_whose_log_cannot_be_written_ends),
         TEST(a_follower_whose_log_cannot_be_written_ends),
         TEST(a_leader_whose_state_cannot_be_written_ends),
+        TEST(a_follower_whose_state_cannot_be_flushed_ends),
+    };
+    /* Each waits for a flush, and shows one of the faults above in the other role. */
+    const struct CMUnitTest with_rounds[] = {
         TEST(a_follower_whose_state_cannot_be_written_ends),
         TEST(a_leader_whose_state_cannot_be_flushed_ends),
-        TEST(a_follower_whose_state_cannot_be_flushed_ends),
     };
 
     process_limit_test(PROCESS_LIMIT_S);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, NULL, NULL) +
+           (test_is_full() ? cmocka_run_group_tests(with_rounds, NULL, NULL) : 0);
 }

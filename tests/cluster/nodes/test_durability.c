@@ -10,12 +10,11 @@
 
 #include <cmocka.h>
 
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
-#include "tests/lib/base/deadline.h"
 #include "tests/lib/cluster/expect.h"
 
-#define HELD_MS     3000 /* Many times what a write takes. */
-#define RELEASED_MS 30000
+#define HELD_MS     test_rounds(1000, 3000) /* Many times what a write takes. */
 #define ITEM        "/v1/namespaces/default/items/held"
 #define SESSION     "/v1/namespaces/default/sessions/held"
 #define APPEND      "{\"events\":[{\"type\":\"t\",\"data\":1}],\"create\":{}}"
@@ -43,7 +42,7 @@ static int setup(void **state)
     for (i = 0; i < CLUSTER_NODES; i++) {
         f->clients[i] = cluster_client(&f->cluster.nodes[i]);
     }
-    f->leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
+    f->leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY);
     assert_int_not_equal(f->leader, CLUSTER_NOBODY);
     expect(&f->answer, &f->clients[f->leader], 201, "PUT", ITEM, NULL, "0");
     return 0;
@@ -63,39 +62,44 @@ static int teardown(void **state)
     return 0;
 }
 
-/* Send a write, and give the node HELD_MS to acknowledge it. */
-static bool is_acknowledged(struct fixture *f, unsigned node, const char *body)
+static void put(struct fixture *f, unsigned node, const char *body)
+{
+    expect(&f->answer, &f->clients[node], 200, "PUT", ITEM, NULL, body);
+}
+
+/* Send a write without waiting for its answer. */
+static void begin_write(struct fixture *f, unsigned node, const char *head, const char *body)
+{
+    struct buffer request = BUFFER_EMPTY;
+
+    buffer_append_format(&request,
+                         "%sHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
+                         "Content-Length: %zu\r\n\r\n%s",
+                         head, strlen(body), body);
+    assert_true(http_connect(&f->clients[node]));
+    assert_true(http_send(&f->clients[node], buffer_slice(&request)));
+    buffer_close(&request);
+}
+
+static void assert_not_acknowledged(struct fixture *f, unsigned node)
 {
     struct http_response response = {0};
-    enum http_outcome outcome;
-    bool acknowledged;
 
     f->clients[node].timeout_ms = HELD_MS;
-    outcome = http_call(&f->clients[node], &response, "PUT", ITEM, NULL, body);
-    acknowledged = outcome == HTTP_ANSWERED && response.status < 300;
-    http_response_close(&response);
+    assert_false(http_receive(&f->clients[node], false, &response) == HTTP_ANSWERED &&
+                 response.status < 300);
     f->clients[node].timeout_ms = 0;
-    return acknowledged;
+    http_response_close(&response);
 }
 
-struct attempt {
-    struct fixture *f;
-    unsigned node;
-    const char *body;
-};
-
-static bool attempt_succeeds(void *data)
+static bool holds_a_write(void *data)
 {
-    struct attempt *attempt = data;
-
-    return is_acknowledged(attempt->f, attempt->node, attempt->body);
+    return cluster_held_writes(data) > 0;
 }
 
-static bool is_acknowledged_in_time(struct fixture *f, unsigned node, const char *body)
+static void await_held_write(struct fixture *f, unsigned node)
 {
-    struct attempt attempt = {.f = f, .node = node, .body = body};
-
-    return wait_until(attempt_succeeds, &attempt, RELEASED_MS);
+    assert_true(await_condition(holds_a_write, &f->cluster.nodes[node]));
 }
 
 static void one_held_disk_stops_nothing(void **state)
@@ -105,8 +109,8 @@ static void one_held_disk_stops_nothing(void **state)
 
     assert_true(cluster_hold_writes(&f->cluster.nodes[follower]));
 
-    assert_true(is_acknowledged_in_time(f, f->leader, "1"));
-    assert_true(cluster_held_writes(&f->cluster.nodes[follower]) > 0);
+    put(f, f->leader, "1");
+    await_held_write(f, follower);
 
     assert_true(cluster_release_writes(&f->cluster.nodes[follower]));
     expect(&f->answer, &f->clients[follower], 200, "GET", ITEM, NULL, NULL);
@@ -123,16 +127,19 @@ static void hold_two_and_release(struct fixture *f, unsigned first, unsigned sec
     assert_true(cluster_hold_writes(&f->cluster.nodes[second]));
 
     for (node = 0; node < CLUSTER_NODES; node++) {
-        assert_false(is_acknowledged(f, node, "1"));
+        begin_write(f, node, "PUT " ITEM " HTTP/1.1\r\n", "1");
     }
-    assert_true(cluster_held_writes(&f->cluster.nodes[first]) > 0);
-    assert_true(cluster_held_writes(&f->cluster.nodes[second]) > 0);
+    await_held_write(f, first);
+    await_held_write(f, second);
+    for (node = 0; node < CLUSTER_NODES; node++) {
+        assert_not_acknowledged(f, node);
+    }
 
     assert_true(cluster_release_writes(&f->cluster.nodes[first]));
     assert_true(cluster_release_writes(&f->cluster.nodes[second]));
-    assert_true(is_acknowledged_in_time(f, f->leader, "2"));
+    put(f, f->leader, "2");
     for (node = 0; node < CLUSTER_NODES; node++) {
-        assert_true(is_acknowledged_in_time(f, node, "3"));
+        put(f, node, "3");
         expect(&f->answer, &f->clients[node], 200, "GET", ITEM, NULL, NULL);
         assert_string_equal((const char *)f->answer.response.body.data, "3");
     }
@@ -160,18 +167,14 @@ static void a_held_write_whose_nodes_die_acts_once_when_it_is_sent_again(void **
     struct fixture *f = *state;
     unsigned first = (f->leader + 1) % CLUSTER_NODES;
     unsigned second = (f->leader + 2) % CLUSTER_NODES;
-    struct http_response response = {0};
     unsigned node;
 
     assert_true(cluster_hold_writes(&f->cluster.nodes[first]));
     assert_true(cluster_hold_writes(&f->cluster.nodes[second]));
-    f->clients[f->leader].timeout_ms = HELD_MS;
-    assert_false(http_call(&f->clients[f->leader], &response, "POST", SESSION "/events", KEY,
-                           APPEND) == HTTP_ANSWERED &&
-                 response.status < 300);
-    http_response_close(&response);
-    assert_true(cluster_held_writes(&f->cluster.nodes[first]) > 0);
-    assert_true(cluster_held_writes(&f->cluster.nodes[second]) > 0);
+    begin_write(f, f->leader, "POST " SESSION "/events HTTP/1.1\r\n" KEY, APPEND);
+    await_held_write(f, first);
+    await_held_write(f, second);
+    assert_not_acknowledged(f, f->leader);
 
     cluster_kill_all(&f->cluster);
     assert_true(cluster_release_writes(&f->cluster.nodes[first]));

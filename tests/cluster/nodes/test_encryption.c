@@ -15,31 +15,15 @@
 #include <openssl/ssl.h>
 
 #include "base/net/authority_file.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
+#include "tests/lib/cluster/soon.h"
 #include "tests/lib/load/under_load.h"
 
-#define REPLACED_MS 60000 /* Members look at the file every 10 s. */
-#define HANDSHAKES  3000
-#define RATE_MS     1 /* One in each millisecond. */
-#define YEAR_S      31557600ll
+#define HANDSHAKES test_rounds(500, 3000)
+#define RATE_MS    1 /* One in each millisecond. */
+#define YEAR_S     31557600ll
 
 #define ENCRYPTED "encrypted=yes"
-
-static unsigned count_lines(const struct cluster_node *node, const char *text)
-{
-    FILE *file = fopen(node->log_path, "re");
-    char *line = NULL;
-    size_t capacity = 0;
-    unsigned n = 0;
-
-    assert_non_null(file);
-    while (getline(&line, &capacity, file) >= 0) {
-        n += strstr(line, text) != NULL;
-    }
-    free(line);
-    assert_int_equal(fclose(file), 0);
-    return n;
-}
 
 /* How often nodes have connected encrypted, and how often they should have. */
 struct connections {
@@ -47,33 +31,22 @@ struct connections {
     unsigned wanted[CLUSTER_NODES];
 };
 
-static bool are_made(void *data)
-{
-    const struct connections *connections = data;
-
-    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
-        if (count_lines(&connections->cluster->nodes[i], ENCRYPTED) < connections->wanted[i]) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Each node is to connect to both others from now on. */
 static struct connections expect_connections(struct cluster *cluster)
 {
     struct connections connections = {.cluster = cluster};
 
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
-        connections.wanted[i] = count_lines(&cluster->nodes[i], ENCRYPTED) + CLUSTER_NODES - 1;
+        connections.wanted[i] =
+            cluster_log_count(&cluster->nodes[i], ENCRYPTED) + CLUSTER_NODES - 1;
     }
     return connections;
 }
 
 static void await_connections(struct connections *connections)
 {
-    if (!wait_until(are_made, connections, REPLACED_MS)) {
-        fail_msg("connections were not replaced: see %s", connections->cluster->directory);
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        expect_log_lines_soon(&connections->cluster->nodes[i], ENCRYPTED, connections->wanted[i]);
     }
 }
 
@@ -96,7 +69,9 @@ static void an_open_cluster_is_encrypted_and_its_key_replaced(void **state)
     }
 
     cluster_give_authority(cluster, both);
-    pause_ms(AUTHORITY_LOOK_MS + 1000); /* As operators do: nothing else tells. */
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        expect_log_soon(&cluster->nodes[i], "the authority was replaced keys=2");
+    }
     connections = expect_connections(cluster);
     cluster_give_authority(cluster, second);
     await_connections(&connections);
@@ -148,7 +123,7 @@ static void strangers_at_the_door_part_no_members(void **state)
     greet(&greeting);
     under_load_goes_on(f);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
-        lost[i] = count_lines(&f->cluster.nodes[i], "lost connection");
+        lost[i] = cluster_log_count(&f->cluster.nodes[i], "lost connection");
     }
     for (unsigned i = 0; i < HANDSHAKES; i++) {
         knock(&f->cluster.nodes[f->leader], &greeting);
@@ -156,7 +131,7 @@ static void strangers_at_the_door_part_no_members(void **state)
     }
     under_load_goes_on(f);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
-        assert_int_equal(count_lines(&f->cluster.nodes[i], "lost connection"), lost[i]);
+        assert_int_equal(cluster_log_count(&f->cluster.nodes[i], "lost connection"), lost[i]);
     }
     under_load_verify(f);
     buffer_close(&greeting);
@@ -194,6 +169,19 @@ static void nodes_of_different_years_agree(void **state)
 
 /* --- Fixtures --- */
 
+static int set_up_open(void **state)
+{
+    struct under_load *f = under_load_prepare();
+
+    *state = f;
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        f->cluster.nodes[i].extra[0] = test_is_full() ? NULL : "--reload-interval=1";
+    }
+    assert_true(cluster_start(&f->cluster));
+    under_load_begin(f);
+    return 0;
+}
+
 static int set_up_encrypted(void **state)
 {
     struct under_load *f;
@@ -217,7 +205,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(an_open_cluster_is_encrypted_and_its_key_replaced,
-                                        under_load_setup, under_load_teardown),
+                                        set_up_open, under_load_teardown),
         cmocka_unit_test_setup_teardown(strangers_at_the_door_part_no_members, set_up_encrypted,
                                         under_load_teardown),
         cmocka_unit_test_setup_teardown(nodes_of_different_years_agree, prepare_encrypted,
@@ -225,5 +213,7 @@ int main(void)
     };
 
     (void)unsetenv("HOLDFAST_TEST_AUTHORITY"); /* Each test says itself what there is. */
+
+    process_limit_test(PROCESS_LIMIT_S);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

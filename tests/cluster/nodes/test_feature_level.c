@@ -9,43 +9,32 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
+#include "tests/lib/cluster/soon.h"
 #include "tests/lib/load/under_load.h"
 
 #define EXIT_OUTDATED  5
 #define EARLIER_LEVEL  3
 #define LATER_LEVEL    4
-#define LEVEL_MS       60000
+#define LEVEL          "holdfast_feature_level"
 #define JOINER         CLUSTER_NODES
-#define LOOKS_AT_LEVEL 20
+#define LOOKS_AT_LEVEL test_rounds(10, 20)
 
 /* --- Levels --- */
 
-/* By the node's own word; 0 if it did not answer. */
-static uint64_t level_of(const struct cluster_node *node)
+static void await_level(struct under_load *f, unsigned level)
 {
-    uint64_t level = 0;
-
-    return cluster_metric(node, "holdfast_feature_level", &level) ? level : 0;
-}
-
-static bool all_are_at_later_level(void *data)
-{
-    struct under_load *f = data;
-
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
-        if (level_of(&f->cluster.nodes[i]) != LATER_LEVEL) {
-            return false;
-        }
+        expect_metric_soon(&f->cluster.nodes[i], LEVEL, level);
     }
-    return true;
 }
 
 static void assert_stays_at_earlier_level(struct under_load *f)
 {
+    await_level(f, EARLIER_LEVEL);
     for (unsigned look = 0; look < LOOKS_AT_LEVEL; look++) {
         for (unsigned i = 0; i < CLUSTER_NODES; i++) {
-            assert_int_equal(level_of(&f->cluster.nodes[i]), EARLIER_LEVEL);
+            assert_int_equal(expect_metric(&f->cluster.nodes[i], LEVEL), EARLIER_LEVEL);
         }
         pause_ms(100);
     }
@@ -68,21 +57,19 @@ static void install_everywhere(struct under_load *f)
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f, i, later_program());
     }
-    if (!wait_until(all_are_at_later_level, f, LEVEL_MS)) {
-        fail_msg("the level did not rise: see %s", f->cluster.directory);
-    }
+    await_level(f, LATER_LEVEL);
 }
 
 static void assert_ends_outdated(struct under_load *f, unsigned node)
 {
     struct cluster_node *refused = &f->cluster.nodes[node];
 
-    assert_true(process_wait(&refused->process, CLUSTER_READY_MS));
+    assert_true(process_await(&refused->process));
     if (!process_exited_with(&refused->process, EXIT_OUTDATED)) {
         fail_msg("n%u ended with %d: see %s", node + 1, refused->process.status, refused->log_path);
     }
-    assert_true(cluster_log_has(refused, "install the version of Holdfast that the other nodes "
-                                         "run, and start it on this directory"));
+    expect_log_soon(refused, "install the version of Holdfast that the other nodes "
+                             "run, and start it on this directory");
 }
 
 /* --- Tests --- */
@@ -97,7 +84,7 @@ static void the_level_rises_with_the_last_node_and_the_earlier_program_is_refuse
     under_load_install(f, 1, NULL); /* Up to here one may go back. */
     under_load_install(f, 1, later_program());
     under_load_install(f, 2, later_program());
-    assert_true(wait_until(all_are_at_later_level, f, LEVEL_MS));
+    await_level(f, LATER_LEVEL);
 
     under_load_stop_node(f, 0);
     f->cluster.nodes[0].daemon = NULL;
@@ -106,7 +93,7 @@ static void the_level_rises_with_the_last_node_and_the_earlier_program_is_refuse
     under_load_goes_on(f);
     f->cluster.nodes[0].daemon = later_program();
     assert_true(cluster_start_node(&f->cluster, 0)); /* Nothing was lost by that. */
-    assert_true(cluster_wait_node_ready(&f->cluster, 0, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, 0));
     under_load_verify(f);
     f->passed = true;
 }
@@ -123,7 +110,7 @@ static void a_node_that_holds_back_holds_the_cluster(void **state)
     assert_stays_at_earlier_level(f);
     f->cluster.nodes[2].extra[0] = NULL;
     under_load_install(f, 2, later_program());
-    assert_true(wait_until(all_are_at_later_level, f, LEVEL_MS));
+    await_level(f, LATER_LEVEL);
     under_load_verify(f);
     f->passed = true;
 }
@@ -149,26 +136,14 @@ static int setup_with_long_delay(void **state)
 
 static int setup_with_short_delay(void **state)
 {
-    return setup_with_delay(state, "3s");
-}
-
-static bool all_are_at_earlier_level(void *data)
-{
-    struct under_load *f = data;
-
-    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
-        if (level_of(&f->cluster.nodes[i]) != EARLIER_LEVEL) {
-            return false;
-        }
-    }
-    return true;
+    return setup_with_delay(state, test_is_full() ? "3s" : "1s");
 }
 
 static void within_the_delay_all_nodes_may_go_back(void **state)
 {
     struct under_load *f = *state;
 
-    assert_true(wait_until(all_are_at_earlier_level, f, LEVEL_MS)); /* At once: it is new. */
+    await_level(f, EARLIER_LEVEL); /* At once: it is new. */
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f, i, later_program());
     }
@@ -197,12 +172,12 @@ static void an_earlier_program_is_not_taken_in(void **state)
     install_everywhere(f);
     assert_true(cluster_open_more(&f->cluster, 1));
     assert_true(cluster_start_node(&f->cluster, JOINER));
-    assert_true(process_wait(&joiner->process, CLUSTER_READY_MS));
-    assert_true(cluster_log_has(joiner, "the cluster uses feature level 4, but the program of "
-                                        "\"n4\" only knows levels up to 3"));
+    assert_true(process_await(&joiner->process));
+    expect_log_soon(joiner, "the cluster uses feature level 4, but the program of "
+                            "\"n4\" only knows levels up to 3");
     joiner->daemon = later_program();
     assert_true(cluster_start_node(&f->cluster, JOINER));
-    assert_true(cluster_wait_node_ready(&f->cluster, JOINER, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, JOINER));
     under_load_verify(f);
     f->passed = true;
 }

@@ -14,8 +14,9 @@
 
 #include "base/net/authority_file.h"
 #include "base/net/invitation.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/member_changes.h"
+#include "tests/lib/cluster/soon.h"
 
 #define INVITED       CLUSTER_NODES
 #define RIVAL         (CLUSTER_NODES + 1)
@@ -78,6 +79,7 @@ static int teardown(void **state)
 static bool is_killed_at(struct fixture *f, unsigned step)
 {
     struct cluster_node *node = &f->cluster.nodes[INVITED];
+    struct patience patience = patience_start();
     bool is_ready = false;
 
     (void)snprintf(f->step, sizeof f->step, "HOLDFAST_TEST_STEP=%u", step);
@@ -86,23 +88,38 @@ static bool is_killed_at(struct fixture *f, unsigned step)
     node->launcher[2] = f->step;
     assert_true(cluster_start_node(&f->cluster, INVITED));
     while (process_is_alive(&node->process) && !is_ready) {
-        is_ready = cluster_wait_node_ready(&f->cluster, INVITED, 10);
+        is_ready = cluster_is_ready_within(&f->cluster, INVITED, 10);
+        assert_true(patience_is_left(&patience, 0));
     }
     node->launcher[0] = NULL;
     return !is_ready;
 }
 
+static void join_and_leave(struct fixture *f)
+{
+    member_join(&f->cluster, INVITED);
+    member_remove(&f->cluster, INVITED);
+    member_wipe(&f->cluster.nodes[INVITED]);
+}
+
+/* The default tier tries three of the steps. */
 static void killed_at_any_step_an_invited_node_goes_on(void **state)
 {
+    static const unsigned some[] = {2, 6, LEAST_STEPS};
     struct fixture *f = *state;
     unsigned step = 1;
 
-    for (; is_killed_at(f, step); step++) {
-        member_join(&f->cluster, INVITED);
-        member_remove(&f->cluster, INVITED);
-        member_wipe(&f->cluster.nodes[INVITED]);
+    if (test_is_full()) {
+        for (; is_killed_at(f, step); step++) {
+            join_and_leave(f);
+        }
+        assert_true(step > LEAST_STEPS);
+    } else {
+        for (size_t i = 0; i < sizeof some / sizeof *some; i++) {
+            assert_true(is_killed_at(f, some[i]));
+            join_and_leave(f);
+        }
     }
-    assert_true(step > LEAST_STEPS);
     f->passed = true;
 }
 
@@ -134,10 +151,10 @@ static void of_two_nodes_with_one_invitation_one_joins(void **state)
     assert_true(cluster_start_node(cluster, INVITED));
     assert_true(cluster_start_node(cluster, RIVAL));
 
-    assert_true(wait_until(is_decided, &race, CLUSTER_READY_MS));
-    assert_true(cluster_wait_node_ready(cluster, race.winner, CLUSTER_READY_MS));
-    assert_true(cluster_log_has(&cluster->nodes[race.winner == INVITED ? RIVAL : INVITED],
-                                "there is already a member"));
+    assert_true(await_condition(is_decided, &race));
+    assert_true(cluster_wait_node_ready(cluster, race.winner));
+    expect_log_soon(&cluster->nodes[race.winner == INVITED ? RIVAL : INVITED],
+                    "there is already a member");
     f->passed = true;
 }
 
@@ -146,9 +163,9 @@ static void assert_start_is_refused(struct fixture *f, const char *why)
     struct cluster_node *node = &f->cluster.nodes[INVITED];
 
     assert_true(cluster_start_node(&f->cluster, INVITED));
-    assert_true(process_wait(&node->process, CLUSTER_READY_MS));
+    assert_true(process_await(&node->process));
     assert_true(process_exited_with(&node->process, WRONG_SETTING));
-    assert_true(cluster_log_has(node, why));
+    expect_log_soon(node, why);
 }
 
 static void a_wrong_invitation_ends_the_start(void **state)
@@ -173,5 +190,6 @@ int main(void)
                                         teardown),
     };
 
+    process_limit_test(PROCESS_LIMIT_S);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,5 @@
 /* Nodes that are killed and stopped while clients write on all of them: what was acknowledged is
- * there, once and in order, and no read ever misses it.
- *
- * HOLDFAST_TEST_ROUNDS says how often the leader is killed (20). */
+ * there, once and in order, and no read ever misses it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,15 +11,13 @@
 #include <cmocka.h>
 #include <signal.h>
 
+#include "base/core/memory.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
-#include "tests/lib/base/deadline.h"
 #include "tests/lib/cluster/expect.h"
 #include "tests/lib/load/writers.h"
 
-#define DEFAULT_ROUNDS 20
-#define MAX_ROUNDS     1000
-#define FAILOVER_MS    30000 /* Far beyond what docs/performance.md promises: machines are busy. */
-#define STOPPED_MS     5000
+#define STOPPED_MS     test_rounds(0, 5000) /* At least; and until another leader writes. */
 #define QUEUED_READS   8
 #define WARM_UP_WRITES 40
 
@@ -41,6 +37,7 @@ static int setup(void **state)
     assert_non_null(f);
     *state = f;
     assert_true(cluster_open(&f->cluster));
+    f->cluster.elects_quickly = true;
     assert_true(cluster_start(&f->cluster));
     client = cluster_client(&f->cluster.nodes[0]);
     expect(&answer, &client, 201, "PUT", "/v1/namespaces/default/sessions/shared", NULL, "{}");
@@ -77,7 +74,7 @@ static void assert_writers_are_well(struct fixture *f)
 static uint64_t wait_writes_go_on(struct fixture *f)
 {
     uint64_t start = now_ms();
-    bool progress = writers_wait_progress(&f->writers, FAILOVER_MS);
+    bool progress = writers_wait_progress(&f->writers);
 
     assert_writers_are_well(f);
     assert_true(progress);
@@ -134,19 +131,11 @@ static int compare_numbers(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-static unsigned rounds_asked_for(void)
-{
-    const char *text = getenv("HOLDFAST_TEST_ROUNDS");
-    unsigned long rounds = text == NULL ? DEFAULT_ROUNDS : strtoul(text, NULL, 10);
-
-    return rounds < 1 || rounds > MAX_ROUNDS ? DEFAULT_ROUNDS : (unsigned)rounds;
-}
-
 /* Kill the leader, wait for the next acknowledgement, repeat old writes elsewhere, bring it back.
  */
 static uint64_t kill_leader_once(struct fixture *f)
 {
-    unsigned leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
+    unsigned leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY);
     uint64_t pause;
 
     assert_int_not_equal(leader, CLUSTER_NOBODY);
@@ -154,7 +143,7 @@ static uint64_t kill_leader_once(struct fixture *f)
     pause = wait_writes_go_on(f);
     assert_repeats_are_answered_alike(f, (leader + 1) % CLUSTER_NODES, false);
     assert_true(cluster_start_node(&f->cluster, leader));
-    assert_true(cluster_wait_ready(&f->cluster, CLUSTER_READY_MS));
+    assert_true(cluster_wait_ready(&f->cluster));
     assert_repeats_are_answered_alike(f, leader, false);
     assert_writers_are_well(f);
     return pause;
@@ -163,8 +152,8 @@ static uint64_t kill_leader_once(struct fixture *f)
 static void writes_survive_the_death_of_each_leader(void **state)
 {
     struct fixture *f = *state;
-    unsigned rounds = rounds_asked_for();
-    uint64_t pauses[MAX_ROUNDS];
+    unsigned rounds = test_rounds(3, 20);
+    uint64_t *pauses = memory_new_zeroed(rounds, sizeof *pauses);
     unsigned i;
 
     wait_for_many_writes(f);
@@ -179,6 +168,7 @@ static void writes_survive_the_death_of_each_leader(void **state)
                   "%llu ms (worst)\n",
                   rounds, (unsigned long long)pauses[rounds / 2],
                   (unsigned long long)pauses[rounds - 1]);
+    free(pauses);
     f->passed = true;
 }
 
@@ -186,9 +176,9 @@ static void writes_survive_the_death_of_all_nodes_at_once(void **state)
 {
     struct fixture *f = *state;
     unsigned node;
-    int round;
+    unsigned round;
 
-    for (round = 0; round < 3; round++) {
+    for (round = 0; round < test_rounds(1, 3); round++) {
         wait_for_many_writes(f);
         cluster_kill_all(&f->cluster);
         assert_true(cluster_start(&f->cluster));
@@ -208,13 +198,9 @@ static void put_until_acknowledged(struct fixture *f, unsigned node, const char 
 {
     struct http_client client = cluster_client(&f->cluster.nodes[node]);
     struct http_response response = {0};
-    uint64_t end = now_ms() + FAILOVER_MS;
-    enum http_outcome outcome;
+    enum http_outcome outcome = http_call_patiently(
+        &client, &response, "PUT", "/v1/namespaces/default/items/probe", NULL, value);
 
-    do {
-        outcome =
-            http_call(&client, &response, "PUT", "/v1/namespaces/default/items/probe", NULL, value);
-    } while ((outcome != HTTP_ANSWERED || response.status >= 500) && now_ms() < end);
     assert_int_equal(outcome, HTTP_ANSWERED);
     assert_true(response.status == 200 || response.status == 201);
     http_response_close(&response);
@@ -256,7 +242,7 @@ static void assert_reads_on_the_woken_leader_are_fresh(struct fixture *f, unsign
 static void a_leader_that_was_stopped_serves_nothing_stale(void **state)
 {
     struct fixture *f = *state;
-    unsigned leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
+    unsigned leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY);
     uint64_t start;
 
     assert_int_not_equal(leader, CLUSTER_NOBODY);
@@ -273,7 +259,7 @@ static void a_leader_that_was_stopped_serves_nothing_stale(void **state)
     }
     assert_reads_on_the_woken_leader_are_fresh(f, leader, "\"while it was stopped\"");
 
-    assert_true(cluster_wait_ready(&f->cluster, CLUSTER_READY_MS));
+    assert_true(cluster_wait_ready(&f->cluster));
     wait_for_many_writes(f);
     assert_repeats_are_answered_alike(f, leader, false);
     assert_everything_is_there_once(f);

@@ -14,12 +14,11 @@
 #include <cmocka.h>
 
 #include "tests/lib/base/command_line.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/member_changes.h"
+#include "tests/lib/cluster/soon.h"
 #include "tests/lib/load/under_load.h"
 
-#define REPLACED_MS  180000 /* The old member has to be silent for 30 s. */
-#define ENDS_MS      60000
 #define EXIT_REMOVED 4
 #define RETURNED     CLUSTER_NODES /* The place of a node whose disk turns up again. */
 
@@ -40,6 +39,7 @@ static int prepare(void **state)
         f->cluster.nodes[i].extra[0] = "--join";
         f->cluster.nodes[i].extra[1] = urls;
         f->cluster.nodes[i].extra[2] = "--replace-lost";
+        f->cluster.nodes[i].extra[3] = test_is_full() ? NULL : "--replace-lost-after=5";
     }
     return 0;
 }
@@ -67,11 +67,11 @@ static void lose_disk(struct under_load *f, unsigned node, const char *kept)
 
 static void assert_is_replaced(struct under_load *f, unsigned node)
 {
-    if (!cluster_wait_node_ready(&f->cluster, node, REPLACED_MS)) {
+    if (!cluster_wait_node_ready(&f->cluster, node)) {
         fail_msg("n%u did not come back: see %s", node + 1, f->cluster.directory);
     }
     /* It was not ready before it had its vote. */
-    assert_true(cluster_log_has(&f->cluster.nodes[node], "this node has joined"));
+    expect_log_soon(&f->cluster.nodes[node], "this node has joined");
     member_wait_role(&f->cluster, node, "voter");
     under_load_goes_on(f);
 }
@@ -92,7 +92,7 @@ static void assert_old_node_ends(struct under_load *f, unsigned number, const ch
     memcpy(old->name, f->cluster.nodes[number].name, sizeof old->name);
     (void)snprintf(old->data_directory, sizeof old->data_directory, "%s", kept);
     assert_true(cluster_start_node(&f->cluster, RETURNED));
-    assert_true(process_wait(&old->process, ENDS_MS));
+    assert_true(process_await(&old->process));
     assert_true(process_exited_with(&old->process, EXIT_REMOVED));
     (void)snprintf(state, sizeof state, "%s/state/data.mdb", kept);
     assert_int_equal(stat(state, &found), 0);
@@ -133,11 +133,6 @@ static bool names_recover(void *data)
            strstr((const char *)survivor->response.body.data, "holdfast recover") != NULL;
 }
 
-static bool logs_recover(void *data)
-{
-    return cluster_log_has(data, "holdfast recover");
-}
-
 static void two_lost_at_once_are_left_to_people(void **state)
 {
     struct under_load *f = *state;
@@ -151,8 +146,8 @@ static void two_lost_at_once_are_left_to_people(void **state)
     lose_disk(f, 2, kept[0]);
     lose_disk(f, 1, kept[1]);
 
-    assert_true(wait_until(names_recover, &survivor, ENDS_MS));
-    assert_true(wait_until(logs_recover, &f->cluster.nodes[0], ENDS_MS));
+    assert_true(await_condition(names_recover, &survivor));
+    expect_log_soon(&f->cluster.nodes[0], "holdfast recover");
     for (unsigned i = 1; i < CLUSTER_NODES; i++) {
         assert_true(process_is_alive(&f->cluster.nodes[i].process));
         assert_false(cluster_log_has(&f->cluster.nodes[i], "this node joins cluster="));
@@ -191,8 +186,8 @@ static void an_invitation_pushes_nobody_out(void **state)
     node->extra[1] = "--invitation";
     node->extra[2] = invitation + strlen("--invitation ");
     assert_true(cluster_start_node(&f->cluster, 2));
-    assert_true(process_wait(&node->process, ENDS_MS));
-    assert_true(cluster_log_has(node, "there is already a member"));
+    assert_true(process_await(&node->process));
+    expect_log_soon(node, "there is already a member");
 
     assert_true(remove_tree(node->data_directory));
     assert_int_equal(rename(kept, node->data_directory), 0);

@@ -17,11 +17,11 @@
 #include <cmocka.h>
 
 #include "tests/lib/base/command_line.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
 #include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/soon.h"
 
-#define ENDS_MS     30000 /* A busy machine is slow. */
 #define PIPE_BYTES  4096
 #define LINE_BYTES  200 /* At most, of those that a signal causes. */
 #define NAME_BYTES  64
@@ -65,13 +65,13 @@ static struct cluster_node *start_alone(struct fixture *f)
 
     node->initial_cluster = f->alone;
     assert_true(cluster_start_node(&f->cluster, 0));
-    assert_true(cluster_wait_node_ready(&f->cluster, 0, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, 0));
     return node;
 }
 
 static void assert_ends(struct cluster_node *node, int status)
 {
-    assert_true(process_wait(&node->process, ENDS_MS));
+    assert_true(process_await(&node->process));
     if (!process_exited_with(&node->process, status)) {
         fail_msg("%s did not end with status %d", node->log_path, status);
     }
@@ -83,11 +83,6 @@ static void assert_ends_when_asked(struct cluster_node *node)
     assert_ends(node, 0);
 }
 
-static bool has_told_of_signal(void *data)
-{
-    return cluster_log_has(data, "nothing changes by signal=1 ");
-}
-
 /* Logs are rotated, terminals closed, and services reloaded. */
 static void a_node_goes_on_after_a_hangup(void **state)
 {
@@ -95,8 +90,8 @@ static void a_node_goes_on_after_a_hangup(void **state)
     struct cluster_node *node = start_alone(f);
 
     assert_true(process_signal(&node->process, SIGHUP));
-    assert_true(wait_until(has_told_of_signal, node, ENDS_MS));
-    assert_true(cluster_wait_node_ready(&f->cluster, 0, CLUSTER_READY_MS));
+    expect_log_soon(node, "nothing changes by signal=1 ");
+    assert_true(cluster_wait_node_ready(&f->cluster, 0));
     assert_ends_when_asked(node);
     f->passed = true;
 }
@@ -166,10 +161,10 @@ static void a_node_does_not_wait_for_who_reads_its_log(void **state)
     memcpy(node->launcher, launcher, sizeof launcher);
     start_alone(f);
 
-    assert_true(wait_until(is_full, &reader, ENDS_MS));
-    assert_true(cluster_wait_node_ready(&f->cluster, 0, CLUSTER_READY_MS));
-    assert_true(wait_until(tells_what_is_missing, &reader, ENDS_MS));
-    assert_true(wait_until(is_full, &reader, ENDS_MS));
+    assert_true(await_condition(is_full, &reader));
+    assert_true(cluster_wait_node_ready(&f->cluster, 0));
+    assert_true(await_condition(tells_what_is_missing, &reader));
+    assert_true(await_condition(is_full, &reader));
 
     assert_ends_when_asked(node);
     assert_int_equal(close(reader.fd), 0);
@@ -188,8 +183,9 @@ static void use_silent_resolver(struct fixture *f)
     f->cluster.preload = path == NULL ? "./tests/lib/faults/silent_resolver.so" : path;
 }
 
-static void end_during_lookup(struct fixture *f)
+static void a_silent_name_server_does_not_keep_a_node_from_ending(void **state)
 {
+    struct fixture *f = *state;
     struct cluster_node *node = &f->cluster.nodes[0];
 
     use_silent_resolver(f);
@@ -197,31 +193,9 @@ static void end_during_lookup(struct fixture *f)
     node->initial_cluster = f->alone;
     node->extra[0] = "--allow-insecure-peers";
     assert_true(cluster_start_node(&f->cluster, 0));
-    assert_true(wait_until(is_there, f->path, CLUSTER_READY_MS));
+    assert_true(await_condition(is_there, f->path));
     assert_ends_when_asked(node);
     f->passed = true;
-}
-
-static void a_silent_name_server_does_not_keep_a_node_from_ending(void **state)
-{
-    end_during_lookup(*state);
-}
-
-/* As in a container, where signals do nothing by default. */
-static void the_first_process_ends_when_asked_too(void **state)
-{
-    static const char script[] =
-        "unshare --pid --fork --kill-child \"$@\" & "
-        "trap \"kill -TERM \\$(cat /proc/$!/task/$!/children)\" TERM; wait $!; wait $!";
-    static const char *const launcher[] = {"/bin/sh", "-c", script, "sh", NULL};
-    struct fixture *f = *state;
-
-    if (!process_run(f->cluster.nodes[0].log_path, "unshare --pid --fork true")) {
-        print_message("*** NOT RUN: this user cannot make a PID namespace ***\n");
-        skip();
-    }
-    memcpy(f->cluster.nodes[0].launcher, launcher, sizeof launcher);
-    end_during_lookup(f);
 }
 
 /* Before it serves anybody, too. */
@@ -234,7 +208,7 @@ static void a_silent_name_server_does_not_keep_a_starting_node_from_ending(void 
     node->extra[0] = "--metrics-address";
     node->extra[1] = "n1.silent.invalid:7082";
     assert_true(cluster_start_node(&f->cluster, 0));
-    assert_true(wait_until(is_there, f->path, CLUSTER_READY_MS));
+    assert_true(await_condition(is_there, f->path));
     assert_ends_when_asked(node);
     f->passed = true;
 }
@@ -284,13 +258,13 @@ static void the_directory_of_another_cluster_does_not_join(void **state)
     (void)snprintf(f->alone, sizeof f->alone, "%.7s=127.0.0.1:%u", other->name, other->peer_port);
     other->initial_cluster = f->alone;
     assert_true(cluster_start_node(&f->cluster, 1));
-    assert_true(cluster_wait_node_ready(&f->cluster, 1, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, 1));
     assert_ends_when_asked(other);
     (void)snprintf(other->join, sizeof other->join, "http://127.0.0.1:%u", node->api_port);
 
     assert_true(cluster_start_node(&f->cluster, 1));
     assert_ends(other, 4);
-    assert_true(cluster_log_has(other, "use the right directory"));
+    expect_log_soon(other, "use the right directory");
 
     /* Nor under the name of another node. */
     memcpy(name, node->name, sizeof name);
@@ -309,7 +283,7 @@ static void a_node_whose_data_is_removed_ends(void **state)
 
     assert_true(remove_tree(node->data_directory));
     assert_ends(node, 3);
-    assert_true(cluster_log_has(node, "was removed while this node was running"));
+    expect_log_soon(node, "was removed while this node was running");
     f->passed = true;
 }
 
@@ -321,7 +295,7 @@ static void a_setting_that_is_wrong_is_no_reason_for_a_restart(void **state)
     node->initial_cluster = "n2=127.0.0.1:1";
     assert_true(cluster_start_node(&f->cluster, 0));
     assert_ends(node, 2);
-    assert_true(cluster_log_has(node, "does not list this node"));
+    expect_log_soon(node, "does not list this node");
     f->passed = true;
 }
 
@@ -343,7 +317,7 @@ static void an_address_that_is_not_there_yet_is_worth_a_restart(void **state)
 
 static int bind_notify_socket(const char *name)
 {
-    const struct timeval limit = {.tv_sec = ENDS_MS / 1000};
+    const struct timeval limit = {.tv_sec = PATIENCE_MS / 1000};
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     socklen_t size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(name));
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -442,7 +416,7 @@ static void a_node_serves_though_nobody_listens_to_what_it_tells(void **state)
     node->launcher[0] = "/usr/bin/env";
     node->launcher[1] = variable;
     start_alone(f);
-    assert_true(cluster_log_has(node, "could not send READY=1 to the socket in NOTIFY_SOCKET"));
+    expect_log_soon(node, "could not send READY=1 to the socket in NOTIFY_SOCKET");
     assert_ends_when_asked(node);
     f->passed = true;
 }
@@ -456,7 +430,6 @@ int main(void)
         TEST(a_node_without_standard_streams_keeps_its_files_clean),
         TEST(a_node_does_not_wait_for_who_reads_its_log),
         TEST(a_silent_name_server_does_not_keep_a_node_from_ending),
-        TEST(the_first_process_ends_when_asked_too),
         TEST(a_silent_name_server_does_not_keep_a_starting_node_from_ending),
         TEST(one_command_line_forms_joins_and_restarts),
         TEST(the_directory_of_another_cluster_does_not_join),

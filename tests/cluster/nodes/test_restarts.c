@@ -11,10 +11,8 @@
 #include <cmocka.h>
 
 #include "tests/lib/base/command_line.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/load/under_load.h"
-
-#define TURN_MS 60000
 
 struct asking {
     struct under_load *load;
@@ -66,7 +64,7 @@ static void nodes_that_ask_together_restart_one_after_the_other(void **state)
         ask(&asking, i);
     }
     for (unsigned turn = 0; turn < CLUSTER_NODES; turn++) {
-        assert_true(wait_until(one_may_restart, &asking, TURN_MS));
+        assert_true(await_condition(one_may_restart, &asking));
         assert_true(process_exited_with(&asking.commands[asking.next], 0));
         asking.is_done[asking.next] = true;
         under_load_stop_node(f, asking.next);
@@ -75,7 +73,7 @@ static void nodes_that_ask_together_restart_one_after_the_other(void **state)
         }
         assert_true(cluster_start_node(&f->cluster, asking.next));
     }
-    assert_true(cluster_wait_ready(&f->cluster, CLUSTER_READY_MS));
+    assert_true(cluster_wait_ready(&f->cluster));
     under_load_verify(f);
     f->passed = true;
 }
@@ -90,7 +88,7 @@ static void a_cluster_of_one_does_not_wait(void **state)
     (void)snprintf(alone, sizeof alone, "%s=127.0.0.1:%u", node->name, node->peer_port);
     node->initial_cluster = alone;
     assert_true(cluster_start_node(&f->cluster, 0));
-    assert_true(cluster_wait_node_ready(&f->cluster, 0, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, 0));
     assert_true(command_line_run(&cli, "drain %s --for-restart -e http://127.0.0.1:%u", node->name,
                                  node->api_port));
     command_line_close(&cli);

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "tests/lib/base/command_line.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
 
 #define LINE_BYTES 1024
@@ -44,7 +44,7 @@ static int teardown(void **state)
 
     process_kill(&f->again);
     if (process_signal(&f->script, SIGTERM)) {
-        (void)process_wait(&f->script, CLUSTER_READY_MS); /* It is killed below, else. */
+        (void)process_await(&f->script); /* It is killed below, else. */
     }
     process_kill(&f->script);
     command_line_close(&f->cli);
@@ -87,7 +87,7 @@ static void await(struct fixture *f, const char *words)
 {
     struct awaited awaited = {.f = f, .words = words};
 
-    if (!wait_until(has_printed, &awaited, 2 * CLUSTER_READY_MS)) {
+    if (!await_condition(has_printed, &awaited)) {
         fail_msg("%s does not say \"%s\"", f->log, words);
     }
 }
@@ -138,16 +138,16 @@ static void one_may_be_killed_and_started_again(void **state)
     assert_null(strstr(command, "n1 leads"));
     assert_true(find_line(f, "To start n1 again", true, command));
     assert_true(process_start(&f->again, arguments, NULL, f->log));
-    assert_true(command_line_run(&f->cli, "ping --ready --wait -t 9s -e %s", url + 6));
+    assert_true(command_line_run(&f->cli, "ping --ready --wait -e %s", url + 6));
 
     assert_true(process_signal(&f->script, SIGINT));
-    assert_true(process_wait(&f->script, CLUSTER_READY_MS));
+    assert_true(process_await(&f->script));
     assert_true(process_exited_with(&f->script, 0));
     assert_true(find_line(f, "n1 was started in another terminal", false, command));
     assert_true(process_is_alive(&f->again));
     assert_true(find_line(f, "  n2  http://", false, url));
     url[strcspn(url, "\n")] = '\0';
-    assert_false(command_line_run(&f->cli, "ping -e %s", url + 6));
+    assert_false(command_line_run(&f->cli, "ping -t 1s -e %s", url + 6));
     f->passed = true;
 }
 
@@ -158,8 +158,10 @@ static void nobody_leads_when_two_are_killed(void **state)
 
     start_script(f, NULL);
     await(f, "Ctrl-C stops the nodes");
+    assert_true(process_signal(&f->script, SIGSTOP)); /* It must not look between the two. */
     kill_node(f, "# n1");
     kill_node(f, "# n2");
+    assert_true(process_signal(&f->script, SIGCONT));
     await(f, "To start n1 again");
     await(f, "To start n2 again");
     assert_true(find_line(f, "There is no leader", false, line));
@@ -198,7 +200,7 @@ static void what_is_printed_for_encrypted_nodes_works(void **state)
 
     /* The next run has the same data, and so the same key. */
     assert_true(process_signal(&f->script, SIGINT));
-    assert_true(process_wait(&f->script, CLUSTER_READY_MS));
+    assert_true(process_await(&f->script));
     assert_int_equal(truncate(f->log, 0), 0);
     start_script(f, NULL);
     await(f, "Ctrl-C stops the nodes");

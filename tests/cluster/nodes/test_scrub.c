@@ -14,14 +14,12 @@
 #include <cmocka.h>
 
 #include "storage/kv/store.h"
-#include "tests/lib/cluster/cluster.h"
 #include "tests/lib/base/deadline.h"
+#include "tests/lib/cluster/cluster.h"
 #include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/soon.h"
 
-#define NOTICE_MS      60000
-#define TERM_MS        60000
 #define INTERVAL_S     "1"
-#define FLUSHED_MS     9000 /* More than a flush may wait. */
 #define STATUS_DAMAGED 3
 #define STATUS_OUTSIDE 1
 #define META_BYTES     8192 /* LMDB's own two pages. */
@@ -53,7 +51,7 @@ static int setup(void **state)
     for (i = 0; i < CLUSTER_NODES; i++) {
         f->clients[i] = cluster_client(&f->cluster.nodes[i]);
     }
-    f->leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
+    f->leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY);
     assert_int_not_equal(f->leader, CLUSTER_NOBODY);
     f->victim = (f->leader + 1) % CLUSTER_NODES;
     expect(&f->answer, &f->clients[f->leader], 201, "PUT", ITEMS "cold", NULL, COLD);
@@ -81,7 +79,7 @@ static void stop(struct fixture *f, unsigned node)
 
     http_client_close(&f->clients[node]);
     assert_true(process_signal(process, SIGTERM));
-    assert_true(process_wait(process, TERM_MS));
+    assert_true(process_await(process));
     assert_true(process_exited_with(process, 0));
 }
 
@@ -126,24 +124,10 @@ static void assert_victim_ends_damaged(struct fixture *f, const char *why)
 {
     const struct cluster_node *node = &f->cluster.nodes[f->victim];
 
-    assert_true(process_wait(&f->cluster.nodes[f->victim].process, NOTICE_MS));
+    assert_true(process_await(&f->cluster.nodes[f->victim].process));
     assert_true(process_exited_with(&node->process, STATUS_DAMAGED));
-    assert_true(cluster_log_has(node, why));
-    assert_true(cluster_log_has(node, "remove the directory"));
-}
-
-struct figure {
-    const struct cluster_node *node;
-    const char *name;
-    uint64_t least;
-};
-
-static bool is_at_least(void *data)
-{
-    const struct figure *figure = data;
-    uint64_t value = 0;
-
-    return cluster_metric(figure->node, figure->name, &value) && value >= figure->least;
+    expect_log_soon(node, why);
+    expect_log_soon(node, "remove the directory");
 }
 
 static void assert_others_go_on(struct fixture *f)
@@ -151,9 +135,6 @@ static void assert_others_go_on(struct fixture *f)
     unsigned i;
 
     for (i = 0; i < CLUSTER_NODES; i++) {
-        struct figure scrubs = {
-            .node = &f->cluster.nodes[i], .name = "holdfast_scrubs_total", .least = 2};
-
         if (i == f->victim) {
             continue;
         }
@@ -161,7 +142,7 @@ static void assert_others_go_on(struct fixture *f)
         expect(&f->answer, &f->clients[i], 201, "PUT", ITEMS "cold", NULL, COLD);
         expect(&f->answer, &f->clients[i], 200, "GET", ITEMS "cold", NULL, NULL);
         assert_string_equal((const char *)f->answer.response.body.data, COLD);
-        assert_true(wait_until(is_at_least, &scrubs, NOTICE_MS));
+        expect_metric_reaches(&f->cluster.nodes[i], "holdfast_scrubs_total", 2);
     }
 }
 
@@ -174,7 +155,7 @@ static void a_flipped_bit_where_nobody_reads_stops_its_node(void **state)
     /* Nothing but a scrub looks at it. */
     assert_int_equal(setenv("HOLDFAST_SCRUB_INTERVAL", "0", 1), 0);
     assert_true(cluster_start_node(&f->cluster, f->victim));
-    assert_true(cluster_wait_node_ready(&f->cluster, f->victim, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, f->victim));
     stop(f, f->victim);
 
     assert_int_equal(setenv("HOLDFAST_SCRUB_INTERVAL", INTERVAL_S, 1), 0);
@@ -198,19 +179,15 @@ static void signal_others(struct fixture *f, int number)
     }
 }
 
-/* With nobody to agree with, the victim executes nothing more, and what it has executed is flushed
- * within two seconds. */
+/* Without a leader, the victim executes what it knows to be committed, and nothing more. */
 static void wait_for_last_flush(struct fixture *f)
 {
     const struct cluster_node *node = &f->cluster.nodes[f->victim];
-    uint64_t before = 0;
-    uint64_t after = 0;
 
-    do {
-        assert_true(cluster_metric(node, "holdfast_store_flush_seconds_count", &before));
-        pause_ms(FLUSHED_MS);
-        assert_true(cluster_metric(node, "holdfast_store_flush_seconds_count", &after));
-    } while (before != after);
+    expect_soon(node, "leader", "null");
+    expect_metric_reaches(node, "holdfast_raft_applied_index",
+                          expect_metric(node, "holdfast_raft_commit_index"));
+    expect_metric_soon(node, "holdfast_store_unflushed_bytes", 0);
 }
 
 /* As a sector does that the disk cannot read: the node does not just vanish. */
@@ -228,9 +205,9 @@ static void a_page_that_cannot_be_read_ends_its_node_with_a_reason(void **state)
     (void)snprintf(path, sizeof path, "%s/state/data.mdb", node->data_directory);
     assert_int_equal(truncate(path, META_BYTES), 0);
 
-    assert_true(process_wait(&node->process, NOTICE_MS));
+    assert_true(process_await(&node->process));
     assert_true(process_exited_with(&node->process, STATUS_OUTSIDE));
-    assert_true(cluster_log_has(node, "could not read a page of the state file"));
+    expect_log_soon(node, "could not read a page of the state file");
     signal_others(f, SIGCONT);
     assert_others_go_on(f);
     f->passed = true;
@@ -306,15 +283,11 @@ static void three_states_stop_nobody_and_are_told_by_all(void **state)
     assert_true(cluster_start(&f->cluster));
 
     for (i = 0; i < CLUSTER_NODES; i++) {
-        struct figure split = {
-            .node = &f->cluster.nodes[i], .name = "holdfast_states_split", .least = 1};
-
-        assert_true(wait_until(is_at_least, &split, NOTICE_MS));
+        expect_metric_reaches(&f->cluster.nodes[i], "holdfast_states_split", 1);
         expect(&f->answer, &f->clients[i], 200, "GET", "/readyz", NULL, NULL);
         assert_string_equal(answer_string(&f->answer, "warnings[0]"), "state-differs");
         assert_string_equal(answer_string(&f->answer, "warnings[1]"), "states-split");
-        assert_true(
-            cluster_log_has(&f->cluster.nodes[i], "voters disagree about the state"));
+        expect_log_soon(&f->cluster.nodes[i], "voters disagree about the state");
     }
     f->victim = CLUSTER_NOBODY;
     assert_others_go_on(f);

@@ -9,11 +9,10 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/served_cluster.h"
 
-#define ITEM    "/v1/namespaces/default/items/a"
-#define ENDS_MS 30000
+#define ITEM "/v1/namespaces/default/items/a"
 
 struct fixture {
     struct cluster cluster;
@@ -51,13 +50,12 @@ static void start(struct fixture *f, const char *delay)
     assert_true(cluster_start(&f->cluster));
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         f->clients[i] = cluster_client(&f->cluster.nodes[i]);
-        f->clients[i].timeout_ms = CLUSTER_READY_MS;
     }
 }
 
 static void assert_ends(struct cluster_node *node)
 {
-    assert_true(process_wait(&node->process, ENDS_MS));
+    assert_true(process_await(&node->process));
     assert_true(process_exited_with(&node->process, 0));
 }
 
@@ -77,15 +75,14 @@ static void a_node_that_is_to_end_serves_until_a_second_signal(void **state)
     struct cluster_node *node;
 
     start(f, "1h");
-    leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY, CLUSTER_SETTLE_MS);
+    leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY);
     assert_int_not_equal(leader, CLUSTER_NOBODY);
     node = &f->cluster.nodes[leader];
     assert_true(process_signal(&node->process, SIGTERM));
 
-    assert_int_not_equal(cluster_find_leader(&f->cluster, leader, CLUSTER_SETTLE_MS),
-                         CLUSTER_NOBODY);
+    assert_int_not_equal(cluster_find_leader(&f->cluster, leader), CLUSTER_NOBODY);
     f->leader = leader;
-    assert_true(wait_until(is_closing, f, ENDS_MS));
+    assert_true(await_condition(is_closing, f));
     expect(&f->answer, &f->clients[leader], 201, "PUT", ITEM, NULL, "1");
     expect(&f->answer, &f->clients[leader], 200, "GET", ITEM, NULL, NULL);
 
@@ -94,18 +91,35 @@ static void a_node_that_is_to_end_serves_until_a_second_signal(void **state)
     f->passed = true;
 }
 
-/* Leadership does not go around among them, and the last one has nobody to give it to. */
-static void nodes_that_end_together_serve_until_their_time_is_over(void **state)
+static void signal_all(struct fixture *f)
 {
-    struct fixture *f = *state;
-
-    start(f, "2");
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         assert_true(process_signal(&f->cluster.nodes[i].process, SIGTERM));
     }
+}
+
+/* Leadership does not go around among them, and the last one has nobody to give it to. */
+static void nodes_that_are_to_end_together_still_serve(void **state)
+{
+    struct fixture *f = *state;
+
+    start(f, "1h");
+    signal_all(f);
     expect(&f->answer, &f->clients[0], 201, "PUT", ITEM, NULL, "1");
+    f->passed = true;
+}
+
+static void nodes_end_when_the_delay_is_over(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t start_ms;
+
+    start(f, "2");
+    start_ms = now_ms();
+    signal_all(f);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         assert_ends(&f->cluster.nodes[i]);
+        assert_true(now_ms() - start_ms >= 1900); /* The clock of a node's loop lags a little. */
     }
     f->passed = true;
 }
@@ -116,7 +130,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_node_that_is_to_end_serves_until_a_second_signal),
-        TEST(nodes_that_end_together_serve_until_their_time_is_over),
+        TEST(nodes_that_are_to_end_together_still_serve),
+        TEST(nodes_end_when_the_delay_is_over),
     };
 
     process_limit_test(PROCESS_LIMIT_S);

@@ -13,38 +13,17 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/soon.h"
 #include "tests/lib/load/under_load.h"
 
-#define KILLS         4
+#define KILLS         test_rounds(2, 4)
 #define KILL_AFTER_MS 700 /* At most. */
-#define OFFERED_MS    60000
 
 static unsigned a_follower(const struct under_load *f)
 {
     return (f->leader + 1) % CLUSTER_NODES;
-}
-
-struct awaited {
-    const struct cluster_node *node;
-    const char *text;
-};
-
-static bool log_has(void *data)
-{
-    const struct awaited *awaited = data;
-
-    return cluster_log_has(awaited->node, awaited->text);
-}
-
-static void wait_for_log(struct under_load *f, unsigned node, const char *text)
-{
-    struct awaited awaited = {&f->cluster.nodes[node], text};
-
-    if (!wait_until(log_has, &awaited, OFFERED_MS)) {
-        fail_msg("n%u did not say \"%s\"", node + 1, text);
-    }
 }
 
 static void leave_behind(struct under_load *f, unsigned node)
@@ -52,17 +31,15 @@ static void leave_behind(struct under_load *f, unsigned node)
     under_load_goes_on(f);
     cluster_kill(&f->cluster, node);
     under_load_goes_on(f);
-    expect_ballast(&f->cluster.nodes[f->leader], test_seed());
+    expect_ballast(&f->cluster, f->leader, test_seed());
     assert_true(cluster_start_node(&f->cluster, node));
-    wait_for_log(f, node, "needs the state of another member");
+    expect_log_soon(&f->cluster.nodes[node], "needs the state of another member");
 }
 
 static void assert_caught_up(struct under_load *f, unsigned node)
 {
-    assert_true(cluster_wait_node_ready(&f->cluster, node, CLUSTER_READY_MS));
-    if (!cluster_log_has(&f->cluster.nodes[node], "replacing this node's state")) {
-        fail_msg("n%u is ready without the state of another", node + 1);
-    }
+    assert_true(cluster_wait_node_ready(&f->cluster, node));
+    expect_log_soon(&f->cluster.nodes[node], "replacing this node's state");
     under_load_goes_on(f);
     under_load_verify(f);
     f->passed = true;
@@ -95,18 +72,31 @@ static void a_node_without_the_state_sends_clients_elsewhere(void **state)
     f->passed = true;
 }
 
-static int setup_slow_transfer(void **state)
+static int setup_with_rate(void **state, const char *rate)
 {
     struct under_load *f = under_load_prepare();
 
+    f->cluster.has_short_logs = !test_is_full();
+
     for (unsigned node = 0; node < CLUSTER_NODES; node++) {
         f->cluster.nodes[node].extra[0] = "--transfer-rate";
-        f->cluster.nodes[node].extra[1] = "100K";
+        f->cluster.nodes[node].extra[1] = rate;
     }
     assert_true(cluster_start(&f->cluster));
     under_load_begin(f);
     *state = f;
     return 0;
+}
+
+/* The state behind short logs is small: at a lower rate, its transfer can still be interrupted. */
+static int setup(void **state)
+{
+    return setup_with_rate(state, test_is_full() ? "64M" : "8M");
+}
+
+static int setup_slow_transfer(void **state)
+{
+    return setup_with_rate(state, "64K");
 }
 
 static void it_gets_it_however_often_it_dies_meanwhile(void **state)
@@ -135,7 +125,7 @@ static void it_gets_it_if_those_who_have_it_die_meanwhile(void **state)
             pause_ms((unsigned)(random_next(&random) % KILL_AFTER_MS));
             cluster_kill(&f->cluster, node);
             assert_true(cluster_start_node(&f->cluster, node));
-            assert_true(cluster_wait_node_ready(&f->cluster, node, CLUSTER_READY_MS));
+            assert_true(cluster_wait_node_ready(&f->cluster, node));
         }
     }
     if (!process_is_alive(&f->cluster.nodes[a_follower(f)].process)) {
@@ -189,7 +179,7 @@ static void a_transfer_has_the_priority_of_clients(void **state)
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, under_load_setup, under_load_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, under_load_teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_node_left_behind_gets_the_state),
         cmocka_unit_test_setup_teardown(a_node_without_the_state_sends_clients_elsewhere,

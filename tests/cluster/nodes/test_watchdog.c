@@ -11,8 +11,9 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/soon.h"
 
 #define EXIT_STUCK 6 /* docs/operations.md */
 #define ITEM       "/v1/namespaces/default/items/a"
@@ -44,9 +45,8 @@ static int setup(void **state)
                    f->node->name, f->node->address, f->node->peer_port);
     f->node->extra[0] = "--api-threads=1";
     assert_true(cluster_start_node(&f->cluster, 0));
-    assert_true(cluster_wait_node_ready(&f->cluster, 0, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, 0));
     f->client = cluster_client(f->node);
-    f->client.timeout_ms = CLUSTER_READY_MS;
     *state = f;
     return 0;
 }
@@ -73,15 +73,15 @@ static void end(struct fixture *f, const char *what)
 
 static void expect_exit(struct fixture *f)
 {
-    assert_true(process_wait(&f->node->process, CLUSTER_READY_MS));
+    assert_true(process_await(&f->node->process));
     assert_true(process_exited_with(&f->node->process, EXIT_STUCK));
 }
 
 static void expect_backtrace(const struct fixture *f, const char *sentence)
 {
-    assert_true(cluster_log_has(f->node, sentence));
-    assert_true(cluster_log_has(f->node, "(stall_spin) "));
-    assert_true(cluster_log_has(f->node, " holdfastd+0x"));
+    expect_log_soon(f->node, sentence);
+    expect_log_soon(f->node, "(stall_spin) ");
+    expect_log_soon(f->node, " holdfastd+0x");
 }
 
 static void a_stuck_api_thread_ends_the_node_although_it_holds_locks(void **state)
@@ -108,7 +108,7 @@ static void a_stuck_consensus_thread_ends_the_node_and_a_restart_helps(void **st
     end(f, ".spin-consensus");
     http_client_close(&f->client);
     assert_true(cluster_start_node(&f->cluster, 0));
-    assert_true(cluster_wait_node_ready(&f->cluster, 0, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, 0));
     expect(&f->answer, &f->client, 200, "GET", ITEM, NULL, NULL);
     f->passed = true;
 }
@@ -125,30 +125,23 @@ static void the_node_ends_although_its_log_blocks(void **state)
     f->passed = true;
 }
 
-static bool has_logged_stuck_apply(void *data)
-{
-    return cluster_log_has(data, "the apply thread is stuck");
-}
-
 static void a_stuck_apply_thread_makes_the_node_not_ready_until_it_continues(void **state)
 {
     struct fixture *f = *state;
     struct http_client writer = cluster_client(f->node);
-    struct http_response response = {0};
 
     begin(f, ".spin-apply");
-    writer.timeout_ms = 100; /* The write gives the thread work; its answer does not matter. */
-    (void)http_call(&writer, &response, "PUT", ITEM, NULL, "1");
-    http_response_close(&response);
+    /* The write gives the thread work; its answer does not matter. */
+    assert_true(http_connect(&writer));
+    assert_true(http_send(&writer, slice_of_string("DELETE " ITEM " HTTP/1.1\r\nHost: h\r\n\r\n")));
+    expect_log_soon(f->node, "the apply thread is stuck");
     http_client_close(&writer);
-
-    assert_true(wait_until(has_logged_stuck_apply, f->node, CLUSTER_READY_MS));
     expect_backtrace(f, "the node is not ready until it continues");
     expect(&f->answer, &f->client, 503, "GET", "/readyz", NULL, NULL);
     assert_string_equal(answer_string(&f->answer, "causes[0]"), "apply-stuck");
     assert_non_null(strstr(answer_string(&f->answer, "detail"), "apply thread"));
     end(f, ".spin-apply");
-    assert_true(cluster_wait_node_ready(&f->cluster, 0, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, 0));
     expect(&f->answer, &f->client, 201, "PUT", ITEM "2", NULL, "1");
     f->passed = true;
 }
@@ -169,7 +162,7 @@ static long count_samples(const struct fixture *f)
 static void threads_that_are_busy_or_wait_are_not_stuck(void **state)
 {
     struct fixture *f = *state;
-    uint64_t end_ms = now_ms() + CLUSTER_READY_MS;
+    struct patience patience = patience_start();
 
     begin(f, ".samples");
     begin(f, ".busy-api");
@@ -180,12 +173,12 @@ static void threads_that_are_busy_or_wait_are_not_stuck(void **state)
             was_suspended = true;
         }
         expect(&f->answer, &f->client, 200, "GET", "/livez", NULL, NULL);
-        assert_true(now_ms() < end_ms);
+        assert_true(patience_is_left(&patience, (uint64_t)count_samples(f)));
     }
     end(f, ".busy-api");
     end(f, ".wait-consensus");
 
-    assert_true(cluster_wait_node_ready(&f->cluster, 0, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, 0));
     assert_false(cluster_log_has(f->node, "is stuck"));
     f->passed = true;
 }
@@ -211,7 +204,7 @@ static void many_requests_in_one_turn_of_the_loop_are_progress(void **state)
     begin(f, ".busy-api");
 
     assert_true(http_connect(&f->client) && http_send(&f->client, buffer_slice(&requests)));
-    assert_true(wait_until(has_read_to_end, &f->client, 2 * CLUSTER_READY_MS));
+    assert_true(await_condition(has_read_to_end, &f->client));
 
     assert_false(cluster_log_has(f->node, "is stuck"));
     assert_true(process_is_alive(&f->node->process));

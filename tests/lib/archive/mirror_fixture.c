@@ -74,7 +74,6 @@ void mirror_fixture_start(struct mirror_fixture *f, unsigned number, const char 
 /* As the owner of the schema. */
 void mirror_fixture_begin(struct mirror_fixture *f)
 {
-    postgres_fixture_need(f->pg);
     mirror_fixture_start(f, 0, postgres_fixture_url(f->pg, "keeper", f->pg->server->port));
 }
 

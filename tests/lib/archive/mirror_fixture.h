@@ -26,8 +26,7 @@ struct mirror_fixture {
 int mirror_fixture_open(void **state);
 int mirror_fixture_close(void **state);
 
-/* Start one of the mirrors; or the first one, as the owner of the schema, and end that. A test
- * begins with postgres_fixture_need(), or with mirror_fixture_begin(), which calls it. */
+/* Start one of the mirrors; or the first one, as the owner of the schema, and end that. */
 void mirror_fixture_start(struct mirror_fixture *f, unsigned number, const char *url);
 void mirror_fixture_begin(struct mirror_fixture *f);
 void mirror_fixture_end(struct mirror_fixture *f);

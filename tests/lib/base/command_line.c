@@ -15,6 +15,7 @@ bool command_line_run(struct command_line *cli, const char *format, ...)
 {
     const char *program = cli->program == NULL ? getenv("HOLDFAST_CLI") : cli->program;
     char arguments[768];
+    const char *limit;
     char log[256];
     char out[256];
     va_list args;
@@ -25,8 +26,10 @@ bool command_line_run(struct command_line *cli, const char *format, ...)
     va_end(args);
     (void)snprintf(log, sizeof log, "%s/holdfast.log", cli->directory);
     (void)snprintf(out, sizeof out, "%s/holdfast.out", cli->directory);
-    is_good =
-        process_run(log, "%s %s >%s", program == NULL ? "./holdfast" : program, arguments, out);
+    /* A command that talks to a node waits as long as the test would, unless it has a limit. */
+    limit = strstr(arguments, "-e ") != NULL && strstr(arguments, "-t ") == NULL ? "-t 120s " : "";
+    is_good = process_run(log, "%s %s%s >%s", program == NULL ? "./holdfast" : program, limit,
+                          arguments, out);
     json_decref(cli->told);
     cli->told = json_load_file(out, 0, NULL);
     return is_good;

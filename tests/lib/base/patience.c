@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #define MOST_ROUNDS 10000
+#define PAUSE_MS    10
 
 bool await_condition(condition_cb condition, void *data)
 {
@@ -22,6 +23,12 @@ bool patience_is_left(struct patience *patience, uint64_t progress)
         patience->progress = progress;
     }
     return now_ms() < patience->end_ms;
+}
+
+bool patience_pause(struct patience *patience, uint64_t progress)
+{
+    pause_ms(PAUSE_MS);
+    return patience_is_left(patience, progress);
 }
 
 unsigned test_rounds(unsigned few, unsigned many)

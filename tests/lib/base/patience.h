@@ -25,6 +25,9 @@ struct patience patience_start(void);
  * changes while the work advances, or 0 if there is none. */
 bool patience_is_left(struct patience *patience, uint64_t progress);
 
+/* The same after a short pause, for a loop that would otherwise spin. */
+bool patience_pause(struct patience *patience, uint64_t progress);
+
 /* How often a test repeats something: @few times in the default tier, and N * @many times with
  * HOLDFAST_TEST_ROUNDS=N. */
 unsigned test_rounds(unsigned few, unsigned many);

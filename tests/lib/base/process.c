@@ -11,10 +11,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
 #define MAX_PROCESSES 64
-#define COMMAND_MS    10000
 #define MAX_COMMAND   2048
 
 /* What runs; read by the signal handler, so plain atomics. */
@@ -190,6 +189,11 @@ static bool has_ended(void *data)
     return !process_is_alive(process);
 }
 
+bool process_await(struct process *process)
+{
+    return await_condition(has_ended, process);
+}
+
 bool process_wait(struct process *process, unsigned limit_ms)
 {
     return wait_until(has_ended, process, limit_ms);
@@ -230,7 +234,7 @@ bool process_run(const char *log_path, const char *format, ...)
     if (!process_start(&shell, arguments, NULL, log_path)) {
         return false;
     }
-    if (!process_wait(&shell, COMMAND_MS)) {
+    if (!process_await(&shell)) {
         process_kill(&shell);
         return false;
     }

@@ -25,7 +25,7 @@ void process_limit_test(unsigned limit_s);
 bool process_start(struct process *process, const char *const arguments[],
                    const char *const environment[], const char *log_path);
 
-/* Run a shell's command, which takes 10 s at most, and append its output to @log_path. True if it
+/* Run a shell's command and append its output to @log_path. True if it
  * ended with status 0. */
 bool process_run(const char *log_path, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -33,7 +33,10 @@ bool process_run(const char *log_path, const char *format, ...)
 /* True while it runs; collects its status when it has ended. */
 bool process_is_alive(struct process *process);
 
-/* Wait for the end. False if it still runs after @limit_ms. */
+/* Wait for the end. False if it still runs at the limit of patience.h. */
+bool process_await(struct process *process);
+
+/* The same for @limit_ms only, where the process may or must continue. */
 bool process_wait(struct process *process, unsigned limit_ms);
 
 /* It ended by itself with this exit status. */

@@ -10,14 +10,11 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
-#define GROW_MS     40000
-#define ASK_MS      2000
-#define FIND_MS     20000
-#define PROGRESS_MS 20000
+#define ASK_MS 2000
 
-int archived_cluster_setup(void **state)
+int archived_cluster_setup_at(void **state, const char *url)
 {
     static const char *const flags[] = {
         "--archive", NULL, "--archive-interval", "1", "--archive-full-interval", "60"};
@@ -25,14 +22,18 @@ int archived_cluster_setup(void **state)
 
     assert_non_null(f);
     *state = f;
-    if (archive_place_missing() != NULL) {
+    if (url == NULL && archive_place_missing() != NULL) {
         return 0;
     }
     f->random = test_seed();
     assert_true(cluster_open(&f->cluster));
     f->is_open = true;
     f->cli.directory = f->cluster.directory;
-    archive_place_open(&f->place, f->cluster.directory);
+    if (url == NULL) {
+        archive_place_open(&f->place, f->cluster.directory);
+    } else {
+        (void)snprintf(f->place.url, sizeof f->place.url, "%s", url);
+    }
     (void)snprintf(f->list, sizeof f->list, "local %s", f->place.url);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         for (unsigned k = 0; k < sizeof flags / sizeof flags[0]; k++) {
@@ -41,6 +42,11 @@ int archived_cluster_setup(void **state)
     }
     assert_true(cluster_start(&f->cluster));
     return 0;
+}
+
+int archived_cluster_setup(void **state)
+{
+    return archived_cluster_setup_at(state, NULL);
 }
 
 int archived_cluster_teardown(void **state)
@@ -91,10 +97,18 @@ static void check_writers(struct archived_cluster *f)
 
 void archived_cluster_await_progress(struct archived_cluster *f)
 {
-    bool goes_on = writers_wait_progress(&f->writers, PROGRESS_MS);
+    bool goes_on = writers_wait_progress(&f->writers);
 
     check_writers(f);
     assert_true(goes_on);
+}
+
+void archived_cluster_await_writes(struct archived_cluster *f, uint64_t n)
+{
+    bool are_written = writers_wait_total(&f->writers, n);
+
+    check_writers(f);
+    assert_true(are_written);
 }
 
 void archived_cluster_stop_writing(struct archived_cluster *f)
@@ -156,7 +170,7 @@ unsigned archived_cluster_find_archiver(struct archived_cluster *f)
 {
     struct archiver_search search = {.f = f, .found = CLUSTER_NOBODY};
 
-    (void)wait_until(archiver_is_found, &search, FIND_MS); /* The result tells. */
+    (void)await_condition(archiver_is_found, &search); /* The result tells. */
     return search.found;
 }
 
@@ -193,7 +207,7 @@ void archived_cluster_await(struct archived_cluster *f, uint64_t revision)
 {
     struct awaited awaited = {.f = f, .revision = revision};
 
-    assert_true(wait_until(is_archived, &awaited, ARCHIVED_MS));
+    assert_true(await_condition(is_archived, &awaited));
 }
 
 uint64_t archived_cluster_verify(struct archived_cluster *f, const char *url, const char *more)
@@ -241,7 +255,7 @@ static void start_alone(struct archived_cluster *f, unsigned i)
     (void)snprintf(f->alone, sizeof f->alone, "%s=127.0.0.1:%u", node->name, node->peer_port);
     node->initial_cluster = f->alone;
     assert_true(cluster_start_node(&f->cluster, i));
-    assert_true(cluster_wait_node_ready(&f->cluster, i, CLUSTER_READY_MS));
+    assert_true(cluster_wait_node_ready(&f->cluster, i));
 }
 
 void archived_cluster_lose_all(struct archived_cluster *f, char old_cluster_id[40])
@@ -260,5 +274,5 @@ void archived_cluster_lose_all(struct archived_cluster *f, char old_cluster_id[4
                        "http://127.0.0.1:%u", f->cluster.nodes[2].api_port);
         assert_true(cluster_start_node(&f->cluster, i));
     }
-    assert_true(cluster_wait_ready(&f->cluster, GROW_MS));
+    assert_true(cluster_wait_ready(&f->cluster));
 }

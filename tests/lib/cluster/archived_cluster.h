@@ -9,8 +9,6 @@
 #include "tests/lib/cluster/expect.h"
 #include "tests/lib/load/writers.h"
 
-#define ARCHIVED_MS 150000 /* What was written is archived by then, S3's pauses included. */
-
 struct archived_cluster {
     struct cluster cluster;
     struct archive_place place;
@@ -32,12 +30,17 @@ struct archived_cluster {
 int archived_cluster_setup(void **state);
 int archived_cluster_teardown(void **state);
 
+/* The same setup with a repository that the test provides, and that cannot be taken away. */
+int archived_cluster_setup_at(void **state, const char *url);
+
 /* Skips the test, loudly, if the place that is wanted cannot be had. */
 void archived_cluster_need(struct archived_cluster *f);
 
 void archived_cluster_write(struct archived_cluster *f);
 /* Writes go on. */
 void archived_cluster_await_progress(struct archived_cluster *f);
+/* Wait until @n writes in all are acknowledged. */
+void archived_cluster_await_writes(struct archived_cluster *f, uint64_t n);
 /* Each writer ends with what it is at; none may have failed. */
 void archived_cluster_stop_writing(struct archived_cluster *f);
 
@@ -47,7 +50,7 @@ json_t *archived_cluster_ask(const struct cluster_node *node);
 /* Such a node archives there now, by what it says, and knows how far that is. Any thread. */
 bool archived_cluster_is_archiver(const json_t *view);
 
-/* The node that archives; CLUSTER_NOBODY: none says so for some time. */
+/* The node that archives; CLUSTER_NOBODY: none said so within the limit. */
 unsigned archived_cluster_find_archiver(struct archived_cluster *f);
 
 /* Have all that was executed archived now, and a full made, by who archives; does not wait. */

@@ -11,13 +11,13 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/net/authority_file.h"
 #include "base/core/check.h"
-#include "tests/lib/base/deadline.h"
+#include "base/net/authority_file.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/ports.h"
 
 #define ASK_TIMEOUT_MS 2000
-#define MAX_ARGUMENTS  38
+#define MAX_ARGUMENTS  42
 
 static bool make_directory(struct cluster *cluster)
 {
@@ -177,6 +177,12 @@ bool cluster_start_node(struct cluster *cluster, unsigned i)
     for (i = 0; i < CLUSTER_MAX_EXTRA && node->extra[i] != NULL; i++) {
         arguments[prefix++] = node->extra[i];
     }
+    if (!cluster->elects_quickly) {
+        arguments[prefix++] = "--election-timeout=2000";
+    }
+    if (cluster->has_short_logs) {
+        arguments[prefix++] = "--checkpoint-size=4M";
+    }
     if (cluster->authority[0] != '\0') {
         arguments[prefix++] = "--authority";
         arguments[prefix++] = cluster->authority;
@@ -249,41 +255,69 @@ static bool all_allow_anonymous(void *data)
 }
 
 /* A cluster that is formed with a key begins closed, and the tests' clients bring no tokens. */
-static bool open_to_clients(struct cluster *cluster, unsigned node, unsigned limit_ms)
+static bool open_to_clients(struct cluster *cluster, unsigned node)
 {
     cluster->is_opened = cluster->is_opened || cluster->authority[0] == '\0' ||
-                         (wait_until(allow_anonymous, &cluster->nodes[node], limit_ms) &&
-                          wait_until(all_allow_anonymous, cluster, limit_ms));
+                         (await_condition(allow_anonymous, &cluster->nodes[node]) &&
+                          await_condition(all_allow_anonymous, cluster));
     return cluster->is_opened;
 }
 
-bool cluster_wait_node_ready(struct cluster *cluster, unsigned node, unsigned limit_ms)
+bool cluster_is_ready_within(struct cluster *cluster, unsigned node, unsigned duration_ms)
 {
-    return wait_until(node_is_ready, &cluster->nodes[node], limit_ms) &&
-           open_to_clients(cluster, node, limit_ms);
+    return wait_until(node_is_ready, &cluster->nodes[node], duration_ms);
 }
 
-static bool all_are_ready(void *data)
+/* A number that changes while the node catches up. */
+static uint64_t progress_of(const struct cluster_node *node)
 {
-    struct cluster *cluster = data;
-    unsigned i;
+    uint64_t index = 0;
+    uint64_t bytes = 0;
 
-    for (i = 0; i < cluster->n_nodes; i++) {
-        if (!atomic_load(&cluster->nodes[i].is_absent) && !node_is_ready(&cluster->nodes[i])) {
+    (void)cluster_metric(node, "holdfast_raft_applied_index", &index); /* Else it stays 0. */
+    (void)cluster_metric(node, "holdfast_state_received_bytes", &bytes);
+    return index + bytes;
+}
+
+static bool await_ready(struct cluster_node *node)
+{
+    struct patience patience = patience_start();
+
+    while (!node_is_ready(node)) {
+        if (!process_is_alive(&node->process)) {
+            (void)fprintf(stderr, "%s ended before it was ready: see %s\n", node->name,
+                          node->log_path);
+            return false;
+        }
+        /* The metrics are read only when the time is over. */
+        if (!patience_pause(&patience, patience.progress) &&
+            !patience_is_left(&patience, progress_of(node))) {
+            (void)fprintf(stderr, "%s is not ready and makes no progress: see %s\n", node->name,
+                          node->log_path);
             return false;
         }
     }
     return true;
 }
 
-bool cluster_wait_ready(struct cluster *cluster, unsigned limit_ms)
+bool cluster_wait_node_ready(struct cluster *cluster, unsigned node)
 {
-    unsigned node = 0;
+    return await_ready(&cluster->nodes[node]) && open_to_clients(cluster, node);
+}
 
-    while (node + 1 < cluster->n_nodes && atomic_load(&cluster->nodes[node].is_absent)) {
-        node++;
+bool cluster_wait_ready(struct cluster *cluster)
+{
+    unsigned last = 0;
+
+    for (unsigned i = 0; i < cluster->n_nodes; i++) {
+        if (!atomic_load(&cluster->nodes[i].is_absent)) {
+            if (!await_ready(&cluster->nodes[i])) {
+                return false;
+            }
+            last = i;
+        }
     }
-    return wait_until(all_are_ready, cluster, limit_ms) && open_to_clients(cluster, node, limit_ms);
+    return open_to_clients(cluster, last);
 }
 
 bool cluster_start(struct cluster *cluster)
@@ -296,11 +330,7 @@ bool cluster_start(struct cluster *cluster)
             return false;
         }
     }
-    if (!cluster_wait_ready(cluster, CLUSTER_READY_MS)) {
-        (void)fprintf(stderr, "not all nodes became ready: see %s\n", cluster->directory);
-        return false;
-    }
-    return true;
+    return cluster_wait_ready(cluster);
 }
 
 void cluster_kill(struct cluster *cluster, unsigned node)
@@ -391,11 +421,11 @@ static bool leader_is_found(void *data)
     return false;
 }
 
-unsigned cluster_find_leader(struct cluster *cluster, unsigned except, unsigned limit_ms)
+unsigned cluster_find_leader(struct cluster *cluster, unsigned except)
 {
     struct leader_search search = {.cluster = cluster, .except = except, .found = CLUSTER_NOBODY};
 
-    (void)wait_until(leader_is_found, &search, limit_ms); /* The result tells. */
+    (void)await_condition(leader_is_found, &search); /* The result tells. */
     return search.found;
 }
 
@@ -448,7 +478,7 @@ bool cluster_states_are_equal(struct cluster *cluster, char *text, size_t size)
 {
     struct comparison comparison = {.cluster = cluster, .text = text, .size = size};
 
-    return wait_until(indexes_are_equal, &comparison, CLUSTER_SETTLE_MS) && comparison.equal;
+    return await_condition(indexes_are_equal, &comparison) && comparison.equal;
 }
 
 static bool make_file(const char *path)
@@ -492,21 +522,26 @@ bool cluster_mend_disk(struct cluster_node *node, const char *what)
     return unlink(path) == 0;
 }
 
-bool cluster_log_has(const struct cluster_node *node, const char *text)
+unsigned cluster_log_count(const struct cluster_node *node, const char *text)
 {
     FILE *file = fopen(node->log_path, "re");
     char *line = NULL;
     size_t capacity = 0;
-    bool found = false;
+    unsigned n = 0;
 
-    while (file != NULL && !found && getline(&line, &capacity, file) >= 0) {
-        found = strstr(line, text) != NULL;
+    while (file != NULL && getline(&line, &capacity, file) >= 0) {
+        n += strstr(line, text) != NULL ? 1 : 0;
     }
     free(line);
     if (file != NULL) {
         (void)fclose(file); /* Only read. */
     }
-    return found;
+    return n;
+}
+
+bool cluster_log_has(const struct cluster_node *node, const char *text)
+{
+    return cluster_log_count(node, text) > 0;
 }
 
 static int remove_one(const char *path, const struct stat *status, int kind, struct FTW *place)

@@ -17,8 +17,6 @@
 #define CLUSTER_MAX_PATH     160
 #define CLUSTER_MAX_LAUNCHER 10
 #define CLUSTER_MAX_EXTRA    7
-#define CLUSTER_READY_MS     60000 /* A node has to be ready by then, on a busy machine too. */
-#define CLUSTER_SETTLE_MS    60000 /* Nodes have to agree by then. */
 #define CLUSTER_NOBODY       CLUSTER_MAX_NODES
 
 struct cluster_node {
@@ -49,6 +47,10 @@ struct cluster {
      * there is none, unless HOLDFAST_TEST_AUTHORITY is set. */
     char authority[CLUSTER_MAX_PATH];
     bool is_opened; /* To clients without a token, after it was formed with a key. */
+    /* Nodes get an election timeout of 2 s, so that a busy machine causes no election. A test of
+     * elections sets this, and they have the default of the product. */
+    bool elects_quickly;
+    bool has_short_logs; /* Nodes keep 4 MiB of their log instead of 64. */
     unsigned n_nodes;
     struct cluster_node nodes[CLUSTER_MAX_NODES];
 };
@@ -72,14 +74,21 @@ bool cluster_start_node(struct cluster *cluster, unsigned node);
 /* Start those that do not run, and wait until all are ready. */
 bool cluster_start(struct cluster *cluster);
 
-bool cluster_wait_node_ready(struct cluster *cluster, unsigned node, unsigned limit_ms);
-bool cluster_wait_ready(struct cluster *cluster, unsigned limit_ms);
+/* Wait until one node is ready, or all that are not absent. False, with the reason printed, if a
+ * node has ended or has stopped catching up. */
+bool cluster_wait_node_ready(struct cluster *cluster, unsigned node);
+bool cluster_wait_ready(struct cluster *cluster);
+
+/* Watch a node for @duration_ms only, where it may or must stay unready. */
+bool cluster_is_ready_within(struct cluster *cluster, unsigned node, unsigned duration_ms);
 
 /* SIGKILL one, or all at once. */
 void cluster_kill(struct cluster *cluster, unsigned node);
 void cluster_kill_all(struct cluster *cluster);
 
-/* The node's own view: GET /v1/cluster, as JSON that the caller releases; NULL if it did not answer
+/* One look at a node that may be down; to check what a node reports, use soon.h.
+ *
+ * The node's own view: GET /v1/cluster, as JSON that the caller releases; NULL if it did not answer
  * within two seconds. */
 json_t *cluster_view(const struct cluster_node *node);
 
@@ -87,9 +96,9 @@ json_t *cluster_view(const struct cluster_node *node);
  * within two seconds, or has none. */
 bool cluster_metric(const struct cluster_node *node, const char *name, uint64_t *value);
 
-/* The node that leads, by its own word; CLUSTER_NOBODY if none did within @limit_ms. @except is
+/* The node that leads, by its own word; CLUSTER_NOBODY if none did within the limit. @except is
  * not asked (CLUSTER_NOBODY: all are). */
-unsigned cluster_find_leader(struct cluster *cluster, unsigned except, unsigned limit_ms);
+unsigned cluster_find_leader(struct cluster *cluster, unsigned except);
 
 /* Wait until all nodes have applied the same index, and tell whether their state hashes are equal
  * there. On false, @text says what they said. Nobody may be writing. */
@@ -108,7 +117,9 @@ unsigned cluster_held_writes(const struct cluster_node *node);
 bool cluster_break_disk(struct cluster_node *node, const char *what);
 bool cluster_mend_disk(struct cluster_node *node, const char *what);
 
-/* Does the node's log hold @text? */
+/* How many lines of the node's log contain @text now, and whether any does. To check that a line is
+ * there, use soon.h. */
+unsigned cluster_log_count(const struct cluster_node *node, const char *text);
 bool cluster_log_has(const struct cluster_node *node, const char *text);
 
 /* End all nodes. Removes the directory if the test @passed, else prints where it is. */

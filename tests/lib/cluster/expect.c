@@ -11,9 +11,10 @@
 
 #include "tests/lib/base/deadline.h"
 
-/* Logs are cut behind 64 MiB, and keep another 64. */
-#define BALLAST_ITEMS 220
-#define BALLAST_BYTES 900000
+/* A log holds up to two checkpoint sizes; the ballast is three. */
+#define BALLAST_ITEMS       220
+#define BALLAST_BYTES       900000 /* Of an item, with the default size of 64 MiB, ... */
+#define SHORT_BALLAST_BYTES 56250  /* ... and with short logs. */
 
 static void take_answer(struct answer *answer, enum http_outcome outcome, unsigned status,
                         const char *method, const char *target)
@@ -35,15 +36,17 @@ static void take_answer(struct answer *answer, enum http_outcome outcome, unsign
 void expect(struct answer *answer, struct http_client *client, unsigned status, const char *method,
             const char *target, const char *headers, const char *body)
 {
-    enum http_outcome outcome = http_call(client, &answer->response, method, target, headers, body);
+    struct http_request request = http_request_of(method, target, headers, body);
 
-    take_answer(answer, outcome, status, method, target);
+    expect_exchange(answer, client, status, &request);
 }
 
 void expect_exchange(struct answer *answer, struct http_client *client, unsigned status,
                      const struct http_request *request)
 {
-    enum http_outcome outcome = http_exchange(client, request, &answer->response);
+    enum http_outcome outcome = status == 503 || status == 504
+                                    ? http_exchange(client, request, &answer->response)
+                                    : http_exchange_patiently(client, request, &answer->response);
 
     take_answer(answer, outcome, status, request->method, request->target);
 }
@@ -60,18 +63,30 @@ void expect_problem(const struct answer *answer, const char *name)
     assert_true(json_is_string(answer_member(answer, "detail")));
 }
 
-/* One step down: the member's name up to '.' or '[', or the number in brackets. */
+static const json_t *find_named(const json_t *array, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        const char *found = json_string_value(json_object_get(json_array_get(array, i), "name"));
+
+        if (found != NULL && strcmp(found, name) == 0) {
+            return json_array_get(array, i);
+        }
+    }
+    return NULL;
+}
+
+/* One step down: the member's name up to '.' or '[', or what is in brackets. */
 static const json_t *step(const json_t *value, const char **path)
 {
     char name[64];
     size_t length;
 
     if (**path == '[') {
-        char *end;
-        size_t index = strtoul(*path + 1, &end, 10);
-
-        *path = end + 1;
-        return json_array_get(value, index);
+        length = strcspn(*path, "]");
+        (void)snprintf(name, sizeof name, "%.*s", (int)length - 1, *path + 1);
+        *path += length + 1;
+        return name[0] >= '0' && name[0] <= '9' ? json_array_get(value, strtoul(name, NULL, 10))
+                                                : find_named(value, name);
     }
     *path += **path == '.';
     length = strcspn(*path, ".[");
@@ -80,14 +95,18 @@ static const json_t *step(const json_t *value, const char **path)
     return json_object_get(value, name);
 }
 
+const json_t *value_at(const json_t *value, const char *path)
+{
+    while (value != NULL && *path != '\0') {
+        value = step(value, &path);
+    }
+    return value;
+}
+
 const json_t *answer_member(const struct answer *answer, const char *path)
 {
-    const json_t *value = answer->body;
-    const char *rest = path;
+    const json_t *value = value_at(answer->body, path);
 
-    while (value != NULL && *rest != '\0') {
-        value = step(value, &rest);
-    }
     if (value == NULL) {
         fail_msg("no member %s in: %.2000s", path, (const char *)answer->response.body.data);
     }
@@ -131,18 +150,19 @@ void answer_close(struct answer *answer)
     http_response_close(&answer->response);
 }
 
-void expect_ballast(const struct cluster_node *node, uint64_t random)
+void expect_ballast(const struct cluster *cluster, unsigned node, uint64_t random)
 {
-    struct http_client client = cluster_client(node);
-    char *body = malloc(BALLAST_BYTES + 3);
+    struct http_client client = cluster_client(&cluster->nodes[node]);
+    size_t size = cluster->has_short_logs ? SHORT_BALLAST_BYTES : BALLAST_BYTES;
+    char *body = malloc(size + 3);
     struct answer answer = {0};
     char target[96];
 
     assert_non_null(body);
     body[0] = '"';
-    memcpy(&body[BALLAST_BYTES + 1], "\"", 2);
+    memcpy(&body[size + 1], "\"", 2);
     for (unsigned i = 0; i < BALLAST_ITEMS; i++) {
-        for (unsigned at = 1; at <= BALLAST_BYTES; at++) { /* Does not compress to much less. */
+        for (unsigned at = 1; at <= size; at++) { /* Does not compress to much less. */
             body[at] = (char)('a' + random_next(&random) % 26);
         }
         (void)snprintf(target, sizeof target, "/v1/namespaces/default/items/ballast/%u", i);

@@ -13,8 +13,9 @@ struct answer {
     json_t *body; /* NULL if it is no JSON. */
 };
 
-/* Send a request (see http_call()) and expect this status. On another, or none, the answer is
- * printed. The answer is valid until the next call with the same @answer. */
+/* Send a request and expect this status. It is repeated as http_call_patiently() does, unless 503
+ * or 504 is expected. On another status, or none, the answer is printed. The answer is valid until
+ * the next call with the same @answer. */
 void expect(struct answer *answer, struct http_client *client, unsigned status, const char *method,
             const char *target, const char *headers, const char *body);
 
@@ -25,8 +26,11 @@ void expect_exchange(struct answer *answer, struct http_client *client, unsigned
 /* The answer is a problem document of this type, "not-found" say, as it has to look. */
 void expect_problem(const struct answer *answer, const char *name);
 
-/* The member at @path, with dots and [numbers]: "results[1].body.last_seq". Fails the test if there
- * is none. */
+/* The value at @path, or NULL. Brackets hold the index or the "name" of an element:
+ * "results[1].body.last_seq", "members[n2].role". */
+const json_t *value_at(const json_t *value, const char *path);
+
+/* The same in an answer. Fails the test if there is none. */
 const json_t *answer_member(const struct answer *answer, const char *path);
 long long answer_integer(const struct answer *answer, const char *path);
 const char *answer_string(const struct answer *answer, const char *path);
@@ -39,6 +43,6 @@ void answer_close(struct answer *answer);
 /* Write so much through @node that the logs of those who are there are cut behind those who are
  * not.
  */
-void expect_ballast(const struct cluster_node *node, uint64_t random);
+void expect_ballast(const struct cluster *cluster, unsigned node, uint64_t random);
 
 #endif

@@ -12,14 +12,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
-#define DEFAULT_TIMEOUT_MS 10000
 #define READ_BYTES         65536
 
 static uint64_t end_of(const struct http_client *client)
 {
-    return now_ms() + (client->timeout_ms == 0 ? DEFAULT_TIMEOUT_MS : client->timeout_ms);
+    return now_ms() + (client->timeout_ms == 0 ? PATIENCE_MS : client->timeout_ms);
 }
 
 /* Wait until the descriptor is ready; false at the end of time. */
@@ -243,24 +242,78 @@ enum http_outcome http_exchange(struct http_client *client, const struct http_re
     return outcome;
 }
 
-enum http_outcome http_call(struct http_client *client, struct http_response *response,
-                            const char *method, const char *target, const char *headers,
-                            const char *body)
+struct http_request http_request_of(const char *method, const char *target, const char *headers,
+                                    const char *body)
 {
-    struct http_request request = {
+    return (struct http_request){
         .method = method,
         .target = target,
         .headers = headers,
         .has_body = body != NULL,
         .body = slice_of(body, body == NULL ? 0 : strlen(body)),
     };
+}
+
+enum http_outcome http_call(struct http_client *client, struct http_response *response,
+                            const char *method, const char *target, const char *headers,
+                            const char *body)
+{
+    struct http_request request = http_request_of(method, target, headers, body);
 
     return http_exchange(client, &request, response);
 }
 
-bool http_wait_closed(struct http_client *client, unsigned limit_ms)
+/* Whether the node keeps its answer to the request for an Idempotency-Key. */
+static bool accepts_key(const struct http_request *request)
 {
-    uint64_t end = now_ms() + limit_ms;
+    static const char prefix[] = "/v1/namespaces/";
+
+    return strncmp(request->target, prefix, sizeof prefix - 1) == 0 &&
+           strchr(request->target + sizeof prefix - 1, '/') != NULL;
+}
+
+enum http_outcome http_exchange_patiently(struct http_client *client,
+                                          const struct http_request *request,
+                                          struct http_response *response)
+{
+    static atomic_uint n_keys;
+    const char *given = request->headers == NULL ? "" : request->headers;
+    bool is_repeatable = strcmp(request->method, "GET") == 0 ||
+                         strcmp(request->method, "HEAD") == 0 ||
+                         strstr(given, "Idempotency-Key:") != NULL;
+    struct patience patience = patience_start();
+    struct http_request keyed = *request;
+    struct buffer headers = BUFFER_EMPTY;
+    enum http_outcome outcome;
+
+    if (!is_repeatable && !client->adds_no_keys && accepts_key(request)) {
+        buffer_append_format(&headers, "Idempotency-Key: patient-%u\r\n%s",
+                             atomic_fetch_add(&n_keys, 1), given);
+        buffer_append_byte(&headers, 0);
+        keyed.headers = (const char *)headers.data;
+        is_repeatable = true;
+    }
+    do {
+        outcome = http_exchange(client, &keyed, response);
+    } while (outcome == HTTP_ANSWERED &&
+             (response->status == 503 || (response->status == 504 && is_repeatable)) &&
+             patience_pause(&patience, 0));
+    buffer_close(&headers);
+    return outcome;
+}
+
+enum http_outcome http_call_patiently(struct http_client *client, struct http_response *response,
+                                      const char *method, const char *target, const char *headers,
+                                      const char *body)
+{
+    struct http_request request = http_request_of(method, target, headers, body);
+
+    return http_exchange_patiently(client, &request, response);
+}
+
+bool http_wait_closed(struct http_client *client)
+{
+    uint64_t end = end_of(client);
     enum http_outcome outcome;
 
     if (!client->connected) {

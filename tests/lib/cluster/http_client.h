@@ -19,9 +19,10 @@ enum http_outcome {
 
 struct http_client {
     unsigned port;
-    unsigned timeout_ms; /* For one request; 0: 10 s. */
+    unsigned timeout_ms; /* For one request; 0: the limit of patience.h. */
     const char *address; /* IPv4, as text; NULL: loopback. */
     const char *host;    /* What it calls the node; NULL: 127.0.0.1. */
+    bool adds_no_keys;   /* See http_exchange_patiently(). */
     /* Private. */
     bool connected;
     int fd; /* Only if connected. */
@@ -43,6 +44,10 @@ struct http_response {
     struct buffer body; /* Ends with NUL beyond its size. */
 };
 
+/* A request with a JSON body or none (NULL). It borrows the strings. */
+struct http_request http_request_of(const char *method, const char *target, const char *headers,
+                                    const char *body);
+
 /* Send the request and wait for its answer, on the open connection or on a new one. @response is
  * filled in if HTTP_ANSWERED, and the caller ends with http_response_close() in any case; it starts
  * zeroed. */
@@ -53,6 +58,16 @@ enum http_outcome http_exchange(struct http_client *client, const struct http_re
 enum http_outcome http_call(struct http_client *client, struct http_response *response,
                             const char *method, const char *target, const char *headers,
                             const char *body);
+
+/* The same two, as a client that does not depend on one leader. The request is repeated after 503,
+ * and after 504 if it is a read or has an Idempotency-Key. A write within a namespace gets a key
+ * for that, unless the client adds no keys. */
+enum http_outcome http_exchange_patiently(struct http_client *client,
+                                          const struct http_request *request,
+                                          struct http_response *response);
+enum http_outcome http_call_patiently(struct http_client *client, struct http_response *response,
+                                      const char *method, const char *target, const char *headers,
+                                      const char *body);
 
 /* From now on all clients send this header line, too; NULL: none. Any thread; @line stays until the
  * next call, and until the requests that had it were answered. */
@@ -68,8 +83,8 @@ bool http_send(struct http_client *client, struct slice bytes);
 enum http_outcome http_receive(struct http_client *client, bool head_only,
                                struct http_response *response);
 
-/* Drop what arrives until the other side closes; false if it did not within @limit_ms. */
-bool http_wait_closed(struct http_client *client, unsigned limit_ms);
+/* Drop what arrives until the other side closes; false if it did not within the time-out. */
+bool http_wait_closed(struct http_client *client);
 
 /* Close the connection; the client may be used again. */
 void http_client_close(struct http_client *client);

@@ -10,32 +10,10 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
+#include "tests/lib/cluster/soon.h"
 
-#define JOIN_WAITS   5
 #define EXIT_REMOVED 4 /* Of the daemon, in docs/operations.md. */
-
-/* The node's own word on a member: its role, "" if there is no such member; copied to @role. False
- * if the node did not answer. */
-static bool role_of(const struct cluster_node *asked, const char *name, char role[16])
-{
-    json_t *view = cluster_view(asked);
-    const json_t *members = json_object_get(view, "members");
-    size_t i;
-
-    role[0] = '\0';
-    for (i = 0; i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-
-        const char *found = json_string_value(json_object_get(member, "name"));
-
-        if (found != NULL && strcmp(found, name) == 0) {
-            (void)snprintf(role, 16, "%s", json_string_value(json_object_get(member, "role")));
-        }
-    }
-    json_decref(view);
-    return members != NULL;
-}
 
 struct cluster_node *member_that_lives(struct cluster *cluster, unsigned except)
 {
@@ -52,41 +30,21 @@ struct cluster_node *member_that_lives(struct cluster *cluster, unsigned except)
     return NULL;
 }
 
-struct role_wait {
-    struct cluster *cluster;
-    const char *name;
-    const char *role;
-    unsigned not_asked;
-};
-
-/* By the word of every node that is there. */
-static bool all_say_role(void *data)
-{
-    struct role_wait *wait = data;
-    char role[16];
-    unsigned i;
-
-    for (i = 0; i < wait->cluster->n_nodes; i++) {
-        struct cluster_node *node = &wait->cluster->nodes[i];
-
-        if (i != wait->not_asked && !atomic_load(&node->is_absent) &&
-            process_is_alive(&node->process) &&
-            (!role_of(node, wait->name, role) || strcmp(role, wait->role) != 0)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 void member_wait_role(struct cluster *cluster, unsigned node, const char *role)
 {
-    struct role_wait wait = {.cluster = cluster,
-                             .name = cluster->nodes[node].name,
-                             .role = role,
-                             .not_asked = role[0] == '\0' ? node : CLUSTER_NOBODY};
+    bool is_removed = role[0] == '\0';
+    char path[32];
+    char value[32];
 
-    if (!wait_until(all_say_role, &wait, CHANGE_MS)) {
-        fail_msg("n%u did not become \"%s\" for all: see %s", node + 1, role, cluster->directory);
+    (void)snprintf(path, sizeof path, "members[%s].role", cluster->nodes[node].name);
+    (void)snprintf(value, sizeof value, "\"%s\"", role);
+    for (unsigned i = 0; i < cluster->n_nodes; i++) {
+        struct cluster_node *asked = &cluster->nodes[i];
+
+        if (!(is_removed && i == node) && !atomic_load(&asked->is_absent) &&
+            process_is_alive(&asked->process)) {
+            expect_soon(asked, path, is_removed ? NULL : value);
+        }
     }
 }
 
@@ -104,7 +62,7 @@ static bool is_gone(const char *method, unsigned status)
 void member_change_again(struct cluster *cluster, unsigned except, const char *method,
                          const char *target, const char *body, bool was_asked)
 {
-    uint64_t end = now_ms() + CHANGE_MS;
+    struct patience patience = patience_start();
     struct http_response response = {0};
     enum http_outcome outcome;
     bool done;
@@ -120,7 +78,7 @@ void member_change_again(struct cluster *cluster, unsigned except, const char *m
         if (!done) {
             pause_ms(50);
         }
-    } while (!done && now_ms() < end);
+    } while (!done && patience_is_left(&patience, 0));
     if (!done) {
         fail_msg("%s %s: %u %.300s (see %s)", method, target, response.status,
                  outcome == HTTP_ANSWERED ? (const char *)response.body.data : "",
@@ -147,19 +105,8 @@ void member_set_role(struct cluster *cluster, unsigned node, const char *role)
 
 void member_join(struct cluster *cluster, unsigned node)
 {
-    uint64_t index = 0;
-
     assert_true(cluster_start_node(cluster, node));
-    /* On a slow disk it needs minutes for the log, so the limit begins again while it advances. */
-    for (unsigned i = 1; !cluster_wait_node_ready(cluster, node, CLUSTER_READY_MS); i++) {
-        uint64_t before = index;
-
-        if (!cluster_metric(&cluster->nodes[node], "holdfast_raft_applied_index", &index) ||
-            index <= before || i == JOIN_WAITS) {
-            fail_msg("n%u did not get ready, and is at index %llu: see %s", node + 1,
-                     (unsigned long long)index, cluster->directory);
-        }
-    }
+    assert_true(cluster_wait_node_ready(cluster, node));
     atomic_store(&cluster->nodes[node].is_absent, false);
 }
 
@@ -177,7 +124,7 @@ void member_expect_removed(struct cluster *cluster, unsigned node)
 {
     struct process *process = &cluster->nodes[node].process;
 
-    if (!process_wait(process, CHANGE_MS) || !process_exited_with(process, EXIT_REMOVED)) {
+    if (!process_await(process) || !process_exited_with(process, EXIT_REMOVED)) {
         fail_msg("n%u was removed and did not end for that: see %s", node + 1, cluster->directory);
     }
 }

@@ -6,8 +6,6 @@
 
 #include "tests/lib/cluster/cluster.h"
 
-#define CHANGE_MS 60000 /* A change of members is done by then, on a busy machine too. */
-
 /* One that is there and runs, but for @except. */
 struct cluster_node *member_that_lives(struct cluster *cluster, unsigned except);
 

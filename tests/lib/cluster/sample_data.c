@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "tests/lib/archive/mirror_rows.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
 
 #define NAMESPACES   "/v1/namespaces/"
@@ -288,7 +288,7 @@ void sample_data_write(struct sample_data *data, const char *ns, const struct cl
 {
     struct http_client client = cluster_client(node);
 
-    assert_true(wait_until(has_level, &(struct awaited_level){node, level}, CLUSTER_READY_MS));
+    assert_true(await_condition(has_level, &(struct awaited_level){node, level}));
     data->ns = ns;
     data->level = level;
     data->answers = json_array();

@@ -1,5 +1,5 @@
 /* A client of the HTTP server that reads one answer while it is being written, and tells a whole
- * one from one that was cut. It waits 10 s at most, and fails the test then. */
+ * one from one that was cut. It fails the test when the server stays silent. */
 #ifndef HOLDFAST_TESTS_LIB_STREAM_CLIENT_H
 #define HOLDFAST_TESTS_LIB_STREAM_CLIENT_H
 

@@ -12,7 +12,7 @@
 
 #include "base/core/memory.h"
 #include "base/text/hex.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
 struct users_fixture *users_open(void)
 {
@@ -81,12 +81,12 @@ void users_start(struct users_fixture *f, const char *origin)
         f->issuer.keys, origin[0] == '\0' ? "" : "\"", origin, origin[0] == '\0' ? "" : "\"");
     buffer_append_byte(&issuer, 0);
     attempt.issuer = (const char *)issuer.data;
-    assert_true(wait_until(has_put_issuer, &attempt, CLUSTER_READY_MS));
+    assert_true(await_condition(has_put_issuer, &attempt));
     buffer_close(&issuer);
     make_admin(f, &client);
     expect(&f->answer, &client, 201, "PUT", "/v1/tokens/anonymous", NULL, "{\"rights\":[]}");
     http_client_close(&client);
-    assert_true(wait_until(is_closed, f, CLUSTER_READY_MS));
+    assert_true(await_condition(is_closed, f));
 }
 
 unsigned users_ask(struct users_fixture *f, unsigned node, const char *target, const char *headers)
@@ -95,7 +95,8 @@ unsigned users_ask(struct users_fixture *f, unsigned node, const char *target, c
     struct http_response response = {0};
     unsigned status;
 
-    assert_int_equal(http_call(&client, &response, "GET", target, headers, NULL), HTTP_ANSWERED);
+    assert_int_equal(http_call_patiently(&client, &response, "GET", target, headers, NULL),
+                     HTTP_ANSWERED);
     status = response.status;
     http_response_close(&response);
     http_client_close(&client);

@@ -10,11 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
-#define MOUNT_MS 10000
-#define CUT_MS   200
-#define SYNC_MS  6000
+#define CUT_MS 200
 
 static const char *program(void)
 {
@@ -55,7 +53,7 @@ bool faulty_disk_restore(struct faulty_disk *disk, uint64_t seed)
 
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)seed);
     return process_start(&disk->process, arguments, NULL, disk->log_path) &&
-           wait_until(is_mounted, disk, MOUNT_MS);
+           await_condition(is_mounted, disk);
 }
 
 /* The file system has made the file by the time that it is mounted. */
@@ -104,7 +102,7 @@ bool faulty_disk_cut_at_sync(struct faulty_disk *disk, const char *what, bool to
 
     (void)snprintf(fault, sizeof fault, "cut-%s", what);
     is_cut = (!torn || faulty_disk_set(disk, "torn", true)) && faulty_disk_set(disk, fault, true) &&
-             process_wait(&disk->process, SYNC_MS);
+             process_await(&disk->process);
     return faulty_disk_set(disk, fault, false) && faulty_disk_set(disk, "torn", false) && is_cut;
 }
 

@@ -7,9 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
-#define HOLDER_MS 5000
 #define SUBNET    "10.77.0"
 
 bool network_enter(const char **why)
@@ -67,7 +66,7 @@ static bool open_namespace(struct network *network, unsigned i)
     node->launcher[0] = "/usr/bin/nsenter";
     node->launcher[1] = network->targets[i];
     node->launcher[2] = NULL;
-    return wait_until(is_separate, &separation, HOLDER_MS) &&
+    return await_condition(is_separate, &separation) &&
            process_run(network->log_path,
                        "ip link add hf%u type veth peer name eth0 netns %d && "
                        "ip link set hf%u master hf up && nsenter %s sh -c 'ip link set lo up && "

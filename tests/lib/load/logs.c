@@ -8,15 +8,14 @@
 
 #include <jansson.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/storage/log_model.h"
 
-#define PATIENCE_MS        1500
+#define REQUEST_MS         1500 /* Short on purpose: histories need unknown outcomes. */
 #define BETWEEN            20
 #define WAIT_AFTER_NOTHING 30
 #define PAGE_ROWS          500
 #define MAX_CONFIGURATIONS 20000000
-#define LAST_READ_MS       20000
 
 _Static_assert(LOG_EVENTS + LOG_CLIENTS < PAGE_ROWS, "one page shows all of a log");
 
@@ -231,7 +230,7 @@ void logs_start(struct logs *logs, struct cluster *cluster, uint64_t seed)
         client->random = (seed * 41 + i + 1) | 1;
         for (node = 0; node < CLUSTER_NODES; node++) {
             client->clients[node] = cluster_client(&cluster->nodes[node]);
-            client->clients[node].timeout_ms = PATIENCE_MS;
+            client->clients[node].timeout_ms = REQUEST_MS;
         }
         if (pthread_create(&client->thread, NULL, run, client) != 0) {
             abort();
@@ -270,9 +269,10 @@ void logs_close(struct logs *logs)
 static bool read_last(struct log_client *client, uint64_t log)
 {
     size_t before = client->history.size;
-    uint64_t end = now_ms() + LAST_READ_MS;
+    struct patience patience = patience_start();
 
-    while (client->history.size == before && now_ms() < end && !atomic_load(&client->failed)) {
+    while (client->history.size == before && patience_is_left(&patience, 0) &&
+           !atomic_load(&client->failed)) {
         read_all(client, log);
     }
     return client->history.size > before;

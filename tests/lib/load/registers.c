@@ -9,7 +9,7 @@
 #include "base/core/queue.h"
 #include "tests/lib/base/deadline.h"
 
-#define PATIENCE_MS        1500
+#define REQUEST_MS         1500 /* Short on purpose: histories need unknown outcomes. */
 #define BETWEEN            15
 #define WAIT_AFTER_NOTHING 30
 #define MAX_CONFIGURATIONS 20000000
@@ -255,7 +255,7 @@ void registers_start(struct registers *registers, struct cluster *cluster, uint6
         client->random = (seed * 37 + i + 1) | 1;
         for (node = 0; node < cluster->n_nodes; node++) {
             client->clients[node] = cluster_client(&cluster->nodes[node]);
-            client->clients[node].timeout_ms = PATIENCE_MS;
+            client->clients[node].timeout_ms = REQUEST_MS;
         }
         if (pthread_create(&client->thread, NULL, run, client) != 0) {
             abort();

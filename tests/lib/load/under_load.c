@@ -12,8 +12,6 @@
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/cluster/expect.h"
 
-#define FAILOVER_MS 30000
-#define STOP_MS     30000
 #define WRITES      20
 
 struct under_load *under_load_prepare(void)
@@ -33,7 +31,7 @@ void under_load_begin(struct under_load *load)
     expect(&answer, &client, 201, "PUT", "/v1/namespaces/default/sessions/shared", NULL, "{}");
     answer_close(&answer);
     http_client_close(&client);
-    load->leader = cluster_find_leader(&load->cluster, CLUSTER_NOBODY, CLUSTER_READY_MS);
+    load->leader = cluster_find_leader(&load->cluster, CLUSTER_NOBODY);
     assert_int_not_equal(load->leader, CLUSTER_NOBODY);
     writers_start(&load->writers, &load->cluster, test_seed());
     load->writing = true;
@@ -74,7 +72,7 @@ int under_load_teardown(void **state)
 void under_load_goes_on(struct under_load *load)
 {
     for (unsigned i = 0; i < WRITES; i++) {
-        bool progress = writers_wait_progress(&load->writers, FAILOVER_MS);
+        bool progress = writers_wait_progress(&load->writers);
 
         if (writers_failure(&load->writers) != NULL) {
             fail_msg("%s", writers_failure(&load->writers));
@@ -88,7 +86,7 @@ void under_load_stop_node(struct under_load *load, unsigned node)
     struct process *process = &load->cluster.nodes[node].process;
 
     assert_true(process_signal(process, SIGTERM));
-    assert_true(process_wait(process, STOP_MS));
+    assert_true(process_await(process));
     assert_true(process_exited_with(process, 0));
 }
 
@@ -99,9 +97,7 @@ void under_load_install(struct under_load *load, unsigned number, const char *da
     under_load_stop_node(load, number);
     node->daemon = daemon;
     assert_true(cluster_start_node(&load->cluster, number));
-    if (!cluster_wait_node_ready(&load->cluster, number, CLUSTER_READY_MS)) {
-        fail_msg("n%u did not get ready: see %s", number + 1, node->log_path);
-    }
+    assert_true(cluster_wait_node_ready(&load->cluster, number));
     under_load_goes_on(load);
 }
 

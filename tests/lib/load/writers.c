@@ -8,19 +8,16 @@
  *
  * What can go wrong ends the writer: an answer that is neither success nor a reason to try again, a
  * revision that does not rise, a read that misses what was acknowledged before it, an operation
- * that is not acknowledged within GIVE_UP_MS. */
+ * that is not acknowledged within the limit of patience.h. */
 #include "tests/lib/load/writers.h"
+#include "tests/lib/base/patience.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tests/lib/base/deadline.h"
-
-#define GIVE_UP_MS    60000
 #define RETRY_PAUSE   20
-#define REPEAT_MS     10000
 #define BETWEEN       8 /* Keeps sessions within their limit, and the machine usable. */
 #define NS            "/v1/namespaces/default"
 #define PAGE_ROWS     500
@@ -28,7 +25,7 @@
 #define SHARED_EVENTS NS "/sessions/shared/events"
 
 /* How long the clients wait for a node's answer: some give up before it does, some after. */
-static const unsigned patience_ms[] = {400, 1500, 6000};
+static const unsigned timeouts_ms[] = {400, 1500, 6000};
 
 static char complaint[768];
 
@@ -98,12 +95,22 @@ static bool is_worth_another_try(const struct writer *writer, enum http_outcome 
     return outcome != HTTP_ANSWERED || status == 503 || status == 504 || status == 429;
 }
 
+/* After a request that timed out the next one gets longer, as the machine may be that slow. */
 static enum http_outcome send_once(struct writer *writer, unsigned node,
-                                   const struct write_sample *request,
-                                   struct http_response *response)
+                                   struct http_request request, struct http_response *response)
 {
-    return http_call(&writer->clients[node], response, request->method, request->target,
-                     request->headers, request->body);
+    unsigned first_ms =
+        timeouts_ms[writer->number / 2 % (sizeof timeouts_ms / sizeof *timeouts_ms)];
+    enum http_outcome outcome;
+
+    writer->clients[node].timeout_ms = first_ms * (1 + writer->n_timeouts);
+    outcome = http_exchange(&writer->clients[node], &request, response);
+    if (outcome == HTTP_TIMEOUT) {
+        writer->n_timeouts++;
+    } else if (outcome == HTTP_ANSWERED && response->status < 300) {
+        writer->n_timeouts = 0;
+    }
+    return outcome;
 }
 
 /* The node @number, or the next one that is in the cluster. */
@@ -124,13 +131,16 @@ static unsigned present(const struct writer *writer, unsigned number)
 static bool write_until_acknowledged(struct writer *writer, const struct write_sample *request,
                                      struct http_response *response)
 {
-    uint64_t end = now_ms() + GIVE_UP_MS;
+    struct patience patience = patience_start();
     unsigned node = present(writer, writer->number);
     unsigned status = 0;
     enum http_outcome outcome;
 
-    while (now_ms() < end) {
-        outcome = send_once(writer, node, request, response);
+    while (patience_is_left(&patience, 0)) {
+        outcome = send_once(
+            writer, node,
+            http_request_of(request->method, request->target, request->headers, request->body),
+            response);
         status = outcome == HTTP_ANSWERED ? response->status : 0;
         if (!is_worth_another_try(writer, outcome, status)) {
             if (status != 200 && status != 201) {
@@ -145,7 +155,7 @@ static bool write_until_acknowledged(struct writer *writer, const struct write_s
         pause_ms(RETRY_PAUSE);
     }
     fail(writer, "%s %s was not acknowledged within %u ms; the last status was %u", request->method,
-         request->target, GIVE_UP_MS, status);
+         request->target, PATIENCE_MS, status);
     return false;
 }
 
@@ -256,17 +266,17 @@ static bool read_is_fresh(struct writer *writer, unsigned node, uint64_t told,
 
 static bool read_back(struct writer *writer)
 {
-    uint64_t end = now_ms() + GIVE_UP_MS;
+    struct patience patience = patience_start();
     unsigned node = present(writer, (unsigned)(random_next(&writer->random) >> 32));
     struct http_response response = {0};
     bool good = false;
     char target[96];
 
     (void)snprintf(target, sizeof target, NS "/items/w%u", writer->number);
-    while (now_ms() < end) {
+    while (patience_is_left(&patience, 0)) {
         uint64_t told = atomic_load(&writer->all->revision);
         enum http_outcome outcome =
-            http_call(&writer->clients[node], &response, "GET", target, NULL, NULL);
+            send_once(writer, node, http_request_of("GET", target, NULL, NULL), &response);
 
         if (!is_worth_another_try(writer, outcome, response.status)) {
             good = read_is_fresh(writer, node, told, &response);
@@ -276,7 +286,7 @@ static bool read_back(struct writer *writer)
         node = present(writer, node + 1);
         pause_ms(RETRY_PAUSE);
     }
-    fail(writer, "no node answered GET %s within %u ms", target, GIVE_UP_MS);
+    fail(writer, "no node answered GET %s within %u ms", target, PATIENCE_MS);
 done:
     http_response_close(&response);
     return good;
@@ -323,8 +333,6 @@ void writers_start(struct writers *writers, struct cluster *cluster, uint64_t se
         (void)pthread_mutex_init(&writer->mutex, NULL);
         for (node = 0; node < cluster->n_nodes; node++) {
             writer->clients[node] = cluster_client(&cluster->nodes[node]);
-            writer->clients[node].timeout_ms =
-                patience_ms[i / 2 % (sizeof patience_ms / sizeof patience_ms[0])];
         }
         if (pthread_create(&writer->thread, NULL, run, writer) != 0) {
             abort();
@@ -344,24 +352,20 @@ const char *writers_failure(struct writers *writers)
     return NULL;
 }
 
-struct progress {
-    struct writers *writers;
-    uint64_t before;
-};
-
-static bool has_progress(void *data)
+bool writers_wait_total(struct writers *writers, uint64_t n)
 {
-    struct progress *progress = data;
+    struct patience patience = patience_start();
+    uint64_t acknowledged;
 
-    return atomic_load(&progress->writers->acknowledged) > progress->before ||
-           writers_failure(progress->writers) != NULL;
+    while ((acknowledged = atomic_load(&writers->acknowledged)) < n &&
+           writers_failure(writers) == NULL && patience_pause(&patience, acknowledged)) {
+    }
+    return acknowledged >= n && writers_failure(writers) == NULL;
 }
 
-bool writers_wait_progress(struct writers *writers, unsigned limit_ms)
+bool writers_wait_progress(struct writers *writers)
 {
-    struct progress progress = {.writers = writers, .before = atomic_load(&writers->acknowledged)};
-
-    return wait_until(has_progress, &progress, limit_ms) && writers_failure(writers) == NULL;
+    return writers_wait_total(writers, atomic_load(&writers->acknowledged) + 1);
 }
 
 static bool is_the_same_answer(const struct write_sample *sample,
@@ -382,7 +386,7 @@ static const char *repeat(struct writer *writer, unsigned node, bool first)
 {
     struct http_client client = cluster_client(&writer->all->cluster->nodes[node]);
     struct http_response response = {0};
-    uint64_t end = now_ms() + REPEAT_MS;
+    struct patience patience = patience_start();
     const char *wrong = NULL;
     struct write_sample sample;
     enum http_outcome outcome;
@@ -396,7 +400,8 @@ static const char *repeat(struct writer *writer, unsigned node, bool first)
     do {
         outcome = http_call(&client, &response, sample.method, sample.target, sample.headers,
                             sample.body);
-    } while (is_worth_another_try(writer, outcome, response.status) && now_ms() < end);
+    } while (is_worth_another_try(writer, outcome, response.status) &&
+             patience_pause(&patience, 0));
     if (outcome != HTTP_ANSWERED || !is_the_same_answer(&sample, &response)) {
         (void)snprintf(complaint, sizeof complaint,
                        "%s %s %.60s sent again to n%u: outcome %d: %.200s\n%.200s\nbefore: %u %s",
@@ -507,7 +512,7 @@ static const char *check_page(struct reading *reading, struct http_client *clien
 
     (void)snprintf(target, sizeof target, NS "/sessions/%s/events?limit=%d%s%s", session, PAGE_ROWS,
                    cursor[0] == '\0' ? "" : "&cursor=", cursor);
-    if (http_call(client, &response, "GET", target, NULL, NULL) == HTTP_ANSWERED &&
+    if (http_call_patiently(client, &response, "GET", target, NULL, NULL) == HTTP_ANSWERED &&
         response.status == 200) {
         page = json_loadb((const char *)response.body.data, response.body.size, 0, NULL);
     }
@@ -568,7 +573,7 @@ static const char *check_item(struct http_client *client, const char *prefix,
     (void)snprintf(target, sizeof target, NS "/items/%s%u", prefix, writer->number);
     (void)snprintf(expected, sizeof expected, "{\"n\":%" PRIu64 "}", record->n);
     (void)snprintf(tag, sizeof tag, "\"%" PRIu64 "\"", record->revision);
-    if (http_call(client, &response, "GET", target, NULL, NULL) != HTTP_ANSWERED ||
+    if (http_call_patiently(client, &response, "GET", target, NULL, NULL) != HTTP_ANSWERED ||
         response.status != 200 || strcmp((const char *)response.body.data, expected) != 0 ||
         !http_header_is(&response, "ETag", tag)) {
         (void)snprintf(complaint, sizeof complaint,

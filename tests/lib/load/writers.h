@@ -53,6 +53,7 @@ struct writer {
     struct http_client clients[CLUSTER_MAX_NODES];
     uint64_t last_revision;
     struct buffer records[WRITE_KINDS]; /* Of struct write_record. */
+    unsigned n_timeouts;                /* Since the last success. */
     uint64_t retries;
     uint64_t reads;
     atomic_bool failed; /* @failure is written before. */
@@ -79,8 +80,10 @@ void writers_start(struct writers *writers, struct cluster *cluster, uint64_t se
 /* What went wrong so far, or NULL. */
 const char *writers_failure(struct writers *writers);
 
-/* Wait until one more write than now was acknowledged. */
-bool writers_wait_progress(struct writers *writers, unsigned limit_ms);
+/* Wait until @n writes in all were acknowledged, or one more than now. False if a writer failed, or
+ * none made progress. */
+bool writers_wait_total(struct writers *writers, uint64_t n);
+bool writers_wait_progress(struct writers *writers);
 
 /* Send the samples of all writers again, to @node; each has to be answered as it was. NULL, or what
  * was wrong, static until the next call. */

@@ -14,9 +14,7 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
-
-#define RESTART_MS 60000
+#include "tests/lib/base/patience.h"
 
 static enum archive_place_kind chosen_kind(void)
 {
@@ -128,7 +126,7 @@ void archive_place_bring_back(struct archive_place *place)
         rgw_server_start_gateway(&place->rgw);
         break;
     case ARCHIVE_PLACE_POSTGRES:
-        assert_true(wait_until(has_started, &place->postgres, RESTART_MS));
+        assert_true(await_condition(has_started, &place->postgres));
         break;
     }
     place->is_away = false;

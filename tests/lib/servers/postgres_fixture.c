@@ -13,6 +13,7 @@
 #include "storage/archive/backup/repository_open.h"
 #include "storage/archive/postgres/postgres.h"
 #include "tests/lib/archive/repository_contract.h"
+#include "tests/lib/base/patience.h"
 
 /* One for the program: cmocka hands a group's state only to tests without a state of their own. */
 static struct postgres_server server;
@@ -38,11 +39,7 @@ int postgres_fixture_open_group(void **state)
         "CREATE ROLE looker LOGIN PASSWORD '" POSTGRES_FIXTURE_PASSWORD "';";
 
     (void)state;
-    if (postgres_server_missing() != NULL) {
-        return 0;
-    }
-    if (!postgres_server_make(&server) || !postgres_server_start(&server)) {
-        print_error("the server could not be started; see %s/log\n", server.directory);
+    if (!postgres_server_open(&server)) {
         return -1;
     }
     free(postgres_server_ask(&server, "%s", roles));
@@ -52,9 +49,7 @@ int postgres_fixture_open_group(void **state)
 int postgres_fixture_close_group(void **state)
 {
     (void)state;
-    if (postgres_server_missing() == NULL) {
-        postgres_server_remove(&server);
-    }
+    postgres_server_remove(&server);
     return 0;
 }
 
@@ -65,11 +60,7 @@ int postgres_fixture_open(void **state)
 
     assert_non_null(f);
     *state = f;
-    f->missing = postgres_server_missing();
     f->server = &server;
-    if (f->missing != NULL) {
-        return 0;
-    }
     (void)snprintf(f->schema, sizeof f->schema, "test_%u", ++n);
     free(postgres_server_ask(&server, "CREATE SCHEMA %s AUTHORIZATION keeper", f->schema));
     f->repository = postgres_fixture_repository(f, postgres_fixture_url(f, "keeper", server.port));
@@ -84,14 +75,6 @@ int postgres_fixture_close(void **state)
     relay_stop(&f->relay);
     free(f);
     return 0;
-}
-
-void postgres_fixture_need(const struct postgres_fixture *f)
-{
-    if (f->missing != NULL) {
-        print_message("*** NOT RUN: %s ***\n", f->missing);
-        skip();
-    }
 }
 
 const char *postgres_fixture_url(const struct postgres_fixture *f, const char *role, unsigned port)
@@ -111,7 +94,7 @@ struct repository *postgres_fixture_repository(struct postgres_fixture *f, const
     if (repository_open(&options, &repository, &f->error) != STATUS_OK) {
         fail_msg("%s", f->error.text);
     }
-    postgres_set_patience(repository, POSTGRES_FIXTURE_LIMIT_MS, POSTGRES_FIXTURE_LIMIT_MS);
+    postgres_set_patience(repository, PATIENCE_MS, PATIENCE_MS);
     return repository;
 }
 
@@ -138,7 +121,7 @@ void postgres_fixture_terminate(struct postgres_fixture *f)
     free(postgres_server_ask(f->server,
                              "SELECT count(pg_terminate_backend(pid, %d)) FROM pg_stat_activity "
                              "WHERE application_name = 'holdfast'",
-                             POSTGRES_FIXTURE_LIMIT_MS));
+                             PATIENCE_MS));
 }
 
 unsigned postgres_fixture_count(const struct postgres_fixture *f, const char *sql)

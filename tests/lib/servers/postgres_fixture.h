@@ -8,13 +8,11 @@
 #include "tests/lib/faults/relay.h"
 
 #define POSTGRES_FIXTURE_PASSWORD "se/cr@t"
-#define POSTGRES_FIXTURE_LIMIT_MS 60000
 /* Three chunks. */
 #define POSTGRES_FIXTURE_LARGE_BYTES (2u * 1024 * 1024 + 17)
 
 struct postgres_fixture {
     struct postgres_server *server;
-    const char *missing; /* NULL: nothing. */
     char schema[32];
     struct repository *repository;
     struct relay relay; /* In between, if it was started. */
@@ -28,14 +26,11 @@ struct postgres_fixture {
     bool is_canceled;
 };
 
-/* For cmocka: of a group, and of each test. A test begins with postgres_fixture_need(). */
+/* For cmocka: of a group, and of each test. The group fails without PostgreSQL. */
 int postgres_fixture_open_group(void **state);
 int postgres_fixture_close_group(void **state);
 int postgres_fixture_open(void **state);
 int postgres_fixture_close(void **state);
-
-/* Skips the test, loudly, if there is no server to be had. */
-void postgres_fixture_need(const struct postgres_fixture *f);
 
 /* A URL of the test's schema, as this role, over this port; static. */
 const char *postgres_fixture_url(const struct postgres_fixture *f, const char *role, unsigned port);

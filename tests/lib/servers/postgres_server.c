@@ -15,12 +15,11 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/ports.h"
 
 #define PROGRAMS     "/usr/lib/postgresql/*/bin"
 #define SETPRIV      "/usr/bin/setpriv"
-#define RUN_MS       120000
 #define MAX_SQL      4096
 #define MAX_SOCKET   80 /* Bytes of the directory: the name of a socket in it must fit. */
 #define MAX_ARGUMENT 300
@@ -183,7 +182,7 @@ bool postgres_server_make(struct postgres_server *server)
     if (!start_program(server, &initdb, "initdb", arguments)) {
         return false;
     }
-    if (!process_wait(&initdb, RUN_MS)) {
+    if (!process_await(&initdb)) {
         process_kill(&initdb);
         return false;
     }
@@ -195,7 +194,7 @@ static bool run_shell(const struct postgres_server *server, const char *command)
     const char *const arguments[] = {"/bin/sh", "-c", command, "sh", server->directory, NULL};
     struct process shell;
 
-    return process_start(&shell, arguments, NULL, "/dev/null") && process_wait(&shell, RUN_MS) &&
+    return process_start(&shell, arguments, NULL, "/dev/null") && process_await(&shell) &&
            process_exited_with(&shell, 0);
 }
 
@@ -241,12 +240,25 @@ bool postgres_server_start(struct postgres_server *server)
     (void)snprintf(data, sizeof data, "%s/data", server->directory);
     (void)snprintf(port, sizeof port, "%u", server->port);
     return start_program(server, &server->process, "postgres", arguments) &&
-           wait_until(is_ready, server, RUN_MS) && process_is_alive(&server->process);
+           await_condition(is_ready, server) && process_is_alive(&server->process);
+}
+
+bool postgres_server_open(struct postgres_server *server)
+{
+    if (postgres_server_missing() != NULL) {
+        print_error("%s\n", postgres_server_missing());
+        return false;
+    }
+    if (!postgres_server_make(server) || !postgres_server_start(server)) {
+        print_error("PostgreSQL could not be started: see %s/log\n", server->directory);
+        return false;
+    }
+    return true;
 }
 
 bool postgres_server_stop(struct postgres_server *server, int number)
 {
-    return process_signal(&server->process, number) && process_wait(&server->process, RUN_MS);
+    return process_signal(&server->process, number) && process_await(&server->process);
 }
 
 PGconn *postgres_server_connect(const struct postgres_server *server)
@@ -310,6 +322,6 @@ void postgres_server_remove(struct postgres_server *server)
         process_kill(&server->process);
     }
     if (server->directory[0] != '\0' && process_start(&rm, arguments, NULL, "/dev/null")) {
-        (void)process_wait(&rm, RUN_MS); /* What stays is in a directory for such things. */
+        (void)process_await(&rm); /* What stays is in a directory for such things. */
     }
 }

@@ -37,6 +37,9 @@ bool postgres_server_go_back(const struct postgres_server *server);
 /* Until it answers. The port stays the same. */
 bool postgres_server_start(struct postgres_server *server);
 
+/* Make and start one. False, with the reason printed, if that fails or PostgreSQL is missing. */
+bool postgres_server_open(struct postgres_server *server);
+
 /* With SIGINT (at once, in order) or SIGQUIT (as if it crashed); until it has ended. */
 bool postgres_server_stop(struct postgres_server *server, int number);
 

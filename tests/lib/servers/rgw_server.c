@@ -12,11 +12,9 @@
 #include <cmocka.h>
 
 #include "storage/archive/s3/s3_call.h"
-#include "tests/lib/cluster/cluster.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/ports.h"
-
-#define READY_MS 120000
+#include "tests/lib/cluster/cluster.h"
 
 const char *rgw_server_missing(void)
 {
@@ -43,7 +41,7 @@ static void await_ready(struct rgw_server *server)
 {
     FILE *file;
 
-    (void)wait_until(is_ready_or_ended, server, READY_MS); /* Whether it is, is seen next. */
+    (void)await_condition(is_ready_or_ended, server); /* Whether it is, is seen next. */
     file = fopen(server->ready, "r");
     if (file == NULL) {
         fail_msg("the server did not get ready; see %s", server->log);
@@ -126,7 +124,7 @@ void rgw_server_kill_gateway(struct rgw_server *server)
 {
     assert_int_equal(unlink(server->ready), 0);
     assert_true(process_signal(&server->process, SIGUSR1));
-    assert_true(wait_until(is_gone, server, READY_MS));
+    assert_true(await_condition(is_gone, server));
 }
 
 void rgw_server_start_gateway(struct rgw_server *server)
