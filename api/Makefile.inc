@@ -12,14 +12,13 @@ libapi_a_SOURCES = \
 	api/access/scope.c api/access/scope.h \
 	api/admin/archives.c \
 	api/admin/cluster.c \
+	api/admin/credentials.c \
 	api/admin/handlers.h \
 	api/admin/images.c api/admin/images.h \
 	api/admin/issuer_fields.c api/admin/issuer_fields.h \
-	api/admin/issuers.c \
 	api/admin/members.c \
 	api/admin/snapshot.c \
 	api/admin/token_fields.c api/admin/token_fields.h \
-	api/admin/tokens.c \
 	api/data/erasures.c \
 	api/data/events.c \
 	api/data/handlers.h \

@@ -15,12 +15,13 @@ void archive_get_content(struct request *request);
 /* cluster.c */
 void cluster_get(struct request *request);
 
-/* issuers.c */
+/* credentials.c */
+void tokens_list(struct request *request);
+void token_get(struct request *request);
+void token_write(struct request *request); /* PUT, PATCH and DELETE. */
 void issuers_list(struct request *request);
 void issuer_get(struct request *request);
-void issuer_put(struct request *request);
-void issuer_patch(struct request *request);
-void issuer_delete(struct request *request);
+void issuer_write(struct request *request); /* PUT, PATCH and DELETE. */
 
 /* members.c */
 void members_post(struct request *request);
@@ -30,12 +31,5 @@ void transfer_post(struct request *request);
 
 /* snapshot.c */
 void snapshot_get(struct request *request);
-
-/* tokens.c */
-void tokens_list(struct request *request);
-void token_get(struct request *request);
-void token_put(struct request *request);
-void token_patch(struct request *request);
-void token_delete(struct request *request);
 
 #endif
