@@ -7,6 +7,7 @@ EXTRA_DIST += daemon/README.md
 SETTINGS = \
 	daemon/config_file.c daemon/config_file.h \
 	daemon/config_text.c daemon/config_text.h \
+	daemon/config_value.c daemon/config_value.h \
 	daemon/options.c daemon/options.h \
 	daemon/setting.c daemon/setting.h
 

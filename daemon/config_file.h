@@ -1,5 +1,5 @@
-/* The configuration file: libconfuse reads what config_text.h made of it. Used once, before threads
- * start. */
+/* Reads the configuration file, in any encoding and with any line ends that editors save. Used
+ * once, before threads start. */
 #ifndef HOLDFAST_DAEMON_CONFIG_FILE_H
 #define HOLDFAST_DAEMON_CONFIG_FILE_H
 

@@ -1,31 +1,31 @@
-/* prepare_entry() takes one KEY = VALUE off the text, again and again:
+/* config_text_read() takes one KEY = VALUE off the text, again and again:
  *
  * - take_key() finds the setting; skip_space() goes over comments, blanks and ends of lines.
- * - A value in quotation marks is copied as it is, for libconfuse to read.
+ * - A value in quotation marks ends at the second one, also on a later line.
  * - Any other value ends with its line, at a comment, or where the next entry begins. */
 #include "daemon/config_text.h"
 
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/os/saved_text.h"
 #include "base/text/utf8.h"
+#include "daemon/config_value.h"
 #include "daemon/setting.h"
 
-struct preparer {
+struct reader {
     const char *path;
     unsigned line;
     struct slice rest;
-    struct buffer *out;
+    struct options *options;
     struct buffer *warnings;
     struct error *error;
     bool is_after_comma;
     unsigned lines[SETTINGS_MAX]; /* Where each setting was met; 0: nowhere yet. */
 };
 
-__attribute__((format(printf, 2, 3))) static enum status refuse(struct preparer *preparer,
+__attribute__((format(printf, 2, 3))) static enum status refuse(struct reader *reader,
                                                                 const char *format, ...)
 {
     char text[ERROR_MAX_TEXT];
@@ -34,12 +34,11 @@ __attribute__((format(printf, 2, 3))) static enum status refuse(struct preparer 
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args); /* Cut is fine. */
     va_end(args);
-    return error_set(preparer->error, STATUS_INVALID, "%s:%u: %s", preparer->path, preparer->line,
-                     text);
+    return error_set(reader->error, STATUS_INVALID, "%s:%u: %s", reader->path, reader->line, text);
 }
 
-__attribute__((format(printf, 2, 3))) static void warn(struct preparer *preparer,
-                                                       const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void warn(struct reader *reader, const char *format,
+                                                       ...)
 {
     char text[ERROR_MAX_TEXT];
     va_list args;
@@ -47,7 +46,7 @@ __attribute__((format(printf, 2, 3))) static void warn(struct preparer *preparer
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args); /* Cut is fine. */
     va_end(args);
-    buffer_append_format(preparer->warnings, "%s:%u: %s\n", preparer->path, preparer->line, text);
+    buffer_append_format(reader->warnings, "%s:%u: %s\n", reader->path, reader->line, text);
 }
 
 /* --- Between the words --- */
@@ -94,27 +93,24 @@ static size_t measure_comment(struct slice text)
     return end == NULL ? text.size : (size_t)(end - text.data);
 }
 
-/* Go over @size bytes. Lines end where they did, so that libconfuse counts them right. */
-static void advance(struct preparer *preparer, size_t size)
+/* Go over @size bytes. */
+static void advance(struct reader *reader, size_t size)
 {
     for (size_t i = 0; i < size; i++) {
-        if (preparer->rest.data[i] == '\n') {
-            buffer_append_byte(preparer->out, '\n');
-            preparer->line++;
-        }
+        reader->line += reader->rest.data[i] == '\n';
     }
-    preparer->rest = slice_from(preparer->rest, size);
+    reader->rest = slice_from(reader->rest, size);
 }
 
 /* Blanks, comments and ends of lines. */
-static void skip_space(struct preparer *preparer)
+static void skip_space(struct reader *reader)
 {
     size_t size;
 
     do {
-        skip_blanks(&preparer->rest);
-        size = starts_with(preparer->rest, "\n") ? 1 : measure_comment(preparer->rest);
-        advance(preparer, size);
+        skip_blanks(&reader->rest);
+        size = starts_with(reader->rest, "\n") ? 1 : measure_comment(reader->rest);
+        advance(reader, size);
     } while (size > 0);
 }
 
@@ -150,101 +146,103 @@ static bool begins_entry(struct slice text)
     return starts_with(text, "=");
 }
 
-static enum status refuse_key(struct preparer *preparer, struct slice key)
+static enum status refuse_key(struct reader *reader, struct slice key)
 {
     int shown = (int)(key.size < 64 ? key.size : 64);
     const char *meant = setting_suggest(key);
 
-    if (starts_with(preparer->rest, "/*")) {
-        return refuse(preparer, "the comment that begins here does not end");
+    if (starts_with(reader->rest, "/*")) {
+        return refuse(reader, "the comment that begins here does not end");
     }
-    if (starts_with(preparer->rest, ";")) {
-        return refuse(preparer, "comments begin with \"#\"");
+    if (starts_with(reader->rest, ";")) {
+        return refuse(reader, "comments begin with \"#\"");
     }
     if (key.size == 0) {
-        return refuse(preparer, "the name of a setting is missing");
+        return refuse(reader, "the name of a setting is missing");
     }
-    if (preparer->is_after_comma && meant == NULL) {
-        return refuse(preparer,
+    if (reader->is_after_comma && meant == NULL) {
+        return refuse(reader,
                       "no such option '%.*s': if it belongs to the list above, put all of that in "
                       "quotation marks",
                       shown, (const char *)key.data);
     }
-    return refuse(preparer, "no such option '%.*s'%s%s%s", shown, (const char *)key.data,
+    return refuse(reader, "no such option '%.*s'%s%s%s", shown, (const char *)key.data,
                   meant == NULL ? "" : " (did you mean ", meant == NULL ? "" : meant,
                   meant == NULL ? "" : "?)");
 }
 
-static enum status take_key(struct preparer *preparer, const struct setting **setting)
+static enum status take_key(struct reader *reader, const struct setting **setting)
 {
     size_t size;
-    struct slice key = measure_key(preparer->rest, &size);
+    struct slice key = measure_key(reader->rest, &size);
     size_t i = 0;
 
     *setting = setting_find(key);
     if (*setting == NULL) {
-        return refuse_key(preparer, key);
+        return refuse_key(reader, key);
     }
     while (setting_at(i) != *setting) {
         i++;
     }
-    if (preparer->lines[i] != 0) {
-        return refuse(preparer, "%s is set a second time, after line %u: remove one of them",
-                      (*setting)->name, preparer->lines[i]);
+    if (reader->lines[i] != 0) {
+        return refuse(reader, "%s is set a second time, after line %u: remove one of them",
+                      (*setting)->name, reader->lines[i]);
     }
-    preparer->lines[i] = preparer->line;
-    buffer_append_string(preparer->out, (*setting)->name);
-    advance(preparer, size);
-    skip_space(preparer);
-    if (!starts_with(preparer->rest, "=")) {
-        return refuse(preparer, "\"=\" is missing after %s", (*setting)->name);
+    reader->lines[i] = reader->line;
+    advance(reader, size);
+    skip_space(reader);
+    if (!starts_with(reader->rest, "=")) {
+        return refuse(reader, "\"=\" is missing after %s", (*setting)->name);
     }
-    buffer_append_string(preparer->out, " = ");
-    advance(preparer, 1);
+    advance(reader, 1);
     return STATUS_OK;
 }
 
 /* --- Values --- */
 
-/* A variable that is not set leaves a hole, unless it has a default, as in ${NAME:-DEFAULT}. */
-static void check_variable(struct preparer *preparer, struct slice name)
-{
-    char text[128];
-
-    (void)snprintf(text, sizeof text, "%.*s", (int)name.size, (const char *)name.data);
-    if (memmem(name.data, name.size, ":-", 2) == NULL && getenv(text) == NULL) {
-        warn(preparer, "the variable %s is not set, so ${%s} is read as nothing", text, text);
-    }
-}
-
-/* libconfuse would look for the end of ${NAME in all that follows. */
-static enum status check_variables(struct preparer *preparer, struct slice value)
-{
-    const uint8_t *start;
-
-    while ((start = memmem(value.data, value.size, "${", 2)) != NULL) {
-        bool is_escaped = start > value.data && start[-1] == '\\';
-        const uint8_t *end;
-
-        value = slice_from(value, (size_t)(start + 2 - value.data));
-        end = memchr(value.data, '}', value.size);
-        if (end == NULL && !is_escaped) {
-            return refuse(preparer, "\"}\" is missing after \"${\"");
-        }
-        if (!is_escaped) {
-            check_variable(preparer, slice_of(value.data, (size_t)(end - value.data)));
-        }
-    }
-    return STATUS_OK;
-}
-
 /* Other bytes may be meant, as the names of files are bytes. */
-static void check_encoding(struct preparer *preparer, struct slice value)
+static void check_encoding(struct reader *reader, struct slice value)
 {
     if (!utf8_is_valid(value)) {
-        warn(preparer, "the value is not UTF-8, as in files that were saved as Windows-1252 or "
-                       "ISO 8859-1; it is used byte for byte");
+        warn(reader, "the value is not UTF-8, as in files that were saved as Windows-1252 or "
+                     "ISO 8859-1; it is used byte for byte");
     }
+}
+
+static void warn_of_unset(struct reader *reader, struct slice names)
+{
+    while (names.size > 0) {
+        const char *name = (const char *)names.data;
+
+        warn(reader, "the variable %.127s is not set, so ${%.127s} is read as nothing", name, name);
+        names = slice_from(names, strlen(name) + 1);
+    }
+}
+
+/* Go over the value @text and its quotation marks, and set @setting to it unless it is empty. */
+static enum status set(struct reader *reader, const struct setting *setting, struct slice text,
+                       enum config_quotes quotes)
+{
+    struct buffer value = BUFFER_EMPTY;
+    struct buffer unset = BUFFER_EMPTY;
+    struct error why;
+    enum status status = config_value_decode(text, quotes, &value, &unset, &why);
+
+    warn_of_unset(reader, buffer_slice(&unset));
+    if (status == STATUS_OK) {
+        check_encoding(reader, text);
+        advance(reader, text.size + (quotes == CONFIG_QUOTES_NONE ? 0 : 2));
+        buffer_append_byte(&value, '\0');
+        if (value.data[0] != '\0' &&
+            setting_set(setting, reader->options, (const char *)value.data, &why) != STATUS_OK) {
+            status = refuse(reader, "%s: %s", setting->name, why.text);
+        }
+    } else {
+        status = refuse(reader, "%s", why.text);
+    }
+    buffer_close(&value);
+    buffer_close(&unset);
+    return status;
 }
 
 /* Is the next line's entry inside @text? Then the quotation mark at its end is missing. */
@@ -262,31 +260,21 @@ static bool has_entry(struct slice text)
     return false;
 }
 
-static enum status copy_quoted(struct preparer *preparer, const struct setting *setting)
+static enum status take_quoted(struct reader *reader, const struct setting *setting)
 {
-    struct slice text = preparer->rest;
+    struct slice text = reader->rest;
     uint8_t quote = text.data[0];
     size_t size = 1;
-    enum status status = STATUS_OK;
 
     while (size < text.size && text.data[size] != quote) {
         size += text.data[size] == '\\' && size + 1 < text.size ? 2 : 1;
     }
     if (size >= text.size ||
         (setting->kind != SETTING_NODES && has_entry(slice_of(text.data, size)))) {
-        return refuse(preparer, "the quotation mark that begins here has no second one");
+        return refuse(reader, "the quotation mark that begins here has no second one");
     }
-    text = slice_of(text.data, size + 1);
-    if (quote == '"') {
-        status = check_variables(preparer, text);
-    }
-    check_encoding(preparer, text);
-    buffer_append_slice(preparer->out, text);
-    for (size_t i = 0; i < text.size; i++) {
-        preparer->line += text.data[i] == '\n';
-    }
-    preparer->rest = slice_from(preparer->rest, text.size);
-    return status;
+    return set(reader, setting, slice_of(text.data + 1, size - 1),
+               quote == '"' ? CONFIG_QUOTES_DOUBLE : CONFIG_QUOTES_SINGLE);
 }
 
 /* What word processors make of quotation marks. */
@@ -349,88 +337,74 @@ static bool is_terminator(uint8_t c)
     return c == ';' || c == ',';
 }
 
-static enum status copy_unquoted(struct preparer *preparer, const struct setting *setting)
+static enum status take_unquoted(struct reader *reader, const struct setting *setting)
 {
     bool has_comment;
     bool has_end;
-    struct slice value = preparer->rest;
+    struct slice value = reader->rest;
 
     value.size = measure_value(value, setting->kind == SETTING_NODES, &has_comment);
     has_end = value.size > 1 && is_terminator(value.data[value.size - 1]);
     value.size -= has_end; /* take_terminator() goes over it. */
     if (setting->kind == SETTING_PATH && (has_comment || has_end)) {
-        return refuse(preparer,
+        return refuse(reader,
                       "%s: put the path in quotation marks, as it is not clear whether the \"%c\" "
                       "after \"%.*s\" belongs to it",
-                      setting->name, preparer->rest.data[value.size], (int)value.size,
+                      setting->name, reader->rest.data[value.size], (int)value.size,
                       (const char *)value.data);
     }
     if (has_typographic_quote(value) || memchr(value.data, '"', value.size) != NULL) {
-        return refuse(preparer, "%s: put the whole value in plain quotation marks, like \"this\"",
+        return refuse(reader, "%s: put the whole value in plain quotation marks, like \"this\"",
                       setting->name);
     }
-    if (check_variables(preparer, value) != STATUS_OK) {
-        return STATUS_INVALID;
-    }
-    check_encoding(preparer, value);
-    buffer_append_byte(preparer->out, '"');
-    for (size_t i = 0; i < value.size; i++) {
-        if (value.data[i] == '\\') {
-            buffer_append_byte(preparer->out, '\\');
-        }
-        buffer_append_byte(preparer->out, value.data[i]);
-    }
-    buffer_append_byte(preparer->out, '"');
-    advance(preparer, value.size);
-    return STATUS_OK;
+    return set(reader, setting, value, CONFIG_QUOTES_NONE);
 }
 
-static void take_terminator(struct preparer *preparer)
+static void take_terminator(struct reader *reader)
 {
-    skip_blanks(&preparer->rest);
-    preparer->is_after_comma = starts_with(preparer->rest, ",");
-    if (preparer->rest.size > 0 && is_terminator(preparer->rest.data[0])) {
-        advance(preparer, 1);
+    skip_blanks(&reader->rest);
+    reader->is_after_comma = starts_with(reader->rest, ",");
+    if (reader->rest.size > 0 && is_terminator(reader->rest.data[0])) {
+        advance(reader, 1);
     }
 }
 
-static enum status take_value(struct preparer *preparer, const struct setting *setting)
+static enum status take_value(struct reader *reader, const struct setting *setting)
 {
-    skip_blanks(&preparer->rest);
-    if (setting->kind != SETTING_PATH || !starts_with(preparer->rest, "//")) {
-        skip_space(preparer);
+    skip_blanks(&reader->rest);
+    if (setting->kind != SETTING_PATH || !starts_with(reader->rest, "//")) {
+        skip_space(reader);
     }
-    if (preparer->rest.size == 0 || begins_entry(preparer->rest)) {
-        buffer_append_string(preparer->out, "\"\""); /* It may be in a line below; that is fine. */
-        return STATUS_OK;
+    if (reader->rest.size == 0 || begins_entry(reader->rest)) {
+        return STATUS_OK; /* An empty value sets nothing. */
     }
-    return preparer->rest.data[0] == '"' || preparer->rest.data[0] == '\''
-               ? copy_quoted(preparer, setting)
-               : copy_unquoted(preparer, setting);
+    return reader->rest.data[0] == '"' || reader->rest.data[0] == '\''
+               ? take_quoted(reader, setting)
+               : take_unquoted(reader, setting);
 }
 
-enum status config_text_prepare(struct slice text, const char *path, struct buffer *out,
-                                struct buffer *warnings, struct error *error)
+enum status config_text_read(struct slice text, const char *path, struct options *options,
+                             struct buffer *warnings, struct error *error)
 {
-    struct preparer preparer = {
-        .path = path, .line = 1, .rest = text, .out = out, .warnings = warnings, .error = error};
+    struct reader reader = {.path = path,
+                            .line = 1,
+                            .rest = text,
+                            .options = options,
+                            .warnings = warnings,
+                            .error = error};
     const struct setting *setting;
     enum status status = STATUS_OK;
 
-    if (text.size == 0) {
-        return STATUS_OK; /* Nothing can be added to a pointer that may be NULL. */
-    }
-    skip_space(&preparer);
-    while (status == STATUS_OK && preparer.rest.size > 0) {
-        status = take_key(&preparer, &setting);
+    skip_space(&reader);
+    while (status == STATUS_OK && reader.rest.size > 0) {
+        status = take_key(&reader, &setting);
         if (status == STATUS_OK) {
-            status = take_value(&preparer, setting);
+            status = take_value(&reader, setting);
         }
         if (status == STATUS_OK) {
-            take_terminator(&preparer);
+            take_terminator(&reader);
         }
-        buffer_append_byte(out, ' ');
-        skip_space(&preparer);
+        skip_space(&reader);
     }
     return status;
 }

@@ -1,18 +1,16 @@
-/* What people write into the configuration file becomes what libconfuse reads: KEY = "VALUE".
+/* The grammar of the configuration file: entries KEY = VALUE, and comments.
  *
- * libconfuse takes "//" and "#" anywhere outside quotation marks for the start of a comment, ends a
- * value without them at "=" and ",", and takes the next line's key for a value that is missing.
- * Here such a value goes on to the end of its line, and what could mean two things is refused.
- * Pure, but for the environment. */
+ * A value without quotation marks continues to the end of its line, a comment or the next entry.
+ * What could mean two things is refused. config_value.h has the escapes and variables. */
 #ifndef HOLDFAST_DAEMON_CONFIG_TEXT_H
 #define HOLDFAST_DAEMON_CONFIG_TEXT_H
 
 #include "base/core/buffer.h"
-#include "base/core/error.h"
+#include "daemon/options.h"
 
-/* Append to @out, with each entry in the line that it has in @text. STATUS_INVALID: "PATH:LINE:
- * what is wrong". @warnings gets a line for each thing that is taken, but may not be meant. */
-MUST_USE enum status config_text_prepare(struct slice text, const char *path, struct buffer *out,
-                                         struct buffer *warnings, struct error *error);
+/* Set in @options what @text sets; an empty value sets nothing. STATUS_INVALID: "PATH:LINE: what is
+ * wrong". @warnings gets a line for each thing that is accepted, but may not be meant. */
+MUST_USE enum status config_text_read(struct slice text, const char *path, struct options *options,
+                                      struct buffer *warnings, struct error *error);
 
 #endif

@@ -123,6 +123,50 @@ static void a_value_is_used_as_it_is_written(void **state)
     assert_string_equal(f->options.mirror, "postgres://u@h/db?schema=a&reader=b");
 }
 
+static void escapes_and_variables_depend_on_the_quotation_marks(void **state)
+{
+    static const struct {
+        const char *written;
+        const char *path;
+    } cases[] = {
+        {"\"/\\\"\\\\\\q\\${A}\"", "/\"\\q${A}"},
+        {"\"/\\a\\b\\e\\f\\n\\r\\t\\v.\"", "/\a\b\033\f\n\r\t\v."},
+        {"\"/\\101\\7\\377\\x414\\x7.\\xg\"", "/A\a\377A4\a.xg"},
+        {"\"/a\\\nb\"", "/ab"},
+        {"\"/${SET}/${SET:-d}/${NO_SUCH:-d}/a${EMPTY:-d}$\"", "/v/v/d/a$"},
+        {"'/\\'\\\\\\n${SET}\\\nb'", "/'\\\\n${SET}b"},
+        {"/a\\n\\\\${SET}\\${", "/a\\n\\\\v\\${"},
+    };
+    struct fixture *f = *state;
+    char text[128];
+
+    assert_int_equal(setenv("SET", "v", 1), 0);
+    assert_int_equal(setenv("EMPTY", "", 1), 0);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        (void)snprintf(text, sizeof text, "name = n1\ndata-dir = %s\n", cases[i].written);
+        expect(f, text);
+        assert_string_equal(f->options.data_directory, cases[i].path);
+        assert_false(warns(f, f->path));
+    }
+}
+
+static void a_number_that_is_no_byte_is_a_bad_escape(void **state)
+{
+    static const char *const numbers[] = {"400", "8", "18", "0101"};
+    struct fixture *f = *state;
+    char text[64];
+    char message[128];
+
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        (void)snprintf(text, sizeof text, "name = n1\nzone = \"\\%s\"\n", numbers[i]);
+        (void)snprintf(message, sizeof message,
+                       "2: bad escape sequence '\\%s': write \\\\ for a backslash, or an octal "
+                       "number up to \\377 for a byte",
+                       numbers[i]);
+        expect_refused(f, text, message);
+    }
+}
+
 static void an_empty_value_sets_nothing(void **state)
 {
     struct fixture *f = *state;
@@ -194,9 +238,14 @@ static void what_may_not_be_meant_is_warned_of(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(any_editor_may_have_saved_it),     TEST(a_value_is_used_as_it_is_written),
-        TEST(an_empty_value_sets_nothing),      TEST(what_could_mean_two_things_is_refused),
-        TEST(mistakes_are_told_where_they_are), TEST(what_may_not_be_meant_is_warned_of),
+        TEST(any_editor_may_have_saved_it),
+        TEST(a_value_is_used_as_it_is_written),
+        TEST(escapes_and_variables_depend_on_the_quotation_marks),
+        TEST(a_number_that_is_no_byte_is_a_bad_escape),
+        TEST(an_empty_value_sets_nothing),
+        TEST(what_could_mean_two_things_is_refused),
+        TEST(mistakes_are_told_where_they_are),
+        TEST(what_may_not_be_meant_is_warned_of),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

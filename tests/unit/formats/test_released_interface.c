@@ -273,7 +273,7 @@ static bool is_refused(const char *words, const char *format, ...)
     return refused;
 }
 
-/* An unknown key of the file is refused with these words by libconfuse. */
+/* An unknown key of the file is refused with these words. */
 #define UNKNOWN_KEY "no such option"
 
 static bool is_key_unknown(const char *key)
