@@ -5,7 +5,7 @@
 
 AM_CPPFLAGS = -iquote $(top_srcdir) -DHOLDFAST_VERSION='"$(PACKAGE_VERSION)"' \
 	-DHOLDFAST_SOURCE='"$(top_srcdir)"' \
-	$(RAFT_CFLAGS) $(UV_CFLAGS) $(LMDB_CFLAGS) $(JANSSON_CFLAGS) \
+	$(RAFT_CFLAGS) $(UV_CFLAGS) $(LMDB_CFLAGS) $(JANSSON_CFLAGS) $(EXPAT_CFLAGS) \
 	$(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(CRYPTO_CFLAGS) $(LLHTTP_CFLAGS) $(CURL_CFLAGS) $(PQ_CFLAGS)
 AM_CFLAGS = $(HOLDFAST_CFLAGS) $(SANITIZERS)
 AM_LDFLAGS = $(SANITIZERS) -pthread -Wl,--as-needed
@@ -21,7 +21,7 @@ suite_helpers =
 # The product and its libraries, each before those that it uses.
 ROOMS = libapi.a $(LLHTTP_LIBRARY) libraftroom.a libstorage.a libbase.a $(RAFT_LIBS) $(LMDB_LIBS) \
 	$(JANSSON_LIBS) $(XXHASH_LIBS) $(ZSTD_LIBS) $(CRYPTO_LIBS) $(CURL_LIBS) $(PQ_LIBS) $(UV_LIBS) \
-	-lm
+	$(EXPAT_LIBS) -lm
 # For the tests.
 LDADD = tests/lib/libtests.a libtools.a $(ROOMS) $(CMOCKA_LIBS)
 

@@ -64,6 +64,7 @@ AS_IF([test -z "$given_raft_libs"], [
 ])
 PKG_CHECK_MODULES([LMDB], [lmdb >= 0.9.24])
 PKG_CHECK_MODULES([JANSSON], [jansson >= 2.14])
+PKG_CHECK_MODULES([EXPAT], [expat >= 2.4])
 PKG_CHECK_MODULES([XXHASH], [libxxhash >= 0.8.0])
 PKG_CHECK_MODULES([ZSTD], [libzstd >= 1.5.0])
 PKG_CHECK_MODULES([CRYPTO], [libssl >= 3.0 libcrypto >= 3.0])

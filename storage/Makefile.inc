@@ -186,6 +186,7 @@ unit_tests += \
 	tests/unit/storage/archive/s3/test_s3_reads \
 	tests/unit/storage/archive/s3/test_s3_refusals \
 	tests/unit/storage/archive/s3/test_sigv4 \
+	tests/unit/storage/archive/s3/test_xml \
 	tests/unit/storage/json/test_document \
 	tests/unit/storage/json/test_jsontext \
 	tests/unit/storage/json/test_outline \

@@ -105,9 +105,10 @@ enum status aws_key_from_answer(struct slice json, struct aws_key *key, struct e
     "AssumeRoleWithWebIdentityResponse/AssumeRoleWithWebIdentityResult/Credentials/"
 
 /* The end of an element. False: it is not as it should be. */
-static bool take_element(const struct xml *xml, struct aws_key *key)
+static bool take_element(void *data, const struct xml_element *xml)
 {
-    struct slice text = buffer_slice(&xml->text);
+    struct aws_key *key = data;
+    struct slice text = xml->text;
     char **place = NULL;
 
     if (xml_is_at(xml, STS_CREDENTIALS "AccessKeyId")) {
@@ -136,18 +137,8 @@ static bool take_element(const struct xml *xml, struct aws_key *key)
 enum status aws_key_from_sts(struct slice xml_text, struct aws_key *key, struct error *error)
 {
     struct aws_key parsed = {.expires_s = 0};
-    enum xml_event event;
-    bool is_good = true;
-    struct xml xml;
+    bool is_good = xml_read(xml_text, take_element, &parsed);
 
-    xml_open(&xml, xml_text);
-    while (is_good && (event = xml_next(&xml)) != XML_DONE) {
-        is_good = event != XML_BAD && (event == XML_BEGIN || take_element(&xml, &parsed));
-    }
-    if (xml.text.data != NULL) {
-        explicit_bzero(xml.text.data, xml.text.capacity); /* Secrets were in it. */
-    }
-    xml_close(&xml);
     if (!is_good || parsed.access_key == NULL || parsed.secret_key == NULL ||
         parsed.token == NULL || parsed.expires_s == 0) {
         aws_key_close(&parsed);

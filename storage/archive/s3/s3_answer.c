@@ -19,9 +19,10 @@ void s3_copy_printable(struct slice from, char *to, size_t capacity)
     to[size] = '\0';
 }
 
-static void take_fact(const struct xml *xml, struct s3_problem *problem)
+static bool take_fact(void *data, const struct xml_element *xml)
 {
-    struct slice text = buffer_slice(&xml->text);
+    struct s3_problem *problem = data;
+    struct slice text = xml->text;
 
     if (xml_is_at(xml, "Error/Code")) {
         s3_copy_printable(text, problem->code, sizeof problem->code);
@@ -32,22 +33,15 @@ static void take_fact(const struct xml *xml, struct s3_problem *problem)
     } else if (xml_is_at(xml, "Error/Endpoint")) {
         s3_copy_printable(text, problem->endpoint, sizeof problem->endpoint);
     }
+    return true;
 }
 
 bool s3_problem_parse(struct slice body, struct s3_problem *problem)
 {
     struct s3_problem found = {.code = ""};
-    enum xml_event event;
-    struct xml xml;
 
-    xml_open(&xml, body);
-    while ((event = xml_next(&xml)) != XML_DONE && event != XML_BAD) {
-        if (event == XML_END) {
-            take_fact(&xml, &found);
-        }
-    }
-    xml_close(&xml);
     /* The code is worth something even if the rest was cut off. */
+    (void)xml_read(body, take_fact, &found);
     if (found.code[0] == '\0') {
         return false;
     }
@@ -100,13 +94,6 @@ static void take_number(struct slice text, enum presence *presence, uint64_t *nu
     *presence = *presence == ABSENT && parse_number(text, number) ? PRESENT : WRONG;
 }
 
-static void begin_object(struct listing *listing)
-{
-    buffer_clear(&listing->name);
-    listing->has_name = ABSENT;
-    listing->size = ABSENT;
-}
-
 static bool end_object(struct listing *listing)
 {
     struct s3_page *page = listing->page;
@@ -120,6 +107,8 @@ static bool end_object(struct listing *listing)
     buffer_append_byte(&page->names, 0);
     buffer_append(&page->objects, &object, sizeof object);
     page->n_objects++;
+    listing->has_name = ABSENT;
+    listing->size = ABSENT;
     return true;
 }
 
@@ -131,10 +120,14 @@ static void take_name(struct listing *listing, struct slice text)
 }
 
 /* The end of an element of the page or of an object. False: not as expected. */
-static bool take_element(struct listing *listing, const struct xml *xml)
+static bool take_element(void *data, const struct xml_element *xml)
 {
-    struct slice text = buffer_slice(&xml->text);
+    struct listing *listing = data;
+    struct slice text = xml->text;
 
+    if (xml->depth == 1) {
+        return xml_is_at(xml, ROOT);
+    }
     if (xml_is_at(xml, ROOT "/Contents/Key")) {
         take_name(listing, text);
     } else if (xml_is_at(xml, ROOT "/Contents/Size")) {
@@ -159,27 +152,6 @@ static bool take_element(struct listing *listing, const struct xml *xml)
                                  : WRONG;
     }
     return true;
-}
-
-static bool read_page(struct listing *listing, struct slice body)
-{
-    enum xml_event event;
-    bool is_good = true;
-    struct xml xml;
-
-    xml_open(&xml, body);
-    while (is_good && (event = xml_next(&xml)) != XML_DONE) {
-        if (event == XML_BEGIN) {
-            is_good = xml.depth > 1 || xml_is_at(&xml, ROOT);
-            if (xml_is_at(&xml, ROOT "/Contents")) {
-                begin_object(listing);
-            }
-        } else {
-            is_good = event == XML_END && take_element(listing, &xml);
-        }
-    }
-    xml_close(&xml);
-    return is_good;
 }
 
 /* As in a query, where "+" is a space. */
@@ -231,7 +203,7 @@ enum status s3_page_parse(struct slice body, struct s3_page *page, struct error 
     struct listing listing = {.page = &parsed};
     const char *fault = "the XML is not as expected";
 
-    if (read_page(&listing, body)) {
+    if (xml_read(body, take_element, &listing)) {
         fault = find_fault(&listing);
     }
     buffer_close(&listing.name);

@@ -1,41 +1,31 @@
-/* Reading the XML that S3 writes, and no more of XML than that: elements, attributes (skipped),
- * text with the five named entities and numbers. Comments, CDATA, document types and processing
- * instructions other than the first line are refused. Pure. */
+/* Reads the XML that S3 and STS write, with expat: elements and their text, in UTF-8. Attributes
+ * are skipped. Document types are refused, so a server cannot define entities; so are comments,
+ * CDATA and processing instructions. Memory is limited to a few times the size of the document, and
+ * is wiped when it is released, as documents may have secrets. Any thread. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_XML_H
 #define HOLDFAST_STORAGE_ARCHIVE_XML_H
 
-#include "base/core/buffer.h"
+#include "base/core/slice.h"
 
 #define XML_MAX_DEPTH 8u
 
-enum xml_event {
-    XML_BEGIN, /* Of an element: its name is on top. */
-    XML_END,   /* Of the element on top; text is what stood in it, if it has no elements. */
-    XML_DONE,  /* The document ended where it should. */
-    XML_BAD
+/* An element that has ended. It is borrowed during the callback. */
+struct xml_element {
+    struct slice path; /* Its name, after those of the elements around it: "A/B/C". */
+    unsigned depth;    /* 1 for the root. */
+    struct slice text; /* What stood in it, if it has no elements. */
 };
 
-struct xml {
-    size_t depth; /* Of elements that are open; the names of the outer ones come first. */
-    struct slice names[XML_MAX_DEPTH];
-    struct buffer text;
-    /* Private. */
-    struct slice rest;
-    bool has_root;
-    bool was_empty; /* <x/> is a beginning and an end. */
-    bool has_ended; /* The element on top was left by the last event. */
-};
+/* Returns false to refuse the document. */
+typedef bool (*xml_element_cb)(void *data, const struct xml_element *element);
 
-/* @document is borrowed until xml_close(). */
-void xml_open(struct xml *xml, struct slice document);
+/* Call @cb at the end of each element. False: @document is not valid, or @cb refused it; @cb has
+ * then seen the elements before the fault. */
+bool xml_read(struct slice document, xml_element_cb cb, void *data);
 
-/* The next event. At XML_END the element is still on top, and is left with the next call. Behind
- * XML_DONE and XML_BAD comes the same again. */
-enum xml_event xml_next(struct xml *xml);
-
-/* The open elements are exactly these; @path is "A/B/C". */
-bool xml_is_at(const struct xml *xml, const char *path);
-
-void xml_close(struct xml *xml);
+static inline bool xml_is_at(const struct xml_element *element, const char *path)
+{
+    return slice_equals_string(element->path, path);
+}
 
 #endif
