@@ -29,6 +29,7 @@ libtools_a_SOURCES = \
 	tools/backup/cli_archive_copy.c \
 	tools/backup/cli_archive_full.c \
 	tools/backup/cli_archive_prune.c \
+	tools/backup/cli_backup_commands.h \
 	tools/backup/cli_offline.c \
 	tools/backup/cli_snapshot.c tools/backup/cli_snapshot.h \
 	tools/backup/cli_snapshot_save.c \
@@ -45,7 +46,7 @@ libtools_a_SOURCES = \
 	tools/bench/bench_work.c tools/bench/bench_work.h \
 	tools/bench/histogram.c tools/bench/histogram.h \
 	tools/cli/cli_command.c tools/cli/cli_command.h \
-	tools/cli/cli_completion.c \
+	tools/cli/cli_completion.c tools/cli/cli_completion.h \
 	tools/cli/cli_help.c \
 	tools/cli/cli_options.c tools/cli/cli_options.h \
 	tools/cli/cli_run.c tools/cli/cli_run.h \
@@ -61,13 +62,14 @@ libtools_a_SOURCES = \
 	tools/client/node_socket.c tools/client/node_socket.h \
 	tools/client/output_file.c tools/client/output_file.h \
 	tools/commands/cli_access.c tools/commands/cli_access.h \
-	tools/commands/cli_follow.c \
+	tools/commands/cli_catalog.c tools/commands/cli_catalog.h \
+	tools/commands/cli_follow.c tools/commands/cli_follow.h \
 	tools/commands/cli_invite.c \
 	tools/commands/cli_issuer.c \
 	tools/commands/cli_item.c \
 	tools/commands/cli_member.c \
 	tools/commands/cli_namespace.c \
-	tools/commands/cli_ping.c \
+	tools/commands/cli_ping.c tools/commands/cli_ping.h \
 	tools/commands/cli_session.c \
 	tools/commands/cli_status.c \
 	tools/commands/cli_task.c \

@@ -15,6 +15,7 @@
 #include "base/text/timestamp.h"
 #include "storage/archive/backup/catalog.h"
 #include "storage/archive/backup/repository_open.h"
+#include "tools/backup/cli_backup_commands.h"
 
 #define POLL_MS 200
 
@@ -121,10 +122,7 @@ void cli_archive_close(struct cli_archive *archive)
 
 uint64_t cli_archive_patience_ms(const struct cli *cli)
 {
-    bool is_long = cli->options->command == COMMAND_RESTORE ||
-                   cli->options->command == COMMAND_ARCHIVE_COPY ||
-                   cli->options->command == COMMAND_ARCHIVE_PRUNE ||
-                   cli->options->command == COMMAND_ARCHIVE_VERIFY;
+    bool is_long = cli->options->command->is_long;
 
     return is_long && !cli_given(cli->options, CLI_TIMEOUT) ? 0 : cli->options->timeout_ms;
 }
@@ -428,7 +426,7 @@ static enum cli_exit list_chains(struct cli *cli, struct repository *repository,
     return code;
 }
 
-enum cli_exit run_archive_list(struct cli *cli)
+static enum cli_exit run_archive_list(struct cli *cli)
 {
     struct repository *repository;
     struct cli_archive archive;
@@ -530,7 +528,7 @@ static enum cli_exit await(struct cli *cli, const json_t *asked, json_t **answer
     }
 }
 
-enum cli_exit run_archive_now(struct cli *cli)
+static enum cli_exit run_archive_now(struct cli *cli)
 {
     struct client_request request = {.method = "POST"};
     json_t *asked;
@@ -608,7 +606,7 @@ static enum cli_exit verify(struct cli *cli, const struct cli_archive *archive,
     return status == STATUS_OK ? CLI_OK : cli_archive_exit(status);
 }
 
-enum cli_exit run_archive_verify(struct cli *cli)
+static enum cli_exit run_archive_verify(struct cli *cli)
 {
     const char *parent = cli_archive_work_directory(cli);
     char *directory = files_join(parent, "/holdfast-verify-XXXXXX");
@@ -626,3 +624,55 @@ enum cli_exit run_archive_verify(struct cli *cli)
     free(directory);
     return code;
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_archive_commands[] = {
+    {
+        .group = "archive",
+        .name = "list",
+        .operands = "[URL]",
+        .most_operands = 1,
+        .summary = "show the archive's repositories and full backups",
+        .text = "Without a URL, asks a node for its repositories and how far behind they are. With "
+                "a URL, reads that repository directly, which works without a cluster.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast archive list\n"
+                "  holdfast archive list file:///var/lib/holdfast/archive\n",
+        .flags = CLI_FLAG(CLUSTER) | CLI_FLAG(KEY_FILE),
+        .target = CLI_TARGET_OPERAND_OR_NODE,
+        .run = run_archive_list,
+    },
+    {
+        .group = "archive",
+        .name = "now",
+        .operands = "",
+        .summary = "archive all up to now, and make a full backup",
+        .text = "Asks one node, and waits until each of its repositories has the full backup.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast archive now --timeout 10m\n",
+        .run = run_archive_now,
+    },
+    {
+        .group = "archive",
+        .name = "verify",
+        .operands = "URL",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "check an archive by restoring it",
+        .text = "Restores the archive like \"holdfast restore\", but to a temporary directory that "
+                "is deleted again. After each step, the state is checked against the hash that it "
+                "had then.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast archive verify file:///var/lib/holdfast/archive && echo good\n",
+        .flags = CLI_FLAG(TO_REVISION) | CLI_FLAG(TO_TIME) | CLI_FLAG(LATEST) | CLI_FLAG(CLUSTER) |
+                 CLI_FLAG(KEY_FILE) | CLI_FLAG(WORK_DIR),
+        .target = CLI_TARGET_FILES,
+        .is_long = true,
+        .run = run_archive_verify,
+    },
+    {.name = NULL},
+};

@@ -3,6 +3,7 @@
 
 #include "storage/archive/backup/copy.h"
 #include "tools/backup/cli_archive.h"
+#include "tools/backup/cli_backup_commands.h"
 
 static void on_copied(void *data, const struct copy_totals *totals)
 {
@@ -55,7 +56,7 @@ static enum cli_exit copy(struct cli *cli, struct repository *from, struct repos
     return status == STATUS_OK ? CLI_OK : cli_archive_exit(status);
 }
 
-enum cli_exit run_archive_copy(struct cli *cli)
+static enum cli_exit run_archive_copy(struct cli *cli)
 {
     struct repository *from;
     struct repository *to;
@@ -72,3 +73,27 @@ enum cli_exit run_archive_copy(struct cli *cli)
     repository_close(from);
     return code;
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_archive_copy_commands[] = {
+    {
+        .group = "archive",
+        .name = "copy",
+        .operands = "FROM TO",
+        .least_operands = 2,
+        .most_operands = 2,
+        .summary = "copy an archive to another repository",
+        .text = "Copies only what the other repository does not have yet, so you can run it "
+                "regularly, or again after an interruption. An encrypted archive is copied as it "
+                "is, without its keys.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast archive copy file:///mnt/archive 's3://second?region=eu-north-1'\n",
+        .flags = CLI_FLAG(CLUSTER) | CLI_FLAG(WORK_DIR),
+        .target = CLI_TARGET_FILES,
+        .is_long = true,
+        .run = run_archive_copy,
+    },
+    {.name = NULL},
+};

@@ -7,6 +7,7 @@
 #include "storage/archive/backup/full.h"
 #include "storage/archive/backup/marks.h"
 #include "tools/backup/cli_archive.h"
+#include "tools/backup/cli_backup_commands.h"
 
 /* --- Which one --- */
 
@@ -96,12 +97,12 @@ static enum cli_exit change_pin(struct cli *cli, bool is_wanted)
     return code;
 }
 
-enum cli_exit run_archive_pin(struct cli *cli)
+static enum cli_exit run_archive_pin(struct cli *cli)
 {
     return change_pin(cli, true);
 }
 
-enum cli_exit run_archive_unpin(struct cli *cli)
+static enum cli_exit run_archive_unpin(struct cli *cli)
 {
     return change_pin(cli, false);
 }
@@ -203,7 +204,7 @@ static enum cli_exit show(struct cli *cli, struct repository *repository, const 
     return CLI_OK;
 }
 
-enum cli_exit run_archive_show(struct cli *cli)
+static enum cli_exit run_archive_show(struct cli *cli)
 {
     struct search search = {.id = id_of(cli->options->operands[1]),
                             .cluster_id = cli->options->values[CLI_CLUSTER]};
@@ -220,3 +221,56 @@ enum cli_exit run_archive_show(struct cli *cli)
     repository_close(repository);
     return code;
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_archive_full_commands[] = {
+    {
+        .group = "archive",
+        .name = "show",
+        .operands = "URL FULL",
+        .least_operands = 2,
+        .most_operands = 2,
+        .summary = "describe a full backup",
+        .text = "FULL is the name of the full backup, as \"archive list\" shows it.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast archive show file:///mnt/archive 00000000000000000700-5d0a61c2\n",
+        .flags = CLI_FLAG(CLUSTER),
+        .target = CLI_TARGET_FILES,
+        .run = run_archive_show,
+    },
+    {
+        .group = "archive",
+        .name = "pin",
+        .operands = "URL FULL",
+        .least_operands = 2,
+        .most_operands = 2,
+        .summary = "keep a full backup until it is unpinned",
+        .text = "It stays however old it gets. FULL is the name of the full backup, as \"archive "
+                "list\" shows it.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast archive list file:///mnt/archive\n"
+                "  holdfast archive pin file:///mnt/archive 00000000000000000700-5d0a61c2\n",
+        .flags = CLI_FLAG(CLUSTER) | CLI_FLAG(WORK_DIR),
+        .target = CLI_TARGET_FILES,
+        .run = run_archive_pin,
+    },
+    {
+        .group = "archive",
+        .name = "unpin",
+        .operands = "URL FULL",
+        .least_operands = 2,
+        .most_operands = 2,
+        .summary = "let a full backup be removed when it is old",
+        .text = "FULL is the name of the full backup, as \"archive list\" shows it.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast archive unpin file:///mnt/archive 00000000000000000700-5d0a61c2\n",
+        .flags = CLI_FLAG(CLUSTER),
+        .target = CLI_TARGET_FILES,
+        .run = run_archive_unpin,
+    },
+    {.name = NULL},
+};

@@ -5,6 +5,7 @@
 #include "base/text/quantity.h"
 #include "storage/archive/backup/prune.h"
 #include "tools/backup/cli_archive.h"
+#include "tools/backup/cli_backup_commands.h"
 
 #define MAX_DAYS 36500u
 
@@ -141,7 +142,7 @@ static enum cli_exit prune_all(struct cli *cli, const struct cli_archive *archiv
     return code;
 }
 
-enum cli_exit run_archive_prune(struct cli *cli)
+static enum cli_exit run_archive_prune(struct cli *cli)
 {
     struct cli_archive archive;
     struct pruned pruned = {
@@ -160,3 +161,31 @@ enum cli_exit run_archive_prune(struct cli *cli)
     cli_archive_close(&archive);
     return code;
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_archive_prune_commands[] = {
+    {
+        .group = "archive",
+        .name = "prune",
+        .operands = "URL",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "remove old backups from a repository",
+        .text =
+            "Nodes do this themselves in the repositories that they archive to. Use it for "
+            "copies of a repository, and for those of clusters that no longer exist. Everything "
+            "stays that is needed to restore a point of the last --retention days, as do pinned "
+            "full backups, and the newest full backup of each chain with everything after it. "
+            "Without --yes, the command only shows what it would remove.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast archive prune 's3://second?region=eu-north-1' --retention 90\n"
+            "  holdfast archive prune 's3://second?region=eu-north-1' --retention 90 --yes\n",
+        .flags = CLI_FLAG(YES) | CLI_FLAG(CLUSTER) | CLI_FLAG(KEY_FILE) | CLI_FLAG(RETENTION),
+        .target = CLI_TARGET_FILES,
+        .is_long = true,
+        .run = run_archive_prune,
+    },
+    {.name = NULL},
+};

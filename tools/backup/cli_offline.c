@@ -5,16 +5,17 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/core/limits.h"
+#include "base/core/memory.h"
 #include "base/net/address.h"
 #include "base/text/grammar.h"
 #include "base/text/hex.h"
-#include "base/core/limits.h"
-#include "base/core/memory.h"
 #include "raft/recovery/offline.h"
 #include "tools/backup/cli_archive.h"
-#include "tools/client/cli_progress.h"
-#include "tools/cli/cli_run.h"
+#include "tools/backup/cli_backup_commands.h"
 #include "tools/backup/data_owner.h"
+#include "tools/cli/cli_run.h"
+#include "tools/client/cli_progress.h"
 
 #define DEFAULT_NAME         "n1"
 #define DEFAULT_PEER_ADDRESS "127.0.0.1:7081"
@@ -125,7 +126,7 @@ static void append_archive(struct buffer *out, const struct cli_options *options
 {
     struct buffer flags = BUFFER_EMPTY;
 
-    if (options->command == COMMAND_RESTORE && is_url(options->operands[0])) {
+    if (options->n_operands > 0 && is_url(options->operands[0])) {
         append_repository(&flags, options->operands[0], is_shared);
         append_path_flag(&flags, "--archive-key-file", options->values[CLI_KEY_FILE]);
         buffer_append_string(out, "It archives to its own disk only. To use the repository that it "
@@ -283,7 +284,7 @@ static enum cli_exit restore(struct cli *cli, struct offline_restore *options,
     return status == STATUS_OK ? CLI_OK : exit_of(status);
 }
 
-enum cli_exit run_restore(struct cli *cli)
+static enum cli_exit run_restore(struct cli *cli)
 {
     const char *const *values = cli->options->values;
     struct offline_made *made = memory_new_zeroed(1, sizeof *made); /* Large for a stack. */
@@ -536,7 +537,7 @@ static enum cli_exit recover(struct cli *cli, const char *directory)
     return status == STATUS_OK ? CLI_OK : exit_of(status);
 }
 
-enum cli_exit run_recover(struct cli *cli)
+static enum cli_exit run_recover(struct cli *cli)
 {
     const char *directory = cli->options->values[CLI_DATA_DIR];
 
@@ -545,3 +546,84 @@ enum cli_exit run_recover(struct cli *cli)
     }
     return cli_given(cli->options, CLI_YES) ? recover(cli, directory) : plan(cli, directory);
 }
+
+/* --- The commands --- */
+
+static enum status check_restore(const struct cli_options *options, struct error *error)
+{
+    if (!cli_given(options, CLI_DATA_DIR)) {
+        return error_set(error, STATUS_INVALID, "--data-dir is missing (try --help)");
+    }
+    return STATUS_OK;
+}
+
+static enum status check_recover(const struct cli_options *options, struct error *error)
+{
+    if (cli_given(options, CLI_INSPECT)) {
+        return cli_given(options, CLI_YES)
+                   ? error_set(error, STATUS_INVALID, "--inspect and --yes exclude each other")
+                   : STATUS_OK;
+    }
+    if (options->n_operands > 0) {
+        return error_set(
+            error, STATUS_INVALID,
+            "to compare data directories, add --inspect; to recover one, name it with --data-dir");
+    }
+    return check_restore(options, error);
+}
+
+const struct cli_command cli_offline_commands[] = {
+    {
+        .name = "restore",
+        .operands = "FILE|URL",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "create a new cluster from a snapshot or archive",
+        .text =
+            "Writes the data directory DIR, which must be empty or not exist. The cluster is a "
+            "new one: it has its own UUID, and its revisions continue far above those of the "
+            "old cluster. Start the first node as the output says, and let the others join it "
+            "with --join. If the restore is interrupted, run it again. Without other addresses, "
+            "the node has 127.0.0.1:7080 for clients and 127.0.0.1:7081 for other nodes.\n"
+            "\n"
+            "An archive is restored to its newest point, or to the last one before or at "
+            "--to-revision or\n"
+            "--to-time. If it ends before that point, nothing is restored, unless you add "
+            "--latest. After each step, the state is checked against the hash that it had "
+            "then.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast restore backup.image --data-dir /var/lib/holdfast --name n1\n"
+            "  holdfast restore file:///mnt/n1/archive --data-dir /var/lib/holdfast\n"
+            "  holdfast restore file:///mnt/h --data-dir h --to-time 2026-11-29T12:00:00Z\n",
+        .flags = CLI_FLAG(DATA_DIR) | CLI_FLAG(NAME) | CLI_FLAG(PEER_ADDRESS) |
+                 CLI_FLAG(API_ADDRESS) | CLI_FLAG(TO_REVISION) | CLI_FLAG(TO_TIME) |
+                 CLI_FLAG(LATEST) | CLI_FLAG(CLUSTER) | CLI_FLAG(KEY_FILE),
+        .target = CLI_TARGET_FILES,
+        .is_long = true,
+        .check = check_restore,
+        .run = run_restore,
+    },
+    {
+        .name = "recover",
+        .operands = "[DIR...]",
+        .most_operands = 64,
+        .summary = "create a new cluster from a surviving node",
+        .text = "Use it only if a majority of the voters will never come back: writes that only "
+                "they had are lost. The node must not be running. Without --yes, the command only "
+                "shows what the data directory has and which writes could be missing. The new "
+                "cluster has its own UUID; nodes of the old cluster can neither join nor disturb "
+                "it. If several nodes survived, use the data directory that\n"
+                "--inspect marks as the newest.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast recover --inspect /mnt/n1 /mnt/n2       # which one is the newest?\n"
+                "  holdfast recover --data-dir /var/lib/holdfast    # show what would be done\n"
+                "  holdfast recover --data-dir /var/lib/holdfast --yes\n",
+        .flags = CLI_FLAG(DATA_DIR) | CLI_FLAG(INSPECT) | CLI_FLAG(YES),
+        .target = CLI_TARGET_FILES,
+        .check = check_recover,
+        .run = run_recover,
+    },
+    {.name = NULL},
+};

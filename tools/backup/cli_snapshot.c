@@ -9,6 +9,7 @@
 
 #include "base/os/files.h"
 #include "storage/schema/keys.h"
+#include "tools/backup/cli_backup_commands.h"
 #include "tools/backup/cli_snapshot.h"
 
 #define READ_BYTES (128u << 10)
@@ -179,7 +180,7 @@ void snapshot_append_summary(const struct cli *cli, const char *name,
 
 /* --- The commands --- */
 
-enum cli_exit run_snapshot_verify(struct cli *cli)
+static enum cli_exit run_snapshot_verify(struct cli *cli)
 {
     const char *path = cli->options->operands[0];
     struct snapshot_contents contents;
@@ -192,7 +193,7 @@ enum cli_exit run_snapshot_verify(struct cli *cli)
     return code;
 }
 
-enum cli_exit run_snapshot_inspect(struct cli *cli)
+static enum cli_exit run_snapshot_inspect(struct cli *cli)
 {
     const char *path = cli->options->operands[0];
     struct snapshot_contents contents;
@@ -211,3 +212,38 @@ enum cli_exit run_snapshot_inspect(struct cli *cli)
     snapshot_contents_close(&contents);
     return code;
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_snapshot_commands[] = {
+    {
+        .group = "snapshot",
+        .name = "verify",
+        .operands = "FILE",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "check every byte of a snapshot file",
+        .text = "Works without a cluster.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast snapshot verify backup.image && echo good\n",
+        .target = CLI_TARGET_FILES,
+        .run = run_snapshot_verify,
+    },
+    {
+        .group = "snapshot",
+        .name = "inspect",
+        .operands = "FILE",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "describe a snapshot file, and check it",
+        .text = "Works without a cluster.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast snapshot inspect backup.image\n"
+                "  holdfast snapshot inspect backup.image -o json | jq .revision\n",
+        .target = CLI_TARGET_FILES,
+        .run = run_snapshot_inspect,
+    },
+    {.name = NULL},
+};

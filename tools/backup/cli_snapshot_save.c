@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/os/files.h"
+#include "tools/backup/cli_backup_commands.h"
 #include "tools/backup/cli_snapshot.h"
 #include "tools/client/cli_download.h"
 #include "tools/client/output_file.h"
@@ -128,7 +129,7 @@ static void print_saved(struct cli *cli, const struct save *save)
     buffer_close(&text);
 }
 
-enum cli_exit run_snapshot_save(struct cli *cli)
+static enum cli_exit run_snapshot_save(struct cli *cli)
 {
     struct save save = {.contents.members = NULL};
     enum status status = output_file_open(cli->options->operands[0], &save.file, &cli->error);
@@ -150,3 +151,32 @@ enum cli_exit run_snapshot_save(struct cli *cli)
     snapshot_contents_close(&save.contents);
     return code;
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_snapshot_save_commands[] = {
+    {
+        .group = "snapshot",
+        .name = "save",
+        .operands = "FILE",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "save the whole state to a file, and verify it",
+        .text =
+            "The snapshot has every write that was acknowledged before the command began. It is "
+            "written to FILE.partial, verified, and then renamed to FILE. A FILE that is a pipe "
+            "or a device is written to as it is; - is standard output. If the connection "
+            "breaks, the download continues where it was. The node first writes the snapshot to "
+            "its own disk, so the first byte can take a while.\n"
+            "\n"
+            "--timeout limits the time without progress, not the whole download. Default: 10m "
+            "until the first byte, then 60s.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast snapshot save backup.image\n"
+            "  holdfast snapshot save --stale backup.image   # of one node, without a leader\n",
+        .flags = CLI_READ_FLAGS,
+        .run = run_snapshot_save,
+    },
+    {.name = NULL},
+};

@@ -1,5 +1,7 @@
-/* The commands of holdfast and their flags, in one table each, and the help that is made from
- * them. */
+/* What a command of holdfast is, the table of flags, and the help that is made from both.
+ *
+ * Each file of commands exports an array of rows, which ends with a row without a name. A catalog
+ * is a list of such arrays, which ends with NULL. */
 #ifndef HOLDFAST_TOOLS_CLI_COMMAND_H
 #define HOLDFAST_TOOLS_CLI_COMMAND_H
 
@@ -8,97 +10,11 @@
 #include <stdint.h>
 
 #include "base/core/buffer.h"
+#include "base/core/error.h"
+#include "tools/client/cli_problem.h"
 
-enum cli_command {
-    COMMAND_STATUS,
-    COMMAND_PING,
-    COMMAND_GET,
-    COMMAND_PUT,
-    COMMAND_DELETE,
-    COMMAND_LIST,
-    COMMAND_WATCH,
-    COMMAND_SESSION_CREATE,
-    COMMAND_SESSION_GET,
-    COMMAND_SESSION_LIST,
-    COMMAND_SESSION_PATCH,
-    COMMAND_SESSION_TOUCH,
-    COMMAND_SESSION_APPEND,
-    COMMAND_SESSION_EVENTS,
-    COMMAND_SESSION_DELETE,
-    COMMAND_AGENT_LIST,
-    COMMAND_AGENT_GET,
-    COMMAND_AGENT_RETRY,
-    COMMAND_AGENT_DELETE,
-    COMMAND_TASK_CREATE,
-    COMMAND_TASK_GET,
-    COMMAND_TASK_LIST,
-    COMMAND_TASK_CANCEL,
-    COMMAND_TASK_RETRY,
-    COMMAND_SCHEDULE_CREATE,
-    COMMAND_SCHEDULE_LIST,
-    COMMAND_SCHEDULE_PAUSE,
-    COMMAND_SCHEDULE_RESUME,
-    COMMAND_SCHEDULE_DELETE,
-    COMMAND_USER_DELETE,
-    COMMAND_USER_ERASURE,
-    COMMAND_NAMESPACE_CREATE,
-    COMMAND_NAMESPACE_GET,
-    COMMAND_NAMESPACE_LIST,
-    COMMAND_NAMESPACE_PATCH,
-    COMMAND_NAMESPACE_DELETE,
-    COMMAND_TOKEN_CREATE,
-    COMMAND_TOKEN_LIST,
-    COMMAND_TOKEN_SHOW,
-    COMMAND_TOKEN_SET,
-    COMMAND_TOKEN_ROTATE,
-    COMMAND_TOKEN_DELETE,
-    COMMAND_ISSUER_CREATE,
-    COMMAND_ISSUER_LIST,
-    COMMAND_ISSUER_SHOW,
-    COMMAND_ISSUER_SET,
-    COMMAND_ISSUER_DELETE,
-    COMMAND_MEMBER_LIST,
-    COMMAND_MEMBER_ADD,
-    COMMAND_MEMBER_REMOVE,
-    COMMAND_MEMBER_REPLACE,
-    COMMAND_MEMBER_PROMOTE,
-    COMMAND_MEMBER_DEMOTE,
-    COMMAND_MEMBER_UPDATE,
-    COMMAND_MEMBER_INVITE,
-    COMMAND_TRANSFER,
-    COMMAND_DRAIN,
-    COMMAND_SNAPSHOT_SAVE,
-    COMMAND_SNAPSHOT_VERIFY,
-    COMMAND_SNAPSHOT_INSPECT,
-    COMMAND_ARCHIVE_LIST,
-    COMMAND_ARCHIVE_NOW,
-    COMMAND_ARCHIVE_VERIFY,
-    COMMAND_ARCHIVE_SHOW,
-    COMMAND_ARCHIVE_PIN,
-    COMMAND_ARCHIVE_UNPIN,
-    COMMAND_ARCHIVE_PRUNE,
-    COMMAND_ARCHIVE_COPY,
-    COMMAND_RESTORE,
-    COMMAND_RECOVER,
-    COMMAND_TLS_NEW,
-    COMMAND_TLS_CA,
-    COMMAND_TLS_ROTATE,
-    COMMAND_COMPLETION,
-    COMMAND_SHOW_VERSION,
-    N_COMMANDS
-};
-
-struct cli_command_info {
-    const char *group; /* "session", or NULL. */
-    const char *name;
-    const char *operands;
-    size_t least_operands;
-    size_t most_operands; /* SIZE_MAX: any number. */
-    const char *summary;
-    const char *text; /* Paragraphs and examples for --help. */
-};
-
-extern const struct cli_command_info cli_commands[N_COMMANDS];
+struct cli;
+struct cli_options;
 
 /* Each flag's value goes into the field of struct cli_options of the same name. */
 enum cli_flag {
@@ -175,28 +91,61 @@ enum cli_flag {
 
 enum cli_value { VALUE_NONE, VALUE_OPTIONAL, VALUE_REQUIRED };
 
-/* A bit for each command. */
-__extension__ typedef unsigned __int128 cli_commands_set;
+/* Which commands accept a flag: all, or those whose row lists it. */
+enum cli_scope { SCOPE_ALL, SCOPE_LISTED };
 
 struct cli_flag_info {
     const char *name;
     char letter; /* 0: none. */
     enum cli_value value;
     const char *placeholder;
-    cli_commands_set commands; /* That know it; 0: all. */
+    enum cli_scope scope;
     const char *help;
 };
 
 extern const struct cli_flag_info cli_flags[N_CLI_FLAGS];
 
-_Static_assert(N_COMMANDS <= 128, "a flag has a bit for each command");
+__extension__ typedef unsigned __int128 cli_flag_set;
+_Static_assert(N_CLI_FLAGS <= 128, "a set has a bit for each flag");
 
-bool cli_flag_fits(enum cli_flag flag, enum cli_command command);
+#define CLI_FLAG(name) ((cli_flag_set)1 << CLI_##name)
+#define CLI_READ_FLAGS (CLI_FLAG(STALE) | CLI_FLAG(MIN_REVISION))
+#define CLI_LIST_FLAGS (CLI_FLAG(ORDER) | CLI_FLAG(LIMIT) | CLI_FLAG(CURSOR) | CLI_FLAG(ALL))
+
+/* What a command works on. */
+enum cli_target {
+    CLI_TARGET_NODE,
+    CLI_TARGET_FILES,           /* Or repositories: it has to work when no node runs. */
+    CLI_TARGET_OPERAND_OR_NODE, /* A repository if one is named, else a node. */
+    CLI_TARGET_DIRECTORY,       /* The data directory of a member, which --endpoint names. */
+};
+
+struct cli_command {
+    const char *group; /* "session", or NULL. */
+    const char *name;
+    const char *operands;
+    size_t least_operands;
+    size_t most_operands; /* SIZE_MAX: any number. */
+    const char *summary;
+    const char *text;   /* Paragraphs and examples for --help. */
+    cli_flag_set flags; /* Beside those of all commands. */
+    enum cli_target target;
+    bool is_long; /* The default of --timeout does not limit its wait for a repository. */
+    /* Its own rules for flags and operands: STATUS_INVALID if one is broken. May be NULL. */
+    enum status (*check)(const struct cli_options *options, struct error *error);
+    enum cli_exit (*run)(struct cli *cli); /* See cli_run.h. */
+};
+
+/* The command number @n of @catalog, from 0; NULL after the last one. */
+const struct cli_command *cli_command_at(const struct cli_command *const *catalog, size_t n);
+
+bool cli_flag_fits(enum cli_flag flag, const struct cli_command *command);
 
 /* cli_help.c: append the help of all commands, of those of a group, or of one. */
-void cli_append_help(struct buffer *out);
+void cli_append_help(struct buffer *out, const struct cli_command *const *catalog);
 /* False, and nothing is appended: there is no such @group. */
-bool cli_append_group_help(struct buffer *out, const char *group);
-void cli_append_command_help(struct buffer *out, enum cli_command command);
+bool cli_append_group_help(struct buffer *out, const struct cli_command *const *catalog,
+                           const char *group);
+void cli_append_command_help(struct buffer *out, const struct cli_command *command);
 
 #endif

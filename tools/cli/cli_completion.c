@@ -1,6 +1,7 @@
 /* holdfast completion: a script for bash, made from the tables of commands and flags. */
 #include <string.h>
 
+#include "tools/cli/cli_completion.h"
 #include "tools/cli/cli_run.h"
 
 /* In front of the lists: find the words of the command, past the flags and their values. bash
@@ -34,13 +35,14 @@ static const char end[] = "    mapfile -t COMPREPLY < <(compgen -W \"$choices\" 
                           "}\n"
                           "complete -o default -F _holdfast holdfast\n";
 
-static bool is_first_of_group(int command)
+static bool is_first_of_group(const struct cli_command *const *catalog,
+                              const struct cli_command *command)
 {
-    const char *group = cli_commands[command].group;
+    const struct cli_command *earlier;
 
-    for (int i = 0; i < command; i++) {
-        if (group != NULL && cli_commands[i].group != NULL &&
-            strcmp(cli_commands[i].group, group) == 0) {
+    for (size_t i = 0; (earlier = cli_command_at(catalog, i)) != command; i++) {
+        if (command->group != NULL && earlier->group != NULL &&
+            strcmp(earlier->group, command->group) == 0) {
             return false;
         }
     }
@@ -65,14 +67,15 @@ static void append_flags_with_values(struct buffer *out)
 }
 
 /* The first words of all commands, or the second ones of @group. */
-static void append_words(struct buffer *out, const char *group)
+static void append_words(struct buffer *out, const struct cli_command *const *catalog,
+                         const char *group)
 {
+    const struct cli_command *command;
     const char *between = "";
 
-    for (int i = 0; i < N_COMMANDS; i++) {
-        const struct cli_command_info *command = &cli_commands[i];
+    for (size_t i = 0; (command = cli_command_at(catalog, i)) != NULL; i++) {
         bool is_wanted = group == NULL
-                             ? is_first_of_group(i)
+                             ? is_first_of_group(catalog, command)
                              : command->group != NULL && strcmp(command->group, group) == 0;
 
         if (is_wanted) {
@@ -84,25 +87,25 @@ static void append_words(struct buffer *out, const char *group)
     }
 }
 
-static void append_command_flags(struct buffer *out, int command)
+static void append_command_flags(struct buffer *out, const struct cli_command *command)
 {
-    const struct cli_command_info *info = &cli_commands[command];
-
-    if (info->group != NULL) {
-        buffer_append_format(out, "        '%s %s') choices='", info->group, info->name);
+    if (command->group != NULL) {
+        buffer_append_format(out, "        '%s %s') choices='", command->group, command->name);
     } else {
-        buffer_append_format(out, "        '%s '*) choices='", info->name);
+        buffer_append_format(out, "        '%s '*) choices='", command->name);
     }
     for (int flag = 0; flag < N_CLI_FLAGS; flag++) {
-        if (cli_flag_fits((enum cli_flag)flag, (enum cli_command)command)) {
+        if (cli_flag_fits((enum cli_flag)flag, command)) {
             buffer_append_format(out, "--%s ", cli_flags[flag].name);
         }
     }
     buffer_append_string(out, "' ;;\n");
 }
 
-enum cli_exit run_completion(struct cli *cli)
+static enum cli_exit run_completion(struct cli *cli)
 {
+    const struct cli_command *command;
+    const struct cli_command *const *catalog = cli->options->catalog;
     struct buffer *out = &cli->out;
 
     if (strcmp(cli->options->operands[0], "bash") != 0) {
@@ -114,20 +117,20 @@ enum cli_exit run_completion(struct cli *cli)
     buffer_append_string(out, middle);
     buffer_append_string(out, "    if [[ $word == -* ]]; then\n"
                               "        case \"$first $second\" in\n");
-    for (int i = 0; i < N_COMMANDS; i++) {
-        append_command_flags(out, i);
+    for (size_t i = 0; (command = cli_command_at(catalog, i)) != NULL; i++) {
+        append_command_flags(out, command);
     }
     buffer_append_string(out, "        esac\n"
                               "    elif [ -z \"$first\" ]; then\n"
                               "        choices='");
-    append_words(out, NULL);
+    append_words(out, catalog, NULL);
     buffer_append_string(out, "'\n"
                               "    elif [ -z \"$second\" ]; then\n"
                               "        case $first in\n");
-    for (int i = 0; i < N_COMMANDS; i++) {
-        if (cli_commands[i].group != NULL && is_first_of_group(i)) {
-            buffer_append_format(out, "        %s) choices='", cli_commands[i].group);
-            append_words(out, cli_commands[i].group);
+    for (size_t i = 0; (command = cli_command_at(catalog, i)) != NULL; i++) {
+        if (command->group != NULL && is_first_of_group(catalog, command)) {
+            buffer_append_format(out, "        %s) choices='", command->group);
+            append_words(out, catalog, command->group);
             buffer_append_string(out, "' ;;\n");
         }
     }
@@ -136,3 +139,21 @@ enum cli_exit run_completion(struct cli *cli)
     buffer_append_string(out, end);
     return CLI_OK;
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_completion_commands[] = {
+    {
+        .name = "completion",
+        .operands = "bash",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "print a script for completion with the Tab key",
+        .text = "Examples:\n"
+                "  source <(holdfast completion bash)                  # in ~/.bashrc\n"
+                "  holdfast completion bash >/usr/share/bash-completion/completions/holdfast\n",
+        .target = CLI_TARGET_FILES,
+        .run = run_completion,
+    },
+    {.name = NULL},
+};

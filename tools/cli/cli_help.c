@@ -83,7 +83,7 @@ static void append_flag(struct buffer *out, const struct cli_flag_info *flag)
 static void append_common_flags(struct buffer *out)
 {
     for (int flag = 0; flag < N_CLI_FLAGS; flag++) {
-        if (cli_flags[flag].commands == 0) {
+        if (cli_flags[flag].scope == SCOPE_ALL) {
             append_flag(out, &cli_flags[flag]);
         }
     }
@@ -97,10 +97,12 @@ static void append_exit_status(struct buffer *out)
 }
 
 /* @group: NULL: all. */
-static void append_commands(struct buffer *out, const char *group)
+static void append_commands(struct buffer *out, const struct cli_command *const *catalog,
+                            const char *group)
 {
-    for (int i = 0; i < N_COMMANDS; i++) {
-        const struct cli_command_info *command = &cli_commands[i];
+    const struct cli_command *command;
+
+    for (size_t i = 0; (command = cli_command_at(catalog, i)) != NULL; i++) {
         const char *own = command->group == NULL ? "" : command->group;
         char text[64];
 
@@ -112,13 +114,13 @@ static void append_commands(struct buffer *out, const char *group)
     }
 }
 
-void cli_append_help(struct buffer *out)
+void cli_append_help(struct buffer *out, const struct cli_command *const *catalog)
 {
     buffer_append_string(out, "holdfast is the command line of a Holdfast cluster.\n"
                               "\n"
                               "usage: holdfast COMMAND [OPERAND...] [FLAG...]\n"
                               "\n");
-    append_commands(out, NULL);
+    append_commands(out, catalog, NULL);
     buffer_append_string(
         out, "\nFlags of all commands (holdfast COMMAND --help shows its other flags):\n");
     append_common_flags(out);
@@ -136,13 +138,14 @@ void cli_append_help(struct buffer *out)
     append_exit_status(out);
 }
 
-bool cli_append_group_help(struct buffer *out, const char *group)
+bool cli_append_group_help(struct buffer *out, const struct cli_command *const *catalog,
+                           const char *group)
 {
     size_t start;
 
     buffer_append_format(out, "usage: holdfast %s COMMAND [OPERAND...] [FLAG...]\n\n", group);
     start = out->size;
-    append_commands(out, group);
+    append_commands(out, catalog, group);
     if (group[0] == '\0' || out->size == start) {
         buffer_clear(out);
         return false;
@@ -151,19 +154,19 @@ bool cli_append_group_help(struct buffer *out, const char *group)
     return true;
 }
 
-void cli_append_command_help(struct buffer *out, enum cli_command command)
+void cli_append_command_help(struct buffer *out, const struct cli_command *command)
 {
-    const struct cli_command_info *info = &cli_commands[command];
     bool has_own = false;
 
     buffer_append_format(out, "usage: holdfast %s%s%s%s%s [FLAG...]\n\n%c%s.\n\n",
-                         info->group == NULL ? "" : info->group, info->group == NULL ? "" : " ",
-                         info->name, info->operands[0] == '\0' ? "" : " ", info->operands,
-                         toupper((unsigned char)info->summary[0]), info->summary + 1);
-    append_text(out, info->text);
+                         command->group == NULL ? "" : command->group,
+                         command->group == NULL ? "" : " ", command->name,
+                         command->operands[0] == '\0' ? "" : " ", command->operands,
+                         toupper((unsigned char)command->summary[0]), command->summary + 1);
+    append_text(out, command->text);
     buffer_append_byte(out, '\n');
     for (int flag = 0; flag < N_CLI_FLAGS; flag++) {
-        if (cli_flags[flag].commands != 0 && cli_flag_fits((enum cli_flag)flag, command)) {
+        if (cli_flags[flag].scope == SCOPE_LISTED && cli_flag_fits((enum cli_flag)flag, command)) {
             buffer_append_string(out, has_own ? "" : "Flags:\n");
             has_own = true;
             append_flag(out, &cli_flags[flag]);

@@ -267,13 +267,15 @@ static void drop_operands(struct cli_options *options, size_t n)
 }
 
 /* Say what can follow the first word of a command. */
-static enum status refuse_group(const char *group, struct error *error)
+static enum status refuse_group(const struct cli_command *const *catalog, const char *group,
+                                struct error *error)
 {
+    const struct cli_command *command;
     char list[MAX_LIST] = "";
 
-    for (int i = 0; i < N_COMMANDS; i++) {
-        if (cli_commands[i].group != NULL && strcmp(cli_commands[i].group, group) == 0) {
-            add_word(list, cli_commands[i].name);
+    for (size_t i = 0; (command = cli_command_at(catalog, i)) != NULL; i++) {
+        if (command->group != NULL && strcmp(command->group, group) == 0) {
+            add_word(list, command->name);
         }
     }
     return error_set(error, STATUS_INVALID, "\"%s\" needs a subcommand: %s", group, list);
@@ -297,19 +299,21 @@ static const char *translate(const char *name)
 }
 
 /* @group: NULL, or the first word, which is right. */
-static enum status refuse_command(const char *group, const char *name, struct error *error)
+static enum status refuse_command(const struct cli_command *const *catalog, const char *group,
+                                  const char *name, struct error *error)
 {
+    const struct cli_command *command;
     struct suggestion suggestion;
     const char *meant;
 
     suggestion_start(&suggestion, slice_of_string(translate(name)));
-    for (int i = 0; i < N_COMMANDS; i++) {
-        const char *own = cli_commands[i].group;
+    for (size_t i = 0; (command = cli_command_at(catalog, i)) != NULL; i++) {
+        const char *own = command->group;
 
         if (group == NULL) {
-            suggestion_consider(&suggestion, own == NULL ? cli_commands[i].name : own);
+            suggestion_consider(&suggestion, own == NULL ? command->name : own);
         } else if (own != NULL && strcmp(own, group) == 0) {
-            suggestion_consider(&suggestion, cli_commands[i].name);
+            suggestion_consider(&suggestion, command->name);
         }
     }
     meant = suggestion_best(&suggestion);
@@ -322,12 +326,12 @@ static enum status refuse_command(const char *group, const char *name, struct er
 /* Take the words that name the command from the operands. */
 static enum status find_command(struct cli_options *options, struct error *error)
 {
+    const struct cli_command *command;
     const char *first = options->operands[0];
     const char *second = options->n_operands > 1 ? options->operands[1] : "";
     bool is_group = false;
 
-    for (int i = 0; i < N_COMMANDS; i++) {
-        const struct cli_command_info *command = &cli_commands[i];
+    for (size_t i = 0; (command = cli_command_at(options->catalog, i)) != NULL; i++) {
         const char *name = command->group == NULL ? first : second;
 
         if (command->group != NULL && strcmp(command->group, first) != 0) {
@@ -335,20 +339,21 @@ static enum status find_command(struct cli_options *options, struct error *error
         }
         is_group = is_group || command->group != NULL;
         if (strcmp(command->name, name) == 0) {
-            options->command = (enum cli_command)i;
+            options->command = command;
             drop_operands(options, command->group == NULL ? 1 : 2);
             return STATUS_OK;
         }
     }
     if (is_group && second[0] == '\0') {
-        return refuse_group(first, error);
+        return refuse_group(options->catalog, first, error);
     }
-    return refuse_command(is_group ? first : NULL, is_group ? second : first, error);
+    return refuse_command(options->catalog, is_group ? first : NULL, is_group ? second : first,
+                          error);
 }
 
 static enum status check_operands(const struct cli_options *options, struct error *error)
 {
-    const struct cli_command_info *command = &cli_commands[options->command];
+    const struct cli_command *command = options->command;
 
     if (options->n_operands < command->least_operands) {
         return error_set(error, STATUS_INVALID, "\"%s\" needs %s (try --help)", command->name,
@@ -367,7 +372,7 @@ static enum status check_together(const struct cli_options *options, struct erro
         if (cli_given(options, (enum cli_flag)flag) &&
             !cli_flag_fits((enum cli_flag)flag, options->command)) {
             return error_set(error, STATUS_INVALID, "--%s is not a flag of \"%s\" (try --help)",
-                             cli_flags[flag].name, cli_commands[options->command].name);
+                             cli_flags[flag].name, options->command->name);
         }
     }
     if (cli_given(options, CLI_STALE) && cli_given(options, CLI_MIN_REVISION)) {
@@ -385,61 +390,15 @@ static enum status check_together(const struct cli_options *options, struct erro
          cli_given(options, CLI_ALL) || cli_given(options, CLI_CURSOR))) {
         return error_set(error, STATUS_INVALID, "--follow can only be combined with --after");
     }
-    if (options->command == COMMAND_RECOVER && options->n_operands > 0 &&
-        !cli_given(options, CLI_INSPECT)) {
-        return error_set(
-            error, STATUS_INVALID,
-            "to compare data directories, add --inspect; to recover one, name it with --data-dir");
-    }
-    if ((options->command == COMMAND_RESTORE && !cli_given(options, CLI_DATA_DIR)) ||
-        (options->command == COMMAND_RECOVER && !cli_given(options, CLI_DATA_DIR) &&
-         !cli_given(options, CLI_INSPECT))) {
-        return error_set(error, STATUS_INVALID, "--data-dir is missing (try --help)");
-    }
-    if (cli_given(options, CLI_INSPECT) && cli_given(options, CLI_YES)) {
-        return error_set(error, STATUS_INVALID, "--inspect and --yes exclude each other");
-    }
-    if (options->command == COMMAND_TASK_CREATE) {
-        if (options->event_ids.count > 1) { /* Its payload may be missing. */
-            return error_set(error, STATUS_INVALID, "a task has only one --id");
-        }
-    } else if (options->event_ids.count != 0 &&
-               options->event_ids.count != options->n_operands - 1) {
-        return error_set(error, STATUS_INVALID, "give --id once for each event, or not at all");
-    }
-    return STATUS_OK;
+    return options->command->check == NULL ? STATUS_OK : options->command->check(options, error);
 }
 
-/* Commands for the files of a member on this machine take its data directory instead. */
-static bool takes_directory(enum cli_command command)
-{
-    return command == COMMAND_TLS_CA || command == COMMAND_MEMBER_INVITE;
-}
-
-/* Commands for files and repositories, which have to work when no node runs. */
 static bool asks_no_node(const struct cli_options *options)
 {
-    switch (options->command) {
-    case COMMAND_SNAPSHOT_VERIFY:
-    case COMMAND_SNAPSHOT_INSPECT:
-    case COMMAND_ARCHIVE_VERIFY:
-    case COMMAND_ARCHIVE_SHOW:
-    case COMMAND_ARCHIVE_PIN:
-    case COMMAND_ARCHIVE_UNPIN:
-    case COMMAND_ARCHIVE_PRUNE:
-    case COMMAND_ARCHIVE_COPY:
-    case COMMAND_RESTORE:
-    case COMMAND_RECOVER:
-    case COMMAND_TLS_NEW:
-    case COMMAND_TLS_ROTATE:
-    case COMMAND_COMPLETION:
-    case COMMAND_SHOW_VERSION:
-        return true;
-    case COMMAND_ARCHIVE_LIST:
-        return options->n_operands > 0;
-    default:
-        return false;
-    }
+    enum cli_target target = options->command->target;
+
+    return target == CLI_TARGET_FILES ||
+           (target == CLI_TARGET_OPERAND_OR_NODE && options->n_operands > 0);
 }
 
 /* A data directory stands for the node that runs there. */
@@ -467,7 +426,7 @@ static enum status set_endpoints(struct cli_options *options, struct error *erro
     const char *variable = getenv("HOLDFAST_ENDPOINTS");
     enum status status = STATUS_OK;
 
-    if (takes_directory(options->command)) {
+    if (options->command->target == CLI_TARGET_DIRECTORY) {
         options->directory = options->values[CLI_ENDPOINT];
         return STATUS_OK;
     }
@@ -533,12 +492,13 @@ static enum status set_defaults(struct cli_options *options, struct error *error
     return status == STATUS_OK ? set_authorization(options, error) : status;
 }
 
-enum status cli_options_parse(int argc, char **argv, struct cli_options *options,
-                              enum cli_action *action, struct error *error)
+enum status cli_options_parse(const struct cli_command *const *catalog, int argc, char **argv,
+                              struct cli_options *options, enum cli_action *action,
+                              struct error *error)
 {
     enum status status;
 
-    *options = (struct cli_options){.timeout_ms = DEFAULT_TIMEOUT_MS};
+    *options = (struct cli_options){.catalog = catalog, .timeout_ms = DEFAULT_TIMEOUT_MS};
     *action = CLI_RUN;
     status = parse_flags(argc, argv, options, error);
     if (status != STATUS_OK) {

@@ -18,7 +18,8 @@ struct cli_texts {
 };
 
 struct cli_options {
-    enum cli_command command;
+    const struct cli_command *const *catalog;
+    const struct cli_command *command; /* NULL: none was named. */
     char **operands;
     size_t n_operands;
     struct endpoints endpoints;
@@ -43,7 +44,8 @@ static inline bool cli_given(const struct cli_options *options, enum cli_flag fl
 
 /* Read the arguments of main(), which are put in another order, and borrowed. STATUS_INVALID with
  * what is wrong. */
-MUST_USE enum status cli_options_parse(int argc, char **argv, struct cli_options *options,
+MUST_USE enum status cli_options_parse(const struct cli_command *const *catalog, int argc,
+                                       char **argv, struct cli_options *options,
                                        enum cli_action *action, struct error *error);
 
 /* As quantity_parse_duration(); a number alone is seconds. STATUS_INVALID for anything else, for 0,

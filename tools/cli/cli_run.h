@@ -1,4 +1,4 @@
-/* What the commands of holdfast share, and the commands.
+/* What the commands of holdfast share.
  *
  * Each command gives an exit status; unless that is CLI_OK, cli->error says why. What is to be
  * printed collects in cli->out, so that a command that fails halfway prints nothing. */
@@ -22,81 +22,6 @@ struct cli {
     size_t width;     /* Of the terminal; 0: there is none. */
     struct error error;
 };
-
-enum cli_exit run_status(struct cli *cli);
-enum cli_exit run_status_all(struct cli *cli); /* With --all. */
-enum cli_exit run_ping(struct cli *cli);
-enum cli_exit run_get(struct cli *cli);
-enum cli_exit run_put(struct cli *cli);
-enum cli_exit run_delete(struct cli *cli);
-enum cli_exit run_list(struct cli *cli);
-enum cli_exit run_watch(struct cli *cli);
-enum cli_exit run_session_create(struct cli *cli);
-enum cli_exit run_session_get(struct cli *cli);
-enum cli_exit run_session_list(struct cli *cli);
-enum cli_exit run_session_patch(struct cli *cli);
-enum cli_exit run_session_touch(struct cli *cli);
-enum cli_exit run_session_append(struct cli *cli);
-enum cli_exit run_session_events(struct cli *cli);
-enum cli_exit run_session_delete(struct cli *cli);
-enum cli_exit run_agent_list(struct cli *cli);
-enum cli_exit run_agent_get(struct cli *cli);
-enum cli_exit run_agent_retry(struct cli *cli);
-enum cli_exit run_agent_delete(struct cli *cli);
-enum cli_exit run_task_create(struct cli *cli);
-enum cli_exit run_task_get(struct cli *cli);
-enum cli_exit run_task_list(struct cli *cli);
-enum cli_exit run_task_cancel(struct cli *cli);
-enum cli_exit run_task_retry(struct cli *cli);
-enum cli_exit run_schedule_create(struct cli *cli);
-enum cli_exit run_schedule_list(struct cli *cli);
-enum cli_exit run_schedule_pause(struct cli *cli);
-enum cli_exit run_schedule_resume(struct cli *cli);
-enum cli_exit run_schedule_delete(struct cli *cli);
-enum cli_exit run_user_delete(struct cli *cli);
-enum cli_exit run_user_erasure(struct cli *cli);
-enum cli_exit run_namespace_create(struct cli *cli);
-enum cli_exit run_namespace_get(struct cli *cli);
-enum cli_exit run_namespace_list(struct cli *cli);
-enum cli_exit run_namespace_patch(struct cli *cli);
-enum cli_exit run_namespace_delete(struct cli *cli);
-enum cli_exit run_token_create(struct cli *cli);
-enum cli_exit run_token_list(struct cli *cli);
-enum cli_exit run_token_show(struct cli *cli);
-enum cli_exit run_token_set(struct cli *cli);
-enum cli_exit run_token_rotate(struct cli *cli);
-enum cli_exit run_token_delete(struct cli *cli);
-enum cli_exit run_issuer_create(struct cli *cli);
-enum cli_exit run_issuer_list(struct cli *cli);
-enum cli_exit run_issuer_show(struct cli *cli);
-enum cli_exit run_issuer_set(struct cli *cli);
-enum cli_exit run_issuer_delete(struct cli *cli);
-enum cli_exit run_member_add(struct cli *cli);
-enum cli_exit run_member_remove(struct cli *cli);
-enum cli_exit run_member_replace(struct cli *cli);
-enum cli_exit run_member_promote(struct cli *cli);
-enum cli_exit run_member_demote(struct cli *cli);
-enum cli_exit run_member_update(struct cli *cli);
-enum cli_exit run_member_invite(struct cli *cli);
-enum cli_exit run_transfer(struct cli *cli);
-enum cli_exit run_drain(struct cli *cli);
-enum cli_exit run_snapshot_save(struct cli *cli);
-enum cli_exit run_snapshot_verify(struct cli *cli);
-enum cli_exit run_snapshot_inspect(struct cli *cli);
-enum cli_exit run_archive_list(struct cli *cli);
-enum cli_exit run_archive_now(struct cli *cli);
-enum cli_exit run_archive_verify(struct cli *cli);
-enum cli_exit run_archive_show(struct cli *cli);
-enum cli_exit run_archive_pin(struct cli *cli);
-enum cli_exit run_archive_unpin(struct cli *cli);
-enum cli_exit run_archive_prune(struct cli *cli);
-enum cli_exit run_archive_copy(struct cli *cli);
-enum cli_exit run_restore(struct cli *cli);
-enum cli_exit run_recover(struct cli *cli);
-enum cli_exit run_tls_new(struct cli *cli);
-enum cli_exit run_tls_ca(struct cli *cli);
-enum cli_exit run_tls_rotate(struct cli *cli);
-enum cli_exit run_completion(struct cli *cli);
 
 /* A request for /v1/namespaces/{ns}/@path, followed by @name, percent-encoded, if it is not NULL.
  */
@@ -133,9 +58,6 @@ enum cli_exit cli_fetch_list(struct cli *cli, struct client_request *request, js
 enum cli_exit cli_show_list(struct cli *cli, struct client_request *request,
                             void (*arrange)(struct cli *cli, json_t *page),
                             void (*print)(struct cli *cli, const json_t *page));
-
-/* Print the frames of an event stream as they come (cli_follow.c). Closes @request. */
-enum cli_exit cli_follow(struct cli *cli, struct client_request *request);
 
 /* DELETE what the first operand names, and say so. */
 enum cli_exit cli_delete(struct cli *cli, struct client_request *request);

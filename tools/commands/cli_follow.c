@@ -16,6 +16,8 @@
 #include "storage/json/outline.h"
 #include "tools/cli/cli_run.h"
 #include "tools/client/authorization.h"
+#include "tools/commands/cli_catalog.h"
+#include "tools/commands/cli_follow.h"
 
 #define CONNECT_MS 2000
 #define SILENT_MS  40000u /* A node sends something every 15 s. */
@@ -23,6 +25,7 @@
 
 struct follower {
     struct cli *cli;
+    enum cli_stream stream;
     struct exchange_client *exchange;
     struct buffer frames; /* What came of the next one. */
     uint64_t last_id;     /* 0: the stream begins where the user says. */
@@ -99,7 +102,7 @@ static void print_news(struct follower *follower, struct slice data)
         buffer_close(&line);
     } else if (outline_parse_all(data, outline, &news, NULL) != STATUS_OK) {
         (void)fprintf(stderr, "holdfast: a frame is not the expected JSON\n");
-    } else if (follower->cli->options->command == COMMAND_WATCH) {
+    } else if (follower->stream == CLI_STREAM_CHANGES) {
         print_revision(follower, news);
     } else {
         print_event(follower, news);
@@ -250,10 +253,10 @@ static enum cli_exit follow_node(struct follower *follower, const struct address
     return code;
 }
 
-enum cli_exit cli_follow(struct cli *cli, struct client_request *request)
+enum cli_exit cli_follow(struct cli *cli, struct client_request *request, enum cli_stream stream)
 {
     const struct endpoints *endpoints = &cli->options->endpoints;
-    struct follower follower = {.cli = cli, .end_ms = UINT64_MAX};
+    struct follower follower = {.cli = cli, .stream = stream, .end_ms = UINT64_MAX};
     enum cli_exit code = CLI_OK;
 
     if (cli_given(cli->options, CLI_TIMEOUT)) {
@@ -283,7 +286,7 @@ enum cli_exit cli_follow(struct cli *cli, struct client_request *request)
     return code;
 }
 
-enum cli_exit run_watch(struct cli *cli)
+static enum cli_exit run_watch(struct cli *cli)
 {
     const char *const *values = cli->options->values;
     struct client_request request = cli_request(cli, "GET", "changes", NULL);
@@ -300,5 +303,26 @@ enum cli_exit run_watch(struct cli *cli)
     if (values[CLI_USER] != NULL) {
         cli_add_query(&request, "user_id", values[CLI_USER]);
     }
-    return cli_follow(cli, &request);
+    return cli_follow(cli, &request, CLI_STREAM_CHANGES);
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_watch_commands[] = {
+    {
+        .name = "watch",
+        .operands = "[PREFIX]",
+        .most_operands = 1,
+        .summary = "print what changes, until Ctrl-C",
+        .text = "PREFIX is that of a resource: items/web/, sessions/s1 or tasks/. Contents are not "
+                "shown.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast watch\n"
+                "  holdfast watch tasks/ --agent coder\n"
+                "  holdfast watch items/settings/ --after 41 -o json\n",
+        .flags = CLI_FLAG(AGENT) | CLI_FLAG(USER) | CLI_FLAG(AFTER),
+        .run = run_watch,
+    },
+    {.name = NULL},
+};

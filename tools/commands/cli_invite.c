@@ -14,6 +14,7 @@
 #include "raft/model/identity.h"
 #include "tools/cli/cli_run.h"
 #include "tools/client/node_socket.h"
+#include "tools/commands/cli_catalog.h"
 
 #define PEER_PORT 7081 /* As holdfastd --peer-address. */
 #define VALID_S   3600
@@ -225,7 +226,7 @@ static enum cli_exit invite(struct cli *cli, struct new_node *node)
     return CLI_OK;
 }
 
-enum cli_exit run_member_invite(struct cli *cli)
+static enum cli_exit run_member_invite(struct cli *cli)
 {
     const char *name = cli->options->operands[0];
     struct new_node node = {.members = BUFFER_EMPTY};
@@ -239,3 +240,26 @@ enum cli_exit run_member_invite(struct cli *cli)
     buffer_close(&node.members);
     return code;
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_invite_commands[] = {
+    {
+        .group = "member",
+        .name = "invite",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "print the command that starts a new node",
+        .text = "For clusters with an authority.pem. Run it on the machine of a member, whose data "
+                "directory is given with -e [/var/lib/holdfast]. The command that it prints holds "
+                "an invitation, which lets one node of this name join the cluster within an hour.\n"
+                "\n"
+                "Examples:\n"
+                "  sudo holdfast member invite n2 --peer-address 10.0.0.2\n",
+        .flags = CLI_FLAG(PEER_ADDRESS) | CLI_FLAG(API_ADDRESS) | CLI_FLAG(AUTHORITY),
+        .target = CLI_TARGET_DIRECTORY,
+        .run = run_member_invite,
+    },
+    {.name = NULL},
+};

@@ -3,6 +3,7 @@
 
 #include "base/core/check.h"
 #include "tools/commands/cli_access.h"
+#include "tools/commands/cli_catalog.h"
 #include "tools/commands/issuer_keys.h"
 
 #define KIND "issuer"
@@ -79,7 +80,7 @@ static enum cli_exit check_new(struct cli *cli, const json_t *document)
     return CLI_OK;
 }
 
-enum cli_exit run_issuer_create(struct cli *cli)
+static enum cli_exit run_issuer_create(struct cli *cli)
 {
     const char *name = cli->options->operands[0];
     struct client_request request;
@@ -167,7 +168,7 @@ static enum cli_exit set(struct cli *cli, json_t *change)
     return code == CLI_OK ? send_change(cli, change) : code;
 }
 
-enum cli_exit run_issuer_set(struct cli *cli)
+static enum cli_exit run_issuer_set(struct cli *cli)
 {
     json_t *change = json_object();
     enum cli_exit code = add_fields(cli, change);
@@ -211,7 +212,7 @@ static void name_keys(json_t *issuer)
     buffer_close(&text);
 }
 
-enum cli_exit run_issuer_show(struct cli *cli)
+static enum cli_exit run_issuer_show(struct cli *cli)
 {
     struct client_request request = cli_access_request(cli, "GET", KIND);
     json_t *document;
@@ -252,7 +253,7 @@ static void print_issuers(struct cli *cli, const json_t *page)
     cli_print_cursor(cli, page);
 }
 
-enum cli_exit run_issuer_list(struct cli *cli)
+static enum cli_exit run_issuer_list(struct cli *cli)
 {
     struct client_request request = {.method = "GET"};
 
@@ -260,9 +261,91 @@ enum cli_exit run_issuer_list(struct cli *cli)
     return cli_show_list(cli, &request, NULL, print_issuers);
 }
 
-enum cli_exit run_issuer_delete(struct cli *cli)
+static enum cli_exit run_issuer_delete(struct cli *cli)
 {
     struct client_request request = cli_access_request(cli, "DELETE", KIND);
 
     return cli_delete(cli, &request);
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_issuer_commands[] = {
+    {
+        .group = "issuer",
+        .name = "create",
+        .operands = "NAME RIGHT...",
+        .least_operands = 2,
+        .most_operands = SIZE_MAX,
+        .summary = "let an app's users in",
+        .text =
+            "An app's users send the JSON Web Token that they have from the app's issuer, and "
+            "each can do what the rights say: own:shop is for the user's own sessions. Most "
+            "issuers have a configuration that names them and their keys; others need --issuer, "
+            "and a file with their public keys.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast issuer create users own:shop --audience shop \\\n"
+            "      --keys https://id.example.com/.well-known/openid-configuration\n"
+            "  holdfast issuer create users read --issuer app --audience shop --keys a.pem\n",
+        .flags = CLI_FLAG(ISSUER) | CLI_FLAG(AUDIENCE) | CLI_FLAG(SUBJECT) | CLI_FLAG(KEYS) |
+                 CLI_FLAG(ORIGINS),
+        .run = run_issuer_create,
+    },
+    {
+        .group = "issuer",
+        .name = "list",
+        .operands = "",
+        .summary = "list issuers with their rights",
+        .text = "Examples:\n"
+                "  holdfast issuer list\n",
+        .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS,
+        .run = run_issuer_list,
+    },
+    {
+        .group = "issuer",
+        .name = "show",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "show an issuer and its keys",
+        .text = "Examples:\n"
+                "  holdfast issuer show users\n",
+        .flags = CLI_READ_FLAGS,
+        .run = run_issuer_show,
+    },
+    {
+        .group = "issuer",
+        .name = "set",
+        .operands = "NAME [RIGHT...]",
+        .least_operands = 1,
+        .most_operands = SIZE_MAX,
+        .summary = "change an issuer, or fetch its keys",
+        .text =
+            "What is not given stays. Issuers replace their keys now and then, so run it with "
+            "--keys from a timer, as once an hour. It changes nothing if the keys are the same, "
+            "or cannot be had.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast issuer set users \\\n"
+            "      --keys https://id.example.com/.well-known/openid-configuration\n"
+            "  holdfast issuer set users own:shop read:catalog\n"
+            "  holdfast issuer set users --origins https://shop.example.com\n",
+        .flags = CLI_FLAG(IF_MATCH) | CLI_FLAG(ISSUER) | CLI_FLAG(AUDIENCE) | CLI_FLAG(SUBJECT) |
+                 CLI_FLAG(KEYS) | CLI_FLAG(ORIGINS),
+        .run = run_issuer_set,
+    },
+    {
+        .group = "issuer",
+        .name = "delete",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "delete an issuer: its users cannot get in any more",
+        .text = "Examples:\n"
+                "  holdfast issuer delete users\n",
+        .flags = CLI_FLAG(IF_MATCH),
+        .run = run_issuer_delete,
+    },
+    {.name = NULL},
+};

@@ -7,6 +7,7 @@
 #include "api/http/base64.h"
 #include "storage/json/jsontext.h"
 #include "tools/cli/cli_run.h"
+#include "tools/commands/cli_catalog.h"
 
 static struct client_request request_for(const struct cli *cli, const char *method)
 {
@@ -72,7 +73,7 @@ static enum cli_exit print_item(struct cli *cli, const struct client_answer *ans
     return CLI_OK;
 }
 
-enum cli_exit run_get(struct cli *cli)
+static enum cli_exit run_get(struct cli *cli)
 {
     struct client_request request = request_for(cli, "GET");
     struct client_answer answer;
@@ -142,7 +143,7 @@ static enum cli_exit send_put(struct cli *cli, struct client_request *request)
     return CLI_OK;
 }
 
-enum cli_exit run_put(struct cli *cli)
+static enum cli_exit run_put(struct cli *cli)
 {
     struct client_request request = request_for(cli, "PUT");
     char ttl[32];
@@ -207,7 +208,7 @@ static enum cli_exit delete_prefix(struct cli *cli)
     return code;
 }
 
-enum cli_exit run_delete(struct cli *cli)
+static enum cli_exit run_delete(struct cli *cli)
 {
     struct client_request request;
 
@@ -243,7 +244,7 @@ static void print_items(struct cli *cli, const json_t *page)
     cli_print_cursor(cli, page);
 }
 
-enum cli_exit run_list(struct cli *cli)
+static enum cli_exit run_list(struct cli *cli)
 {
     struct client_request request = cli_request(cli, "GET", "items", NULL);
 
@@ -252,3 +253,70 @@ enum cli_exit run_list(struct cli *cli)
     }
     return cli_show_list(cli, &request, NULL, print_items);
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_item_commands[] = {
+    {
+        .name = "get",
+        .operands = "KEY",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "print the value of an item",
+        .text = "Prints only the value, byte for byte. On a terminal, control characters are "
+                "escaped, and a value that is not JSON is not shown. With -o json you also get the "
+                "key, revision, content type and time of expiry.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast get settings/theme\n"
+                "  holdfast get avatar.png >avatar.png\n"
+                "  holdfast get --stale settings/theme        # from the local state of one node\n",
+        .flags = CLI_READ_FLAGS,
+        .run = run_get,
+    },
+    {
+        .name = "put",
+        .operands = "KEY VALUE",
+        .least_operands = 2,
+        .most_operands = 2,
+        .summary = "write an item",
+        .text =
+            "VALUE is JSON; - reads it from standard input and @FILE from a file. Put -- before "
+            "a KEY or VALUE that begins with a dash.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast put settings/theme '{\"dark\": true}'\n"
+            "  holdfast put greeting --string 'hello, world'\n"
+            "  holdfast put avatar.png @avatar.png --content-type application/octet-stream\n"
+            "  holdfast put locks/nightly '\"me\"' --if-none-match --ttl 30s   # take a lock\n"
+            "  holdfast put counter 8 --if-match 41      # if unchanged since revision 41\n",
+        .flags = CLI_FLAG(TTL) | CLI_FLAG(IF_MATCH) | CLI_FLAG(IF_NONE_MATCH) |
+                 CLI_FLAG(CONTENT_TYPE) | CLI_FLAG(STRING) | CLI_FLAG(USER),
+        .run = run_put,
+    },
+    {
+        .name = "delete",
+        .operands = "KEY",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "delete an item",
+        .text = "Examples:\n"
+                "  holdfast delete settings/theme\n"
+                "  holdfast delete locks/nightly --if-match 42  # release your own lock\n"
+                "  holdfast delete --prefix cache/              # all items below cache/\n",
+        .flags = CLI_FLAG(IF_MATCH) | CLI_FLAG(PREFIX),
+        .run = run_delete,
+    },
+    {
+        .name = "list",
+        .operands = "[PREFIX]",
+        .most_operands = 1,
+        .summary = "list items in the order of their keys",
+        .text = "Examples:\n"
+                "  holdfast list settings/\n"
+                "  holdfast list --all -o json\n",
+        .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS,
+        .run = run_list,
+    },
+    {.name = NULL},
+};

@@ -7,8 +7,9 @@
 
 #include "base/os/clock.h"
 #include "base/text/percent.h"
-#include "tools/client/cli_retry.h"
 #include "tools/cli/cli_run.h"
+#include "tools/client/cli_retry.h"
+#include "tools/commands/cli_catalog.h"
 
 #define MEMBERS    "/v1/cluster/members"
 #define AGAIN_MS   200
@@ -132,7 +133,7 @@ static enum cli_exit change_and_tell(struct cli *cli, struct client_request *req
 
 /* --- Members --- */
 
-enum cli_exit run_member_add(struct cli *cli)
+static enum cli_exit run_member_add(struct cli *cli)
 {
     const char *const *values = cli->options->values;
     struct client_request request = {.method = "POST"};
@@ -169,7 +170,7 @@ static enum cli_exit remove_member(struct cli *cli, const char *name)
     return change_and_tell(cli, &request, name, "is no longer a member");
 }
 
-enum cli_exit run_member_remove(struct cli *cli)
+static enum cli_exit run_member_remove(struct cli *cli)
 {
     return remove_member(cli, operand(cli, 0));
 }
@@ -185,12 +186,12 @@ static enum cli_exit set_role(struct cli *cli, const char *name, const char *rol
     return change_and_tell(cli, &request, name, what);
 }
 
-enum cli_exit run_member_promote(struct cli *cli)
+static enum cli_exit run_member_promote(struct cli *cli)
 {
     return set_role(cli, operand(cli, 0), "voter");
 }
 
-enum cli_exit run_member_demote(struct cli *cli)
+static enum cli_exit run_member_demote(struct cli *cli)
 {
     const char *role = cli->options->values[CLI_ROLE];
 
@@ -200,7 +201,7 @@ enum cli_exit run_member_demote(struct cli *cli)
     return set_role(cli, operand(cli, 0), role == NULL ? "standby" : role);
 }
 
-enum cli_exit run_member_update(struct cli *cli)
+static enum cli_exit run_member_update(struct cli *cli)
 {
     const char *const *values = cli->options->values;
     struct client_request request;
@@ -352,7 +353,7 @@ static enum cli_exit take_step(struct cli *cli, const struct replacement *replac
 
 /* One that is healthy keeps its vote until the other has one; one that is not holds everything up,
  * and so goes first. */
-enum cli_exit run_member_replace(struct cli *cli)
+static enum cli_exit run_member_replace(struct cli *cli)
 {
     struct replacement replacement = {.old = operand(cli, 0), .new = operand(cli, 1)};
     const char *force = cli_given(cli->options, CLI_FORCE) ? " --force" : "";
@@ -394,7 +395,7 @@ enum cli_exit run_member_replace(struct cli *cli)
 
 /* --- Leadership --- */
 
-enum cli_exit run_transfer(struct cli *cli)
+static enum cli_exit run_transfer(struct cli *cli)
 {
     const char *to = cli->options->values[CLI_TO];
     struct client_request request = {.method = "POST"};
@@ -428,7 +429,7 @@ enum cli_exit run_transfer(struct cli *cli)
     return CLI_OK;
 }
 
-enum cli_exit run_drain(struct cli *cli)
+static enum cli_exit run_drain(struct cli *cli)
 {
     bool drains = !cli_given(cli->options, CLI_UNDO);
     bool is_for_restart = cli_given(cli->options, CLI_FOR_RESTART);
@@ -450,3 +451,140 @@ enum cli_exit run_drain(struct cli *cli)
         : drains       ? "is drained: it will not be the leader until you use --undo or restart it"
                        : "can become leader again");
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_member_commands[] = {
+    {
+        .group = "member",
+        .name = "add",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "add a node to the cluster",
+        .text =
+            "Usually not needed: a node that runs with --join asks the cluster to add it. Use "
+            "this command if that node cannot reach the cluster's API. The node must be running "
+            "with --join; the leader connects to it before anything changes. Without --role, it "
+            "becomes a voter once it has caught up, if the cluster has fewer voters than the "
+            "leader's --target-voters.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast member add n4 --peer-address h4:7081 --api-address h4:7080\n",
+        .flags = CLI_FLAG(PEER_ADDRESS) | CLI_FLAG(API_ADDRESS) | CLI_FLAG(ZONE) | CLI_FLAG(ROLE),
+        .run = run_member_add,
+    },
+    {
+        .group = "member",
+        .name = "remove",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "remove a member permanently",
+        .text = "If the member is the leader, it first hands over leadership. The removed node "
+                "stops, and its data directory can no longer be used. A removal that would leave "
+                "too few healthy voters is refused.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast member remove n3\n"
+                "  holdfast member remove n3 --force   # although another voter is down, too\n",
+        .flags = CLI_FLAG(FORCE),
+        .run = run_member_remove,
+    },
+    {
+        .group = "member",
+        .name = "replace",
+        .operands = "OLD NEW",
+        .least_operands = 2,
+        .most_operands = 2,
+        .summary = "replace a voter with another member",
+        .text = "NEW must already be a member and have caught up. It becomes a voter, and OLD is "
+                "removed permanently: afterwards if OLD is healthy, before if it is not.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast member replace n3 n4\n",
+        .flags = CLI_FLAG(FORCE),
+        .run = run_member_replace,
+    },
+    {
+        .group = "member",
+        .name = "promote",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "make a member a voter",
+        .text = "The member must be healthy. It first receives everything that it lacks.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast member promote n4\n",
+        .flags = CLI_FLAG(FORCE),
+        .run = run_member_promote,
+    },
+    {
+        .group = "member",
+        .name = "demote",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "take away a member's vote",
+        .text = "A standby still receives all changes; a spare (--role spare) receives nothing.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast member demote n3      # it is down for long: go on without it\n",
+        .flags = CLI_FLAG(ROLE) | CLI_FLAG(FORCE),
+        .run = run_member_demote,
+    },
+    {
+        .group = "member",
+        .name = "update",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "change the addresses of a dead member",
+        .text = "A member that runs tells the others its addresses itself: restart it with the new "
+                "ones. This command is for a member that cannot do that, because the others no "
+                "longer find it.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast member update n3 --peer-address 10.0.0.9:7081\n",
+        .flags = CLI_FLAG(PEER_ADDRESS) | CLI_FLAG(API_ADDRESS),
+        .run = run_member_update,
+    },
+    {.name = NULL},
+};
+
+const struct cli_command cli_leadership_commands[] = {
+    {
+        .name = "transfer",
+        .operands = "",
+        .summary = "transfer leadership to another voter",
+        .text = "Examples:\n"
+                "  holdfast transfer\n"
+                "  holdfast transfer --to n2\n",
+        .flags = CLI_FLAG(TO),
+        .run = run_transfer,
+    },
+    {
+        .name = "drain",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "keep a member from being the leader",
+        .text =
+            "For maintenance of its machine. The member hands over leadership and does not "
+            "become leader again until you use --undo or restart it. It stays a voter and "
+            "serves clients.\n"
+            "\n"
+            "With --for-restart, the command first waits until all other voters are well and no "
+            "other member is drained. So nodes that are restarted by scripts restart one after "
+            "the other.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast drain n1\n"
+            "  holdfast drain n1 --for-restart -t 1d && systemctl restart holdfast\n"
+            "  holdfast drain n1 --undo\n",
+        .flags = CLI_FLAG(UNDO) | CLI_FLAG(FOR_RESTART),
+        .run = run_drain,
+    },
+    {.name = NULL},
+};

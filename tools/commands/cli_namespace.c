@@ -1,6 +1,7 @@
 /* holdfast namespace create, get, list, patch, delete. */
 #include "base/text/percent.h"
 #include "tools/cli/cli_run.h"
+#include "tools/commands/cli_catalog.h"
 
 static struct client_request request_for(const struct cli *cli, const char *method)
 {
@@ -49,7 +50,7 @@ static enum cli_exit make_document(struct cli *cli, json_t **document)
     return code;
 }
 
-enum cli_exit run_namespace_create(struct cli *cli)
+static enum cli_exit run_namespace_create(struct cli *cli)
 {
     struct client_request request;
     struct client_answer answer;
@@ -88,7 +89,7 @@ static void print(struct cli *cli, json_t *document)
     json_decref(document);
 }
 
-enum cli_exit run_namespace_patch(struct cli *cli)
+static enum cli_exit run_namespace_patch(struct cli *cli)
 {
     struct client_request request;
     json_t *document;
@@ -111,7 +112,7 @@ enum cli_exit run_namespace_patch(struct cli *cli)
     return code;
 }
 
-enum cli_exit run_namespace_get(struct cli *cli)
+static enum cli_exit run_namespace_get(struct cli *cli)
 {
     struct client_request request = request_for(cli, "GET");
     json_t *document;
@@ -165,7 +166,7 @@ static void print_namespaces(struct cli *cli, const json_t *page)
     cli_print_cursor(cli, page);
 }
 
-enum cli_exit run_namespace_list(struct cli *cli)
+static enum cli_exit run_namespace_list(struct cli *cli)
 {
     struct client_request request = {.method = "GET"};
 
@@ -176,9 +177,92 @@ enum cli_exit run_namespace_list(struct cli *cli)
     return cli_show_list(cli, &request, NULL, print_namespaces);
 }
 
-enum cli_exit run_namespace_delete(struct cli *cli)
+static enum cli_exit run_namespace_delete(struct cli *cli)
 {
     struct client_request request = request_for(cli, "DELETE");
 
     return cli_delete(cli, &request);
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_namespace_commands[] = {
+    {
+        .group = "namespace",
+        .name = "create",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "create a namespace",
+        .text = "A namespace keeps the items and sessions of one tenant apart from all others. "
+                "\"default\" always exists. If there is one with this name, only its metadata is "
+                "replaced, unless you give\n"
+                "--if-none-match.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast namespace create blue --metadata owner=ops --max-bytes 10G\n"
+                "  holdfast put greeting '\"hello\"' -n blue\n",
+        .flags = CLI_FLAG(IF_NONE_MATCH) | CLI_FLAG(METADATA) | CLI_FLAG(MAX_BYTES) |
+                 CLI_FLAG(MAX_TASKS) | CLI_FLAG(WRITES_PER_S) | CLI_FLAG(MAX_ANSWER_BYTES),
+        .run = run_namespace_create,
+    },
+    {
+        .group = "namespace",
+        .name = "get",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "show a namespace, its quotas and what it holds",
+        .text = "The last rows count what is there: bytes is what max_bytes limits, answer_bytes "
+                "what max_answer_bytes limits, and queued and running tasks are what max_tasks "
+                "limits.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast namespace get blue\n"
+                "  holdfast namespace get blue -o json | jq .stats.bytes\n",
+        .flags = CLI_READ_FLAGS,
+        .run = run_namespace_get,
+    },
+    {
+        .group = "namespace",
+        .name = "list",
+        .operands = "",
+        .summary = "list namespaces in the order of their names",
+        .text = "Examples:\n"
+                "  holdfast namespace list\n",
+        .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS,
+        .run = run_namespace_list,
+    },
+    {
+        .group = "namespace",
+        .name = "patch",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "change the quotas or metadata of a namespace",
+        .text = "What is not given stays as it is.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast namespace patch blue --max-bytes 10G --max-tasks 50000\n"
+                "  holdfast namespace patch blue --max-bytes none\n",
+        .flags = CLI_FLAG(IF_MATCH) | CLI_FLAG(METADATA) | CLI_FLAG(MAX_BYTES) |
+                 CLI_FLAG(MAX_TASKS) | CLI_FLAG(WRITES_PER_S) | CLI_FLAG(MAX_ANSWER_BYTES),
+        .run = run_namespace_patch,
+    },
+    {
+        .group = "namespace",
+        .name = "delete",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "delete a namespace with everything in it",
+        .text = "All its items and sessions are gone at once, and can only be had back from the "
+                "archive.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast namespace delete blue\n",
+        .flags = CLI_FLAG(IF_MATCH),
+        .run = run_namespace_delete,
+    },
+    {.name = NULL},
+};

@@ -7,6 +7,8 @@
 #include "base/core/memory.h"
 #include "base/os/clock.h"
 #include "tools/cli/cli_run.h"
+#include "tools/commands/cli_catalog.h"
+#include "tools/commands/cli_ping.h"
 
 #define AGAIN_MS 200
 
@@ -113,7 +115,7 @@ static enum cli_exit ping_all(struct cli *cli)
                                     wants_ready ? "not ready" : "not answering");
 }
 
-enum cli_exit run_ping(struct cli *cli)
+static enum cli_exit run_ping(struct cli *cli)
 {
     return repeat(cli, ping_all);
 }
@@ -268,3 +270,22 @@ enum cli_exit run_status_all(struct cli *cli)
 {
     return repeat(cli, ask_all);
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_ping_commands[] = {
+    {
+        .name = "ping",
+        .operands = "",
+        .summary = "check whether nodes answer",
+        .text = "Asks every endpoint once. With --ready, a node must also see a leader and have "
+                "caught up. The exit status is 5 if one does not.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast ping\n"
+                "  holdfast ping --ready --wait --timeout 1m   # until all are ready\n",
+        .flags = CLI_FLAG(READY) | CLI_FLAG(WAIT),
+        .run = run_ping,
+    },
+    {.name = NULL},
+};

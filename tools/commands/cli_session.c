@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "tools/cli/cli_run.h"
+#include "tools/commands/cli_catalog.h"
+#include "tools/commands/cli_follow.h"
 
 static struct client_request request_for(const struct cli *cli, const char *method,
                                          const char *what)
@@ -104,7 +106,7 @@ static enum cli_exit send_document(struct cli *cli, struct client_request *reque
     return CLI_OK;
 }
 
-enum cli_exit run_session_create(struct cli *cli)
+static enum cli_exit run_session_create(struct cli *cli)
 {
     bool has_id = cli->options->n_operands > 0;
     struct client_request request;
@@ -147,7 +149,7 @@ static enum cli_exit make_patch(struct cli *cli, json_t **patch)
     return code;
 }
 
-enum cli_exit run_session_patch(struct cli *cli)
+static enum cli_exit run_session_patch(struct cli *cli)
 {
     struct client_request request;
     json_t *patch;
@@ -162,7 +164,7 @@ enum cli_exit run_session_patch(struct cli *cli)
     return send_document(cli, &request);
 }
 
-enum cli_exit run_session_touch(struct cli *cli)
+static enum cli_exit run_session_touch(struct cli *cli)
 {
     uint64_t ttl_ms = cli->options->ttl_ms;
     struct client_request request = request_for(cli, "POST", "/touch");
@@ -187,7 +189,7 @@ enum cli_exit run_session_touch(struct cli *cli)
 /* --- get and list
  * ----------------------------------------------------------------------------------- */
 
-enum cli_exit run_session_get(struct cli *cli)
+static enum cli_exit run_session_get(struct cli *cli)
 {
     struct client_request request = request_for(cli, "GET", "");
     struct buffer bytes = BUFFER_EMPTY;
@@ -215,7 +217,7 @@ static void print_session_page(struct cli *cli, const json_t *page)
     cli_print_cursor(cli, page);
 }
 
-enum cli_exit run_session_list(struct cli *cli)
+static enum cli_exit run_session_list(struct cli *cli)
 {
     static const struct {
         enum cli_flag flag;
@@ -310,7 +312,7 @@ static void print_append(struct cli *cli, const json_t *answer)
                                         : "\n");
 }
 
-enum cli_exit run_session_append(struct cli *cli)
+static enum cli_exit run_session_append(struct cli *cli)
 {
     struct client_request request;
     struct buffer bytes = BUFFER_EMPTY;
@@ -381,7 +383,7 @@ static void reverse_last(struct cli *cli, json_t *page)
     json_decref(reversed);
 }
 
-enum cli_exit run_session_events(struct cli *cli)
+static enum cli_exit run_session_events(struct cli *cli)
 {
     const char *const *values = cli->options->values;
     struct client_request request = request_for(cli, "GET", "/events");
@@ -397,13 +399,146 @@ enum cli_exit run_session_events(struct cli *cli)
         cli_add_query(&request, "limit", values[CLI_LAST]);
     }
     return cli_given(cli->options, CLI_FOLLOW)
-               ? cli_follow(cli, &request)
+               ? cli_follow(cli, &request, CLI_STREAM_EVENTS)
                : cli_show_list(cli, &request, reverse_last, print_events);
 }
 
-enum cli_exit run_session_delete(struct cli *cli)
+static enum cli_exit run_session_delete(struct cli *cli)
 {
     struct client_request request = request_for(cli, "DELETE", "");
 
     return cli_delete(cli, &request);
 }
+
+/* --- The commands --- */
+
+static enum status check_session_append(const struct cli_options *options, struct error *error)
+{
+    if (options->event_ids.count != 0 && options->event_ids.count != options->n_operands - 1) {
+        return error_set(error, STATUS_INVALID, "give --id once for each event, or not at all");
+    }
+    return STATUS_OK;
+}
+
+const struct cli_command cli_session_commands[] = {
+    {
+        .group = "session",
+        .name = "create",
+        .operands = "[ID]",
+        .most_operands = 1,
+        .summary = "create a session",
+        .text = "Without an ID, the server generates one. If a session with this ID exists, its "
+                "document is replaced and its log stays, unless you give --if-none-match.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast session create --agent support --user u7\n"
+                "  holdfast session create s1 --metadata team=blue --state '{\"n\": 1}'\n",
+        .flags = CLI_FLAG(TTL) | CLI_FLAG(IF_MATCH) | CLI_FLAG(IF_NONE_MATCH) | CLI_FLAG(AGENT) |
+                 CLI_FLAG(USER) | CLI_FLAG(METADATA) | CLI_FLAG(STATE) | CLI_FLAG(STATUS),
+        .run = run_session_create,
+    },
+    {
+        .group = "session",
+        .name = "get",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "show a session's document",
+        .text = "Examples:\n"
+                "  holdfast session get s1\n"
+                "  holdfast session get s1 -o json | jq .state\n",
+        .flags = CLI_READ_FLAGS,
+        .run = run_session_get,
+    },
+    {
+        .group = "session",
+        .name = "list",
+        .operands = "",
+        .summary = "list sessions, the newest first",
+        .text = "Examples:\n"
+                "  holdfast session list --agent support --status active\n"
+                "  holdfast session list --sort updated --limit 10\n",
+        .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS | CLI_FLAG(AGENT) | CLI_FLAG(USER) |
+                 CLI_FLAG(STATUS) | CLI_FLAG(SORT),
+        .run = run_session_list,
+    },
+    {
+        .group = "session",
+        .name = "patch",
+        .operands = "ID [PATCH]",
+        .least_operands = 1,
+        .most_operands = 2,
+        .summary = "change some fields of a session",
+        .text =
+            "PATCH is a JSON merge patch: null resets a field, and removes a member of state or "
+            "metadata; - reads it from standard input and @FILE from a file. The flags set "
+            "single fields.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast session patch s1 --status paused\n"
+            "  holdfast session patch s1 '{\"state\": {\"step\": 4}}' --if-match 41\n",
+        .flags = CLI_FLAG(TTL) | CLI_FLAG(IF_MATCH) | CLI_FLAG(AGENT) | CLI_FLAG(USER) |
+                 CLI_FLAG(METADATA) | CLI_FLAG(STATE) | CLI_FLAG(STATUS),
+        .run = run_session_patch,
+    },
+    {
+        .group = "session",
+        .name = "touch",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "restart the time until a session expires",
+        .text = "Examples:\n"
+                "  holdfast session touch s1\n"
+                "  holdfast session touch s1 --ttl 1h\n",
+        .flags = CLI_FLAG(TTL) | CLI_FLAG(IF_MATCH),
+        .run = run_session_touch,
+    },
+    {
+        .group = "session",
+        .name = "append",
+        .operands = "ID DATA...",
+        .least_operands = 2,
+        .most_operands = 257,
+        .summary = "append events to a session's log",
+        .text = "Each DATA is the JSON of one event; - reads it from standard input and @FILE from "
+                "a file. Either all events are appended, or none.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast session append s1 '{\"role\": \"user\", \"text\": \"hi\"}'\n"
+                "  holdfast session append s2 --create --string 'first words'\n"
+                "  holdfast session append s1 '{\"n\": 2}' --expected-seq 1  # after event 1\n",
+        .flags = CLI_FLAG(STRING) | CLI_FLAG(TYPE) | CLI_FLAG(CREATE) | CLI_FLAG(EVENT_ID) |
+                 CLI_FLAG(EXPECTED_SEQ) | CLI_FLAG(TRUNCATE_AFTER),
+        .check = check_session_append,
+        .run = run_session_append,
+    },
+    {
+        .group = "session",
+        .name = "events",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "show a session's log",
+        .text = "Examples:\n"
+                "  holdfast session events s1 --last 20\n"
+                "  holdfast session events s1 --after 100 --all -o json\n"
+                "  holdfast session events s1 --follow\n",
+        .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS | CLI_FLAG(AFTER) | CLI_FLAG(BEFORE) |
+                 CLI_FLAG(LAST) | CLI_FLAG(FOLLOW),
+        .run = run_session_events,
+    },
+    {
+        .group = "session",
+        .name = "delete",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "delete a session and its log",
+        .text = "Examples:\n"
+                "  holdfast session delete s1\n",
+        .flags = CLI_FLAG(IF_MATCH),
+        .run = run_session_delete,
+    },
+    {.name = NULL},
+};

@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "tools/client/cli_progress.h"
 #include "tools/cli/cli_run.h"
+#include "tools/client/cli_progress.h"
+#include "tools/commands/cli_catalog.h"
+#include "tools/commands/cli_ping.h"
 
 /* A member so many entries behind is worth a word. */
 #define LAG_WARNING             1000
@@ -440,7 +442,7 @@ static enum cli_exit get_cluster(struct cli *cli, json_t **cluster, struct buffe
     }
 }
 
-enum cli_exit run_status(struct cli *cli)
+static enum cli_exit run_status(struct cli *cli)
 {
     struct buffer bytes = BUFFER_EMPTY;
     json_t *cluster;
@@ -467,3 +469,41 @@ enum cli_exit run_status(struct cli *cli)
     json_decref(cluster);
     return code;
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_status_commands[] = {
+    {
+        .name = "status",
+        .operands = "",
+        .summary = "show the members, who leads, and what is wrong",
+        .text = "Asks one node, and also works without a leader. Warnings are written below the "
+                "table. The exit status is 5 if there is no leader. With --all, every endpoint and "
+                "member is asked for what it sees itself, and the exit status is 5 if one is not "
+                "ready.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast status\n"
+                "  holdfast status --all\n"
+                "  holdfast status --wait --timeout 2m     # until all members are healthy\n"
+                "  holdfast status -o json | jq .leader\n",
+        .flags = CLI_FLAG(ALL) | CLI_FLAG(WAIT),
+        .run = run_status,
+    },
+    {.name = NULL},
+};
+
+const struct cli_command cli_member_list_commands[] = {
+    {
+        .group = "member",
+        .name = "list",
+        .operands = "",
+        .summary = "show the members",
+        .text = "The same as holdfast status.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast member list -o json | jq '.members[].name'\n",
+        .run = run_status,
+    },
+    {.name = NULL},
+};

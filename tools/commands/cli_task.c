@@ -4,6 +4,7 @@
 
 #include "base/os/clock.h"
 #include "tools/cli/cli_run.h"
+#include "tools/commands/cli_catalog.h"
 
 #define MOST_WAIT_MS 30000u
 #define ANSWER_MS    500u /* For the way of a request and its answer. */
@@ -118,14 +119,14 @@ static enum cli_exit show_row(struct cli *cli, struct client_request *request, p
 
 /* --- Agents --- */
 
-enum cli_exit run_agent_list(struct cli *cli)
+static enum cli_exit run_agent_list(struct cli *cli)
 {
     struct client_request request = cli_request(cli, "GET", "agents", NULL);
 
     return cli_show_list(cli, &request, NULL, print_agent_page);
 }
 
-enum cli_exit run_agent_get(struct cli *cli)
+static enum cli_exit run_agent_get(struct cli *cli)
 {
     struct client_request request = request_for(cli, "GET", "agents/", "");
 
@@ -133,7 +134,7 @@ enum cli_exit run_agent_get(struct cli *cli)
     return show_row(cli, &request, print_agents);
 }
 
-enum cli_exit run_agent_delete(struct cli *cli)
+static enum cli_exit run_agent_delete(struct cli *cli)
 {
     struct client_request request = request_for(cli, "DELETE", "agents/", "");
 
@@ -141,7 +142,7 @@ enum cli_exit run_agent_delete(struct cli *cli)
 }
 
 /* The API takes a part at a time. */
-enum cli_exit run_agent_retry(struct cli *cli)
+static enum cli_exit run_agent_retry(struct cli *cli)
 {
     json_int_t retried = 0;
     bool has_more = true;
@@ -204,7 +205,7 @@ static enum cli_exit make_task(struct cli *cli, const char *agent, const char *p
     return code;
 }
 
-enum cli_exit run_task_create(struct cli *cli)
+static enum cli_exit run_task_create(struct cli *cli)
 {
     const struct cli_options *options = cli->options;
     struct client_request request;
@@ -272,7 +273,7 @@ static enum cli_exit fetch_task(struct cli *cli, json_t **task, struct buffer *b
     }
 }
 
-enum cli_exit run_task_get(struct cli *cli)
+static enum cli_exit run_task_get(struct cli *cli)
 {
     struct buffer bytes = BUFFER_EMPTY;
     json_t *task;
@@ -291,7 +292,7 @@ enum cli_exit run_task_get(struct cli *cli)
     return CLI_OK;
 }
 
-enum cli_exit run_task_list(struct cli *cli)
+static enum cli_exit run_task_list(struct cli *cli)
 {
     static const struct {
         enum cli_flag flag;
@@ -307,14 +308,14 @@ enum cli_exit run_task_list(struct cli *cli)
     return cli_show_list(cli, &request, NULL, print_task_page);
 }
 
-enum cli_exit run_task_cancel(struct cli *cli)
+static enum cli_exit run_task_cancel(struct cli *cli)
 {
     struct client_request request = request_for(cli, "POST", "tasks/", "/cancel");
 
     return show_row(cli, &request, print_tasks);
 }
 
-enum cli_exit run_task_retry(struct cli *cli)
+static enum cli_exit run_task_retry(struct cli *cli)
 {
     struct client_request request = request_for(cli, "POST", "tasks/", "/retry");
 
@@ -323,7 +324,7 @@ enum cli_exit run_task_retry(struct cli *cli)
 
 /* --- Schedules --- */
 
-enum cli_exit run_schedule_create(struct cli *cli)
+static enum cli_exit run_schedule_create(struct cli *cli)
 {
     const struct cli_options *options = cli->options;
     const char *zone = options->values[CLI_TIME_ZONE];
@@ -347,7 +348,7 @@ enum cli_exit run_schedule_create(struct cli *cli)
     return show_row(cli, &request, print_schedules);
 }
 
-enum cli_exit run_schedule_list(struct cli *cli)
+static enum cli_exit run_schedule_list(struct cli *cli)
 {
     struct client_request request = cli_request(cli, "GET", "schedules", NULL);
 
@@ -362,19 +363,205 @@ static enum cli_exit set_paused(struct cli *cli, bool is_paused)
     return show_row(cli, &request, print_schedules);
 }
 
-enum cli_exit run_schedule_pause(struct cli *cli)
+static enum cli_exit run_schedule_pause(struct cli *cli)
 {
     return set_paused(cli, true);
 }
 
-enum cli_exit run_schedule_resume(struct cli *cli)
+static enum cli_exit run_schedule_resume(struct cli *cli)
 {
     return set_paused(cli, false);
 }
 
-enum cli_exit run_schedule_delete(struct cli *cli)
+static enum cli_exit run_schedule_delete(struct cli *cli)
 {
     struct client_request request = request_for(cli, "DELETE", "schedules/", "");
 
     return cli_delete(cli, &request);
 }
+
+/* --- The commands --- */
+
+static enum status check_task_create(const struct cli_options *options, struct error *error)
+{
+    if (options->event_ids.count > 1) {
+        return error_set(error, STATUS_INVALID, "a task has only one --id");
+    }
+    return STATUS_OK;
+}
+
+const struct cli_command cli_task_commands[] = {
+    {
+        .group = "agent",
+        .name = "list",
+        .operands = "",
+        .summary = "list agents with their instances and tasks",
+        .text = "Examples:\n"
+                "  holdfast agent list\n",
+        .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS,
+        .run = run_agent_list,
+    },
+    {
+        .group = "agent",
+        .name = "get",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "show an agent",
+        .text = "Examples:\n"
+                "  holdfast agent get coder -o json | jq .queued\n",
+        .flags = CLI_READ_FLAGS,
+        .run = run_agent_get,
+    },
+    {
+        .group = "agent",
+        .name = "retry",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "let all failed tasks of an agent start over",
+        .text = "Examples:\n"
+                "  holdfast agent retry coder\n",
+        .run = run_agent_retry,
+    },
+    {
+        .group = "agent",
+        .name = "delete",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "delete an agent that has no tasks and no instances",
+        .text = "Examples:\n"
+                "  holdfast agent delete coder\n",
+        .run = run_agent_delete,
+    },
+    {
+        .group = "task",
+        .name = "create",
+        .operands = "AGENT [PAYLOAD]",
+        .least_operands = 1,
+        .most_operands = 2,
+        .summary = "create a task for an agent",
+        .text = "PAYLOAD is JSON; - reads it from standard input and @FILE from a file. With --id, "
+                "a task that exists already is not created again.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast task create greeter '{\"name\": \"Ada\"}' --id hello\n"
+                "  holdfast task get hello --wait -o json | jq .result\n",
+        .flags = CLI_FLAG(STRING) | CLI_FLAG(USER) | CLI_FLAG(TYPE) | CLI_FLAG(EVENT_ID),
+        .check = check_task_create,
+        .run = run_task_create,
+    },
+    {
+        .group = "task",
+        .name = "get",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "show a task with its payload and result",
+        .text = "With --wait, the command ends when the task has ended, whatever became of it.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast task get hello\n"
+                "  holdfast task get hello --wait --timeout 10m\n",
+        .flags = CLI_READ_FLAGS | CLI_FLAG(WAIT),
+        .run = run_task_get,
+    },
+    {
+        .group = "task",
+        .name = "list",
+        .operands = "",
+        .summary = "list tasks, the newest first",
+        .text = "Examples:\n"
+                "  holdfast task list --agent coder --status failed\n",
+        .flags =
+            CLI_READ_FLAGS | CLI_LIST_FLAGS | CLI_FLAG(AGENT) | CLI_FLAG(USER) | CLI_FLAG(STATUS),
+        .run = run_task_list,
+    },
+    {
+        .group = "task",
+        .name = "cancel",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "cancel a task",
+        .text = "A worker that has it is told, and has 30 seconds to end it.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast task cancel hello\n",
+        .run = run_task_cancel,
+    },
+    {
+        .group = "task",
+        .name = "retry",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "let a failed or cancelled task start over",
+        .text = "Examples:\n"
+                "  holdfast task retry hello\n",
+        .run = run_task_retry,
+    },
+    {
+        .group = "schedule",
+        .name = "create",
+        .operands = "ID CRON AGENT [PAYLOAD]",
+        .least_operands = 3,
+        .most_operands = 4,
+        .summary = "create tasks at certain times",
+        .text = "CRON has the five fields of crontab, or is like \"@every 90s\". A schedule with "
+                "this ID is replaced.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast schedule create r '0 9 * * mon-fri' reporter --time-zone Asia/Tokyo\n"
+                "  holdfast schedule create tidy '@every 10m' janitor '{\"deep\": true}'\n",
+        .flags = CLI_FLAG(STRING) | CLI_FLAG(USER) | CLI_FLAG(TYPE) | CLI_FLAG(TIME_ZONE),
+        .run = run_schedule_create,
+    },
+    {
+        .group = "schedule",
+        .name = "list",
+        .operands = "",
+        .summary = "list schedules with their next times",
+        .text = "Examples:\n"
+                "  holdfast schedule list\n",
+        .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS,
+        .run = run_schedule_list,
+    },
+    {
+        .group = "schedule",
+        .name = "pause",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "keep a schedule from creating tasks",
+        .text = "Examples:\n"
+                "  holdfast schedule pause report\n",
+        .run = run_schedule_pause,
+    },
+    {
+        .group = "schedule",
+        .name = "resume",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "let a paused schedule go on",
+        .text = "What it missed while it was paused is not made up.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast schedule resume report\n",
+        .run = run_schedule_resume,
+    },
+    {
+        .group = "schedule",
+        .name = "delete",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "delete a schedule; its tasks stay",
+        .text = "Examples:\n"
+                "  holdfast schedule delete report\n",
+        .run = run_schedule_delete,
+    },
+    {.name = NULL},
+};

@@ -8,6 +8,7 @@
 #include "base/net/authority_file.h"
 #include "base/os/files.h"
 #include "tools/cli/cli_run.h"
+#include "tools/commands/cli_catalog.h"
 
 #define DEFAULT_DIRECTORY "/var/lib/holdfast" /* Of holdfastd. */
 
@@ -56,7 +57,7 @@ static enum cli_exit store(struct cli *cli, const char *path, const struct autho
 
 /* --- new --- */
 
-enum cli_exit run_tls_new(struct cli *cli)
+static enum cli_exit run_tls_new(struct cli *cli)
 {
     const char *path = cli->options->operands[0];
     struct authority *authority;
@@ -89,7 +90,7 @@ enum cli_exit run_tls_new(struct cli *cli)
 
 /* --- ca --- */
 
-enum cli_exit run_tls_ca(struct cli *cli)
+static enum cli_exit run_tls_ca(struct cli *cli)
 {
     const char *path = cli->options->n_operands > 0 ? cli->options->operands[0] : NULL;
     struct authority *authority;
@@ -159,7 +160,7 @@ static enum cli_exit finish_rotation(struct cli *cli, const char *path,
     return code;
 }
 
-enum cli_exit run_tls_rotate(struct cli *cli)
+static enum cli_exit run_tls_rotate(struct cli *cli)
 {
     const char *given = cli->options->operands[0];
     char *path = realpath(given, NULL); /* A link stays one. */
@@ -178,3 +179,61 @@ enum cli_exit run_tls_rotate(struct cli *cli)
     free(path);
     return code;
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_tls_commands[] = {
+    {
+        .group = "tls",
+        .name = "new",
+        .operands = "FILE",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "make the key of a new cluster, which encrypts its traffic",
+        .text =
+            "All nodes of a cluster need the same file: authority.pem in their data directory, "
+            "or where holdfastd --authority says. Whoever has it can act as the cluster. A file "
+            "that exists is never overwritten.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast tls new authority.pem\n",
+        .target = CLI_TARGET_FILES,
+        .run = run_tls_new,
+    },
+    {
+        .group = "tls",
+        .name = "ca",
+        .operands = "[FILE]",
+        .most_operands = 1,
+        .summary = "print the certificate by which clients know the cluster",
+        .text = "It is no secret, but copy it to clients in a way that you trust: they believe "
+                "whoever it vouches for. Without FILE, it comes from the member on this machine, "
+                "whose data directory is given with -e [/var/lib/holdfast].\n"
+                "\n"
+                "Examples:\n"
+                "  sudo holdfast tls ca >ca.pem\n"
+                "  holdfast tls ca -e data/n1 >ca.pem\n"
+                "  holdfast tls ca authority.pem >ca.pem\n",
+        .target = CLI_TARGET_DIRECTORY,
+        .run = run_tls_ca,
+    },
+    {
+        .group = "tls",
+        .name = "rotate",
+        .operands = "FILE",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "replace the key of a cluster, in two steps",
+        .text = "The first step adds a second key to FILE, a copy of the cluster's authority.pem; "
+                "members and clients then accept both. With --finish, the first key is removed. "
+                "Copy the file to all members after each step. Nothing is interrupted.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast tls rotate authority.pem\n"
+                "  holdfast tls rotate authority.pem --finish\n",
+        .flags = CLI_FLAG(FINISH),
+        .target = CLI_TARGET_FILES,
+        .run = run_tls_rotate,
+    },
+    {.name = NULL},
+};

@@ -8,6 +8,7 @@
 #include "base/text/hex.h"
 #include "tools/client/authorization.h"
 #include "tools/commands/cli_access.h"
+#include "tools/commands/cli_catalog.h"
 
 #define KIND      "token"
 #define ANONYMOUS "anonymous"
@@ -55,7 +56,7 @@ static void print_secret(struct cli *cli, const struct secret *secret, json_t *d
 
 /* --- create --- */
 
-enum cli_exit run_token_create(struct cli *cli)
+static enum cli_exit run_token_create(struct cli *cli)
 {
     struct client_request request;
     struct secret secret;
@@ -93,7 +94,7 @@ enum cli_exit run_token_create(struct cli *cli)
 
 /* --- set --- */
 
-enum cli_exit run_token_set(struct cli *cli)
+static enum cli_exit run_token_set(struct cli *cli)
 {
     /* In clusters that were always open, there is no such entry yet. */
     bool is_anonymous = strcmp(cli->options->operands[0], ANONYMOUS) == 0;
@@ -181,7 +182,7 @@ static enum cli_exit end_rotation(struct cli *cli, json_t *token, bool is_undone
     return code;
 }
 
-enum cli_exit run_token_rotate(struct cli *cli)
+static enum cli_exit run_token_rotate(struct cli *cli)
 {
     bool is_finished = cli_given(cli->options, CLI_FINISH);
     bool is_undone = cli_given(cli->options, CLI_UNDO);
@@ -206,7 +207,7 @@ enum cli_exit run_token_rotate(struct cli *cli)
 
 /* --- show, list, delete --- */
 
-enum cli_exit run_token_show(struct cli *cli)
+static enum cli_exit run_token_show(struct cli *cli)
 {
     struct client_request request = cli_access_request(cli, "GET", KIND);
     json_t *document;
@@ -250,7 +251,7 @@ static void print_tokens(struct cli *cli, const json_t *page)
     cli_print_cursor(cli, page);
 }
 
-enum cli_exit run_token_list(struct cli *cli)
+static enum cli_exit run_token_list(struct cli *cli)
 {
     struct client_request request = {.method = "GET"};
 
@@ -258,9 +259,105 @@ enum cli_exit run_token_list(struct cli *cli)
     return cli_show_list(cli, &request, NULL, print_tokens);
 }
 
-enum cli_exit run_token_delete(struct cli *cli)
+static enum cli_exit run_token_delete(struct cli *cli)
 {
     struct client_request request = cli_access_request(cli, "DELETE", KIND);
 
     return cli_delete(cli, &request);
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_token_commands[] = {
+    {
+        .group = "token",
+        .name = "create",
+        .operands = "NAME RIGHT...",
+        .least_operands = 2,
+        .most_operands = SIZE_MAX,
+        .summary = "create a token and print it",
+        .text = "Whoever has the token can do what its rights say: read:shop or write:shop for one "
+                "namespace, read or write for all, monitor, backup, admin, or none. The cluster "
+                "does not know the token itself, so keep what is printed. A token that exists is "
+                "not replaced.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast token create web write:shop monitor >web.token\n"
+                "  holdfast token create ann admin --ttl 30d\n"
+                "  holdfast status --token-file web.token\n",
+        .flags = CLI_FLAG(TTL),
+        .run = run_token_create,
+    },
+    {
+        .group = "token",
+        .name = "list",
+        .operands = "",
+        .summary = "list tokens with their rights",
+        .text = "The rights of \"anonymous\" are those of requests without a token. If it is not "
+                "there, they may do everything.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast token list\n",
+        .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS,
+        .run = run_token_list,
+    },
+    {
+        .group = "token",
+        .name = "show",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "show a token's rights and times",
+        .text = "Examples:\n"
+                "  holdfast token show web\n",
+        .flags = CLI_READ_FLAGS,
+        .run = run_token_show,
+    },
+    {
+        .group = "token",
+        .name = "set",
+        .operands = "NAME RIGHT...",
+        .least_operands = 2,
+        .most_operands = SIZE_MAX,
+        .summary = "replace the rights of a token",
+        .text = "The token itself and the time when it expires stay. \"anonymous\" stands for "
+                "requests without a token.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast token set web read:shop\n"
+                "  holdfast token set anonymous none\n",
+        .flags = CLI_FLAG(IF_MATCH),
+        .run = run_token_set,
+    },
+    {
+        .group = "token",
+        .name = "rotate",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "replace a token, in two steps",
+        .text =
+            "The first step prints a new token; the old one is still good. Give the new one to "
+            "all who need it, then end the old one with --finish. With --undo, the new one ends "
+            "instead.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast token rotate web >web.token\n"
+            "  holdfast token rotate web --finish\n",
+        .flags = CLI_FLAG(UNDO) | CLI_FLAG(FINISH),
+        .run = run_token_rotate,
+    },
+    {
+        .group = "token",
+        .name = "delete",
+        .operands = "NAME",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "delete a token",
+        .text = "Examples:\n"
+                "  holdfast token delete web\n",
+        .flags = CLI_FLAG(IF_MATCH),
+        .run = run_token_delete,
+    },
+    {.name = NULL},
+};

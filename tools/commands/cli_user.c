@@ -3,6 +3,7 @@
 
 #include "base/os/clock.h"
 #include "tools/cli/cli_run.h"
+#include "tools/commands/cli_catalog.h"
 
 #define AGAIN_MS 200u
 
@@ -44,12 +45,12 @@ static enum cli_exit show_erasure(struct cli *cli, const char *id)
     }
 }
 
-enum cli_exit run_user_erasure(struct cli *cli)
+static enum cli_exit run_user_erasure(struct cli *cli)
 {
     return show_erasure(cli, cli->options->operands[0]);
 }
 
-enum cli_exit run_user_delete(struct cli *cli)
+static enum cli_exit run_user_delete(struct cli *cli)
 {
     struct client_request request = cli_request(cli, "DELETE", "users/", cli->options->operands[0]);
     json_t *erasure;
@@ -67,3 +68,40 @@ enum cli_exit run_user_delete(struct cli *cli)
     json_decref(erasure);
     return code;
 }
+
+/* --- The commands --- */
+
+const struct cli_command cli_user_commands[] = {
+    {
+        .group = "user",
+        .name = "delete",
+        .operands = "USER",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "delete everything with this user_id",
+        .text = "Sessions, items, tasks and schedules of the namespace that have USER as their "
+                "user_id are deleted in the background. With --wait, the command ends when they "
+                "are. The answer says until when backups have them: after a restore of one from "
+                "before, erase the user again.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast user delete ada@example.org --wait --timeout 10m\n",
+        .flags = CLI_FLAG(WAIT),
+        .run = run_user_delete,
+    },
+    {
+        .group = "user",
+        .name = "erasure",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "show how far an erasure is",
+        .text = "ID is what holdfast user delete has printed.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast user erasure 4711 --wait\n",
+        .flags = CLI_FLAG(WAIT),
+        .run = run_user_erasure,
+    },
+    {.name = NULL},
+};

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "base/core/check.h"
+#include "tools/commands/cli_catalog.h"
 
 int cli_setup(void **state)
 {
@@ -45,8 +46,7 @@ struct stub_server *cli_serve(struct cli_fixture *f, const struct stub_step *scr
 }
 
 enum cli_exit cli_run_arguments(struct cli *cli, struct cli_options *options,
-                                enum cli_exit (*command)(struct cli *cli), const char *const *first,
-                                va_list more)
+                                const char *const *first, va_list more)
 {
     char *argv[32] = {(char *)"holdfast"};
     enum cli_action action;
@@ -61,25 +61,26 @@ enum cli_exit cli_run_arguments(struct cli *cli, struct cli_options *options,
     while ((arg = va_arg(more, char *)) != NULL) {
         argv[argc++] = arg;
     }
-    assert_int_equal(cli_options_parse(argc, argv, options, &action, &cli->error), STATUS_OK);
+    assert_int_equal(cli_options_parse(cli_catalog, argc, argv, options, &action, &cli->error),
+                     STATUS_OK);
     assert_int_equal(action, CLI_RUN);
     cli->options = options;
     buffer_clear(&cli->out);
     cli->client = client_open(&options->endpoints, options->timeout_ms);
-    code = command(cli);
+    code = options->command->run(cli);
     client_close(cli->client);
     buffer_append_byte(&cli->out, '\0');
     return code;
 }
 
-enum cli_exit cli_call(struct cli_fixture *f, enum cli_exit (*command)(struct cli *cli), ...)
+enum cli_exit cli_call(struct cli_fixture *f, ...)
 {
     const char *const first[] = {"-e", f->endpoints, NULL};
     enum cli_exit code;
     va_list more;
 
-    va_start(more, command);
-    code = cli_run_arguments(&f->cli, &f->options, command, first, more);
+    va_start(more, f);
+    code = cli_run_arguments(&f->cli, &f->options, first, more);
     va_end(more);
     return code;
 }

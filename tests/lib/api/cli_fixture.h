@@ -26,10 +26,9 @@ struct stub_server *cli_serve(struct cli_fixture *f, const struct stub_step *scr
 /* Run the command with the arguments in @first and in @more, each up to a NULL. What it prints is
  * text in cli->out. */
 enum cli_exit cli_run_arguments(struct cli *cli, struct cli_options *options,
-                                enum cli_exit (*command)(struct cli *cli), const char *const *first,
-                                va_list more);
+                                const char *const *first, va_list more);
 /* The same at the fixture's endpoints. */
-enum cli_exit cli_call(struct cli_fixture *f, enum cli_exit (*command)(struct cli *cli), ...);
+enum cli_exit cli_call(struct cli_fixture *f, ...);
 /* What it has printed. */
 const char *cli_output(const struct cli_fixture *f);
 

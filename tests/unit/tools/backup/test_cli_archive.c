@@ -61,14 +61,14 @@ static int teardown(void **state)
 }
 
 /* Run "holdfast archive ..." with the arguments up to the NULL. */
-static enum cli_exit run(struct fixture *f, enum cli_exit (*command)(struct cli *cli), ...)
+static enum cli_exit run(struct fixture *f, ...)
 {
     static const char *const first[] = {"archive", NULL};
     enum cli_exit code;
     va_list more;
 
-    va_start(more, command);
-    code = cli_run_arguments(&f->cli, &f->options, command, first, more);
+    va_start(more, f);
+    code = cli_run_arguments(&f->cli, &f->options, first, more);
     va_end(more);
     return code;
 }
@@ -92,7 +92,7 @@ static json_t *get_newest(struct fixture *f, const char *url)
     json_t *chains;
     json_t *full;
 
-    assert_int_equal(run(f, run_archive_list, "list", url, "-o", "json", NULL), CLI_OK);
+    assert_int_equal(run(f, "list", url, "-o", "json", NULL), CLI_OK);
     chains = output_as_json(f);
     assert_int_equal(json_array_size(chains), 1);
     full = json_incref(json_array_get(json_object_get(json_array_get(chains, 0), "items"), 0));
@@ -126,14 +126,13 @@ static void chains_and_fulls_are_listed(void **state)
     char id[128];
 
     copy_id(f, id);
-    assert_int_equal(run(f, run_archive_list, "list", f->archive->url, NULL), CLI_OK);
+    assert_int_equal(run(f, "list", f->archive->url, NULL), CLI_OK);
     (void)snprintf(text, sizeof text, "up to revision %llu, ", (unsigned long long)last->revision);
     assert_non_null(strstr(output(f), text));
     assert_non_null(strstr(output(f), id));
 
-    assert_int_equal(run(f, run_archive_list, "list", "file:///nowhere/at/all", NULL),
-                     CLI_NOT_FOUND);
-    assert_int_equal(run(f, run_archive_list, "list", "ftp://x", NULL), CLI_USAGE);
+    assert_int_equal(run(f, "list", "file:///nowhere/at/all", NULL), CLI_NOT_FOUND);
+    assert_int_equal(run(f, "list", "ftp://x", NULL), CLI_USAGE);
 }
 
 static void a_full_is_shown(void **state)
@@ -145,12 +144,11 @@ static void a_full_is_shown(void **state)
 
     copy_id(f, id);
     (void)snprintf(of_node, sizeof of_node, "node-1:0-%s", id); /* As a node calls it. */
-    assert_int_equal(run(f, run_archive_show, "show", f->archive->url, of_node, NULL), CLI_OK);
+    assert_int_equal(run(f, "show", f->archive->url, of_node, NULL), CLI_OK);
     assert_non_null(strstr(output(f), id));
     assert_non_null(strstr(output(f), "none (not encrypted)"));
 
-    assert_int_equal(run(f, run_archive_show, "show", f->archive->url, id, "-o", "json", NULL),
-                     CLI_OK);
+    assert_int_equal(run(f, "show", f->archive->url, id, "-o", "json", NULL), CLI_OK);
     json = output_as_json(f);
     assert_string_equal(json_string_value(json_object_get(json, "node")), "n1");
     assert_true(json_is_null(json_object_get(json, "key")));
@@ -158,7 +156,7 @@ static void a_full_is_shown(void **state)
     json_decref(json);
 
     id[strlen(id) - 1] ^= 1;
-    assert_int_equal(run(f, run_archive_show, "show", f->archive->url, id, NULL), CLI_NOT_FOUND);
+    assert_int_equal(run(f, "show", f->archive->url, id, NULL), CLI_NOT_FOUND);
     assert_non_null(strstr(f->cli.error.text, id));
 }
 
@@ -170,13 +168,12 @@ static void a_full_is_pinned_and_unpinned(void **state)
     copy_id(f, id);
     assert_false(newest_is_pinned(f));
     for (unsigned i = 0; i < 2; i++) { /* The second time, it is so already. */
-        assert_int_equal(run(f, run_archive_pin, "pin", f->archive->url, id, "--work-dir",
-                             f->archive->directory, NULL),
-                         CLI_OK);
+        assert_int_equal(
+            run(f, "pin", f->archive->url, id, "--work-dir", f->archive->directory, NULL), CLI_OK);
         assert_true(newest_is_pinned(f));
     }
     for (unsigned i = 0; i < 2; i++) {
-        assert_int_equal(run(f, run_archive_unpin, "unpin", f->archive->url, id, NULL), CLI_OK);
+        assert_int_equal(run(f, "unpin", f->archive->url, id, NULL), CLI_OK);
         assert_false(newest_is_pinned(f));
     }
 }
@@ -186,9 +183,9 @@ static void an_archive_is_verified(void **state)
     struct fixture *f = *state;
     json_t *json;
 
-    assert_int_equal(run(f, run_archive_verify, "verify", f->archive->url, "--work-dir",
-                         f->archive->directory, "-o", "json", NULL),
-                     CLI_OK);
+    assert_int_equal(
+        run(f, "verify", f->archive->url, "--work-dir", f->archive->directory, "-o", "json", NULL),
+        CLI_OK);
     json = output_as_json(f);
     assert_int_equal(json_integer_value(json_object_get(json, "revision")),
                      f->archive->points[f->archive->n_points - 1].revision);
@@ -205,11 +202,10 @@ static void what_is_wanted_is_not_pruned(void **state)
     json_t *json;
 
     archive_fixture_list(f->archive, &before);
-    assert_int_equal(run(f, run_archive_prune, "prune", f->archive->url, NULL), CLI_OK);
+    assert_int_equal(run(f, "prune", f->archive->url, NULL), CLI_OK);
     assert_non_null(strstr(output(f), "nothing was removed; to remove these backups, add --yes"));
-    assert_int_equal(run(f, run_archive_prune, "prune", f->archive->url, "--retention", LONG,
-                         "--yes", "-o", "json", NULL),
-                     CLI_OK);
+    assert_int_equal(
+        run(f, "prune", f->archive->url, "--retention", LONG, "--yes", "-o", "json", NULL), CLI_OK);
     json = output_as_json(f);
     assert_true(json_is_true(json_object_get(json_array_get(json, 0), "done")));
     assert_int_equal(json_integer_value(json_object_get(json_array_get(json, 0), "fulls")), 0);
@@ -217,10 +213,8 @@ static void what_is_wanted_is_not_pruned(void **state)
     archive_fixture_list(f->archive, &after);
     assert_int_equal(after.n, before.n);
 
-    assert_int_equal(run(f, run_archive_prune, "prune", f->archive->url, "--retention", "0", NULL),
-                     CLI_USAGE);
-    assert_int_equal(run(f, run_archive_prune, "prune", f->archive->url, "--retention", "x", NULL),
-                     CLI_USAGE);
+    assert_int_equal(run(f, "prune", f->archive->url, "--retention", "0", NULL), CLI_USAGE);
+    assert_int_equal(run(f, "prune", f->archive->url, "--retention", "x", NULL), CLI_USAGE);
 }
 
 static void a_copy_has_what_the_archive_has(void **state)
@@ -233,8 +227,8 @@ static void a_copy_has_what_the_archive_has(void **state)
 
     (void)snprintf(copy, sizeof copy, "file://%s/copy", f->archive->directory);
     for (unsigned i = 0; i < 2; i++) { /* The second time, all is there. */
-        assert_int_equal(run(f, run_archive_copy, "copy", f->archive->url, copy, "--work-dir",
-                             f->archive->directory, "-o", "json", NULL),
+        assert_int_equal(run(f, "copy", f->archive->url, copy, "--work-dir", f->archive->directory,
+                             "-o", "json", NULL),
                          CLI_OK);
         json = output_as_json(f);
         assert_int_equal(json_integer_value(json_object_get(json, "copied_objects")) > 0, i == 0);
@@ -272,12 +266,12 @@ static void a_server_that_is_silent_is_given_up_in_time(void **state)
     assert_int_equal(setenv("AWS_ACCESS_KEY_ID", "key", 1), 0);
     assert_int_equal(setenv("AWS_SECRET_ACCESS_KEY", "secret", 1), 0);
     (void)snprintf(url, sizeof url, "s3://bucket?endpoint=http://127.0.0.1:%u", port);
-    assert_int_equal(run(f, run_archive_list, "list", url, "-t", "300ms", NULL), CLI_FAILURE);
+    assert_int_equal(run(f, "list", url, "-t", "300ms", NULL), CLI_FAILURE);
     assert_non_null(strstr(f->cli.error.text, "could not list s3://bucket"));
     (void)snprintf(url, sizeof url, "postgres://keeper@127.0.0.1:%u/archive", port);
-    assert_int_equal(run(f, run_archive_list, "list", url, "-t", "300ms", NULL), CLI_FAILURE);
+    assert_int_equal(run(f, "list", url, "-t", "300ms", NULL), CLI_FAILURE);
     assert_non_null(strstr(f->cli.error.text, "could not list postgres://keeper@127.0.0.1"));
-    assert_int_equal(run(f, run_archive_verify, "verify", url, "-t", "300ms", NULL), CLI_FAILURE);
+    assert_int_equal(run(f, "verify", url, "-t", "300ms", NULL), CLI_FAILURE);
     assert_int_equal(close(fd), 0);
 }
 
@@ -289,7 +283,7 @@ static enum cli_exit restore(struct fixture *f, const char *from, ...)
     va_list more;
 
     va_start(more, from);
-    code = cli_run_arguments(&f->cli, &f->options, run_restore, first, more);
+    code = cli_run_arguments(&f->cli, &f->options, first, more);
     va_end(more);
     return code;
 }

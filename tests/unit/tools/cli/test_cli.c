@@ -12,6 +12,7 @@
 #include "tools/cli/cli_options.h"
 #include "tools/client/cli_problem.h"
 #include "tools/client/cli_retry.h"
+#include "tools/commands/cli_catalog.h"
 
 struct fixture {
     struct cli_options options;
@@ -34,7 +35,7 @@ static enum status parse(struct fixture *f, ...)
     }
     va_end(args);
     f->argv[argc] = NULL;
-    return cli_options_parse(argc, f->argv, &f->options, &f->action, &f->error);
+    return cli_options_parse(cli_catalog, argc, f->argv, &f->options, &f->action, &f->error);
 }
 
 static int setup(void **state)
@@ -62,7 +63,8 @@ static void flags_may_stand_anywhere(void **state)
                      STATUS_OK);
 
     assert_int_equal(f->action, CLI_RUN);
-    assert_int_equal(f->options.command, COMMAND_PUT);
+    assert_null(f->options.command->group);
+    assert_string_equal(f->options.command->name, "put");
     assert_true(f->options.as_json);
     assert_int_equal(f->options.ttl_ms, 90000);
     assert_int_equal(f->options.endpoints.count, 3);
@@ -96,7 +98,8 @@ static void two_words_name_a_session_command(void **state)
     assert_int_equal(parse(f, "session", "--type", "t", "append", "s1", "--", "-1", "2", NULL),
                      STATUS_OK);
 
-    assert_int_equal(f->options.command, COMMAND_SESSION_APPEND);
+    assert_string_equal(f->options.command->group, "session");
+    assert_string_equal(f->options.command->name, "append");
     assert_int_equal(f->options.n_operands, 3);
     assert_string_equal(f->options.operands[1], "-1");
 }
@@ -242,7 +245,8 @@ static void help_is_found_from_everywhere(void **state)
     assert_int_equal(f->action, CLI_SHOW_HELP);
     assert_int_equal(parse(f, "help", "session", "append", NULL), STATUS_OK);
     assert_int_equal(f->action, CLI_SHOW_COMMAND_HELP);
-    assert_int_equal(f->options.command, COMMAND_SESSION_APPEND);
+    assert_string_equal(f->options.command->group, "session");
+    assert_string_equal(f->options.command->name, "append");
     assert_int_equal(parse(f, "put", "-h", NULL), STATUS_OK);
     assert_int_equal(f->action, CLI_SHOW_COMMAND_HELP);
     assert_int_equal(parse(f, "session", "--help", NULL), STATUS_OK);
@@ -253,16 +257,18 @@ static void help_is_found_from_everywhere(void **state)
 
 static void help_tells_each_flag_of_a_command(void **state)
 {
+    const struct cli_command *command;
+
     (void)state;
-    for (int command = 0; command < N_COMMANDS; command++) {
+    for (size_t i = 0; (command = cli_command_at(cli_catalog, i)) != NULL; i++) {
         struct buffer help = BUFFER_EMPTY;
 
-        cli_append_command_help(&help, (enum cli_command)command);
+        cli_append_command_help(&help, command);
         buffer_append_byte(&help, '\0');
         assert_non_null(strstr((char *)help.data, "Examples:\n"));
         for (int flag = 0; flag < N_CLI_FLAGS; flag++) {
             char name[40];
-            bool fits = cli_flag_fits((enum cli_flag)flag, (enum cli_command)command);
+            bool fits = cli_flag_fits((enum cli_flag)flag, command);
 
             (void)snprintf(name, sizeof name, "  --%s ", cli_flags[flag].name);
             if (cli_flags[flag].letter != 0) {
@@ -291,13 +297,14 @@ static void assert_fits(struct buffer *help)
 
 static void help_has_80_columns(void **state)
 {
+    const struct cli_command *command;
     struct buffer help = BUFFER_EMPTY;
 
     (void)state;
-    cli_append_help(&help);
+    cli_append_help(&help, cli_catalog);
     assert_fits(&help);
-    for (int command = 0; command < N_COMMANDS; command++) {
-        cli_append_command_help(&help, (enum cli_command)command);
+    for (size_t i = 0; (command = cli_command_at(cli_catalog, i)) != NULL; i++) {
+        cli_append_command_help(&help, command);
         assert_fits(&help);
     }
 }
@@ -307,10 +314,10 @@ static void help_of_a_group_shows_its_commands(void **state)
     struct buffer help = BUFFER_EMPTY;
 
     (void)state;
-    assert_false(cli_append_group_help(&help, "frob"));
-    assert_false(cli_append_group_help(&help, ""));
+    assert_false(cli_append_group_help(&help, cli_catalog, "frob"));
+    assert_false(cli_append_group_help(&help, cli_catalog, ""));
     assert_int_equal(help.size, 0);
-    assert_true(cli_append_group_help(&help, "member"));
+    assert_true(cli_append_group_help(&help, cli_catalog, "member"));
     buffer_append_byte(&help, '\0');
     assert_non_null(strstr((char *)help.data, "  member update NAME "));
     assert_null(strstr((char *)help.data, "snapshot"));

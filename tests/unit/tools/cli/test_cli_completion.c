@@ -11,6 +11,7 @@
 
 #include "tests/lib/base/scratch.h"
 #include "tools/cli/cli_run.h"
+#include "tools/commands/cli_catalog.h"
 
 static char directory[SCRATCH_BYTES];
 
@@ -26,8 +27,9 @@ static int setup(void **state)
 
     (void)state;
     scratch_directory(directory, "completion");
-    assert_int_equal(cli_options_parse(3, argv, &options, &action, &cli.error), STATUS_OK);
-    assert_int_equal(run_completion(&cli), CLI_OK);
+    assert_int_equal(cli_options_parse(cli_catalog, 3, argv, &options, &action, &cli.error),
+                     STATUS_OK);
+    assert_int_equal(options.command->run(&cli), CLI_OK);
     (void)snprintf(path, sizeof path, "%s/script", directory);
     file = fopen(path, "w");
     assert_non_null(file);
@@ -86,9 +88,10 @@ static void values_of_flags_are_no_commands(void **state)
 
 static void all_have_the_flags_of_all(void **state)
 {
+    const struct cli_command *command;
+
     (void)state;
-    for (int i = 0; i < N_COMMANDS; i++) {
-        const struct cli_command_info *command = &cli_commands[i];
+    for (size_t i = 0; (command = cli_command_at(cli_catalog, i)) != NULL; i++) {
         char line[128];
 
         (void)snprintf(line, sizeof line, "holdfast %s %s x --endp",

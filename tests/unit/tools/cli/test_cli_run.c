@@ -30,8 +30,8 @@ static void a_put_says_all_that_the_flags_mean(void **state)
     struct stub_server *server = cli_serve(f, script);
     const char *request;
 
-    assert_int_equal(cli_call(f, run_put, "put", "a/\xc3\xa4 ?", "{\"x\": 1.0}", "--ttl", "5s",
-                              "--if-match", "41", "--user", "u&1", "-n", "blue", NULL),
+    assert_int_equal(cli_call(f, "put", "a/\xc3\xa4 ?", "{\"x\": 1.0}", "--ttl", "5s", "--if-match",
+                              "41", "--user", "u&1", "-n", "blue", NULL),
                      CLI_OK);
 
     request = stub_server_request(server, 0);
@@ -55,7 +55,7 @@ static void a_write_keeps_its_idempotency_key_over_all_attempts(void **state)
     struct stub_server *late = cli_serve(f, second);
     char keys[3][64];
 
-    assert_int_equal(cli_call(f, run_put, "put", "k", "1", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "put", "k", "1", NULL), CLI_OK);
 
     assert_int_equal(stub_server_count(late), 2);
     cli_header_of(stub_server_request(lost, 0), "Idempotency-Key", keys[0]);
@@ -64,7 +64,7 @@ static void a_write_keeps_its_idempotency_key_over_all_attempts(void **state)
     assert_int_equal(strlen(keys[0]), 36);
     assert_string_equal(keys[0], keys[1]);
     assert_string_equal(keys[0], keys[2]);
-    assert_int_equal(cli_call(f, run_put, "put", "k", "1", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "put", "k", "1", NULL), CLI_OK);
     cli_header_of(stub_server_request(late, 2), "Idempotency-Key", keys[2]);
     assert_string_not_equal(keys[0], keys[2]); /* Another command is another write. */
 }
@@ -75,7 +75,7 @@ static void a_write_without_an_answer_has_an_unknown_outcome(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_delete, "delete", "k", "-t", "100ms", NULL), CLI_UNAVAILABLE);
+    assert_int_equal(cli_call(f, "delete", "k", "-t", "100ms", NULL), CLI_UNAVAILABLE);
 
     assert_non_null(strstr(f->cli.error.text, "the outcome is unknown"));
 }
@@ -87,7 +87,7 @@ static void a_write_that_is_lost_on_a_kept_connection_has_an_unknown_outcome(voi
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_put, "put", "k", "1", "-t", "2s", NULL), CLI_UNAVAILABLE);
+    assert_int_equal(cli_call(f, "put", "k", "1", "-t", "2s", NULL), CLI_UNAVAILABLE);
 
     assert_int_equal(stub_server_count(server), 2);
     assert_non_null(strstr(f->cli.error.text, "the outcome is unknown"));
@@ -99,7 +99,7 @@ static void a_write_that_was_only_refused_certainly_did_nothing(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_put, "put", "k", "1", "-t", "100ms", NULL), CLI_UNAVAILABLE);
+    assert_int_equal(cli_call(f, "put", "k", "1", "-t", "100ms", NULL), CLI_UNAVAILABLE);
 
     assert_null(strstr(f->cli.error.text, "unknown"));
     assert_non_null(strstr(f->cli.error.text, "nothing was changed"));
@@ -113,7 +113,7 @@ static void a_missing_leader_is_named_before_the_time_is_over(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_get, "get", "k", "-t", "2s", NULL), CLI_UNAVAILABLE);
+    assert_int_equal(cli_call(f, "get", "k", "-t", "2s", NULL), CLI_UNAVAILABLE);
     assert_non_null(strstr(f->cli.error.text, "the cluster has no leader"));
     assert_non_null(strstr(f->cli.error.text, "--stale"));
 }
@@ -127,7 +127,7 @@ static void what_a_node_said_counts_more_than_the_last_time_out(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_put, "put", "k", "1", "-t", "300ms", NULL), CLI_UNAVAILABLE);
+    assert_int_equal(cli_call(f, "put", "k", "1", "-t", "300ms", NULL), CLI_UNAVAILABLE);
     assert_non_null(strstr(f->cli.error.text, "the cluster has no leader"));
     assert_null(strstr(f->cli.error.text, "--stale")); /* It helps no write. */
 }
@@ -138,7 +138,7 @@ static void a_silent_node_costs_no_more_than_the_time_out(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_get, "get", "k", "-t", "100ms", NULL), CLI_UNAVAILABLE);
+    assert_int_equal(cli_call(f, "get", "k", "-t", "100ms", NULL), CLI_UNAVAILABLE);
 
     assert_int_equal(stub_server_count(server), 1);
     assert_null(strstr(f->cli.error.text, "outcome")); /* A read has none. */
@@ -153,13 +153,13 @@ static void a_value_comes_back_byte_for_byte_except_on_a_terminal(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_get, "get", "k", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "get", "k", NULL), CLI_OK);
     assert_string_equal(cli_output(f), "\"a\x7f\xc2\x9b"
                                        "b\"");
     f->cli.is_terminal = true;
-    assert_int_equal(cli_call(f, run_get, "get", "k", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "get", "k", NULL), CLI_OK);
     assert_string_equal(cli_output(f), "\"a\\u007f\\u009bb\"\n");
-    assert_int_equal(cli_call(f, run_get, "get", "k", "-o", "json", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "get", "k", "-o", "json", NULL), CLI_OK);
     assert_string_equal(cli_output(f), "{\"key\":\"k\",\"revision\":3,\"content_type\":"
                                        "\"application/json\",\"expires_at\":null,\"value\":"
                                        "\"a\\u007f\\u009bb\"}\n");
@@ -173,9 +173,9 @@ static void bytes_are_not_written_to_a_terminal(void **state)
 
     (void)cli_serve(f, script);
     f->cli.is_terminal = true;
-    assert_int_equal(cli_call(f, run_get, "get", "k", NULL), CLI_FAILURE);
+    assert_int_equal(cli_call(f, "get", "k", NULL), CLI_FAILURE);
     assert_string_equal(cli_output(f), "");
-    assert_int_equal(cli_call(f, run_get, "get", "k", "-o", "json", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "get", "k", "-o", "json", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "\"value_base64\":\"G1sySiE=\"}"));
 }
 
@@ -188,9 +188,9 @@ static void problems_end_with_their_exit_status(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_put, "put", "k", "1", "--if-none-match", NULL), CLI_CONFLICT);
+    assert_int_equal(cli_call(f, "put", "k", "1", "--if-none-match", NULL), CLI_CONFLICT);
     assert_string_equal(f->cli.error.text, "T (revision 41)");
-    assert_int_equal(cli_call(f, run_session_get, "session", "get", "s", NULL), CLI_NOT_FOUND);
+    assert_int_equal(cli_call(f, "session", "get", "s", NULL), CLI_NOT_FOUND);
 }
 
 static void a_value_that_is_not_json_is_refused_before_it_is_sent(void **state)
@@ -199,13 +199,12 @@ static void a_value_that_is_not_json_is_refused_before_it_is_sent(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_put, "put", "k", "hello", NULL), CLI_USAGE);
-    assert_int_equal(cli_call(f, run_put, "put", "k", "{\"a\":1,\"a\":2}", NULL), CLI_USAGE);
-    assert_int_equal(cli_call(f, run_session_append, "session", "append", "s", "1", "x", NULL),
-                     CLI_USAGE);
-    assert_int_equal(cli_call(f, run_put, "put", "k", "@/nowhere/x", NULL), CLI_FAILURE);
+    assert_int_equal(cli_call(f, "put", "k", "hello", NULL), CLI_USAGE);
+    assert_int_equal(cli_call(f, "put", "k", "{\"a\":1,\"a\":2}", NULL), CLI_USAGE);
+    assert_int_equal(cli_call(f, "session", "append", "s", "1", "x", NULL), CLI_USAGE);
+    assert_int_equal(cli_call(f, "put", "k", "@/nowhere/x", NULL), CLI_FAILURE);
     assert_int_equal(stub_server_count(server), 0);
-    assert_int_equal(cli_call(f, run_put, "put", "k", "--string", "say \"hi\"", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "put", "k", "--string", "say \"hi\"", NULL), CLI_OK);
     assert_non_null(strstr(stub_server_request(server, 0), "\r\n\r\n\"say \\\"hi\\\"\""));
 }
 
@@ -230,11 +229,11 @@ static void json_may_come_from_any_editor(void **state)
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
         assert_int_equal(ftruncate(fd, 0), 0);
         assert_int_equal(pwrite(fd, files[i].bytes, files[i].size, 0), files[i].size);
-        assert_int_equal(cli_call(f, run_put, "put", "k", operand, NULL), CLI_OK);
+        assert_int_equal(cli_call(f, "put", "k", operand, NULL), CLI_OK);
         assert_non_null(strstr(stub_server_request(server, i), "\r\n\r\n{\"a\": 1}"));
     }
     assert_int_equal(pwrite(fd, "[\n\"f\xfcr\"]", 8, 0), 8);
-    assert_int_equal(cli_call(f, run_put, "put", "k", operand, NULL), CLI_USAGE);
+    assert_int_equal(cli_call(f, "put", "k", operand, NULL), CLI_USAGE);
     assert_non_null(strstr(f->cli.error.text, "is not UTF-8: line 2 has the byte 0xfc"));
     assert_int_equal(close(fd), 0);
     assert_int_equal(unlink(path), 0);
@@ -249,9 +248,9 @@ static void an_append_carries_its_conditions(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_session_append, "session", "append", "s1", "1", "[]",
-                              "--create", "--expected-seq", "12", "--truncate-after", "11",
-                              "--type", "t", "--id", "a", "--id", "b", NULL),
+    assert_int_equal(cli_call(f, "session", "append", "s1", "1", "[]", "--create", "--expected-seq",
+                              "12", "--truncate-after", "11", "--type", "t", "--id", "a", "--id",
+                              "b", NULL),
                      CLI_OK);
 
     assert_string_equal(strstr(stub_server_request(server, 0), "\r\n\r\n") + 4,
@@ -270,7 +269,7 @@ static void all_pages_become_one_list(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_list, "list", "p/", "--all", "-o", "json", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "list", "p/", "--all", "-o", "json", NULL), CLI_OK);
 
     assert_non_null(strstr(stub_server_request(server, 0), "items?prefix=p%2F HTTP"));
     assert_non_null(strstr(stub_server_request(server, 1), "items?prefix=p%2F&cursor=c%2F1 HTTP"));
@@ -287,8 +286,7 @@ static void the_last_events_come_in_their_order(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_session_events, "session", "events", "s", "--last", "2", NULL),
-                     CLI_OK);
+    assert_int_equal(cli_call(f, "session", "events", "s", "--last", "2", NULL), CLI_OK);
 
     assert_non_null(strstr(stub_server_request(server, 0), "events?order=desc&limit=2 HTTP"));
     assert_string_equal(cli_output(f), "SEQ\n1\n2\n");
@@ -303,10 +301,10 @@ static void sessions_are_a_table_whether_made_or_listed(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_session_create, "session", "create", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "session", "create", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "ID  "));
     assert_non_null(strstr(cli_output(f), "\ns1  "));
-    assert_int_equal(cli_call(f, run_session_list, "session", "list", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "session", "list", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "\ns2"));
 }
 
@@ -316,7 +314,7 @@ static void a_delete_says_what_was_deleted(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_delete, "delete", "a\x1b", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "delete", "a\x1b", NULL), CLI_OK);
     assert_string_equal(cli_output(f), "deleted a\\u001b\n");
 }
 
@@ -326,8 +324,8 @@ static void an_answer_that_is_not_json_is_a_failure(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_FAILURE);
-    assert_int_equal(cli_call(f, run_list, "list", NULL), CLI_FAILURE);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_FAILURE);
+    assert_int_equal(cli_call(f, "list", NULL), CLI_FAILURE);
 }
 
 /* --- Namespaces, and parts of sessions --- */
@@ -345,21 +343,18 @@ static void a_namespace_is_made_listed_and_deleted(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_namespace_create, "namespace", "create", "blue", "--metadata",
-                              "owner=ops", NULL),
+    assert_int_equal(cli_call(f, "namespace", "create", "blue", "--metadata", "owner=ops", NULL),
                      CLI_OK);
     cli_assert_request(server, 0, "PUT /v1/namespaces/blue HTTP/1.1\r\n",
                        "{\"metadata\":{\"owner\":\"ops\"}}");
     assert_string_equal(cli_output(f), "created blue\n");
-    assert_int_equal(cli_call(f, run_namespace_list, "namespace", "list", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "namespace", "list", NULL), CLI_OK);
     cli_assert_request(server, 1, "GET /v1/namespaces?order=asc HTTP/1.1\r\n", "");
     assert_string_equal(cli_output(f), "NAME  REVISION  CREATED\n"
                                        "blue  3         2026-01-01T12:00:00Z\n");
-    assert_int_equal(cli_call(f, run_namespace_delete, "namespace", "delete", "blue", NULL),
-                     CLI_OK);
+    assert_int_equal(cli_call(f, "namespace", "delete", "blue", NULL), CLI_OK);
     cli_assert_request(server, 2, "DELETE /v1/namespaces/blue HTTP/1.1\r\n", "");
-    assert_int_equal(cli_call(f, run_namespace_delete, "namespace", "delete", "blue", NULL),
-                     CLI_NOT_FOUND);
+    assert_int_equal(cli_call(f, "namespace", "delete", "blue", NULL), CLI_NOT_FOUND);
     assert_string_equal(f->cli.error.text, "namespace \"blue\" does not exist");
 }
 
@@ -374,7 +369,7 @@ static void a_namespace_is_shown_with_what_it_holds(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_namespace_get, "namespace", "get", "blue", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "namespace", "get", "blue", NULL), CLI_OK);
     cli_assert_request(server, 0, "GET /v1/namespaces/blue HTTP/1.1\r\n", "");
     cli_assert_request(server, 1, "GET /v1/namespaces/blue/stats HTTP/1.1\r\n", "");
     assert_string_equal(cli_output(f), "FIELD   VALUE\n"
@@ -382,8 +377,7 @@ static void a_namespace_is_shown_with_what_it_holds(void **state)
                                        "quotas  {\"max_bytes\":9}\n"
                                        "events  4\n"
                                        "bytes   7\n");
-    assert_int_equal(cli_call(f, run_namespace_get, "namespace", "get", "blue", "-o", "json", NULL),
-                     CLI_OK);
+    assert_int_equal(cli_call(f, "namespace", "get", "blue", "-o", "json", NULL), CLI_OK);
     assert_string_equal(cli_output(f), "{\"name\":\"blue\",\"stats\":{\"bytes\":7}}\n");
 }
 
@@ -394,21 +388,18 @@ static void quotas_are_given_as_people_write_them(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_namespace_patch, "namespace", "patch", "blue", "--max-bytes",
-                              "10 GiB", "--max-tasks", "1e3", "--writes-per-s", "None",
-                              "--max-answer-bytes", "8M", NULL),
+    assert_int_equal(cli_call(f, "namespace", "patch", "blue", "--max-bytes", "10 GiB",
+                              "--max-tasks", "1e3", "--writes-per-s", "None", "--max-answer-bytes",
+                              "8M", NULL),
                      CLI_OK);
     cli_assert_request(
         server, 0, "PATCH /v1/namespaces/blue HTTP/1.1\r\n",
         "{\"quotas\":{\"max_bytes\":10737418240,\"max_tasks\":1000,\"writes_per_s\":null,"
         "\"max_answer_bytes\":8388608}}");
-    assert_int_equal(
-        cli_call(f, run_namespace_create, "namespace", "create", "blue", "--max-tasks", "5", NULL),
-        CLI_OK);
+    assert_int_equal(cli_call(f, "namespace", "create", "blue", "--max-tasks", "5", NULL), CLI_OK);
     cli_assert_request(server, 1, "PUT /v1/namespaces/blue HTTP/1.1\r\n",
                        "{\"quotas\":{\"max_tasks\":5}}");
-    assert_int_equal(cli_call(f, run_namespace_patch, "namespace", "patch", "blue", NULL),
-                     CLI_USAGE);
+    assert_int_equal(cli_call(f, "namespace", "patch", "blue", NULL), CLI_USAGE);
 }
 
 static void what_begins_alike_is_deleted_to_the_end(void **state)
@@ -421,11 +412,11 @@ static void what_begins_alike_is_deleted_to_the_end(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_delete, "delete", "--prefix", "a/b", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "delete", "--prefix", "a/b", NULL), CLI_OK);
     cli_assert_request(server, 1, "DELETE /v1/namespaces/default/items?prefix=a%2Fb HTTP/1.1\r\n",
                        "");
     assert_string_equal(cli_output(f), "deleted 1001 items\n");
-    assert_int_equal(cli_call(f, run_delete, "delete", "--prefix", "a/b", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "delete", "--prefix", "a/b", NULL), CLI_OK);
     assert_string_equal(cli_output(f), "deleted 1 item\n");
 }
 
@@ -436,18 +427,16 @@ static void parts_of_a_session_are_changed(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_session_patch, "session", "patch", "s1", NULL), CLI_USAGE);
-    assert_int_equal(cli_call(f, run_session_patch, "session", "patch", "s1", "[]", NULL),
-                     CLI_USAGE);
+    assert_int_equal(cli_call(f, "session", "patch", "s1", NULL), CLI_USAGE);
+    assert_int_equal(cli_call(f, "session", "patch", "s1", "[]", NULL), CLI_USAGE);
     assert_int_equal(stub_server_count(server), 0);
-    assert_int_equal(cli_call(f, run_session_patch, "session", "patch", "s1", "{\"user_id\":null}",
-                              "--status", "paused", "--if-match", "4", NULL),
+    assert_int_equal(cli_call(f, "session", "patch", "s1", "{\"user_id\":null}", "--status",
+                              "paused", "--if-match", "4", NULL),
                      CLI_OK);
     cli_assert_request(server, 0, "PATCH /v1/namespaces/default/sessions/s1 HTTP/1.1\r\n",
                        "{\"user_id\":null,\"status\":\"paused\"}");
     cli_assert_request(server, 0, "PATCH ", "\r\nIf-Match: \"4\"\r\n");
-    assert_int_equal(cli_call(f, run_session_touch, "session", "touch", "s1", "--ttl", "1h", NULL),
-                     CLI_OK);
+    assert_int_equal(cli_call(f, "session", "touch", "s1", "--ttl", "1h", NULL), CLI_OK);
     cli_assert_request(server, 1, "POST /v1/namespaces/default/sessions/s1/touch HTTP/1.1\r\n",
                        "{\"ttl_ms\":3600000}");
     assert_string_equal(cli_output(f), "touched s1\n");
@@ -463,11 +452,10 @@ static void a_task_is_waited_for_until_it_has_ended(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(
-        cli_call(f, run_task_create, "task", "create", "a", "1e400", "--id", "t", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "task", "create", "a", "1e400", "--id", "t", NULL), CLI_OK);
     cli_assert_request(server, 0, "POST /v1/namespaces/default/tasks HTTP/1.1\r\n",
                        "{\"tasks\":[{\"agent_id\":\"a\",\"payload\":1e400,\"id\":\"t\"}]}");
-    assert_int_equal(cli_call(f, run_task_get, "task", "get", "t", "--wait", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "task", "get", "t", "--wait", NULL), CLI_OK);
     cli_assert_request(server, 2, "GET /v1/namespaces/default/tasks/t?wait_ms=", "");
     assert_non_null(strstr(cli_output(f), "succeeded"));
     assert_non_null(strstr(cli_output(f), "1e400"));
@@ -484,13 +472,12 @@ static void a_user_is_erased_and_waited_for(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_user_delete, "user", "delete", "a/b \xc3\xa4", "--wait", NULL),
-                     CLI_OK);
+    assert_int_equal(cli_call(f, "user", "delete", "a/b \xc3\xa4", "--wait", NULL), CLI_OK);
     cli_assert_request(server, 0, "DELETE /v1/namespaces/default/users/a%2Fb%20%C3%A4 HTTP/1.1\r\n",
                        "");
     cli_assert_request(server, 2, "GET /v1/namespaces/default/erasures/7 HTTP/1.1\r\n", "");
     assert_non_null(strstr(cli_output(f), "2026-01-01T12:00:00"));
-    assert_int_equal(cli_call(f, run_user_erasure, "user", "erasure", "8", NULL), CLI_NOT_FOUND);
+    assert_int_equal(cli_call(f, "user", "erasure", "8", NULL), CLI_NOT_FOUND);
     assert_string_equal(f->cli.error.text, "erasure \"8\" does not exist");
 }
 
@@ -530,14 +517,14 @@ static void a_schedule_says_all_that_was_given(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_schedule_create, "schedule", "create", "s", "@daily", "a",
-                              "[1]", "--time-zone", "Asia/Tokyo", "--type", "t", NULL),
+    assert_int_equal(cli_call(f, "schedule", "create", "s", "@daily", "a", "[1]", "--time-zone",
+                              "Asia/Tokyo", "--type", "t", NULL),
                      CLI_OK);
     cli_assert_request(
         server, 0, "PUT /v1/namespaces/default/schedules/s HTTP/1.1\r\n",
         "{\"cron\":\"@daily\",\"task\":{\"agent_id\":\"a\",\"type\":\"t\",\"payload\":[1]},"
         "\"time_zone\":\"Asia/Tokyo\"}");
-    assert_int_equal(cli_call(f, run_schedule_pause, "schedule", "pause", "s", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "schedule", "pause", "s", NULL), CLI_OK);
     cli_assert_request(server, 1, "PATCH /v1/namespaces/default/schedules/s HTTP/1.1\r\n",
                        "{\"paused\":true}");
 }

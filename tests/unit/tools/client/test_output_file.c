@@ -18,6 +18,7 @@
 #include "tests/lib/base/scratch.h"
 #include "tools/cli/cli_run.h"
 #include "tools/client/output_file.h"
+#include "tools/commands/cli_catalog.h"
 
 #define PATH_BYTES (SCRATCH_BYTES + 64)
 
@@ -231,9 +232,10 @@ static enum cli_exit save(struct fixture *f, const char *path)
     enum cli_action action;
     enum cli_exit code;
 
-    assert_int_equal(cli_options_parse(6, argv, &f->options, &action, &f->cli.error), STATUS_OK);
+    assert_int_equal(cli_options_parse(cli_catalog, 6, argv, &f->options, &action, &f->cli.error),
+                     STATUS_OK);
     f->cli.options = &f->options;
-    code = run_snapshot_save(&f->cli);
+    code = f->options.command->run(&f->cli);
     buffer_append_byte(&f->cli.out, '\0');
     stub_server_close(server);
     return code;

@@ -73,8 +73,7 @@ static void another_node_goes_on_behind_the_last_event(void **state)
     char value[64];
 
     begin_capture(&capture, stdout);
-    code = cli_call(f, run_session_events, "session", "events", "s1", "--follow", "--after", "0",
-                    "-t", "20s", NULL);
+    code = cli_call(f, "session", "events", "s1", "--follow", "--after", "0", "-t", "20s", NULL);
     end_capture(&capture);
     assert_int_equal(code, CLI_NOT_FOUND);
     assert_string_equal(capture.text,
@@ -95,8 +94,7 @@ static void json_comes_a_line_for_each_event(void **state)
 
     (void)cli_serve(f, script);
     begin_capture(&capture, stdout);
-    (void)cli_call(f, run_session_events, "session", "events", "s1", "--follow", "-o", "json", "-t",
-                   "20s", NULL);
+    (void)cli_call(f, "session", "events", "s1", "--follow", "-o", "json", "-t", "20s", NULL);
     end_capture(&capture);
     assert_string_equal(
         capture.text,
@@ -118,8 +116,8 @@ static void watch_prints_a_line_for_each_change(void **state)
     struct capture capture;
 
     begin_capture(&capture, stdout);
-    (void)cli_call(f, run_watch, "watch", "items/&", "--user", "u1", "--after", "40", "-n", "blue",
-                   "-t", "20s", NULL);
+    (void)cli_call(f, "watch", "items/&", "--user", "u1", "--after", "40", "-n", "blue", "-t",
+                   "20s", NULL);
     end_capture(&capture);
     assert_string_equal(capture.text, "42  now  put  items/a\n42  now  delete  tasks/t\n");
     cli_assert_request(
@@ -132,9 +130,8 @@ static void it_ends_when_the_time_is_over(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(
-        cli_call(f, run_session_events, "session", "events", "s1", "--follow", "-t", "500ms", NULL),
-        CLI_OK);
+    assert_int_equal(cli_call(f, "session", "events", "s1", "--follow", "-t", "500ms", NULL),
+                     CLI_OK);
 }
 
 /* Once, however long that lasts. */
@@ -149,8 +146,7 @@ static void it_says_why_no_node_answers(void **state)
     (void)cli_serve(f, busy);
     (void)cli_serve(f, broken);
     begin_capture(&capture, stderr);
-    (void)cli_call(f, run_session_events, "session", "events", "s1", "--follow", "-t", "1500ms",
-                   NULL);
+    (void)cli_call(f, "session", "events", "s1", "--follow", "-t", "1500ms", NULL);
     end_capture(&capture);
     found = strstr(capture.text, "holdfast: no node answers yet; the last one was http://");
     assert_non_null(found);

@@ -64,9 +64,9 @@ static void the_configuration_of_an_issuer_is_enough(void **state)
     struct issuer issuer;
 
     issuer_open(&issuer, ONE_SET);
-    assert_int_equal(cli_call(f, run_issuer_create, "issuer", "create", "users",
-                              "own:shop,read:catalog", "--audience", "shop", "--keys", issuer.url,
-                              "--origins", "https://a.invalid, https://b.invalid", NULL),
+    assert_int_equal(cli_call(f, "issuer", "create", "users", "own:shop,read:catalog", "--audience",
+                              "shop", "--keys", issuer.url, "--origins",
+                              "https://a.invalid, https://b.invalid", NULL),
                      CLI_OK);
 
     cli_assert_request(server, 0, "PUT /v1/issuers/users HTTP/1.1\r\n",
@@ -87,16 +87,14 @@ static void the_same_keys_are_not_written_again(void **state)
     struct issuer issuer;
 
     issuer_open(&issuer, TURNED);
-    assert_int_equal(
-        cli_call(f, run_issuer_set, "issuer", "set", "users", "--keys", issuer.url, NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "issuer", "set", "users", "--keys", issuer.url, NULL), CLI_OK);
     assert_int_equal(stub_server_count(server), 1);
     cli_assert_request(server, 0, "GET /v1/issuers/users HTTP/1.1\r\n", "");
     assert_string_equal(cli_output(f), "");
     issuer_close(&issuer);
 
     issuer_open(&issuer, ONE_SET);
-    assert_int_equal(
-        cli_call(f, run_issuer_set, "issuer", "set", "users", "--keys", issuer.url, NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "issuer", "set", "users", "--keys", issuer.url, NULL), CLI_OK);
     cli_assert_request(server, 2, "PATCH /v1/issuers/users HTTP/1.1\r\n", "{\"keys\":" ONE_SET "}");
     assert_string_equal(cli_output(f), "changed users\n");
     issuer_close(&issuer);
@@ -121,7 +119,7 @@ static void what_brings_no_keys_changes_nothing(void **state)
     for (size_t i = 0; i < sizeof answers / sizeof *answers; i++) {
         struct stub_server *issuer = stub_server_open(answers[i]);
 
-        assert_int_equal(cli_call(f, run_issuer_set, "issuer", "set", "users", "own:shop", "--keys",
+        assert_int_equal(cli_call(f, "issuer", "set", "users", "own:shop", "--keys",
                                   stub_server_url(issuer), NULL),
                          CLI_FAILURE);
         assert_non_null(strstr(f->cli.error.text, "nothing was changed"));
@@ -140,12 +138,11 @@ static void keys_are_not_fetched_where_others_can_replace_them(void **state)
     struct stub_server *issuer = stub_server_open(script);
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_issuer_set, "issuer", "set", "users", "--keys",
-                              "http://localhost.id.invalid/keys", NULL),
-                     CLI_USAGE);
+    assert_int_equal(
+        cli_call(f, "issuer", "set", "users", "--keys", "http://localhost.id.invalid/keys", NULL),
+        CLI_USAGE);
     assert_non_null(strstr(f->cli.error.text, "use https://"));
-    assert_int_equal(cli_call(f, run_issuer_set, "issuer", "set", "users", "--keys",
-                              stub_server_url(issuer), NULL),
+    assert_int_equal(cli_call(f, "issuer", "set", "users", "--keys", stub_server_url(issuer), NULL),
                      CLI_USAGE);
     assert_non_null(strstr(f->cli.error.text, "http://id.invalid/keys"));
     stub_server_close(issuer);
@@ -167,8 +164,8 @@ static const char *send_file(struct cli_fixture *f, struct stub_server *server, 
     size_t n = stub_server_count(server);
 
     write_file(path, bytes, size);
-    if (cli_call(f, run_issuer_create, "issuer", "create", "users", "none", "--issuer", "a",
-                 "--audience", "b", "--keys", path, NULL) != CLI_OK) {
+    if (cli_call(f, "issuer", "create", "users", "none", "--issuer", "a", "--audience", "b",
+                 "--keys", path, NULL) != CLI_OK) {
         return NULL;
     }
     return stub_server_request(server, n);
@@ -222,19 +219,17 @@ static void what_is_missing_is_named(void **state)
     struct stub_server *server = cli_serve(f, script);
     const char *url = stub_server_url(server); /* Any server with keys. */
 
-    assert_int_equal(
-        cli_call(f, run_issuer_create, "issuer", "create", "users", "none", "--keys", url, NULL),
-        CLI_USAGE);
+    assert_int_equal(cli_call(f, "issuer", "create", "users", "none", "--keys", url, NULL),
+                     CLI_USAGE);
     assert_non_null(strstr(f->cli.error.text, "--audience is missing"));
-    assert_int_equal(cli_call(f, run_issuer_create, "issuer", "create", "users", "none",
-                              "--audience", "shop", NULL),
+    assert_int_equal(cli_call(f, "issuer", "create", "users", "none", "--audience", "shop", NULL),
                      CLI_USAGE);
     assert_non_null(strstr(f->cli.error.text, "--keys is missing"));
-    assert_int_equal(cli_call(f, run_issuer_create, "issuer", "create", "users", "none",
-                              "--audience", "shop", "--keys", url, NULL),
-                     CLI_USAGE);
+    assert_int_equal(
+        cli_call(f, "issuer", "create", "users", "none", "--audience", "shop", "--keys", url, NULL),
+        CLI_USAGE);
     assert_non_null(strstr(f->cli.error.text, "--issuer is missing"));
-    assert_int_equal(cli_call(f, run_issuer_set, "issuer", "set", "users", NULL), CLI_USAGE);
+    assert_int_equal(cli_call(f, "issuer", "set", "users", NULL), CLI_USAGE);
     assert_non_null(strstr(f->cli.error.text, "nothing to change"));
 }
 
@@ -249,9 +244,9 @@ static void issuers_are_shown_to_people(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_issuer_show, "issuer", "show", "users", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "issuer", "show", "users", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "OKP 1, OKP 2\n"));
-    assert_int_equal(cli_call(f, run_issuer_list, "issuer", "list", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "issuer", "list", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "https://id.invalid/  shop      own:shop read:a\n"));
 }
 

@@ -18,10 +18,10 @@ static void a_member_is_added_with_what_was_said(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_member_add, "member", "add", "n4", NULL), CLI_USAGE);
+    assert_int_equal(cli_call(f, "member", "add", "n4", NULL), CLI_USAGE);
     assert_int_equal(stub_server_count(server), 0);
-    assert_int_equal(cli_call(f, run_member_add, "member", "add", "n4", "--peer-address", "h:1",
-                              "--api-address", "h:2", "--zone", "z", "--role", "standby", NULL),
+    assert_int_equal(cli_call(f, "member", "add", "n4", "--peer-address", "h:1", "--api-address",
+                              "h:2", "--zone", "z", "--role", "standby", NULL),
                      CLI_OK);
     cli_assert_request(server, 0, "POST /v1/cluster/members HTTP/1.1\r\n",
                        "{\"name\":\"n4\",\"peer_address\":\"h:1\",\"api_address\":\"h:2\","
@@ -34,11 +34,9 @@ static void the_addresses_of_a_member_are_changed(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_member_update, "member", "update", "n4", NULL), CLI_USAGE);
+    assert_int_equal(cli_call(f, "member", "update", "n4", NULL), CLI_USAGE);
     assert_int_equal(stub_server_count(server), 0);
-    assert_int_equal(
-        cli_call(f, run_member_update, "member", "update", "n4", "--peer-address", "h:1", NULL),
-        CLI_OK);
+    assert_int_equal(cli_call(f, "member", "update", "n4", "--peer-address", "h:1", NULL), CLI_OK);
     cli_assert_request(server, 0, "PATCH /v1/cluster/members/n4 HTTP/1.1\r\n",
                        "{\"peer_address\":\"h:1\"}");
     assert_string_equal(cli_output(f), "n4 has the new addresses\n");
@@ -53,8 +51,7 @@ static void what_takes_longer_is_asked_for_until_it_is_done(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_member_remove, "member", "remove", "a b", "--force", NULL),
-                     CLI_OK);
+    assert_int_equal(cli_call(f, "member", "remove", "a b", "--force", NULL), CLI_OK);
     assert_int_equal(stub_server_count(server), 3);
     cli_assert_request(server, 2, "DELETE /v1/cluster/members/a%20b?force=true HTTP/1.1\r\n", "");
     assert_string_equal(cli_output(f), "a b is no longer a member\n");
@@ -69,7 +66,7 @@ static void a_removal_that_was_asked_for_before_is_done_when_it_is_so(void **sta
 
     (void)cli_serve(f, first);
     (void)cli_serve(f, gone);
-    assert_int_equal(cli_call(f, run_member_remove, "member", "remove", "n1", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "member", "remove", "n1", NULL), CLI_OK);
     assert_string_equal(cli_output(f), "n1 is no longer a member\n");
 }
 
@@ -80,7 +77,7 @@ static void a_member_that_never_was_is_not_removed(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, gone);
-    assert_int_equal(cli_call(f, run_member_remove, "member", "remove", "n9", NULL), CLI_NOT_FOUND);
+    assert_int_equal(cli_call(f, "member", "remove", "n9", NULL), CLI_NOT_FOUND);
 }
 
 static void what_is_not_done_in_time_is_told_as_committed(void **state)
@@ -89,9 +86,7 @@ static void what_is_not_done_in_time_is_told_as_committed(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(
-        cli_call(f, run_member_promote, "member", "promote", "n4", "-t", "700ms", NULL),
-        CLI_UNAVAILABLE);
+    assert_int_equal(cli_call(f, "member", "promote", "n4", "-t", "700ms", NULL), CLI_UNAVAILABLE);
     assert_non_null(strstr(f->cli.error.text, "the change is committed and will be completed"));
     assert_non_null(strstr(f->cli.error.text, "in progress"));
 }
@@ -105,11 +100,9 @@ static void a_refused_change_is_a_conflict_with_its_reason(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_member_demote, "member", "demote", "n1", NULL), CLI_CONFLICT);
+    assert_int_equal(cli_call(f, "member", "demote", "n1", NULL), CLI_CONFLICT);
     assert_non_null(strstr(f->cli.error.text, "this is the last voter"));
-    assert_int_equal(
-        cli_call(f, run_member_demote, "member", "demote", "n1", "--role", "voter", NULL),
-        CLI_USAGE);
+    assert_int_equal(cli_call(f, "member", "demote", "n1", "--role", "voter", NULL), CLI_USAGE);
 }
 
 /* One that is well is removed last, one that is not first. */
@@ -126,17 +119,14 @@ static void a_replacement_takes_the_safe_order(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n1", "n4", NULL),
-                     CLI_OK);
+    assert_int_equal(cli_call(f, "member", "replace", "n1", "n4", NULL), CLI_OK);
     cli_assert_request(server, 1, "PATCH /v1/cluster/members/n4 ",
                        "{\"role\":\"voter\",\"force\":false}");
     cli_assert_request(server, 2, "DELETE /v1/cluster/members/n1 ", "");
-    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n2", "n4", NULL),
-                     CLI_OK);
+    assert_int_equal(cli_call(f, "member", "replace", "n2", "n4", NULL), CLI_OK);
     cli_assert_request(server, 4, "DELETE /v1/cluster/members/n2 ", "");
     cli_assert_request(server, 5, "PATCH /v1/cluster/members/n4 ", "voter");
-    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n1", "n9", NULL),
-                     CLI_NOT_FOUND);
+    assert_int_equal(cli_call(f, "member", "replace", "n1", "n9", NULL), CLI_NOT_FOUND);
     assert_int_equal(stub_server_count(server), 7);
 }
 
@@ -161,8 +151,7 @@ static void nothing_is_removed_before_the_new_member_can_vote(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n3", "n4", NULL),
-                     CLI_OK);
+    assert_int_equal(cli_call(f, "member", "replace", "n3", "n4", NULL), CLI_OK);
 
     cli_assert_request(server, 3, "GET /v1/cluster ", "");
     cli_assert_request(server, 4, "DELETE /v1/cluster/members/n3 ", "");
@@ -175,8 +164,7 @@ static void a_new_member_that_stays_silent_replaces_nobody(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_not_equal(
-        cli_call(f, run_member_replace, "member", "replace", "n3", "n4", "-t", "2s", NULL), CLI_OK);
+    assert_int_not_equal(cli_call(f, "member", "replace", "n3", "n4", "-t", "2s", NULL), CLI_OK);
 
     for (size_t i = 0; i < stub_server_count(server); i++) {
         cli_assert_request(server, i, "GET /v1/cluster ", "");
@@ -196,8 +184,7 @@ static void a_replacement_retries_temporary_refusals(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n3", "n4", NULL),
-                     CLI_OK);
+    assert_int_equal(cli_call(f, "member", "replace", "n3", "n4", NULL), CLI_OK);
 
     assert_int_equal(stub_server_count(server), 7);
     assert_string_equal(cli_output(f), "n3 is no longer a member\nn4 is now a voter\n");
@@ -211,8 +198,7 @@ static void a_replacement_without_a_quorum_is_refused_at_once(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n3", "n4", NULL),
-                     CLI_CONFLICT);
+    assert_int_equal(cli_call(f, "member", "replace", "n3", "n4", NULL), CLI_CONFLICT);
 
     assert_int_equal(stub_server_count(server), 2);
 }
@@ -227,17 +213,13 @@ static void a_replacement_that_stops_halfway_names_the_command_that_finishes_it(
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n3", "n4", NULL),
-                     CLI_CONFLICT);
+    assert_int_equal(cli_call(f, "member", "replace", "n3", "n4", NULL), CLI_CONFLICT);
     assert_non_null(strstr(f->cli.error.text, "n3 was removed, but n4 is not a voter yet; finish "
                                               "with \"holdfast member promote n4\""));
     assert_non_null(strstr(f->cli.error.text, "not now"));
-    assert_int_equal(
-        cli_call(f, run_member_replace, "member", "replace", "n1", "n4", "--force", NULL),
-        CLI_CONFLICT);
+    assert_int_equal(cli_call(f, "member", "replace", "n1", "n4", "--force", NULL), CLI_CONFLICT);
     assert_non_null(strstr(f->cli.error.text, "\"holdfast member remove n1 --force\""));
-    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n2", "n4", NULL),
-                     CLI_NOT_FOUND);
+    assert_int_equal(cli_call(f, "member", "replace", "n2", "n4", NULL), CLI_NOT_FOUND);
     assert_non_null(strstr(f->cli.error.text, "holdfast member promote n4"));
 }
 
@@ -247,8 +229,7 @@ static void a_member_does_not_replace_itself(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_member_replace, "member", "replace", "n4", "n4", NULL),
-                     CLI_USAGE);
+    assert_int_equal(cli_call(f, "member", "replace", "n4", "n4", NULL), CLI_USAGE);
 
     assert_int_equal(stub_server_count(server), 0);
 }
@@ -260,7 +241,7 @@ static void transfer_says_who_leads_then(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_transfer, "transfer", "--to", "n2", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "transfer", "--to", "n2", NULL), CLI_OK);
     cli_assert_request(server, 0, "POST /v1/cluster/transfer ", "{\"to\":\"n2\"}");
     assert_string_equal(cli_output(f), "n2 leads\n");
 }
@@ -271,12 +252,11 @@ static void drain_can_be_undone(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_drain, "drain", "n2", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "drain", "n2", NULL), CLI_OK);
     cli_assert_request(server, 0, "PATCH /v1/cluster/members/n2 ", "{\"drained\":true}");
-    assert_int_equal(cli_call(f, run_drain, "drain", "n2", "--undo", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "drain", "n2", "--undo", NULL), CLI_OK);
     cli_assert_request(server, 1, "PATCH /v1/cluster/members/n2 ", "{\"drained\":false}");
-    assert_int_equal(cli_call(f, run_drain, "drain", "n2", "--undo", "--for-restart", NULL),
-                     CLI_USAGE);
+    assert_int_equal(cli_call(f, "drain", "n2", "--undo", "--for-restart", NULL), CLI_USAGE);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, cli_setup, cli_teardown)

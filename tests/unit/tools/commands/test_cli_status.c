@@ -31,7 +31,7 @@ static void status_shows_members_and_warns(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
 
     assert_memory_equal(stub_server_request(server, 0), "GET /v1/cluster HTTP/1.1\r\n", 26);
     assert_string_equal(cli_output(f),
@@ -93,12 +93,12 @@ static void tables_have_eighty_columns(void **state)
 
     f->cli.width = 0;
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_no_line_is_longer(cli_output(f), 80);
     assert_non_null(strstr(cli_output(f), "holdfast-b.eu-north-1.example.net:17081"));
-    assert_int_equal(cli_call(f, run_list, "list", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "list", NULL), CLI_OK);
     assert_no_line_is_longer(cli_output(f), 80);
-    assert_int_equal(cli_call(f, run_session_list, "session", "list", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "session", "list", NULL), CLI_OK);
     assert_no_line_is_longer(cli_output(f), 80);
 }
 
@@ -126,7 +126,7 @@ static void status_of_all_asks_endpoints_and_members(void **state)
     first[0].body = body;
     (void)cli_serve(f, first);
     f->servers[f->n_servers++] = other;
-    assert_int_equal(cli_call(f, run_status, "status", "--all", NULL), CLI_UNAVAILABLE);
+    assert_int_equal(cli_call(f, "status", "--all", NULL), CLI_UNAVAILABLE);
     assert_string_equal(f->cli.error.text, "1 node is not ready");
     assert_non_null(strstr(cli_output(f), "  n1    n1      7     41        51        ready\n"));
     assert_non_null(strstr(cli_output(f), "  n2    -       8     40        50        not ready\n"));
@@ -142,14 +142,14 @@ static void ping_asks_each_endpoint_once(void **state)
     struct stub_server *first = cli_serve(f, good);
     struct stub_server *second = cli_serve(f, bad);
 
-    assert_int_equal(cli_call(f, run_ping, "ping", "--ready", NULL), CLI_UNAVAILABLE);
+    assert_int_equal(cli_call(f, "ping", "--ready", NULL), CLI_UNAVAILABLE);
     assert_int_equal(stub_server_count(first), 1);
     assert_int_equal(stub_server_count(second), 1);
     assert_non_null(strstr(stub_server_request(first, 0), "GET /readyz HTTP/1.1"));
     assert_non_null(strstr(cli_output(f), " is ready ("));
     assert_non_null(strstr(cli_output(f), ": The node is not ready\n"));
     assert_string_equal(f->cli.error.text, "1 of 2 endpoints is not ready");
-    assert_int_equal(cli_call(f, run_ping, "ping", "--wait", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "ping", "--wait", NULL), CLI_OK);
     assert_non_null(strstr(stub_server_request(first, 1), "GET /livez HTTP/1.1"));
 }
 
@@ -163,7 +163,7 @@ static void status_waits_until_all_is_well(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_status, "status", "--wait", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", "--wait", NULL), CLI_OK);
     assert_int_equal(stub_server_count(server), 3);
 }
 
@@ -178,7 +178,7 @@ static void status_says_why_a_member_is_not_healthy(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_non_null(
         strstr(cli_output(f), "warning: n1 is not healthy: it is short of disk space\n"));
     assert_non_null(
@@ -198,7 +198,7 @@ static void status_shows_the_warnings_of_the_node_once(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "\nwarning: n2 has 100 MiB free, less than 256 MiB\n"
                                           "warning: n3 is not healthy: it cannot be reached at the "
                                           "moment\n"));
@@ -217,7 +217,7 @@ static void a_warning_about_the_api_hides_none_about_voters(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_UNAVAILABLE);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_UNAVAILABLE);
     assert_non_null(strstr(cli_output(f), "\nwarning: whoever reaches this node's API\n"));
     assert_non_null(strstr(cli_output(f), "\nwarning: there is no leader"));
     assert_non_null(strstr(cli_output(f), "\nwarning: only 1 of 2 voters are healthy"));
@@ -234,10 +234,10 @@ static void status_tells_how_far_archive_and_mirror_are_behind(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "warning: the archive is 61 s behind this node"));
     assert_non_null(strstr(cli_output(f), "warning: the mirror is 70 s behind this node"));
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_null(strstr(cli_output(f), "behind"));
 }
 
@@ -250,7 +250,7 @@ static void status_names_the_node_that_archives(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "archive   shared: node n2 writes it\n"));
 }
 
@@ -266,8 +266,7 @@ static void a_backup_that_does_not_end_says_why(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_archive_now, "archive", "now", "-t", "2s", NULL),
-                     CLI_UNAVAILABLE);
+    assert_int_equal(cli_call(f, "archive", "now", "-t", "2s", NULL), CLI_UNAVAILABLE);
     assert_non_null(strstr(f->cli.error.text, "n1 tries again: bucket \"b\" does not exist"));
 }
 
@@ -281,12 +280,12 @@ static void status_tells_that_the_cluster_s_time_is_not_that_of_the_clocks(void 
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f),
                            "warning: the cluster's time is 3599 s behind the clocks of its nodes"));
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "time is 12 s ahead of the clocks"));
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_null(strstr(cli_output(f), "clocks"));
 }
 
@@ -306,10 +305,10 @@ static void status_tells_how_far_a_state_transfer_is(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "warning: n2 receives the state of n1: 10.0 MiB of 100.0 "
                                           "MiB, 5.0 MiB/s, 18 s left\n"));
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "warning: n2 catches up from the journal of n1: 7000 "
                                           "steps missing, received 10.0 MiB, 5.0 MiB/s\n"));
 }
@@ -326,7 +325,7 @@ static void status_tells_who_holds_the_feature_level(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f),
                            "warning: n2 only supports feature level 1: the cluster stays at "
                            "feature level 1 until this member is upgraded or removed\n"));
@@ -349,7 +348,7 @@ static void status_tells_what_is_agreed_upon_and_not_so_yet(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_status, "member", "list", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "member", "list", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "healthy, drained"));
     assert_non_null(strstr(cli_output(f), "healthy, being removed"));
     assert_non_null(strstr(cli_output(f), "healthy, needs state transfer"));
@@ -369,7 +368,7 @@ static void status_without_a_leader_is_unavailable(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_status, "status", NULL), CLI_UNAVAILABLE);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_UNAVAILABLE);
     assert_non_null(strstr(cli_output(f), "leader    none\n"));
     assert_non_null(strstr(cli_output(f), "warning: there is no leader"));
     assert_non_null(

@@ -37,21 +37,21 @@ static int teardown(void **state)
     return cli_teardown(state);
 }
 
-static enum cli_exit call(struct cli_fixture *f, enum cli_exit (*command)(struct cli *cli), ...)
+static enum cli_exit call(struct cli_fixture *f, ...)
 {
     static const char *const none[] = {NULL};
     enum cli_exit code;
     va_list words;
 
-    va_start(words, command);
-    code = cli_run_arguments(&f->cli, &f->options, command, none, words);
+    va_start(words, f);
+    code = cli_run_arguments(&f->cli, &f->options, none, words);
     va_end(words);
     return code;
 }
 
 static void make(struct cli_fixture *f)
 {
-    assert_int_equal(call(f, run_tls_new, "tls", "new", path, NULL), CLI_OK);
+    assert_int_equal(call(f, "tls", "new", path, NULL), CLI_OK);
 }
 
 static unsigned count(const char *text, const char *words)
@@ -95,7 +95,7 @@ static void a_new_key_is_for_its_owner_and_never_overwritten(void **state)
     assert_int_equal(facts.st_mode & 0777, 0600);
     read_id(0, first);
 
-    assert_int_equal(call(f, run_tls_new, "tls", "new", path, NULL), CLI_CONFLICT);
+    assert_int_equal(call(f, "tls", "new", path, NULL), CLI_CONFLICT);
     assert_non_null(strstr(f->cli.error.text, "tls rotate"));
     read_id(0, second);
     assert_string_equal(first, second);
@@ -105,10 +105,10 @@ static void a_new_key_may_go_to_standard_output(void **state)
 {
     struct cli_fixture *f = *state;
 
-    assert_int_equal(call(f, run_tls_new, "tls", "new", "-", NULL), CLI_OK);
+    assert_int_equal(call(f, "tls", "new", "-", NULL), CLI_OK);
     assert_int_equal(access("-", F_OK), -1);
     write_text(path, slice_of_string(cli_output(f)));
-    assert_int_equal(call(f, run_tls_ca, "tls", "ca", path, NULL), CLI_OK);
+    assert_int_equal(call(f, "tls", "ca", path, NULL), CLI_OK);
 }
 
 /* As "sudo" makes it for the daemon's user. */
@@ -125,7 +125,7 @@ static void a_file_belongs_to_the_owner_of_its_directory(void **state)
     assert_int_equal(stat(path, &facts), 0);
     assert_int_equal(facts.st_uid, 12345);
     assert_int_equal(facts.st_gid, 12346);
-    assert_int_equal(call(f, run_tls_rotate, "tls", "rotate", path, NULL), CLI_OK);
+    assert_int_equal(call(f, "tls", "rotate", path, NULL), CLI_OK);
     assert_int_equal(stat(path, &facts), 0);
     assert_int_equal(facts.st_uid, 12345);
 }
@@ -135,14 +135,14 @@ static void clients_get_the_certificate_alone(void **state)
     struct cli_fixture *f = *state;
 
     make(f);
-    assert_int_equal(call(f, run_tls_ca, "tls", "ca", path, NULL), CLI_OK);
+    assert_int_equal(call(f, "tls", "ca", path, NULL), CLI_OK);
     assert_int_equal(count(cli_output(f), "BEGIN CERTIFICATE"), 1);
     assert_null(strstr(cli_output(f), "PRIVATE"));
-    assert_int_equal(call(f, run_tls_ca, "tls", "ca", "-e", directory, NULL), CLI_OK);
+    assert_int_equal(call(f, "tls", "ca", "-e", directory, NULL), CLI_OK);
     assert_int_equal(count(cli_output(f), "BEGIN CERTIFICATE"), 1);
 
     assert_int_equal(unlink(path), 0);
-    assert_int_equal(call(f, run_tls_ca, "tls", "ca", "-e", directory, NULL), CLI_NOT_FOUND);
+    assert_int_equal(call(f, "tls", "ca", "-e", directory, NULL), CLI_NOT_FOUND);
 }
 
 static void a_key_is_replaced_in_two_steps(void **state)
@@ -154,19 +154,18 @@ static void a_key_is_replaced_in_two_steps(void **state)
 
     make(f);
     read_id(0, first);
-    assert_int_equal(call(f, run_tls_rotate, "tls", "rotate", path, "--finish", NULL),
-                     CLI_CONFLICT);
-    assert_int_equal(call(f, run_tls_rotate, "tls", "rotate", path, NULL), CLI_OK);
+    assert_int_equal(call(f, "tls", "rotate", path, "--finish", NULL), CLI_CONFLICT);
+    assert_int_equal(call(f, "tls", "rotate", path, NULL), CLI_OK);
     read_id(0, left);
     assert_string_equal(left, first);
     read_id(1, second);
-    assert_int_equal(call(f, run_tls_ca, "tls", "ca", path, NULL), CLI_OK);
+    assert_int_equal(call(f, "tls", "ca", path, NULL), CLI_OK);
     assert_int_equal(count(cli_output(f), "BEGIN CERTIFICATE"), 2);
 
     /* Somebody who is not sure whether it was done does it again. */
-    assert_int_equal(call(f, run_tls_rotate, "tls", "rotate", path, NULL), CLI_CONFLICT);
+    assert_int_equal(call(f, "tls", "rotate", path, NULL), CLI_CONFLICT);
     assert_non_null(strstr(f->cli.error.text, "--finish"));
-    assert_int_equal(call(f, run_tls_rotate, "tls", "rotate", path, "--finish", NULL), CLI_OK);
+    assert_int_equal(call(f, "tls", "rotate", path, "--finish", NULL), CLI_OK);
     read_id(0, left);
     assert_string_equal(left, second);
 }
@@ -181,10 +180,10 @@ static void a_link_stays_one(void **state)
     make(f);
     (void)snprintf(link, sizeof link, "%s.link", path);
     assert_int_equal(symlink(path, link), 0);
-    assert_int_equal(call(f, run_tls_rotate, "tls", "rotate", link, NULL), CLI_OK);
+    assert_int_equal(call(f, "tls", "rotate", link, NULL), CLI_OK);
     assert_int_equal(lstat(link, &facts), 0);
     assert_true(S_ISLNK(facts.st_mode));
-    assert_int_equal(call(f, run_tls_ca, "tls", "ca", path, NULL), CLI_OK);
+    assert_int_equal(call(f, "tls", "ca", path, NULL), CLI_OK);
     assert_int_equal(count(cli_output(f), "BEGIN CERTIFICATE"), 2);
 }
 
@@ -205,7 +204,7 @@ static void a_file_that_was_saved_by_another_editor_is_read(void **state)
         buffer_append_byte(&saved, text.data[i]);
     }
     write_text(path, buffer_slice(&saved));
-    assert_int_equal(call(f, run_tls_ca, "tls", "ca", path, NULL), CLI_OK);
+    assert_int_equal(call(f, "tls", "ca", path, NULL), CLI_OK);
     buffer_close(&text);
     buffer_close(&saved);
 }
@@ -235,9 +234,9 @@ static void what_is_no_whole_key_is_refused(void **state)
 
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
             write_text(path, cases[i]);
-            assert_int_equal(call(f, run_tls_ca, "tls", "ca", path, NULL), CLI_FAILURE);
+            assert_int_equal(call(f, "tls", "ca", path, NULL), CLI_FAILURE);
             assert_non_null(strstr(f->cli.error.text, "no whole authority.pem"));
-            assert_int_equal(call(f, run_tls_rotate, "tls", "rotate", path, NULL), CLI_FAILURE);
+            assert_int_equal(call(f, "tls", "rotate", path, NULL), CLI_FAILURE);
         }
     }
     buffer_close(&text);
@@ -272,15 +271,13 @@ static void an_invitation_is_the_command_for_the_new_node(void **state)
     const char *text;
     char word[INVITATION_TEXT_BYTES];
 
-    assert_int_equal(call(f, run_member_invite, "member", "invite", "n2", "-e", directory, NULL),
-                     CLI_NOT_FOUND);
+    assert_int_equal(call(f, "member", "invite", "n2", "-e", directory, NULL), CLI_NOT_FOUND);
     make_member();
-    assert_int_equal(call(f, run_member_invite, "member", "invite", "n2", "-e", directory, NULL),
-                     CLI_NOT_FOUND);
+    assert_int_equal(call(f, "member", "invite", "n2", "-e", directory, NULL), CLI_NOT_FOUND);
     make(f);
-    assert_int_equal(call(f, run_member_invite, "member", "invite", "n2", "-e", directory,
-                          "--peer-address", "10.0.0.2", NULL),
-                     CLI_OK);
+    assert_int_equal(
+        call(f, "member", "invite", "n2", "-e", directory, "--peer-address", "10.0.0.2", NULL),
+        CLI_OK);
     assert_non_null(strstr(cli_output(f), "holdfastd --name n2 --api-address 10.0.0.2:7080 "
                                           "--peer-address 10.0.0.2:7081 "
                                           "--join http://10.0.0.1:7080 --invitation "));
@@ -290,10 +287,8 @@ static void an_invitation_is_the_command_for_the_new_node(void **state)
     assert_int_equal(invitation_read(word, "n2", clock_wall_ms() / 1000, &invitation, NULL),
                      STATUS_OK);
 
-    assert_int_equal(call(f, run_member_invite, "member", "invite", "n 2", "-e", directory, NULL),
-                     CLI_USAGE);
-    assert_int_equal(call(f, run_member_invite, "member", "invite", "n2", "-e", directory, NULL),
-                     CLI_OK);
+    assert_int_equal(call(f, "member", "invite", "n 2", "-e", directory, NULL), CLI_USAGE);
+    assert_int_equal(call(f, "member", "invite", "n2", "-e", directory, NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "--peer-address ADDRESS"));
 }
 

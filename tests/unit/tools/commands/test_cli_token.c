@@ -15,6 +15,7 @@
 #include "tests/lib/api/cli_fixture.h"
 #include "tests/lib/base/scratch.h"
 #include "tools/client/authorization.h"
+#include "tools/commands/cli_catalog.h"
 
 #define TOKEN "holdfast_00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"
 
@@ -43,8 +44,8 @@ static void only_the_hash_of_a_new_token_is_sent(void **state)
     char hex[2 * SHA256_DIGEST_LENGTH + 1];
     char body[256];
 
-    assert_int_equal(cli_call(f, run_token_create, "token", "create", "web", "write:shop,monitor",
-                              " backup ", "--ttl", "1m", NULL),
+    assert_int_equal(cli_call(f, "token", "create", "web", "write:shop,monitor", " backup ",
+                              "--ttl", "1m", NULL),
                      CLI_OK);
     hash_output(f, hex);
     (void)snprintf(body, sizeof body,
@@ -63,9 +64,9 @@ static void two_new_tokens_differ(void **state)
     char first[sizeof TOKEN + 1];
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_token_create, "token", "create", "a", "admin", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "token", "create", "a", "admin", NULL), CLI_OK);
     (void)snprintf(first, sizeof first, "%s", cli_output(f));
-    assert_int_equal(cli_call(f, run_token_create, "token", "create", "b", "admin", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "token", "create", "b", "admin", NULL), CLI_OK);
     assert_string_not_equal(cli_output(f), first);
 }
 
@@ -77,8 +78,7 @@ static void a_token_that_exists_is_not_replaced(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, run_token_create, "token", "create", "web", "admin", NULL),
-                     CLI_CONFLICT);
+    assert_int_equal(cli_call(f, "token", "create", "web", "admin", NULL), CLI_CONFLICT);
     assert_non_null(strstr(f->cli.error.text, "token \"web\" exists already"));
     assert_string_equal(cli_output(f), "");
 }
@@ -94,19 +94,17 @@ static void one_secret_replaces_the_other_in_two_steps(void **state)
     char hex[2 * SHA256_DIGEST_LENGTH + 1];
     char body[128];
 
-    assert_int_equal(cli_call(f, run_token_rotate, "token", "rotate", "web", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "token", "rotate", "web", NULL), CLI_OK);
     hash_output(f, hex);
     (void)snprintf(body, sizeof body, "{\"sha256\":[\"%s\",\"aa\"]}", hex);
     cli_assert_request(server, 1, "PATCH /v1/tokens/web HTTP/1.1\r\n", body);
     assert_non_null(strstr(stub_server_request(server, 1), "\r\nIf-Match: \"7\"\r\n"));
 
-    assert_int_equal(cli_call(f, run_token_rotate, "token", "rotate", "web", NULL), CLI_CONFLICT);
+    assert_int_equal(cli_call(f, "token", "rotate", "web", NULL), CLI_CONFLICT);
     assert_int_equal(stub_server_count(server), 3); /* That one only looked. */
-    assert_int_equal(cli_call(f, run_token_rotate, "token", "rotate", "web", "--finish", NULL),
-                     CLI_OK);
+    assert_int_equal(cli_call(f, "token", "rotate", "web", "--finish", NULL), CLI_OK);
     cli_assert_request(server, 4, "PATCH /v1/tokens/web HTTP/1.1\r\n", "{\"sha256\":[\"bb\"]}");
-    assert_int_equal(cli_call(f, run_token_rotate, "token", "rotate", "web", "--undo", NULL),
-                     CLI_OK);
+    assert_int_equal(cli_call(f, "token", "rotate", "web", "--undo", NULL), CLI_OK);
     cli_assert_request(server, 6, "PATCH /v1/tokens/web HTTP/1.1\r\n", "{\"sha256\":[\"aa\"]}");
 }
 
@@ -117,9 +115,9 @@ static void the_rights_without_a_token_are_put(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, run_token_set, "token", "set", "anonymous", "None", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "token", "set", "anonymous", "None", NULL), CLI_OK);
     cli_assert_request(server, 0, "PUT /v1/tokens/anonymous HTTP/1.1\r\n", "{\"rights\":[]}");
-    assert_int_equal(cli_call(f, run_token_set, "token", "set", "web", "admin", NULL), CLI_OK);
+    assert_int_equal(cli_call(f, "token", "set", "web", "admin", NULL), CLI_OK);
     cli_assert_request(server, 1, "PATCH /v1/tokens/web HTTP/1.1\r\n", "{\"rights\":[\"admin\"]}");
 }
 
@@ -149,9 +147,7 @@ static void a_token_from_a_file_is_sent_to_this_machine(void **state)
     (void)snprintf(path, sizeof path, "%s/t", directory);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         write_file(path, texts[i]);
-        assert_int_equal(
-            cli_call(f, run_token_show, "token", "show", "web", "--token-file", path, NULL),
-            CLI_OK);
+        assert_int_equal(cli_call(f, "token", "show", "web", "--token-file", path, NULL), CLI_OK);
         assert_non_null(
             strstr(stub_server_request(server, i), "\r\nAuthorization: Bearer " TOKEN "\r\n"));
     }
@@ -171,7 +167,8 @@ static enum status parse(struct cli_options *options, const char *endpoint, cons
                     NULL};
     enum cli_action action;
 
-    return cli_options_parse(endpoint == NULL ? 2
+    return cli_options_parse(cli_catalog,
+                             endpoint == NULL ? 2
                              : path == NULL   ? 4
                                               : 6,
                              argv, options, &action, error);

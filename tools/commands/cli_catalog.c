@@ -1,0 +1,52 @@
+#include "tools/commands/cli_catalog.h"
+
+#include "tools/backup/cli_backup_commands.h"
+#include "tools/cli/cli_completion.h"
+#include "tools/cli/cli_run.h"
+
+static enum cli_exit run_version(struct cli *cli)
+{
+    buffer_append_string(&cli->out, CLI_VERSION_LINE);
+    return CLI_OK;
+}
+
+static const struct cli_command version_commands[] = {
+    {
+        .name = "version",
+        .operands = "",
+        .summary = "print the version",
+        .text = "Examples:\n"
+                "  holdfast version\n",
+        .target = CLI_TARGET_FILES,
+        .run = run_version,
+    },
+    {.name = NULL},
+};
+
+const struct cli_command *const cli_catalog[] = {
+    cli_status_commands,
+    cli_ping_commands,
+    cli_item_commands,
+    cli_watch_commands,
+    cli_session_commands,
+    cli_task_commands,
+    cli_user_commands,
+    cli_namespace_commands,
+    cli_token_commands,
+    cli_issuer_commands,
+    cli_member_list_commands,
+    cli_member_commands,
+    cli_invite_commands,
+    cli_leadership_commands,
+    cli_snapshot_save_commands,
+    cli_snapshot_commands,
+    cli_archive_commands,
+    cli_archive_full_commands,
+    cli_archive_prune_commands,
+    cli_archive_copy_commands,
+    cli_offline_commands,
+    cli_tls_commands,
+    cli_completion_commands,
+    version_commands,
+    NULL,
+};
