@@ -70,6 +70,7 @@ libtools_a_SOURCES = \
 	tools/commands/cli_member.c \
 	tools/commands/cli_namespace.c \
 	tools/commands/cli_ping.c tools/commands/cli_ping.h \
+	tools/commands/cli_resource.c tools/commands/cli_resource.h \
 	tools/commands/cli_session.c \
 	tools/commands/cli_status.c \
 	tools/commands/cli_task.c \

@@ -4,18 +4,6 @@
 #include <strings.h>
 
 #include "base/core/check.h"
-#include "base/text/percent.h"
-
-struct client_request cli_access_request(const struct cli *cli, const char *method,
-                                         const char *kind)
-{
-    const char *name = cli->options->operands[0];
-    struct client_request request = {.method = method, .subject = {.kind = kind, .name = name}};
-
-    buffer_append_format(&request.path, "/v1/%ss/", kind);
-    percent_encode(slice_of_string(name), PERCENT_UNRESERVED, &request.path);
-    return request;
-}
 
 json_t *cli_access_words(char *const *texts, size_t n)
 {

@@ -4,10 +4,6 @@
 
 #include "tools/cli/cli_run.h"
 
-/* For the token or issuer (@kind) that the first operand names. */
-struct client_request cli_access_request(const struct cli *cli, const char *method,
-                                         const char *kind);
-
 /* The words in @texts: one in each, or several with commas or blanks between them; "none" for none.
  */
 json_t *cli_access_words(char *const *texts, size_t n);

@@ -4,9 +4,8 @@
 #include "base/core/check.h"
 #include "tools/commands/cli_access.h"
 #include "tools/commands/cli_catalog.h"
+#include "tools/commands/cli_resource.h"
 #include "tools/commands/issuer_keys.h"
-
-#define KIND "issuer"
 
 /* Add what the flags and the rights behind the name say; only that. */
 static enum cli_exit add_fields(struct cli *cli, json_t *document)
@@ -97,7 +96,7 @@ static enum cli_exit run_issuer_create(struct cli *cli)
         json_decref(document);
         return code;
     }
-    request = cli_access_request(cli, "PUT", KIND);
+    request = cli_resource_request(cli, "PUT");
     request.if_none_match = "*";
     cli_set_json(&request, document);
     code = cli_send_for_json(cli, &request, &document, NULL);
@@ -117,7 +116,7 @@ static enum cli_exit run_issuer_create(struct cli *cli)
  * as *@stored. */
 static enum cli_exit drop_known_keys(struct cli *cli, json_t *change, json_t **stored)
 {
-    struct client_request request = cli_access_request(cli, "GET", KIND);
+    struct client_request request = cli_resource_request(cli, "GET");
     enum cli_exit code = cli_send_for_json(cli, &request, stored, NULL);
 
     if (code == CLI_OK &&
@@ -129,7 +128,7 @@ static enum cli_exit drop_known_keys(struct cli *cli, json_t *change, json_t **s
 
 static enum cli_exit send_change(struct cli *cli, json_t *change)
 {
-    struct client_request request = cli_access_request(cli, "PATCH", KIND);
+    struct client_request request = cli_resource_request(cli, "PATCH");
     json_t *document;
     enum cli_exit code;
 
@@ -189,7 +188,7 @@ static enum cli_exit run_issuer_set(struct cli *cli)
     return code;
 }
 
-/* --- show, list, delete --- */
+/* --- show, list --- */
 
 /* For people: which keys there are, instead of their numbers. */
 static void name_keys(json_t *issuer)
@@ -214,58 +213,37 @@ static void name_keys(json_t *issuer)
 
 static enum cli_exit run_issuer_show(struct cli *cli)
 {
-    struct client_request request = cli_access_request(cli, "GET", KIND);
     json_t *document;
-    enum cli_exit code;
+    enum cli_exit code = cli_resource_get(cli, &document);
 
-    cli_add_flags(cli, &request);
-    code = cli_send_for_json(cli, &request, &document, NULL);
     if (code != CLI_OK) {
         return code;
     }
-    if (cli->options->as_json) {
-        cli_print_json(cli, document);
-    } else {
+    if (!cli->options->as_json) {
         name_keys(document);
-        cli_print_document(cli, document);
     }
-    json_decref(document);
-    return code;
+    cli_resource_print(cli, document);
+    return CLI_OK;
+}
+
+static void add_row(struct table *table, const json_t *row)
+{
+    cli_add_cell(table, row, "name");
+    cli_add_cell(table, row, "issuer");
+    cli_add_cell(table, row, "audience");
+    cli_access_add_cell(table, row, "rights");
 }
 
 static void print_issuers(struct cli *cli, const json_t *page)
 {
     static const char *const names[] = {"NAME", "ISSUER", "AUDIENCE", "RIGHTS", NULL};
-    struct table table;
-    size_t i;
-    json_t *row;
 
-    table_init(&table, names);
-    table.ends_with_text = true;
-    json_array_foreach(json_object_get(page, "items"), i, row)
-    {
-        cli_add_cell(&table, row, "name");
-        cli_add_cell(&table, row, "issuer");
-        cli_add_cell(&table, row, "audience");
-        cli_access_add_cell(&table, row, "rights");
-    }
-    cli_print_table(cli, &table);
-    cli_print_cursor(cli, page);
+    cli_resource_print_page(cli, page, names, add_row);
 }
 
 static enum cli_exit run_issuer_list(struct cli *cli)
 {
-    struct client_request request = {.method = "GET"};
-
-    buffer_append_string(&request.path, "/v1/issuers");
-    return cli_show_list(cli, &request, NULL, print_issuers);
-}
-
-static enum cli_exit run_issuer_delete(struct cli *cli)
-{
-    struct client_request request = cli_access_request(cli, "DELETE", KIND);
-
-    return cli_delete(cli, &request);
+    return cli_resource_list(cli, NULL, print_issuers);
 }
 
 /* --- The commands --- */
@@ -345,7 +323,7 @@ const struct cli_command cli_issuer_commands[] = {
         .text = "Examples:\n"
                 "  holdfast issuer delete users\n",
         .flags = CLI_FLAG(IF_MATCH),
-        .run = run_issuer_delete,
+        .run = cli_resource_delete,
     },
     {.name = NULL},
 };

@@ -1,18 +1,7 @@
 /* holdfast namespace create, get, list, patch, delete. */
-#include "base/text/percent.h"
 #include "tools/cli/cli_run.h"
 #include "tools/commands/cli_catalog.h"
-
-static struct client_request request_for(const struct cli *cli, const char *method)
-{
-    const char *name = cli->options->operands[0];
-    struct client_request request = {.method = method,
-                                     .subject = {.kind = "namespace", .name = name}};
-
-    buffer_append_string(&request.path, "/v1/namespaces/");
-    percent_encode(slice_of_string(name), PERCENT_UNRESERVED, &request.path);
-    return request;
-}
+#include "tools/commands/cli_resource.h"
 
 /* What the flags say of the namespace; only that. */
 static enum cli_exit make_document(struct cli *cli, json_t **document)
@@ -60,7 +49,7 @@ static enum cli_exit run_namespace_create(struct cli *cli)
     if (code != CLI_OK) {
         return code;
     }
-    request = request_for(cli, "PUT");
+    request = cli_resource_request(cli, "PUT");
     cli_set_json(&request, document);
     cli_add_flags(cli, &request);
     code = cli_send(cli, &request, &answer);
@@ -78,17 +67,6 @@ static enum cli_exit run_namespace_create(struct cli *cli)
     return CLI_OK;
 }
 
-/* Takes it. */
-static void print(struct cli *cli, json_t *document)
-{
-    if (cli->options->as_json) {
-        cli_print_json(cli, document);
-    } else {
-        cli_print_document(cli, document);
-    }
-    json_decref(document);
-}
-
 static enum cli_exit run_namespace_patch(struct cli *cli)
 {
     struct client_request request;
@@ -102,29 +80,27 @@ static enum cli_exit run_namespace_patch(struct cli *cli)
         json_decref(document);
         return cli_fail(cli, CLI_USAGE, "nothing to change: give flags like --max-bytes");
     }
-    request = request_for(cli, "PATCH");
+    request = cli_resource_request(cli, "PATCH");
     cli_set_json(&request, document);
     cli_add_flags(cli, &request);
     code = cli_send_for_json(cli, &request, &document, NULL);
     if (code == CLI_OK) {
-        print(cli, document);
+        cli_resource_print(cli, document);
     }
     return code;
 }
 
 static enum cli_exit run_namespace_get(struct cli *cli)
 {
-    struct client_request request = request_for(cli, "GET");
+    struct client_request request;
     json_t *document;
     json_t *stats;
-    enum cli_exit code;
+    enum cli_exit code = cli_resource_get(cli, &document);
 
-    cli_add_flags(cli, &request);
-    code = cli_send_for_json(cli, &request, &document, NULL);
     if (code != CLI_OK) {
         return code;
     }
-    request = request_for(cli, "GET");
+    request = cli_resource_request(cli, "GET");
     buffer_append_string(&request.path, "/stats");
     cli_add_flags(cli, &request);
     code = cli_send_for_json(cli, &request, &stats, NULL);
@@ -138,50 +114,32 @@ static enum cli_exit run_namespace_get(struct cli *cli)
         (void)json_object_update(document, stats); /* Each count in a row of its own. */
     }
     json_decref(stats);
-    print(cli, document);
+    cli_resource_print(cli, document);
     return CLI_OK;
+}
+
+static void add_row(struct table *table, const json_t *row)
+{
+    cli_add_cell(table, row, "name");
+    cli_add_cell(table, row, "revision");
+    cli_add_time(table, row, "created_at");
+    if (json_object_size(json_object_get(row, "metadata")) > 0) {
+        cli_add_cell(table, row, "metadata");
+        } else {
+            table_add_string(table, "");
+        }
 }
 
 static void print_namespaces(struct cli *cli, const json_t *page)
 {
     static const char *const names[] = {"NAME", "REVISION", "CREATED", "METADATA", NULL};
-    struct table table;
-    size_t i;
-    json_t *row;
 
-    table_init(&table, names);
-    table.ends_with_text = true;
-    json_array_foreach(json_object_get(page, "items"), i, row)
-    {
-        cli_add_cell(&table, row, "name");
-        cli_add_cell(&table, row, "revision");
-        cli_add_time(&table, row, "created_at");
-        if (json_object_size(json_object_get(row, "metadata")) > 0) {
-            cli_add_cell(&table, row, "metadata");
-        } else {
-            table_add_string(&table, "");
-        }
-    }
-    cli_print_table(cli, &table);
-    cli_print_cursor(cli, page);
+    cli_resource_print_page(cli, page, names, add_row);
 }
 
 static enum cli_exit run_namespace_list(struct cli *cli)
 {
-    struct client_request request = {.method = "GET"};
-
-    buffer_append_string(&request.path, "/v1/namespaces");
-    if (!cli_given(cli->options, CLI_ORDER)) {
-        cli_add_query(&request, "order", "asc");
-    }
-    return cli_show_list(cli, &request, NULL, print_namespaces);
-}
-
-static enum cli_exit run_namespace_delete(struct cli *cli)
-{
-    struct client_request request = request_for(cli, "DELETE");
-
-    return cli_delete(cli, &request);
+    return cli_resource_list(cli, "asc", print_namespaces);
 }
 
 /* --- The commands --- */
@@ -262,7 +220,7 @@ const struct cli_command cli_namespace_commands[] = {
                 "Examples:\n"
                 "  holdfast namespace delete blue\n",
         .flags = CLI_FLAG(IF_MATCH),
-        .run = run_namespace_delete,
+        .run = cli_resource_delete,
     },
     {.name = NULL},
 };

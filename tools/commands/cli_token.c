@@ -9,8 +9,8 @@
 #include "tools/client/authorization.h"
 #include "tools/commands/cli_access.h"
 #include "tools/commands/cli_catalog.h"
+#include "tools/commands/cli_resource.h"
 
-#define KIND      "token"
 #define ANONYMOUS "anonymous"
 
 struct secret {
@@ -75,7 +75,7 @@ static enum cli_exit run_token_create(struct cli *cli)
         CHECK(json_object_set_new(document, "ttl_ms",
                                   json_integer((json_int_t)cli->options->ttl_ms)) == 0);
     }
-    request = cli_access_request(cli, "PUT", KIND);
+    request = cli_resource_request(cli, "PUT");
     request.if_none_match = "*";
     cli_set_json(&request, document);
     code = cli_send_for_json(cli, &request, &document, NULL);
@@ -98,7 +98,7 @@ static enum cli_exit run_token_set(struct cli *cli)
 {
     /* In clusters that were always open, there is no such entry yet. */
     bool is_anonymous = strcmp(cli->options->operands[0], ANONYMOUS) == 0;
-    struct client_request request = cli_access_request(cli, is_anonymous ? "PUT" : "PATCH", KIND);
+    struct client_request request = cli_resource_request(cli, is_anonymous ? "PUT" : "PATCH");
     json_t *document = json_object();
     enum cli_exit code;
 
@@ -118,7 +118,7 @@ static enum cli_exit run_token_set(struct cli *cli)
  * @hashes. */
 static enum cli_exit put_hashes(struct cli *cli, json_t **token, json_t *hashes)
 {
-    struct client_request request = cli_access_request(cli, "PATCH", KIND);
+    struct client_request request = cli_resource_request(cli, "PATCH");
     json_int_t revision = json_integer_value(json_object_get(*token, "revision"));
     json_t *changed;
     enum cli_exit code;
@@ -196,7 +196,7 @@ static enum cli_exit run_token_rotate(struct cli *cli)
     if (strcmp(cli->options->operands[0], ANONYMOUS) == 0) {
         return cli_fail(cli, CLI_USAGE, "\"" ANONYMOUS "\" has no secret");
     }
-    request = cli_access_request(cli, "GET", KIND);
+    request = cli_resource_request(cli, "GET");
     code = cli_send_for_json(cli, &request, &token, NULL);
     if (code != CLI_OK) {
         return code;
@@ -205,65 +205,42 @@ static enum cli_exit run_token_rotate(struct cli *cli)
                                     : begin_rotation(cli, token);
 }
 
-/* --- show, list, delete --- */
+/* --- show, list --- */
 
 static enum cli_exit run_token_show(struct cli *cli)
 {
-    struct client_request request = cli_access_request(cli, "GET", KIND);
     json_t *document;
-    enum cli_exit code;
+    enum cli_exit code = cli_resource_get(cli, &document);
 
-    cli_add_flags(cli, &request);
-    code = cli_send_for_json(cli, &request, &document, NULL);
     if (code != CLI_OK) {
         return code;
     }
-    if (cli->options->as_json) {
-        cli_print_json(cli, document);
-    } else {
-        cli_print_document(cli, document);
-    }
-    json_decref(document);
-    return code;
+    cli_resource_print(cli, document);
+    return CLI_OK;
+}
+
+static void add_row(struct table *table, const json_t *row)
+{
+        char count[24];
+
+        (void)snprintf(count, sizeof count, "%zu", json_array_size(json_object_get(row, "sha256")));
+        cli_add_cell(table, row, "name");
+        cli_add_time(table, row, "created_at");
+        cli_add_time(table, row, "expires_at");
+        table_add_string(table, count);
+        cli_access_add_cell(table, row, "rights");
 }
 
 static void print_tokens(struct cli *cli, const json_t *page)
 {
     static const char *const names[] = {"NAME", "CREATED", "EXPIRES", "SECRETS", "RIGHTS", NULL};
-    struct table table;
-    size_t i;
-    json_t *row;
 
-    table_init(&table, names);
-    table.ends_with_text = true;
-    json_array_foreach(json_object_get(page, "items"), i, row)
-    {
-        char count[24];
-
-        (void)snprintf(count, sizeof count, "%zu", json_array_size(json_object_get(row, "sha256")));
-        cli_add_cell(&table, row, "name");
-        cli_add_time(&table, row, "created_at");
-        cli_add_time(&table, row, "expires_at");
-        table_add_string(&table, count);
-        cli_access_add_cell(&table, row, "rights");
-    }
-    cli_print_table(cli, &table);
-    cli_print_cursor(cli, page);
+    cli_resource_print_page(cli, page, names, add_row);
 }
 
 static enum cli_exit run_token_list(struct cli *cli)
 {
-    struct client_request request = {.method = "GET"};
-
-    buffer_append_string(&request.path, "/v1/tokens");
-    return cli_show_list(cli, &request, NULL, print_tokens);
-}
-
-static enum cli_exit run_token_delete(struct cli *cli)
-{
-    struct client_request request = cli_access_request(cli, "DELETE", KIND);
-
-    return cli_delete(cli, &request);
+    return cli_resource_list(cli, NULL, print_tokens);
 }
 
 /* --- The commands --- */
@@ -357,7 +334,7 @@ const struct cli_command cli_token_commands[] = {
         .text = "Examples:\n"
                 "  holdfast token delete web\n",
         .flags = CLI_FLAG(IF_MATCH),
-        .run = run_token_delete,
+        .run = cli_resource_delete,
     },
     {.name = NULL},
 };
