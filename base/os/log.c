@@ -16,7 +16,8 @@
 #include <unistd.h>
 
 #include "base/core/shortage.h"
-#include "base/text/calendar.h"
+#include "base/os/clock.h"
+#include "base/text/timestamp.h"
 #include "base/text/utf8.h"
 
 /* A pipe takes so much at once or not at all. */
@@ -175,18 +176,6 @@ static size_t append_escaped(char *line, size_t used, const char *text)
     return used;
 }
 
-/* The time as RFC 3339 in UTC with milliseconds. gmtime_r() would take a lock. */
-static void format_time(char *text, size_t size)
-{
-    struct timespec now;
-    struct calendar_time parts;
-
-    (void)clock_gettime(CLOCK_REALTIME, &now); /* Cannot fail for this clock. */
-    parts = calendar_split(now.tv_sec);
-    (void)snprintf(text, size, "%04d-%02u-%02uT%02u:%02u:%02u.%03ldZ", (int)parts.year, parts.month,
-                   parts.day, parts.hour, parts.minute, parts.second, now.tv_nsec / 1000000);
-}
-
 static size_t format_json(char *line, const char *when, const char *level, const char *subject,
                           const char *message)
 {
@@ -228,10 +217,10 @@ static size_t format_text(char *line, const char *when, const char *level, const
 static size_t format_line(char line[MAX_LINE], enum log_level level, const char *subject,
                           const char *message)
 {
-    char when[96];
+    char when[TIMESTAMP_BYTES];
     size_t used;
 
-    format_time(when, sizeof when);
+    timestamp_format(clock_wall_ms(), when);
     if (chosen_format == LOG_FORMAT_TEXT) {
         used = format_text(line, when, level_names[level], subject, message);
     } else {

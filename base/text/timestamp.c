@@ -1,8 +1,12 @@
 #include "base/text/timestamp.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <time.h>
+
+#include "base/text/calendar.h"
 
 /* The number that two digits at @text are, or -1. */
 static int two_digits(const char *text)
@@ -78,4 +82,13 @@ bool timestamp_parse(const char *text, uint64_t *ms)
     }
     *ms = (uint64_t)moment_s * 1000 + fraction_ms;
     return true;
+}
+
+void timestamp_format(uint64_t ms, char text[TIMESTAMP_BYTES])
+{
+    struct calendar_time parts = calendar_split((int64_t)(ms / 1000));
+
+    (void)snprintf(text, TIMESTAMP_BYTES, "%04" PRId64 "-%02u-%02uT%02u:%02u:%02u.%03uZ",
+                   parts.year, parts.month, parts.day, parts.hour, parts.minute, parts.second,
+                   (unsigned)(ms % 1000)); /* Fits. */
 }

@@ -14,4 +14,9 @@
  * 1970. */
 bool timestamp_parse(const char *text, uint64_t *ms);
 
+#define TIMESTAMP_BYTES 32 /* For any year, with the NUL. */
+
+/* @ms since 1970 in UTC, like "2030-01-31T09:00:00.500Z". */
+void timestamp_format(uint64_t ms, char text[TIMESTAMP_BYTES]);
+
 #endif

@@ -11,11 +11,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
-#include <time.h>
 
 #include "base/core/check.h"
-#include "base/os/clock.h"
 #include "base/core/memory.h"
+#include "base/os/clock.h"
+#include "base/text/timestamp.h"
 #include "tools/bench/bench_connection.h"
 #include "tools/bench/bench_request.h"
 
@@ -38,21 +38,6 @@ struct writer {
     uint8_t *bytes;
     uint64_t acknowledged, attempts, longest_ns;
 };
-
-/* RFC 3339 with milliseconds, @ago_ns before now. */
-static void format_time(char text[32], uint64_t ago_ns)
-{
-    struct tm parts;
-    uint64_t ms;
-    time_t seconds;
-    char day[24];
-
-    ms = clock_wall_ms() - ago_ns / 1000000;
-    seconds = (time_t)(ms / 1000);
-    CHECK(gmtime_r(&seconds, &parts) != NULL);
-    CHECK(strftime(day, sizeof day, "%Y-%m-%dT%H:%M:%S", &parts) > 0);
-    (void)snprintf(text, 32, "%s.%03uZ", day, (unsigned)(ms % 1000));
-}
 
 /* --- One attempt --- */
 
@@ -150,8 +135,8 @@ static void note_gap(struct writer *writer, uint64_t last_ns, unsigned attempts)
     uint64_t now = clock_ns();
     uint64_t gap_ns = now - last_ns;
     char url[ADDRESS_URL_BYTES];
-    char from[32];
-    char to[32];
+    char from[TIMESTAMP_BYTES];
+    char to[TIMESTAMP_BYTES];
 
     if (gap_ns > writer->longest_ns) {
         writer->longest_ns = gap_ns;
@@ -159,8 +144,8 @@ static void note_gap(struct writer *writer, uint64_t last_ns, unsigned attempts)
     if (gap_ns < writer->options->gap_ms * 1000000) {
         return;
     }
-    format_time(from, gap_ns);
-    format_time(to, 0);
+    timestamp_format(clock_wall_ms() - gap_ns / 1000000, from);
+    timestamp_format(clock_wall_ms(), to);
     (void)printf("{\"event\":\"gap\",\"gap_ms\":%.1f,\"from\":\"%s\",\"to\":\"%s\","
                  "\"attempts\":%u,\"endpoint\":\"%s\"}\n",
                  (double)gap_ns / 1e6, from, to, attempts,

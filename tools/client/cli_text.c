@@ -1,7 +1,6 @@
 #include "tools/client/cli_text.h"
 
 #include <stdio.h>
-#include <time.h>
 #include <wchar.h>
 
 #include "base/text/utf8.h"
@@ -80,17 +79,10 @@ size_t text_width(struct slice text)
 
 void text_time(uint64_t ms, char text[TEXT_TIME_BYTES])
 {
-    time_t seconds = (time_t)(ms / 1000);
-    struct tm parts;
-    size_t size = 0;
-
-    if (ms > 0 && gmtime_r(&seconds, &parts) != NULL) {
-        size = strftime(text, TEXT_TIME_BYTES - 8, "%Y-%m-%dT%H:%M:%S", &parts);
-    }
-    if (size == 0) {
+    if (ms == 0) {
         (void)snprintf(text, TEXT_TIME_BYTES, "-");
     } else {
-        (void)snprintf(text + size, TEXT_TIME_BYTES - size, ".%03uZ", (unsigned)(ms % 1000));
+        timestamp_format(ms, text);
     }
 }
 

@@ -7,6 +7,7 @@
 #define HOLDFAST_TOOLS_CLI_TEXT_H
 
 #include "base/core/buffer.h"
+#include "base/text/timestamp.h"
 
 enum text_kind {
     TEXT_LINE,  /* Line breaks and tabs are unsafe as well. */
@@ -24,7 +25,7 @@ size_t text_width(struct slice text);
 struct slice text_cut(struct slice text, size_t columns);
 
 /* A time in milliseconds since 1970, as RFC 3339 in UTC; "-" for 0. */
-#define TEXT_TIME_BYTES 48
+#define TEXT_TIME_BYTES TIMESTAMP_BYTES
 void text_time(uint64_t ms, char text[TEXT_TIME_BYTES]);
 
 /* Append @text as one word of a shell's command line. */

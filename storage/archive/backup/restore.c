@@ -1,10 +1,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
+#include "base/text/timestamp.h"
 #include "storage/archive/backup/full.h"
 #include "storage/archive/backup/repository_open.h"
 #include "storage/archive/backup/restore_private.h"
@@ -160,32 +160,17 @@ static enum status choose(struct restore *restore, struct choice *choice, struct
 
 /* --- How far it goes --- */
 
-#define TIME_BYTES 32
-
-/* As --to-time takes it. */
-static void format_time(uint64_t ms, char text[TIME_BYTES])
-{
-    time_t seconds = (time_t)(ms / 1000);
-    struct tm parts;
-    size_t size = 0;
-
-    if (gmtime_r(&seconds, &parts) != NULL) {
-        size = strftime(text, TIME_BYTES - 8, "%Y-%m-%dT%H:%M:%S", &parts);
-    }
-    (void)snprintf(text + size, TIME_BYTES - size, ".%03uZ", (unsigned)(ms % 1000)); /* Fits. */
-}
-
 enum status restore_check_reach(const struct restore *restore, uint64_t revision, uint64_t time_ms,
                                 struct error *error)
 {
     const struct restore_options *options = &restore->options;
-    char wanted[TIME_BYTES];
-    char end[TIME_BYTES];
+    char wanted[TIMESTAMP_BYTES];
+    char end[TIMESTAMP_BYTES];
 
     if (options->or_latest) {
         return STATUS_OK;
     }
-    format_time(time_ms, end);
+    timestamp_format(time_ms, end);
     if (options->to_revision != UINT64_MAX && revision < options->to_revision) {
         return error_set(error, STATUS_NOT_FOUND,
                          "the archive does not have revision %" PRIu64
@@ -193,7 +178,7 @@ enum status restore_check_reach(const struct restore *restore, uint64_t revision
                          options->to_revision, revision, end);
     }
     if (options->to_time_ms != UINT64_MAX && time_ms < options->to_time_ms) {
-        format_time(options->to_time_ms, wanted);
+        timestamp_format(options->to_time_ms, wanted);
         return error_set(error, STATUS_NOT_FOUND,
                          "the archive does not reach %s: it ends at revision %" PRIu64
                          ", %s by the cluster's clock; to restore that, add --latest",

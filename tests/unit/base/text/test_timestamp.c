@@ -85,12 +85,26 @@ static void what_could_be_another_moment_is_refused(void **state)
     }
 }
 
+static void a_moment_is_written_in_utc_with_milliseconds(void **state)
+{
+    char text[TIMESTAMP_BYTES];
+
+    (void)state;
+    timestamp_format(0, text);
+    assert_string_equal(text, "1970-01-01T00:00:00.000Z");
+    timestamp_format(1709251199007, text);
+    assert_string_equal(text, "2024-02-29T23:59:59.007Z");
+    timestamp_format(UINT64_MAX, text);
+    assert_string_equal(text, "584556019-04-03T14:25:51.615Z");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_moment_has_many_forms),
         cmocka_unit_test(milliseconds_count),
         cmocka_unit_test(what_could_be_another_moment_is_refused),
+        cmocka_unit_test(a_moment_is_written_in_utc_with_milliseconds),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
