@@ -64,6 +64,7 @@ libraftroom_a_SOURCES = \
 	raft/node/node_parts.c \
 	raft/node/node_private.h \
 	raft/node/node_state.c \
+	raft/node/node_storage.c raft/node/node_storage.h \
 	raft/node/presence.c raft/node/presence.h \
 	raft/node/watcher.c raft/node/watcher.h \
 	raft/protocols/backlog.c raft/protocols/backlog.h \

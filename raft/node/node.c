@@ -24,12 +24,6 @@
 #include "base/os/thread.h"
 #include "base/os/watchdog.h"
 #include "base/core/wire.h"
-#include "storage/archive/archiver/archive.h"
-#include "storage/archive/mirror/mirror.h"
-#include "storage/snapshot/image_spool.h"
-#include "storage/machine/rates.h"
-#include "storage/machine/totals.h"
-#include "storage/kv/volume.h"
 
 #define TICK_MS               10
 #define WANT_STATE_MS         100
@@ -339,10 +333,7 @@ static void finish(struct node *node)
     state_transfer_close(node->transfer);
     node->transfer = NULL;
     inbox_close(&node->inbox);
-    if (node->applier != NULL) {
-        applier_close(node->applier); /* Executes and answers what is committed. */
-        node->applier = NULL;
-    }
+    node_storage_stop(&node->storage);
     read_mail(node);                  /* For the last time: nothing comes into a closed inbox. */
     agreement_close(node->agreement); /* Answers the rest. */
     node->agreement = NULL;
@@ -378,21 +369,13 @@ static void *run(void *data)
 /* The loop is at its end, or there is none. */
 static void release(struct node *node)
 {
-    if (node->applier != NULL) {
-        applier_close(node->applier);
-    }
+    node_storage_stop(&node->storage);
     watcher_close(node->watcher);
     members_close(node->members);
     draft_table_close(node->drafts);
     known_places_close(node->places);
-    image_spools_close(node->spools);
     membership_table_close(&node->table);
-    totals_close(node->totals);
-    mirror_close(node->mirror);
-    archive_close(node->archive);
-    journal_close(node->journal);
-    rates_free(node->rates);
-    store_close(node->store);
+    node_storage_close(&node->storage);
     authority_file_close(node->authority);
     identity_close(node->directory);
     free(node->authority_path);
@@ -452,60 +435,26 @@ static enum status copy_options(struct node *node, const struct node_options *op
     return STATUS_OK;
 }
 
-/* Images are made where the state lies. They leave more free than the cluster's own alarm wants. */
-static enum status open_spools(struct node *node, struct error *error)
+static enum status open_storage(struct node *node, struct error *error)
 {
-    const struct image_spools_options options = {
-        .store = node->store,
-        .directory = identity_images_directory(node->directory),
-        .reserve_bytes = 2 * node->options.free_disk_floor_bytes,
-        .bytes_per_second = node->options.transfer_rate,
+    const struct node_storage_options options = {
+        .settings = &node->options,
+        .name = node->name,
+        .version = node->version,
+        .directory = node->directory,
+        .authority = node->authority,
         .data = node,
-        .is_urgent = node_is_state_urgent,
-    };
-
-    return image_spools_open(&options, &node->spools, error);
-}
-
-static enum status open_state(struct node *node, struct error *error)
-{
-    const struct store_options store_options = {
-        .directory = identity_state_directory(node->directory),
         .on_damage = on_store_damage,
-        .data = node,
-    };
-    struct applier_options applier_options = {
-        .data = node,
         .on_result = on_result,
         .on_done = on_done,
         .on_failure = on_applier_failure,
+        .is_urgent = node_is_state_urgent,
+        .identify = node_identify,
+        .is_chosen = node_is_archiving,
+        .is_behind = node_is_behind,
     };
-    enum status status = node_install_received(node, error);
 
-    if (status == STATUS_OK) {
-        status = store_open(&store_options, &node->store, error);
-    }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    volume_warn(store_options.directory);
-    status = machine_position(node->store, &node->position, error);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    status = node_open_journal(node, error);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    applier_options.store = node->store;
-    applier_options.journal = node->journal;
-    node->rates = rates_new();
-    applier_options.rates = node->rates;
-    applier_options.budget = node->options.budget;
-    applier_options.feature_level = node->options.feature_level;
-    applier_options.scrub_interval_s = node->options.scrub_interval_s;
-    status = applier_open(&applier_options, &node->applier, error);
-    return status == STATUS_OK ? open_spools(node, error) : status;
+    return node_storage_open(&node->storage, &options, error);
 }
 
 static enum status open_loop(struct node *node, struct error *error)
@@ -562,7 +511,7 @@ enum status node_open(const struct node_options *options, struct node **node, st
         status = node_open_keys(opened, error);
     }
     if (status == STATUS_OK) {
-        status = open_state(opened, error);
+        status = open_storage(opened, error);
     }
     if (status == STATUS_OK) {
         status = node_check_initial_cluster(opened, error);
@@ -574,13 +523,7 @@ enum status node_open(const struct node_options *options, struct node **node, st
         status = node_begin(opened, error);
     }
     if (status == STATUS_OK) {
-        status = node_open_archive(opened, error);
-    }
-    if (status == STATUS_OK) {
-        status = node_open_mirror(opened, error);
-    }
-    if (status == STATUS_OK) {
-        status = totals_open(opened->store, &opened->totals, error);
+        status = node_storage_start(&opened->storage, error);
     }
     if (status == STATUS_OK) {
         status = thread_start(&opened->thread, "consensus", run, opened, error);
@@ -615,17 +558,17 @@ const char *node_join_addresses(const struct node *node)
 
 struct rates *node_rates(struct node *node)
 {
-    return node->rates;
+    return node->storage.rates;
 }
 
 struct store *node_store(struct node *node)
 {
-    return node->store;
+    return node->storage.store;
 }
 
 struct applier *node_applier(struct node *node)
 {
-    return node->applier;
+    return node->storage.applier;
 }
 
 struct draft_table *node_drafts(struct node *node)
@@ -635,22 +578,22 @@ struct draft_table *node_drafts(struct node *node)
 
 struct archive *node_archive(struct node *node)
 {
-    return node->archive;
+    return node->storage.archive;
 }
 
 struct mirror *node_mirror(struct node *node)
 {
-    return node->mirror;
+    return node->storage.mirror;
 }
 
 struct totals *node_totals(struct node *node)
 {
-    return node->totals;
+    return node->storage.totals;
 }
 
 struct image_spools *node_spools(struct node *node)
 {
-    return node->spools;
+    return node->storage.spools;
 }
 
 struct authority_file *node_authority(struct node *node)

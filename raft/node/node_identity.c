@@ -78,7 +78,7 @@ static enum status compare_with_table(struct node *node, enum initial_cluster_fi
     struct identity_member *members = memory_new_zeroed(LIMIT_MEMBERS, sizeof *members);
     struct membership_table table = {0};
     struct view view = {0};
-    enum status status = view_begin(node->store, &view, error);
+    enum status status = view_begin(node->storage.store, &view, error);
 
     if (status == STATUS_OK) {
         status = membership_table_read(&table, &view);

@@ -32,7 +32,7 @@ static void on_execute(void *data, struct applied *work)
 {
     struct node *node = data;
 
-    applier_push(node->applier, work);
+    applier_push(node->storage.applier, work);
 }
 
 static void on_answer(void *data, struct node_request *request)
@@ -46,14 +46,14 @@ static size_t on_queued_bytes(void *data)
 {
     const struct node *node = data;
 
-    return applier_queued_bytes(node->applier);
+    return applier_queued_bytes(node->storage.applier);
 }
 
 static uint64_t on_next_due(void *data)
 {
     const struct node *node = data;
 
-    return applier_next_due_ms(node->applier);
+    return applier_next_due_ms(node->storage.applier);
 }
 
 static bool has_authority(const struct node *node)
@@ -397,7 +397,7 @@ static enum status refuse_lost_log(const struct node *node, struct error *error)
     struct segments_summary summary;
     enum status status;
 
-    if (!node->identity.has_log || node->position.stored > 0) {
+    if (!node->identity.has_log || node->storage.position.stored > 0) {
         return STATUS_OK;
     }
     status = segments_check(identity_raft_directory(node->directory), 0, &summary, error);
@@ -416,7 +416,7 @@ static enum status refuse_lost_log(const struct node *node, struct error *error)
  * cut off. libraft takes a log without its first entry for a begun one, so it must not see it. */
 static enum status drop_half_begun_log(const struct node *node, struct error *error)
 {
-    if (node->identity.has_log || node->position.stored > 0 || node->identity.is_joining) {
+    if (node->identity.has_log || node->storage.position.stored > 0 || node->identity.is_joining) {
         return STATUS_OK; /* What a node that joins has, came from the others. */
     }
     return files_empty_directory(identity_raft_directory(node->directory), error);
@@ -451,7 +451,7 @@ static enum status open_log(struct node *node, struct error *error)
         .directory = identity_raft_directory(node->directory),
         .loop = &node->loop,
         .transport = transport_raft(node->transport),
-        .state_stored = node->position.stored,
+        .state_stored = node->storage.position.stored,
         .data = node,
         .on_failure = on_disk_failure,
     };
@@ -461,8 +461,8 @@ static enum status open_log(struct node *node, struct error *error)
         .election_timeout_ms = node->options.election_timeout_ms,
         .heartbeat_ms = node->options.heartbeat_ms,
         .snapshot_threshold_bytes = node->options.checkpoint_bytes,
-        .state_applied_index = node->position.applied_index,
-        .state_stored = node->position.stored,
+        .state_applied_index = node->storage.position.applied_index,
+        .state_stored = node->storage.position.stored,
         .apply_bytes = node->options.budget.apply_bytes,
         .send = node_send_message,
         .send_data = node,
@@ -490,9 +490,9 @@ static enum status open_agreement(struct node *node, struct error *error)
         .pending_bytes = node->options.budget.pending_bytes,
         .free_disk_floor_bytes = node->options.free_disk_floor_bytes,
         .election_timeout_ms = node->options.election_timeout_ms,
-        .state_applied_index = node->position.applied_index,
-        .state_time_ms = node->position.time_ms,
-        .state_hash = node->position.hash,
+        .state_applied_index = node->storage.position.applied_index,
+        .state_time_ms = node->storage.position.time_ms,
+        .state_hash = node->storage.position.hash,
         .target_voters = node->options.target_voters,
         .replace_dead_ms = node->options.replace_dead_ms,
         .replace_lost_ms = node->options.replace_lost_ms,
@@ -533,7 +533,7 @@ static enum status open_watcher(struct node *node, struct error *error)
     enum status status;
     const struct watcher_options options = {
         .node = node,
-        .store = node->store,
+        .store = node->storage.store,
         .members = node->members,
         .home = &node->home,
         .directory = node->data_directory,
@@ -561,7 +561,7 @@ static enum status open_watcher(struct node *node, struct error *error)
     if (status != STATUS_OK) {
         return status;
     }
-    node->timekeeper = timekeeper_open(node->store);
+    node->timekeeper = timekeeper_open(node->storage.store);
     return timekeeper_start(node->timekeeper, error);
 }
 

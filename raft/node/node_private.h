@@ -9,18 +9,19 @@
 #include "raft/agreement/agreement.h"
 #include "raft/log/disk.h"
 #include "raft/members/forming.h"
-#include "raft/node/inbox.h"
 #include "raft/members/joining.h"
 #include "raft/members/members.h"
-#include "raft/node/node.h"
+#include "raft/members/warnings.h"
 #include "raft/net/peer.h"
 #include "raft/net/peer_keys.h"
-#include "raft/seam/seam.h"
-#include "raft/recovery/state_transfer.h"
-#include "raft/protocols/timekeeper.h"
-#include "raft/seam/transport.h"
-#include "raft/members/warnings.h"
+#include "raft/node/inbox.h"
+#include "raft/node/node.h"
+#include "raft/node/node_storage.h"
 #include "raft/node/watcher.h"
+#include "raft/protocols/timekeeper.h"
+#include "raft/recovery/state_transfer.h"
+#include "raft/seam/seam.h"
+#include "raft/seam/transport.h"
 
 struct node {
     struct node *next_remains;
@@ -35,15 +36,7 @@ struct node {
 
     struct identity_directory *directory;
     struct identity identity;
-    struct store *store;
-    struct machine_position position; /* At start. */
-    struct applier *applier;
-    struct rates *rates;
-    struct image_spools *spools;
-    struct journal *journal;
-    struct archive *archive; /* Or NULL. */
-    struct mirror *mirror;   /* Or NULL. */
-    struct totals *totals;
+    struct node_storage storage;
     struct authority_file *authority; /* NULL: there never is one. */
     char *authority_path;
     struct peer_keys keys;
@@ -120,15 +113,10 @@ MUST_USE enum status node_check_initial_cluster(struct node *node, struct error 
 MUST_USE enum status node_open_peers(struct node *node, struct error *error);
 /* A member takes part; others begin to form the cluster, and take part when that is done. */
 MUST_USE enum status node_begin(struct node *node, struct error *error);
-/* A state that was received and is further than the own one takes its place. Before the store is
- * open. */
-MUST_USE enum status node_install_received(struct node *node, struct error *error);
-/* Keep what is executed for the archive and for state transfers; before it is executed. */
-MUST_USE enum status node_open_journal(struct node *node, struct error *error);
-/* Archive it. */
-MUST_USE enum status node_open_archive(struct node *node, struct error *error);
-/* Mirror it. */
-MUST_USE enum status node_open_mirror(struct node *node, struct error *error);
+/* Any thread: the callbacks of the archive and the mirror (node_storage.h), of this struct node. */
+bool node_identify(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint64_t *node_id);
+bool node_is_archiving(void *data);
+bool node_is_behind(void *data);
 /* Give state to others, and take it if this node needs it. */
 MUST_USE enum status node_open_transfer(struct node *node, struct error *error);
 /* Any thread: agreement_is_state_urgent() of this struct node. */

@@ -3,7 +3,7 @@
  * 1. libraft is offered the leader's pointer to a state that is not here: node_want_state() finds
  *    who may have it, and the transfer's thread gets it, into a directory of its own.
  * 2. on_state(): it is there, durably. The process starts itself again.
- * 3. node_install_received() puts it in the place of the own state. The log stays as it is: what
+ * 3. node_storage_open() puts it in the place of the own state. The log stays as it is: what
  *    this node has promised is in there.
  * 4. The leader offers its pointer again. If the state reaches it, libraft takes it.
  * 5. If the leader has cut its log meanwhile, the state is needed again. The transfer's thread
@@ -19,28 +19,17 @@
 #include <inttypes.h>
 
 #include "raft/node/node_private.h"
-#include "raft/recovery/received.h"
 
 /* Members hear within a few statuses that this node needs the state. An image is requested only
  * after that, and is of a later index, so that all their journals continue it. */
 #define HOLD_SETTLES_MS 300u
 #define ASK_AFTER_MS    500u
 
-/* --- At start --- */
-
-enum status node_install_received(struct node *node, struct error *error)
-{
-    return received_install(identity_received_directory(node->directory),
-                            identity_state_directory(node->directory), error);
-}
-
-/* --- Later --- */
-
 static uint64_t executed_index(const struct node *node)
 {
     struct applier_visible visible;
 
-    applier_visible(node->applier, &visible);
+    applier_visible(node->storage.applier, &visible);
     return visible.index;
 }
 
@@ -86,16 +75,16 @@ static bool may_catch_up(struct node *node)
     struct seam_view view;
 
     seam_view(node->seam, &view);
-    return node->position.feature_level >= FEATURE_LEVEL_CATCH_UP &&
-           node->position.applied_index > view.last_index;
+    return node->storage.position.feature_level >= FEATURE_LEVEL_CATCH_UP &&
+           node->storage.position.applied_index > view.last_index;
 }
 
 enum status node_open_transfer(struct node *node, struct error *error)
 {
     const struct state_transfer_options options = {
-        .spools = node->spools,
-        .journal = node->journal,
-        .applier = may_catch_up(node) ? node->applier : NULL,
+        .spools = node->storage.spools,
+        .journal = node->storage.journal,
+        .applier = may_catch_up(node) ? node->storage.applier : NULL,
         .hello = &node->hello,
         .directory = identity_received_directory(node->directory),
         .keys = &node->keys,
@@ -120,7 +109,7 @@ void node_hold_journal(struct node *node)
     bool is_held = has_level && agreement_holds_journal(node->agreement);
 
     if (is_held != (node->held_since_ms != 0)) {
-        journal_hold(node->journal, is_held);
+        journal_hold(node->storage.journal, is_held);
         node->held_since_ms = is_held ? node_now_ms(node) : 0;
     }
     if (!is_held || node_now_ms(node) - node->held_since_ms < HOLD_SETTLES_MS) {

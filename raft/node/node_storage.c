@@ -1,0 +1,173 @@
+#include "raft/node/node_storage.h"
+
+#include "raft/recovery/received.h"
+#include "storage/archive/archiver/archive.h"
+#include "storage/archive/mirror/mirror.h"
+#include "storage/kv/volume.h"
+#include "storage/machine/rates.h"
+#include "storage/machine/totals.h"
+#include "storage/snapshot/image_spool.h"
+
+static bool has_archive(const struct node_storage *storage)
+{
+    return storage->options.settings->archive != NULL &&
+           !archive_is_off(storage->options.settings->archive);
+}
+
+static enum status open_journal(struct node_storage *storage, struct error *error)
+{
+    const struct journal_options options = {
+        .directory = identity_journal_directory(storage->options.directory),
+        .kept_bytes = has_archive(storage) ? LIMIT_JOURNAL_KEPT_BYTES : 0,
+        .reserve_bytes = 2 * storage->options.settings->free_disk_floor_bytes,
+        .is_on_demand = !has_archive(storage),
+        .first_hold_ms = LIMIT_HOLD_MS,
+    };
+
+    return journal_open(&options, &storage->journal, error);
+}
+
+/* Images are made where the state lies. They leave more free than the cluster's own alarm wants. */
+static enum status open_spools(struct node_storage *storage, struct error *error)
+{
+    const struct image_spools_options options = {
+        .store = storage->store,
+        .directory = identity_images_directory(storage->options.directory),
+        .reserve_bytes = 2 * storage->options.settings->free_disk_floor_bytes,
+        .bytes_per_second = storage->options.settings->transfer_rate,
+        .data = storage->options.data,
+        .is_urgent = storage->options.is_urgent,
+    };
+
+    return image_spools_open(&options, &storage->spools, error);
+}
+
+static enum status open_state(struct node_storage *storage, struct error *error)
+{
+    const struct store_options store_options = {
+        .directory = identity_state_directory(storage->options.directory),
+        .on_damage = storage->options.on_damage,
+        .data = storage->options.data,
+    };
+    struct applier_options applier_options = {
+        .data = storage->options.data,
+        .on_result = storage->options.on_result,
+        .on_done = storage->options.on_done,
+        .on_failure = storage->options.on_failure,
+    };
+    enum status status = received_install(identity_received_directory(storage->options.directory),
+                                          store_options.directory, error);
+
+    if (status == STATUS_OK) {
+        status = store_open(&store_options, &storage->store, error);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    volume_warn(store_options.directory);
+    status = machine_position(storage->store, &storage->position, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = open_journal(storage, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    applier_options.store = storage->store;
+    applier_options.journal = storage->journal;
+    storage->rates = rates_new();
+    applier_options.rates = storage->rates;
+    applier_options.budget = storage->options.settings->budget;
+    applier_options.feature_level = storage->options.settings->feature_level;
+    applier_options.scrub_interval_s = storage->options.settings->scrub_interval_s;
+    status = applier_open(&applier_options, &storage->applier, error);
+    return status == STATUS_OK ? open_spools(storage, error) : status;
+}
+
+enum status node_storage_open(struct node_storage *storage,
+                              const struct node_storage_options *options, struct error *error)
+{
+    storage->options = *options;
+    return open_state(storage, error);
+}
+
+static enum status open_archive(struct node_storage *storage, struct error *error)
+{
+    const struct archive_options options = {
+        .urls = storage->options.settings->archive,
+        .key_file = storage->options.settings->archive_key_file,
+        .local_directory = identity_archive_directory(storage->options.directory),
+        .work_directory = identity_work_directory(storage->options.directory),
+        .authority = storage->options.authority,
+        .local_bytes = storage->options.settings->archive_local_bytes,
+        .archiver =
+            {
+                .store = storage->store,
+                .journal = storage->journal,
+                .node = storage->options.name,
+                .program = storage->options.version,
+                .schedule = {.delta_ms = storage->options.settings->archive_delta_ms,
+                             .full_ms = storage->options.settings->archive_full_ms},
+                .retention =
+                    retention_of_days(storage->options.settings->archive_retention_days == 0
+                                          ? RETENTION_DAYS
+                                          : storage->options.settings->archive_retention_days),
+                .bytes_per_second = storage->options.settings->transfer_rate,
+                .reserve_bytes = 2 * storage->options.settings->free_disk_floor_bytes,
+                .data = storage->options.data,
+                .identify = storage->options.identify,
+                .is_chosen = storage->options.is_chosen,
+                .is_behind = storage->options.is_behind,
+            },
+    };
+
+    return has_archive(storage) ? archive_open(&options, &storage->archive, error) : STATUS_OK;
+}
+
+static enum status open_mirror(struct node_storage *storage, struct error *error)
+{
+    const struct mirror_options options = {
+        .url = storage->options.settings->mirror,
+        .store = storage->store,
+        .node = storage->options.name,
+        .data = storage->options.data,
+        .identify = storage->options.identify,
+        .is_chosen = storage->options.is_chosen,
+    };
+
+    return options.url == NULL ? STATUS_OK : mirror_open(&options, &storage->mirror, error);
+}
+
+enum status node_storage_start(struct node_storage *storage, struct error *error)
+{
+    enum status status = open_archive(storage, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = open_mirror(storage, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return totals_open(storage->store, &storage->totals, error);
+}
+
+void node_storage_stop(struct node_storage *storage)
+{
+    if (storage->applier != NULL) {
+        applier_close(storage->applier);
+        storage->applier = NULL;
+    }
+}
+
+void node_storage_close(struct node_storage *storage)
+{
+    node_storage_stop(storage);
+    image_spools_close(storage->spools);
+    totals_close(storage->totals);
+    mirror_close(storage->mirror);
+    archive_close(storage->archive);
+    journal_close(storage->journal);
+    rates_free(storage->rates);
+    store_close(storage->store);
+}
