@@ -58,10 +58,13 @@ libraftroom_a_SOURCES = \
 	raft/net/peer_private.h \
 	raft/node/inbox.c raft/node/inbox.h \
 	raft/node/node.c raft/node/node.h \
+	raft/node/node_agreement.c \
 	raft/node/node_archive.c \
 	raft/node/node_identity.c \
+	raft/node/node_joining.c \
+	raft/node/node_log.c \
 	raft/node/node_messages.c \
-	raft/node/node_parts.c \
+	raft/node/node_peers.c \
 	raft/node/node_private.h \
 	raft/node/node_state.c \
 	raft/node/node_storage.c raft/node/node_storage.h \

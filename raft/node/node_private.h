@@ -1,4 +1,5 @@
-/* What node.c (the life of a node and its loop) and node_parts.c (what the loop drives) share. */
+/* What node.c (the life of a node and its loop) and the node_*.c files that connect its parts
+ * share. */
 #ifndef HOLDFAST_RAFT_NODE_PRIVATE_H
 #define HOLDFAST_RAFT_NODE_PRIVATE_H
 
@@ -96,12 +97,15 @@ static inline uint64_t node_now_ms(const struct node *node)
     return uv_now(&node->loop);
 }
 
-uint64_t node_wall_ms(void);
+/* --- node.c --- */
 
+uint64_t node_wall_ms(void);
 /* Any thread: this node cannot go on. Only the first call is told. */
 void node_exit_with(struct node *node, enum node_exit why, const struct error *error);
 /* What a failure of disk or state means for the supervisor. */
 enum node_exit node_exit_of(enum status status);
+
+/* --- node_identity.c --- */
 
 /* Open the data directory. STATUS_INVALID: it has no cluster, and the settings name none. */
 MUST_USE enum status node_open_identity(struct node *node, struct error *error);
@@ -109,14 +113,53 @@ MUST_USE enum status node_open_identity(struct node *node, struct error *error);
 MUST_USE enum status node_open_keys(struct node *node, struct error *error);
 /* STATUS_MISMATCH: --initial-cluster is that of another cluster. With the store open. */
 MUST_USE enum status node_check_initial_cluster(struct node *node, struct error *error);
+
+/* --- node_peers.c --- */
+
 /* Listen. The loop does not run yet. */
 MUST_USE enum status node_open_peers(struct node *node, struct error *error);
+/* Who this node says it is. */
+void node_describe(const struct node *node, struct frame_hello *hello);
+/* peers_options.lookup, of this struct node. */
+bool node_look_up(void *data, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1]);
+/* Connect to the members that are known now. */
+void node_update_peers(struct node *node);
+/* The table of members may have been read anew: tell agreement and the connections. */
+void node_update_members(struct node *node);
+
+/* --- node_joining.c --- */
+
 /* A member takes part; others begin to form the cluster, and take part when that is done. */
 MUST_USE enum status node_begin(struct node *node, struct error *error);
-/* Any thread: the callbacks of the archive and the mirror (node_storage.h), of this struct node. */
-bool node_identify(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint64_t *node_id);
-bool node_is_archiving(void *data);
-bool node_is_behind(void *data);
+/* Also while the cluster is being formed. */
+const struct identity *node_current_identity(const struct node *node);
+/* As in struct peers_options, of this struct node. */
+bool node_on_bootstrap_hello(void *data, const struct frame_hello *hello);
+bool node_on_bootstrap_request(void *data, const struct frame_hello *hello,
+                               const struct frame *request, struct channel *channel);
+/* At each tick: continue if this node joins, and was accepted or has got the first of the log. */
+void node_watch_joining(struct node *node);
+
+/* --- node_log.c --- */
+
+/* Open the transport, the disk and the seam. STATUS_MISMATCH: the log of this member is lost. */
+MUST_USE enum status node_open_log(struct node *node, struct error *error);
+
+/* --- node_agreement.c --- */
+
+/* This node is a member: open its log and take part. */
+MUST_USE enum status node_take_part(struct node *node, struct error *error);
+
+/* --- node_messages.c --- */
+
+/* seam_options.send, of this struct node: what libraft says to members that are reached by an
+ * encrypted connection. */
+enum seam_route node_send_message(void *node, const struct raft_message *message);
+/* Such a message came from @peer. */
+void node_take_message(struct node *node, uint64_t peer, struct slice bytes);
+
+/* --- node_state.c --- */
+
 /* Give state to others, and take it if this node needs it. */
 MUST_USE enum status node_open_transfer(struct node *node, struct error *error);
 /* Any thread: agreement_is_state_urgent() of this struct node. */
@@ -125,18 +168,12 @@ bool node_is_state_urgent(void *node);
 void node_want_state(struct node *node);
 /* The same, at each tick: hold the journal while another member needs the state. */
 void node_hold_journal(struct node *node);
-/* Who this node says it is. */
-void node_describe(const struct node *node, struct frame_hello *hello);
 
-/* The table of members may have been read anew: tell agreement and the connections. */
-void node_update_members(struct node *node);
-/* seam_options.send, of this struct node: what libraft says to members that are reached by an
- * encrypted connection. */
-enum seam_route node_send_message(void *node, const struct raft_message *message);
-/* Such a message came from @peer. */
-void node_take_message(struct node *node, uint64_t peer, struct slice bytes);
+/* --- node_archive.c --- */
 
-/* This node joins, and was accepted, or has got the first of the log. */
-void node_watch_joining(struct node *node);
+/* Any thread: the callbacks of the archive and the mirror (node_storage.h), of this struct node. */
+bool node_identify(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint64_t *node_id);
+bool node_is_archiving(void *data);
+bool node_is_behind(void *data);
 
 #endif

@@ -1,0 +1,119 @@
+/* Opens the Raft log of a member, or begins it, with libraft's disk and streams and the seam. */
+#include "raft/node/node_private.h"
+
+#include <stdlib.h>
+
+#include "base/core/memory.h"
+#include "base/os/files.h"
+#include "raft/log/segments.h"
+
+static void on_disk_failure(void *data, const struct error *error)
+{
+    node_exit_with(data, NODE_EXIT_RESTART, error);
+}
+
+/* A member that had a log and finds an empty one must not begin a new one: what it voted for and
+ * acknowledged is gone. (A log that is shorter than what the state remembers is refused by the
+ * disk.) */
+static enum status refuse_lost_log(const struct node *node, struct error *error)
+{
+    struct segments_summary summary;
+    enum status status;
+
+    if (!node->identity.has_log || node->storage.position.stored > 0) {
+        return STATUS_OK;
+    }
+    status = segments_check(identity_raft_directory(node->directory), 0, &summary, error);
+    if (status == STATUS_OK && summary.last_index == 0) {
+        status =
+            error_set(error, STATUS_MISMATCH,
+                      "the log of this node in \"%s\" is missing, and with it the votes and "
+                      "entries that the node has confirmed: remove the data directory, and let "
+                      "the node join the cluster again as a new member",
+                      identity_raft_directory(node->directory));
+    }
+    return status;
+}
+
+/* Until has_log is stored, this node has promised nothing: what is there is of a beginning that was
+ * cut off. libraft takes a log without its first entry for a begun one, so it must not see it. */
+static enum status drop_half_begun_log(const struct node *node, struct error *error)
+{
+    if (node->identity.has_log || node->storage.position.stored > 0 || node->identity.is_joining) {
+        return STATUS_OK; /* What a node that joins has, came from the others. */
+    }
+    return files_empty_directory(identity_raft_directory(node->directory), error);
+}
+
+static enum status begin_log(struct node *node, struct error *error)
+{
+    struct seam_configuration *first;
+    enum status status;
+
+    if (node->identity.has_log || node->identity.is_joining) {
+        return STATUS_OK; /* A node that joins gets even the first entry from the leader. */
+    }
+    first = memory_new_zeroed(1, sizeof *first);
+    first->n_members = node->identity.n_members;
+    for (unsigned i = 0; i < first->n_members; i++) {
+        first->members[i].id = node->identity.members[i].id;
+        first->members[i].role = NODE_ROLE_VOTER;
+    }
+    status = seam_bootstrap(node->seam, first, error);
+    free(first);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    node->identity.has_log = true;
+    return identity_store(node->directory, &node->identity, error);
+}
+
+static enum status open_seam(struct node *node, struct error *error)
+{
+    const struct disk_options disk_options = {
+        .directory = identity_raft_directory(node->directory),
+        .loop = &node->loop,
+        .transport = transport_raft(node->transport),
+        .state_stored = node->storage.position.stored,
+        .data = node,
+        .on_failure = on_disk_failure,
+    };
+    struct seam_options seam_options = {
+        .self = node->identity.id,
+        .cluster_id = node->identity.cluster_id,
+        .election_timeout_ms = node->options.election_timeout_ms,
+        .heartbeat_ms = node->options.heartbeat_ms,
+        .snapshot_threshold_bytes = node->options.checkpoint_bytes,
+        .state_applied_index = node->storage.position.applied_index,
+        .state_stored = node->storage.position.stored,
+        .apply_bytes = node->options.budget.apply_bytes,
+        .send = node_send_message,
+        .send_data = node,
+    };
+    enum status status = disk_open(&disk_options, &node->disk, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    seam_options.io = disk_io(node->disk);
+    status = seam_open(&seam_options, &node->seam, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return begin_log(node, error);
+}
+
+enum status node_open_log(struct node *node, struct error *error)
+{
+    enum status status = refuse_lost_log(node, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = drop_half_begun_log(node, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    node->transport = transport_open(&node->loop, node->peers, node, node_look_up);
+    return open_seam(node, error);
+}

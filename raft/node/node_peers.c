@@ -1,0 +1,196 @@
+/* Connects the peers with the rest of the node: who is dialled, and where frames and connections
+ * go. */
+#include "raft/node/node_private.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/core/memory.h"
+#include "base/os/log.h"
+#include "raft/model/member_name.h"
+
+void node_describe(const struct node *node, struct frame_hello *hello)
+{
+    const struct identity *identity = node_current_identity(node);
+
+    hello->identity = identity->stage;
+    hello->cluster_id = slice_of_string(identity->cluster_id);
+    hello->id = identity->id;
+    hello->name = slice_of_string(node->name);
+    hello->peer_address = slice_of_string(node->peer_address);
+    hello->api_address = slice_of_string(node->api_address);
+    hello->version = slice_of_string(node->version);
+    hello->feature_level = (uint8_t)node->options.shown_level;
+}
+
+static void on_describe(void *data, struct frame_hello *hello)
+{
+    node_describe(data, hello);
+}
+
+bool node_look_up(void *data, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1])
+{
+    const struct node *node = data;
+
+    return members_address(node->members, id, address);
+}
+
+static void on_peer_frame(void *data, uint64_t peer, const struct frame *frame)
+{
+    struct node *node = data;
+
+    if (frame->type == FRAME_MESSAGE) {
+        node_take_message(node, peer, frame->message);
+    } else if (node->agreement != NULL) {
+        agreement_frame(node->agreement, peer, frame, node_now_ms(node));
+    }
+}
+
+static void on_peer_up(void *data, uint64_t peer)
+{
+    struct node *node = data;
+
+    if (node->transport != NULL && peers_link(node->peers, peer) == NODE_LINK_ENCRYPTED) {
+        transport_end(node->transport, peer);
+    }
+    if (node->agreement != NULL) {
+        agreement_peer_up(node->agreement, peer, node_now_ms(node));
+    }
+}
+
+static void on_peer_down(void *data, uint64_t peer)
+{
+    struct node *node = data;
+
+    if (node->agreement != NULL) {
+        agreement_peer_down(node->agreement, peer, node_now_ms(node));
+    }
+}
+
+static void on_peer_absent(void *data, uint64_t peer)
+{
+    struct node *node = data;
+
+    if (node->agreement != NULL) {
+        agreement_peer_absent(node->agreement, peer, node_now_ms(node));
+    }
+}
+
+static void on_raft_connection(void *data, uint64_t peer, int fd)
+{
+    struct node *node = data;
+
+    if (node->transport == NULL) {
+        (void)close(fd); /* The peer tries again. */
+        return;
+    }
+    transport_accept(node->transport, peer, fd);
+}
+
+static void on_bulk_connection(void *data, uint64_t peer, struct tls_socket *socket)
+{
+    struct node *node = data;
+
+    if (node->transfer == NULL) {
+        tls_socket_close(socket); /* The peer tries again. */
+        return;
+    }
+    state_transfer_accept(node->transfer, peer, socket);
+}
+
+void node_update_peers(struct node *node)
+{
+    uint64_t ids[LIMIT_KNOWN_MEMBERS];
+    unsigned n_ids = members_others(node->members, node->identity.id, ids);
+
+    peers_set(node->peers, ids, n_ids);
+}
+
+/* It may lead, and have what this node needs to know of it. */
+static bool on_stranger(void *data, const struct frame_hello *hello)
+{
+    struct node *node = data;
+
+    if (node->agreement == NULL || !members_meet(node->members, hello)) {
+        return false;
+    }
+    log_info("peer", "a member connected that this node's member table does not list yet peer=%s",
+             MEMBER_NAME(hello->id));
+    node_update_peers(node);
+    return true;
+}
+
+static bool on_was_removed(void *data, uint64_t id)
+{
+    struct node *node = data;
+
+    return members_was_removed(node->members, id);
+}
+
+static void on_removed(void *data, const struct error *why)
+{
+    struct node *node = data;
+    struct error error;
+
+    (void)error_set(&error, STATUS_CLOSED,
+                    "this node was removed from the cluster (%s); to use this machine again, "
+                    "remove the data directory \"%s\" and let it join as a new member",
+                    why->text, node->data_directory); /* Told below. */
+    node_exit_with(node, NODE_EXIT_REMOVED, &error);
+}
+
+enum status node_open_peers(struct node *node, struct error *error)
+{
+    const struct peers_options options = {
+        .listen_address = node->options.peer_address,
+        .keys = &node->keys,
+        .data = node,
+        .describe = on_describe,
+        .lookup = node_look_up,
+        .on_frame = on_peer_frame,
+        .on_up = on_peer_up,
+        .on_down = on_peer_down,
+        .on_absent = on_peer_absent,
+        .on_raft = on_raft_connection,
+        .on_bulk = on_bulk_connection,
+        .on_stranger = on_stranger,
+        .was_removed = on_was_removed,
+        .on_removed = on_removed,
+        .on_bootstrap_hello = node_on_bootstrap_hello,
+        .on_bootstrap_request = node_on_bootstrap_request,
+        .places = node->places,
+    };
+
+    return peers_open(&node->loop, &options, &node->peers, error);
+}
+
+/* One that was removed is told so when it is out of the configuration for good, not before: until
+ * then, it may be needed. */
+static void update_configuration(struct node *node)
+{
+    struct seam_configuration *configuration;
+    struct seam_view view;
+    uint64_t ids[LIMIT_MEMBERS];
+
+    seam_view(node->seam, &view);
+    if (view.configuration_index > view.commit_index) {
+        return;
+    }
+    configuration = memory_new(sizeof *configuration);
+    seam_configuration(node->seam, configuration);
+    for (unsigned i = 0; i < configuration->n_members; i++) {
+        ids[i] = configuration->members[i].id;
+    }
+    members_set_configuration(node->members, ids, configuration->n_members, view.commit_index);
+    free(configuration);
+}
+
+void node_update_members(struct node *node)
+{
+    if (!members_table(node->members, &node->table_version, &node->table)) {
+        return;
+    }
+    update_configuration(node);
+    agreement_set_table(node->agreement, &node->table, node_now_ms(node));
+    node_update_peers(node);
+}
