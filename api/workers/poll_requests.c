@@ -247,8 +247,13 @@ bool polls_take_back(struct request *request, struct response *response)
     struct poll *poll = request->state;
     uint64_t namespace_id;
     struct view *view;
+    struct slice key;
     bool waits;
 
+    /* Its answer is stored now: in the log again, it would get that answer and never a task. */
+    if (request_header(request, "idempotency-key", &key)) {
+        return false;
+    }
     if (poll == NULL || response->status != 200 || thread->is_draining ||
         api_now_ms(thread) >= poll->until_ms ||
         !slice_equals_string(buffer_slice(&response->body), NOTHING)) {

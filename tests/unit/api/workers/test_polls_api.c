@@ -65,6 +65,28 @@ static void a_result_does_not_wait_for_the_next_task(void **state)
     api_free(reply);
 }
 
+/* Its key now has a stored answer, so the poll could not bring a task that comes while it waits. */
+static void a_poll_with_a_key_does_not_wait_after_it_was_executed(void **state)
+{
+    struct api_fixture *f = *state;
+    struct reply *reply;
+
+    begin(f);
+    (void)api_expect(f, "POST", POLL, "", "{\"epoch\":2,\"holding\":{\"t\":5},\"take\":1}", 200,
+                     "{\"tasks\":[{\"id\":\"u\",");
+    reply =
+        api_start(f, "POST", POLL, "Content-Type: application/json\r\nIdempotency-Key: k\r\n",
+                  slice_of_string("{\"epoch\":2,\"holding\":{\"t\":5,\"u\":6},\"wait_ms\":30000,"
+                                  "\"complete\":[{\"id\":\"t\",\"epoch\":5}],\"take\":1}"));
+    for (unsigned i = 0; i < 20; i++) {
+        api_turn(f);
+    }
+    assert_true(reply->is_done);
+    assert_string_equal(reply_body(reply), NOTHING);
+    api_free(reply);
+    (void)api_expect(f, "GET", NS "/tasks/t", "", NULL, 200, "\"status\":\"succeeded\"");
+}
+
 static void what_is_not_its_own_is_not_completed(void **state)
 {
     struct api_fixture *f = *state;
@@ -165,6 +187,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_poll_completes_a_task_and_brings_the_next),
         TEST(a_result_does_not_wait_for_the_next_task),
+        TEST(a_poll_with_a_key_does_not_wait_after_it_was_executed),
         TEST(what_is_not_its_own_is_not_completed),
         TEST(malformed_results_are_refused),
         TEST(a_cancel_among_many_changes_reaches_a_waiting_poll),
