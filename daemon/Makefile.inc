@@ -40,6 +40,7 @@ tests_holdfastd_next_LDADD = $(holdfastd_LDADD)
 
 tests_unit_daemon_test_config_file_SOURCES = tests/unit/daemon/test_config_file.c $(SETTINGS)
 tests_unit_daemon_test_join_SOURCES = tests/unit/daemon/test_join.c daemon/join.c $(TEST_AUTHORITY)
+tests_unit_daemon_test_join_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=exchange_run
 tests_unit_daemon_test_options_SOURCES = tests/unit/daemon/test_options.c $(SETTINGS)
 tests_unit_daemon_test_start_SOURCES = \
 	tests/unit/daemon/test_start.c daemon/encryption.c daemon/start.c $(SETTINGS)

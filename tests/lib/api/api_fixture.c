@@ -18,8 +18,7 @@
 #include "api/workers/polls.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
-
-#define MAX_TURNS 10000000 /* Far more than a few milliseconds of turns. */
+#include "tests/lib/base/patience.h"
 
 int api_setup(void **state)
 {
@@ -35,8 +34,8 @@ int api_setup(void **state)
     f->thread.store = f->node->state->store;
     f->thread.name = "n1";
     f->thread.version = "1.0.0";
-    f->thread.read_wait_ms = 1;
-    f->thread.write_wait_ms = 1;
+    f->thread.read_wait_ms = PATIENCE_MS;
+    f->thread.write_wait_ms = PATIENCE_MS;
     f->thread.routes = routes;
     f->thread.metrics = metrics_new(routes);
     f->thread.reads = reads_new(&f->thread);
@@ -46,16 +45,6 @@ int api_setup(void **state)
     f->thread.issuer_origins = issuer_origins_new();
     *state = f;
     return 0;
-}
-
-int api_setup_for_tasks(void **state)
-{
-    int rv = api_setup(state);
-    struct api_fixture *f = *state;
-
-    f->thread.read_wait_ms = 0;
-    f->thread.write_wait_ms = 0;
-    return rv;
 }
 
 static void on_resume(struct body_source *source)
@@ -205,8 +194,10 @@ void api_turn(struct api_fixture *f)
 
 void api_finish(struct api_fixture *f, struct reply *reply)
 {
-    for (unsigned i = 0; !reply->is_done; i++) {
-        CHECK(i < MAX_TURNS);
+    struct patience patience = patience_start();
+
+    while (!reply->is_done) {
+        CHECK(patience_is_left(&patience, 0));
         api_turn(f);
     }
 }

@@ -40,9 +40,6 @@ struct reply {
 /* cmocka's setup and teardown. */
 int api_setup(void **state);
 int api_teardown(void **state);
-/* The setup for tasks. It has no limits of time: a poll that waits
- * may be served between two turns. */
-int api_setup_for_tasks(void **state);
 
 /* Start a request: @headers is lines that end with CR LF, or "". */
 struct reply *api_start(struct api_fixture *f, const char *method, const char *target,

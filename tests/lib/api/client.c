@@ -13,7 +13,7 @@
 #include <cmocka.h>
 #include <netinet/in.h>
 
-#define LIMIT_S 10 /* For a peer to do something. */
+#include "tests/lib/base/patience.h"
 
 /* A newer libuv has io_uring tell threads of its loops, whatever they do just then: calls that wait
  * give EINTR without any signal. A connect() that was interrupted goes on by itself. */
@@ -25,7 +25,7 @@ static bool is_connected(int fd)
     int ready;
 
     do {
-        ready = poll(&poll_fd, 1, LIMIT_S * 1000);
+        ready = poll(&poll_fd, 1, PATIENCE_MS);
     } while (ready < 0 && errno == EINTR);
     return ready == 1 && getsockopt(fd, SOL_SOCKET, SO_ERROR, &failure, &size) == 0 && failure == 0;
 }
@@ -37,7 +37,7 @@ int client_connect(unsigned port)
     struct sockaddr_in address = {.sin_family = AF_INET,
                                   .sin_port = htons((uint16_t)port),
                                   .sin_addr = {.s_addr = htonl(INADDR_LOOPBACK)}};
-    struct timeval limit = {.tv_sec = LIMIT_S};
+    struct timeval limit = {.tv_sec = PATIENCE_MS / 1000};
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
     assert_true(fd >= 0);

@@ -16,10 +16,9 @@
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
-#include "base/os/clock.h"
+#include "tests/lib/base/patience.h"
 
 #define PIECE_BYTES 16384
-#define END_MS      2000u
 
 struct cover {
     SSL *ssl;
@@ -193,12 +192,16 @@ static void *run(void *data)
     return NULL;
 }
 
+static bool have_threads_ended(void *data)
+{
+    (void)data;
+    return atomic_load(&n_threads) == 0;
+}
+
 /* What a thread still has when the process ends would be taken for a leak. */
 static void wait_for_threads(void)
 {
-    for (unsigned i = 0; atomic_load(&n_threads) > 0 && i < END_MS; i++) {
-        clock_sleep_ms(1);
-    }
+    (void)await_condition(have_threads_ended, NULL); /* A test that failed may have left one. */
 }
 
 static void wait_at_the_end(void)

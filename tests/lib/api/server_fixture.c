@@ -24,6 +24,7 @@
 #include "storage/machine/totals.h"
 #include "storage/snapshot/image_spool.h"
 #include "tests/lib/api/client.h"
+#include "tests/lib/base/patience.h"
 
 struct fake_cluster fake_cluster;
 struct server_kept server_kept;
@@ -315,14 +316,24 @@ void server_answer_kept(struct request *request)
     request_respond(request, &response);
 }
 
+void server_turn(unsigned port, struct patience *patience)
+{
+    assert_true(patience_is_left(patience, 0));
+    assert_int_equal(client_ask(port, LIVEZ), 200);
+}
+
+void server_await(unsigned port, atomic_uint *count, unsigned wanted)
+{
+    struct patience patience = patience_start();
+
+    while (atomic_load(count) < wanted) {
+        server_turn(port, &patience);
+    }
+}
+
 void server_answer_when_kept(unsigned port)
 {
-    unsigned tries = 0;
-
-    while (atomic_load(&server_kept.count) == 0) {
-        assert_int_equal(client_ask(port, LIVEZ), 200);
-        assert_true(++tries < 100000);
-    }
+    server_await(port, &server_kept.count, 1);
     assert_int_equal(client_ask(port, "POST /answer HTTP/1.1\r\n" HOST "\r\n"), 204);
 }
 
@@ -344,8 +355,19 @@ int server_reset(void **state)
 
 struct authority_file *server_authority;
 
+struct connection_times server_patient_times(void)
+{
+    struct connection_times times = CONNECTION_TIMES_DEFAULT;
+
+    times.head_ms = PATIENCE_MS;
+    times.body_grace_ms = PATIENCE_MS;
+    times.write_ms = PATIENCE_MS;
+    return times;
+}
+
 struct server *server_start(const struct server_options *wanted)
 {
+    const struct connection_times times = server_patient_times();
     struct server_options options = *wanted;
     struct server *server = NULL;
     struct error error;
@@ -355,6 +377,7 @@ struct server *server_start(const struct server_options *wanted)
     options.address = "127.0.0.1:0";
     options.authority = options.authority == NULL ? server_authority : options.authority;
     options.threads = options.threads == 0 ? 1 : options.threads;
+    options.times = options.times == NULL ? &times : options.times;
     options.node = (struct node *)&fake_cluster;
     options.store = (struct store *)&fake_cluster;
     if (server_open(&options, &server, &error) != STATUS_OK) {

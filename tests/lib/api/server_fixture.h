@@ -1,13 +1,15 @@
-/* For tests of the server: a real one on loopback, with time-outs of milliseconds. What it asks of
- * the cluster is answered by stand-ins here. A program has its own routes. */
+/* For tests of the server: a real one on loopback. What it asks of the cluster is answered by
+ * stand-ins here. A program has its own routes. */
 #ifndef HOLDFAST_TESTS_LIB_SERVER_FIXTURE_H
 #define HOLDFAST_TESTS_LIB_SERVER_FIXTURE_H
 
 #include <stdatomic.h>
 
-#include "api/http/request.h"
 #include "api/dispatch/router.h"
+#include "api/http/request.h"
+#include "api/server/connection.h"
 #include "api/server/server.h"
+#include "tests/lib/base/patience.h"
 
 #define HOST  "Host: a\r\n"
 #define LIVEZ "GET /livez HTTP/1.1\r\n" HOST "\r\n"
@@ -28,10 +30,22 @@ int server_reset(void **state);
 /* That of all servers that do not name another one; NULL: none. */
 extern struct authority_file *server_authority;
 
-/* What is not set in @wanted is set here: it listens on a port of loopback, with one thread. */
+/* Time-outs under which a busy machine does not look like a slow client. A test shortens the one
+ * that it is about. */
+struct connection_times server_patient_times(void);
+
+/* What is not set in @wanted is set here: it listens on a port of loopback, with one thread and
+ * patient time-outs. */
 struct server *server_start(const struct server_options *wanted);
 struct server *server_start_plain(void);
 void server_stop(struct server *server);
+
+/* For a program with the route /livez, in a loop that waits: make one round trip to the server, and
+ * fail if @patience is used up. */
+void server_turn(unsigned port, struct patience *patience);
+
+/* Make round trips until *@count is at least @wanted. */
+void server_await(unsigned port, atomic_uint *count, unsigned wanted);
 
 /* On the api thread, thus from a handler: another revision of the state is visible. */
 void server_publish(void);
@@ -55,7 +69,7 @@ struct server_kept {
 extern struct server_kept server_kept;
 
 /* For a program with the routes /keep, /livez, and /answer: answer the kept request once there is
- * one. Each try is a round trip, which is all the waiting. */
+ * one. */
 void server_answer_when_kept(unsigned port);
 
 #endif

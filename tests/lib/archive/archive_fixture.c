@@ -14,7 +14,7 @@
 
 #include "storage/archive/backup/repository_open.h"
 #include "tests/lib/archive/archive_chain.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/scratch.h"
 
 #define TERM    3u
@@ -179,7 +179,7 @@ void archive_fixture_await_asked(struct archiver *archiver, uint64_t number)
 {
     struct asked asked = {.archiver = archiver, .number = number};
 
-    assert_true(wait_until(is_done, &asked, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(is_done, &asked));
 }
 
 struct archiver_status archive_fixture_ask_archiver(struct archiver *archiver)
@@ -201,7 +201,7 @@ static bool has_first_full(void *data)
 
 void archive_fixture_await_first_full(struct archive_fixture *f)
 {
-    assert_true(wait_until(has_first_full, f->archiver, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(has_first_full, f->archiver));
 }
 
 struct archiver_status archive_fixture_ask(struct archive_fixture *f)
@@ -227,7 +227,7 @@ void archive_fixture_catch_up(struct archive_fixture *f)
 {
     struct reached reached = {.archiver = f->archiver, .index = f->state->index};
 
-    assert_true(wait_until(has_reached, &reached, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(has_reached, &reached));
 }
 
 /* --- Restoring --- */

@@ -11,7 +11,6 @@
 
 #define ARCHIVE_FIXTURE_CLUSTER  "01234567-89ab-cdef-0123-456789abcdef"
 #define ARCHIVE_FIXTURE_ENTRIES  200u
-#define ARCHIVE_FIXTURE_LIMIT_MS 30000u
 #define ARCHIVE_FIXTURE_ENTRY_MS 13u /* So much later, by the cluster's time, is each entry. */
 
 /* What the state was after each entry. */
@@ -71,7 +70,7 @@ void archive_fixture_catch_up(struct archive_fixture *f);
 /* All that was executed is archived, and a full is made. */
 struct archiver_status archive_fixture_ask(struct archive_fixture *f);
 struct archiver_status archive_fixture_ask_archiver(struct archiver *archiver);
-/* For wait_until(): has the struct archiver @data failed yet? */
+/* For await_condition(): has the struct archiver @data failed yet? */
 bool archive_fixture_has_failed(void *data);
 /* What archiver_ask() gave @number for is done. */
 void archive_fixture_await_asked(struct archiver *archiver, uint64_t number);

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
 /* --- Faults --- */
 
@@ -33,6 +34,7 @@ static atomic_uint n_calls;
 static atomic_bool answers_are_lost;
 static pthread_t main_thread;
 atomic_uint merge_fixture_removal_ms;
+atomic_uint merge_fixture_removal_gate;
 atomic_uint merge_fixture_n_removed;
 
 void merge_fixture_arm(unsigned nth, bool loses_answers)
@@ -90,12 +92,21 @@ enum status __wrap_repository_read(struct repository *repository, const char *na
                : __real_repository_read(repository, name, offset, size, bytes, error);
 }
 
+static bool is_gate_open(void *data)
+{
+    unsigned gate = merge_fixture_removal_gate;
+
+    (void)data;
+    return gate == 0 || merge_fixture_n_removed < gate;
+}
+
 enum status __wrap_repository_remove(struct repository *repository, const char *name,
                                      struct error *error)
 {
     enum fault fault = next_fault();
 
     merge_fixture_n_removed++;
+    (void)await_condition(is_gate_open, NULL); /* The test fails by its own limit. */
     pause_ms(merge_fixture_removal_ms);
     if (fault == FAULT_AFTER) {
         (void)__real_repository_remove(repository, name, error); /* Nobody knows. */
@@ -121,6 +132,7 @@ int merge_fixture_teardown(void **state)
 {
     merge_fixture_arm(0, false);
     merge_fixture_removal_ms = 0;
+    merge_fixture_removal_gate = 0;
     return archive_fixture_teardown(state);
 }
 

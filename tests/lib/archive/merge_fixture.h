@@ -14,6 +14,8 @@
     (MERGE_FIXTURE_PER_DELTA * MERGE_FIXTURE_PER_MERGED * ARCHIVE_FIXTURE_ENTRY_MS)
 
 extern atomic_uint merge_fixture_removal_ms; /* That one takes. */
+/* The removal with this number waits until the number is raised; 0: none waits. */
+extern atomic_uint merge_fixture_removal_gate;
 extern atomic_uint merge_fixture_n_removed;
 
 /* For a struct archive_fixture. */

@@ -10,8 +10,9 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/deadline.h"
 #include "tests/lib/archive/mirror_rows.h"
+#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/storage/state_work.h"
 
 int mirror_fixture_open(void **state)
@@ -117,7 +118,7 @@ static bool is_up_to_date(void *data)
 
 void mirror_fixture_await(struct mirror_fixture *f)
 {
-    if (!wait_until(is_up_to_date, f, MIRROR_FIXTURE_MS)) {
+    if (!await_condition(is_up_to_date, f)) {
         struct mirror_status status = mirror_fixture_status(f);
 
         fail_msg("%s at %llu, not at %llu: %s", mirror_activity_text(status.activity),

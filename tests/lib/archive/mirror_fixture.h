@@ -9,7 +9,6 @@
 #include "tests/lib/servers/postgres_fixture.h"
 #include "tests/lib/storage/state.h"
 
-#define MIRROR_FIXTURE_MS      60000
 #define MIRROR_FIXTURE_CLUSTER "01234567-89ab-cdef-0123-456789abcdef"
 
 struct mirror_fixture {
@@ -33,7 +32,7 @@ void mirror_fixture_end(struct mirror_fixture *f);
 
 /* Of the first mirror. */
 struct mirror_status mirror_fixture_status(struct mirror_fixture *f);
-/* For wait_until(): it fails, and says why. */
+/* For await_condition(): it fails, and says why. */
 bool mirror_fixture_has_failed(void *data);
 
 /* Random work (state_work.h), and the revision of the state. */

@@ -13,6 +13,7 @@
 #include "storage/archive/backup/repository_open.h"
 #include "storage/archive/s3/s3.h"
 #include "tests/lib/archive/repository_contract.h"
+#include "tests/lib/base/patience.h"
 
 static bool is_canceled(void *data)
 {
@@ -26,8 +27,8 @@ static bool is_canceled(void *data)
 
 void s3_fixture_open_url(struct s3_fixture *f, const char *url)
 {
-    const struct s3_limits limits = {.connect_ms = 10000,
-                                     .stall_s = 30,
+    const struct s3_limits limits = {.connect_ms = PATIENCE_MS,
+                                     .stall_s = PATIENCE_MS / 1000,
                                      .total_ms = 600000,
                                      .max_attempts = S3_FIXTURE_ATTEMPTS,
                                      .trusts_server = true};

@@ -11,12 +11,13 @@
 
 #include <cmocka.h>
 
+#include "base/net/exchange.h"
 #include "base/net/invitation.h"
 #include "base/os/clock.h"
 #include "tests/lib/api/stub_server.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/test_authority.h"
 
-#define LIMIT_MS      10000
 #define OWN_CLUSTER   "0b0ff1ce-0000-4000-8000-000000000001"
 #define OTHER_CLUSTER "0b0ff1ce-0000-4000-8000-000000000002"
 
@@ -36,6 +37,24 @@ struct fixture {
 };
 
 static _Atomic bool is_member;
+static _Atomic enum status last_exchange; /* How the last request to a member ended. */
+
+enum status __real_exchange_run(struct exchange_client *client,
+                                const struct exchange_request *request,
+                                struct exchange_answer *answer, struct error *error);
+enum status __wrap_exchange_run(struct exchange_client *client,
+                                const struct exchange_request *request,
+                                struct exchange_answer *answer, struct error *error);
+
+enum status __wrap_exchange_run(struct exchange_client *client,
+                                const struct exchange_request *request,
+                                struct exchange_answer *answer, struct error *error)
+{
+    enum status status = __real_exchange_run(client, request, answer, error);
+
+    last_exchange = status;
+    return status;
+}
 
 void node_status(struct node *node, struct node_status *status)
 {
@@ -57,6 +76,7 @@ static int setup(void **state)
 {
     *state = calloc(1, sizeof(struct fixture));
     is_member = false;
+    last_exchange = STATUS_OK;
     return *state == NULL ? -1 : 0;
 }
 
@@ -114,20 +134,20 @@ static void start(struct fixture *f)
 /* Until @server has got @count requests. */
 static void await_requests(struct stub_server *server, size_t count)
 {
-    uint64_t began_ms = clock_ms();
+    struct patience patience = patience_start();
 
     while (stub_server_count(server) < count) {
-        assert_true(clock_ms() - began_ms < LIMIT_MS);
+        assert_true(patience_is_left(&patience, 0));
         clock_sleep_ms(5);
     }
 }
 
 static void await_refusal(struct fixture *f)
 {
-    uint64_t began_ms = clock_ms();
+    struct patience patience = patience_start();
 
     while (!f->was_refused) {
-        assert_true(clock_ms() - began_ms < LIMIT_MS);
+        assert_true(patience_is_left(&patience, 0));
         clock_sleep_ms(5);
     }
 }
@@ -336,14 +356,12 @@ static void closing_does_not_wait_for_a_member_that_hangs(void **state)
     static const struct stub_step script[] = {{STUB_SILENT, 0, NULL, NULL}, STUB_LAST};
     struct fixture *f = *state;
     struct stub_server *server = serve(f, script);
-    uint64_t began_ms;
 
     start(f);
     await_requests(server, 1);
-    began_ms = clock_ms();
     join_close(f->join);
     f->join = NULL;
-    assert_true(clock_ms() - began_ms < 4000);
+    assert_int_equal(last_exchange, STATUS_CANCELED); /* Not STATUS_TIMEOUT. */
 }
 
 static void the_environment_names_no_proxy(void **state)

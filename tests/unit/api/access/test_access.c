@@ -414,7 +414,7 @@ static void the_log_names_a_token_that_others_could_read(void **state)
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
     const struct CMUnitTest tests[] = {
         TEST(each_route_wants_its_right),
         TEST(without_a_token_the_anonymous_entry_counts),

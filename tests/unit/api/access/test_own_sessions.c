@@ -12,7 +12,7 @@
 #include "storage/nouns/token.h"
 #include "tests/lib/api/api_fixture.h"
 #include "tests/lib/api/jwt_issuer.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/storage/state.h"
 
 #define ISS   "https://id.invalid"
@@ -47,7 +47,7 @@ static int set_up(void **state)
     struct api_fixture *f;
 
     jwt_issuer_open(&issuer, "EdDSA", "k");
-    if (api_setup_for_tasks(state) != 0) {
+    if (api_setup(state) != 0) {
         return -1;
     }
     f = *state;
@@ -191,10 +191,10 @@ static void an_idempotency_key_belongs_to_one_user(void **state)
 static bool turn_until_the_end(struct api_fixture *f, struct reply *reply)
 {
     struct buffer bytes = BUFFER_EMPTY;
-    uint64_t end_ms = now_ms() + 20000;
+    struct patience patience = patience_start();
     bool is_open = true;
 
-    while (is_open && now_ms() < end_ms) {
+    while (is_open && patience_is_left(&patience, 0)) {
         api_turn(f);
         is_open = api_read(reply, 4096, &bytes);
     }

@@ -19,11 +19,10 @@
 #include "storage/archive/mirror/mirror.h"
 #include "storage/snapshot/image_file.h"
 #include "tests/lib/api/api_fixture.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
 #define CLUSTER  "01234567-89ab-cdef-0123-456789abcdef"
 #define PATH     "/v1/archives"
-#define LIMIT_MS 30000u
 
 /* What the archive needs beside the node. */
 static struct journal *journal;
@@ -184,7 +183,7 @@ static void repositories_and_fulls_are_listed(void **state)
     char path[128];
 
     open_archive(f);
-    assert_true(wait_until(has_first_full, f, LIMIT_MS));
+    assert_true(await_condition(has_first_full, f));
     json = list(f);
     assert_int_equal(json_array_size(json_object_get(json, "repositories")), 2);
     assert_string_equal(text_of(json, 0, "activity"), "idle");
@@ -212,7 +211,7 @@ static char *path_of_first(struct api_fixture *f, const char *after)
     json_t *json;
 
     open_archive(f);
-    assert_true(wait_until(has_first_full, f, LIMIT_MS));
+    assert_true(await_condition(has_first_full, f));
     json = list(f);
     buffer_append_format(
         &path, PATH "/%s%s",
@@ -365,12 +364,12 @@ static void an_archive_can_be_asked_for(void **state)
     json_t *json;
 
     open_archive(f);
-    assert_true(wait_until(has_first_full, f, LIMIT_MS));
+    assert_true(await_condition(has_first_full, f));
     (void)api_expect(f, "POST", PATH, "", NULL, 202, "\"node\":\"n1\"");
     json = json_loads(reply_body(f->last), JSON_REJECT_DUPLICATES, NULL);
     asked.request = number_of(json, 0, "request");
     json_decref(json);
-    assert_true(wait_until(is_completed, &asked, LIMIT_MS));
+    assert_true(await_condition(is_completed, &asked));
 
     json = list(f);
     assert_int_equal(number_of(json, 0, "fulls"), 2);
@@ -459,7 +458,7 @@ static void a_mirror_is_shown_without_its_password(void **state)
     assert_true(json_is_null(json_object_get(json, "mirror")));
     json_decref(json);
     open_mirror(f);
-    assert_true(wait_until(mirror_stands_by, f, LIMIT_MS));
+    assert_true(await_condition(mirror_stands_by, f));
     json = list(f);
     mirror = json_object_get(json, "mirror");
     (void)snprintf(url, sizeof url, "postgres://u@%s/d?schema=x", refusing_address);
@@ -481,7 +480,7 @@ static void a_mirror_that_cannot_be_written_says_why(void **state)
     (void)api_expect(f, "PUT", "/v1/namespaces/default/items/k", "", "1", 201, "\"key\":\"k\"");
     is_own = true;
     open_mirror(f);
-    assert_true(wait_until(mirror_fails, f, LIMIT_MS));
+    assert_true(await_condition(mirror_fails, f));
     json = list(f);
     mirror = json_object_get(json, "mirror");
     assert_non_null(strstr(json_string_value(json_object_get(mirror, "error")), "refused"));

@@ -128,7 +128,7 @@ static void tokens_need_all_members_to_know_them(void **state)
                 NULL);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
 {

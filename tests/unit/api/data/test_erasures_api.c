@@ -48,9 +48,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_user_with_unusual_letters_is_erased_and_watched,
-                                        api_setup_for_tasks, api_teardown),
-        cmocka_unit_test_setup_teardown(what_is_no_user_and_no_erasure_is_refused,
-                                        api_setup_for_tasks, api_teardown),
+                                        api_setup, api_teardown),
+        cmocka_unit_test_setup_teardown(what_is_no_user_and_no_erasure_is_refused, api_setup,
+                                        api_teardown),
     };
 
     return cmocka_run_group_tests_name("erasures_api", tests, NULL, NULL);

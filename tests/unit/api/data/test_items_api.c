@@ -561,6 +561,7 @@ static void a_write_without_outcome_is_given_up_once(void **state)
     struct api_fixture *f = *state;
 
     f->node->holds_submissions = true;
+    f->thread.write_wait_ms = 1;
     (void)api_expect(f, "PUT", NS "/items/a", "", "1", 504, "outcome-unknown");
     assert_int_equal(f->thread.outstanding, 1);
     fake_node_release(f->node); /* It happens all the same. */

@@ -193,7 +193,7 @@ static void issuers_have_limits(void **state)
     check_limits(*state, limits, sizeof limits / sizeof *limits);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
 {

@@ -147,7 +147,7 @@ static void who_writes_too_fast_is_told_when_to_come_again(void **state)
     (void)api_expect(f, "PUT", "/v1/namespaces/t/items/k2", "", "1", 201, NULL);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
 {

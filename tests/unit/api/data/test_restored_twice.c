@@ -92,7 +92,7 @@ static int setup(void **state)
     for (unsigned i = 0; i < 2; i++) {
         struct state_fixture *restored;
 
-        assert_int_equal(api_setup_for_tasks((void **)&f->clusters[i]), 0);
+        assert_int_equal(api_setup((void **)&f->clusters[i]), 0);
         fill(f->clusters[i]);
         restored = f->clusters[i]->node->state;
         state_rebase(restored,

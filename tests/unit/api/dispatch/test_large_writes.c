@@ -163,7 +163,7 @@ static void values_that_no_command_holds_are_refused_by_their_field(void **state
 }
 
 #define STATE_TEST(name) cmocka_unit_test_setup_teardown(name, state_setup, state_teardown)
-#define API_TEST(name)   cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define API_TEST(name)   cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
 {

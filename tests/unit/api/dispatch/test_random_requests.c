@@ -254,7 +254,7 @@ static void run_seed(struct run *run, uint64_t seed)
     uint64_t after[UINT8_MAX];
     void *fixture;
 
-    assert_int_equal(api_setup_for_tasks(&fixture), 0);
+    assert_int_equal(api_setup(&fixture), 0);
     run->f = fixture;
     run->state = run->f->node->state;
     strcpy(run->f->node->status.cluster_id, "01234567-89ab-cdef-0123-456789abcdef");

@@ -104,7 +104,7 @@ static void no_route_fails_on_an_invalid_name_in_its_query(void **state)
     }
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
 {

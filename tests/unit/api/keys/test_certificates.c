@@ -14,6 +14,7 @@
 #include "api/keys/certificates.h"
 #include "base/net/certificate.h"
 #include "base/os/clock.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/scratch.h"
 #include "tests/lib/base/test_authority.h"
 #include "tests/lib/base/test_certificate.h"
@@ -88,21 +89,21 @@ static bool is_for(struct fixture *f, const char *asked, const char *name)
 
 static void await(struct fixture *f, const char *asked, bool expected)
 {
-    uint64_t limit_ms = clock_ms() + 20000;
+    struct patience patience = patience_start();
 
     while (is_for(f, asked, asked) != expected) {
-        assert_true(clock_ms() < limit_ms);
+        assert_true(patience_is_left(&patience, 0));
         clock_sleep_ms(1);
     }
 }
 
 static void await_warning(struct fixture *f, bool expected, char text[ERROR_MAX_TEXT])
 {
-    uint64_t limit_ms = clock_ms() + 20000;
+    struct patience patience = patience_start();
 
     while (certificates_warn(f->certificates, CERTIFICATES_WARNING_UNUSABLE, now_s(), text) !=
            expected) {
-        assert_true(clock_ms() < limit_ms);
+        assert_true(patience_is_left(&patience, 0));
         clock_sleep_ms(1);
     }
 }
@@ -271,7 +272,9 @@ static void files_that_do_not_match_change_nothing(void **state)
     assert_non_null(file);
     assert_int_equal(ftruncate(fileno(file), 100), 0); /* Half of it was copied. */
     assert_int_equal(fclose(file), 0);
-    while (strstr(text, "holds no certificate") == NULL) {
+    for (struct patience patience = patience_start();
+         strstr(text, "holds no certificate") == NULL;) {
+        assert_true(patience_is_left(&patience, 0));
         await_warning(f, true, text);
     }
     assert_true(is_for(f, "", "a.invalid"));

@@ -16,6 +16,7 @@
 #include "base/core/memory.h"
 #include "tests/lib/api/client.h"
 #include "tests/lib/api/server_fixture.h"
+#include "tests/lib/base/patience.h"
 
 const struct route routes[] = {
     {.pattern = "/echo",
@@ -298,7 +299,7 @@ static void malformed_requests_end_their_connection_alone(void **state)
 
 static void there_is_a_maximum_of_connections(void **state)
 {
-    struct connection_times times = CONNECTION_TIMES_DEFAULT;
+    struct connection_times times = server_patient_times();
     struct server *server;
     struct answers answers = {0};
     struct answers second = {0};
@@ -306,7 +307,7 @@ static void there_is_a_maximum_of_connections(void **state)
     int fd;
 
     (void)state;
-    times.spare_ms = 60000; /* However slow this machine is, nobody has been idle for so long. */
+    times.spare_ms = PATIENCE_MS; /* However slow this machine is, nobody has been idle for so long. */
     server = server_start(&(struct server_options){.max_connections = 1, .times = &times});
     fd = client_connect(server_port(server));
     client_send(fd, LIVEZ);

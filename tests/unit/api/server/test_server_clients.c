@@ -17,9 +17,9 @@
 #include "api/server/connection.h"
 #include "api/server/handlers.h"
 #include "api/server/routes.h"
-#include "base/os/clock.h"
 #include "tests/lib/api/client.h"
 #include "tests/lib/api/server_fixture.h"
+#include "tests/lib/base/patience.h"
 
 #define BIG_BYTES  (1u << 20)
 #define HUGE_BYTES (16u << 20)
@@ -55,13 +55,33 @@ const struct route routes[] = {
     {.pattern = NULL},
 };
 
-/* Patient but for what the test is about: a slow machine must not look like a slow client. */
 static struct connection_times patient(void)
 {
-    struct connection_times times = CONNECTION_TIMES_DEFAULT;
+    struct connection_times times = server_patient_times();
 
     times.linger_ms = 100;
     return times;
+}
+
+/* Start a server with @times, and connect to it. A TLS handshake has to fit into head_ms, too, so
+ * that is doubled until a first request gets through. */
+static int connect_in_time(struct connection_times *times, struct server **server)
+{
+    for (;; times->head_ms *= 2) {
+        struct answers answers = {0};
+        int fd;
+
+        assert_true(times->head_ms < PATIENCE_MS);
+        *server = server_start(&(struct server_options){.times = times});
+        fd = client_connect(server_port(*server));
+        if (send(fd, LIVEZ, strlen(LIVEZ), MSG_NOSIGNAL) > 0 && client_answer(fd, &answers) == 200) {
+            buffer_close(&answers.bytes);
+            return fd;
+        }
+        assert_non_null(client_cover);
+        client_close(fd, &answers);
+        server_stop(*server);
+    }
 }
 
 static void slow_requests_time_out(void **state)
@@ -73,23 +93,22 @@ static void slow_requests_time_out(void **state)
         "POST /echo HTTP/1.1\r\n" HOST "Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n",
     };
     struct connection_times times = patient();
-    struct server *server;
 
     (void)state;
-    times.head_ms = client_cover == NULL ? 100 : 2000; /* A handshake is not to take longer. */
+    times.head_ms = 100;
     times.body_grace_ms = 100;
     times.body_rate = 1000000;
-    server = server_start(&(struct server_options){.times = &times});
     for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++) {
         struct answers answers = {0};
-        int fd = client_connect(server_port(server));
+        struct server *server;
+        int fd = connect_in_time(&times, &server);
 
         client_send(fd, starts[i]);
         assert_int_equal(client_answer(fd, &answers), 408);
         client_assert_end(fd, &answers);
         client_close(fd, &answers);
+        server_stop(server);
     }
-    server_stop(server);
 }
 
 static void idle_connections_are_closed_without_a_word(void **state)
@@ -123,14 +142,10 @@ static void idle_clients_take_little_memory(void **state)
     struct server *server = server_start(&(struct server_options){.times = &times});
     struct buffer request = BUFFER_EMPTY;
     size_t before = allocated_bytes();
-    uint64_t give_up_ms = clock_ms() + 20000;
+    struct patience patience = patience_start();
     int fds[64];
 
     (void)state;
-    if (client_cover != NULL) {
-        server_stop(server);
-        skip(); /* The cover is in this process, too. */
-    }
     buffer_append_format(&request, "POST /echo HTTP/1.1\r\n" HOST "Content-Length: %zu\r\n\r\n",
                          body_bytes);
     memset(buffer_extend(&request, body_bytes), 'a', body_bytes);
@@ -144,8 +159,7 @@ static void idle_clients_take_little_memory(void **state)
     }
     buffer_close(&request);
     while (allocated_bytes() > before + 64 * most_bytes) {
-        assert_int_equal(client_ask(server_port(server), LIVEZ), 200);
-        assert_true(clock_ms() < give_up_ms);
+        server_turn(server_port(server), &patience);
     }
     for (unsigned i = 0; i < 64; i++) {
         assert_int_equal(close(fds[i]), 0);
@@ -207,7 +221,7 @@ static void assert_files_left(bool are_watching)
     unsigned status;
     unsigned port;
 
-    times.spare_ms = 60000;
+    times.spare_ms = PATIENCE_MS;
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){FILES, before.rlim_max}), 0);
     server =
@@ -245,9 +259,6 @@ static void assert_files_left(bool are_watching)
 static void clients_leave_files_to_the_node(void **state)
 {
     (void)state;
-    if (client_cover != NULL) {
-        skip(); /* It has files, too. */
-    }
     assert_files_left(false);
     assert_files_left(true);
 }
@@ -282,7 +293,7 @@ static void large_answers_that_nobody_reads_are_bounded(void **state)
         &(struct server_options){.times = &times, .max_answer_bytes = HUGE_BYTES + 1000});
     unsigned port = server_port(server);
     int fd = client_connect(port);
-    unsigned tries = 0;
+    struct patience patience = patience_start();
     char first;
 
     (void)state;
@@ -293,7 +304,7 @@ static void large_answers_that_nobody_reads_are_bounded(void **state)
     assert_int_equal(client_ask(port, "GET /big HTTP/1.1\r\n" HOST "\r\n"), 200);
     assert_int_equal(close(fd), 0);
     while (client_ask(port, request) != 200) {
-        assert_true(++tries < 100000);
+        assert_true(patience_is_left(&patience, 0));
     }
     server_stop(server);
 }
@@ -337,24 +348,13 @@ static void a_request_outlives_its_client(void **state)
     const struct linger hard = {.l_onoff = 1, .l_linger = 0};
     struct server *server = server_start_plain();
     int fd = client_connect(server_port(server));
-    unsigned tries = 0;
 
     (void)state;
-    if (client_cover != NULL) {
-        server_stop(server);
-        skip(); /* It does not pass the reset on. */
-    }
     client_send(fd, KEEP);
-    while (atomic_load(&server_kept.count) == 0) {
-        assert_int_equal(client_ask(server_port(server), LIVEZ), 200);
-        assert_true(++tries < 100000);
-    }
+    server_await(server_port(server), &server_kept.count, 1);
     assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_LINGER, &hard, sizeof(hard)), 0);
     assert_int_equal(close(fd), 0); /* A reset, before the next connection is made. */
-    for (tries = 0; atomic_load(&server_kept.n_gone) == 0; tries++) {
-        assert_int_equal(client_ask(server_port(server), LIVEZ), 200);
-        assert_true(tries < 100000);
-    }
+    server_await(server_port(server), &server_kept.n_gone, 1);
     server_answer_when_kept(server_port(server));
 
     assert_true(atomic_load(&server_kept.was_gone));
@@ -377,9 +377,7 @@ static void what_is_in_flight_is_answered_before_the_end(void **state)
     client_send(other, LIVEZ "POST /answer HT");
     assert_int_equal(client_answer(other, &other_answers), 200);
     client_send(fd, KEEP LIVEZ);
-    while (atomic_load(&server_kept.count) == 0) {
-        assert_int_equal(client_ask(port, LIVEZ), 200);
-    }
+    server_await(port, &server_kept.count, 1);
     server_drain(server);
     client_assert_end(idle, &idle_answers);
     assert_int_equal(client_connect(port), -1);
@@ -394,7 +392,7 @@ static void what_is_in_flight_is_answered_before_the_end(void **state)
     client_close(fd, &answers);
     client_close(idle, &idle_answers);
     client_close(other, &other_answers);
-    server_close(server, 10000);
+    server_close(server, PATIENCE_MS);
 }
 
 /* Its memory stays, as the handler may still answer. */
@@ -406,9 +404,7 @@ static void a_request_that_is_never_answered_does_not_hold_up_the_end(void **sta
 
     (void)state;
     client_send(fd, KEEP);
-    while (atomic_load(&server_kept.count) == 0) {
-        assert_int_equal(client_ask(server_port(server), LIVEZ), 200);
-    }
+    server_await(server_port(server), &server_kept.count, 1);
     server_drain(server);
     server_close(server, 50);
 
@@ -423,20 +419,29 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(slow_requests_time_out, server_reset),
         cmocka_unit_test_setup(idle_connections_are_closed_without_a_word, server_reset),
-        cmocka_unit_test_setup(idle_clients_take_little_memory, server_reset),
         cmocka_unit_test_setup(a_new_client_takes_the_place_of_an_idle_one, server_reset),
-        cmocka_unit_test_setup(clients_leave_files_to_the_node, server_reset),
         cmocka_unit_test_setup(a_client_that_never_reads_is_cut_off, server_reset),
         cmocka_unit_test_setup(large_answers_that_nobody_reads_are_bounded, server_reset),
         cmocka_unit_test_setup(a_client_that_is_done_sending_is_answered, server_reset),
         cmocka_unit_test_setup(a_request_that_is_cut_short_is_malformed, server_reset),
-        cmocka_unit_test_setup(a_request_outlives_its_client, server_reset),
         cmocka_unit_test_setup(what_is_in_flight_is_answered_before_the_end, server_reset),
         cmocka_unit_test_setup(a_request_that_is_never_answered_does_not_hold_up_the_end,
                                server_reset),
     };
+    /* The threads that speak TLS for clients use this process's memory and files, and do not pass
+     * a reset on. */
+    const struct CMUnitTest without_tls[] = {
+        cmocka_unit_test_setup(idle_clients_take_little_memory, server_reset),
+        cmocka_unit_test_setup(clients_leave_files_to_the_node, server_reset),
+        cmocka_unit_test_setup(a_request_outlives_its_client, server_reset),
+    };
+    int n_failed;
 
     /* The daemon ignores it too: a broken connection is a status. */
     (void)signal(SIGPIPE, SIG_IGN);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    n_failed = cmocka_run_group_tests(tests, NULL, NULL);
+    if (client_cover == NULL) {
+        n_failed += cmocka_run_group_tests(without_tls, NULL, NULL);
+    }
+    return n_failed;
 }

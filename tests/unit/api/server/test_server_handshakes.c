@@ -1,6 +1,6 @@
 /* What only clients that speak TLS do to a server: handshakes that are old, late, wrong, or many.
  */
-#include <poll.h>
+#include <errno.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -21,6 +21,8 @@
 #include "tests/lib/api/client.h"
 #include "tests/lib/api/secure_client.h"
 #include "tests/lib/api/server_fixture.h"
+#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/split_key_update.h"
 #include "tests/lib/base/test_authority.h"
 
@@ -88,9 +90,12 @@ static void old_and_new_clients_are_served(void **state)
 static void await_end(int fd)
 {
     char bytes[256];
+    ssize_t got;
 
-    while (recv(fd, bytes, sizeof bytes, 0) > 0) {
-    }
+    do {
+        got = recv(fd, bytes, sizeof bytes, 0);
+    } while (got > 0 || (got < 0 && errno == EINTR));
+    assert_true(got == 0 || errno == ECONNRESET);
     assert_int_equal(close(fd), 0);
 }
 
@@ -130,7 +135,7 @@ static void a_split_key_update_ends_only_its_connection(void **state)
 /* As headers that do not end. Nobody else is cut off by it. */
 static void an_unfinished_handshake_is_cut_off(void **state)
 {
-    struct connection_times times = CONNECTION_TIMES_DEFAULT;
+    struct connection_times times = server_patient_times();
     struct server *server;
     int silent;
     int fd;
@@ -153,13 +158,14 @@ static void handshakes_that_wait_for_their_turn_are_finished(void **state)
     struct answers answers = {0};
     int fds[4 * CLIENT_SOCKET_HANDSHAKES];
     int holding = client_connect(server_port(server));
-    struct pollfd first = {.events = POLLIN};
+    struct patience patience = patience_start();
 
     (void)state;
     assert_int_equal(pthread_mutex_lock(&held), 0);
     client_send(holding, "GET /hold HTTP/1.1\r\n" HOST "\r\n");
     while (atomic_load(&server_kept.count) == 0) {
-        assert_int_equal(poll(&first, 0, 1), 0);
+        assert_true(patience_is_left(&patience, 0));
+        pause_ms(1);
     }
     for (size_t i = 0; i < sizeof fds / sizeof fds[0]; i++) {
         fds[i] = cover(client_connect(server_port(server)), 0);

@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/select.h>
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
@@ -20,6 +22,7 @@
 #include "base/os/clock.h"
 #include "tests/lib/api/client.h"
 #include "tests/lib/api/server_fixture.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/stream_client.h"
 
 /* --- Feeds: a body that follows a log ---
@@ -180,16 +183,15 @@ static void get_alive(struct request *request)
 #define SLOW_FEEDS 20u
 #define SLOW_MS    2
 
-static atomic_bool may_go_on;    /* The test has sent its other request. */
+static atomic_bool is_held;      /* The thread of the server waits for the next one. */
+static atomic_bool may_go_on;    /* The other request of the test has arrived. */
 static atomic_bool is_answered;  /* It has the answer. */
 static atomic_uint n_slow;       /* Pieces. */
 static atomic_bool was_answered; /* Before the last one. */
 
-static void wait_for_test(atomic_bool *flag)
+static bool is_set(void *flag)
 {
-    for (unsigned i = 0; i < 5000 && !atomic_load(flag); i++) {
-        clock_sleep_ms(1);
-    }
+    return atomic_load((atomic_bool *)flag);
 }
 
 static enum body_progress read_slow(struct body_source *source, size_t size, struct buffer *bytes)
@@ -199,8 +201,7 @@ static enum body_progress read_slow(struct body_source *source, size_t size, str
         buffer_append_string(bytes, ".");
         clock_sleep_ms(SLOW_MS);
         if (atomic_fetch_add(&n_slow, 1) == SLOW_FEEDS - 1) {
-            wait_for_test(&is_answered);
-            atomic_store(&was_answered, atomic_load(&is_answered));
+            atomic_store(&was_answered, await_condition(is_set, &is_answered));
         }
     }
     return BODY_LATER;
@@ -216,7 +217,8 @@ static void get_slow(struct request *request)
 
 static void post_slow(struct request *request)
 {
-    wait_for_test(&may_go_on);
+    atomic_store(&is_held, true);
+    (void)await_condition(is_set, &may_go_on); /* The test fails by its own limit. */
     resume_all();
     answer_empty(request);
 }
@@ -334,15 +336,6 @@ static int teardown(void **state)
     return 0;
 }
 
-/* Each try is a round trip, which is all the waiting. */
-static void wait_for(unsigned port, atomic_uint *count, unsigned wanted)
-{
-    for (unsigned tries = 0; atomic_load(count) < wanted; tries++) {
-        assert_int_equal(client_ask(port, LIVEZ), 200);
-        assert_true(tries < 1000000);
-    }
-}
-
 static void what_comes_later_is_sent_when_it_comes(void **state)
 {
     struct server *server = server_start_plain();
@@ -352,7 +345,7 @@ static void what_comes_later_is_sent_when_it_comes(void **state)
 
     (void)state;
     stream_open(&client, port, GET("/feed"));
-    wait_for(port, &n_opened, 1);
+    server_await(port, &n_opened, 1);
     assert_int_equal(client_ask(port, POST_ABC("/log")), 204);
     stream_expect(&client, "abc");
     assert_int_equal(client_ask(port, POST_ABC("/log")), 204);
@@ -406,7 +399,7 @@ static void an_old_client_reads_until_the_connection_ends(void **state)
     client_assert_end(fd, &answers);
     client_close(fd, &answers);
     stream_open(&client, port, OLD_GET("/feed"));
-    wait_for(port, &n_opened, 2);
+    server_await(port, &n_opened, 2);
     assert_int_equal(client_ask(port, POST_ABC("/log")), 204);
     stream_expect(&client, "abc");
     assert_int_equal(client_ask(port, POST("/end")), 204); /* Nothing but the end follows. */
@@ -441,7 +434,7 @@ static void requests_behind_an_open_body_wait_for_its_end(void **state)
 
     (void)state;
     client_send(fd, LIVEZ GET("/feed") POST_ABC("/log") LIVEZ);
-    wait_for(port, &n_opened, 1);
+    server_await(port, &n_opened, 1);
     assert_int_equal(client_ask(port, POST("/end")), 204);
 
     assert_int_equal(client_answer(fd, &answers), 200);
@@ -484,17 +477,16 @@ static void a_client_that_does_not_read_holds_up_its_source_alone(void **state)
     (void)state;
     fill_log(port);
     stream_open(&slow, port, GET("/feed"));
-    wait_for(port, &n_opened, 1);
-    do { /* Until no more is read for it. */
+    server_await(port, &n_opened, 1);
+    do { /* Until no more is read for it, although it is told of news again and again. */
         before = atomic_load(&n_read);
         for (unsigned i = 0; i < 20; i++) {
-            assert_int_equal(client_ask(port, LIVEZ), 200);
+            assert_int_equal(client_ask(port, POST("/log")), 204);
         }
     } while (atomic_load(&n_read) > before);
     /* Most of it is with the client's system, and with its cover, if it has one. */
     assert_in_range(before, 1, BIG_BYTES / (client_cover == NULL ? 8 : 3));
     assert_int_equal(client_ask(port, POST_ABC("/log")), 204);
-    assert_int_equal(atomic_load(&n_read), before); /* Not for news either. */
 
     stream_expect(&slow, "abc");
     assert_int_equal(slow.body.size, BIG_BYTES + 3);
@@ -512,7 +504,7 @@ static void a_client_that_takes_nothing_is_cut_off(void **state)
 {
     struct sockaddr_in address = {.sin_family = AF_INET,
                                   .sin_addr = {.s_addr = htonl(INADDR_LOOPBACK)}};
-    struct connection_times times = CONNECTION_TIMES_DEFAULT;
+    struct connection_times times = server_patient_times();
     struct server *server;
     int smallest = 1;
     int fd = socket(AF_INET, SOCK_STREAM, 0);
@@ -525,7 +517,7 @@ static void a_client_that_takes_nothing_is_cut_off(void **state)
     assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &smallest, sizeof(smallest)), 0);
     assert_int_equal(connect(fd, (struct sockaddr *)&address, sizeof(address)), 0);
     client_send(fd, GET("/feed"));
-    wait_for(server_port(server), &n_closed, 1);
+    server_await(server_port(server), &n_closed, 1);
     assert_int_equal(atomic_load(&n_read), 8192);
     assert_int_equal(close(fd), 0);
     server_stop(server);
@@ -545,13 +537,13 @@ static void a_client_that_leaves_is_noticed_while_nothing_happens(void **state)
             int fd = client_connect(port);
 
             client_send(fd, requests[i]);
-            wait_for(port, &n_opened, ++n);
+            server_await(port, &n_opened, ++n);
             assert_int_equal(atomic_load(&n_closed), n - 1);
             if (is_hard) {
                 assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_LINGER, &hard, sizeof(hard)), 0);
             }
             assert_int_equal(close(fd), 0);
-            wait_for(port, &n_closed, n);
+            server_await(port, &n_closed, n);
         }
     }
     server_stop(server);
@@ -593,7 +585,7 @@ static void a_server_that_stops_lets_bodies_come_to_their_end(void **state)
     stream_open(&polite, port, GET("/polite"));
     stream_open(&stubborn, port, GET("/feed"));
     stream_open(&poll, port, GET("/poll"));
-    wait_for(port, &n_opened, 3);
+    server_await(port, &n_opened, 3);
     server_drain(server);
 
     assert_true(stream_finish(&polite));
@@ -616,8 +608,28 @@ static void a_source_can_say_now_and_then_that_it_is_alive(void **state)
     stream_open(&client, server_port(server), GET("/alive"));
     stream_expect(&client, ".....");
     stream_close(&client);
-    wait_for(server_port(server), &n_closed, 1);
+    server_await(server_port(server), &n_closed, 1);
     server_stop(server);
+}
+
+/* Has a socket of the server, whose port is *@data, received something that it has not read? With
+ * TLS, another thread sends for the client, so sending does not tell. */
+static bool has_arrived(void *data)
+{
+    const unsigned *port = data;
+
+    for (int fd = 0; fd < FD_SETSIZE; fd++) {
+        struct sockaddr_in address = {0};
+        socklen_t size = sizeof address;
+        int n_bytes = 0;
+
+        if (getsockname(fd, (struct sockaddr *)&address, &size) == 0 &&
+            address.sin_family == AF_INET && ntohs(address.sin_port) == *port &&
+            ioctl(fd, FIONREAD, &n_bytes) == 0 && n_bytes > 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void requests_do_not_wait_for_all_bodies(void **state)
@@ -634,22 +646,25 @@ static void requests_do_not_wait_for_all_bodies(void **state)
         feeds_fds[i] = client_connect(port);
         client_send(feeds_fds[i], GET("/slow"));
     }
-    wait_for(port, &n_opened, SLOW_FEEDS);
+    server_await(port, &n_opened, SLOW_FEEDS);
+    client_send(other, LIVEZ); /* Its handshake is over after this. */
+    assert_int_equal(client_answer(other, &answers), 200);
     client_send(fd, POST("/slow"));
+    assert_true(await_condition(is_set, &is_held));
     client_send(other, LIVEZ);
+    assert_true(await_condition(has_arrived, &port));
     atomic_store(&may_go_on, true);
     assert_int_equal(client_answer(other, &answers), 200);
     atomic_store(&is_answered, true);
-    while (atomic_load(&n_slow) < SLOW_FEEDS) {
-        assert_int_equal(client_ask(port, LIVEZ), 200);
-    }
+    server_await(port, &n_slow, SLOW_FEEDS);
+    assert_int_equal(client_ask(port, LIVEZ), 200); /* The last piece is over. */
     assert_true(atomic_load(&was_answered));
     client_close(other, &answers);
     assert_int_equal(close(fd), 0);
     for (unsigned i = 0; i < SLOW_FEEDS; i++) {
         assert_int_equal(close(feeds_fds[i]), 0);
     }
-    wait_for(port, &n_closed, SLOW_FEEDS);
+    server_await(port, &n_closed, SLOW_FEEDS);
     server_stop(server);
 }
 
@@ -664,7 +679,7 @@ static void a_long_poll_ends_with_a_change_or_its_time(void **state)
     for (unsigned i = 0; i < 3; i++) {
         stream_open(&changed[i], port, GET("/poll"));
     }
-    wait_for(port, &n_opened, 3);
+    server_await(port, &n_opened, 3);
     stream_open(&nothing, port, GET("/short"));
     stream_expect(&nothing, "nothing\n");
     assert_int_equal(atomic_load(&n_closed), 1); /* It alone. */
@@ -693,7 +708,7 @@ static size_t measure(unsigned port, const char *request, unsigned n_clients)
         fds[i] = client_connect(port);
         client_send(fds[i], request);
     }
-    wait_for(port, &n_opened, n_clients);
+    server_await(port, &n_opened, n_clients);
     do {
         read = atomic_load(&n_read);
         for (unsigned i = 0; i < 20; i++) {
@@ -704,7 +719,7 @@ static size_t measure(unsigned port, const char *request, unsigned n_clients)
     for (unsigned i = 0; i < n_clients; i++) {
         assert_int_equal(close(fds[i]), 0);
     }
-    wait_for(port, &n_closed, n_clients);
+    server_await(port, &n_closed, n_clients);
     return (after - before) / n_clients;
 }
 
@@ -717,10 +732,6 @@ static void an_open_body_takes_little_memory(void **state)
     size_t full;
 
     (void)state;
-    if (client_cover != NULL) {
-        server_stop(server);
-        skip(); /* The cover is in this process, too. */
-    }
     idle = measure(port, GET("/feed"), 256);
     fill_log(port);
     atomic_store(&n_opened, 0);
@@ -750,10 +761,18 @@ int main(void)
         TEST(a_source_can_say_now_and_then_that_it_is_alive),
         TEST(requests_do_not_wait_for_all_bodies),
         TEST(a_long_poll_ends_with_a_change_or_its_time),
+    };
+    /* The threads that speak TLS for clients use this process's memory. */
+    const struct CMUnitTest without_tls[] = {
         TEST(an_open_body_takes_little_memory),
     };
+    int n_failed;
 
     /* The daemon ignores it too: a broken connection is a status. */
     (void)signal(SIGPIPE, SIG_IGN);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    n_failed = cmocka_run_group_tests(tests, NULL, NULL);
+    if (client_cover == NULL) {
+        n_failed += cmocka_run_group_tests(without_tls, NULL, NULL);
+    }
+    return n_failed;
 }

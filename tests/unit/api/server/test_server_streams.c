@@ -14,6 +14,7 @@
 #include "base/core/memory.h"
 #include "tests/lib/api/client.h"
 #include "tests/lib/api/server_fixture.h"
+#include "tests/lib/base/patience.h"
 
 /* A body from a source, of which each byte says where it is. Reading it can be made to fail. */
 #define STREAM_BYTES (32u << 20)
@@ -175,10 +176,10 @@ static void requests_behind_a_stream_wait_their_turn(void **state)
  * one piece hold; and it is cut off in the end. */
 static void a_client_that_does_not_take_its_stream_costs_little(void **state)
 {
-    struct connection_times times = CONNECTION_TIMES_DEFAULT;
+    struct connection_times times = server_patient_times();
     struct server *server;
     struct answers answers = {0};
-    unsigned tries = 0;
+    struct patience patience = patience_start();
     int fd;
 
     (void)state;
@@ -186,12 +187,11 @@ static void a_client_that_does_not_take_its_stream_costs_little(void **state)
     server = server_start(&(struct server_options){.times = &times});
     fd = client_connect(server_port(server));
     client_send(fd, STREAM);
-    for (unsigned i = 0; i < 50; i++) {
-        assert_int_equal(client_ask(server_port(server), LIVEZ), 200);
+    for (unsigned i = 0; i < 50 || atomic_load(&stream_read_bytes) == 0; i++) {
+        server_turn(server_port(server), &patience);
     }
-    while (atomic_load(&n_sources) > 0) { /* Each try is a round trip, which is all the waiting. */
-        assert_int_equal(client_ask(server_port(server), LIVEZ), 200);
-        assert_true(++tries < 1000000);
+    while (atomic_load(&n_sources) > 0) {
+        server_turn(server_port(server), &patience);
     }
     assert_true(atomic_load(&stream_read_bytes) < STREAM_BYTES / 2);
     client_close(fd, &answers);
@@ -203,18 +203,16 @@ static void a_client_that_leaves_its_stream_releases_it(void **state)
     struct server *server = server_start_plain();
     struct answers answers = {0};
     int fd = client_connect(server_port(server));
-    unsigned tries = 0;
+    struct patience patience = patience_start();
 
     (void)state;
     client_send(fd, STREAM);
     while (atomic_load(&stream_read_bytes) == 0) {
-        assert_int_equal(client_ask(server_port(server), LIVEZ), 200);
-        assert_true(++tries < 1000000);
+        server_turn(server_port(server), &patience);
     }
     client_close(fd, &answers);
     while (atomic_load(&n_sources) > 0) {
-        assert_int_equal(client_ask(server_port(server), LIVEZ), 200);
-        assert_true(++tries < 1000000);
+        server_turn(server_port(server), &patience);
     }
     server_stop(server);
 }

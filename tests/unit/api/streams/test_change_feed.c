@@ -264,7 +264,7 @@ static void it_ends_when_the_right_is_gone(void **state)
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
     const struct CMUnitTest tests[] = {
         TEST(each_change_comes_with_its_revision),
         TEST(a_filter_leaves_out_the_others),

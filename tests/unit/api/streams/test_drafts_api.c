@@ -197,6 +197,19 @@ static void add_to(struct api_fixture *f, unsigned number, unsigned from)
     (void)api_expect(f, "POST", target, "", body, 200, NULL);
 }
 
+/* Begin the session, follow it, and add MANY drafts. */
+static struct reply *follow_many_drafts(struct api_fixture *f)
+{
+    struct reply *stream;
+
+    begin_session(f);
+    stream = follow(f);
+    for (unsigned i = 0; i < MANY; i++) {
+        add_to(f, i, 0);
+    }
+    return stream;
+}
+
 static void append(struct api_fixture *f, unsigned number)
 {
     char body[96];
@@ -251,13 +264,8 @@ static void each_drafted_answer_costs_a_follower_the_same(void **state)
 static void many_open_drafts_are_each_sent_once(void **state)
 {
     struct api_fixture *f = *state;
-    struct reply *stream;
+    struct reply *stream = follow_many_drafts(f);
 
-    begin_session(f);
-    stream = follow(f);
-    for (unsigned i = 0; i < MANY; i++) {
-        add_to(f, i, 0);
-    }
     assert_int_equal(read_and_count(f, stream, "\"from\":0,"), MANY);
     for (unsigned i = 0; i < MANY; i++) {
         add_to(f, MANY - 1 - i, 1);
@@ -307,13 +315,8 @@ static void a_draft_ends_when_its_event_was_rewound_before_it_was_sent(void **st
 static void a_slow_follower_is_told_of_drafts_that_the_table_has_removed(void **state)
 {
     struct api_fixture *f = *state;
-    struct reply *stream;
+    struct reply *stream = follow_many_drafts(f);
 
-    begin_session(f);
-    stream = follow(f);
-    for (unsigned i = 0; i < MANY; i++) {
-        add_to(f, i, 0);
-    }
     assert_int_equal(read_and_count(f, stream, "event: draft"), MANY);
     draft_table_expire(f->node->draft_table, f->node->state->now_ms + DRAFT_LIFE_MS);
     draft_table_expire(f->node->draft_table, f->node->state->now_ms + 2 * DRAFT_LIFE_MS);
@@ -364,7 +367,7 @@ static void old_drafts_go(void **state)
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
     const struct CMUnitTest tests[] = {
         TEST(parts_come_as_they_are_added_until_the_event_is_there),
         TEST(a_writer_goes_on_where_the_draft_ends),

@@ -335,8 +335,8 @@ static void a_client_that_returns_after_a_restore_ends_with_the_log_as_it_is(voi
         struct api_fixture *old;
         struct api_fixture *restored;
 
-        assert_int_equal(api_setup_for_tasks((void **)&old), 0);
-        assert_int_equal(api_setup_for_tasks((void **)&restored), 0);
+        assert_int_equal(api_setup((void **)&old), 0);
+        assert_int_equal(api_setup((void **)&restored), 0);
         for (unsigned i = draw(&follower, 8); i < 8; i++) {
             assert_int_equal(append(old, "0"), append(restored, "0"));
         }
@@ -363,7 +363,7 @@ static void a_client_that_returns_after_a_restore_ends_with_the_log_as_it_is(voi
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
     const struct CMUnitTest tests[] = {
         TEST(an_event_comes_when_it_is_appended),
         TEST(streams_are_counted_until_their_clients_leave),

@@ -61,7 +61,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_client_has_its_own_rate),
         cmocka_unit_test_setup_teardown(what_is_beyond_the_rate_is_told_when_to_come_again,
-                                        api_setup_for_tasks, api_teardown),
+                                        api_setup, api_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -93,6 +93,7 @@ static void min_revision_waits_here_and_not_for_the_leader(void **state)
     assert_true(reply->is_done); /* It is there already. */
     assert_int_equal(f->node->n_tickets, 0);
     assert_int_equal(status_of(f, reply, "1"), 200);
+    f->thread.read_wait_ms = 1;
     assert_int_equal(status_of(f, get(f, "?min_revision=3"), "replica-behind"), 503);
     assert_int_equal(f->thread.outstanding, 0);
 }
@@ -114,6 +115,7 @@ static void a_ticket_that_is_late_is_dropped_when_it_comes(void **state)
     struct api_fixture *f = *state;
 
     f->node->holds_tickets = true;
+    f->thread.read_wait_ms = 1;
     assert_int_equal(status_of(f, get(f, ""), "no-leader"), 503);
     assert_int_equal(f->thread.outstanding, 1);
     fake_node_release(f->node);
@@ -126,6 +128,7 @@ static void a_wait_that_is_late_is_taken_back(void **state)
     struct api_fixture *f = *state;
 
     f->node->holds_waits = true;
+    f->thread.read_wait_ms = 1;
     assert_int_equal(status_of(f, get(f, ""), "replica-behind"), 503);
     assert_int_equal(f->thread.outstanding, 0);
 }
@@ -138,7 +141,6 @@ static void what_has_expired_is_absent_when_the_log_has_ended_it(void **state)
     struct api_fixture *f = *state;
     struct reply *replies[4];
 
-    f->thread.read_wait_ms = 60000;
     (void)api_expect(f, "PUT", NS "/items/a?ttl_ms=1000", "", "1", 200, NULL);
     (void)api_expect(f, "PUT", NS "/sessions/s", "", "{\"ttl_ms\":1000}", 201, NULL);
     f->node->ahead_ms = 999;
@@ -167,7 +169,6 @@ static void what_was_renewed_in_time_is_there(void **state)
     struct api_fixture *f = *state;
     struct reply *reply;
 
-    f->thread.read_wait_ms = 60000;
     (void)api_expect(f, "PUT", NS "/items/a?ttl_ms=1000", "", "1", 200, NULL);
     f->node->ahead_ms = 1000;
     reply = get(f, "");
@@ -187,6 +188,7 @@ static void a_log_that_does_not_go_on_is_not_waited_for(void **state)
 
     (void)api_expect(f, "PUT", NS "/items/a?ttl_ms=1000", "", "1", 200, NULL);
     f->node->ahead_ms = 1000;
+    f->thread.read_wait_ms = 1;
     assert_int_equal(status_of(f, get(f, ""), "replica-behind"), 503);
     assert_int_equal(status_of(f, get(f, "?consistency=stale"), "1"), 200);
     assert_int_equal(f->thread.outstanding, 0);

@@ -45,7 +45,7 @@ enum status __wrap_look_task(struct view *view, uint64_t namespace_id, struct sl
 static int setup(void **state)
 {
     missing_revision = 0;
-    return api_setup_for_tasks(state);
+    return api_setup(state);
 }
 
 static void turn(struct api_fixture *f)

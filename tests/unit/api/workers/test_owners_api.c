@@ -16,7 +16,7 @@
 /* The instances "a" and "b" have the epochs 3 and 4. */
 static int setup(void **state)
 {
-    int rv = api_setup_for_tasks(state);
+    int rv = api_setup(state);
     struct api_fixture *f = *state;
 
     (void)api_expect(f, "PUT", SESSION, "", "{\"metadata\":{\"m\":\"1\"}}", 201, "\"owner\":null");

@@ -173,12 +173,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(threads_take_on_as_many_tasks_as_there_are),
         cmocka_unit_test_setup_teardown(
-            a_task_that_was_left_to_another_thread_is_taken_all_the_same, api_setup_for_tasks,
-            api_teardown),
+            a_task_that_was_left_to_another_thread_is_taken_all_the_same, api_setup, api_teardown),
         cmocka_unit_test(each_task_is_of_one_node),
         cmocka_unit_test(a_node_that_hears_nobody_shares_nothing),
         cmocka_unit_test_setup_teardown(tasks_that_are_left_to_nodes_without_workers_are_taken,
-                                        api_setup_for_tasks, api_teardown),
+                                        api_setup, api_teardown),
     };
 
     return cmocka_run_group_tests_name("poll_turns", tests, NULL, NULL);

@@ -180,7 +180,7 @@ static void an_instance_adopts_no_more_tasks_than_the_limit(void **state)
     }
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
 {

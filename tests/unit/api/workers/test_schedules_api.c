@@ -61,10 +61,9 @@ static void what_is_no_schedule_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_schedule_is_kept_as_it_was_given, api_setup_for_tasks,
+        cmocka_unit_test_setup_teardown(a_schedule_is_kept_as_it_was_given, api_setup,
                                         api_teardown),
-        cmocka_unit_test_setup_teardown(what_is_no_schedule_is_refused, api_setup_for_tasks,
-                                        api_teardown),
+        cmocka_unit_test_setup_teardown(what_is_no_schedule_is_refused, api_setup, api_teardown),
     };
 
     return cmocka_run_group_tests_name("schedules_api", tests, NULL, NULL);

@@ -212,7 +212,7 @@ static void a_transaction_that_ends_a_task_has_its_effects_once(void **state)
     free(first);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
 {

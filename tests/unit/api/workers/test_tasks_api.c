@@ -240,7 +240,7 @@ static void a_busy_lane_names_the_task(void **state)
                      409, "\"task_id\":\"t\"");
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
 {

@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
-#include "base/os/clock.h"
 #include "tests/lib/api/stub_server.h"
+#include "tests/lib/base/patience.h"
 
 #define MAX_BODY 16u
 
@@ -48,7 +48,7 @@ static int setup(void **state)
     struct fixture *f = calloc(1, sizeof *f);
 
     assert_non_null(f);
-    f->options = (struct exchange_options){.connect_ms = 5000, .is_direct = true};
+    f->options = (struct exchange_options){.connect_ms = PATIENCE_MS, .is_direct = true};
     f->request = (struct exchange_request){.method = "GET", .max_body = MAX_BODY};
     *state = f;
     return 0;
@@ -155,8 +155,11 @@ static void who_says_nothing_is_left_after_a_while(void **state)
     struct fixture *f = *state;
 
     (void)serve(f, script);
-    f->request.timeout_ms = 100;
-    assert_int_equal(run(f), STATUS_TIMEOUT);
+    f->request.timeout_ms = 50;
+    do { /* On a busy machine, the time can be over before the request is sent. */
+        f->request.timeout_ms *= 2;
+        assert_int_equal(run(f), STATUS_TIMEOUT);
+    } while (f->answer.n_sent == 0 && f->request.timeout_ms < PATIENCE_MS);
     assert_int_equal(f->answer.n_sent, 1);
 }
 
@@ -324,16 +327,14 @@ static bool is_canceled(void *data)
     return was_canceled;
 }
 
-static void assert_ends_soon(struct fixture *f)
+/* The request has no time-out and what it waits for never comes, so only the stop can end it. */
+static void assert_is_stopped(struct fixture *f)
 {
-    uint64_t began_ms = clock_ms();
-
     f->options.is_canceled = is_canceled;
     f->options.data = f;
     assert_int_equal(run(f), STATUS_CANCELED);
     exchange_close(f->client);
     f->client = NULL;
-    assert_true(clock_ms() - began_ms < 4000);
 }
 
 static void a_stop_does_not_wait_for_an_answer(void **state)
@@ -342,7 +343,7 @@ static void a_stop_does_not_wait_for_an_answer(void **state)
     struct fixture *f = *state;
 
     (void)serve(f, script);
-    assert_ends_soon(f);
+    assert_is_stopped(f);
 }
 
 static void a_stop_does_not_wait_for_the_resolver(void **state)
@@ -351,7 +352,7 @@ static void a_stop_does_not_wait_for_the_resolver(void **state)
 
     assert_int_equal(pthread_mutex_lock(&lookups), 0);
     f->request.url = "http://slow:1/";
-    assert_ends_soon(f);
+    assert_is_stopped(f);
     assert_int_equal(pthread_mutex_unlock(&lookups), 0);
 }
 

@@ -16,6 +16,7 @@
 #include "base/os/files.h"
 #include "storage/kv/paced_writes.h"
 #include "storage/kv/store.h"
+#include "tests/lib/base/scratch.h"
 #include "tests/lib/storage/state.h"
 
 #define PIECE (256u << 10)
@@ -53,9 +54,8 @@ static void write_pieces(void)
 {
     uint8_t *bytes = calloc(PIECE / 4, 1);
     const struct iovec half[] = {{bytes, PIECE / 4}, {bytes, PIECE / 4}};
-    int fd = open("/tmp", O_TMPFILE | O_RDWR, 0600);
+    int fd = scratch_file();
 
-    assert_true(fd >= 0);
     n_begun = 0;
     for (unsigned i = 0; i < 16; i++) {
         assert_int_equal(pwrite(fd, bytes, PIECE / 4, 0), PIECE / 4);
@@ -72,9 +72,6 @@ static void the_disk_begins_with_each_piece(void **state)
     atomic_bool is_urgent = false;
 
     (void)state;
-    if (IS_REPLACED) {
-        skip();
-    }
     paced_writes_begin(&is_urgent);
     write_pieces();
     paced_writes_end();
@@ -86,9 +83,6 @@ static void urgent_writes_go_in_larger_pieces(void **state)
     atomic_bool is_urgent = true;
 
     (void)state;
-    if (IS_REPLACED) {
-        skip();
-    }
     paced_writes_begin(&is_urgent);
     write_pieces();
     paced_writes_end();
@@ -127,9 +121,6 @@ static enum status flush_with_error(int number)
 static void a_flush_fails_if_the_disk_lost_a_piece(void **state)
 {
     (void)state;
-    if (IS_REPLACED) {
-        skip();
-    }
     assert_int_equal(flush_with_error(EIO), STATUS_IO);
     assert_int_equal(flush_with_error(ENOSYS), STATUS_OK);
 }
@@ -146,12 +137,16 @@ static void a_large_file_fails_if_the_disk_lost_a_piece(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_disk_begins_with_each_piece),
-        cmocka_unit_test(urgent_writes_go_in_larger_pieces),
         cmocka_unit_test(other_writes_are_not_paced),
-        cmocka_unit_test(a_flush_fails_if_the_disk_lost_a_piece),
         cmocka_unit_test(a_large_file_fails_if_the_disk_lost_a_piece),
     };
+    const struct CMUnitTest with_our_functions[] = {
+        cmocka_unit_test(the_disk_begins_with_each_piece),
+        cmocka_unit_test(urgent_writes_go_in_larger_pieces),
+        cmocka_unit_test(a_flush_fails_if_the_disk_lost_a_piece),
+    };
+    int n_failed = cmocka_run_group_tests(tests, NULL, NULL);
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return IS_REPLACED ? n_failed
+                       : n_failed + cmocka_run_group_tests(with_our_functions, NULL, NULL);
 }

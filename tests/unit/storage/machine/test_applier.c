@@ -14,10 +14,11 @@
 #include <cmocka.h>
 
 #include "storage/machine/applier.h"
+#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/storage/state.h"
 
 #define MAX_WORK         64
-#define PATIENCE_SECONDS 20 /* Only a hanging test waits so long. */
 
 struct fixture {
     struct state_fixture *state; /* Its store, and its way to make entries. */
@@ -80,7 +81,7 @@ static void wait_done(struct fixture *f, unsigned n)
     int rv = 0;
 
     assert_int_equal(clock_gettime(CLOCK_REALTIME, &until), 0);
-    until.tv_sec += PATIENCE_SECONDS;
+    until.tv_sec += PATIENCE_MS / 1000;
     (void)pthread_mutex_lock(&f->mutex);
     while (f->n_done < n && f->n_failures == 0 && rv == 0) {
         rv = pthread_cond_timedwait(&f->changed, &f->mutex, &until);
@@ -120,7 +121,7 @@ static int setup(void **state)
     assert_int_equal(mailbox_init(&f->mailbox, &f->loop, &f->state->error), STATUS_OK);
     assert_int_equal(uv_timer_init(&f->loop, &f->patience), 0);
     uv_unref((uv_handle_t *)&f->patience);
-    assert_int_equal(uv_timer_start(&f->patience, on_impatient, PATIENCE_SECONDS * 1000, 0), 0);
+    assert_int_equal(uv_timer_start(&f->patience, on_impatient, PATIENCE_MS, 0), 0);
     open_applier(f, 0);
     *state = f;
     return 0;
@@ -359,17 +360,15 @@ static void its_numbers_say_what_it_did(void **state)
 /* Until so many scrubs were completed. */
 static struct applier_statistics wait_scrubbed(struct fixture *f, uint64_t n)
 {
-    const struct timespec rest = {.tv_nsec = 5000000};
+    struct patience patience = patience_start();
     struct applier_statistics statistics;
 
-    for (unsigned i = 0; i < PATIENCE_SECONDS * 200; i++) {
+    applier_statistics(f->applier, &statistics);
+    while (statistics.scrubs < n) {
+        assert_true(patience_is_left(&patience, statistics.scrubs));
+        pause_ms(5);
         applier_statistics(f->applier, &statistics);
-        if (statistics.scrubs >= n) {
-            return statistics;
-        }
-        assert_int_equal(nanosleep(&rest, NULL), 0);
     }
-    fail_msg("no scrub was completed");
     return statistics;
 }
 
@@ -377,6 +376,7 @@ static void the_state_is_scrubbed_while_entries_are_executed(void **state)
 {
     struct fixture *f = *state;
     struct applier_statistics statistics;
+    uint64_t began_ns = now_ns();
     char key[16];
 
     applier_close(f->applier);
@@ -391,7 +391,7 @@ static void the_state_is_scrubbed_while_entries_are_executed(void **state)
 
     assert_true(statistics.scrub_records > 40);
     assert_true(statistics.scrub_nanoseconds > 0);
-    assert_true(statistics.scrub_age_nanoseconds < PATIENCE_SECONDS * 1000000000ull);
+    assert_true(statistics.scrub_age_nanoseconds <= now_ns() - began_ns);
     assert_int_equal(f->n_failures, 0);
 }
 

@@ -14,10 +14,8 @@
 #include "base/os/clock.h"
 #include "base/os/files.h"
 #include "storage/machine/journal.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/scratch.h"
-
-#define WAIT_MS 60000
 
 struct fixture {
     char directory[64];
@@ -170,7 +168,7 @@ static void a_step_is_held_for_14_hours_without_an_archive(void **state)
     f->time_ms += LIMIT_LOG_AGE_MS;
     execute(f, 1);
 
-    assert_true(wait_until(lacks_first_step, f, WAIT_MS));
+    assert_true(await_condition(lacks_first_step, f));
     assert_true(has_step(f, 2));
 }
 
@@ -208,7 +206,7 @@ static void a_journal_that_starts_releases_nothing_at_first(void **state)
 
     start(f);
     execute(f, 5);
-    f->options.first_hold_ms = 10 * WAIT_MS;
+    f->options.first_hold_ms = 10 * PATIENCE_MS;
     start(f);
     journal_hold(f->journal, false);
     journal_release(f->journal, f->index);
@@ -221,7 +219,7 @@ static void without_an_archive_steps_are_written_only_during_a_hold(void **state
     struct fixture *f = *state;
 
     f->options.is_on_demand = true;
-    f->options.first_hold_ms = 10 * WAIT_MS; /* There is nothing that it could hold. */
+    f->options.first_hold_ms = 10 * PATIENCE_MS; /* There is nothing that it could hold. */
     start(f);
     execute(f, 5);
     assert_int_equal(count_files(f), 0);
@@ -232,7 +230,7 @@ static void without_an_archive_steps_are_written_only_during_a_hold(void **state
     assert_true(has_step(f, 6) && has_step(f, 35));
 
     journal_hold(f->journal, false);
-    assert_true(wait_until(is_empty, f, WAIT_MS));
+    assert_true(await_condition(is_empty, f));
 }
 
 static void without_an_archive_a_hold_continues_after_a_restart(void **state)
@@ -240,7 +238,7 @@ static void without_an_archive_a_hold_continues_after_a_restart(void **state)
     struct fixture *f = *state;
 
     f->options.is_on_demand = true;
-    f->options.first_hold_ms = 10 * WAIT_MS;
+    f->options.first_hold_ms = 10 * PATIENCE_MS;
     start(f);
     journal_hold(f->journal, true);
     execute(f, 5);
@@ -250,7 +248,7 @@ static void without_an_archive_a_hold_continues_after_a_restart(void **state)
 
     f->options.first_hold_ms = 1; /* Nobody needs the steps. */
     start(f);
-    assert_true(wait_until(is_empty, f, WAIT_MS));
+    assert_true(await_condition(is_empty, f));
 }
 
 int main(void)

@@ -10,7 +10,7 @@
 #include "api/metrics/metrics_node.h"
 #include "storage/machine/totals.h"
 #include "tests/lib/api/api_fixture.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
 #define MINUTE_MS 60000u
 #define DAY_MS    (24 * 60 * MINUTE_MS)
@@ -190,7 +190,7 @@ static void the_thread_has_the_sums_for_metrics(void **state)
 
     create_task(f, "");
     assert_int_equal(totals_open(f->node->state->store, &totals, &error), STATUS_OK);
-    assert_true(wait_until(has_sums, totals, 20000));
+    assert_true(await_condition(has_sums, totals));
     metrics_write_totals(totals, &text);
     totals_close(totals);
     buffer_append_byte(&text, '\0');
@@ -204,7 +204,7 @@ static void the_thread_has_the_sums_for_metrics(void **state)
     buffer_close(&text);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup_for_tasks, api_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
 {

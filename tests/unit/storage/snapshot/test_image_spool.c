@@ -15,10 +15,11 @@
 
 #include "base/os/files.h"
 #include "storage/snapshot/image_spool.h"
+#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/storage/state.h"
 
 #define CLUSTER   "01234567-89ab-cdef-0123-456789abcdef"
-#define MAX_TURNS 100000000
 
 struct fixture {
     struct state_fixture *state;
@@ -97,8 +98,11 @@ static bool ask(struct fixture *f, struct wanted *wanted)
 
 static void await(struct fixture *f, struct wanted *wanted)
 {
-    for (unsigned i = 0; wanted->answers == 0; i++) {
-        assert_true(i < MAX_TURNS);
+    struct patience patience = patience_start();
+
+    while (wanted->answers == 0) {
+        assert_true(patience_is_left(&patience, 0));
+        pause_ms(1);
         mailbox_drain(&f->mailbox);
     }
     assert_int_equal(wanted->answers, 1);
@@ -149,9 +153,12 @@ static struct image_spools_statistics statistics(struct fixture *f)
 
 static void await_files(struct fixture *f, unsigned n)
 {
+    struct patience patience = patience_start();
+
     /* The thread that removes a file counts it when it is gone. */
-    for (unsigned i = 0; count_files(f) != n || statistics(f).files != n; i++) {
-        assert_true(i < MAX_TURNS);
+    while (count_files(f) != n || statistics(f).files != n) {
+        assert_true(patience_is_left(&patience, 0));
+        pause_ms(1);
     }
 }
 
@@ -374,17 +381,19 @@ static void an_image_in_use_stays_until_it_is_too_old(void **state)
     struct fixture *f = *state;
     struct buffer bytes = BUFFER_EMPTY;
     struct image_spool *spool;
-    unsigned reads = 0;
+    struct patience patience = patience_start();
+    uint64_t began_ms = now_ms();
 
     f->options.keep_ms = 1;
     f->options.max_age_ms = 200;
     open_spools(f);
     spool = get(f);
-    for (; image_spool_read(spool, 0, 10, &bytes, NULL) == STATUS_OK; reads++) {
-        assert_true(reads < MAX_TURNS);
+    while (image_spool_read(spool, 0, 10, &bytes, NULL) == STATUS_OK) {
+        assert_true(patience_is_left(&patience, 0));
+        pause_ms(1);
         buffer_clear(&bytes);
     }
-    assert_true(reads > 0);
+    assert_true(now_ms() - began_ms >= f->options.max_age_ms);
     assert_int_equal(image_spool_read(spool, 0, 10, &bytes, NULL), STATUS_CLOSED);
     assert_int_equal(image_spool_piece(spool, 0, &bytes, NULL), STATUS_CLOSED);
     assert_null(image_spools_find(f->spools, "", slice_of_string(image_spool_tag(spool))));

@@ -17,6 +17,7 @@
 #include "storage/archive/backup/repository_open.h"
 #include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/ports.h"
 #include "tests/lib/base/scratch.h"
 
@@ -168,7 +169,7 @@ static void a_node_that_is_not_chosen_stands_in(void **state)
     f->options.schedule.stand_in_ms = 20;
     archive_fixture_open_archiver(f);
     archive_fixture_go_on(f, 10);
-    assert_true(wait_until(has_caught_up, f, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(has_caught_up, f));
     archive_fixture_close_archiver(f);
     archive_fixture_check_chain(f, 0);
     archive_fixture_check_latest(f);
@@ -197,7 +198,7 @@ static void a_server_that_is_away_is_told_while_it_is_tried(void **state)
         (void)snprintf(url, sizeof url, "%s%u", urls[i], port_take());
         f->options.url = url;
         archive_fixture_open_archiver(f);
-        assert_true(wait_until(is_failing, f, ARCHIVE_FIXTURE_LIMIT_MS));
+        assert_true(await_condition(is_failing, f));
         archive_fixture_close_archiver(f);
     }
 }
@@ -226,7 +227,7 @@ static void who_is_asked_archives_though_another_one_should(void **state)
         assert_int_equal(status.fulls, i + 1);
         archive_fixture_check_latest(f);
     }
-    assert_true(wait_until(stands_by, f, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(stands_by, f));
     archive_fixture_close_archiver(f);
     archive_fixture_check_chain(f, 0);
 }
@@ -242,7 +243,7 @@ static void a_node_that_is_not_chosen_watches_and_takes_over(void **state)
     archive_fixture_go_on(f, 5);
     archive_fixture_catch_up(f);
     f->is_chosen = false;
-    assert_true(wait_until(stands_by, f, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(stands_by, f));
     archive_fixture_go_on(f, 5);
     archiver_status(f->archiver, &status);
     assert_int_equal(status.activity, ARCHIVER_STANDBY);
@@ -434,7 +435,7 @@ static void a_short_disk_cuts_the_archive_down_and_then_stops_it(void **state)
     f->options.reserve_bytes = UINT64_MAX;
     archive_fixture_open_archiver(f);
     archive_fixture_go_on(f, 10);
-    assert_true(wait_until(archive_fixture_has_failed, f->archiver, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(archive_fixture_has_failed, f->archiver));
     archiver_status(f->archiver, &status);
 
     assert_int_equal(status.fulls, 1);
@@ -481,7 +482,7 @@ static void a_repository_that_fails_is_told_and_tried_again(void **state)
     assert_int_equal(fclose(file), 0);
     archive_fixture_open_archiver(f);
     archive_fixture_go_on(f, 10);
-    assert_true(wait_until(archive_fixture_has_failed, f->archiver, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(archive_fixture_has_failed, f->archiver));
     archiver_status(f->archiver, &status);
     assert_int_equal(status.activity, ARCHIVER_FAILING);
     assert_non_null(strstr(status.error, "archive"));

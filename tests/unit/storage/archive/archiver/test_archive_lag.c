@@ -13,6 +13,7 @@
 
 #include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
 #define LONG_MS 60000u /* By the cluster's time. */
 
@@ -71,7 +72,7 @@ static bool so_many_waited(void *data)
 /* The nth delta is under way. */
 static void await_upload(unsigned nth)
 {
-    assert_true(wait_until(so_many_waited, &nth, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(so_many_waited, &nth));
 }
 
 struct expected {
@@ -92,7 +93,7 @@ static void await_lag(struct archive_fixture *f, uint64_t lag_ms)
 {
     struct expected expected = {.archiver = f->archiver, .lag_ms = lag_ms};
 
-    assert_true(wait_until(is_so_late, &expected, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(is_so_late, &expected));
 }
 
 static void await_no_lag(struct archive_fixture *f)
@@ -146,6 +147,17 @@ static void what_came_during_an_upload_is_as_old_as_it_is(void **state)
     await_no_lag(f);
 }
 
+#define AGE_MS 300u
+
+static bool is_last_step_old(void *data)
+{
+    struct archive_fixture *f = data;
+    struct journal_statistics journal;
+
+    journal_statistics(f->journal, &journal);
+    return journal.last_index == f->state->index && now_ms() >= journal.appended_ms + AGE_MS;
+}
+
 /* Also if nothing came after it. */
 static void the_last_step_is_as_old_as_it_is(void **state)
 {
@@ -158,12 +170,12 @@ static void the_last_step_is_as_old_as_it_is(void **state)
     archive_fixture_write(f, 1);
     await_upload(1);
     archive_fixture_write(f, f->n_points);
-    pause_ms(300);
+    assert_true(await_condition(is_last_step_old, f));
     atomic_store(&n_allowed, 1);
     await_upload(2);
 
     archiver_status(f->archiver, &status);
-    assert_true(status.lag_ms >= 300);
+    assert_true(status.lag_ms >= AGE_MS);
     await_no_lag(f);
 }
 

@@ -15,6 +15,7 @@
 
 #include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/scratch.h"
 
 #define OTHER_CLUSTER "fedcba98-89ab-cdef-0123-456789abcdef"
@@ -221,7 +222,7 @@ static void await_failure(struct archive_fixture *f, const char *words)
 {
     struct archiver_status status;
 
-    assert_true(wait_until(archive_fixture_has_failed, f->archiver, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(archive_fixture_has_failed, f->archiver));
     archiver_status(f->archiver, &status);
     if (status.activity != ARCHIVER_FAILING || strstr(status.error, words) == NULL) {
         fail_msg("%s is told instead of %s", status.error, words);

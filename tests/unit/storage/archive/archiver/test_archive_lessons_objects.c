@@ -19,6 +19,7 @@
 #include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/archive/repository_contract.h"
 #include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
 #define HOUR_S 3600l
 
@@ -136,14 +137,17 @@ static void a_full_is_what_its_name_says(void **state)
     archive_fixture_go_on(f, 20);
     archive_fixture_open_archiver(f);
     for (unsigned i = 0; i < 5; i++) {
-        uint64_t asked = archiver_ask(f->archiver);
         struct archiver_status status;
+        uint64_t asked;
 
+        archive_fixture_write(f, f->n_points); /* So that no two are of the same state. */
+        asked = archiver_ask(f->archiver);
         do {
             archive_fixture_write(f, f->n_points);
             pause_ms(5);
             archiver_status(f->archiver, &status);
         } while (status.completed < asked && f->n_points < 3 * ARCHIVE_FIXTURE_ENTRIES);
+        archive_fixture_await_asked(f->archiver, asked);
     }
     (void)archive_fixture_ask(f);
     fulls = archiver_fulls(f->archiver, &n);
@@ -259,20 +263,22 @@ static void check_that_harm_is_told(struct archive_fixture *f, const char *victi
 {
     struct failure failure;
     struct restore_facts facts;
+    struct patience patience = patience_start();
 
     bad.victim = victim;
     atomic_store(&bad.n_harmed, 0);
     atomic_store(&bad.harm, harm);
     f->options.schedule.verify_ms = 1;
     archive_fixture_open_archiver(f);
-    while (atomic_load(&bad.n_harmed) == 0) {
+    for (unsigned i = 0; atomic_load(&bad.n_harmed) == 0; i++) {
+        assert_true(patience_is_left(&patience, 0));
         archive_fixture_write(f, f->n_points);
-        pause_ms(2);
+        pause_ms(2 + i); /* Slower and slower: the fixture has room for some thousand entries. */
     }
     atomic_store(&bad.harm, NO_HARM);
     archive_fixture_write(f, f->n_points);
     failure.archiver = f->archiver;
-    if (!wait_until(has_failed, &failure, ARCHIVE_FIXTURE_LIMIT_MS)) {
+    if (!await_condition(has_failed, &failure)) {
         fail_msg("%s with harm %d is not told", victim, (int)harm);
     }
     archive_fixture_close_archiver(f);

@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 #include "tests/lib/archive/archive_fixture.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
 /* What the linker calls it: __real_ is the repository's, __wrap_ is ours. */
 enum status __real_repository_create(struct repository *repository, const char *name,
@@ -97,7 +97,7 @@ static void check_all(struct archive_fixture *f, unsigned n_gaps)
 {
     struct archiver_status status;
 
-    assert_true(wait_until(has_noticed, f, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(has_noticed, f));
     archiver_status(f->archiver, &status);
     assert_int_equal(status.index, f->state->index);
     assert_int_equal(status.gaps, n_gaps);
@@ -149,7 +149,7 @@ static void what_was_lost_while_the_repository_was_away_is_told(void **state)
     find_delta(f, 0, path, sizeof path);
     assert_int_equal(rename(place, other), 0);
     assert_int_equal(close(open(place, O_CREAT | O_WRONLY | O_CLOEXEC, 0600)), 0);
-    assert_true(wait_until(archive_fixture_has_failed, f->archiver, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(archive_fixture_has_failed, f->archiver));
     assert_int_equal(unlink(place), 0);
     (void)snprintf(moved, sizeof moved, "%s%s", other, path + strlen(place));
     assert_int_equal(unlink(moved), 0);

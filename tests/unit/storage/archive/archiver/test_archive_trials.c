@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "tests/lib/archive/archive_fixture.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
 static bool is_verified(void *data)
 {
@@ -31,7 +31,7 @@ static void an_archiver_tries_restores_by_itself(void **state)
     archive_fixture_open_archiver(f);
     archive_fixture_await_first_full(f);
     archive_fixture_go_on(f, 30);
-    assert_true(wait_until(is_verified, f->archiver, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(is_verified, f->archiver));
     status = archive_fixture_ask(f);
 
     assert_string_equal(status.error, "");
@@ -64,11 +64,11 @@ static void what_was_verified_is_remembered(void **state)
     f->options.schedule.verify_ms = 1;
     archive_fixture_open_archiver(f);
     archive_fixture_await_first_full(f);
-    assert_true(wait_until(is_verified, f->archiver, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(is_verified, f->archiver));
     archive_fixture_close_archiver(f);
     assert_int_equal(count_verifications(f), 1); /* Of many, of one full. */
 
-    f->options.schedule.verify_ms = 1000 * ARCHIVE_FIXTURE_LIMIT_MS;
+    f->options.schedule.verify_ms = 1000 * PATIENCE_MS;
     archive_fixture_open_archiver(f);
     before = archive_fixture_ask(f);
     assert_int_not_equal(before.verified_ms, 0);
@@ -93,7 +93,7 @@ static void an_archive_that_cannot_be_restored_is_told(void **state)
                          objects.sizes[1] / 2); /* The segment: nobody else reads it. */
     f->options.schedule.verify_ms = 2000;
     archive_fixture_open_archiver(f);
-    assert_true(wait_until(archive_fixture_has_failed, f->archiver, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(archive_fixture_has_failed, f->archiver));
     archiver_status(f->archiver, &status);
     assert_non_null(strstr(status.error, "test restore failed"));
 
@@ -135,7 +135,7 @@ static void two_archivers_try_restores_apart(void **state)
         (void)archive_fixture_ask_archiver(archivers[i % 2]);
     }
     for (unsigned i = 0; i < 2; i++) {
-        assert_true(wait_until(has_verified_or_failed, archivers[i], ARCHIVE_FIXTURE_LIMIT_MS));
+        assert_true(await_condition(has_verified_or_failed, archivers[i]));
         archiver_status(archivers[i], &status);
         assert_int_equal(status.failures, 0);
     }

@@ -20,6 +20,7 @@
 #include "storage/archive/repository/object.h"
 #include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/scratch.h"
 
 #define N_OBJECTS 24u
@@ -230,12 +231,12 @@ static void no_more_is_held_than_a_window(void **state)
     unsigned window = 2 * AHEAD_PIECES;
     struct repository *ahead = open_ahead(f, 2);
 
-    assert_true(wait_until(has_read_a_window, &window, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(has_read_a_window, &window));
     pause_ms(20); /* A thread that goes too far would show now, or in another run. */
     assert_int_equal(n_reads, window);
     check_object(f, ahead, f->objects[0].name); /* One read more, and one of ours. */
     window += 2;
-    assert_true(wait_until(has_read_a_window, &window, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(has_read_a_window, &window));
     repository_close(ahead);
 }
 
@@ -337,7 +338,7 @@ static void make_chain(struct archive_fixture *f)
         archive_fixture_go_on(f, 5);
         archive_fixture_catch_up(f);
     }
-    assert_true(wait_until(has_merged, f->archiver, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(has_merged, f->archiver));
     archive_fixture_close_archiver(f);
 }
 

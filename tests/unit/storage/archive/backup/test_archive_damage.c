@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "tests/lib/archive/archive_fixture.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
 /* Any damage to what a restore needs ends it, and says where. */
 static void damage_anywhere_is_told(void **state)
@@ -70,7 +70,7 @@ static void a_damaged_end_is_told_and_what_is_before_it_restored(void **state)
     assert_non_null(strstr(f->error.text, "with --to-revision"));
     archive_fixture_check_restore(f, before.revision, UINT64_MAX, &before);
     archive_fixture_open_archiver(f); /* It cannot know what comes behind. */
-    assert_true(wait_until(archive_fixture_has_failed, f->archiver, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(archive_fixture_has_failed, f->archiver));
     archiver_status(f->archiver, &status);
     assert_non_null(strstr(status.error, objects.names[objects.n - 1]));
 }

@@ -9,8 +9,8 @@
 #include <cmocka.h>
 
 #include "storage/archive/backup/merge.h"
-#include "tests/lib/base/deadline.h"
 #include "tests/lib/archive/merge_fixture.h"
+#include "tests/lib/base/patience.h"
 
 static bool is_all_merged(void *data)
 {
@@ -22,7 +22,7 @@ static bool is_all_merged(void *data)
 
 static void await_merged(struct archive_fixture *f)
 {
-    assert_true(wait_until(is_all_merged, f, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(is_all_merged, f));
 }
 
 /* The name of the nth merged one. */
@@ -76,7 +76,7 @@ static void what_is_merged_goes_and_all_can_be_restored(void **state)
     archive_fixture_open_archiver(f);
     archive_fixture_await_first_full(f);
     merge_fixture_make_deltas(f, 40);
-    assert_true(wait_until(merge_fixture_is_pruned, f, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(merge_fixture_is_pruned, f));
     archiver_status(f->archiver, &status);
     archive_fixture_close_archiver(f);
 
@@ -116,14 +116,17 @@ static void pruning_does_not_hold_up_the_next_delta(void **state)
     merge_fixture_keep_nothing_twice(f);
     merge_fixture_n_removed = 0;
     merge_fixture_removal_ms = 110; /* A turn's share is a few of them. */
+    merge_fixture_removal_gate = some;
     archive_fixture_open_archiver(f);
-    assert_true(wait_until(has_removed_some, &some, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(has_removed_some, &some));
     archive_fixture_go_on(f, 1);
-    assert_true(wait_until(has_archived_all, f, ARCHIVE_FIXTURE_LIMIT_MS));
+    merge_fixture_removal_gate = 40;
+    assert_true(await_condition(has_archived_all, f));
     archiver_status(f->archiver, &status);
     merge_fixture_removal_ms = 0;
+    merge_fixture_removal_gate = 0;
     assert_true(status.deltas > 40); /* There is more to remove. */
-    assert_true(wait_until(merge_fixture_is_pruned, f, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(merge_fixture_is_pruned, f));
     archive_fixture_close_archiver(f);
 
     archive_fixture_check_chain(f, 0);
@@ -139,7 +142,7 @@ static void an_encrypted_chain_is_merged_with_its_key(void **state)
     archive_fixture_open_archiver(f);
     archive_fixture_await_first_full(f);
     merge_fixture_make_deltas(f, 20);
-    assert_true(wait_until(merge_fixture_is_pruned, f, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(merge_fixture_is_pruned, f));
     archive_fixture_close_archiver(f);
 
     archive_fixture_check_chain(f, 0);
@@ -208,7 +211,7 @@ static void a_damaged_merged_one_alone_is_an_error(void **state)
     archive_fixture_open_archiver(f);
     archive_fixture_await_first_full(f);
     merge_fixture_make_deltas(f, 30);
-    assert_true(wait_until(merge_fixture_is_pruned, f, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(merge_fixture_is_pruned, f));
     archive_fixture_close_archiver(f);
     name_of_merged(f, 1, name, &size);
     archive_fixture_flip(f, name, size - 9);
@@ -371,7 +374,7 @@ static void a_delta_that_is_damaged_is_told_and_left_as_it_is(void **state)
     archive_fixture_flip(f, name, 300);
     f->options.schedule.merge_ms = MERGE_FIXTURE_RANGE_MS;
     archive_fixture_open_archiver(f);
-    assert_true(wait_until(is_all_merged_but_one_or_two, f, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(is_all_merged_but_one_or_two, f));
     archive_fixture_go_on(f, 1);
     archive_fixture_catch_up(f);
     archiver_status(f->archiver, &status);

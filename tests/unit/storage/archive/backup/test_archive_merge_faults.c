@@ -9,6 +9,7 @@
 
 #include "tests/lib/archive/merge_fixture.h"
 #include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 
 static void open_other(struct archive_fixture *f)
 {
@@ -61,7 +62,7 @@ static void two_that_merge_and_prune_leave_no_hole(void **state)
             archive_fixture_catch_up(f); /* So that deltas are short, and can be merged. */
         }
     }
-    assert_true(wait_until(has_some_merged, f, ARCHIVE_FIXTURE_LIMIT_MS));
+    assert_true(await_condition(has_some_merged, f));
     (void)archive_fixture_ask_archiver(f->other);
     (void)archive_fixture_ask(f);
     close_other(f);
@@ -106,7 +107,7 @@ static void sweep(struct archive_fixture *f, bool loses_answers)
         merge_fixture_keep_nothing_twice(f);
         merge_fixture_arm(nth += 1 + nth / 8, loses_answers);
         archive_fixture_open_archiver(f);
-        assert_true(wait_until(is_at_rest, f, ARCHIVE_FIXTURE_LIMIT_MS));
+        assert_true(await_condition(is_at_rest, f));
         has_died = merge_fixture_has_struck();
         archive_fixture_close_archiver(f);
         merge_fixture_arm(0, false);

@@ -281,29 +281,34 @@ static void point_to(const char *link, const char *directory)
     assert_int_equal(symlink(directory, link), 0);
 }
 
+static struct stat foreign; /* Of a directory that seems to be on another file system. */
+
+int __real_stat(const char *path, struct stat *facts);
+int __wrap_stat(const char *path, struct stat *facts);
+
+int __wrap_stat(const char *path, struct stat *facts)
+{
+    int rv = __real_stat(path, facts);
+
+    if (rv == 0 && facts->st_dev == foreign.st_dev && facts->st_ino == foreign.st_ino) {
+        facts->st_dev++;
+    }
+    return rv;
+}
+
 /* A link to a directory of another file system is what is seen when one goes. */
 static void an_archive_does_not_begin_anew_where_its_file_system_is_gone(void **state)
 {
     struct fixture *f = *state;
     struct buffer bytes = BUFFER_EMPTY;
     struct repository *repository;
-    char here[] = "mount-XXXXXX";
+    char other[SCRATCH_BYTES];
     char path[128];
     char link[96];
-    char *other;
-    struct stat a;
-    struct stat b;
     unsigned n = 0;
 
-    assert_non_null(mkdtemp(here));
-    other = realpath(here, NULL);
-    assert_non_null(other);
-    if (stat(other, &a) != 0 || stat(f->directory, &b) != 0 || a.st_dev == b.st_dev) {
-        assert_int_equal(rmdir(here), 0);
-        free(other);
-        print_message("*** NOT RUN: the scratch directory is on the same file system ***\n");
-        skip();
-    }
+    scratch_directory(other, "mount");
+    assert_int_equal(__real_stat(other, &foreign), 0);
     (void)snprintf(link, sizeof link, "%s/mount", f->directory);
     (void)snprintf(path, sizeof path, "%s/archive", link);
     point_to(link, f->directory);
@@ -319,7 +324,7 @@ static void an_archive_does_not_begin_anew_where_its_file_system_is_gone(void **
     assert_int_equal(repository_put(repository, "y", slice_of_string("1"), &f->error), STATUS_OK);
     repository_close(repository);
     assert_int_equal(rmdir(other), 0); /* Nothing was made there. */
-    free(other);
+    foreign = (struct stat){0};
 }
 
 /* Whatever fails: the object is there whole or not at all, and nothing is left open. */

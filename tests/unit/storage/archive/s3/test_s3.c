@@ -13,6 +13,7 @@
 #include "storage/archive/s3/s3.h"
 #include "tests/lib/archive/repository_contract.h"
 #include "tests/lib/archive/s3_fixture.h"
+#include "tests/lib/base/patience.h"
 
 static void s3_keeps_the_contract(void **state)
 {
@@ -58,7 +59,8 @@ static void a_put_is_signed_conditional_and_does_not_wait_for_leave(void **state
 /* A bucket may lock objects by itself, and wants a checksum then. */
 static void each_put_has_a_checksum(void **state)
 {
-    const struct s3_limits limits = {.connect_ms = 10000, .stall_s = 30, .max_attempts = 1};
+    const struct s3_limits limits = {
+        .connect_ms = PATIENCE_MS, .stall_s = PATIENCE_MS / 1000, .max_attempts = 1};
     struct s3_fixture *f = *state;
 
     s3_set_limits(f->repository, &limits);
@@ -130,8 +132,8 @@ static void a_lock_is_sent_with_each_object(void **state)
 
 static void a_server_is_tried_out_before_the_first_object(void **state)
 {
-    const struct s3_limits limits = {.connect_ms = 10000,
-                                     .stall_s = 30,
+    const struct s3_limits limits = {.connect_ms = PATIENCE_MS,
+                                     .stall_s = PATIENCE_MS / 1000,
                                      .total_ms = 600000,
                                      .max_attempts = S3_FIXTURE_ATTEMPTS};
     struct s3_fixture *f = *state;

@@ -12,13 +12,14 @@
 
 #include "storage/archive/s3/s3.h"
 #include "tests/lib/archive/s3_fixture.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/two_addresses.h"
 
 /* --- Reading --- */
 
 static void an_address_that_hangs_is_not_the_only_one(void **state)
 {
-    const struct s3_limits limits = {.connect_ms = 10000,
+    const struct s3_limits limits = {.connect_ms = PATIENCE_MS,
                                      .stall_s = 1,
                                      .total_ms = 600000,
                                      .max_attempts = 100,

@@ -13,6 +13,7 @@
 #include "storage/archive/s3/s3.h"
 #include "storage/archive/s3/s3_settings.h"
 #include "tests/lib/archive/s3_fixture.h"
+#include "tests/lib/base/patience.h"
 
 /* --- What does not pass --- */
 
@@ -176,8 +177,8 @@ static void what_waits_can_be_canceled(void **state)
 static void a_pause_can_be_canceled(void **state)
 {
     /* The pause is drawn below a time that is longer than any test. */
-    const struct s3_limits limits = {.connect_ms = 10000,
-                                     .stall_s = 30,
+    const struct s3_limits limits = {.connect_ms = PATIENCE_MS,
+                                     .stall_s = PATIENCE_MS / 1000,
                                      .first_pause_ms = UINT32_MAX,
                                      .last_pause_ms = UINT32_MAX,
                                      .total_ms = 600000,
