@@ -1,5 +1,7 @@
 # What all other folders use.
 
+EXTRA_DIST += base/README.md
+
 libbase_a_SOURCES = \
 	base/core/backoff.c base/core/backoff.h \
 	base/core/budget.c base/core/budget.h \

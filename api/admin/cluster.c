@@ -1,3 +1,4 @@
+/* GET /v1/cluster: the members, and what this node knows of them. */
 #include <inttypes.h>
 #include <stdlib.h>
 

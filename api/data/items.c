@@ -1,3 +1,4 @@
+/* The handlers of items. */
 #include "api/access/scope.h"
 #include "api/data/handlers.h"
 #include "api/dispatch/write.h"

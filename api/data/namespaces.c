@@ -1,3 +1,4 @@
+/* The handlers of namespaces and their statistics. */
 #include "api/data/handlers.h"
 #include "api/dispatch/write.h"
 #include "api/input/fields.h"

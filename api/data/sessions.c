@@ -1,3 +1,4 @@
+/* The handlers of sessions. */
 
 #include "api/access/scope.h"
 #include "api/data/handlers.h"

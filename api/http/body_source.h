@@ -3,6 +3,11 @@
  * The connection reads the next piece when the operating system has taken the last one. So a slow
  * client costs the memory of one piece; the source only remembers its position.
  *
+ * A client that disconnects, or only closes its sending side, is noticed while the body waits. When
+ * the server stops, it sets is_draining of the thread and resumes every source, which should then
+ * end its body where the client can continue on another node. A body that is still open after the
+ * time for stopping is cut off.
+ *
  * All calls are on the thread of the request. The request itself has ended: a source must not
  * borrow from it. */
 #ifndef HOLDFAST_API_BODY_SOURCE_H

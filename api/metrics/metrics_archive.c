@@ -1,3 +1,4 @@
+/* The metrics of this node's archives, and the functions of archives.h. */
 #include "api/metrics/archives.h"
 #include "api/metrics/metrics_node.h"
 #include "raft/node/node.h"

@@ -1,3 +1,4 @@
+/* The metrics of this node's mirror, and the function of mirrors.h. */
 #include "api/metrics/metrics_node.h"
 #include "api/metrics/mirrors.h"
 #include "raft/node/node.h"
