@@ -141,6 +141,7 @@ unit_tests += \
 	tests/unit/raft/protocols/test_lease_table \
 	tests/unit/raft/protocols/test_leases \
 	tests/unit/raft/protocols/test_read_index \
+	tests/unit/raft/recovery/test_journal_catch_up \
 	tests/unit/raft/recovery/test_offline \
 	tests/unit/raft/recovery/test_offline_faults \
 	tests/unit/raft/recovery/test_state_transfer \

@@ -59,6 +59,7 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/raft/lease_fixture.c tests/lib/raft/lease_fixture.h \
 	tests/lib/raft/offline_fixture.c tests/lib/raft/offline_fixture.h \
 	tests/lib/raft/peer_fixture.c tests/lib/raft/peer_fixture.h \
+	tests/lib/raft/transfer_fixture.c tests/lib/raft/transfer_fixture.h \
 	tests/lib/servers/archive_place.c tests/lib/servers/archive_place.h \
 	tests/lib/servers/browser.c tests/lib/servers/browser.h \
 	tests/lib/servers/postgres_fixture.c tests/lib/servers/postgres_fixture.h \
