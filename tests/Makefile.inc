@@ -196,6 +196,7 @@ faults_programs = \
 	tests/faults/test_archive_soak \
 	tests/faults/test_catch_up \
 	tests/faults/test_chaos \
+	tests/faults/test_file_owners \
 	tests/faults/test_first_process \
 	tests/faults/test_many_streams \
 	tests/faults/test_postgres_failover \

@@ -116,3 +116,22 @@ unit_scripts += \
 	tests/unit/tools/test_check_execution \
 	tests/unit/tools/test_check_includes \
 	tests/unit/tools/test_dev
+
+# Tests of time limits.
+STOPPED_CLOCK = $(AM_LDFLAGS) -Wl,--wrap=clock_ms,--wrap=clock_sleep_ms,--wrap=exchange_run
+STOPPED_CLOCK_FILES = tests/lib/tools/stopped_clock.c tests/lib/tools/stopped_clock.h
+tests_unit_tools_cli_test_cli_run_SOURCES = \
+	tests/unit/tools/cli/test_cli_run.c $(STOPPED_CLOCK_FILES)
+tests_unit_tools_cli_test_cli_run_LDFLAGS = $(STOPPED_CLOCK)
+tests_unit_tools_client_test_cli_download_SOURCES = \
+	tests/unit/tools/client/test_cli_download.c $(STOPPED_CLOCK_FILES)
+tests_unit_tools_client_test_cli_download_LDFLAGS = $(STOPPED_CLOCK)
+tests_unit_tools_commands_test_cli_follow_SOURCES = \
+	tests/unit/tools/commands/test_cli_follow.c $(STOPPED_CLOCK_FILES)
+tests_unit_tools_commands_test_cli_follow_LDFLAGS = $(STOPPED_CLOCK)
+tests_unit_tools_commands_test_cli_members_SOURCES = \
+	tests/unit/tools/commands/test_cli_members.c $(STOPPED_CLOCK_FILES)
+tests_unit_tools_commands_test_cli_members_LDFLAGS = $(STOPPED_CLOCK)
+tests_unit_tools_commands_test_cli_status_SOURCES = \
+	tests/unit/tools/commands/test_cli_status.c $(STOPPED_CLOCK_FILES)
+tests_unit_tools_commands_test_cli_status_LDFLAGS = $(STOPPED_CLOCK)

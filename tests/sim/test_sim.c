@@ -14,11 +14,11 @@
 #include "raft/model/status.h"
 #include "storage/schema/entry.h"
 #include "storage/schema/feature.h"
+#include "tests/lib/base/patience.h"
 #include "tests/sim/fixture.h"
 #include "tests/sim/run.h"
 
 #define FIRST_SEED    1u
-#define SEEDS         30u
 #define STAMP_SOON_MS 50u
 #define HOUR_MS       3600000
 
@@ -30,7 +30,7 @@ static void nothing_acknowledged_is_lost_doubled_or_reordered(void **state)
     unsigned failed = 0;
 
     (void)state;
-    for (uint64_t seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+    for (uint64_t seed = FIRST_SEED; seed < FIRST_SEED + test_rounds(10, 30); seed++) {
         struct run run = {.seed = seed};
 
         if (!run_seed(&run)) {

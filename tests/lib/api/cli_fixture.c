@@ -66,7 +66,8 @@ enum cli_exit cli_run_arguments(struct cli *cli, struct cli_options *options,
     assert_int_equal(action, CLI_RUN);
     cli->options = options;
     buffer_clear(&cli->out);
-    cli->client = client_open(&options->endpoints, options->timeout_ms);
+    cli->client = client_open(&options->endpoints,
+                              cli_given(options, CLI_TIMEOUT) ? options->timeout_ms : PATIENCE_MS);
     code = options->command->run(cli);
     client_close(cli->client);
     buffer_append_byte(&cli->out, '\0');

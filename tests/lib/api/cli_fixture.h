@@ -5,9 +5,15 @@
 #include <stdarg.h>
 
 #include "tests/lib/api/stub_server.h"
+#include "tests/lib/base/patience.h"
 #include "tools/cli/cli_run.h"
 
 #define JSON "Content-Type: application/json\r\n"
+
+/* PATIENCE_MS as the value of --timeout. Without that flag, requests have the same limit. */
+#define CLI_QUOTE(number)   #number
+#define CLI_MS_TEXT(number) CLI_QUOTE(number) "ms"
+#define CLI_PATIENCE        CLI_MS_TEXT(PATIENCE_MS)
 
 struct cli_fixture {
     struct stub_server *servers[2];

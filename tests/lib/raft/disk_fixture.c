@@ -10,10 +10,10 @@
 
 #include "raft/log/loaded.h"
 #include "raft/log/nowhere.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/scratch.h"
 
 #define MAX_FIXTURES  24
-#define LIMIT_MS      20000
 #define ADDRESS       "127.0.0.1:1"
 #define PAYLOAD_BYTES 64
 
@@ -44,7 +44,7 @@ struct disk_fixture *disk_fixture_next(const char *directory)
     assert_int_equal(uv_loop_init(&f->loop), 0);
     f->limit.data = f;
     assert_int_equal(uv_timer_init(&f->loop, &f->limit), 0);
-    assert_int_equal(uv_timer_start(&f->limit, on_limit, LIMIT_MS, 0), 0);
+    assert_int_equal(uv_timer_start(&f->limit, on_limit, PATIENCE_MS, 0), 0);
     f->transport = nowhere_transport();
     return f;
 }

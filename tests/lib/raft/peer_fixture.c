@@ -17,10 +17,11 @@
 
 #include <cmocka.h>
 
-#include "base/os/log.h"
 #include "base/core/wire.h"
+#include "base/os/log.h"
 #include "raft/net/peer.h"
 #include "raft/seam/transport.h"
+#include "tests/lib/base/patience.h"
 
 /* --- The nodes --- */
 
@@ -162,11 +163,11 @@ static bool on_bootstrap_request(void *data, const struct frame_hello *hello,
 
 void peer_open_node(struct peer_node *node, const char *address)
 {
+    unsigned plain_ms = node->handshake_ms == 0 ? PATIENCE_MS : node->handshake_ms;
     const struct peers_options options = {
         .listen_address = address,
         .keys = node->keys,
-        /* To encrypt takes a few turns of the loop, and a busy machine longer. */
-        .handshake_timeout_ms = node->keys == NULL ? 100 : 0,
+        .handshake_timeout_ms = node->keys == NULL ? plain_ms : 0,
         .old_key_ms = 1000,
         .data = node,
         .describe = describe,
@@ -206,9 +207,16 @@ static void on_deadline(uv_timer_t *timer)
     fail_msg("nothing happened in time");
 }
 
+/* The timer is never stopped, so it also limits tests that turn the loop themselves. */
+static void restart_patience(struct peer_fixture *f)
+{
+    uv_update_time(&f->loop);
+    assert_int_equal(uv_timer_start(&f->deadline, on_deadline, PATIENCE_MS, 0), 0);
+}
+
 void peer_run_until(struct peer_fixture *f, bool (*done)(struct peer_fixture *f))
 {
-    assert_int_equal(uv_timer_start(&f->deadline, on_deadline, PEER_DEADLINE_MS, 0), 0);
+    restart_patience(f);
     while (!done(f)) {
         for (unsigned i = 0; i < 2; i++) {
             if (f->nodes[i].peers != NULL) {
@@ -217,7 +225,6 @@ void peer_run_until(struct peer_fixture *f, bool (*done)(struct peer_fixture *f)
         }
         uv_run(&f->loop, UV_RUN_ONCE);
     }
-    assert_int_equal(uv_timer_stop(&f->deadline), 0);
 }
 
 bool peer_both_up(struct peer_fixture *f)
@@ -233,6 +240,7 @@ int peer_setup(void **state)
     log_configure(LOG_ERROR, LOG_FORMAT_TEXT);
     assert_int_equal(uv_loop_init(&f->loop), 0);
     assert_int_equal(uv_timer_init(&f->loop, &f->deadline), 0);
+    restart_patience(f);
     for (unsigned i = 0; i < 2; i++) {
         f->nodes[i] = (struct peer_node){
             .fixture = f, .id = i + 1, .cluster_id = PEER_UUID, .identity = IDENTITY_MEMBER};
@@ -292,7 +300,7 @@ void peer_raw_write(int fd, const void *bytes, size_t size)
 
 void peer_raw_read_to_end(struct peer_fixture *f, int fd, struct buffer *said)
 {
-    assert_int_equal(uv_timer_start(&f->deadline, on_deadline, PEER_DEADLINE_MS, 0), 0);
+    restart_patience(f);
     for (;;) {
         uint8_t bytes[4096];
         ssize_t got = recv(fd, bytes, sizeof bytes, 0);
@@ -305,7 +313,6 @@ void peer_raw_read_to_end(struct peer_fixture *f, int fd, struct buffer *said)
             uv_run(&f->loop, UV_RUN_ONCE);
         }
     }
-    assert_int_equal(uv_timer_stop(&f->deadline), 0);
     assert_int_equal(close(fd), 0);
 }
 

@@ -7,9 +7,8 @@
 #include "raft/net/peer.h"
 #include "raft/seam/transport.h"
 
-#define PEER_UUID        "0b0ff1ce-0000-4000-8000-000000000001"
-#define PEER_OTHER_UUID  "0b0ff1ce-0000-4000-8000-000000000002"
-#define PEER_DEADLINE_MS 20000
+#define PEER_UUID       "0b0ff1ce-0000-4000-8000-000000000001"
+#define PEER_OTHER_UUID "0b0ff1ce-0000-4000-8000-000000000002"
 
 struct peer_node {
     struct peer_fixture *fixture;
@@ -33,6 +32,7 @@ struct peer_node {
     unsigned removals;   /* How often it was told that it is none any more. */
     struct transport *transport;
     const struct peer_keys *keys; /* Or NULL. */
+    unsigned handshake_ms;        /* Without keys: then a silent guest is cut. 0: never. */
     bool meets_strangers; /* Takes the other for a member when it comes. */
     /* What becomes of a connection for state transfer; NULL: it is closed. */
     void (*on_bulk)(struct peer_node *node, uint64_t peer, struct tls_socket *socket);

@@ -19,9 +19,9 @@
 
 #include "base/os/clock.h"
 #include "raft/log/log_submitter.h"
+#include "tests/lib/base/patience.h"
 
 #define TICK_MS  20 /* Longer than any tick of the kernel's clock. */
-#define AGES_MS  60000
 #define CONTENTS "entry"
 
 struct fixture {
@@ -109,7 +109,7 @@ static void whoever_writes_to_a_disk_that_hangs_goes_on(void **state)
 
     got = read(f->ends[0], bytes, sizeof bytes);
     assert_true(got > 0);
-    assert_int_equal(poll(&finished, 1, AGES_MS), 1);
+    assert_int_equal(poll(&finished, 1, PATIENCE_MS), 1);
     assert_int_equal(result_of(f), sizeof CONTENTS);
 }
 
@@ -136,14 +136,14 @@ static void whoever_closes_a_file_of_the_log_goes_on(void **state)
     f->request.aio_buf = (uintptr_t)bytes;
     f->request.aio_nbytes = 2 * room;
     submit(f);
-    assert_int_equal(poll(&begun, 1, AGES_MS), 1); /* It hangs halfway. */
+    assert_int_equal(poll(&begun, 1, PATIENCE_MS), 1); /* It hangs halfway. */
 
     assert_int_equal(syscall(SYS_io_destroy, f->context), 0); /* Or this test would hang. */
     f->context = 0;
     assert_int_equal(poll(&finished, 1, TICK_MS), 0);
 
     assert_int_equal(read(f->ends[0], bytes, room), room);
-    assert_int_equal(poll(&finished, 1, AGES_MS), 1);
+    assert_int_equal(poll(&finished, 1, PATIENCE_MS), 1);
     free(bytes);
 }
 

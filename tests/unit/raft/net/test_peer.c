@@ -409,14 +409,23 @@ static void garbage_ends_the_connection(void **state)
     buffer_close(&said);
 }
 
+static void cut_silent_guests_soon(struct peer_node *node)
+{
+    peer_close_node(node);
+    node->handshake_ms = 100;
+    peer_open_node(node, "127.0.0.1:0");
+}
+
 static void who_says_nothing_is_cut(void **state)
 {
     struct peer_fixture *f = *state;
     struct buffer said = BUFFER_EMPTY;
     struct frame frame = peer_good_hello(PURPOSE_CONTROL);
     struct buffer bytes = BUFFER_EMPTY;
-    int fd = peer_raw_connect(&f->nodes[0]);
+    int fd;
 
+    cut_silent_guests_soon(&f->nodes[0]);
+    fd = peer_raw_connect(&f->nodes[0]);
     peer_raw_read_to_end(f, fd, &said);
     assert_int_equal(said.size, 0);
 
@@ -435,6 +444,7 @@ static void a_flood_of_silent_connections_is_bounded(void **state)
     struct buffer said = BUFFER_EMPTY;
     int fds[100];
 
+    cut_silent_guests_soon(&f->nodes[0]);
     for (unsigned i = 0; i < 100; i++) {
         fds[i] = peer_raw_connect(&f->nodes[0]);
     }

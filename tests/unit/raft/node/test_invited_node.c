@@ -16,11 +16,10 @@
 #include "base/os/files.h"
 #include "raft/node/node.h"
 #include "storage/schema/feature.h"
-#include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/ports.h"
 #include "tests/lib/base/scratch.h"
 
-#define DEADLINE_MS 60000
 #define HOUR_S      3600
 
 #if defined(__SANITIZE_ADDRESS__)
@@ -72,6 +71,7 @@ static void open_node(struct member *member, const char *name, const char *clust
         .invitation = invitation,
         .version = "1.2.3",
         .feature_level = FEATURE_LEVEL,
+        .election_timeout_ms = 2000, /* Elections are not the subject. */
         .free_disk_floor_bytes = 1,
         .on_exit = on_exit_of_node,
     };
@@ -130,7 +130,7 @@ static int setup(void **state)
     assert_int_equal(authority_file_store(f->leader.authority, authority, NULL), STATUS_OK);
     (void)snprintf(cluster, sizeof cluster, "n1=%s", f->leader.address);
     open_node(&f->leader, "n1", cluster, NULL);
-    assert_true(wait_until(has_level, &f->leader, DEADLINE_MS));
+    assert_true(await_condition(has_level, &f->leader));
     invitation_make(authority, "n2", clock_wall_ms() / 1000 + HOUR_S, &invitation);
     invitation_write(&invitation, f->text);
     invitation_identify(&invitation, f->identity);
@@ -210,13 +210,13 @@ static void an_invited_node_gets_the_authority_with_its_place(void **state)
 
     open_node(&f->invited, "n2", NULL, f->text);
     assert_int_equal(add(f, &f->invited, f->identity).reason, MEMBER_REASON_NONE);
-    assert_true(wait_until(is_ready, &f->invited, DEADLINE_MS));
+    assert_true(await_condition(is_ready, &f->invited));
     assert_same_authority(f);
 
     /* The command that it was started by stays the same, when the hour is over, too. */
     node_close(f->invited.node);
     open_node(&f->invited, "n2", NULL, "holdfastjoin_ended");
-    assert_true(wait_until(is_ready, &f->invited, DEADLINE_MS));
+    assert_true(await_condition(is_ready, &f->invited));
     assert_same_authority(f);
 }
 
@@ -228,7 +228,7 @@ static void one_invitation_lets_one_node_in(void **state)
     open_node(&f->invited, "n2", NULL, f->text);
     open_node(&f->other, "n2", NULL, f->text);
     assert_int_equal(add(f, &f->invited, f->identity).reason, MEMBER_REASON_NONE);
-    assert_true(wait_until(is_ready, &f->invited, DEADLINE_MS));
+    assert_true(await_condition(is_ready, &f->invited));
 
     refused = add(f, &f->other, f->identity);
     assert_int_equal(refused.base.status, STATUS_PERMISSION);
@@ -246,7 +246,7 @@ static void one_that_was_cut_off_goes_on(void **state)
     authority_release(authority);
     open_node(&f->invited, "n2", NULL, f->text);
     assert_int_equal(add(f, &f->invited, f->identity).reason, MEMBER_REASON_NONE);
-    assert_true(wait_until(is_ready, &f->invited, DEADLINE_MS));
+    assert_true(await_condition(is_ready, &f->invited));
 }
 
 static void without_an_invitation_the_leader_reaches_nobody(void **state)

@@ -1,7 +1,5 @@
 /* Whole nodes on loopback, in one process: they form a cluster, take commands everywhere, go on
  * without their leader, and start again with what they had. */
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -9,7 +7,6 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -19,16 +16,17 @@
 #include "raft/model/identity.h"
 #include "raft/node/node.h"
 #include "storage/machine/applier.h"
+#include "storage/nouns/token.h"
 #include "storage/schema/command.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/result.h"
-#include "storage/nouns/token.h"
 #include "storage/state/view.h"
+#include "tests/lib/base/patience.h"
+#include "tests/lib/base/ports.h"
 #include "tests/lib/base/scratch.h"
 
-#define NODES       3
-#define DEADLINE_MS 30000
-#define POLL_MS     5
+#define NODES   3
+#define POLL_MS 5
 
 #if defined(__SANITIZE_ADDRESS__)
 /* A node leaves libraft as it is when it closes. */
@@ -45,6 +43,8 @@ struct fixture {
     char cluster[128];
     char authority[SCRATCH_BYTES + 16]; /* Empty: there is none. */
     unsigned n_nodes;
+    unsigned
+        election_timeout_ms; /* 0: the default, with which the leader may change at any time. */
     struct node *nodes[NODES];
     enum node_exit exits[NODES];
     atomic_uint n_exits;
@@ -70,7 +70,7 @@ static void on_deadline(uv_timer_t *timer)
 
 static void run_until(struct fixture *f, bool (*done)(struct fixture *f, void *data), void *data)
 {
-    assert_int_equal(uv_timer_start(&f->deadline, on_deadline, DEADLINE_MS, 0), 0);
+    assert_int_equal(uv_timer_start(&f->deadline, on_deadline, PATIENCE_MS, 0), 0);
     while (!done(f, data)) {
         uv_run(&f->loop, UV_RUN_ONCE);
     }
@@ -106,6 +106,7 @@ static enum status try_open(struct fixture *f, unsigned i, const char *cluster, 
         .initial_cluster = cluster,
         .version = "1.2.3",
         .feature_level = FEATURE_LEVEL,
+        .election_timeout_ms = f->election_timeout_ms,
         .free_disk_floor_bytes = 1,
         .authority = f->authority[0] == '\0' ? NULL : f->authority,
         .data = f,
@@ -176,8 +177,10 @@ static unsigned find_leader(struct fixture *f)
 
 static bool has_leader(struct fixture *f, void *data)
 {
-    (void)data;
-    return find_leader(f) < f->n_nodes;
+    unsigned *leader = data;
+
+    *leader = find_leader(f);
+    return *leader < f->n_nodes;
 }
 
 /* --- Commands and reads --- */
@@ -217,6 +220,7 @@ static void end_put(struct request *request)
 /* Put it, again and again while there is no leader. */
 static void put(struct fixture *f, unsigned node, const char *name)
 {
+    struct patience patience = patience_start();
     enum status status;
 
     do {
@@ -225,6 +229,7 @@ static void put(struct fixture *f, unsigned node, const char *name)
         struct slice walk;
         struct operation_result operation;
 
+        assert_true(patience_is_left(&patience, 0));
         assert_true(begin_put(f, node, name, &request));
         run_until(f, flag_is_set, &request.done);
         status = request.submission.base.status;
@@ -265,6 +270,7 @@ static void on_visible(struct message *message)
 /* A linearizable read: is the namespace @name there? */
 static bool is_there(struct fixture *f, unsigned node, const char *name)
 {
+    struct patience patience = patience_start();
     struct read_request request;
     struct namespace_row row;
     struct view view = {0};
@@ -275,6 +281,7 @@ static bool is_there(struct fixture *f, unsigned node, const char *name)
             .ticket.base = {.message.deliver = on_ticket, .home = &f->mailbox},
             .wait = {.message.deliver = on_visible, .home = &f->mailbox},
         };
+        assert_true(patience_is_left(&patience, 0));
         assert_int_equal(node_read(f->nodes[node], &request.ticket), STATUS_OK);
         run_until(f, flag_is_set, &request.done);
     } while (request.ticket.base.status == STATUS_NO_LEADER);
@@ -292,20 +299,6 @@ static bool is_there(struct fixture *f, unsigned node, const char *name)
 
 /* --- Fixture --- */
 
-/* A port that was free a moment ago. */
-static unsigned free_port(void)
-{
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t size = sizeof address;
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
-
-    assert_true(fd >= 0);
-    assert_int_equal(bind(fd, (struct sockaddr *)&address, size), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &size), 0);
-    assert_int_equal(close(fd), 0);
-    return ntohs(address.sin_port);
-}
-
 static int set_up(void **state, unsigned n_nodes)
 {
     struct fixture *f = calloc(1, sizeof *f);
@@ -316,7 +309,7 @@ static int set_up(void **state, unsigned n_nodes)
     for (unsigned i = 0; i < n_nodes; i++) {
         size_t used = strlen(f->cluster);
 
-        (void)snprintf(f->addresses[i], sizeof f->addresses[i], "127.0.0.1:%u", free_port());
+        (void)snprintf(f->addresses[i], sizeof f->addresses[i], "127.0.0.1:%u", port_take());
         (void)snprintf(f->cluster + used, sizeof f->cluster - used, "%sn%u=%s",
                        used == 0 ? "" : ",", i + 1, f->addresses[i]);
     }
@@ -456,6 +449,7 @@ static void many_commands_in_flight_are_all_answered(void **state)
     char name[16];
 
     assert_non_null(requests);
+    f->election_timeout_ms = 2000; /* No command is repeated, so the leader has to stay. */
     open_all(f);
     for (unsigned n = 0; n < COUNT; n++) {
         (void)snprintf(name, sizeof name, "ns-%u", n);
@@ -478,8 +472,7 @@ static void the_others_go_on_without_the_leader_and_it_comes_back(void **state)
     unsigned leader;
 
     open_all(f);
-    run_until(f, has_leader, NULL);
-    leader = find_leader(f);
+    run_until(f, has_leader, &leader);
     put(f, leader, "before");
     close_node(f, leader);
     put(f, (leader + 1) % NODES, "after-1");
@@ -602,7 +595,7 @@ static void a_directory_of_another_cluster_is_refused(void **state)
 
     open_all(f);
     close_node(f, 0);
-    (void)snprintf(f->addresses[0], sizeof f->addresses[0], "127.0.0.1:%u", free_port());
+    (void)snprintf(f->addresses[0], sizeof f->addresses[0], "127.0.0.1:%u", port_take());
     (void)snprintf(cluster, sizeof cluster, "x1=%s", f->addresses[0]);
     assert_int_equal(try_open(f, 0, cluster, &error), STATUS_MISMATCH);
     assert_non_null(strstr(error.text, "belongs to cluster"));
@@ -705,7 +698,7 @@ static void peers_beyond_this_machine_need_consent(void **state)
     (void)snprintf(cluster, sizeof cluster, "n1=%s,n2=192.0.2.1:7081", f->addresses[0]);
     assert_int_equal(try_open(f, 0, cluster, &error), STATUS_PERMISSION);
     assert_non_null(strstr(error.text, "--allow-insecure-peers"));
-    (void)snprintf(f->addresses[0], sizeof f->addresses[0], "0.0.0.0:%u", free_port());
+    (void)snprintf(f->addresses[0], sizeof f->addresses[0], "0.0.0.0:%u", port_take());
     assert_int_equal(try_open(f, 0, f->cluster, &error), STATUS_PERMISSION);
     assert_non_null(strstr(error.text, "--allow-insecure-peers"));
 }

@@ -1,140 +1,29 @@
-/* Root repairs the data directory of a node that runs as another user. */
-#include <fcntl.h>
+/* The owner of a data directory's files. What needs root is in tests/faults/test_file_owners.c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <cmocka.h>
 
 #include "tests/lib/base/scratch.h"
 #include "tools/backup/data_owner.h"
 
-#define NODE_UID 61001u
-#define NODE_GID 61002u
-
-static void make_file(const char *name)
-{
-    int fd = open(name, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
-
-    assert_true(fd >= 0);
-    assert_int_equal(close(fd), 0);
-}
-
-static void assert_owner(const char *name, unsigned uid, unsigned gid)
-{
-    struct stat facts;
-
-    assert_int_equal(lstat(name, &facts), 0);
-    assert_int_equal(facts.st_uid, uid);
-    assert_int_equal(facts.st_gid, gid);
-}
-
-/* In the current directory, "data" is the node's, and has what root made. */
-static int setup(void **state)
-{
-    static char directory[SCRATCH_BYTES];
-
-    scratch_directory(directory, "owner");
-    assert_int_equal(chdir(directory), 0);
-    *state = directory;
-    if (geteuid() != 0) {
-        return 0;
-    }
-    assert_int_equal(mkdir("data", 0700), 0);
-    assert_int_equal(chown("data", NODE_UID, NODE_GID), 0);
-    assert_int_equal(mkdir("data/state", 0700), 0);
-    make_file("data/identity");
-    make_file("data/state/data.mdb");
-    return 0;
-}
-
-static int teardown(void **state)
-{
-    assert_int_equal(chdir("/"), 0);
-    scratch_remove(*state);
-    return 0;
-}
-
-static void skip_unless_root(void)
-{
-    if (geteuid() != 0) {
-        print_message("only root can give files away\n");
-        skip();
-    }
-}
-
-static void files_of_root_get_the_owner_of_their_directory(void **state)
-{
-    (void)state;
-    skip_unless_root();
-
-    assert_int_equal(data_owner_restore("data", NULL), STATUS_OK);
-
-    assert_owner("data/identity", NODE_UID, NODE_GID);
-    assert_owner("data/state", NODE_UID, NODE_GID);
-    assert_owner("data/state/data.mdb", NODE_UID, NODE_GID);
-}
-
-static void files_elsewhere_stay_with_root(void **state)
-{
-    (void)state;
-    skip_unless_root();
-    make_file("linked");
-    make_file("pointed_at");
-    assert_int_equal(link("linked", "data/link"), 0);
-    assert_int_equal(symlink("../pointed_at", "data/pointer"), 0);
-
-    assert_int_equal(data_owner_restore("data", NULL), STATUS_OK);
-
-    assert_owner("linked", 0, 0);
-    assert_owner("pointed_at", 0, 0);
-}
-
-static void files_of_others_stay_theirs(void **state)
-{
-    (void)state;
-    skip_unless_root();
-    assert_int_equal(chown("data/identity", NODE_UID + 7, NODE_GID + 7), 0);
-
-    assert_int_equal(data_owner_restore("data", NULL), STATUS_OK);
-
-    assert_owner("data/identity", NODE_UID + 7, NODE_GID + 7);
-}
-
-static void directories_that_are_nested_too_deeply_are_reported(void **state)
-{
-    char path[64] = "data";
-
-    (void)state;
-    skip_unless_root();
-    for (unsigned depth = 1; depth <= 17; depth++) {
-        memcpy(path + strlen(path), "/d", sizeof "/d");
-        assert_int_equal(mkdir(path, 0700), 0);
-
-        assert_int_equal(data_owner_restore("data", NULL) == STATUS_OK, depth <= 16);
-    }
-}
-
 static void a_directory_that_is_missing_needs_nothing(void **state)
 {
-    (void)state;
-    assert_int_equal(data_owner_restore("nowhere", NULL), STATUS_OK);
-}
+    char directory[SCRATCH_BYTES];
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+    (void)state;
+    scratch_directory(directory, "owner");
+    scratch_remove(directory);
+
+    assert_int_equal(data_owner_restore(directory, NULL), STATUS_OK);
+}
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(files_of_root_get_the_owner_of_their_directory),
-        TEST(files_elsewhere_stay_with_root),
-        TEST(files_of_others_stay_theirs),
-        TEST(directories_that_are_nested_too_deeply_are_reported),
-        TEST(a_directory_that_is_missing_needs_nothing),
+        cmocka_unit_test(a_directory_that_is_missing_needs_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

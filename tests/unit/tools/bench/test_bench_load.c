@@ -9,10 +9,14 @@
 #include <cmocka.h>
 
 #include "tests/lib/api/stub_server.h"
+#include "tests/lib/base/patience.h"
 #include "tools/bench/bench_failover.h"
 #include "tools/bench/bench_load.h"
 
 struct fixture {
+    const struct stub_step *script;
+    char *argv[32];
+    int argc;
     struct bench_options options;
     struct bench_result result;
     struct error error;
@@ -35,28 +39,59 @@ static int teardown(void **state)
     return 0;
 }
 
+static void serve_and_parse(struct fixture *f)
+{
+    enum bench_action action;
+
+    f->server = stub_server_open(f->script);
+    f->argv[2] = (char *)(uintptr_t)stub_server_url(f->server);
+    assert_int_equal(bench_options_parse(f->argc, f->argv, &f->options, &action, &f->error),
+                     STATUS_OK);
+}
+
 /* Serve @script and read the arguments up to the NULL. */
 static void prepare(struct fixture *f, const struct stub_step *script, ...)
 {
-    char *argv[32] = {(char *)"holdfast-bench", (char *)"--endpoint"};
-    enum bench_action action;
-    int argc = 3;
     va_list args;
     char *arg;
 
-    f->server = stub_server_open(script);
-    argv[2] = (char *)(uintptr_t)stub_server_url(f->server);
+    f->script = script;
+    f->argv[0] = (char *)"holdfast-bench";
+    f->argv[1] = (char *)"--endpoint";
+    f->argc = 3;
     va_start(args, script);
     while ((arg = va_arg(args, char *)) != NULL) {
-        argv[argc++] = arg;
+        f->argv[f->argc++] = arg;
     }
     va_end(args);
-    assert_int_equal(bench_options_parse(argc, argv, &f->options, &action, &f->error), STATUS_OK);
+    serve_and_parse(f);
 }
 
 static void run(struct fixture *f)
 {
     assert_int_equal(bench_load_run(&f->options, &f->result, &f->error), STATUS_OK);
+}
+
+static void run_failover(struct fixture *f)
+{
+    assert_int_equal(bench_failover_run(&f->options, &f->error), STATUS_OK);
+}
+
+/* The benchmark ends by the clock, and a busy machine may send nothing in that time. So it gets
+ * twice the time, and a new server, until one run has sent @n_requests. */
+static void run_until_sent(struct fixture *f, void (*run_once)(struct fixture *f),
+                           size_t n_requests)
+{
+    for (run_once(f); stub_server_count(f->server) < n_requests; run_once(f)) {
+        uint64_t duration_ms = 2 * f->options.duration_ms;
+
+        assert_true(duration_ms < PATIENCE_MS);
+        stub_server_close(f->server);
+        bench_options_close(&f->options);
+        memset(&f->result, 0, sizeof f->result);
+        serve_and_parse(f);
+        f->options.duration_ms = duration_ms;
+    }
 }
 
 static void each_request_is_answered_and_counted_once(void **state)
@@ -66,7 +101,7 @@ static void each_request_is_answered_and_counted_once(void **state)
 
     prepare(f, script, "--connections", "3", "--pipeline", "4", "--warmup", "0", "--duration",
             "0.05", "--workload", "append", NULL);
-    run(f);
+    run_until_sent(f, run, 3 * 4 + 1);
 
     assert_true(f->result.completed > 0);
     assert_int_equal(bench_result_errors(&f->result), 0);
@@ -84,7 +119,7 @@ static void errors_are_counted_apart_by_status(void **state)
     struct fixture *f = *state;
 
     prepare(f, script, "--connections", "1", "--warmup", "0", "--duration", "0.2", NULL);
-    run(f);
+    run_until_sent(f, run, 4);
 
     assert_int_equal(f->result.errors[503], 2);
     assert_int_equal(f->result.errors[507], 1);
@@ -100,7 +135,7 @@ static void what_a_read_does_not_find_is_a_miss_and_no_error(void **state)
 
     prepare(f, script, "--connections", "1", "--warmup", "0", "--duration", "0.05", "--workload",
             "get", NULL);
-    run(f);
+    run_until_sent(f, run, 1);
 
     assert_int_equal(bench_result_errors(&f->result), 0);
     assert_true(f->result.misses > 0);
@@ -114,7 +149,7 @@ static void a_broken_connection_is_made_anew_and_counted(void **state)
     struct fixture *f = *state;
 
     prepare(f, script, "--connections", "1", "--warmup", "0", "--duration", "0.3", NULL);
-    run(f);
+    run_until_sent(f, run, 3);
 
     assert_int_equal(f->result.lost, 1);
     assert_int_equal(f->result.reconnects, 1);
@@ -157,7 +192,7 @@ static void an_answer_that_is_not_http_is_told(void **state)
     struct fixture *f = *state;
 
     prepare(f, script, "--connections", "1", "--warmup", "0", "--duration", "0.02", NULL);
-    run(f);
+    run_until_sent(f, run, 1);
 
     assert_true(f->result.bad_responses > 0);
 }
@@ -173,9 +208,8 @@ static void the_failover_writer_sends_one_write_until_it_is_acknowledged(void **
     const char *key;
 
     prepare(f, script, "--failover", "--duration", "0.3", NULL);
-    assert_int_equal(bench_failover_run(&f->options, &f->error), STATUS_OK);
+    run_until_sent(f, run_failover, 5);
 
-    assert_true(stub_server_count(f->server) > 4);
     key = strstr(stub_server_request(f->server, 0), "Idempotency-Key: ");
     assert_non_null(key);
     for (size_t i = 1; i < 5; i++) { /* The fifth is the next write. */

@@ -11,7 +11,9 @@
 #include <cmocka.h>
 
 #include "tests/lib/api/cli_fixture.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/ports.h"
+#include "tests/lib/tools/stopped_clock.h"
 
 #define OK                                                                                         \
     {                                                                                              \
@@ -75,7 +77,9 @@ static void a_write_without_an_answer_has_an_unknown_outcome(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
+    stopped_clock_begin(0);
     assert_int_equal(cli_call(f, "delete", "k", "-t", "100ms", NULL), CLI_UNAVAILABLE);
+    stopped_clock_end();
 
     assert_non_null(strstr(f->cli.error.text, "the outcome is unknown"));
 }
@@ -87,7 +91,9 @@ static void a_write_that_is_lost_on_a_kept_connection_has_an_unknown_outcome(voi
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
+    stopped_clock_begin(2);
     assert_int_equal(cli_call(f, "put", "k", "1", "-t", "2s", NULL), CLI_UNAVAILABLE);
+    stopped_clock_end();
 
     assert_int_equal(stub_server_count(server), 2);
     assert_non_null(strstr(f->cli.error.text, "the outcome is unknown"));
@@ -99,7 +105,9 @@ static void a_write_that_was_only_refused_certainly_did_nothing(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
+    stopped_clock_begin(0);
     assert_int_equal(cli_call(f, "put", "k", "1", "-t", "100ms", NULL), CLI_UNAVAILABLE);
+    stopped_clock_end();
 
     assert_null(strstr(f->cli.error.text, "unknown"));
     assert_non_null(strstr(f->cli.error.text, "nothing was changed"));
@@ -113,7 +121,9 @@ static void a_missing_leader_is_named_before_the_time_is_over(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
+    stopped_clock_begin(1);
     assert_int_equal(cli_call(f, "get", "k", "-t", "2s", NULL), CLI_UNAVAILABLE);
+    stopped_clock_end();
     assert_non_null(strstr(f->cli.error.text, "the cluster has no leader"));
     assert_non_null(strstr(f->cli.error.text, "--stale"));
 }
@@ -127,9 +137,16 @@ static void what_a_node_said_counts_more_than_the_last_time_out(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
-    assert_int_equal(cli_call(f, "put", "k", "1", "-t", "300ms", NULL), CLI_UNAVAILABLE);
+    stopped_clock_begin(2);
+    assert_int_equal(cli_call(f, "put", "k", "1", "-t", "2s", NULL), CLI_UNAVAILABLE);
+    stopped_clock_end();
     assert_non_null(strstr(f->cli.error.text, "the cluster has no leader"));
     assert_null(strstr(f->cli.error.text, "--stale")); /* It helps no write. */
+}
+
+static bool has_request(void *server)
+{
+    return stub_server_count(server) > 0;
 }
 
 static void a_silent_node_costs_no_more_than_the_time_out(void **state)
@@ -138,8 +155,11 @@ static void a_silent_node_costs_no_more_than_the_time_out(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_equal(cli_call(f, "get", "k", "-t", "100ms", NULL), CLI_UNAVAILABLE);
+    stopped_clock_begin(1);
+    assert_int_equal(cli_call(f, "get", "k", "-t", "600ms", NULL), CLI_UNAVAILABLE);
+    stopped_clock_end();
 
+    assert_true(await_condition(has_request, server));
     assert_int_equal(stub_server_count(server), 1);
     assert_null(strstr(f->cli.error.text, "outcome")); /* A read has none. */
 }

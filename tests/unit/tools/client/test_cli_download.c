@@ -11,8 +11,10 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/base/scratch.h"
 #include "tests/lib/api/stub_server.h"
+#include "tests/lib/base/patience.h"
+#include "tests/lib/base/scratch.h"
+#include "tests/lib/tools/stopped_clock.h"
 #include "tools/client/cli_download.h"
 
 #define TAG_A "ETag: \"a\"\r\n"
@@ -38,9 +40,9 @@ static int setup(void **state)
                                     .path = "/v1/snapshot?consistency=stale",
                                     .file = "the file",
                                     .fd = scratch_file(),
-                                    .first_byte_ms = 10000,
-                                    .standstill_ms = 10000,
-                                    .refused_ms = 10000};
+                                    .first_byte_ms = PATIENCE_MS,
+                                    .standstill_ms = PATIENCE_MS,
+                                    .refused_ms = PATIENCE_MS};
     *state = f;
     return 0;
 }
@@ -284,7 +286,9 @@ static void nodes_without_a_leader_are_asked_for_a_while_only(void **state)
     f->download.data = f;
     f->download.subject = &subject;
     serve(f, script);
+    stopped_clock_begin(0);
     assert_int_equal(run(f), CLI_UNAVAILABLE);
+    stopped_clock_end();
     assert_non_null(strstr(f->error.text, "no leader"));
     assert_non_null(strstr(f->error.text, "--stale"));
     assert_true(f->retries > 0);

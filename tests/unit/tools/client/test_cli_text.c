@@ -136,9 +136,7 @@ static void progress_tells_how_fast_and_how_long(void **state)
 static void wide_characters_count_twice(void **state)
 {
     (void)state;
-    if (setlocale(LC_CTYPE, "C.UTF-8") == NULL) {
-        skip();
-    }
+    assert_non_null(setlocale(LC_CTYPE, "C.UTF-8"));
     assert_int_equal(text_width(slice_of_string("\xe4\xb8\xad"
                                                 "a")),
                      3);

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "tests/lib/api/cli_fixture.h"
+#include "tests/lib/tools/stopped_clock.h"
 
 #define DONE  "{\"name\":\"n4\",\"id\":\"1\",\"done\":true,\"detail\":null}"
 #define WAITS "{\"name\":\"n4\",\"id\":\"1\",\"done\":false,\"detail\":\"in progress\"}"
@@ -86,7 +87,9 @@ static void what_is_not_done_in_time_is_told_as_committed(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
+    stopped_clock_begin(0);
     assert_int_equal(cli_call(f, "member", "promote", "n4", "-t", "700ms", NULL), CLI_UNAVAILABLE);
+    stopped_clock_end();
     assert_non_null(strstr(f->cli.error.text, "the change is committed and will be completed"));
     assert_non_null(strstr(f->cli.error.text, "in progress"));
 }
@@ -164,8 +167,11 @@ static void a_new_member_that_stays_silent_replaces_nobody(void **state)
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
-    assert_int_not_equal(cli_call(f, "member", "replace", "n3", "n4", "-t", "2s", NULL), CLI_OK);
+    stopped_clock_begin(0);
+    assert_int_equal(cli_call(f, "member", "replace", "n3", "n4", "-t", "2s", NULL), CLI_CONFLICT);
+    stopped_clock_end();
 
+    assert_non_null(strstr(f->cli.error.text, "nothing was changed"));
     for (size_t i = 0; i < stub_server_count(server); i++) {
         cli_assert_request(server, i, "GET /v1/cluster ", "");
     }

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "tests/lib/api/cli_fixture.h"
+#include "tests/lib/tools/stopped_clock.h"
 
 #define OK                                                                                         \
     {                                                                                              \
@@ -266,7 +267,9 @@ static void a_backup_that_does_not_end_says_why(void **state)
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
+    stopped_clock_begin(0);
     assert_int_equal(cli_call(f, "archive", "now", "-t", "2s", NULL), CLI_UNAVAILABLE);
+    stopped_clock_end();
     assert_non_null(strstr(f->cli.error.text, "n1 tries again: bucket \"b\" does not exist"));
 }
 

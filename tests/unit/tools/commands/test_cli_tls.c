@@ -111,25 +111,6 @@ static void a_new_key_may_go_to_standard_output(void **state)
     assert_int_equal(call(f, "tls", "ca", path, NULL), CLI_OK);
 }
 
-/* As "sudo" makes it for the daemon's user. */
-static void a_file_belongs_to_the_owner_of_its_directory(void **state)
-{
-    struct cli_fixture *f = *state;
-    struct stat facts;
-
-    if (geteuid() != 0) {
-        skip();
-    }
-    assert_int_equal(chown(directory, 12345, 12346), 0);
-    make(f);
-    assert_int_equal(stat(path, &facts), 0);
-    assert_int_equal(facts.st_uid, 12345);
-    assert_int_equal(facts.st_gid, 12346);
-    assert_int_equal(call(f, "tls", "rotate", path, NULL), CLI_OK);
-    assert_int_equal(stat(path, &facts), 0);
-    assert_int_equal(facts.st_uid, 12345);
-}
-
 static void clients_get_the_certificate_alone(void **state)
 {
     struct cli_fixture *f = *state;
@@ -299,7 +280,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_new_key_is_for_its_owner_and_never_overwritten),
         TEST(a_new_key_may_go_to_standard_output),
-        TEST(a_file_belongs_to_the_owner_of_its_directory),
         TEST(clients_get_the_certificate_alone),
         TEST(a_key_is_replaced_in_two_steps),
         TEST(a_link_stays_one),
