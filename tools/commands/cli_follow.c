@@ -253,6 +253,15 @@ static enum cli_exit follow_node(struct follower *follower, const struct address
     return code;
 }
 
+/* Before the next attempt, or until the time is over. */
+static void pause_until_next(const struct follower *follower)
+{
+    uint64_t now_ms = clock_ms();
+    uint64_t left_ms = follower->end_ms > now_ms ? follower->end_ms - now_ms : 0;
+
+    clock_sleep_ms(left_ms < RETURN_MS ? left_ms : RETURN_MS);
+}
+
 enum cli_exit cli_follow(struct cli *cli, struct client_request *request, enum cli_stream stream)
 {
     const struct endpoints *endpoints = &cli->options->endpoints;
@@ -272,8 +281,8 @@ enum cli_exit cli_follow(struct cli *cli, struct client_request *request, enum c
     for (size_t i = 0; code == CLI_OK && clock_ms() < follower.end_ms && follower.write_error == 0;
          i++) {
         code = follow_node(&follower, &endpoints->list[i % endpoints->count], request);
-        if (code == CLI_OK && clock_ms() + RETURN_MS < follower.end_ms) {
-            clock_sleep_ms(RETURN_MS);
+        if (code == CLI_OK) {
+            pause_until_next(&follower);
         }
     }
     if (follower.write_error != 0) {

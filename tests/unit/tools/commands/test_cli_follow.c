@@ -11,6 +11,7 @@
 
 #include "tests/lib/api/cli_fixture.h"
 #include "tests/lib/base/scratch.h"
+#include "tests/lib/tools/stopped_clock.h"
 
 #define STREAM "Content-Type: text/event-stream\r\n"
 #define EVENT(seq, data)                                                                           \
@@ -73,7 +74,8 @@ static void another_node_goes_on_behind_the_last_event(void **state)
     char value[64];
 
     begin_capture(&capture, stdout);
-    code = cli_call(f, "session", "events", "s1", "--follow", "--after", "0", "-t", "20s", NULL);
+    code = cli_call(f, "session", "events", "s1", "--follow", "--after", "0", "-t", CLI_PATIENCE,
+                    NULL);
     end_capture(&capture);
     assert_int_equal(code, CLI_NOT_FOUND);
     assert_string_equal(capture.text,
@@ -94,7 +96,8 @@ static void json_comes_a_line_for_each_event(void **state)
 
     (void)cli_serve(f, script);
     begin_capture(&capture, stdout);
-    (void)cli_call(f, "session", "events", "s1", "--follow", "-o", "json", "-t", "20s", NULL);
+    (void)cli_call(f, "session", "events", "s1", "--follow", "-o", "json", "-t", CLI_PATIENCE,
+                   NULL);
     end_capture(&capture);
     assert_string_equal(
         capture.text,
@@ -117,7 +120,7 @@ static void watch_prints_a_line_for_each_change(void **state)
 
     begin_capture(&capture, stdout);
     (void)cli_call(f, "watch", "items/&", "--user", "u1", "--after", "40", "-n", "blue", "-t",
-                   "20s", NULL);
+                   CLI_PATIENCE, NULL);
     end_capture(&capture);
     assert_string_equal(capture.text, "42  now  put  items/a\n42  now  delete  tasks/t\n");
     cli_assert_request(
@@ -140,17 +143,20 @@ static void it_says_why_no_node_answers(void **state)
     static const struct stub_step busy[] = {{STUB_ANSWER, 503, NULL, "{}"}, STUB_LAST};
     static const struct stub_step broken[] = {{STUB_CLOSE, 0, NULL, NULL}, STUB_LAST};
     struct cli_fixture *f = *state;
+    struct stub_server *servers[] = {cli_serve(f, busy), cli_serve(f, broken)};
     struct capture capture;
     const char *found;
 
-    (void)cli_serve(f, busy);
-    (void)cli_serve(f, broken);
     begin_capture(&capture, stderr);
+    stopped_clock_begin(0);
     (void)cli_call(f, "session", "events", "s1", "--follow", "-t", "1500ms", NULL);
+    stopped_clock_end();
     end_capture(&capture);
     found = strstr(capture.text, "holdfast: no node answers yet; the last one was http://");
     assert_non_null(found);
     assert_null(strstr(found + 1, "holdfast: "));
+    /* One attempt every 200 ms, to the end. */
+    assert_int_equal(stub_server_count(servers[0]) + stub_server_count(servers[1]), 8);
 }
 
 int main(void)
