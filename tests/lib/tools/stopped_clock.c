@@ -11,7 +11,6 @@ static _Thread_local struct {
     unsigned unanswered;
 } stopped;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names. */
 uint64_t __real_clock_ms(void);
 uint64_t __wrap_clock_ms(void);
 void __real_clock_sleep_ms(uint64_t ms);
@@ -52,7 +51,6 @@ void stopped_clock_begin(unsigned unanswered)
     stopped.n_requests = 0;
     stopped.unanswered = unanswered;
 }
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
 void stopped_clock_end(void)
 {
