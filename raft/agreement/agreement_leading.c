@@ -147,7 +147,8 @@ static bool knows_genesis(const struct agreement *agreement)
 
 /* A new leader proposes something at once, be it nothing: libraft commits a barrier only if there
  * is something to commit, but the fate of what earlier leaders got is open until an entry of this
- * term is committed. */
+ * term is committed. It first waits until its log from earlier terms is committed: that log may
+ * hold later times than the leader knows, and time must not go back. */
 void agreement_propose(struct agreement *agreement)
 {
     struct proposer *proposer = &agreement->proposer;

@@ -2,6 +2,11 @@
  * 2. on_dialled() has the connection, after the handshake, or tries again later.
  * 3. on_broken_out() notices the end.
  *
+ * replace_outdated() looks four times a second for a connection that is plain without need, or
+ * whose key was replaced. It makes the better connection first and then ends the old one, one
+ * member at a time. Frames that get lost meanwhile are sent again, as after any broken connection.
+ * A connection with a key that this node no longer has ends after OLD_KEY_MS.
+ *
  * What members send comes on the connections that they made: peer_guests.c takes those. */
 #include "raft/net/peer_private.h"
 

@@ -2,7 +2,12 @@
  * encrypted connections; a node that joins may have an invitation instead.
  *
  * Without either, connections are plain, and limited to this machine unless the operator allows
- * more. Any thread. */
+ * more. A node with an authority accepts only encrypted connections, over loopback too, with two
+ * exceptions: --allow-insecure-peers is set, or it started without the authority. Such a node tries
+ * to encrypt first, so a running cluster can get its authority one node after the other.
+ *
+ * A node with an invitation accepts one connection: that of a leader with the invitation's secret,
+ * which brings the authority together with the offer of a place. Any thread. */
 #ifndef HOLDFAST_RAFT_PEER_KEYS_H
 #define HOLDFAST_RAFT_PEER_KEYS_H
 

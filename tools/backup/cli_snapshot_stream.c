@@ -1,3 +1,4 @@
+/* Checks a snapshot and counts its contents, from a file or while its bytes pass through a pipe. */
 #include "tools/backup/cli_snapshot.h"
 
 #include "base/os/files.h"
