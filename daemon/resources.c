@@ -59,8 +59,7 @@ static void raise_descriptor_limit(void)
 
 static bool counts_reserved_memory(void)
 {
-    return shortage_limit(RLIMIT_AS) != UINT64_MAX ||
-           shortage_limit(RLIMIT_DATA) != UINT64_MAX;
+    return shortage_limit(RLIMIT_AS) != UINT64_MAX || shortage_limit(RLIMIT_DATA) != UINT64_MAX;
 }
 
 /* The memory that the node can fill. */
