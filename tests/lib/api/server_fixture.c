@@ -362,6 +362,7 @@ struct connection_times server_patient_times(void)
     times.head_ms = PATIENCE_MS;
     times.body_grace_ms = PATIENCE_MS;
     times.write_ms = PATIENCE_MS;
+    times.linger_ms = PATIENCE_MS;
     return times;
 }
 

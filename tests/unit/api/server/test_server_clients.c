@@ -55,14 +55,6 @@ const struct route routes[] = {
     {.pattern = NULL},
 };
 
-static struct connection_times patient(void)
-{
-    struct connection_times times = server_patient_times();
-
-    times.linger_ms = 100;
-    return times;
-}
-
 /* Start a server with @times, and connect to it. A TLS handshake has to fit into head_ms, too, so
  * that is doubled until a first request gets through. */
 static int connect_in_time(struct connection_times *times, struct server **server)
@@ -92,7 +84,7 @@ static void slow_requests_time_out(void **state)
         "POST /echo HTTP/1.1\r\n" HOST "Content-Length: 10\r\n\r\na",
         "POST /echo HTTP/1.1\r\n" HOST "Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n",
     };
-    struct connection_times times = patient();
+    struct connection_times times = server_patient_times();
 
     (void)state;
     times.head_ms = 100;
@@ -113,7 +105,7 @@ static void slow_requests_time_out(void **state)
 
 static void idle_connections_are_closed_without_a_word(void **state)
 {
-    struct connection_times times = patient();
+    struct connection_times times = server_patient_times();
     struct server *server;
     struct answers answers = {0};
     int fd;
@@ -138,7 +130,7 @@ static void idle_clients_take_little_memory(void **state)
 {
     const size_t body_bytes = 60000;
     const size_t most_bytes = 16384; /* Of one that is idle, with the ends of both sides. */
-    struct connection_times times = patient();
+    struct connection_times times = server_patient_times();
     struct server *server = server_start(&(struct server_options){.times = &times});
     struct buffer request = BUFFER_EMPTY;
     size_t before = allocated_bytes();
@@ -170,7 +162,7 @@ static void idle_clients_take_little_memory(void **state)
 /* First one that was never used, then the one that was idle for longest. */
 static void a_new_client_takes_the_place_of_an_idle_one(void **state)
 {
-    struct connection_times times = patient();
+    struct connection_times times = server_patient_times();
     struct answers answers[4] = {0};
     struct server *server;
     int fds[4];
@@ -211,7 +203,7 @@ static unsigned long shown_limit(const struct answers *answers)
 /* Idle clients of the API or of the metrics. Their ends are files of this process, too. */
 static void assert_files_left(bool are_watching)
 {
-    struct connection_times times = patient();
+    struct connection_times times = server_patient_times();
     struct answers answers[FILES] = {0};
     int spare[FILES_FOR_NODE];
     struct rlimit before;
@@ -267,7 +259,7 @@ static void clients_leave_files_to_the_node(void **state)
 static void a_client_that_never_reads_is_cut_off(void **state)
 {
     static const char request[] = "GET /big HTTP/1.1\r\n" HOST "\r\n";
-    struct connection_times times = patient();
+    struct connection_times times = server_patient_times();
     struct server *server;
     unsigned sent = 0;
     int fd;
@@ -288,7 +280,7 @@ static void a_client_that_never_reads_is_cut_off(void **state)
 static void large_answers_that_nobody_reads_are_bounded(void **state)
 {
     static const char request[] = "GET /huge HTTP/1.1\r\n" HOST "\r\n";
-    struct connection_times times = patient();
+    struct connection_times times = server_patient_times();
     struct server *server = server_start(
         &(struct server_options){.times = &times, .max_answer_bytes = HUGE_BYTES + 1000});
     unsigned port = server_port(server);
