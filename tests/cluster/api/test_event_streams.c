@@ -70,6 +70,13 @@ static int on_body(llhttp_t *parser, const char *at, size_t size)
     return 0;
 }
 
+/* A node without a leader ends the stream and keeps the connection open. A browser reconnects. */
+static int on_end(llhttp_t *parser)
+{
+    (void)parser;
+    return HPE_PAUSED;
+}
+
 static void go_away(struct follower *follower)
 {
     http_client_close(&follower->wire);
@@ -346,6 +353,7 @@ static void each_sees_each_event_once_while_leaders_are_killed(void **state)
     llhttp_settings_init(&test->settings);
     test->settings.on_headers_complete = on_head;
     test->settings.on_body = on_body;
+    test->settings.on_message_complete = on_end;
     create_session(test, NS "cut");
     create_session(test, NS "written");
     for (unsigned i = 0; i < FOLLOWERS; i++) {

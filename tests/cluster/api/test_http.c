@@ -57,7 +57,8 @@ static bool ask_as_neighbour(struct neighbour *n, const char *method, const char
                              const char *body)
 {
     struct http_response response = {0};
-    enum http_outcome outcome = http_call(&n->client, &response, method, target, NULL, body);
+    enum http_outcome outcome =
+        http_call_patiently(&n->client, &response, method, target, NULL, body);
     bool good = outcome == HTTP_ANSWERED && response.status < 300;
 
     if (!good) {

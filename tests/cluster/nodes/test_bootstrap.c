@@ -341,6 +341,7 @@ static void a_node_that_still_waits_for_its_cluster_ends_when_asked(void **state
     struct fixture *f = *state;
 
     assert_true(cluster_start_node(&f->cluster, 0));
+    expect_log_soon(&f->cluster.nodes[0], "started version=");
     assert_false(node_is_ready(f, 0, STAYS_ALONE_MS / 2));
 
     assert_true(process_signal(&f->cluster.nodes[0].process, SIGTERM));
