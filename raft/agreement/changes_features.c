@@ -29,8 +29,7 @@ static bool is_delayed(struct changes *changes, unsigned level)
 {
     uint64_t delay_ms = changes->options.feature_delay_ms;
 
-    if (delay_ms == 0 ||
-        level_age_is_over(&changes->level_age, level, delay_ms, changes->now_ms)) {
+    if (delay_ms == 0 || level_age_is_over(&changes->level_age, level, delay_ms, changes->now_ms)) {
         return false;
     }
     if (changes->awaited_level != level) {
@@ -55,8 +54,7 @@ void changes_raise_level(struct changes *changes)
     }
     level_age_see(&changes->level_age, known_level(changes), changes->now_ms);
     /* Whoever is dialled may know less. */
-    if (!changes_may_judge(changes) || changes_is_proposing(changes) ||
-        changes->is_dialling) {
+    if (!changes_may_judge(changes) || changes_is_proposing(changes) || changes->is_dialling) {
         return;
     }
     changes_look(changes, &view);

@@ -125,9 +125,9 @@ static void add_row(struct table *table, const json_t *row)
     cli_add_time(table, row, "created_at");
     if (json_object_size(json_object_get(row, "metadata")) > 0) {
         cli_add_cell(table, row, "metadata");
-        } else {
-            table_add_string(table, "");
-        }
+    } else {
+        table_add_string(table, "");
+    }
 }
 
 static void print_namespaces(struct cli *cli, const json_t *page)

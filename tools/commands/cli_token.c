@@ -221,14 +221,14 @@ static enum cli_exit run_token_show(struct cli *cli)
 
 static void add_row(struct table *table, const json_t *row)
 {
-        char count[24];
+    char count[24];
 
-        (void)snprintf(count, sizeof count, "%zu", json_array_size(json_object_get(row, "sha256")));
-        cli_add_cell(table, row, "name");
-        cli_add_time(table, row, "created_at");
-        cli_add_time(table, row, "expires_at");
-        table_add_string(table, count);
-        cli_access_add_cell(table, row, "rights");
+    (void)snprintf(count, sizeof count, "%zu", json_array_size(json_object_get(row, "sha256")));
+    cli_add_cell(table, row, "name");
+    cli_add_time(table, row, "created_at");
+    cli_add_time(table, row, "expires_at");
+    table_add_string(table, count);
+    cli_access_add_cell(table, row, "rights");
 }
 
 static void print_tokens(struct cli *cli, const json_t *page)

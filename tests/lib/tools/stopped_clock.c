@@ -15,8 +15,12 @@ uint64_t __real_clock_ms(void);
 uint64_t __wrap_clock_ms(void);
 void __real_clock_sleep_ms(uint64_t ms);
 void __wrap_clock_sleep_ms(uint64_t ms);
-enum status __real_exchange_run(struct exchange_client *client, const struct exchange_request *request, struct exchange_answer *answer, struct error *error);
-enum status __wrap_exchange_run(struct exchange_client *client, const struct exchange_request *request, struct exchange_answer *answer, struct error *error);
+enum status __real_exchange_run(struct exchange_client *client,
+                                const struct exchange_request *request,
+                                struct exchange_answer *answer, struct error *error);
+enum status __wrap_exchange_run(struct exchange_client *client,
+                                const struct exchange_request *request,
+                                struct exchange_answer *answer, struct error *error);
 
 uint64_t __wrap_clock_ms(void)
 {
@@ -32,7 +36,9 @@ void __wrap_clock_sleep_ms(uint64_t ms)
     }
 }
 
-enum status __wrap_exchange_run(struct exchange_client *client, const struct exchange_request *request, struct exchange_answer *answer, struct error *error)
+enum status __wrap_exchange_run(struct exchange_client *client,
+                                const struct exchange_request *request,
+                                struct exchange_answer *answer, struct error *error)
 {
     struct exchange_request sent = *request;
 

@@ -20,7 +20,7 @@
 #include "tests/lib/base/ports.h"
 #include "tests/lib/base/scratch.h"
 
-#define HOUR_S      3600
+#define HOUR_S 3600
 
 #if defined(__SANITIZE_ADDRESS__)
 /* A node leaves libraft as it is when it closes. */

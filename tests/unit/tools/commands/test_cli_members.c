@@ -198,9 +198,8 @@ static void a_replacement_retries_temporary_refusals(void **state)
 
 static void a_replacement_without_a_quorum_is_refused_at_once(void **state)
 {
-    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, N4_READY},
-                                              {STUB_ANSWER, 409, JSON, REFUSED("quorum")},
-                                              STUB_LAST};
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, JSON, N4_READY}, {STUB_ANSWER, 409, JSON, REFUSED("quorum")}, STUB_LAST};
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
@@ -211,11 +210,14 @@ static void a_replacement_without_a_quorum_is_refused_at_once(void **state)
 
 static void a_replacement_that_stops_halfway_names_the_command_that_finishes_it(void **state)
 {
-    static const struct stub_step script[] = {
-        {STUB_ANSWER, 200, JSON, N4_READY},        {STUB_ANSWER, 204, NULL, NULL},
-        {STUB_ANSWER, 409, JSON, REFUSED("role")}, {STUB_ANSWER, 200, JSON, N4_READY},
-        {STUB_ANSWER, 200, JSON, DONE},            {STUB_ANSWER, 409, JSON, REFUSED("role")},
-        {STUB_ANSWER, 200, JSON, N4_READY},        STUB_LAST};
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, N4_READY},
+                                              {STUB_ANSWER, 204, NULL, NULL},
+                                              {STUB_ANSWER, 409, JSON, REFUSED("role")},
+                                              {STUB_ANSWER, 200, JSON, N4_READY},
+                                              {STUB_ANSWER, 200, JSON, DONE},
+                                              {STUB_ANSWER, 409, JSON, REFUSED("role")},
+                                              {STUB_ANSWER, 200, JSON, N4_READY},
+                                              STUB_LAST};
     struct cli_fixture *f = *state;
 
     (void)cli_serve(f, script);
