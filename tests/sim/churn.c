@@ -58,6 +58,12 @@ void churn_command(struct cluster *cluster, uint64_t index, const struct operati
     const struct member_operation *member = &operation->member;
     struct member_event *event;
 
+    SIM_EXPECT(cluster->sim, churn != NULL,
+               "index %llu changes members or the feature level, which nobody asked for",
+               (unsigned long long)index);
+    if (churn == NULL) {
+        return;
+    }
     churn->events = memory_resize(churn->events, (churn->n_events + 1) * sizeof *churn->events);
     event = &churn->events[churn->n_events++];
     if (operation->kind == OPERATION_FEATURE_RAISE) {
