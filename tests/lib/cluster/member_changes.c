@@ -125,7 +125,8 @@ void member_expect_removed(struct cluster *cluster, unsigned node)
     struct process *process = &cluster->nodes[node].process;
 
     if (!process_await(process) || !process_exited_with(process, EXIT_REMOVED)) {
-        fail_msg("n%u was removed and did not end for that: see %s", node + 1, cluster->directory);
+        fail_msg("n%u was removed and did not end for that (wait status %d): see %s", node + 1,
+                 process->status, cluster->directory);
     }
 }
 
