@@ -299,7 +299,8 @@ static enum cli_exit look_at_members(struct cli *cli, struct replacement *replac
     return code;
 }
 
-/* A removal cannot be undone, so it comes first only when the promotion can follow. */
+/* A removal cannot be undone, so it comes first only when the promotion can follow, or
+ * with --force. */
 static enum cli_exit wait_until_replaceable(struct cli *cli, struct replacement *replacement)
 {
     uint64_t begin_ms = clock_ms();
@@ -308,7 +309,8 @@ static enum cli_exit wait_until_replaceable(struct cli *cli, struct replacement 
     do {
         enum cli_exit code = look_at_members(cli, replacement);
 
-        if (code != CLI_OK || replacement->is_old_healthy || replacement->is_new_ready) {
+        if (code != CLI_OK || replacement->is_old_healthy || replacement->is_new_ready ||
+            cli_given(cli->options, CLI_FORCE)) {
             return code;
         }
         tell_progress("waiting until the new member responds and has the complete state", told);

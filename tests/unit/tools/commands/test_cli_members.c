@@ -161,6 +161,21 @@ static void nothing_is_removed_before_the_new_member_can_vote(void **state)
     cli_assert_request(server, 5, "PATCH /v1/cluster/members/n4 ", "voter");
 }
 
+static void a_forced_replacement_does_not_wait_for_the_new_member(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, N4_UNHEARD},
+                                              {STUB_ANSWER, 204, NULL, NULL},
+                                              {STUB_ANSWER, 200, JSON, DONE},
+                                              STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, "member", "replace", "n3", "n4", "--force", NULL), CLI_OK);
+
+    cli_assert_request(server, 1, "DELETE /v1/cluster/members/n3", "");
+    cli_assert_request(server, 2, "PATCH /v1/cluster/members/n4", "voter");
+}
+
 static void a_new_member_that_stays_silent_replaces_nobody(void **state)
 {
     static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, N4_UNHEARD}, STUB_LAST};
@@ -281,6 +296,7 @@ int main(void)
         TEST(a_refused_change_is_a_conflict_with_its_reason),
         TEST(a_replacement_takes_the_safe_order),
         TEST(nothing_is_removed_before_the_new_member_can_vote),
+        TEST(a_forced_replacement_does_not_wait_for_the_new_member),
         TEST(a_new_member_that_stays_silent_replaces_nobody),
         TEST(a_replacement_retries_temporary_refusals),
         TEST(a_replacement_without_a_quorum_is_refused_at_once),
