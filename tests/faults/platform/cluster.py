@@ -17,7 +17,7 @@ _claims = []
 
 
 def take_port():
-    """A free port below the ephemeral ones, claimed in the same way as in tests/lib/base/ports.c."""
+    """A free port below the ephemeral ones, claimed as in tests/lib/base/ports.c."""
     for port in random.sample(range(10240, 32768), 1000):
         claim = socket.socket(socket.AF_UNIX)
         try:
