@@ -13,6 +13,7 @@
 #include "raft/node/node_private.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "base/net/address.h"
@@ -630,6 +631,10 @@ enum status node_add_to_draft(struct node *node, struct draft_addition *addition
 
 enum status node_change(struct node *node, struct member_change *change)
 {
+    if ((change->kind == MEMBER_CHANGE_DRAIN || change->kind == MEMBER_CHANGE_RESTART) &&
+        strcmp(change->name, node->name) == 0) {
+        atomic_store(&node->owns_drain, true); /* Also if this process has only just started. */
+    }
     return inbox_submit(&node->inbox, &change->base, NODE_REQUEST_CHANGE);
 }
 

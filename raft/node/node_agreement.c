@@ -209,6 +209,7 @@ static enum status open_watcher(struct node *node, struct error *error)
         .places = node->places,
         .authority = node->authority,
         .authority_look_ms = node->options.authority_look_ms,
+        .owns_drain = &node->owns_drain,
         .data = node,
         .on_lost_files = on_lost_files,
     };

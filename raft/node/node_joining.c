@@ -106,6 +106,7 @@ static void on_formed(void *data)
     forming_close(node->forming);
     node->forming = NULL;
     node->has_formed = true;
+    atomic_store(&node->owns_drain, true); /* There was no earlier process. */
     if (node_take_part(node, &error) != STATUS_OK) {
         node_exit_with(node, node_exit_of(error.status), &error);
     }

@@ -84,6 +84,7 @@ struct node {
     atomic_bool is_resigning;    /* node_resign() was called. */
     atomic_bool is_closing;      /* node_close() was called. */
     atomic_bool is_state_urgent; /* agreement_is_state_urgent(), for other threads. */
+    atomic_bool owns_drain;      /* See struct watcher_options. */
     atomic_bool has_exited;      /* on_exit() was called. */
 
     pthread_mutex_t status_mutex;

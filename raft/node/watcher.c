@@ -29,8 +29,6 @@ struct watcher {
     struct buffer texts; /* What options.self borrows from. */
     struct submission announcement;
     atomic_bool is_announcing;
-    bool has_started; /* The table has known this process, caught up: it is not drained by what was
-                         said before. */
     unsigned looks;
     struct presence *presence; /* NULL once it was told that files are gone. */
 };
@@ -75,7 +73,8 @@ static void on_announced(struct message *message)
     atomic_store(&watcher->is_announcing, false);
 }
 
-static void encode_announcement(const struct watcher *watcher, struct buffer *encoded)
+static void encode_announcement(const struct watcher *watcher, bool ends_drain,
+                                struct buffer *encoded)
 {
     const struct member_row *self = &watcher->options.self;
     struct operation operation = {.kind = OPERATION_MEMBER_PUT};
@@ -88,7 +87,7 @@ static void encode_announcement(const struct watcher *watcher, struct buffer *en
         .api_address = self->api_address,
         .zone = self->zone,
         .version = self->version,
-        .has_restarted = !watcher->has_started,
+        .has_restarted = ends_drain,
     };
     command_encode(&command, encoded);
 }
@@ -110,7 +109,7 @@ static struct outlook look_around(const struct watcher *watcher)
     return outlook;
 }
 
-static void announce(struct watcher *watcher)
+static void announce(struct watcher *watcher, bool ends_drain)
 {
     struct submission *submission = &watcher->announcement;
 
@@ -122,7 +121,7 @@ static void announce(struct watcher *watcher)
     *submission = (struct submission){
         .base = {.message.deliver = on_announced, .home = watcher->options.home},
     };
-    encode_announcement(watcher, &submission->command);
+    encode_announcement(watcher, ends_drain, &submission->command);
     atomic_store(&watcher->is_announcing, true);
     if (node_submit(watcher->options.node, submission) != STATUS_OK) {
         atomic_store(&watcher->is_announcing, false); /* Busy: at the next look. */
@@ -135,7 +134,7 @@ static void look_at_members(struct watcher *watcher)
     uint64_t self = watcher->options.self.id;
     struct error error;
     bool is_known;
-    bool is_drained;
+    bool has_old_drain;
 
     if (members_read(watcher->options.members, &watcher->view, watcher->options.store, &error) !=
         STATUS_OK) {
@@ -143,12 +142,14 @@ static void look_at_members(struct watcher *watcher)
         return;
     }
     is_known = members_say(watcher->options.members, &watcher->options.self);
-    is_drained = members_is_drained(watcher->options.members, self) && !watcher->has_started;
-    if (outlook.has_leader && (!is_known || is_drained)) {
-        announce(watcher);
+    has_old_drain = members_is_drained(watcher->options.members, self) &&
+                    !atomic_load(watcher->options.owns_drain);
+    if (outlook.has_leader && (!is_known || has_old_drain)) {
+        announce(watcher, has_old_drain);
     }
-    watcher->has_started =
-        watcher->has_started || (outlook.has_caught_up && is_known && !is_drained);
+    if (outlook.has_caught_up && !has_old_drain) {
+        atomic_store(watcher->options.owns_drain, true);
+    }
 }
 
 /* --- The thread --- */

@@ -5,6 +5,8 @@
 #ifndef HOLDFAST_RAFT_WATCHER_H
 #define HOLDFAST_RAFT_WATCHER_H
 
+#include <stdatomic.h>
+
 #include "raft/net/known_places.h"
 #include "raft/members/members.h"
 
@@ -23,6 +25,9 @@ struct watcher_options {
     struct known_places *places; /* Saved by the thread. */
     struct authority_file *authority; /* Or NULL. */
     unsigned authority_look_ms;       /* Between two reads of it. 0: AUTHORITY_LOOK_MS. */
+    /* Until this is set, a drain in the table is that of an earlier process, and the thread ends it.
+     * The thread sets it when the node has caught up and is not drained. */
+    atomic_bool *owns_drain;
     void *data;
     /* One of them is gone, so the node must end. From the thread, once. */
     void (*on_lost_files)(void *data, const struct error *error);

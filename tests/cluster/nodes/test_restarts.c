@@ -1,7 +1,7 @@
 /* Nodes that ask before they restart, as scripts on all machines do at the same time: holdfast
- * drain
- * --for-restart. */
+ * drain --for-restart. */
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -12,7 +12,11 @@
 
 #include "tests/lib/base/command_line.h"
 #include "tests/lib/base/patience.h"
+#include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/soon.h"
 #include "tests/lib/load/under_load.h"
+
+#define LOOKS_MS 500 /* A node looks at the table of members five times meanwhile. */
 
 struct asking {
     struct under_load *load;
@@ -78,6 +82,49 @@ static void nodes_that_ask_together_restart_one_after_the_other(void **state)
     f->passed = true;
 }
 
+static bool is_undrained(void *data)
+{
+    json_t *view = expect_view(data);
+    bool is_drained = json_is_true(value_at(view, "members[n1].drained"));
+
+    json_decref(view);
+    return !is_drained;
+}
+
+static void signal_others(struct under_load *f, int number)
+{
+    for (unsigned i = 1; i < CLUSTER_NODES; i++) {
+        assert_true(process_signal(&f->cluster.nodes[i].process, number));
+    }
+}
+
+/* A new process ends the drain of the one before it, but not one that it was asked for itself. */
+static void a_node_that_has_just_started_keeps_its_turn(void **state)
+{
+    struct under_load *f = *state;
+    struct asking asking = {.load = f};
+    struct cluster_node *node = &f->cluster.nodes[0];
+
+    under_load_stop_node(f, 0);
+    assert_true(writers_wait_progress(&f->writers));
+    /* It cannot catch up before it has its turn. */
+    signal_others(f, SIGSTOP);
+    assert_true(cluster_start_node(&f->cluster, 0));
+    json_decref(expect_view(node));
+    assert_true(cluster_hold_writes(node));
+    signal_others(f, SIGCONT);
+    ask(&asking, 0);
+    expect_soon(&f->cluster.nodes[1], "members[n1].drained", "true");
+    assert_true(cluster_release_writes(node));
+    assert_true(process_await(&asking.commands[0]));
+    assert_true(process_exited_with(&asking.commands[0], 0));
+
+    assert_true(cluster_wait_ready(&f->cluster));
+    assert_false(wait_until(is_undrained, &f->cluster.nodes[1], LOOKS_MS));
+    under_load_verify(f);
+    f->passed = true;
+}
+
 static void a_cluster_of_one_does_not_wait(void **state)
 {
     struct under_load *f = *state;
@@ -95,6 +142,14 @@ static void a_cluster_of_one_does_not_wait(void **state)
     f->passed = true;
 }
 
+static int setup_with_held_writes(void **state)
+{
+    const char *interpose = getenv("HOLDFAST_INTERPOSE");
+
+    *state = under_load_open(interpose == NULL ? "./tests/lib/faults/interpose.so" : interpose);
+    return 0;
+}
+
 static int prepare(void **state)
 {
     *state = under_load_prepare();
@@ -106,6 +161,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(nodes_that_ask_together_restart_one_after_the_other,
                                         under_load_setup, under_load_teardown),
+        cmocka_unit_test_setup_teardown(a_node_that_has_just_started_keeps_its_turn,
+                                        setup_with_held_writes, under_load_teardown),
         cmocka_unit_test_setup_teardown(a_cluster_of_one_does_not_wait, prepare,
                                         under_load_teardown),
     };
