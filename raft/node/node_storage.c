@@ -14,12 +14,18 @@ static bool has_archive(const struct node_storage *storage)
            !archive_is_off(storage->options.settings->archive);
 }
 
+/* The journal, images and the archive leave more free than the cluster's own alarm wants. */
+static uint64_t reserve_bytes(const struct node_storage *storage)
+{
+    return 2 * storage->options.settings->free_disk_floor_bytes;
+}
+
 static enum status open_journal(struct node_storage *storage, struct error *error)
 {
     const struct journal_options options = {
         .directory = identity_journal_directory(storage->options.directory),
         .kept_bytes = has_archive(storage) ? LIMIT_JOURNAL_KEPT_BYTES : 0,
-        .reserve_bytes = 2 * storage->options.settings->free_disk_floor_bytes,
+        .reserve_bytes = reserve_bytes(storage),
         .is_on_demand = !has_archive(storage),
         .first_hold_ms = LIMIT_HOLD_MS,
     };
@@ -27,13 +33,13 @@ static enum status open_journal(struct node_storage *storage, struct error *erro
     return journal_open(&options, &storage->journal, error);
 }
 
-/* Images are made where the state lies. They leave more free than the cluster's own alarm wants. */
+/* Images are made where the state lies. */
 static enum status open_spools(struct node_storage *storage, struct error *error)
 {
     const struct image_spools_options options = {
         .store = storage->store,
         .directory = identity_images_directory(storage->options.directory),
-        .reserve_bytes = 2 * storage->options.settings->free_disk_floor_bytes,
+        .reserve_bytes = reserve_bytes(storage),
         .bytes_per_second = storage->options.settings->transfer_rate,
         .data = storage->options.data,
         .is_urgent = storage->options.is_urgent,
@@ -42,22 +48,24 @@ static enum status open_spools(struct node_storage *storage, struct error *error
     return image_spools_open(&options, &storage->spools, error);
 }
 
-static enum status open_state(struct node_storage *storage, struct error *error)
+enum status node_storage_open(struct node_storage *storage,
+                              const struct node_storage_options *options, struct error *error)
 {
     const struct store_options store_options = {
-        .directory = identity_state_directory(storage->options.directory),
-        .on_damage = storage->options.on_damage,
-        .data = storage->options.data,
+        .directory = identity_state_directory(options->directory),
+        .on_damage = options->on_damage,
+        .data = options->data,
     };
     struct applier_options applier_options = {
-        .data = storage->options.data,
-        .on_result = storage->options.on_result,
-        .on_done = storage->options.on_done,
-        .on_failure = storage->options.on_failure,
+        .data = options->data,
+        .on_result = options->on_result,
+        .on_done = options->on_done,
+        .on_failure = options->on_failure,
     };
-    enum status status = received_install(identity_received_directory(storage->options.directory),
+    enum status status = received_install(identity_received_directory(options->directory),
                                           store_options.directory, error);
 
+    storage->options = *options;
     if (status == STATUS_OK) {
         status = store_open(&store_options, &storage->store, error);
     }
@@ -77,18 +85,11 @@ static enum status open_state(struct node_storage *storage, struct error *error)
     applier_options.journal = storage->journal;
     storage->rates = rates_new();
     applier_options.rates = storage->rates;
-    applier_options.budget = storage->options.settings->budget;
-    applier_options.feature_level = storage->options.settings->feature_level;
-    applier_options.scrub_interval_s = storage->options.settings->scrub_interval_s;
+    applier_options.budget = options->settings->budget;
+    applier_options.feature_level = options->settings->feature_level;
+    applier_options.scrub_interval_s = options->settings->scrub_interval_s;
     status = applier_open(&applier_options, &storage->applier, error);
     return status == STATUS_OK ? open_spools(storage, error) : status;
-}
-
-enum status node_storage_open(struct node_storage *storage,
-                              const struct node_storage_options *options, struct error *error)
-{
-    storage->options = *options;
-    return open_state(storage, error);
 }
 
 static enum status open_archive(struct node_storage *storage, struct error *error)
@@ -113,7 +114,7 @@ static enum status open_archive(struct node_storage *storage, struct error *erro
                                           ? RETENTION_DAYS
                                           : storage->options.settings->archive_retention_days),
                 .bytes_per_second = storage->options.settings->transfer_rate,
-                .reserve_bytes = 2 * storage->options.settings->free_disk_floor_bytes,
+                .reserve_bytes = reserve_bytes(storage),
                 .data = storage->options.data,
                 .identify = storage->options.identify,
                 .is_chosen = storage->options.is_chosen,
