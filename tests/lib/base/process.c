@@ -86,6 +86,8 @@ static void note_ended(pid_t pid)
  * the environment was put together before. */
 static void become(const char *const arguments[], char **environment, int log_fd, pid_t parent)
 {
+    static const char failure[] = "the test could not execute the program\n";
+    ssize_t written;
     sigset_t none;
 
     (void)sigemptyset(&none);
@@ -100,6 +102,8 @@ static void become(const char *const arguments[], char **environment, int log_fd
         _exit(127);
     }
     (void)execve(arguments[0], (char *const *)(uintptr_t)arguments, environment);
+    written = write(STDERR_FILENO, failure, sizeof failure - 1);
+    (void)written; /* The exit status still shows the failure. */
     _exit(127);
 }
 
