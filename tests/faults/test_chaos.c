@@ -116,9 +116,7 @@ static void open_surroundings(struct chaos *chaos)
                                      random_next(&chaos->random)));
     }
     if ((chaos->nemesis->needs & NEEDS_CLOCKS) != 0) {
-        const char *library = getenv("HOLDFAST_CLOCK_SHIFT");
-
-        chaos->cluster.preload = library == NULL ? "./tests/lib/faults/clock_shift.so" : library;
+        chaos->cluster.preload = cluster_clock_shift_library();
         for (i = 0; i < CLUSTER_NODES; i++) {
             assert_true(clock_set(&chaos->cluster.nodes[i], 0));
         }

@@ -69,10 +69,9 @@ static bool is_over(void *data)
 
 static void a_node_with_a_wrong_clock_takes_the_same_tokens(void **state)
 {
-    const char *library = getenv("HOLDFAST_CLOCK_SHIFT");
     struct users_fixture *f = *state;
 
-    f->cluster.preload = library == NULL ? "./tests/lib/faults/clock_shift.so" : library;
+    f->cluster.preload = cluster_clock_shift_library();
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         shift_clock(&f->cluster.nodes[i], i == 1 ? HOUR_S : 0);
     }

@@ -19,9 +19,7 @@
 
 static int setup(void **state)
 {
-    const char *interpose = getenv("HOLDFAST_INTERPOSE");
-
-    *state = under_load_open(interpose == NULL ? "./tests/lib/faults/interpose.so" : interpose);
+    *state = under_load_open(cluster_interpose_library());
     return 0;
 }
 

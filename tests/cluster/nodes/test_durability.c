@@ -31,13 +31,12 @@ struct fixture {
 static int setup(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
-    const char *interpose = getenv("HOLDFAST_INTERPOSE");
     unsigned i;
 
     assert_non_null(f);
     *state = f;
     assert_true(cluster_open(&f->cluster));
-    f->cluster.preload = interpose == NULL ? "./tests/lib/faults/interpose.so" : interpose;
+    f->cluster.preload = cluster_interpose_library();
     assert_true(cluster_start(&f->cluster));
     for (i = 0; i < CLUSTER_NODES; i++) {
         f->clients[i] = cluster_client(&f->cluster.nodes[i]);

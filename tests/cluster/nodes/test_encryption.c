@@ -154,10 +154,9 @@ static void shift_clock(const struct cluster_node *node, int64_t shift_s)
 /* Nothing that nodes show each other has a date. */
 static void nodes_of_different_years_agree(void **state)
 {
-    const char *library = getenv("HOLDFAST_CLOCK_SHIFT");
     struct under_load *f = *state;
 
-    f->cluster.preload = library == NULL ? "./tests/lib/faults/clock_shift.so" : library;
+    f->cluster.preload = cluster_clock_shift_library();
     shift_clock(&f->cluster.nodes[0], -7 * YEAR_S);
     shift_clock(&f->cluster.nodes[2], 34 * YEAR_S);
     assert_true(cluster_start(&f->cluster));

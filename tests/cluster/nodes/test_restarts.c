@@ -144,9 +144,7 @@ static void a_cluster_of_one_does_not_wait(void **state)
 
 static int setup_with_held_writes(void **state)
 {
-    const char *interpose = getenv("HOLDFAST_INTERPOSE");
-
-    *state = under_load_open(interpose == NULL ? "./tests/lib/faults/interpose.so" : interpose);
+    *state = under_load_open(cluster_interpose_library());
     return 0;
 }
 

@@ -488,6 +488,20 @@ static bool make_file(const char *path)
     return fd >= 0 && close(fd) == 0;
 }
 
+const char *cluster_interpose_library(void)
+{
+    const char *path = getenv("HOLDFAST_INTERPOSE");
+
+    return path == NULL ? "./tests/lib/faults/interpose.so" : path;
+}
+
+const char *cluster_clock_shift_library(void)
+{
+    const char *path = getenv("HOLDFAST_CLOCK_SHIFT");
+
+    return path == NULL ? "./tests/lib/faults/clock_shift.so" : path;
+}
+
 bool cluster_hold_writes(struct cluster_node *node)
 {
     return make_file(node->hold_path);

@@ -104,6 +104,10 @@ unsigned cluster_find_leader(struct cluster *cluster, unsigned except);
  * there. On false, @text says what they said. Nobody may be writing. */
 bool cluster_states_are_equal(struct cluster *cluster, char *text, size_t size);
 
+/* For cluster->preload: the libraries that are built from interpose.c and clock_shift.c. */
+const char *cluster_interpose_library(void);
+const char *cluster_clock_shift_library(void);
+
 /* With the library of interpose.c preloaded: hold back what this node writes to its log, until it
  * is released. */
 bool cluster_hold_writes(struct cluster_node *node);
