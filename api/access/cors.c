@@ -11,8 +11,9 @@
     "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, If-Range, "            \
     "Last-Event-ID, Range, Session-Epoch, Task-Epoch"
 #define RESPONSE_HEADERS                                                                           \
-    "Accept-Ranges, Content-Range, ETag, Holdfast-Expires-At, Holdfast-Problem, "                  \
-    "Holdfast-Revision, Idempotency-Replayed, Location, Retry-After"
+    "Accept-Ranges, Content-Disposition, Content-Range, ETag, Holdfast-Expires-At, "               \
+    "Holdfast-Problem, Holdfast-Revision, Idempotency-Replayed, Location, Retry-After, "           \
+    "WWW-Authenticate"
 
 static bool is_origin(struct slice text)
 {
@@ -97,24 +98,42 @@ static bool is_allowed(const struct buffer *origins, struct slice origin)
     return false;
 }
 
+static bool is_preflight(const struct request *request, struct slice *method)
+{
+    return request->method == METHOD_OPTIONS &&
+           request_header(request, "access-control-request-method", method);
+}
+
 /* --cors-origin is for reading. */
 static bool may_read(const struct buffer *origins, const struct request *request,
                      struct slice origin)
 {
-    return origins->size > 0 && (request->method == METHOD_GET || request->method == METHOD_HEAD) &&
+    struct slice method;
+
+    if (!is_preflight(request, &method)) {
+        method = slice_of_string(method_name(request->method));
+    }
+    return (slice_equals_string(method, "GET") || slice_equals_string(method, "HEAD")) &&
            is_allowed(origins, origin);
 }
 
-/* A browser asks before it sends what a form could not. Whatever the path is: only then may the
- * page see what is wrong with it. */
-static void answer_preflight(struct response *response)
+/* A browser asks before it sends what a form could not. The answer is the same for every path, so
+ * that the page can read the error of a wrong one. Libraries add headers of their own, for tracing
+ * or against caches, so all that the page asks for are allowed. */
+static void answer_preflight(const struct request *request, bool may_write,
+                             struct response *response)
 {
+    struct slice asked = slice_of_string("");
+
+    (void)request_header(request, "access-control-request-headers", &asked);
     response_close(response);
     *response = (struct response){.status = 204};
-    response_header(response, "Access-Control-Allow-Methods",
-                    "GET, HEAD, PUT, POST, PATCH, DELETE");
-    response_header(response, "Access-Control-Allow-Headers", REQUEST_HEADERS);
-    response_header(response, "Access-Control-Max-Age", "600");
+    response_header(response, "Access-Control-Allow-Methods", "GET, HEAD%s",
+                    may_write ? ", PUT, POST, PATCH, DELETE" : "");
+    response_header(response, "Access-Control-Allow-Headers", "%.*s%s" REQUEST_HEADERS,
+                    (int)asked.size, (const char *)asked.data, asked.size > 0 ? ", " : "");
+    /* A browser that has cached the headers sends a POST with them without asking again. */
+    response_header(response, "Access-Control-Max-Age", "%s", may_write ? "600" : "0");
 }
 
 void cors_answer(const struct buffer *origins, const struct request *request,
@@ -122,12 +141,12 @@ void cors_answer(const struct buffer *origins, const struct request *request,
 {
     struct slice origin;
     struct slice method;
-    bool may = request_header(request, "origin", &origin) &&
-               (may_read(origins, request, origin) || issuer_origins_have(request->thread, origin));
+    bool has_origin = request_header(request, "origin", &origin);
+    bool may_write = has_origin && issuer_origins_have(request->thread, origin);
+    bool may = may_write || (has_origin && may_read(origins, request, origin));
 
-    if (may && request->method == METHOD_OPTIONS &&
-        request_header(request, "access-control-request-method", &method)) {
-        answer_preflight(response);
+    if (may && is_preflight(request, &method)) {
+        answer_preflight(request, may_write, response);
     }
     if (may) {
         response_header(response, "Access-Control-Allow-Origin", "%.*s", (int)origin.size,

@@ -132,6 +132,48 @@ static void a_browser_that_asks_first_hears_what_may_be_sent(void **state)
     buffer_close(&got);
 }
 
+static struct buffer ask_first(struct api_fixture *f, const char *allowed, const char *method,
+                               unsigned status)
+{
+    struct response response = {.status = 404};
+    struct buffer got;
+    char question[256];
+
+    (void)snprintf(question, sizeof question,
+                   "Origin: https://a.example\r\nAccess-Control-Request-Method: %s\r\n"
+                   "Access-Control-Request-Headers: cache-control,last-event-id,traceparent\r\n",
+                   method);
+    got = answer_to(f, allowed, "OPTIONS", question, &response);
+    assert_int_equal(response.status, status);
+    return got;
+}
+
+static void a_trusted_page_may_send_the_headers_that_it_asks_for(void **state)
+{
+    static const char allowed[] = "Allow-Headers: cache-control,last-event-id,traceparent, ";
+    struct api_fixture *f = *state;
+    struct buffer got = ask_first(f, "https://a.example", "GET", 204);
+
+    assert_non_null(strstr((const char *)got.data, allowed));
+    assert_non_null(strstr((const char *)got.data, "Allow-Origin: https://a.example\r\n"));
+    assert_non_null(strstr((const char *)got.data, "Allow-Methods: GET, HEAD\r\n"));
+    assert_non_null(strstr((const char *)got.data, "Max-Age: 0\r\n"));
+    buffer_close(&got);
+
+    got = ask_first(f, "https://a.example", "POST", 404);
+    assert_string_equal((const char *)got.data, "");
+    buffer_close(&got);
+    got = ask_first(f, "https://b.example", "GET", 404);
+    assert_string_equal((const char *)got.data, "");
+    buffer_close(&got);
+
+    let_in(f, "users", "\"https://a.example\"");
+    got = ask_first(f, "", "POST", 204);
+    assert_non_null(strstr((const char *)got.data, allowed));
+    assert_non_null(strstr((const char *)got.data, "Max-Age: 600\r\n"));
+    buffer_close(&got);
+}
+
 /* A browser must not show a page what it has kept for another one. */
 static void what_may_be_kept_depends_on_the_origin(void **state)
 {
@@ -168,6 +210,8 @@ int main(void)
                                         api_teardown),
         cmocka_unit_test_setup_teardown(what_may_be_kept_depends_on_the_origin, api_setup,
                                         api_teardown),
+        cmocka_unit_test_setup_teardown(a_trusted_page_may_send_the_headers_that_it_asks_for,
+                                        api_setup, api_teardown),
         cmocka_unit_test(what_is_no_origin_is_refused),
     };
 
