@@ -30,9 +30,11 @@ libapi_a_SOURCES = \
 	api/data/transactions.c \
 	api/dispatch/router.c api/dispatch/router.h \
 	api/dispatch/write.c api/dispatch/write.h \
+	api/http/accept.c api/http/accept.h \
 	api/http/arena.c api/http/arena.h \
 	api/http/base64.c api/http/base64.h \
 	api/http/body_source.h \
+	api/http/header_value.h \
 	api/http/http.c api/http/http.h \
 	api/http/problem.c api/http/problem.h \
 	api/http/problem_pages.c \
@@ -181,6 +183,7 @@ unit_tests += \
 	tests/unit/api/streams/test_change_feed \
 	tests/unit/api/streams/test_drafts_api \
 	tests/unit/api/streams/test_event_stream \
+	tests/unit/api/streams/test_stream_libraries \
 	tests/unit/api/thread/test_client_rates \
 	tests/unit/api/thread/test_deadlines \
 	tests/unit/api/thread/test_reads \
@@ -248,6 +251,8 @@ tests_unit_api_streams_test_change_feed_SOURCES = tests/unit/api/streams/test_ch
 tests_unit_api_streams_test_drafts_api_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=draft_was_appended
 tests_unit_api_streams_test_drafts_api_SOURCES = tests/unit/api/streams/test_drafts_api.c $(FAKE_NODE)
 tests_unit_api_streams_test_event_stream_SOURCES = tests/unit/api/streams/test_event_stream.c $(FAKE_NODE)
+tests_unit_api_streams_test_stream_libraries_SOURCES = \
+	tests/unit/api/streams/test_stream_libraries.c $(FAKE_NODE)
 tests_unit_api_thread_test_client_rates_SOURCES = tests/unit/api/thread/test_client_rates.c $(FAKE_NODE)
 tests_unit_api_thread_test_reads_SOURCES = tests/unit/api/thread/test_reads.c $(FAKE_NODE)
 tests_unit_api_thread_test_subscription_SOURCES = tests/unit/api/thread/test_subscription.c $(FAKE_NODE)

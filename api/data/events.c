@@ -2,6 +2,7 @@
 #include "api/access/scope.h"
 #include "api/data/handlers.h"
 #include "api/dispatch/write.h"
+#include "api/http/accept.h"
 #include "api/input/cursor.h"
 #include "api/input/fields.h"
 #include "api/input/params.h"
@@ -96,15 +97,10 @@ struct event_list {
     struct page page;
 };
 
-/* Browsers ask for a stream by this alone; others may take it, too, and get a page. */
+/* A client that accepts both equally gets a page. */
 static bool wants_stream(const struct request *request)
 {
-    struct slice accept;
-
-    return request_header(request, "accept", &accept) && accept.size > 0 &&
-           memmem(accept.data, accept.size, "text/event-stream", 17) != NULL &&
-           memmem(accept.data, accept.size, "json", 4) == NULL &&
-           memmem(accept.data, accept.size, "*/*", 3) == NULL;
+    return accept_compare(request, "text/event-stream") == ACCEPT_PREFERS_OTHER;
 }
 
 static uint64_t hash_list(const struct request *request, const struct event_list *list)

@@ -1,5 +1,6 @@
 #include "api/http/http.h"
 
+#include "api/http/header_value.h"
 #include "base/core/check.h"
 
 /* Empty lines and the method, before the target. */
@@ -46,13 +47,13 @@ static bool name_equals(const uint8_t *bytes, struct http_span name, const char 
     return lower[name.size] == '\0';
 }
 
-bool http_header(const struct http *http, const uint8_t *bytes, const char *name,
-                 struct slice *value)
+bool http_next_header(const struct http *http, const uint8_t *bytes, const char *name,
+                      unsigned *position, struct slice *value)
 {
     size_t size = strlen(name);
 
-    for (unsigned i = 0; i < http->n_fields; i++) {
-        const struct http_field *field = &http->fields[i];
+    while (*position < http->n_fields) {
+        const struct http_field *field = &http->fields[(*position)++];
 
         if (field->name.size == size && name_equals(bytes, field->name, name)) {
             *value = http_slice(bytes, field->value);
@@ -60,6 +61,14 @@ bool http_header(const struct http *http, const uint8_t *bytes, const char *name
         }
     }
     return false;
+}
+
+bool http_header(const struct http *http, const uint8_t *bytes, const char *name,
+                 struct slice *value)
+{
+    unsigned position = 0;
+
+    return http_next_header(http, bytes, name, &position, value);
 }
 
 /* Grow @span by a piece that follows what is there; llhttp gives parts where the input was cut. */
@@ -274,11 +283,6 @@ static bool is_host(struct slice host)
         }
     }
     return true;
-}
-
-static bool equals_ignoring_case(struct slice text, const char *lower)
-{
-    return name_equals(text.data, (struct http_span){0, (uint32_t)text.size}, lower);
 }
 
 static int check_host_and_method(struct http *http)

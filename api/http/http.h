@@ -89,6 +89,10 @@ MUST_USE enum http_verdict http_parse(struct http *http, uint8_t *bytes, size_t 
 bool http_header(const struct http *http, const uint8_t *bytes, const char *name,
                  struct slice *value);
 
+/* The same for a header that may be repeated. @position is 0 for the first call. */
+bool http_next_header(const struct http *http, const uint8_t *bytes, const char *name,
+                      unsigned *position, struct slice *value);
+
 static inline struct slice http_slice(const uint8_t *bytes, struct http_span span)
 {
     return slice_of(bytes + span.offset, span.size);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "api/http/header_value.h"
 #include "api/thread/context.h"
 #include "api/thread/node_status.h"
 #include "api/thread/reads.h"
@@ -180,22 +181,6 @@ enum status input_allow(struct input *input, const char *const *names)
         }
     }
     return STATUS_OK;
-}
-
-static bool equals_ignoring_case(struct slice text, const char *lower)
-{
-    return text.size == strlen(lower) &&
-           (text.size == 0 || strncasecmp((const char *)text.data, lower, text.size) == 0);
-}
-
-/* The part before @mark; @rest is what comes behind it. */
-static struct slice cut(struct slice text, char mark, struct slice *rest)
-{
-    const uint8_t *at = text.size == 0 ? NULL : memchr(text.data, mark, text.size);
-    size_t size = at == NULL ? text.size : (size_t)(at - text.data);
-
-    *rest = at == NULL ? slice_of(NULL, 0) : slice_from(text, size + 1);
-    return slice_trim(slice_of(text.data, size));
 }
 
 /* What people write for UTF-8, and for ASCII, which is a part of it. */

@@ -1,6 +1,7 @@
 /* What each node says about itself, without asking the cluster or the state. */
 #include <stdlib.h>
 
+#include "api/http/accept.h"
 #include "api/http/problem.h"
 #include "api/metrics/archives.h"
 #include "api/metrics/metrics.h"
@@ -151,15 +152,13 @@ void problem_get(struct request *request)
 {
     struct response response = {.status = 200};
     enum problem problem = problem_find(request->captures[0]);
-    struct slice accept;
     bool as_json;
 
     if (problem == PROBLEMS) {
         request_fail(request, PROBLEM_NOT_FOUND, "there is no problem type with this name");
         return;
     }
-    as_json = !request_header(request, "accept", &accept) ||
-              memmem(accept.data, accept.size, "text/html", strlen("text/html")) == NULL;
+    as_json = accept_compare(request, "text/html") == ACCEPT_PREFERS_JSON;
     problem_page(problem, as_json, &response);
     request_respond(request, &response);
 }

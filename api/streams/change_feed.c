@@ -222,7 +222,8 @@ struct feed_request {
 
 static enum status read_request(struct input *input, struct feed_request *asked)
 {
-    static const char *const names[] = {"prefix", "agent_id", "user_id", "after", NULL};
+    static const char *const names[] = {"prefix", "agent_id",        "user_id",
+                                        "after",  LIVE_BODY_LAST_ID, NULL};
     enum status status = input_allow(input, names);
 
     *asked = (struct feed_request){.after = 0};

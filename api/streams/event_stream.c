@@ -196,7 +196,7 @@ static void on_news(struct watch *watch, const struct watch_news *news)
 /* @last: the event that the client has got last. */
 static enum status read_request(struct input *input, struct slice *session_id, uint64_t *last)
 {
-    static const char *const names[] = {"after_seq", NULL};
+    static const char *const names[] = {"after_seq", LIVE_BODY_LAST_ID, NULL};
     enum status status = input_allow(input, names);
     bool is_given;
 

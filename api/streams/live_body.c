@@ -32,21 +32,73 @@ static size_t write_part(struct live_body *body, struct slice frame)
     return size;
 }
 
+/* The escape of the character at the start of @text if some clients take it for a line end, and
+ * else NULL. JavaScript's regular expressions and Python's splitlines() do that. */
+static const char *escape_of(struct slice text, size_t *size)
+{
+    static const char *const escapes[][2] = {
+        {"\xc2\x85", "\\u0085"}, {"\xe2\x80\xa8", "\\u2028"}, {"\xe2\x80\xa9", "\\u2029"}};
+
+    if (text.data[0] != 0xc2 && text.data[0] != 0xe2) {
+        return NULL;
+    }
+    for (size_t i = 0; i < sizeof escapes / sizeof *escapes; i++) {
+        if (slice_starts_with(text, slice_of_string(escapes[i][0]))) {
+            *size = strlen(escapes[i][0]);
+            return escapes[i][1];
+        }
+    }
+    return NULL;
+}
+
+/* Returns @frame, or a copy in @copy with such characters escaped. They occur only in JSON strings.
+ */
+static struct slice escape_line_ends(struct slice frame, struct buffer *copy)
+{
+    size_t copied = 0;
+
+    for (size_t i = 0; i < frame.size; i++) {
+        size_t size;
+        const char *escape = escape_of(slice_from(frame, i), &size);
+
+        if (escape != NULL) {
+            buffer_append(copy, frame.data + copied, i - copied);
+            buffer_append_string(copy, escape);
+            copied = i + size;
+        }
+    }
+    if (copied == 0) {
+        return frame;
+    }
+    buffer_append_slice(copy, slice_from(frame, copied));
+    return buffer_slice(copy);
+}
+
+static void write_or_keep(struct live_body *body, struct slice bytes)
+{
+    size_t written = write_part(body, bytes);
+
+    if (written < bytes.size) {
+        buffer_append_slice(&body->rest, slice_from(bytes, written));
+    }
+}
+
 void live_body_write(struct live_body *body, struct slice frame)
 {
-    size_t written = write_part(body, frame);
+    struct buffer copy = BUFFER_EMPTY;
 
-    if (written < frame.size) {
-        buffer_append_slice(&body->rest, slice_from(frame, written));
-    }
+    write_or_keep(body, escape_line_ends(frame, &copy));
+    buffer_close(&copy);
 }
 
 bool live_body_write_large(struct live_body *body, struct slice frame)
 {
-    struct slice left = slice_from(frame, body->begun_bytes);
+    struct buffer copy = BUFFER_EMPTY;
+    struct slice left = slice_from(escape_line_ends(frame, &copy), body->begun_bytes);
     size_t written = write_part(body, left);
 
     body->begun_bytes = written < left.size ? body->begun_bytes + written : 0;
+    buffer_close(&copy);
     return written == left.size;
 }
 
@@ -84,7 +136,7 @@ static enum body_progress read_body(struct body_source *source, size_t size, str
     body->bytes = bytes;
     body->end = before + size;
     body->has_more = false;
-    live_body_write(body, buffer_slice(&rest));
+    write_or_keep(body, buffer_slice(&rest));
     buffer_close(&rest);
     if (!body->is_full) {
         status = write_news(body);
@@ -93,7 +145,7 @@ static enum body_progress read_body(struct body_source *source, size_t size, str
         return BODY_END;
     }
     if ((body->is_quiet || body->has_more) && bytes->size == before) {
-        live_body_write(body, slice_of_string(":\n\n"));
+        write_or_keep(body, slice_of_string(":\n"));
     }
     body->is_quiet = false;
     if (bytes->size > before) {
@@ -172,7 +224,7 @@ static void begin_answer(struct response *response)
  * good as random. */
 static void append_return_time(struct buffer *text)
 {
-    buffer_append_format(text, "retry: %u\n\n",
+    buffer_append_format(text, "retry: %u\n",
                          RETURN_MS + (unsigned)(uv_hrtime() / 1000 % (RETURN_LAST_MS - RETURN_MS)));
 }
 
@@ -209,7 +261,8 @@ bool live_body_last_id(const struct request *request, uint64_t *id)
     uint64_t number = 0;
     size_t i = 0;
 
-    if (!request_header(request, "last-event-id", &text) || text.size == 0) {
+    if ((!request_header(request, "last-event-id", &text) || text.size == 0) &&
+        (!request_parameter(request, LIVE_BODY_LAST_ID, &text) || text.size == 0)) {
         return false;
     }
     while (i < text.size && i < MOST_DIGITS && text.data[i] >= '0' && text.data[i] <= '9') {

@@ -6,6 +6,9 @@
  * a time that differs from one to the next, and says which frame it has got last. The body also
  * ends within 15 s once the client has lost the right to it.
  *
+ * Some libraries call their handler at every empty line, so one comes only after data. Comments and
+ * the "retry" line become part of the next frame.
+ *
  * On the thread of the request. */
 #ifndef HOLDFAST_API_LIVE_BODY_H
 #define HOLDFAST_API_LIVE_BODY_H
@@ -67,8 +70,11 @@ void live_body_respond(struct live_body *body, struct request *request);
 /* For request.on_unconfirmed. */
 void live_body_respond_later(struct request *request);
 
-/* The id of the last frame that the client has got, by its header Last-Event-ID; false: there is no
- * such header. What is no number of ours becomes UINT64_MAX. */
+/* The query parameter that polyfills of EventSource send instead of the header Last-Event-ID. */
+#define LIVE_BODY_LAST_ID "lastEventId"
+
+/* The id of the last frame that the client has received, from the header or else the parameter;
+ * false if it sent neither. An id that is not a number becomes UINT64_MAX. */
 bool live_body_last_id(const struct request *request, uint64_t *id);
 
 #endif

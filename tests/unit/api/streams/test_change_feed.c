@@ -48,7 +48,7 @@ static const char *take(struct api_fixture *f, struct reply *reply, size_t size)
     } while (reply->is_resumed);
     buffer_append_byte(&text, 0);
     return strncmp((const char *)text.data, "retry: ", 7) == 0
-               ? strstr((const char *)text.data, "\n\n") + 2
+               ? strchr((const char *)text.data, '\n') + 1
                : (const char *)text.data;
 }
 
