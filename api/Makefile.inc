@@ -6,8 +6,10 @@ libapi_a_SOURCES = \
 	api/access/access.c api/access/access.h \
 	api/access/caller.c api/access/caller.h \
 	api/access/cors.c api/access/cors.h \
+	api/access/foreign_pages.c api/access/foreign_pages.h \
 	api/access/host.c api/access/host.h \
 	api/access/issuer_origins.c api/access/issuer_origins.h \
+	api/access/own_key.c api/access/own_key.h \
 	api/access/proxies.c api/access/proxies.h \
 	api/access/scope.c api/access/scope.h \
 	api/admin/archives.c \
@@ -136,6 +138,7 @@ endif
 unit_tests += \
 	tests/unit/api/access/test_access \
 	tests/unit/api/access/test_cors \
+	tests/unit/api/access/test_foreign_pages \
 	tests/unit/api/access/test_host \
 	tests/unit/api/access/test_own_sessions \
 	tests/unit/api/access/test_proxies_setting \
@@ -198,6 +201,7 @@ unit_tests += \
 
 tests_unit_api_access_test_access_SOURCES = tests/unit/api/access/test_access.c $(TEST_AUTHORITY) $(FAKE_NODE)
 tests_unit_api_access_test_cors_SOURCES = tests/unit/api/access/test_cors.c $(FAKE_NODE)
+tests_unit_api_access_test_foreign_pages_SOURCES = tests/unit/api/access/test_foreign_pages.c $(FAKE_NODE)
 tests_unit_api_access_test_host_SOURCES = tests/unit/api/access/test_host.c $(FAKE_NODE)
 tests_unit_api_access_test_own_sessions_SOURCES = tests/unit/api/access/test_own_sessions.c $(FAKE_NODE)
 tests_unit_api_access_test_scope_SOURCES = tests/unit/api/access/test_scope.c $(FAKE_NODE)

@@ -7,6 +7,7 @@
 #include <openssl/sha.h>
 
 #include "api/access/caller.h"
+#include "api/access/foreign_pages.h"
 #include "api/access/host.h"
 #include "api/access/scope.h"
 #include "api/http/problem.h"
@@ -20,7 +21,6 @@
 #include "api/thread/node_status.h"
 #include "api/thread/reads.h"
 #include "base/os/log.h"
-#include "base/text/hex.h"
 #include "base/text/percent.h"
 #include "storage/nouns/issuer.h"
 
@@ -187,7 +187,7 @@ bool access_allow(struct request *request, enum right needed)
     if (!may) {
         refuse_caller(request, needed, status, &why);
     }
-    return may && host_allow(request);
+    return may && host_allow(request) && foreign_pages_allow(request);
 }
 
 static void name_issuer(const struct request *request, struct access_grant *grant)
@@ -281,7 +281,7 @@ bool access_lasts(struct api_thread *thread, const struct access_grant *grant)
 
 static void call_if_in_rate(struct request *request, handler_cb handler)
 {
-    if (host_allow(request) && client_rates_allow(request)) {
+    if (host_allow(request) && foreign_pages_allow(request) && client_rates_allow(request)) {
         handler(request);
     }
 }
@@ -322,24 +322,6 @@ void access_call(struct request *request, struct route_handler handler)
     } else {
         refuse_caller(request, handler.right, status, &why);
     }
-}
-
-struct slice access_own_key(const struct request *request, struct slice key, struct arena *arena)
-{
-    struct buffer owned = BUFFER_EMPTY;
-    uint8_t hash[SHA256_DIGEST_LENGTH];
-    char text[2 * sizeof hash + 1];
-
-    if (request->caller_size == 0 || key.size == 0) {
-        return key;
-    }
-    buffer_append(&owned, request->caller, request->caller_size);
-    buffer_append_byte(&owned, 0);
-    buffer_append_slice(&owned, key);
-    (void)SHA256(owned.data, owned.size, hash); /* Gives @hash. */
-    buffer_close(&owned);
-    hex_text(hash, sizeof hash, text);
-    return arena_copy(arena, slice_of_string(text));
 }
 
 static enum status describe_caller(struct request *request, struct buffer *text, struct error *why)

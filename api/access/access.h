@@ -6,7 +6,6 @@
 #ifndef HOLDFAST_API_ACCESS_H
 #define HOLDFAST_API_ACCESS_H
 
-#include "api/http/arena.h"
 #include "api/http/request.h"
 #include "storage/nouns/token.h"
 #include "storage/schema/rights.h"
@@ -38,10 +37,6 @@ MUST_USE bool access_lasts(struct api_thread *thread, const struct access_grant 
 /* Call @handler if the request may have it, else answer. A token is refused only when the leader
  * has confirmed that this node is up to date: it may have been made on another node just now. */
 void access_call(struct request *request, struct route_handler handler);
-
-/* The Idempotency-Key @key as the state knows it: the keys of one token are of no use to another.
- */
-struct slice access_own_key(const struct request *request, struct slice key, struct arena *arena);
 
 /* GET /v1/whoami. */
 void whoami_get(struct request *request);

@@ -1,5 +1,6 @@
 #include "api/access/scope.h"
 
+#include "storage/nouns/session.h"
 #include "storage/schema/rights.h"
 
 static bool is_whole(const struct request *request)
@@ -39,24 +40,32 @@ static bool is_own(const struct request *request, struct slice user_id)
     return has_own(request) && slice_equals(user_id, scope_user(request));
 }
 
+/* What is wrong with the token may be the real cause. */
+static enum status refuse(struct input *input, const char *detail)
+{
+    const struct buffer *fault = &input->request->token_fault;
+
+    return fault->size == 0 ? input_refuse(input, PROBLEM_FORBIDDEN, NULL, "%s", detail)
+                            : input_refuse(input, PROBLEM_FORBIDDEN, NULL, "%.*s; %s",
+                                           (int)fault->size, (const char *)fault->data, detail);
+}
+
 /* --- Reading --- */
 
 enum status scope_items(struct input *input, struct slice prefix)
 {
     return has_items(input->request, RIGHT_READ, prefix)
                ? STATUS_OK
-               : input_refuse(input, PROBLEM_FORBIDDEN, NULL,
-                              "your rights are for items whose keys begin in another way; lists "
-                              "need the parameter prefix");
+               : refuse(input, "your rights are for items whose keys begin in another way; lists "
+                               "need the parameter prefix");
 }
 
 enum status scope_sessions(struct input *input, struct slice user_id)
 {
     return is_whole(input->request) || is_own(input->request, user_id)
                ? STATUS_OK
-               : input_refuse(input, PROBLEM_FORBIDDEN, NULL,
-                              "your rights are for your own sessions: lists of them need the "
-                              "parameter user_id, with your id");
+               : refuse(input, "your rights are for your own sessions: lists of them need the "
+                               "parameter user_id, with your id");
 }
 
 enum status scope_changes(struct input *input, struct slice *prefix, struct slice user_id)
@@ -75,9 +84,8 @@ enum status scope_changes(struct input *input, struct slice *prefix, struct slic
             return STATUS_OK;
         }
     }
-    return input_refuse(input, PROBLEM_FORBIDDEN, NULL,
-                        "your rights are for a part of the namespace: give it as the parameter "
-                        "prefix, like items/cart/, or your id as user_id");
+    return refuse(input, "your rights are for a part of the namespace: give it as the parameter "
+                         "prefix, like items/cart/, or your id as user_id");
 }
 
 enum status scope_view_session(const struct request *request, struct view *view,
@@ -85,9 +93,18 @@ enum status scope_view_session(const struct request *request, struct view *view,
 {
     enum status status = view_session(view, namespace_id, id, row);
 
-    return status == STATUS_OK && !is_whole(request) && !is_own(request, row->user_id)
-               ? STATUS_NOT_FOUND
-               : status;
+    if (is_whole(request) || (status != STATUS_OK && status != STATUS_CLOSED)) {
+        return status;
+    }
+    if (!has_own(request)) {
+        return STATUS_NOT_FOUND;
+    }
+    if (status == STATUS_OK) {
+        return is_own(request, row->user_id) ? STATUS_OK : STATUS_NOT_FOUND;
+    }
+    status = session_find_deleted(view->txn, namespace_id, id, scope_user(request),
+                                  view->state->time_ms);
+    return status == STATUS_OK ? STATUS_CLOSED : status;
 }
 
 void scope_remember_user(const struct request *request, struct buffer *user_id)
@@ -97,9 +114,26 @@ void scope_remember_user(const struct request *request, struct buffer *user_id)
     }
 }
 
+bool scope_may_see_task(struct slice user_id, const struct session_row *session,
+                        const struct task_row *task)
+{
+    if (user_id.size == 0) {
+        return true;
+    }
+    return task->user_id.size > 0 ? slice_equals(task->user_id, user_id)
+                                  : task->created_at_ms >= session->created_at_ms;
+}
+
 /* --- Writing --- */
 
-/* The user_id that a session gets. @is_new: without one it gets the default. */
+enum status scope_preconditions(struct input *input, const struct preconditions *preconditions)
+{
+    return is_whole(input->request) || preconditions->task_id.size == 0
+               ? STATUS_OK
+               : refuse(input, "Task-Epoch needs the right to write to the whole namespace");
+}
+
+/* The user_id that a session or an item gets. @is_new: without one it gets the default. */
 static bool take_user(const struct request *request, bool is_new, struct text_field *user_id)
 {
     if (user_id->kind == FIELD_SET) {
@@ -119,6 +153,15 @@ static bool take_session(const struct request *request, struct slice id,
     return has_own(request);
 }
 
+static bool take_item(const struct request *request, struct item_operation *item)
+{
+    if (rights_make_item_own(buffer_slice(&request->part_rights), request->ns, scope_user(request),
+                             item->key)) {
+        return take_user(request, true, &item->user_id);
+    }
+    return has_items(request, RIGHT_WRITE, item->key);
+}
+
 static bool is_reading(const struct operation *operation)
 {
     return operation->kind == OPERATION_ITEM_GET || operation->kind == OPERATION_ITEM_CHECK ||
@@ -130,9 +173,6 @@ static bool take_operation(const struct request *request, struct operation *oper
 {
     struct preconditions *preconditions = &operation->preconditions;
 
-    if (preconditions->task_id.size > 0) { /* It would tell about others' tasks. */
-        return false;
-    }
     if (is_reading(operation) &&
         rights_include(buffer_slice(&request->part_rights), RIGHT_READ, request->ns)) {
         return true;
@@ -143,9 +183,10 @@ static bool take_operation(const struct request *request, struct operation *oper
         return has_items(request, RIGHT_READ, operation->item.key);
     case OPERATION_ITEM_PUT:
     case OPERATION_ITEM_PATCH:
+    case OPERATION_ITEM_ADD:
+        return take_item(request, &operation->item);
     case OPERATION_ITEM_DELETE:
     case OPERATION_ITEM_TOUCH:
-    case OPERATION_ITEM_ADD:
     case OPERATION_ITEM_DELETE_PREFIX:
         return has_items(request, RIGHT_WRITE, operation->item.key);
     case OPERATION_SESSION_PUT:
@@ -176,11 +217,17 @@ enum status scope_command(struct input *input, struct command *command)
         return STATUS_OK;
     }
     for (uint32_t i = 0; i < command->n_operations; i++) {
-        if (!take_operation(input->request, &command->operations[i])) {
+        struct operation *operation = &command->operations[i];
+        enum status status = scope_preconditions(input, &operation->preconditions);
+
+        if (status == STATUS_OK && !take_operation(input->request, operation)) {
+            status = refuse(input, "your rights are for another part of the namespace, or user_id "
+                                   "is not yours");
+        }
+        if (status != STATUS_OK) {
             input->refusal.has_op = command->is_transaction;
             input->refusal.op = i;
-            return input_refuse(input, PROBLEM_FORBIDDEN, NULL,
-                                "your rights are for another part of the namespace");
+            return status;
         }
     }
     return STATUS_OK;

@@ -7,6 +7,7 @@
 
 #include "api/input/input.h"
 #include "storage/schema/command.h"
+#include "storage/schema/tasks/rows.h"
 #include "storage/state/view.h"
 
 /* Is it a user's, by the token of an issuer? */
@@ -24,15 +25,24 @@ MUST_USE enum status scope_sessions(struct input *input, struct slice user_id);
  * these are all that the request may see. */
 MUST_USE enum status scope_changes(struct input *input, struct slice *prefix, struct slice user_id);
 
-/* view_session(), to which the sessions of others are not there. */
+/* view_session(), to which the sessions of others are not there, and never were. */
 MUST_USE enum status scope_view_session(const struct request *request, struct view *view,
                                         uint64_t namespace_id, struct slice id,
                                         struct session_row *row);
 /* For who looks again later: whose session it has to be; nothing if anybody's will do. */
 void scope_remember_user(const struct request *request, struct buffer *user_id);
 
-/* May it do all that is in @command? Else refuses. New sessions become the user's, and others get
- * the condition that they are. */
+/* May that user be told of @task, which names @session? Not if it is another user's, or may have
+ * been for an earlier session with the same id. */
+bool scope_may_see_task(struct slice user_id, const struct session_row *session,
+                        const struct task_row *task);
+
+/* Refuses Task-Epoch, which would tell about the tasks of others. */
+MUST_USE enum status scope_preconditions(struct input *input,
+                                         const struct preconditions *preconditions);
+
+/* May it do all that is in @command? Else refuses. New sessions and items below {sub} become the
+ * user's, and other sessions get the condition that they are. */
 MUST_USE enum status scope_command(struct input *input, struct command *command);
 
 #endif

@@ -352,6 +352,7 @@ static void lend_rights(const struct request *request, struct request *step)
 {
     step->thread = request->thread;
     step->part_rights = request->part_rights;
+    step->token_fault = request->token_fault;
     step->caller_size = request->caller_size;
     memcpy(step->caller, request->caller, sizeof step->caller);
 }

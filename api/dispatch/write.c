@@ -17,7 +17,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "api/access/access.h"
+#include "api/access/own_key.h"
 #include "api/access/scope.h"
 #include "api/input/params.h"
 #include "api/render/render.h"
@@ -211,7 +211,7 @@ void write_command(struct input *input, struct command *command, enum write_answ
         input_answer_refusal(input);
         return;
     }
-    command->idempotency_key = access_own_key(request, command->idempotency_key, &input->arena);
+    command->idempotency_key = own_key_make(request, command->idempotency_key, &input->arena);
     if (command->idempotency_key.size > 0) {
         hash_request(request, command->request_hash);
     }

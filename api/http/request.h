@@ -83,6 +83,8 @@ struct request {
     /* Also the rights, if they are for a part of the namespace only; empty: they are for all of it.
      * See scope.h. */
     struct buffer part_rights;
+    /* Why the bearer token gives fewer rights than its sender may expect; empty: no reason. */
+    struct buffer token_fault;
     uint64_t entry_revision;                  /* Of the entry that the rights come from. */
     uint64_t expires_at_ms;                   /* Of the token that a user has; 0: of none. */
     bool is_in_part;                          /* Such requests are served, too. */

@@ -32,6 +32,8 @@ static const char *detail_of(const struct request *request,
         return request_detail_not_found(request);
     case OUTCOME_NAMESPACE_NOT_FOUND:
         return "the namespace does not exist; create it with PUT /v1/namespaces/NAME";
+    case OUTCOME_FORBIDDEN:
+        return "this session id is not available; let POST sessions choose one";
     case OUTCOME_SEQUENCE_CONFLICT:
         return "another client has appended or removed events; last_seq is the current end of the "
                "log";

@@ -383,6 +383,7 @@ static void on_answer(struct request *request, struct response *response)
     free(request->state);
     request->state = NULL;
     buffer_close(&request->part_rights);
+    buffer_close(&request->token_fault);
     request->owner = NULL;
     if (c->state == CLOSED) {
         maybe_free(c);

@@ -89,6 +89,9 @@ static enum status read_wanted(struct input *input, struct wanted *wanted)
     if (status == STATUS_OK) {
         status = param_task_epoch(input, &wanted->preconditions);
     }
+    if (status == STATUS_OK) {
+        status = scope_preconditions(input, &wanted->preconditions);
+    }
     return status == STATUS_OK ? take_body(input, wanted) : status;
 }
 

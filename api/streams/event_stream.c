@@ -161,7 +161,8 @@ static enum status write_news(struct live_body *body, struct view *view)
         status = draft_follower_write(&stream->drafts, body, view, stream->namespace_id, &session);
     }
     if (status == STATUS_OK && !live_body_is_full(body)) {
-        status = task_follower_write(&stream->tasks, body, view, stream->namespace_id, session.id);
+        status = task_follower_write(&stream->tasks, body, view, stream->namespace_id, &session,
+                                     buffer_slice(&stream->user_id));
     }
     return status;
 }

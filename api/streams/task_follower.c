@@ -1,5 +1,6 @@
 #include "api/streams/task_follower.h"
 
+#include "api/access/scope.h"
 #include "api/render/render_tasks.h"
 #include "storage/state/change.h"
 #include "storage/tasks/look.h"
@@ -15,7 +16,8 @@ struct pass {
     struct live_body *body;
     struct view *view;
     uint64_t namespace_id;
-    struct slice session_id;
+    const struct session_row *session;
+    struct slice user_id;
     unsigned n_steps;
 };
 
@@ -39,22 +41,26 @@ void task_follower_note(struct task_follower *follower, uint64_t revision, struc
 
 static bool write_row(void *data, const struct task_row *row)
 {
+    const struct pass *pass = data;
     struct buffer frame = BUFFER_EMPTY;
 
+    if (!scope_may_see_task(pass->user_id, pass->session, row)) {
+        return true;
+    }
     buffer_append_string(&frame, "event: task\ndata: ");
     render_task_status(&frame, row);
     buffer_append_string(&frame, "\n\n");
-    live_body_write(data, buffer_slice(&frame));
+    live_body_write(pass->body, buffer_slice(&frame));
     buffer_close(&frame);
     return false; /* For look_tasks(): one is enough. */
 }
 
 static enum status write_newest(struct pass *pass)
 {
-    const struct task_filter filter = {.session_id = pass->session_id, .order = ORDER_DESC};
+    const struct task_filter filter = {.session_id = pass->session->id, .order = ORDER_DESC};
     struct buffer position = BUFFER_EMPTY;
     enum status status =
-        look_tasks(pass->view, pass->namespace_id, &filter, &position, write_row, pass->body);
+        look_tasks(pass->view, pass->namespace_id, &filter, &position, write_row, pass);
 
     buffer_close(&position);
     return status;
@@ -66,8 +72,8 @@ static enum status write_task(struct pass *pass, struct slice id)
     struct task_row row;
     enum status status = look_task(pass->view, pass->namespace_id, id, &row);
 
-    if (status == STATUS_OK && slice_equals(row.session_id, pass->session_id)) {
-        (void)write_row(pass->body, &row); /* Always false. */
+    if (status == STATUS_OK && slice_equals(row.session_id, pass->session->id)) {
+        (void)write_row(pass, &row); /* The result is for look_tasks(). */
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
@@ -123,9 +129,10 @@ static enum status write_from_log(struct pass *pass)
 }
 
 enum status task_follower_write(struct task_follower *follower, struct live_body *body,
-                                struct view *view, uint64_t namespace_id, struct slice session_id)
+                                struct view *view, uint64_t namespace_id,
+                                const struct session_row *session, struct slice user_id)
 {
-    struct pass pass = {follower, body, view, namespace_id, session_id, 0};
+    struct pass pass = {follower, body, view, namespace_id, session, user_id, 0};
     enum status status = follower->has_begun ? STATUS_OK : write_newest(&pass);
 
     follower->has_begun = true;

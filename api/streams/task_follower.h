@@ -22,10 +22,10 @@ struct task_follower { /* Zeroed at first. */
 void task_follower_note(struct task_follower *follower, uint64_t revision, struct slice id);
 
 /* In the write() of @body: append frames until the piece is full. STATUS_END: the change log no
- * longer has changes that the client is still owed. */
+ * longer has changes that the client is still owed. @user_id: of scope_remember_user(). */
 MUST_USE enum status task_follower_write(struct task_follower *follower, struct live_body *body,
                                          struct view *view, uint64_t namespace_id,
-                                         struct slice session_id);
+                                         const struct session_row *session, struct slice user_id);
 
 void task_follower_close(struct task_follower *follower);
 

@@ -33,6 +33,11 @@ struct session_object {
 MUST_USE enum status session_load(struct execution *execution, struct slice id,
                                   struct session_object *object);
 
+/* Was the session @id deleted less than a day ago, and did it belong to @user_id? One that was
+ * deleted below FEATURE_LEVEL_USER_PRIVACY counts as everyone's. STATUS_NOT_FOUND: no. */
+MUST_USE enum status session_find_deleted(struct txn *txn, uint64_t namespace_id, struct slice id,
+                                          struct slice user_id, uint64_t now_ms);
+
 /* Make object->row that of a new session with @fields; writes nothing. */
 void session_make(struct execution *execution, struct slice id, const struct session_fields *fields,
                   struct session_object *object);

@@ -4,9 +4,9 @@
 
 #include "storage/state/execution.h"
 
-/* Does the session that the preconditions of @operation name belong to their user, or is it not
- * there? Else @result says that there is none; or if the operation might have made it, that it is
- * forbidden. */
+/* Leaves @result alone unless the session that the preconditions of @operation name belongs, or
+ * belonged until its deletion, to another user than theirs. Then @result is that of the operation:
+ * as if there were no such session, or OUTCOME_FORBIDDEN if it would have created one. */
 MUST_USE enum status session_user_check(struct execution *execution,
                                         const struct operation *operation,
                                         struct operation_result *result);

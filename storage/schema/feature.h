@@ -35,6 +35,9 @@
  * - tasks that a poll gets again count for LIMIT_POLL_BYTES (tasks/poll.c)
  * - an instance adopts tasks only up to LIMIT_HELD_TASKS (tasks/poll.c)
  * - the changes of a command fit into one record (change.h)
+ * - users cannot tell the sessions of others, also deleted ones, from missing ones (session_user.h)
+ * - idempotency keys without a token cannot collide with those of a token (api/access/own_key.h)
+ * - issuers with several audiences, or with another claim for them (issuer.h)
  * - nodes catch up from the journals of others after a state transfer (catch_up.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
@@ -63,6 +66,12 @@
 
 /* The first that checks that the newest task of a lane is still in that lane. */
 #define FEATURE_LEVEL_LANE_NEWEST 3
+
+/* The first that hides the sessions and idempotency keys of users from each other in all cases. */
+#define FEATURE_LEVEL_USER_PRIVACY 3
+
+/* The first that knows several audiences of an issuer, and other claims for them than "aud". */
+#define FEATURE_LEVEL_AUDIENCES 3
 
 /* The first that refuses a client's command whose changes do not fit into one record. */
 #define FEATURE_LEVEL_CHANGE_LIMIT 3

@@ -6,8 +6,13 @@
 #define ITEMS "items/"
 
 static const char *const names[] = {
-    [RIGHT_FREE] = "",           [RIGHT_READ] = "read",     [RIGHT_WRITE] = "write",
-    [RIGHT_MONITOR] = "monitor", [RIGHT_BACKUP] = "backup", [RIGHT_ADMIN] = "admin",
+    [RIGHT_FREE] = "",
+    [RIGHT_READ] = "read",
+    [RIGHT_WRITE] = "write",
+    [RIGHT_MONITOR] = "monitor",
+    [RIGHT_BACKUP] = "backup",
+    [RIGHT_ADMIN] = "admin",
+    [RIGHT_LIST_BACKUPS] = "monitor",
 };
 
 enum extent { EVERYWHERE, NAMESPACE, KEYS, OWN_SESSIONS };
@@ -94,6 +99,13 @@ static bool parse(struct slice text, struct given *given)
 
 /* --- Asking --- */
 
+static bool includes(enum right given, enum right needed)
+{
+    return given == RIGHT_ADMIN || given == needed ||
+           (needed == RIGHT_READ && given == RIGHT_WRITE) ||
+           (needed == RIGHT_LIST_BACKUPS && (given == RIGHT_MONITOR || given == RIGHT_BACKUP));
+}
+
 /* The next of @rights that allows @needed in @ns or a part of it. */
 static bool next(struct slice *rights, enum right needed, struct slice ns, struct given *given)
 {
@@ -103,9 +115,7 @@ static bool next(struct slice *rights, enum right needed, struct slice ns, struc
         struct slice text = slice_of(rights->data, size);
 
         *rights = slice_from(*rights, blank == NULL ? size : size + 1);
-        if (parse(text, given) &&
-            (given->right == RIGHT_ADMIN || given->right == needed ||
-             (needed == RIGHT_READ && given->right == RIGHT_WRITE)) &&
+        if (parse(text, given) && includes(given->right, needed) &&
             (given->extent == EVERYWHERE || slice_equals(given->ns, ns))) {
             return true;
         }
@@ -160,6 +170,30 @@ bool rights_include_items(struct slice rights, enum right needed, struct slice n
     while (next(&rights, needed, ns, &given)) {
         if (given.extent == EVERYWHERE || given.extent == NAMESPACE ||
             (given.extent == KEYS && has_prefix(prefix, given.prefix, user))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool rights_make_item_own(struct slice rights, struct slice ns, struct slice user, struct slice key)
+{
+    struct given given;
+
+    while (next(&rights, RIGHT_WRITE, ns, &given)) {
+        if (has_user(given.prefix) && has_prefix(key, given.prefix, user)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool rights_include_shared_part(struct slice rights, enum right needed, struct slice ns)
+{
+    struct given given;
+
+    while (next(&rights, needed, ns, &given)) {
+        if (given.extent != OWN_SESSIONS && !has_user(given.prefix)) {
             return true;
         }
     }

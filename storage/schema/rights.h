@@ -6,7 +6,7 @@
  *   own:NS                          the user's own sessions, and to make some; only for users
  *   monitor                         metrics, the state of the cluster, the lists of namespaces and
  *                                   backups
- *   backup                          snapshots and the contents of backups: all data
+ *   backup                          snapshots, and the list and contents of backups: all data
  *   admin                           everything
  *
  * To write includes to read. */
@@ -22,18 +22,31 @@
 #define TOKEN_HASH_BYTES 32u         /* The SHA-256 of a secret. */
 
 /* What a request needs. Nobody has 0, so what names no right is refused. */
-enum right { RIGHT_FREE = 1, RIGHT_READ, RIGHT_WRITE, RIGHT_MONITOR, RIGHT_BACKUP, RIGHT_ADMIN };
+enum right {
+    RIGHT_FREE = 1,
+    RIGHT_READ,
+    RIGHT_WRITE,
+    RIGHT_MONITOR,
+    RIGHT_BACKUP,
+    RIGHT_ADMIN,
+    RIGHT_LIST_BACKUPS /* Cannot be given: monitor and backup include it. */
+};
 
 /* Do @rights, with blanks between them, include @needed in the whole namespace @ns (empty: outside
  * of any)? */
 bool rights_include(struct slice rights, enum right needed, struct slice ns);
 
-/* Do they include it for a part of the namespace? The next two tell for which. */
+/* Do they include it for a part of the namespace? The next ones tell for which. */
 bool rights_include_part(struct slice rights, enum right needed, struct slice ns);
 /* For all items whose keys begin with @prefix, or that have this key? @user: whose rights they are;
  * empty: nobody's. */
 bool rights_include_items(struct slice rights, enum right needed, struct slice ns,
                           struct slice user, struct slice prefix);
+/* Is the item @key one of @user's own: below a prefix with {sub} that they may write? */
+bool rights_make_item_own(struct slice rights, struct slice ns, struct slice user,
+                          struct slice key);
+/* For a part that does not depend on the user's id? */
+bool rights_include_shared_part(struct slice rights, enum right needed, struct slice ns);
 /* For the user's own sessions? */
 bool rights_include_own(struct slice rights, struct slice ns);
 

@@ -148,6 +148,7 @@ static void on_respond(struct request *request, struct response *response)
     *buffer_reserve(&reply->body, 1) = 0;
     free(request->state);
     buffer_close(&request->part_rights);
+    buffer_close(&request->token_fault);
     buffer_close(&request->decoded);
     if (reply->on_done != NULL) {
         reply->on_done(reply);

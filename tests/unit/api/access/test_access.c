@@ -96,7 +96,8 @@ static void try_route(struct api_fixture *f, const struct route *route, enum met
 {
     enum right needed = route_handler(route, method).right;
     bool may = needed == RIGHT_FREE || given == RIGHT_ADMIN || needed == given ||
-               (needed == RIGHT_READ && given == RIGHT_WRITE);
+               (needed == RIGHT_READ && given == RIGHT_WRITE) ||
+               (needed == RIGHT_LIST_BACKUPS && (given == RIGHT_MONITOR || given == RIGHT_BACKUP));
     char target[128];
     unsigned status;
 

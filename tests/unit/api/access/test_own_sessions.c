@@ -7,9 +7,12 @@
 #include <stdlib.h>
 
 #include <cmocka.h>
+#include <openssl/sha.h>
 
+#include "base/text/hex.h"
 #include "storage/nouns/issuer.h"
 #include "storage/nouns/token.h"
+#include "storage/schema/feature.h"
 #include "tests/lib/api/api_fixture.h"
 #include "tests/lib/api/jwt_issuer.h"
 #include "tests/lib/base/patience.h"
@@ -33,13 +36,18 @@ static void give_rights(struct api_fixture *f, const char *rights)
     fake_node_operate(f->node, &put);
 }
 
+static void give_to_anonymous(struct api_fixture *f, const char *rights)
+{
+    const struct operation put = {
+        .kind = OPERATION_TOKEN_PUT,
+        .token = {.name = slice_of_string(TOKEN_ANONYMOUS), .rights = given_text(rights)}};
+
+    fake_node_operate(f->node, &put);
+}
+
 static void close_to_anonymous(struct api_fixture *f)
 {
-    const struct operation close = {
-        .kind = OPERATION_TOKEN_PUT,
-        .token = {.name = slice_of_string(TOKEN_ANONYMOUS), .rights = given_text("")}};
-
-    fake_node_operate(f->node, &close);
+    give_to_anonymous(f, "");
 }
 
 static int set_up(void **state)
@@ -81,6 +89,15 @@ static void expect(struct api_fixture *f, const char *user, const char *method, 
                    const char *body, unsigned status, const char *shown)
 {
     (void)api_expect(f, method, target, by(user), body, status, shown);
+}
+
+/* A write of the app's server, which may do everything. */
+static void as_server(struct api_fixture *f, const char *method, const char *target,
+                      const char *body)
+{
+    f->link = LINK_SOCKET;
+    assert_in_range(api_call(f, method, target, "", body)->status, 200, 204);
+    f->link = LINK_PRIVATE;
 }
 
 static void a_user_is_known_by_his_id(void **state)
@@ -176,6 +193,156 @@ static void each_user_has_items_of_his_own(void **state)
     expect(f, "a", "GET", NS "/items/cart/a/../ab/x", NULL, 400, NULL);
 }
 
+static void expect_user_of_item(struct api_fixture *f, const char *key, const char *shown)
+{
+    char target[128];
+
+    (void)snprintf(target, sizeof target, NS "/items?prefix=%s", key);
+    expect(f, "ann", "GET", target, NULL, 200, shown);
+}
+
+static void items_below_the_id_of_a_user_get_that_user_id(void **state)
+{
+    static const char own[] = "\"user_id\":\"ann\"";
+    struct api_fixture *f = *state;
+
+    give_rights(f, "write:default/items/board/ write:default/items/cart/{sub}/");
+    as_server(f, "PUT", NS "/items/cart/ann/patched", "{}");
+    expect(f, "ann", "PUT", NS "/items/cart/ann/put", "1", 201, NULL);
+    expect(f, "ann", "PATCH", NS "/items/cart/ann/patched", "{\"a\":1}", 200, NULL);
+    expect(f, "ann", "POST", NS "/items/cart/ann/sum?add=1", NULL, 201, NULL);
+    expect(f, "ann", "POST", NS "/transactions",
+           "{\"ops\":[{\"method\":\"PUT\",\"path\":\"items/cart/ann/both\",\"body\":1}]}", 200,
+           NULL);
+    expect(f, "ann", "PUT", NS "/items/board/shared", "1", 201, NULL);
+
+    expect_user_of_item(f, "cart/ann/put", own);
+    expect_user_of_item(f, "cart/ann/patched", own);
+    expect_user_of_item(f, "cart/ann/sum", own);
+    expect_user_of_item(f, "cart/ann/both", own);
+    expect_user_of_item(f, "board/shared", "\"user_id\":null");
+}
+
+static void a_user_cannot_give_own_items_to_another(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect(f, "ann", "PUT", NS "/items/cart/ann/x?user_id=ann", "1", 201, NULL);
+    expect(f, "ann", "PUT", NS "/items/cart/ann/x?user_id=bob", "1", 403, "user_id");
+    expect(f, "ann", "PATCH", NS "/items/cart/ann/x?user_id=bob", "2", 403, "user_id");
+    expect(f, "ann", "POST", NS "/items/cart/ann/x?add=1&user_id=bob", NULL, 403, "user_id");
+    expect(f, "ann", "POST", NS "/transactions",
+           "{\"ops\":[{\"method\":\"PUT\",\"path\":\"items/cart/ann/x?user_id=bob\",\"body\":1}]}",
+           403, "\"op\":0");
+}
+
+/* Bob's response for the session @id, which replaces the % in @request. The caller frees it. */
+static char *ask_about(struct api_fixture *f, const char *const request[3], char id)
+{
+    char *target = strdup(request[1]);
+    char *body = request[2] == NULL ? NULL : strdup(request[2]);
+    char *response;
+
+    *(strchr(target, '%') != NULL ? strchr(target, '%') : strchr(body, '%')) = id;
+    (void)api_call(f, request[0], target, by("bob"), body);
+    assert_true(asprintf(&response, "%u %s", f->last->status, reply_body(f->last)) > 0);
+    free(target);
+    free(body);
+    return response;
+}
+
+static void sessions_of_others_look_like_missing_ones_also_after_deletion(void **state)
+{
+    static const char *const requests[][3] = {
+        {"GET", NS "/sessions/%", NULL},
+        {"PATCH", NS "/sessions/%", "{}"},
+        {"DELETE", NS "/sessions/%", NULL},
+        {"POST", NS "/sessions/%/touch", "{}"},
+        {"GET", NS "/sessions/%/events", NULL},
+        {"POST", NS "/sessions/%/events", "{\"events\":[{\"type\":\"t\",\"data\":1}]}"},
+        {"DELETE", NS "/sessions/%/events?after_seq=0", NULL},
+        {"POST", NS "/sessions/%/drafts/d", "{\"from\":0,\"parts\":[1]}"},
+        {"POST", NS "/transactions", "{\"ops\":[{\"method\":\"GET\",\"path\":\"sessions/%\"}]}"},
+        {"POST", NS "/transactions", "{\"ops\":[{\"method\":\"CHECK\",\"path\":\"sessions/%\"}]}"},
+        {"POST", NS "/transactions",
+         "{\"ops\":[{\"method\":\"CHECK\",\"path\":\"sessions/"
+         "%\",\"headers\":{\"If-Match\":\"*\"}}]}"},
+        {"POST", NS "/transactions",
+         "{\"ops\":[{\"method\":\"CHECK\",\"path\":\"sessions/b\"},"
+         "{\"method\":\"GET\",\"path\":\"sessions/%\"}]}"},
+        {"POST", NS "/transactions",
+         "{\"ops\":[{\"method\":\"DELETE\",\"path\":\"sessions/%\",\"else\":\"skip\"}]}"},
+    };
+    struct api_fixture *f = *state;
+
+    expect(f, "ann", "PUT", NS "/sessions/a", "{}", 201, NULL);
+    expect(f, "ann", "PUT", NS "/sessions/d", "{}", 201, NULL);
+    expect(f, "ann", "DELETE", NS "/sessions/d", NULL, 204, NULL);
+    for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
+        char *missing = ask_about(f, requests[i], 'm');
+        char *alive = ask_about(f, requests[i], 'a');
+        char *deleted = ask_about(f, requests[i], 'd');
+
+        assert_string_equal(alive, missing);
+        assert_string_equal(deleted, missing);
+        free(missing);
+        free(alive);
+        free(deleted);
+    }
+    expect(f, "bob", "PUT", NS "/sessions/d", "{}", 403, "not available");
+    expect(f, "ann", "GET", NS "/sessions/d", NULL, 410, NULL);
+    expect(f, "ann", "PUT", NS "/sessions/d", "{}", 410, NULL);
+}
+
+static void a_draft_does_not_tell_about_tasks(void **state)
+{
+    struct api_fixture *f = *state;
+    char headers[2200];
+
+    expect(f, "ann", "PUT", NS "/sessions/a", "{}", 201, NULL);
+    (void)snprintf(headers, sizeof headers, "%sTask-Epoch: t=1\r\n", by("ann"));
+    (void)api_expect(f, "POST", NS "/sessions/a/drafts/d", headers, "{\"from\":0,\"parts\":[1]}",
+                     403, "Task-Epoch");
+}
+
+static void a_request_without_a_token_cannot_use_up_the_key_of_a_user(void **state)
+{
+    static const uint8_t owned[] = "web/ann\0k";
+    struct api_fixture *f = *state;
+    uint8_t hash[SHA256_DIGEST_LENGTH];
+    char key[2 * sizeof hash + 1];
+    char headers[2200];
+
+    give_to_anonymous(f, "write:default/items/board/");
+    hex_text(SHA256(owned, sizeof owned - 1, hash), sizeof hash, key);
+    (void)snprintf(headers, sizeof headers, "Idempotency-Key: %s\r\n", key);
+    (void)api_expect(f, "POST", NS "/items/board/n?add=1", headers, NULL, 201, NULL);
+    (void)api_expect(f, "POST", NS "/items/board/n?add=1", headers, NULL, 201, NULL);
+    assert_non_null(reply_header(f->last, "Idempotency-Replayed"));
+
+    (void)snprintf(headers, sizeof headers, "%sIdempotency-Key: k\r\n", by("ann"));
+    (void)api_expect(f, "POST", NS "/sessions", headers, "{}", 201, NULL);
+}
+
+static void a_key_from_before_an_upgrade_is_still_found(void **state)
+{
+    static const char key[] =
+        "Idempotency-Key: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08\r\n";
+    struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = 2};
+    struct api_fixture *f = *state;
+    struct state_fixture *newest = f->node->state;
+
+    f->node->state = state_new();
+    f->thread.store = f->node->state->store;
+    fake_node_operate(f->node, &raise);
+    (void)api_expect(f, "POST", NS "/items/n?add=1", key, NULL, 201, NULL);
+    raise.feature_level = FEATURE_LEVEL_USER_PRIVACY;
+    fake_node_operate(f->node, &raise);
+    (void)api_expect(f, "POST", NS "/items/n?add=1", key, NULL, 201, NULL);
+    assert_non_null(reply_header(f->last, "Idempotency-Replayed"));
+    state_free(newest);
+}
+
 static void an_idempotency_key_belongs_to_one_user(void **state)
 {
     struct api_fixture *f = *state;
@@ -218,6 +385,47 @@ static struct reply *follow(struct api_fixture *f, const char *user)
     return reply;
 }
 
+/* Append all that the stream has now to @frames, and return them as text. */
+static const char *read_frames(struct api_fixture *f, struct reply *reply, struct buffer *frames,
+                               const char *last)
+{
+    struct patience patience = patience_start();
+
+    while (frames->size == 0 || memmem(frames->data, frames->size, last, strlen(last)) == NULL) {
+        assert_true(patience_is_left(&patience, 0));
+        api_turn(f);
+        assert_true(api_read(reply, 4096, frames));
+    }
+    *buffer_reserve(frames, 1) = 0;
+    return (const char *)frames->data;
+}
+
+static void a_reused_session_id_does_not_lead_to_earlier_tasks(void **state)
+{
+    struct api_fixture *f = *state;
+    struct buffer frames = BUFFER_EMPTY;
+    struct reply *reply;
+
+    expect(f, "bob", "PUT", NS "/sessions/a", "{\"ttl_ms\":500}", 201, NULL);
+    as_server(f, "POST", NS "/tasks",
+              "{\"tasks\":[{\"id\":\"old1\",\"agent_id\":\"w\",\"session_id\":\"a\"},"
+              "{\"id\":\"old2\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"bob\"}]}");
+    fake_node_pass(f->node, 1000);
+    reply = follow(f, "ann");
+    assert_true(api_read(reply, 4096, &frames));
+    as_server(f, "POST", NS "/tasks/old1/cancel", NULL);
+    as_server(
+        f, "POST", NS "/tasks",
+        "{\"tasks\":[{\"id\":\"old3\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"bob\"},"
+        "{\"id\":\"new1\",\"agent_id\":\"w\",\"session_id\":\"a\"},"
+        "{\"id\":\"new2\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"ann\"}]}");
+
+    assert_non_null(strstr(read_frames(f, reply, &frames, "new2"), "new1"));
+    assert_null(strstr((const char *)frames.data, "old"));
+    buffer_close(&frames);
+    api_free(reply);
+}
+
 static void a_stream_ends_with_its_token(void **state)
 {
     struct api_fixture *f = *state;
@@ -249,7 +457,14 @@ int main(void)
         TEST(the_sessions_of_others_are_not_there),
         TEST(a_transaction_does_not_lead_to_others),
         TEST(each_user_has_items_of_his_own),
+        TEST(items_below_the_id_of_a_user_get_that_user_id),
+        TEST(a_user_cannot_give_own_items_to_another),
+        TEST(sessions_of_others_look_like_missing_ones_also_after_deletion),
+        TEST(a_draft_does_not_tell_about_tasks),
+        TEST(a_request_without_a_token_cannot_use_up_the_key_of_a_user),
+        TEST(a_key_from_before_an_upgrade_is_still_found),
         TEST(an_idempotency_key_belongs_to_one_user),
+        TEST(a_reused_session_id_does_not_lead_to_earlier_tasks),
         TEST(a_stream_ends_with_its_token),
         TEST(a_stream_ends_with_the_rights_of_its_issuer),
     };

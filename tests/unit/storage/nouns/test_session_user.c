@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "storage/schema/feature.h"
 #include "tests/lib/storage/state.h"
 
 /* On the session "s", with the condition that it is @user's; NULL: without one. */
@@ -85,6 +86,38 @@ static void a_new_user_takes_the_session_from_the_old_one(void **state)
     assert_int_equal(append(f, "bob", false), OUTCOME_NOT_FOUND);
 }
 
+static void raise_level(struct state_fixture *f, uint8_t level)
+{
+    const struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = level};
+
+    assert_true(outcome_is_success(state_operate(f, &raise).first.outcome));
+}
+
+static void a_check_and_a_deletion_are_hidden_from_the_level_of_privacy_on(void **state)
+{
+    struct state_fixture *f = *state;
+
+    raise_level(f, FEATURE_LEVEL_USER_PRIVACY);
+    assert_int_equal(run(f, OPERATION_SESSION_PUT, "ann"), OUTCOME_CREATED);
+    assert_int_equal(run(f, OPERATION_SESSION_CHECK, "bob"), OUTCOME_NO_CONTENT);
+    assert_int_equal(run(f, OPERATION_SESSION_DELETE, "ann"), OUTCOME_NO_CONTENT);
+    assert_int_equal(run(f, OPERATION_SESSION_TOUCH, "bob"), OUTCOME_NOT_FOUND);
+    assert_int_equal(run(f, OPERATION_SESSION_TOUCH, "ann"), OUTCOME_DELETED);
+}
+
+static void a_deletion_at_an_earlier_level_is_seen_by_all(void **state)
+{
+    struct state_fixture *f = *state;
+
+    raise_level(f, FEATURE_LEVEL_USER_PRIVACY - 1);
+    assert_int_equal(run(f, OPERATION_SESSION_PUT, "ann"), OUTCOME_CREATED);
+    assert_int_equal(run(f, OPERATION_SESSION_CHECK, "bob"), OUTCOME_NOT_FOUND);
+    assert_int_equal(run(f, OPERATION_SESSION_DELETE, "ann"), OUTCOME_NO_CONTENT);
+    assert_int_equal(run(f, OPERATION_SESSION_TOUCH, "bob"), OUTCOME_DELETED);
+    raise_level(f, FEATURE_LEVEL_USER_PRIVACY);
+    assert_int_equal(run(f, OPERATION_SESSION_TOUCH, "ann"), OUTCOME_DELETED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -93,6 +126,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(nobody_makes_a_session_over_anothers, state_setup,
                                         state_teardown),
         cmocka_unit_test_setup_teardown(a_new_user_takes_the_session_from_the_old_one, state_setup,
+                                        state_teardown),
+        cmocka_unit_test_setup_teardown(
+            a_check_and_a_deletion_are_hidden_from_the_level_of_privacy_on, state_setup,
+            state_teardown),
+        cmocka_unit_test_setup_teardown(a_deletion_at_an_earlier_level_is_seen_by_all, state_setup,
                                         state_teardown),
     };
 
