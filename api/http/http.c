@@ -507,6 +507,23 @@ static size_t drop_framing(struct http *http, size_t size)
     return body_end;
 }
 
+/* llhttp before 9.2 takes the method QUERY for a malformed request. It is given PURGE instead, which
+ * no route has either, so the answer is 405 with every version. False: more bytes are needed. */
+static bool replace_query_method(uint8_t *bytes, size_t size)
+{
+    static const char query[] = "QUERY";
+    static const char purge[] = "PURGE";
+    size_t length = sizeof query - 1;
+
+    if (size == 0 || memcmp(bytes, query, size < length ? size : length) != 0) {
+        return true;
+    }
+    if (size >= length) {
+        memcpy(bytes, purge, length);
+    }
+    return size >= length;
+}
+
 enum http_verdict http_parse(struct http *http, uint8_t *bytes, size_t *size)
 {
     llhttp_errno_t error;
@@ -516,6 +533,9 @@ enum http_verdict http_parse(struct http *http, uint8_t *bytes, size_t *size)
     CHECK(*size >= http->fed);
     http->bytes = bytes;
     http->given = *size;
+    if (http->fed == 0 && !replace_query_method(bytes, *size)) {
+        return HTTP_MORE;
+    }
     error = llhttp_execute(&http->parser, (const char *)bytes + http->fed, *size - http->fed);
     if (error != HPE_OK && error != HPE_PAUSED) {
         return bad(http);

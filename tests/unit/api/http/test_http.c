@@ -64,6 +64,7 @@ static const struct good good[] = {
     {"GET http://a/b HTTP/1.1\r\n" HOST "\r\n", METHOD_GET, "http://a/b", "", true},
     {"OPTIONS * HTTP/1.1\r\n" HOST "\r\n", METHOD_OPTIONS, "*", "", true},
     {"TRACE / HTTP/1.1\r\n" HOST "\r\n", METHOD_OTHER, "/", "", true},
+    {"QUERY / HTTP/1.1\r\n" HOST "\r\n", METHOD_OTHER, "/", "", true},
     {"GET / HTTP/1.0\r\n\r\n", METHOD_GET, "/", "", false},
     {"GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n", METHOD_GET, "/", "", true},
     {"GET / HTTP/1.1\r\n" HOST "Connection: close\r\n\r\n", METHOD_GET, "/", "", false},
