@@ -11,7 +11,8 @@ AM_CFLAGS = $(HOLDFAST_CFLAGS) $(SANITIZERS)
 AM_LDFLAGS = $(SANITIZERS) -pthread -Wl,--as-needed
 
 noinst_LIBRARIES = libapi.a libbase.a libraftroom.a libstorage.a libtools.a
-EXTRA_DIST = .clang-format .clang-tidy LICENSE README.md deploy docs ruff.toml
+EXTRA_DIST = .clang-format .clang-tidy LICENSE README.md deploy docs eslint.config.mjs \
+	package.json package-lock.json ruff.toml
 EXTRA_PROGRAMS =
 CLEANFILES =
 unit_tests =

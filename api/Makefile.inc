@@ -171,6 +171,7 @@ unit_tests += \
 	tests/unit/api/keys/test_user_tokens \
 	tests/unit/api/render/test_render \
 	tests/unit/api/server/test_listener \
+	tests/unit/api/server/test_openapi \
 	tests/unit/api/server/test_server \
 	tests/unit/api/server/test_server_clients \
 	tests/unit/api/server/test_server_clients_tls \

@@ -217,7 +217,12 @@ interop_programs = \
 	tests/interop/test_s3 \
 	tests/interop/test_user_pages
 interop_scripts = \
+	tests/interop/test_generated_clients \
+	tests/interop/test_schemathesis \
+	tests/interop/test_stream_libraries \
 	tests/interop/test_tls_clients
+EXTRA_DIST += tests/interop/generated_client.py tests/interop/generated_types.ts \
+	tests/interop/requirements.txt tests/interop/schemathesis.toml tests/interop/schemathesis_hooks.py
 
 manual_scripts = \
 	tests/manual/test_manual \

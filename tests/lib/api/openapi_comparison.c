@@ -74,11 +74,14 @@ static json_t *member(json_t *schema, const char *name, json_t *(*make)(void))
     return found;
 }
 
+static json_t *types_of(const json_t *schema);
+
 /* A copy of the schema that @node stands for, with the parts of "allOf" in it; for json_decref().
- */
+ * "anyOf" is used only for a reference or null. */
 static json_t *load_schema(const json_t *document, const json_t *node)
 {
-    json_t *schema = json_deep_copy(resolve(document, node));
+    const json_t *or_null = json_array_get(json_object_get(node, "anyOf"), 0);
+    json_t *schema = json_deep_copy(resolve(document, or_null == NULL ? node : or_null));
     const json_t *parts = json_object_get(schema, "allOf");
 
     for (size_t i = 0; i < json_array_size(parts); i++) {
@@ -89,6 +92,12 @@ static json_t *load_schema(const json_t *document, const json_t *node)
         (void)json_array_extend(member(schema, "required", json_array),
                                 json_object_get(part, "required"));
         json_decref(part);
+    }
+    if (or_null != NULL) {
+        (void)json_object_set_new(schema, "type", types_of(schema));
+        (void)json_array_append_new(json_object_get(schema, "type"), json_string("null"));
+        (void)json_array_append_new(json_object_get(schema, "enum"), json_null());
+        (void)json_object_set(schema, "description", json_object_get(node, "description"));
     }
     return schema;
 }
@@ -113,6 +122,16 @@ static json_t *types_of(const json_t *schema)
     return json_is_string(type) ? json_pack("[O]", type) : json_incref(type);
 }
 
+static bool has_type(const json_t *types, const json_t *type)
+{
+    json_t *number = json_string("number");
+    bool is_integer = strcmp(json_string_value(type), "integer") == 0;
+    bool has = has_value(types, type) || (is_integer && has_value(types, number));
+
+    json_decref(number);
+    return has;
+}
+
 static void compare_types(const struct comparison *comparison, enum side side, const char *place,
                           const json_t *earlier, const json_t *later)
 {
@@ -120,7 +139,7 @@ static void compare_types(const struct comparison *comparison, enum side side, c
     json_t *new = types_of(later);
 
     for (size_t i = 0; new != NULL &&i < json_array_size(old); i++) {
-        if (!has_value(new, json_array_get(old, i))) {
+        if (!has_type(new, json_array_get(old, i))) {
             report(comparison, place, "type %s is missing",
                    json_string_value(json_array_get(old, i)));
         }
@@ -151,6 +170,25 @@ static void compare_values(const struct comparison *comparison, const char *plac
     }
 }
 
+/* Bodies state their defaults in words, as generators misuse the keyword. */
+static bool has_default(const json_t *schema, const json_t *value)
+{
+    static const char lead[] = "Default: ";
+    const char *text = json_string_value(json_object_get(schema, "description"));
+    const char *stated = text == NULL ? NULL : strstr(text, lead);
+    json_t *parsed;
+    bool is_equal;
+
+    if (stated == NULL) {
+        return json_equal(value, json_object_get(schema, "default"));
+    }
+    stated += strlen(lead);
+    parsed = json_loadb(stated, strcspn(stated, "."), JSON_DECODE_ANY, NULL);
+    is_equal = json_equal(value, parsed);
+    json_decref(parsed);
+    return is_equal;
+}
+
 static void compare_limits(const struct comparison *comparison, const char *place,
                            const json_t *earlier, const json_t *later)
 {
@@ -173,7 +211,7 @@ static void compare_limits(const struct comparison *comparison, const char *plac
                    (long long)json_integer_value(old), (long long)json_integer_value(new));
         }
     }
-    if (fallback != NULL && !json_equal(fallback, json_object_get(later, "default"))) {
+    if (fallback != NULL && !has_default(later, fallback)) {
         report(comparison, place, "the default is another one");
     }
 }

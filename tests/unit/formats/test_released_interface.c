@@ -2,6 +2,7 @@
  * document, its routes and problem types; the commands, flags and variables of the programs; and
  * the settings of the daemon. What the released versions had is in tests/released/. */
 #include <ctype.h>
+#include <fnmatch.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -73,6 +74,36 @@ static void assert_nothing_is_broken(const struct release *release, struct buffe
 
 /* --- The API --- */
 
+static bool is_correction(const char *difference)
+{
+    FILE *patterns = fopen(HOLDFAST_SOURCE "/tests/released/corrections", "re");
+    char pattern[MAX_LINE];
+    bool is_found = false;
+
+    assert_non_null(patterns);
+    while (!is_found && fgets(pattern, sizeof pattern, patterns) != NULL) {
+        pattern[strcspn(pattern, "#\n")] = '\0';
+        is_found = fnmatch(pattern, difference, 0) == 0;
+    }
+    (void)fclose(patterns); /* Only read. */
+    return is_found;
+}
+
+static void remove_corrections(struct buffer *broken)
+{
+    struct buffer all = buffer_take(broken);
+    char *rest = NULL;
+
+    buffer_append_byte(&all, '\0');
+    for (const char *line = strtok_r((char *)all.data, "\n", &rest); line != NULL;
+         line = strtok_r(NULL, "\n", &rest)) {
+        if (!is_correction(line)) {
+            buffer_append_format(broken, "%s\n", line);
+        }
+    }
+    buffer_close(&all);
+}
+
 static void the_openapi_document_keeps_what_was_released(void **state)
 {
     const struct fixture *f = *state;
@@ -84,6 +115,7 @@ static void the_openapi_document_keeps_what_was_released(void **state)
         struct buffer broken = BUFFER_EMPTY;
 
         openapi_compare(released, current, &broken);
+        remove_corrections(&broken);
 
         assert_nothing_is_broken(&f->releases[i], &broken);
         json_decref(released);
@@ -386,6 +418,11 @@ static void the_comparison_finds_what_breaks_clients(void **state)
         {"components|parameters|limit|schema|maximum", "100", "maximum was 500 and is 100\n"},
         {"components|parameters|limit|schema|minimum", "2", "minimum was 1 and is 2\n"},
         {"components|parameters|limit|schema|default", "20", "the default is another one\n"},
+        {SCHEMAS "|SessionFields|properties|sliding", "{\"description\": \"Default: false.\"}",
+         "body.sliding: the default is another one\n"},
+        {SCHEMAS "|Event|properties|type",
+         "{\"anyOf\": [{\"type\": \"string\"}, {\"type\": \"null\"}]}",
+         "items[].type: it may be of type null now, which clients do not expect\n"},
         {"paths|/v1/archives|post|requestBody", "{\"required\": true}",
          "body: it was optional and is required\n"},
         {ITEMS "/{key}|put|requestBody|content|application/octet-stream", NULL,
