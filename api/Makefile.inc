@@ -4,6 +4,7 @@ EXTRA_DIST += api/README.md
 
 libapi_a_SOURCES = \
 	api/access/access.c api/access/access.h \
+	api/access/access_audit.c \
 	api/access/caller.c api/access/caller.h \
 	api/access/cors.c api/access/cors.h \
 	api/access/foreign_pages.c api/access/foreign_pages.h \
@@ -52,6 +53,7 @@ libapi_a_SOURCES = \
 	api/input/words.c api/input/words.h \
 	api/keys/certificate_files.c api/keys/certificate_files.h \
 	api/keys/certificates.c api/keys/certificates.h \
+	api/keys/jwk.c api/keys/jwk.h \
 	api/keys/jwt.c api/keys/jwt.h \
 	api/keys/jwt_key_files.c api/keys/jwt_key_files.h \
 	api/keys/jwt_keys.c api/keys/jwt_keys.h \
@@ -143,6 +145,7 @@ unit_tests += \
 	tests/unit/api/access/test_own_sessions \
 	tests/unit/api/access/test_proxies_setting \
 	tests/unit/api/access/test_scope \
+	tests/unit/api/access/test_token_causes \
 	tests/unit/api/admin/test_archives_api \
 	tests/unit/api/admin/test_issuers_api \
 	tests/unit/api/admin/test_members_api \
@@ -203,6 +206,8 @@ unit_tests += \
 tests_unit_api_access_test_access_SOURCES = tests/unit/api/access/test_access.c $(TEST_AUTHORITY) $(FAKE_NODE)
 tests_unit_api_access_test_cors_SOURCES = tests/unit/api/access/test_cors.c $(FAKE_NODE)
 tests_unit_api_access_test_foreign_pages_SOURCES = tests/unit/api/access/test_foreign_pages.c $(FAKE_NODE)
+tests_unit_api_access_test_token_causes_SOURCES = tests/unit/api/access/test_token_causes.c $(FAKE_NODE)
+tests_unit_api_access_test_token_causes_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=log_write
 tests_unit_api_access_test_host_SOURCES = tests/unit/api/access/test_host.c $(FAKE_NODE)
 tests_unit_api_access_test_own_sessions_SOURCES = tests/unit/api/access/test_own_sessions.c $(FAKE_NODE)
 tests_unit_api_access_test_scope_SOURCES = tests/unit/api/access/test_scope.c $(FAKE_NODE)

@@ -77,7 +77,8 @@ libtools_a_SOURCES = \
 	tools/commands/cli_tls.c \
 	tools/commands/cli_token.c \
 	tools/commands/cli_user.c \
-	tools/commands/issuer_keys.c tools/commands/issuer_keys.h
+	tools/commands/issuer_keys.c tools/commands/issuer_keys.h \
+	tools/commands/issuer_name.c tools/commands/issuer_name.h
 
 holdfast_SOURCES = tools/commands/holdfast.c
 holdfast_LDADD = libtools.a $(ROOMS)

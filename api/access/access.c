@@ -1,9 +1,5 @@
 #include "api/access/access.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
-#include <strings.h>
-
 #include <openssl/sha.h>
 
 #include "api/access/caller.h"
@@ -20,8 +16,6 @@
 #include "api/thread/late_refusal.h"
 #include "api/thread/node_status.h"
 #include "api/thread/reads.h"
-#include "base/os/log.h"
-#include "base/text/percent.h"
 #include "storage/nouns/issuer.h"
 
 /* --- Refusals --- */
@@ -76,6 +70,24 @@ static bool may_lack_rights(const struct request *request)
     return (api_node_status(request->thread)->causes & lacking) != 0;
 }
 
+static void refuse_right(struct request *request, enum right needed)
+{
+    const struct buffer *fault = &request->token_fault;
+    bool is_anonymous = request->caller_size == 0;
+    struct buffer detail = BUFFER_EMPTY;
+
+    buffer_append_slice(&detail, buffer_slice(fault));
+    buffer_append_string(&detail, fault->size > 0 ? "; " : "");
+    buffer_append_string(
+        &detail, is_anonymous
+                     ? "send a token that has the right for this, as \"Authorization: Bearer ...\""
+                     : "the token does not have the right for this");
+    buffer_append_byte(&detail, 0);
+    refuse(request, is_anonymous ? PROBLEM_UNAUTHENTICATED : PROBLEM_FORBIDDEN, needed,
+           (const char *)detail.data);
+    buffer_close(&detail);
+}
+
 /* @why: with STATUS_INVALID. */
 static void refuse_caller(struct request *request, enum right needed, enum status status,
                           const struct error *why)
@@ -85,16 +97,12 @@ static void refuse_caller(struct request *request, enum right needed, enum statu
     }
     switch (status) {
     case STATUS_OK:
-        if (request->caller_size == 0) {
-            refuse(request, PROBLEM_UNAUTHENTICATED, needed,
-                   "send a token that has the right for this, as \"Authorization: Bearer ...\"");
-        } else {
-            refuse(request, PROBLEM_FORBIDDEN, needed,
-                   "the token does not have the right for this");
-        }
+        refuse_right(request, needed);
         break;
     case STATUS_NOT_FOUND:
-        refuse(request, PROBLEM_UNAUTHENTICATED, needed, "this token does not exist, or no longer");
+        refuse(request, PROBLEM_UNAUTHENTICATED, needed,
+               "this token does not exist, or no longer: it has expired, was deleted or replaced, "
+               "or is for another cluster");
         break;
     case STATUS_INVALID:
         refuse_user(request, needed, why->text);
@@ -136,6 +144,10 @@ static void set_caller(struct request *request, const struct caller *caller)
         append_to_caller(request, slice_of_string("/"));
         append_to_caller(request, caller->user);
     }
+    buffer_clear(&request->token_fault);
+    if (caller->fault != NULL) {
+        buffer_append_string(&request->token_fault, caller->fault);
+    }
     request->entry_revision = caller->revision;
     request->expires_at_ms = caller->expires_at_ms;
 }
@@ -147,6 +159,10 @@ static bool has_right(struct request *request, const struct caller *caller, enum
         return true;
     }
     if (!request->is_in_part || !rights_include_part(caller->rights, needed, request->ns)) {
+        return false;
+    }
+    if (caller->user.size == 0 &&
+        !rights_include_shared_part(caller->rights, needed, request->ns)) {
         return false;
     }
     buffer_append_slice(&request->part_rights, caller->rights);
@@ -342,6 +358,10 @@ static enum status describe_caller(struct request *request, struct buffer *text,
         }
         buffer_append_string(text, ",\"rights\":");
         render_rights(text, caller.rights);
+        if (caller.fault != NULL) {
+            buffer_append_string(text, ",\"warning\":");
+            problem_append_text(text, slice_of_string(caller.fault));
+        }
         buffer_append_byte(text, '}');
     }
     reads_view_end(request->thread->reads);
@@ -392,56 +412,4 @@ void whoami_get(struct request *request)
     } else {
         answer_whoami(request, status, &response, &why);
     }
-}
-
-/* --- The log --- */
-
-static bool is_refusal(const struct response *response)
-{
-    return response->status == 401 || response->status == 403;
-}
-
-/* A node fetches an archive in parts, and names the first one's tag in the others. */
-static bool is_next_part(const struct request *request)
-{
-    struct slice tag;
-
-    return slice_equals_string(slice_of(request->caller, request->caller_size), CALLER_NODE) &&
-           request_header(request, "if-match", &tag);
-}
-
-bool access_is_audited(const struct request *request, const struct response *response)
-{
-    return is_refusal(response) || (request->right == RIGHT_BACKUP && !is_next_part(request)) ||
-           (request->right == RIGHT_ADMIN && request->method != METHOD_GET &&
-            request->method != METHOD_HEAD);
-}
-
-/* Of the answer, as its header says; 0: it has none. */
-static uint64_t revision_of(const struct response *response)
-{
-    static const char name[] = "Holdfast-Revision: ";
-    const char *line =
-        memmem(response->headers.data, response->headers.size, name, sizeof name - 1);
-
-    return line == NULL ? 0 : strtoull(line + sizeof name - 1, NULL, 10);
-}
-
-void access_audit(const struct request *request, const struct response *response,
-                  const char *address)
-{
-    const uint8_t *query = memchr(request->target.data, '?', request->target.size);
-    size_t size = query == NULL ? request->target.size : (size_t)(query - request->target.data);
-    struct buffer caller = BUFFER_EMPTY;
-
-    /* A user's id may have blanks, which end a word of the line. */
-    percent_encode(slice_of(request->caller, request->caller_size), PERCENT_UNRESERVED "/()",
-                   &caller);
-    log_info("audit", "%s token=%.*s address=%s method=%s path=%.*s status=%u revision=%" PRIu64,
-             is_refusal(response) ? "refused a request" : "answered a request",
-             caller.size == 0 ? 1 : (int)caller.size,
-             caller.size == 0 ? "-" : (const char *)caller.data, address,
-             method_name(request->method), (int)size, (const char *)request->target.data,
-             response->status, revision_of(response));
-    buffer_close(&caller);
 }

@@ -95,6 +95,19 @@ enum status caller_find_anonymous(struct api_thread *thread, struct view *view,
 
 /* --- Users --- */
 
+static const char *find_fault(const struct user *user, struct error *error)
+{
+    if (user->subject.size == 0) {
+        (void)error_set(error, STATUS_PERMISSION, /* Only its text is used. */
+                        "the token names no user: its \"%.*s\" is missing, or not a string",
+                        (int)user->claim.size, (const char *)user->claim.data);
+        return error->text;
+    }
+    return memchr(user->subject.data, '/', user->subject.size) != NULL
+               ? "the user's id contains a slash, so rights with {sub} do not apply"
+               : NULL;
+}
+
 /* STATUS_NOT_FOUND: no issuer of the cluster has to do with it. */
 static enum status find_user(const struct request *request, struct view *view, struct slice token,
                              struct caller *caller, struct error *error)
@@ -114,7 +127,8 @@ static enum status find_user(const struct request *request, struct view *view, s
                                   .is_user = true,
                                   .rights = user.rights,
                                   .revision = user.revision,
-                                  .expires_at_ms = user.expires_at_ms};
+                                  .expires_at_ms = user.expires_at_ms,
+                                  .fault = find_fault(&user, error)};
     }
     return status == STATUS_PERMISSION ? STATUS_INVALID : status;
 }
@@ -126,6 +140,21 @@ static enum status find_user(const struct request *request, struct view *view, s
 static bool is_undecided(const struct request *request, const struct view *view)
 {
     return view->state->revision == 0 && certificates_have_authority(request->thread->certificates);
+}
+
+/* An Authorization that is not for this cluster counts as none. */
+static enum status find_unknown(const struct request *request, struct view *view,
+                                struct caller *caller, const struct error *error)
+{
+    enum status status = caller_find_anonymous(request->thread, view, caller);
+    struct slice value;
+
+    if (caller_has_token(request)) {
+        caller->fault = error->text;
+    } else if (request_header(request, "authorization", &value)) {
+        caller->fault = "the header Authorization is ignored, as it is not \"Bearer\" and a token";
+    }
+    return status;
 }
 
 enum status caller_find(const struct request *request, struct view *view, struct caller *caller,
@@ -149,7 +178,7 @@ enum status caller_find(const struct request *request, struct view *view, struct
         status = find_bearer(request, &token) ? find_user(request, view, token, caller, error)
                                               : STATUS_NOT_FOUND;
         if (status == STATUS_NOT_FOUND) {
-            return caller_find_anonymous(request->thread, view, caller);
+            return find_unknown(request, view, caller, error);
         }
     }
     return status == STATUS_OK && request->link == LINK_REMOTE ? STATUS_PERMISSION : status;

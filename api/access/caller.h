@@ -9,7 +9,7 @@
 #include "storage/nouns/token.h"
 #include "storage/state/view.h"
 
-/* Borrows from the view, the request and the thread, until the next call. */
+/* Borrows from the view, the request, the error and the thread, until the next call. */
 struct caller {
     struct slice name; /* Of the entry of a token or an issuer, or in brackets; empty: nobody. */
     struct slice user; /* His id; empty: it is no user, or the issuer does not name him. */
@@ -17,6 +17,8 @@ struct caller {
     struct slice rights;
     uint64_t revision;      /* Of the entry. */
     uint64_t expires_at_ms; /* Of the token that a user has; 0: of none. */
+    const char
+        *fault; /* Why what it sent gives fewer rights than it may expect; NULL: no reason. */
 };
 
 #define CALLER_NODE "(node)" /* No token can be called so. */

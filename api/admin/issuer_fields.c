@@ -5,10 +5,14 @@
 #include "api/access/cors.h"
 #include "api/input/words.h"
 #include "api/keys/jwt_keys.h"
+#include "api/thread/node_status.h"
 #include "base/text/utf8.h"
+#include "storage/nouns/issuer.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/rights.h"
 
 const struct outline issuer_outline[] = {OUTLINE_TEXT("keys"),
+                                         OUTLINE_ARRAY("audience", LIMIT_ISSUER_AUDIENCES, NULL),
                                          OUTLINE_ARRAY("rights", RIGHTS_BYTES, NULL),
                                          OUTLINE_ARRAY("origins", LIMIT_ORIGINS_BYTES, NULL),
                                          {0}};
@@ -40,6 +44,42 @@ static enum status take_claim(const struct place *place, const char *name, const
     }
     *field = (struct text_field){FIELD_SET, place_string(value)};
     return STATUS_OK;
+}
+
+static enum status take_audience(const struct place *place, struct text_field *field)
+{
+    const json_t *list = place_get(place, "audience");
+    size_t n = json_array_size(list);
+    struct buffer text = BUFFER_EMPTY;
+    bool is_good = n >= 1 && n <= LIMIT_ISSUER_AUDIENCES;
+
+    if (!json_is_array(list)) {
+        return take_claim(place, "audience", "what tokens for this app have in \"aud\"", field);
+    }
+    for (size_t i = 0; i < n && is_good; i++) {
+        is_good = is_claim(json_array_get(list, i));
+        if (i > 0) {
+            buffer_append_byte(&text, ISSUER_AUDIENCE_SEPARATOR);
+        }
+        buffer_append_slice(&text, place_string(json_array_get(list, i)));
+    }
+    *field = (struct text_field){FIELD_SET, arena_copy(&place->input->arena, buffer_slice(&text))};
+    buffer_close(&text);
+    return is_good ? STATUS_OK
+                   : input_refuse_body(place->input, PROBLEM_INVALID_FIELD, "/audience",
+                                       "a list of audiences must have 1 to %u strings of 1 to %u "
+                                       "bytes without control characters",
+                                       LIMIT_ISSUER_AUDIENCES, LIMIT_ISSUER_TEXT_BYTES);
+}
+
+/* The default claim needs no new feature level, also when a request names it. */
+static void omit_default_claim(const struct place *place, struct text_field *claim)
+{
+    if (claim->kind == FIELD_NULL || slice_equals_string(claim->value, ISSUER_AUDIENCE)) {
+        bool is_known = api_feature_level(place->input->request->thread) >= FEATURE_LEVEL_AUDIENCES;
+
+        *claim = (struct text_field){.kind = is_known ? FIELD_NULL : FIELD_ABSENT};
+    }
 }
 
 static enum status take_keys(const struct place *place, struct text_field *field)
@@ -120,7 +160,8 @@ static enum status take_claims(const struct place *place, enum fields_use use,
         struct text_field *field;
     } claims[] = {
         {"issuer", "what its tokens have as \"iss\"", false, &issuer->issuer},
-        {"audience", "what tokens for this app have in \"aud\"", false, &issuer->audience},
+        {"audience_claim", "the name of the claim with the audience", true,
+         &issuer->audience_claim},
         {"subject", "the name of the claim with the user's id", true, &issuer->subject},
     };
     enum status status = STATUS_OK;
@@ -130,14 +171,18 @@ static enum status take_claims(const struct place *place, enum fields_use use,
             status = take_claim(place, claims[i].name, claims[i].meaning, claims[i].field);
         }
     }
+    omit_default_claim(place, &issuer->audience_claim);
+    if (status == STATUS_OK && is_given(place, use, "audience", false, &issuer->audience)) {
+        status = take_audience(place, &issuer->audience);
+    }
     return status;
 }
 
 enum status issuer_fields(struct input *input, const json_t *object, enum fields_use use,
                           struct issuer_operation *issuer)
 {
-    static const char *const names[] = {"issuer", "audience", "subject", "keys",
-                                        "rights", "origins",  NULL};
+    static const char *const names[] = {"issuer", "audience", "audience_claim", "subject",
+                                        "keys",   "rights",   "origins",        NULL};
     const struct place place = {input, object, ""};
     enum status status = fields_allow(input, object, "", names);
 

@@ -1,8 +1,10 @@
 #include "api/keys/jwt.h"
 
+#include <strings.h>
+
 #include "api/http/base64.h"
 #include "base/core/check.h"
-#include "storage/json/document.h"
+#include "storage/json/outline.h"
 
 #define MAX_SECONDS 253402300799.0 /* The end of the year 9999. */
 
@@ -16,10 +18,13 @@ static bool is_text(const json_t *value, struct slice text)
     return json_is_string(value) && slice_equals(text_of(value), text);
 }
 
-/* A member by a name that may be any text. */
+/* A member by a name that may be any text. NULL: it is missing or null. */
 static const json_t *find_member(const json_t *object, struct slice name)
 {
-    return name.size == 0 ? NULL : json_object_getn(object, (const char *)name.data, name.size);
+    const json_t *value =
+        name.size == 0 ? NULL : json_object_getn(object, (const char *)name.data, name.size);
+
+    return json_is_null(value) ? NULL : value;
 }
 
 /* --- Reading --- */
@@ -47,7 +52,8 @@ static enum status read_object(struct slice part, const char *what, json_t **obj
         buffer_close(&json); /* Empty, but it has memory. */
         return error_set(error, STATUS_INVALID, "its %s is not in base64url", what);
     }
-    status = document_parse(buffer_slice(&json), object, error);
+    /* Claims that are not used may hold any JSON, such as numbers beyond 64 bits. */
+    status = outline_parse_all(buffer_slice(&json), NULL, object, error);
     buffer_close(&json);
     if (status != STATUS_OK) {
         (void)error_prefix(error, "its %s", what); /* Gives another status without @error. */
@@ -63,17 +69,18 @@ enum status jwt_read(struct slice text, struct jwt *jwt, struct error *error)
     struct slice rest = text;
     struct slice header;
     struct slice claims;
-    struct jwt read = {.size = text.size};
+    struct jwt read = {0};
     enum status status;
 
     if (!cut_part(&rest, &header) || !cut_part(&rest, &claims) ||
         memchr(rest.data, '.', rest.size) != NULL) {
-        return error_set(error, STATUS_INVALID, "it does not have three parts");
+        return error_set(error, STATUS_INVALID,
+                         "it does not have three parts, so it is opaque, encrypted or cut off");
     }
     read.text = slice_of(text.data, header.size + 1 + claims.size);
     status = read_object(header, "header", &read.header, error);
     if (status == STATUS_OK) {
-        status = read_object(claims, "text", &read.claims, error);
+        status = read_object(claims, "payload", &read.claims, error);
     }
     if (status == STATUS_OK && !base64_decode(BASE64_URL, rest, &read.signature)) {
         status = error_set(error, STATUS_INVALID, "its signature is not in base64url");
@@ -100,19 +107,24 @@ bool jwt_is_by(const struct jwt *jwt, struct slice issuer)
     return is_text(json_object_get(jwt->claims, "iss"), issuer);
 }
 
-bool jwt_is_for(const struct jwt *jwt, struct slice audience)
+bool jwt_is_for(const struct jwt *jwt, struct slice claim, struct slice audience)
 {
-    const json_t *claim = json_object_get(jwt->claims, "aud");
+    const json_t *value = find_member(jwt->claims, claim);
     const json_t *one;
     size_t i;
 
-    json_array_foreach(claim, i, one)
+    json_array_foreach(value, i, one)
     {
         if (is_text(one, audience)) {
             return true;
         }
     }
-    return is_text(claim, audience);
+    return is_text(value, audience);
+}
+
+bool jwt_has_claim(const struct jwt *jwt, struct slice name)
+{
+    return find_member(jwt->claims, name) != NULL;
 }
 
 void jwt_append_claim(const struct jwt *jwt, struct slice name, struct buffer *text)
@@ -147,7 +159,7 @@ bool jwt_has_expired(uint64_t expires_at_ms, uint64_t now_ms)
 static enum status check_times(const struct jwt *jwt, uint64_t now_ms, uint64_t *expires_at_ms,
                                struct error *error)
 {
-    const json_t *not_before = json_object_get(jwt->claims, "nbf");
+    const json_t *not_before = find_member(jwt->claims, slice_of_string("nbf"));
     uint64_t begins_at_ms = 0;
 
     if (!read_time(json_object_get(jwt->claims, "exp"), expires_at_ms)) {
@@ -168,22 +180,50 @@ static enum status check_times(const struct jwt *jwt, uint64_t now_ms, uint64_t 
     return STATUS_OK;
 }
 
+/* "typ" is a media type, whose "application/" may be left out (RFC 7515, 4.1.9). */
+static bool has_type(const struct jwt *jwt, const char *type)
+{
+    const char *given = json_string_value(json_object_get(jwt->header, "typ"));
+    const char *slash = given == NULL ? NULL : strchr(given, '/');
+
+    return given != NULL && strcasecmp(slash == NULL ? given : slash + 1, type) == 0;
+}
+
+/* Issuers sign other things with the same key, audience and subject. */
+static enum status check_purpose(const struct jwt *jwt, struct error *error)
+{
+    static const char logout[] = "http://schemas.openid.net/event/backchannel-logout";
+
+    if (has_type(jwt, "logout+jwt") ||
+        json_object_get(json_object_get(jwt->claims, "events"), logout) != NULL) {
+        return error_set(error, STATUS_PERMISSION, "it is a logout token: send an access token");
+    }
+    if (has_type(jwt, "secevent+jwt")) {
+        return error_set(error, STATUS_PERMISSION,
+                         "it is a security event token: send an access token");
+    }
+    if (jwt_has_claim(jwt, slice_of_string("cnf"))) {
+        return error_set(error, STATUS_PERMISSION,
+                         "its \"cnf\" binds it to a key of the client (DPoP or mutual TLS), which "
+                         "nodes cannot check: send a plain bearer token");
+    }
+    return STATUS_OK;
+}
+
 enum status jwt_check(const struct jwt *jwt, uint64_t now_ms, uint64_t *expires_at_ms,
                       struct error *error)
 {
     uint64_t ends_ms = 0;
     enum status status;
 
-    if (jwt->size > JWT_BYTES) {
-        return error_set(error, STATUS_PERMISSION,
-                         "it has %zu bytes, and may have %u: have the issuer leave out claims",
-                         jwt->size, JWT_BYTES);
-    }
     if (json_object_get(jwt->header, "crit") != NULL) {
         return error_set(error, STATUS_PERMISSION,
                          "its header has \"crit\", and no extension is known");
     }
-    status = check_times(jwt, now_ms, &ends_ms, error);
+    status = check_purpose(jwt, error);
+    if (status == STATUS_OK) {
+        status = check_times(jwt, now_ms, &ends_ms, error);
+    }
     if (status == STATUS_OK) {
         *expires_at_ms = ends_ms;
     }
@@ -193,7 +233,7 @@ enum status jwt_check(const struct jwt *jwt, uint64_t now_ms, uint64_t *expires_
 enum status jwt_verify(const struct jwt *jwt, const struct jwt_keys *keys, struct error *error)
 {
     const json_t *algorithm = json_object_get(jwt->header, "alg");
-    const json_t *key_id = json_object_get(jwt->header, "kid");
+    const json_t *key_id = find_member(jwt->header, slice_of_string("kid"));
     struct jwt_signature signature = {.text = jwt->text, .bytes = buffer_slice(&jwt->signature)};
 
     if (!json_is_string(algorithm)) {

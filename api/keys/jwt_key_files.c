@@ -9,12 +9,13 @@
 #include <openssl/x509.h>
 
 #include "api/http/base64.h"
+#include "api/keys/jwk.h"
 #include "api/keys/jwt_keys.h"
 #include "base/core/check.h"
 #include "storage/json/document.h"
+#include "storage/json/outline.h"
 
 #define MAX_NUMBER_BYTES 2048u
-#define P256             "prime256v1" /* As OpenSSL calls it. */
 
 /* What was read so far. */
 struct conversion {
@@ -53,36 +54,52 @@ static bool set_number(json_t *jwk, const char *name, const EVP_PKEY *key, const
     return is_set;
 }
 
-static bool is_p256(const EVP_PKEY *key)
+/* NULL: it is of none that tokens are signed with. */
+static const struct jwk_curve *find_curve(const EVP_PKEY *key)
 {
     char group[32];
-    size_t size;
 
-    return EVP_PKEY_get_utf8_string_param(key, OSSL_PKEY_PARAM_GROUP_NAME, group, sizeof group,
-                                          &size) == 1 &&
-           strcmp(group, P256) == 0;
+    if (EVP_PKEY_get_group_name(key, group, sizeof group, NULL) != 1) {
+        group[0] = '\0';
+    }
+    for (const struct jwk_curve *curve = jwk_curves; curve->name != NULL; curve++) {
+        if (strcmp(group, curve->group) == 0 || EVP_PKEY_is_a(key, curve->group)) {
+            return curve;
+        }
+    }
+    return NULL;
+}
+
+static bool set_point(json_t *jwk, const EVP_PKEY *key, const struct jwk_curve *curve)
+{
+    uint8_t bytes[JWK_CURVE_BYTES];
+    size_t size = sizeof bytes;
+
+    if (strcmp(curve->type, "EC") == 0) {
+        return set_number(jwk, "x", key, OSSL_PKEY_PARAM_EC_PUB_X, (int)curve->size) &&
+               set_number(jwk, "y", key, OSSL_PKEY_PARAM_EC_PUB_Y, (int)curve->size);
+    }
+    if (EVP_PKEY_get_raw_public_key(key, bytes, &size) != 1) {
+        return false;
+    }
+    set_bytes(jwk, "x", slice_of(bytes, size));
+    return true;
 }
 
 /* NULL: keys of this kind are of no use. */
 static json_t *describe_key(const EVP_PKEY *key)
 {
-    uint8_t bytes[32];
-    size_t size = sizeof bytes;
+    const struct jwk_curve *curve = find_curve(key);
     json_t *jwk = NULL;
     bool is_whole = false;
 
-    if (EVP_PKEY_is_a(key, "RSA")) {
+    if (EVP_PKEY_is_a(key, "RSA") || EVP_PKEY_is_a(key, "RSA-PSS")) {
         jwk = json_pack("{ss}", "kty", "RSA");
         is_whole = set_number(jwk, "n", key, OSSL_PKEY_PARAM_RSA_N, 0) &&
                    set_number(jwk, "e", key, OSSL_PKEY_PARAM_RSA_E, 0);
-    } else if (EVP_PKEY_is_a(key, "EC") && is_p256(key)) {
-        jwk = json_pack("{ssss}", "kty", "EC", "crv", "P-256");
-        is_whole = set_number(jwk, "x", key, OSSL_PKEY_PARAM_EC_PUB_X, sizeof bytes) &&
-                   set_number(jwk, "y", key, OSSL_PKEY_PARAM_EC_PUB_Y, sizeof bytes);
-    } else if (EVP_PKEY_is_a(key, "ED25519")) {
-        jwk = json_pack("{ssss}", "kty", "OKP", "crv", "Ed25519");
-        is_whole = EVP_PKEY_get_raw_public_key(key, bytes, &size) == 1;
-        set_bytes(jwk, "x", slice_of(bytes, is_whole ? size : 0));
+    } else if (curve != NULL) {
+        jwk = json_pack("{ssss}", "kty", curve->type, "crv", curve->name);
+        is_whole = set_point(jwk, key, curve);
     }
     if (!is_whole) {
         json_decref(jwk);
@@ -98,10 +115,10 @@ static enum status add_key(struct conversion *conversion, const EVP_PKEY *key, c
 
     if (jwk == NULL) {
         return error_set(error, STATUS_INVALID,
-                         "it has a key that is not of RSA, P-256 or Ed25519, or is damaged");
+                         "it has a key that is damaged, or not of RSA, " JWK_CURVES);
     }
     if (id != NULL) {
-        CHECK(json_object_set_new(jwk, "kid", json_string(id)) == 0);
+        CHECK(json_object_set_new(jwk, "kid", json_string_nocheck(id)) == 0);
     }
     CHECK(json_array_append_new(conversion->keys, jwk) == 0);
     return STATUS_OK;
@@ -223,7 +240,7 @@ static enum status read_json(struct conversion *conversion, struct slice file, s
                              struct error *error)
 {
     json_t *document;
-    enum status status = document_parse(file, &document, error);
+    enum status status = outline_parse_all(file, NULL, &document, error);
 
     if (status != STATUS_OK) {
         return status;

@@ -1,7 +1,6 @@
 /* The keys by which an issuer's JSON Web Tokens are known: a JWK set (RFC 7517).
  *
- * RS256 with 2048 bits or more, ES256 and EdDSA with Ed25519. A key is good for one of them only,
- * whatever a token says about itself. Nothing here changes after jwt_keys_parse(); any thread. */
+ * jwk.h says which keys can be used. Nothing here changes after jwt_keys_parse(); any thread. */
 #ifndef HOLDFAST_API_JWT_KEYS_H
 #define HOLDFAST_API_JWT_KEYS_H
 

@@ -6,6 +6,8 @@
 #include "base/core/memory.h"
 #include "storage/nouns/issuer.h"
 
+#define SHOWN_BYTES 120 /* Of a claim in a message. */
+
 static struct buffer copy_of(struct slice text)
 {
     struct buffer copy = BUFFER_EMPTY;
@@ -20,7 +22,8 @@ static struct known_issuer *issuer_new(const struct issuer_row *row)
 
     issuer->name = copy_of(row->name);
     issuer->issuer = copy_of(row->issuer);
-    issuer->audience = copy_of(row->audience);
+    issuer->audiences = copy_of(row->audience);
+    issuer->audience_claim = copy_of(issuer_audience_claim(row));
     issuer->subject = copy_of(row->subject);
     issuer->rights = copy_of(row->rights);
     issuer->revision = row->revision;
@@ -31,7 +34,8 @@ static void issuer_free(struct known_issuer *issuer)
 {
     buffer_close(&issuer->name);
     buffer_close(&issuer->issuer);
-    buffer_close(&issuer->audience);
+    buffer_close(&issuer->audiences);
+    buffer_close(&issuer->audience_claim);
     buffer_close(&issuer->subject);
     buffer_close(&issuer->rights);
     jwt_keys_free(issuer->keys);
@@ -121,10 +125,54 @@ enum status known_issuers_refresh(struct known_issuers *issuers, struct view *vi
 
 /* --- Finding --- */
 
+static bool is_for(const struct jwt *jwt, const struct known_issuer *issuer)
+{
+    struct slice audiences = buffer_slice(&issuer->audiences);
+    struct slice audience;
+
+    while (issuer_next_audience(&audiences, &audience)) {
+        if (jwt_is_for(jwt, buffer_slice(&issuer->audience_claim), audience)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum status refuse_audience(const struct jwt *jwt, const struct known_issuer *issuer,
+                                   struct error *error)
+{
+    struct slice claim = buffer_slice(&issuer->audience_claim);
+
+    return error_set(error, STATUS_PERMISSION, "its \"%.*s\" %s", (int)claim.size,
+                     (const char *)claim.data,
+                     jwt_has_claim(jwt, claim)
+                         ? "is not an audience that was set for its issuer"
+                         : "is missing: if another claim names the app, such as client_id or azp, "
+                           "set it as the issuer's audience_claim");
+}
+
+/* The message repeats what the sender wrote, and does not tell which issuers there are. */
+static enum status refuse_issuer(const struct jwt *jwt, struct error *error)
+{
+    struct buffer name = BUFFER_EMPTY;
+
+    jwt_append_claim(jwt, slice_of_string("iss"), &name);
+    if (name.size == 0) {
+        return error_set(error, STATUS_NOT_FOUND, "it has no \"iss\", which names its issuer");
+    }
+    (void)error_set(error, STATUS_NOT_FOUND, /* Returned below. */
+                    "its \"iss\" is \"%.*s\", and the cluster has no such issuer: every character "
+                    "counts, also a slash at the end",
+                    (int)(name.size < SHOWN_BYTES ? name.size : SHOWN_BYTES),
+                    (const char *)name.data);
+    buffer_close(&name);
+    return STATUS_NOT_FOUND;
+}
+
 enum status known_issuers_find(struct known_issuers *issuers, const struct jwt *jwt,
                                struct known_issuer **issuer, struct error *error)
 {
-    bool is_by_one = false;
+    const struct known_issuer *author = NULL;
 
     for (unsigned i = 0; i < issuers->n; i++) {
         struct known_issuer *candidate = issuers->list[i];
@@ -132,15 +180,13 @@ enum status known_issuers_find(struct known_issuers *issuers, const struct jwt *
         if (!jwt_is_by(jwt, buffer_slice(&candidate->issuer))) {
             continue;
         }
-        is_by_one = true;
-        if (jwt_is_for(jwt, buffer_slice(&candidate->audience))) {
+        if (is_for(jwt, candidate)) {
             *issuer = candidate;
             return STATUS_OK;
         }
+        author = author == NULL ? candidate : author;
     }
-    return is_by_one ? error_set(error, STATUS_PERMISSION,
-                                 "its \"aud\" is not the audience that was set for its issuer")
-                     : STATUS_NOT_FOUND;
+    return author != NULL ? refuse_audience(jwt, author, error) : refuse_issuer(jwt, error);
 }
 
 const struct jwt_keys *known_issuer_keys(struct known_issuer *issuer, struct view *view)

@@ -10,7 +10,8 @@
 struct known_issuer {
     struct buffer name;
     struct buffer issuer;
-    struct buffer audience;
+    struct buffer audiences;
+    struct buffer audience_claim;
     struct buffer subject;
     struct buffer rights;
     uint64_t revision;
@@ -35,7 +36,7 @@ MUST_USE enum status known_issuers_refresh(struct known_issuers *issuers, struct
                                            known_issuer_cb forget, void *data);
 
 /* Whose token is it by what it says? Of several, the first by name. STATUS_NOT_FOUND: it is by
- * none. STATUS_PERMISSION: it is by one, but for somebody else; the reason is in @error. */
+ * none. STATUS_PERMISSION: it is by one, but for somebody else. Both say why in @error. */
 MUST_USE enum status known_issuers_find(struct known_issuers *issuers, const struct jwt *jwt,
                                         struct known_issuer **issuer, struct error *error);
 

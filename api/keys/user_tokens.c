@@ -12,6 +12,7 @@
 
 #define BUCKETS 1024u
 #define REFUSED 64u
+#define REFUSAL "this token is refused: "
 
 /* One that was good. */
 struct known_token {
@@ -187,7 +188,8 @@ static enum status verify(struct user_tokens *tokens, const struct question *que
     struct jwt jwt;
     enum status status;
 
-    if (jwt_read(question->text, &jwt, NULL) != STATUS_OK) {
+    if (jwt_read(question->text, &jwt, error) != STATUS_OK) {
+        (void)error_prefix(error, "it is no signed JWT, and does not begin with holdfast_");
         return STATUS_NOT_FOUND;
     }
     memcpy(made.hash, question->hash, sizeof made.hash);
@@ -235,8 +237,12 @@ enum status user_tokens_find(struct user_tokens *tokens, struct view *view, stru
     struct error reason;
     enum status status = refresh_issuers(tokens, view);
 
-    if (status != STATUS_OK || tokens->issuers.n == 0) {
-        return status == STATUS_OK ? STATUS_NOT_FOUND : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (tokens->issuers.n == 0) {
+        return error_set(error, STATUS_NOT_FOUND,
+                         REFUSAL "it does not begin with holdfast_, and the cluster has no issuer");
     }
     (void)SHA256(text.data, text.size, question.hash); /* Gives the hash. */
     token = look_up(tokens, question.hash);
@@ -248,15 +254,16 @@ enum status user_tokens_find(struct user_tokens *tokens, struct view *view, stru
         status = verify(tokens, &question, &token, &reason);
     }
     if (status != STATUS_OK) {
-        return status != STATUS_PERMISSION
+        return status != STATUS_PERMISSION && status != STATUS_NOT_FOUND
                    ? status
-                   : error_set(error, status, "this token is refused: %s", reason.text);
+                   : error_set(error, status, REFUSAL "%s", reason.text);
     }
     queue_remove(&token->link);
     queue_push(&tokens->used, &token->link);
     *user = (struct user){
         .issuer = buffer_slice(&token->issuer->name),
         .subject = buffer_slice(&token->subject),
+        .claim = buffer_slice(&token->issuer->subject),
         .rights = buffer_slice(&token->issuer->rights),
         .revision = token->issuer->revision,
         .expires_at_ms = token->expires_at_ms,

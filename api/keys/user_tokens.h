@@ -16,6 +16,7 @@
 struct user {
     struct slice issuer;    /* The name of the entry. */
     struct slice subject;   /* Empty: the token names nobody. */
+    struct slice claim;     /* The name of the claim with the subject. */
     struct slice rights;    /* As in the row ... */
     uint64_t revision;      /* ... of this revision. */
     uint64_t expires_at_ms; /* The token is taken for JWT_GRACE_MS longer. */
@@ -29,7 +30,7 @@ void user_tokens_destroy(struct user_tokens *tokens); /* Accepts NULL. */
 void user_tokens_set_time(struct user_tokens *tokens, uint64_t now_ms);
 
 /* Whose JSON Web Token is @text? STATUS_NOT_FOUND: none that an issuer of this cluster has to do
- * with: the header is meant for somebody else. STATUS_PERMISSION: it is refused, for the reason in
+ * with: the header is meant for somebody else. STATUS_PERMISSION: it is refused. Both say why in
  * @error. STATUS_CORRUPT. */
 MUST_USE enum status user_tokens_find(struct user_tokens *tokens, struct view *view,
                                       struct slice text, struct user *user, struct error *error);

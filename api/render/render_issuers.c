@@ -3,11 +3,25 @@
 #include "api/render/render.h"
 #include "api/render/render_tokens.h"
 
+/* One is a string, and several are an array, as in "aud". */
+static void render_audience(struct buffer *text, struct slice audiences)
+{
+    bool is_list = memchr(audiences.data, ISSUER_AUDIENCE_SEPARATOR, audiences.size) != NULL;
+    const char *before = is_list ? ",\"audience\":[" : ",\"audience\":";
+    struct slice audience;
+
+    while (issuer_next_audience(&audiences, &audience)) {
+        render_member_text_or_null(text, before, audience);
+        before = ",";
+    }
+    buffer_append_string(text, is_list ? "]" : "");
+}
+
 void render_issuer(struct buffer *text, const struct issuer_row *row)
 {
     render_member_text_or_null(text, "{\"name\":", row->name);
     render_member_text_or_null(text, ",\"issuer\":", row->issuer);
-    render_member_text_or_null(text, ",\"audience\":", row->audience);
+    render_audience(text, row->audience);
     render_member_text_or_null(text, ",\"subject\":", row->subject);
     buffer_append_string(text, ",\"keys\":");
     buffer_append_slice(text, row->keys); /* It is JSON. */
@@ -17,5 +31,6 @@ void render_issuer(struct buffer *text, const struct issuer_row *row)
     render_rights(text, row->origins);
     render_member_number(text, ",\"revision\":", row->revision);
     render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
+    render_member_text_or_null(text, ",\"audience_claim\":", issuer_audience_claim(row));
     buffer_append_byte(text, '}');
 }

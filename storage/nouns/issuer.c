@@ -11,7 +11,7 @@ static const struct row_field issuer_row_fields[] = {
     ROW_FIELD(issuer_row, audience),      ROW_FIELD(issuer_row, subject),
     ROW_FIELD(issuer_row, keys),          ROW_FIELD(issuer_row, rights),
     ROW_FIELD(issuer_row, origins),       ROW_FIELD(issuer_row, revision),
-    ROW_FIELD(issuer_row, created_at_ms),
+    ROW_FIELD(issuer_row, created_at_ms), ROW_FIELD_SINCE(2, issuer_row, audience_claim),
 };
 DEFINE_ROW_CODEC(issuer_row)
 
@@ -44,6 +44,25 @@ static enum status read_summary(struct txn *txn, struct issuers_row *row)
 }
 
 /* --- Reading --- */
+
+bool issuer_next_audience(struct slice *audiences, struct slice *audience)
+{
+    const uint8_t *end;
+
+    if (audiences->size == 0) {
+        return false;
+    }
+    end = memchr(audiences->data, ISSUER_AUDIENCE_SEPARATOR, audiences->size);
+    *audience =
+        end == NULL ? *audiences : slice_of(audiences->data, (size_t)(end - audiences->data));
+    *audiences = slice_from(*audiences, audience->size + (end == NULL ? 0 : 1));
+    return true;
+}
+
+struct slice issuer_audience_claim(const struct issuer_row *row)
+{
+    return row->audience_claim.size > 0 ? row->audience_claim : slice_of_string(ISSUER_AUDIENCE);
+}
 
 enum status view_issuer(struct view *view, struct slice name, struct issuer_row *row)
 {
@@ -94,13 +113,30 @@ struct search {
     bool is_taken;
 };
 
+static bool share_audience(struct slice audiences, struct slice others)
+{
+    struct slice audience;
+    struct slice other;
+
+    while (issuer_next_audience(&audiences, &audience)) {
+        for (struct slice rest = others; issuer_next_audience(&rest, &other);) {
+            if (slice_equals(audience, other)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static bool compare(void *data, const struct issuer_row *other)
 {
     struct search *search = data;
 
-    search->is_taken = slice_equals(other->issuer, search->row->issuer) &&
-                       slice_equals(other->audience, search->row->audience) &&
-                       !slice_equals(other->name, search->row->name);
+    search->is_taken =
+        slice_equals(other->issuer, search->row->issuer) &&
+        slice_equals(issuer_audience_claim(other), issuer_audience_claim(search->row)) &&
+        share_audience(other->audience, search->row->audience) &&
+        !slice_equals(other->name, search->row->name);
     return !search->is_taken;
 }
 
@@ -199,6 +235,7 @@ static void change_row(const struct execution *execution, const struct issuer_op
     change_text(&given->keys, is_put, none, &row->keys);
     change_text(&given->rights, is_put, none, &row->rights);
     change_text(&given->origins, is_put, none, &row->origins);
+    change_text(&given->audience_claim, is_put, none, &row->audience_claim);
 }
 
 /* Gives false, and the refusal, if there are too many. */
@@ -230,7 +267,8 @@ static enum status write(struct execution *execution, const struct operation *op
     }
     change_row(execution, &operation->issuer, is_put, &row);
     if (!slice_equals(row.issuer, found->row.issuer) ||
-        !slice_equals(row.audience, found->row.audience)) {
+        !slice_equals(row.audience, found->row.audience) ||
+        !slice_equals(row.audience_claim, found->row.audience_claim)) {
         status = find_other(execution, &row, &is_taken);
     }
     if (status != STATUS_OK) {

@@ -1,27 +1,34 @@
 /* Issuers: whose JSON Web Tokens let users in, and what these users may do.
  *
- * Nobody gets in by one until an admin has made an entry here. A token belongs to the only entry
- * with its issuer and its audience. */
+ * Nobody gets in by one until an admin has made an entry here. No two entries have the same
+ * issuer and the same audience in the same claim. */
 #ifndef HOLDFAST_STORAGE_ISSUER_H
 #define HOLDFAST_STORAGE_ISSUER_H
 
 #include "storage/state/execution.h"
 #include "storage/state/view.h"
 
-#define ISSUER_SUBJECT "sub"     /* The claim with the user's id, unless another was set. */
-#define ISSUER_QUOTA   "issuers" /* What OUTCOME_QUOTA_EXCEEDED calls LIMIT_ISSUERS. */
+#define ISSUER_SUBJECT  "sub"     /* The claim with the user's id, unless another was set. */
+#define ISSUER_AUDIENCE "aud"     /* The claim with the audience, unless another was set. */
+#define ISSUER_QUOTA    "issuers" /* What OUTCOME_QUOTA_EXCEEDED calls LIMIT_ISSUERS. */
 
 struct issuer_row {
     struct slice name;     /* As a namespace's. */
     struct slice issuer;   /* What its tokens say in "iss". */
-    struct slice audience; /* What they must have in "aud". */
+    struct slice audience; /* They must be for one of these; see issuer_next_audience(). */
     struct slice subject;  /* The claim with the user's id. */
     struct slice keys;     /* A JWK set, as JSON, as given. */
     struct slice rights;   /* With blanks between them; see rights.h. */
     struct slice origins;  /* With blanks between them: web pages that may call the API. */
     uint64_t revision;
     uint64_t created_at_ms;
+    struct slice audience_claim; /* Empty: ISSUER_AUDIENCE. */
 };
+
+/* Take the first audience off @audiences; false if there is none left. */
+bool issuer_next_audience(struct slice *audiences, struct slice *audience);
+/* The name of the claim with the audience. */
+struct slice issuer_audience_claim(const struct issuer_row *row);
 
 void issuer_row_encode(const struct issuer_row *row, struct buffer *buffer);
 MUST_USE enum status issuer_row_decode(struct slice bytes, struct issuer_row *row);

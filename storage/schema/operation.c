@@ -25,6 +25,12 @@ static unsigned highest(unsigned a, unsigned b)
     return a > b ? a : b;
 }
 
+static bool is_list(struct slice audience)
+{
+    return audience.size > 0 &&
+           memchr(audience.data, ISSUER_AUDIENCE_SEPARATOR, audience.size) != NULL;
+}
+
 unsigned operation_feature_level(const struct operation *operation)
 {
     unsigned level = operation_type(operation->kind)->level;
@@ -46,6 +52,11 @@ unsigned operation_feature_level(const struct operation *operation)
     if (operation->kind == OPERATION_ITEM_PUT &&
         operation->item.value.size > FEATURE_FIRST_ITEM_BYTES) {
         level = highest(level, FEATURE_LARGE_LEVEL);
+    }
+    if ((operation->kind == OPERATION_ISSUER_PUT || operation->kind == OPERATION_ISSUER_PATCH) &&
+        (operation->issuer.audience_claim.kind != FIELD_ABSENT ||
+         is_list(operation->issuer.audience.value))) {
+        level = highest(level, FEATURE_LEVEL_AUDIENCES);
     }
     return level;
 }

@@ -253,7 +253,11 @@ struct issuer_operation {
     struct text_field keys;
     struct text_field rights;
     struct text_field origins;
+    struct text_field audience_claim;
 };
+
+/* Separates the audiences of an issuer, which have no control characters. */
+#define ISSUER_AUDIENCE_SEPARATOR '\n'
 
 /* Do up to @max_records of what is due by the entry's time: expire, purge, forget. */
 struct maintain_operation {

@@ -23,6 +23,9 @@
 /* Added to the kind of a namespace's metadata. */
 #define QUOTAS_FOLLOW 128u
 
+/* Added to the kind of an issuer's origins. */
+#define CLAIM_FOLLOWS 128u
+
 /* Flags of an append and of a deletion of events. */
 #define FLAG_EXPECTED 1u
 #define FLAG_TRUNCATE 2u
@@ -593,6 +596,7 @@ const struct operation_body operation_body_token = {put_token, get_token, NULL};
 static void put_issuer(struct buffer *buffer, const struct operation *operation)
 {
     const struct issuer_operation *issuer = &operation->issuer;
+    bool has_claim = issuer->audience_claim.kind != FIELD_ABSENT;
 
     wire_put_bytes(buffer, issuer->name);
     put_text(buffer, &issuer->issuer);
@@ -600,7 +604,13 @@ static void put_issuer(struct buffer *buffer, const struct operation *operation)
     put_text(buffer, &issuer->subject);
     put_text(buffer, &issuer->keys);
     put_text(buffer, &issuer->rights);
-    put_text(buffer, &issuer->origins);
+    wire_put_u8(buffer, (uint8_t)(issuer->origins.kind | (has_claim ? CLAIM_FOLLOWS : 0)));
+    if (issuer->origins.kind == FIELD_SET) {
+        wire_put_bytes(buffer, issuer->origins.value);
+    }
+    if (has_claim) {
+        put_text(buffer, &issuer->audience_claim);
+    }
 }
 
 static void get_text_of_issuer(struct decoder *decoder, size_t limit, struct text_field *field)
@@ -613,6 +623,20 @@ static void get_text_of_issuer(struct decoder *decoder, size_t limit, struct tex
         "invalid text of an issuer");
 }
 
+static void get_origins_and_claim(struct decoder *decoder, struct issuer_operation *issuer)
+{
+    unsigned kind = wire_get_u8(&decoder->reader);
+
+    issuer->origins.kind = known_field_kind(decoder, kind & ~CLAIM_FOLLOWS);
+    if (issuer->origins.kind == FIELD_SET) {
+        issuer->origins.value = get_text_limited(decoder, LIMIT_ORIGINS_BYTES, "invalid origins");
+    }
+    if ((kind & CLAIM_FOLLOWS) != 0) {
+        get_text_of_issuer(decoder, LIMIT_ISSUER_TEXT_BYTES, &issuer->audience_claim);
+        decoder_require(decoder, issuer->audience_claim.kind != FIELD_ABSENT, "no audience claim");
+    }
+}
+
 static void get_issuer(struct decoder *decoder, struct operation *operation)
 {
     struct issuer_operation *issuer = &operation->issuer;
@@ -620,11 +644,12 @@ static void get_issuer(struct decoder *decoder, struct operation *operation)
     issuer->name = wire_get_bytes(&decoder->reader);
     decoder_require(decoder, grammar_is_namespace(issuer->name), "invalid name of an issuer");
     get_text_of_issuer(decoder, LIMIT_ISSUER_TEXT_BYTES, &issuer->issuer);
-    get_text_of_issuer(decoder, LIMIT_ISSUER_TEXT_BYTES, &issuer->audience);
+    get_text_of_issuer(decoder, LIMIT_ISSUER_AUDIENCES * (LIMIT_ISSUER_TEXT_BYTES + 1),
+                       &issuer->audience);
     get_text_of_issuer(decoder, LIMIT_ISSUER_TEXT_BYTES, &issuer->subject);
     get_text_of_issuer(decoder, LIMIT_ISSUER_KEYS_BYTES, &issuer->keys);
     get_words(decoder, RIGHTS_BYTES, &issuer->rights);
-    get_words(decoder, LIMIT_ORIGINS_BYTES, &issuer->origins);
+    get_origins_and_claim(decoder, issuer);
     decoder_require(decoder,
                     operation->kind != OPERATION_ISSUER_PUT ||
                         (issuer->issuer.kind == FIELD_SET && issuer->audience.kind == FIELD_SET &&

@@ -39,7 +39,7 @@ static void ask(const struct jwt *jwt)
     uint64_t expires_at_ms = 0;
 
     (void)jwt_is_by(jwt, slice_of_string("a"));
-    (void)jwt_is_for(jwt, slice_of_string("a"));
+    (void)jwt_is_for(jwt, slice_of_string("aud"), slice_of_string("a"));
     jwt_append_claim(jwt, slice_of_string("sub"), &subject);
     buffer_close(&subject);
     if (jwt_check(jwt, NOW_MS, &expires_at_ms, NULL) == STATUS_OK) {

@@ -129,14 +129,16 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
     [CLI_ISSUER] = {"issuer", 0, VALUE_REQUIRED, "TEXT", SCOPE_LISTED,
                     "what the tokens have as \"iss\" [as the configuration says]"},
     [CLI_AUDIENCE] = {"audience", 0, VALUE_REQUIRED, "TEXT", SCOPE_LISTED,
-                      "what tokens for your app have in \"aud\""},
+                      "what tokens for your app have in \"aud\"; several with commas, or repeated"},
+    [CLI_AUDIENCE_CLAIM] = {"audience-claim", 0, VALUE_REQUIRED, "CLAIM", SCOPE_LISTED,
+                            "the claim with the audience, such as client_id or azp [aud]"},
     [CLI_SUBJECT] = {"subject", 0, VALUE_REQUIRED, "CLAIM", SCOPE_LISTED,
                      "the claim with the user's id [sub]"},
     [CLI_KEYS] = {"keys", 0, VALUE_REQUIRED, "FILE|URL", SCOPE_LISTED,
                   "the issuer's public keys: a JWK set, PEM, or the URL of its configuration; - "
                   "reads standard input"},
     [CLI_ORIGINS] = {"origins", 0, VALUE_REQUIRED, "URL", SCOPE_LISTED,
-                     "web pages that may call the API, separated by commas, or none"},
+                     "web pages that may call the API, with commas or repeated; or none"},
 };
 
 const struct cli_command *cli_command_at(const struct cli_command *const *catalog, size_t n)

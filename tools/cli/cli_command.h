@@ -83,6 +83,7 @@ enum cli_flag {
     CLI_TOKEN_FILE,
     CLI_ISSUER,
     CLI_AUDIENCE,
+    CLI_AUDIENCE_CLAIM,
     CLI_SUBJECT,
     CLI_KEYS,
     CLI_ORIGINS,

@@ -181,6 +181,20 @@ static enum status check_quota(enum cli_flag flag, const char *text, struct erro
                      is_size(flag) ? QUANTITY_SIZES : "a number from 1 on");
 }
 
+/* These could be taken for lists, and dropping the first value would lock users out. */
+static enum status check_single(const struct cli_options *options, enum cli_flag flag,
+                                const char *text, struct error *error)
+{
+    if ((flag == CLI_KEYS || flag == CLI_ISSUER || flag == CLI_AUDIENCE_CLAIM) &&
+        cli_given(options, flag) && strcmp(options->values[flag], text) != 0) {
+        return error_set(error, STATUS_INVALID, "--%s is given twice, but takes one value: %s",
+                         cli_flags[flag].name,
+                         flag == CLI_KEYS ? "put all keys into one file"
+                                          : "create one issuer for each");
+    }
+    return STATUS_OK;
+}
+
 static enum status apply(struct cli_options *options, enum cli_flag flag, const char *text,
                          struct error *error)
 {
@@ -188,6 +202,9 @@ static enum status apply(struct cli_options *options, enum cli_flag flag, const 
 
     if (status == STATUS_OK) {
         status = check_choice(flag, &text, error);
+    }
+    if (status == STATUS_OK) {
+        status = check_single(options, flag, text, error);
     }
     if (status != STATUS_OK) {
         return status;
@@ -204,6 +221,10 @@ static enum status apply(struct cli_options *options, enum cli_flag flag, const 
         return add_text(&options->metadata, flag, text, error);
     case CLI_EVENT_ID:
         return add_text(&options->event_ids, flag, text, error);
+    case CLI_AUDIENCE:
+        return add_text(&options->audiences, flag, text, error);
+    case CLI_ORIGINS:
+        return add_text(&options->origins, flag, text, error);
     case CLI_IF_MATCH:
         return check_revision(text, error);
     case CLI_MAX_BYTES:

@@ -8,7 +8,7 @@
 #include "tools/client/endpoint.h"
 #include "tools/client/node_socket.h"
 
-#define CLI_MAX_REPEATS 256 /* Of --metadata and --id. */
+#define CLI_MAX_REPEATS 256 /* Of a flag that may be repeated. */
 
 enum cli_action { CLI_RUN, CLI_SHOW_HELP, CLI_SHOW_COMMAND_HELP, CLI_SHOW_VERSION };
 
@@ -33,6 +33,8 @@ struct cli_options {
     struct cli_texts endpoint_texts;
     struct cli_texts metadata;
     struct cli_texts event_ids;
+    struct cli_texts audiences;
+    struct cli_texts origins;
     /* The last value of each flag; NULL: not given. Of a flag without a value: "". */
     const char *values[N_CLI_FLAGS];
 };

@@ -5,7 +5,7 @@
 
 #include "base/core/check.h"
 
-json_t *cli_access_words(char *const *texts, size_t n)
+json_t *cli_access_words(const char *const *texts, size_t n)
 {
     json_t *words = json_array();
 
@@ -24,6 +24,12 @@ json_t *cli_access_words(char *const *texts, size_t n)
         CHECK(json_array_clear(words) == 0);
     }
     return words;
+}
+
+json_t *cli_access_rights(const struct cli *cli)
+{
+    return cli_access_words((const char *const *)cli->options->operands + 1,
+                            cli->options->n_operands - 1);
 }
 
 void cli_access_print(struct cli *cli, const char *verb, json_t *document)

@@ -6,7 +6,9 @@
 
 /* The words in @texts: one in each, or several with commas or blanks between them; "none" for none.
  */
-json_t *cli_access_words(char *const *texts, size_t n);
+json_t *cli_access_words(const char *const *texts, size_t n);
+/* The same for the operands after the name. */
+json_t *cli_access_rights(const struct cli *cli);
 
 /* Print @document, or without -o json only @verb and the name. Takes it. */
 void cli_access_print(struct cli *cli, const char *verb, json_t *document);

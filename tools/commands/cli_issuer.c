@@ -6,6 +6,33 @@
 #include "tools/commands/cli_catalog.h"
 #include "tools/commands/cli_resource.h"
 #include "tools/commands/issuer_keys.h"
+#include "tools/commands/issuer_name.h"
+
+static void append_audience(json_t *list, struct slice text)
+{
+    text = slice_trim(text);
+    if (text.size > 0) {
+        CHECK(json_array_append_new(list,
+                                    json_stringn_nocheck((const char *)text.data, text.size)) == 0);
+    }
+}
+
+/* An audience may contain blanks. A single one is sent as a string, which all versions accept. */
+static json_t *make_audience(const struct cli_texts *given)
+{
+    json_t *list = json_array();
+    json_t *audience;
+
+    for (size_t i = 0; i < given->count; i++) {
+        for (const char *at = given->list[i]; *at != '\0'; at += *at == ',' ? 1 : 0) {
+            append_audience(list, slice_of(at, strcspn(at, ",")));
+            at += strcspn(at, ",");
+        }
+    }
+    audience = json_incref(json_array_size(list) == 1 ? json_array_get(list, 0) : list);
+    json_decref(list);
+    return audience;
+}
 
 /* Add what the flags and the rights behind the name say; only that. */
 static enum cli_exit add_fields(struct cli *cli, json_t *document)
@@ -13,9 +40,9 @@ static enum cli_exit add_fields(struct cli *cli, json_t *document)
     static const struct {
         enum cli_flag flag;
         const char *name;
-    } texts[] = {{CLI_ISSUER, "issuer"}, {CLI_AUDIENCE, "audience"}, {CLI_SUBJECT, "subject"}};
+    } texts[] = {
+        {CLI_ISSUER, "issuer"}, {CLI_AUDIENCE_CLAIM, "audience_claim"}, {CLI_SUBJECT, "subject"}};
     const struct cli_options *options = cli->options;
-    const char *origins = options->values[CLI_ORIGINS];
 
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         const char *text = options->values[texts[i].flag];
@@ -24,42 +51,67 @@ static enum cli_exit add_fields(struct cli *cli, json_t *document)
             return cli_fail(cli, CLI_USAGE, "--%s is not UTF-8", cli_flags[texts[i].flag].name);
         }
     }
+    if (options->audiences.count > 0) {
+        CHECK(json_object_set_new(document, "audience", make_audience(&options->audiences)) == 0);
+    }
     if (options->n_operands > 1) {
-        json_t *rights = cli_access_words(options->operands + 1, options->n_operands - 1);
+        json_t *rights = cli_access_rights(cli);
 
         CHECK(json_object_set_new(document, "rights", rights) == 0);
     }
-    if (origins != NULL) {
-        char *list = (char *)(uintptr_t)origins; /* It is only read. */
+    if (options->origins.count > 0) {
+        json_t *origins = cli_access_words(options->origins.list, options->origins.count);
 
-        CHECK(json_object_set_new(document, "origins", cli_access_words(&list, 1)) == 0);
+        CHECK(json_object_set_new(document, "origins", origins) == 0);
     }
-    return CLI_OK;
+    return cli_given(options, CLI_ISSUER) ? issuer_name_check(cli, options->values[CLI_ISSUER])
+                                          : CLI_OK;
 }
 
-/* Add the keys that --keys leads to, and what the issuer calls itself, if @document lacks it. */
-static enum cli_exit add_keys(struct cli *cli, json_t *document, bool is_new)
+/* Add the keys that --keys leads to. The caller closes @keys, which starts zeroed. */
+static enum cli_exit add_keys(struct cli *cli, json_t *document, struct issuer_keys *keys)
 {
     const char *from = cli->options->values[CLI_KEYS];
-    struct issuer_keys keys;
     enum cli_exit code;
 
     if (from == NULL) {
         return CLI_OK;
     }
-    code = issuer_keys_read(cli, from, &keys);
-    if (code != CLI_OK) {
-        return code;
+    code = issuer_keys_read(cli, from, keys);
+    if (code == CLI_OK) {
+        CHECK(json_object_set(document, "keys", keys->set) == 0);
     }
-    CHECK(json_object_set(document, "keys", keys.set) == 0);
-    if (is_new && keys.issuer != NULL && json_object_get(document, "issuer") == NULL) {
-        CHECK(json_object_set(document, "issuer", keys.issuer) == 0);
-    }
-    issuer_keys_close(&keys);
-    return CLI_OK;
+    return code;
+}
+
+/* Were @keys found through the configuration of the issuer in @entry, if through any? */
+static enum cli_exit check_source(struct cli *cli, const struct issuer_keys *keys,
+                                  const json_t *entry)
+{
+    const char *named = json_string_value(keys->issuer);
+
+    return named == NULL ? CLI_OK
+                         : issuer_name_compare(cli, named, cli->options->values[CLI_KEYS],
+                                               json_string_value(json_object_get(entry, "issuer")));
 }
 
 /* --- create --- */
+
+/* A configuration also gives the issuer's name, if @document lacks it. */
+static enum cli_exit add_first_keys(struct cli *cli, json_t *document)
+{
+    struct issuer_keys keys = {0};
+    enum cli_exit code = add_keys(cli, document, &keys);
+
+    if (code == CLI_OK) {
+        code = check_source(cli, &keys, document);
+    }
+    if (code == CLI_OK && keys.issuer != NULL && json_object_get(document, "issuer") == NULL) {
+        CHECK(json_object_set(document, "issuer", keys.issuer) == 0);
+    }
+    issuer_keys_close(&keys);
+    return code;
+}
 
 static enum cli_exit check_new(struct cli *cli, const json_t *document)
 {
@@ -87,7 +139,7 @@ static enum cli_exit run_issuer_create(struct cli *cli)
     enum cli_exit code = add_fields(cli, document);
 
     if (code == CLI_OK) {
-        code = add_keys(cli, document, true);
+        code = add_first_keys(cli, document);
     }
     if (code == CLI_OK) {
         code = check_new(cli, document);
@@ -151,13 +203,16 @@ static void print_unchanged(struct cli *cli, json_t *stored)
     }
 }
 
-static enum cli_exit set(struct cli *cli, json_t *change)
+static enum cli_exit set(struct cli *cli, json_t *change, const struct issuer_keys *keys)
 {
     json_t *stored = NULL;
     enum cli_exit code = CLI_OK;
 
     if (json_object_get(change, "keys") != NULL) {
         code = drop_known_keys(cli, change, &stored);
+    }
+    if (code == CLI_OK) {
+        code = check_source(cli, keys, json_object_get(change, "issuer") != NULL ? change : stored);
     }
     if (code == CLI_OK && json_object_size(change) == 0) {
         print_unchanged(cli, stored);
@@ -170,10 +225,11 @@ static enum cli_exit set(struct cli *cli, json_t *change)
 static enum cli_exit run_issuer_set(struct cli *cli)
 {
     json_t *change = json_object();
+    struct issuer_keys keys = {0};
     enum cli_exit code = add_fields(cli, change);
 
     if (code == CLI_OK) {
-        code = add_keys(cli, change, false);
+        code = add_keys(cli, change, &keys);
         if (code != CLI_OK) {
             (void)error_prefix(&cli->error, "nothing was changed");
         }
@@ -181,9 +237,10 @@ static enum cli_exit run_issuer_set(struct cli *cli)
     if (code == CLI_OK) {
         code =
             json_object_size(change) > 0
-                ? set(cli, change)
+                ? set(cli, change, &keys)
                 : cli_fail(cli, CLI_USAGE, "nothing to change: give rights, or flags like --keys");
     }
+    issuer_keys_close(&keys);
     json_decref(change);
     return code;
 }
@@ -230,7 +287,11 @@ static void add_row(struct table *table, const json_t *row)
 {
     cli_add_cell(table, row, "name");
     cli_add_cell(table, row, "issuer");
-    cli_add_cell(table, row, "audience");
+    if (json_is_array(json_object_get(row, "audience"))) {
+        cli_access_add_cell(table, row, "audience");
+    } else {
+        cli_add_cell(table, row, "audience");
+    }
     cli_access_add_cell(table, row, "rights");
 }
 
@@ -266,8 +327,8 @@ const struct cli_command cli_issuer_commands[] = {
             "  holdfast issuer create users own:shop --audience shop \\\n"
             "      --keys https://id.example.com/.well-known/openid-configuration\n"
             "  holdfast issuer create users read --issuer app --audience shop --keys a.pem\n",
-        .flags = CLI_FLAG(ISSUER) | CLI_FLAG(AUDIENCE) | CLI_FLAG(SUBJECT) | CLI_FLAG(KEYS) |
-                 CLI_FLAG(ORIGINS),
+        .flags = CLI_FLAG(ISSUER) | CLI_FLAG(AUDIENCE_CLAIM) | CLI_FLAG(AUDIENCE) |
+                 CLI_FLAG(SUBJECT) | CLI_FLAG(KEYS) | CLI_FLAG(ORIGINS),
         .run = run_issuer_create,
     },
     {
@@ -309,8 +370,8 @@ const struct cli_command cli_issuer_commands[] = {
             "      --keys https://id.example.com/.well-known/openid-configuration\n"
             "  holdfast issuer set users own:shop read:catalog\n"
             "  holdfast issuer set users --origins https://shop.example.com\n",
-        .flags = CLI_FLAG(IF_MATCH) | CLI_FLAG(ISSUER) | CLI_FLAG(AUDIENCE) | CLI_FLAG(SUBJECT) |
-                 CLI_FLAG(KEYS) | CLI_FLAG(ORIGINS),
+        .flags = CLI_FLAG(IF_MATCH) | CLI_FLAG(ISSUER) | CLI_FLAG(AUDIENCE_CLAIM) |
+                 CLI_FLAG(AUDIENCE) | CLI_FLAG(SUBJECT) | CLI_FLAG(KEYS) | CLI_FLAG(ORIGINS),
         .run = run_issuer_set,
     },
     {

@@ -33,10 +33,7 @@ static void make_secret(struct secret *secret)
 /* Add the rights in the operands behind the name. */
 static void add_rights(const struct cli *cli, json_t *document)
 {
-    const struct cli_options *options = cli->options;
-    json_t *rights = cli_access_words(options->operands + 1, options->n_operands - 1);
-
-    CHECK(json_object_set_new(document, "rights", rights) == 0);
+    CHECK(json_object_set_new(document, "rights", cli_access_rights(cli)) == 0);
 }
 
 /* Takes @document. */

@@ -7,7 +7,7 @@
 #include "base/net/address.h"
 #include "base/net/exchange.h"
 #include "base/os/saved_text.h"
-#include "storage/json/document.h"
+#include "storage/json/outline.h"
 
 #define CONNECT_MS     5000
 #define MAX_BODY_BYTES (1u << 20)
@@ -113,7 +113,7 @@ static json_t *read_configuration(struct slice text)
 {
     json_t *document;
 
-    if (document_parse(text, &document, NULL) != STATUS_OK) {
+    if (outline_parse_all(text, NULL, &document, NULL) != STATUS_OK) {
         return NULL;
     }
     if (json_is_string(json_object_get(document, "jwks_uri"))) {
@@ -129,7 +129,7 @@ static enum cli_exit convert(struct cli *cli, const char *from, struct slice tex
     enum status status = jwt_keys_convert(text, &json, &cli->error);
 
     if (status == STATUS_OK) {
-        status = document_parse(buffer_slice(&json), set, &cli->error);
+        status = outline_parse_all(buffer_slice(&json), NULL, set, &cli->error);
     }
     buffer_close(&json);
     if (status == STATUS_OK) {

@@ -7,12 +7,11 @@
 #include <jansson.h>
 #include <openssl/ec.h>
 #include <openssl/pem.h>
+#include <openssl/rsa.h>
 
 #include "api/http/base64.h"
 #include "api/keys/jwt_key_files.h"
 #include "base/core/check.h"
-
-#define NUMBER_BYTES 32
 
 static char *take_string(struct buffer *text)
 {
@@ -51,12 +50,16 @@ static char *make_keys(const struct jwt_issuer *issuer)
 void jwt_issuer_open(struct jwt_issuer *issuer, const char *algorithm, const char *key_id)
 {
     *issuer = (struct jwt_issuer){.algorithm = algorithm, .key_id = key_id};
-    if (strcmp(algorithm, "RS256") == 0) {
+    if (algorithm[0] == 'R' || algorithm[0] == 'P') {
         issuer->key = EVP_RSA_gen(2048);
-    } else if (strcmp(algorithm, "ES256") == 0) {
-        issuer->key = EVP_EC_gen("P-256");
+    } else if (algorithm[1] == 'S') {
+        char curve[8];
+
+        (void)snprintf(curve, sizeof curve, "P-%s", algorithm[2] == '5' ? "521" : algorithm + 2);
+        issuer->key = EVP_EC_gen(curve);
     } else {
-        issuer->key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+        issuer->key =
+            EVP_PKEY_Q_keygen(NULL, NULL, strcmp(algorithm, "Ed448") == 0 ? "ED448" : "ED25519");
     }
     CHECK(issuer->key != NULL);
     issuer->keys = make_keys(issuer);
@@ -70,31 +73,38 @@ void jwt_issuer_close(struct jwt_issuer *issuer)
 }
 
 /* From DER to the two numbers that a token has. */
-static size_t convert_es256(uint8_t *signature, size_t size)
+static size_t convert_ecdsa(uint8_t *signature, size_t size, int half)
 {
     const uint8_t *at = signature;
     ECDSA_SIG *read = d2i_ECDSA_SIG(NULL, &at, (long)size);
 
     CHECK(read != NULL);
-    CHECK(BN_bn2binpad(ECDSA_SIG_get0_r(read), signature, NUMBER_BYTES) == NUMBER_BYTES);
-    CHECK(BN_bn2binpad(ECDSA_SIG_get0_s(read), signature + NUMBER_BYTES, NUMBER_BYTES) ==
-          NUMBER_BYTES);
+    CHECK(BN_bn2binpad(ECDSA_SIG_get0_r(read), signature, half) == half);
+    CHECK(BN_bn2binpad(ECDSA_SIG_get0_s(read), signature + half, half) == half);
     ECDSA_SIG_free(read);
-    return 2 * (size_t)NUMBER_BYTES;
+    return 2 * (size_t)half;
 }
 
 static void append_signature(const struct jwt_issuer *issuer, struct buffer *token)
 {
-    const EVP_MD *digest = strcmp(issuer->algorithm, "EdDSA") == 0 ? NULL : EVP_sha256();
     EVP_MD_CTX *context = EVP_MD_CTX_new();
+    EVP_PKEY_CTX *options;
     uint8_t signature[512];
     size_t size = sizeof signature;
+    char digest[16];
 
-    CHECK(context != NULL && EVP_DigestSignInit(context, NULL, digest, NULL, issuer->key) == 1);
+    (void)snprintf(digest, sizeof digest, "SHA%s", issuer->algorithm + 2);
+    CHECK(context != NULL);
+    CHECK(EVP_DigestSignInit_ex(context, &options, issuer->algorithm[1] == 'S' ? digest : NULL,
+                                NULL, NULL, issuer->key, NULL) == 1);
+    if (issuer->algorithm[0] == 'P') {
+        CHECK(EVP_PKEY_CTX_set_rsa_padding(options, RSA_PKCS1_PSS_PADDING) == 1);
+        CHECK(EVP_PKEY_CTX_set_rsa_pss_saltlen(options, RSA_PSS_SALTLEN_DIGEST) == 1);
+    }
     CHECK(EVP_DigestSign(context, signature, &size, token->data, token->size) == 1);
     EVP_MD_CTX_free(context);
-    if (strcmp(issuer->algorithm, "ES256") == 0) {
-        size = convert_es256(signature, size);
+    if (EVP_PKEY_is_a(issuer->key, "EC")) {
+        size = convert_ecdsa(signature, size, (EVP_PKEY_get_bits(issuer->key) + 7) / 8);
     }
     buffer_append_byte(token, '.');
     base64_encode(BASE64_URL, slice_of(signature, size), token);

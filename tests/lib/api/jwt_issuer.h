@@ -5,7 +5,7 @@
 #include <openssl/evp.h>
 
 struct jwt_issuer {
-    const char *algorithm; /* RS256, ES256 or EdDSA. */
+    const char *algorithm; /* Such as RS256, PS384, ES512, EdDSA or Ed448. */
     const char *key_id;
     EVP_PKEY *key;
     char *keys;  /* Its JWK set. */

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "storage/schema/feature.h"
 #include "tests/lib/api/api_fixture.h"
 
 #define USERS "/v1/issuers/users"
@@ -37,6 +38,56 @@ static void an_issuer_is_created_changed_and_deleted(void **state)
     (void)api_expect(f, "DELETE", USERS, "", NULL, 204, NULL);
     (void)api_expect(f, "GET", USERS, "", NULL, 404, "the issuer does not exist");
     (void)api_expect(f, "PATCH", USERS, "", "{\"rights\":[]}", 404, "the issuer does not exist");
+}
+
+static void an_audience_in_a_claim_belongs_to_one_entry(void **state)
+{
+    static const char other[] = "{\"issuer\":\"https://id.invalid/\",\"audience\":[\"ios\",\"tv\"],"
+                                "\"keys\":" KEYS "," RIGHTS "}";
+    static const char staff[] = "/v1/issuers/staff";
+    struct api_fixture *f = *state;
+
+    (void)api_expect(f, "PUT", USERS, "", WHOLE, 201, "\"audience_claim\":\"aud\"");
+    (void)api_expect(f, "PUT", staff, "", other, 201, "\"audience\":[\"ios\",\"tv\"],");
+    api_refuses(f, "PATCH", USERS, "", "{\"audience\":[\"shop\",\"tv\"]}", "invalid-field",
+                "/audience");
+    (void)api_expect(f, "PATCH", USERS, "", "{\"audience\":[\"tv\"],\"audience_claim\":\"azp\"}",
+                     200, "\"audience\":\"tv\",");
+    (void)api_expect(f, "PATCH", USERS, "", "{\"rights\":[]}", 200, "\"audience_claim\":\"azp\"");
+    api_refuses(f, "PATCH", USERS, "", "{\"audience_claim\":null}", "invalid-field", "/audience");
+    api_refuses(f, "PATCH", USERS, "", "{\"audience\":[]}", "invalid-field", "/audience");
+    api_refuses(f, "PATCH", USERS, "", "{\"audience\":[\"a\",1]}", "invalid-field", "/audience");
+}
+
+static unsigned set_audiences(struct api_fixture *f, unsigned n)
+{
+    struct buffer body = BUFFER_EMPTY;
+    unsigned status;
+
+    for (unsigned i = 0; i < n; i++) {
+        buffer_append_format(&body, "%s\"%0*u\"", i == 0 ? "{\"audience\":[" : ",",
+                             (int)LIMIT_ISSUER_TEXT_BYTES, i);
+    }
+    buffer_append(&body, "]}", 3);
+    status = api_call(f, "PATCH", USERS, "", (const char *)body.data)->status;
+    buffer_close(&body);
+    return status;
+}
+
+static void several_audiences_have_a_limit_and_need_their_feature_level(void **state)
+{
+    struct api_fixture *f = *state;
+
+    (void)api_expect(f, "PUT", USERS, "", WHOLE, 201, NULL);
+    assert_int_equal(set_audiences(f, LIMIT_ISSUER_AUDIENCES), 200);
+    assert_int_equal(set_audiences(f, LIMIT_ISSUER_AUDIENCES + 1), 400);
+
+    f->node->status.feature_level = FEATURE_LEVEL_AUDIENCES - 1;
+    f->thread.status_expires_ms = 0;
+    assert_int_equal(set_audiences(f, 1), 200);
+    assert_int_equal(set_audiences(f, 2), 503);
+    (void)api_expect(f, "PATCH", USERS, "", "{\"audience_claim\":\"aud\"}", 200, NULL);
+    (void)api_expect(f, "PATCH", USERS, "", "{\"audience_claim\":\"azp\"}", 503, NULL);
 }
 
 static void issuers_are_listed_by_name(void **state)
@@ -80,7 +131,7 @@ static void what_is_no_issuer_is_refused(void **state)
         {"{\"audience\":\"shop\",\"keys\":" KEYS "," RIGHTS "}", "/issuer"},
         {"{\"issuer\":\"\",\"audience\":\"shop\",\"keys\":" KEYS "," RIGHTS "}", "/issuer"},
         {"{\"issuer\":\"a\\n\",\"audience\":\"shop\",\"keys\":" KEYS "," RIGHTS "}", "/issuer"},
-        {"{\"issuer\":\"a\",\"audience\":[\"shop\"],\"keys\":" KEYS "," RIGHTS "}", "/audience"},
+        {"{\"issuer\":\"a\",\"audience\":[[\"shop\"]],\"keys\":" KEYS "," RIGHTS "}", "/audience"},
         {"{" WHO ",\"subject\":7,\"keys\":" KEYS "," RIGHTS "}", "/subject"},
         {"{" WHO "," RIGHTS "}", "/keys"},
         {"{" WHO ",\"keys\":null," RIGHTS "}", "/keys"},
@@ -159,6 +210,10 @@ int main(void)
                                         api_teardown),
         cmocka_unit_test_setup_teardown(issuers_need_all_members_to_know_them, api_setup,
                                         api_teardown),
+        cmocka_unit_test_setup_teardown(an_audience_in_a_claim_belongs_to_one_entry, api_setup,
+                                        api_teardown),
+        cmocka_unit_test_setup_teardown(several_audiences_have_a_limit_and_need_their_feature_level,
+                                        api_setup, api_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

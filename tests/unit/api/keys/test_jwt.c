@@ -80,7 +80,8 @@ static void expect_refused(struct fixture *f, const char *token, enum status sta
 
 static void each_algorithm_is_verified(void **state)
 {
-    static const char *const algorithms[] = {"RS256", "ES256", "EdDSA"};
+    static const char *const algorithms[] = {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512",
+                                             "ES256", "ES384", "ES512", "EdDSA", "Ed448"};
 
     (void)state;
     for (unsigned i = 0; i < sizeof algorithms / sizeof *algorithms; i++) {
@@ -272,27 +273,70 @@ static void what_could_be_read_in_two_ways_is_refused(void **state)
 
     expect_refused(f,
                    jwt_issuer_sign(&f->issuer, "{\"exp\":1800000600,\"sub\":\"a\",\"sub\":\"b\"}"),
-                   STATUS_INVALID, "duplicate");
+                   STATUS_INVALID, "twice");
     expect_refused(
         f, jwt_issuer_sign(&f->issuer, "{\"exp\":1800000600,\"sub\":\"a\",\"s\\u0075b\":\"b\"}"),
-        STATUS_INVALID, "duplicate");
+        STATUS_INVALID, "twice");
     expect_refused(f,
                    jwt_issuer_sign_with(&f->issuer, "{\"alg\":\"ES256\",\"alg\":\"none\"}", CLAIMS),
-                   STATUS_INVALID, "duplicate");
+                   STATUS_INVALID, "twice");
     expect_refused(f, jwt_issuer_sign(&f->issuer, "[1]"), STATUS_INVALID, "not a JSON object");
     expect_refused(f, jwt_issuer_sign(&f->issuer, "{\"exp\":1800000600}x"), STATUS_INVALID, "JSON");
 }
 
-static void a_long_one_is_refused(void **state)
+static void unused_claims_may_hold_any_json(void **state)
 {
-    static const char claims[] = "{\"exp\":1800000600,\"x\":\"%0*d\"}";
+    static const char *const claims[] = {
+        "\"account\":12345678901234567890", "\"x\":1e999",  "\"name\":\"Ann \\ud83d\"",
+        "\"\\u0000\":{\"\\udc00\":[]}",     "\"nbf\":null", "\"cnf\":null",
+        "\"events\":{\"party\":{}}",
+    };
     struct fixture *f = *state;
-    char text[JWT_BYTES];
+    char text[128];
 
-    (void)snprintf(text, sizeof text, claims, 5900, 0);
-    assert_int_equal(verify_at(f, jwt_issuer_sign(&f->issuer, text), NOW_S), STATUS_OK);
-    (void)snprintf(text, sizeof text, claims, 6800, 0);
-    expect_refused(f, jwt_issuer_sign(&f->issuer, text), STATUS_PERMISSION, "and may have 8192");
+    for (size_t i = 0; i < sizeof claims / sizeof *claims; i++) {
+        (void)snprintf(text, sizeof text, "{\"exp\":1800000600,%s}", claims[i]);
+        assert_int_equal(verify_at(f, jwt_issuer_sign(&f->issuer, text), NOW_S), STATUS_OK);
+    }
+}
+
+static const char *sign_as(struct fixture *f, const char *type)
+{
+    char header[128];
+
+    (void)snprintf(header, sizeof header, "{\"alg\":\"ES256\",\"kid\":null,\"typ\":\"%s\"}", type);
+    return jwt_issuer_sign_with(&f->issuer, header, CLAIMS);
+}
+
+static void only_bearer_tokens_are_accepted(void **state)
+{
+    static const char logout[] =
+        "{\"exp\":9e9,\"events\":{\"http://schemas.openid.net/event/backchannel-logout\":{}}}";
+    struct fixture *f = *state;
+
+    assert_int_equal(verify_at(f, sign_as(f, "at+jwt"), NOW_S), STATUS_OK);
+    expect_refused(f, sign_as(f, "logout+jwt"), STATUS_PERMISSION, "logout");
+    expect_refused(f, sign_as(f, "application/Logout+JWT"), STATUS_PERMISSION, "logout");
+    expect_refused(f, sign_as(f, "secevent+jwt"), STATUS_PERMISSION, "security event");
+    expect_refused(f, jwt_issuer_sign(&f->issuer, logout), STATUS_PERMISSION, "logout");
+    expect_refused(f, jwt_issuer_sign(&f->issuer, "{\"exp\":9e9,\"cnf\":{\"jkt\":\"a\"}}"),
+                   STATUS_PERMISSION, "\"cnf\"");
+}
+
+static void an_rsa_key_that_names_an_algorithm_is_only_for_that_one(void **state)
+{
+    struct fixture f;
+    char key[1024];
+
+    (void)state;
+    jwt_issuer_open(&f.issuer, "PS256", "k1");
+    (void)snprintf(key, sizeof key, "{\"keys\":[{\"alg\":\"PS256\",%s",
+                   strstr(f.issuer.keys, "\"kty\""));
+    assert_int_equal(jwt_keys_parse(slice_of_string(key), &f.keys, NULL), STATUS_OK);
+    assert_int_equal(verify_at(&f, jwt_issuer_sign(&f.issuer, CLAIMS), NOW_S), STATUS_OK);
+    f.issuer.algorithm = "RS256";
+    expect_refused(&f, jwt_issuer_sign(&f.issuer, CLAIMS), STATUS_PERMISSION, "does not fit");
+    close_fixture(&f);
 }
 
 static void other_texts_are_no_tokens(void **state)
@@ -332,7 +376,7 @@ static bool is_for(struct fixture *f, const char *claims, const char *audience)
 
     assert_int_equal(jwt_read(slice_of_string(jwt_issuer_sign(&f->issuer, claims)), &jwt, NULL),
                      STATUS_OK);
-    is = jwt_is_for(&jwt, slice_of_string(audience));
+    is = jwt_is_for(&jwt, slice_of_string("aud"), slice_of_string(audience));
     jwt_close(&jwt);
     return is;
 }
@@ -398,7 +442,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(its_times_are_numbers, setup, teardown),
         cmocka_unit_test_setup_teardown(extensions_that_must_be_known_are_not, setup, teardown),
         cmocka_unit_test_setup_teardown(what_could_be_read_in_two_ways_is_refused, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_long_one_is_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(unused_claims_may_hold_any_json, setup, teardown),
+        cmocka_unit_test_setup_teardown(only_bearer_tokens_are_accepted, setup, teardown),
+        cmocka_unit_test(an_rsa_key_that_names_an_algorithm_is_only_for_that_one),
         cmocka_unit_test_setup_teardown(other_texts_are_no_tokens, setup, teardown),
         cmocka_unit_test_setup_teardown(it_says_by_whom_and_for_whom_it_is, setup, teardown),
         cmocka_unit_test_setup_teardown(a_user_is_named_by_a_text_or_a_number, setup, teardown),

@@ -125,6 +125,31 @@ static void keys_for_other_purposes_are_skipped(void **state)
     expect_refused("{" ED25519 ",\"key_ops\":[\"sign\"]}", "\"key_ops\"");
 }
 
+static void keys_are_read_as_issuers_serve_them(void **state)
+{
+    static const char *const keys[] = {
+        "{\"kty\":\"OKP\",\"crv\":\"Ed25519\",\"x\":\"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo="
+        "\"}",
+        "{\"kty\":\"OKP\",\"crv\":\"Ed25519\",\"x\":\"11qYAYKxCrfVS/"
+        "7TyWQHOg7hcvPapiMlrwIaaPcHURo=\\n\"}",
+        "{" ED25519 ",\"kid\":null,\"use\":null,\"alg\":null,\"key_ops\":null,\"d\":null}",
+        "{" ED25519 ",\"kid\":\"\",\"use\":\"\",\"key_ops\":[],\"oth\":[],\"x5c\":[]}",
+        "{" ED25519 ",\"ext\":true,\"created\":12345678901234567890,\"name\":\"\\ud83d\"}",
+    };
+    /* Java writes a zero before a number whose first bit is set. */
+    static const char signed_number[] =
+        "{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU\","
+        "\"y\":\"AMfxRM0bvZt-hyzf7bnuufSzaV1uqQskrYpGIyiFiOWt\"}";
+    struct jwt_keys *read;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        assert_int_equal(verify_example(keys[i], "EdDSA", "a"), STATUS_OK);
+    }
+    assert_int_equal(jwt_keys_parse(slice_of_string(signed_number), &read, NULL), STATUS_OK);
+    jwt_keys_free(read);
+}
+
 static void secret_keys_are_refused_with_all_that_is_beside_them(void **state)
 {
     (void)state;
@@ -140,7 +165,7 @@ static void what_is_no_set_says_why(void **state)
     expect_refused("{}", "no JWK set");
     expect_refused("{\"keys\":{}}", "no JWK set");
     expect_refused("{\"keys\":[]}", "no key in");
-    expect_refused("{\"keys\":[],\"keys\":[]}", "duplicate");
+    expect_refused("{\"keys\":[],\"keys\":[]}", "twice");
     expect_refused("{\"keys\":[{\"kty\":\"DSA\"}]}", "of key 1, its \"kty\"");
 }
 
@@ -158,8 +183,8 @@ static void keys_that_are_weak_or_damaged_are_refused(void **state)
     expect_refused(simple, "\"e\" is not");
     expect_refused("{\"kty\":\"RSA\",\"e\":\"AQAB\"}", "missing");
     expect_refused("{\"kty\":\"OKP\",\"crv\":\"Ed25519\",\"x\":\"AAAA\"}", "32 bytes");
-    expect_refused("{\"kty\":\"OKP\",\"crv\":\"Ed448\",\"x\":\"AAAA\"}", "Ed25519");
-    expect_refused("{\"kty\":\"EC\",\"crv\":\"P-384\",\"x\":\"AAAA\"}", "P-256");
+    expect_refused("{\"kty\":\"OKP\",\"crv\":\"X25519\",\"x\":\"AAAA\"}", "Ed25519");
+    expect_refused("{\"kty\":\"EC\",\"crv\":\"secp256k1\",\"x\":\"AAAA\"}", "P-256");
     /* Not on the curve: its "y" is that of another point. */
     expect_refused(
         "{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU\","
@@ -324,7 +349,7 @@ static void other_files_say_what_to_give(void **state)
     free(pem);
     EVP_PKEY_free(key);
 
-    key = EVP_EC_gen("P-384");
+    key = EVP_EC_gen("P-224");
     bio = BIO_new(BIO_s_mem());
     assert_int_equal(PEM_write_bio_PUBKEY(bio, key), 1);
     pem = take_text(bio);
@@ -364,6 +389,7 @@ int main(void)
         cmocka_unit_test(a_key_is_found_by_its_id),
         cmocka_unit_test(a_named_key_is_found_after_any_number_of_unnamed_ones),
         cmocka_unit_test(keys_for_other_purposes_are_skipped),
+        cmocka_unit_test(keys_are_read_as_issuers_serve_them),
         cmocka_unit_test(secret_keys_are_refused_with_all_that_is_beside_them),
         cmocka_unit_test(what_is_no_set_says_why),
         cmocka_unit_test(keys_that_are_weak_or_damaged_are_refused),

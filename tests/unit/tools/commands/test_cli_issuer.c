@@ -22,30 +22,46 @@
 #define BOTH    "{\"keys\":[" ONE "," TWO "]}"
 #define TURNED  "{\"keys\": [ " TWO ", " ONE " ]}"
 
-#define STORED "{\"name\":\"users\",\"revision\":7,\"keys\":" BOTH "}"
+#define STORED                                                                                     \
+    "{\"name\":\"users\",\"issuer\":\"https://id.invalid/\",\"revision\":7,\"keys\":" BOTH "}"
 
 /* An issuer with a configuration that leads to its keys. */
 struct issuer {
     struct stub_server *keys;
     struct stub_server *server;
     struct stub_step keys_script[2];
-    struct stub_step script[2];
-    char configuration[256];
+    char name[128];
     char url[128]; /* Of the configuration. */
 };
 
-static void issuer_open(struct issuer *issuer, const char *keys)
+static bool answer_configuration(void *data, const char *request, size_t size,
+                                 struct buffer *answer)
+{
+    const struct issuer *issuer = data;
+
+    (void)request;
+    (void)size;
+    buffer_append_format(answer,
+                         "HTTP/1.0 200 OK\r\n\r\n{\"issuer\":\"%s\",\"jwks_uri\":\"%s/keys\"}",
+                         issuer->name, stub_server_url(issuer->keys));
+    return false;
+}
+
+/* A @name that begins with a slash is a path on its own server. */
+static void issuer_open_as(struct issuer *issuer, const char *name, const char *keys)
 {
     *issuer = (struct issuer){.keys_script = {{STUB_ANSWER, 200, JSON, keys}, STUB_LAST}};
     issuer->keys = stub_server_open(issuer->keys_script);
-    (void)snprintf(issuer->configuration, sizeof issuer->configuration,
-                   "{\"issuer\":\"https://id.invalid/\",\"jwks_uri\":\"%s/keys\"}",
-                   stub_server_url(issuer->keys));
-    issuer->script[0] = (struct stub_step){STUB_ANSWER, 200, JSON, issuer->configuration};
-    issuer->script[1] = (struct stub_step)STUB_LAST;
-    issuer->server = stub_server_open(issuer->script);
+    issuer->server = stub_server_open_with(answer_configuration, issuer);
+    (void)snprintf(issuer->name, sizeof issuer->name, "%s%s",
+                   name[0] == '/' ? stub_server_url(issuer->server) : "", name);
     (void)snprintf(issuer->url, sizeof issuer->url, "%s/.well-known/openid-configuration",
                    stub_server_url(issuer->server));
+}
+
+static void issuer_open(struct issuer *issuer, const char *keys)
+{
+    issuer_open_as(issuer, "https://id.invalid/", keys);
 }
 
 static void issuer_close(struct issuer *issuer)
@@ -63,7 +79,7 @@ static void the_configuration_of_an_issuer_is_enough(void **state)
     struct stub_server *server = cli_serve(f, script);
     struct issuer issuer;
 
-    issuer_open(&issuer, ONE_SET);
+    issuer_open_as(&issuer, "/", ONE_SET);
     assert_int_equal(cli_call(f, "issuer", "create", "users", "own:shop,read:catalog", "--audience",
                               "shop", "--keys", issuer.url, "--origins",
                               "https://a.invalid, https://b.invalid", NULL),
@@ -72,9 +88,70 @@ static void the_configuration_of_an_issuer_is_enough(void **state)
     cli_assert_request(server, 0, "PUT /v1/issuers/users HTTP/1.1\r\n",
                        "{\"audience\":\"shop\",\"rights\":[\"own:shop\",\"read:catalog\"],"
                        "\"origins\":[\"https://a.invalid\",\"https://b.invalid\"],\"keys\":" ONE_SET
-                       ",\"issuer\":\"https://id.invalid/\"}");
+                       ",\"issuer\":\"http://127.0.0.1:");
     assert_non_null(strstr(stub_server_request(server, 0), "\r\nIf-None-Match: *\r\n"));
     assert_string_equal(cli_output(f), "created users\n");
+    issuer_close(&issuer);
+}
+
+static void lists_are_given_with_commas_or_by_repeating_the_flag(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, STORED}, STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, "issuer", "set", "users", "--audience", "web, ios,", "--audience",
+                              "My App", "--audience-claim", "azp", "--origins", "https://a.invalid",
+                              "--origins", "https://b.invalid", NULL),
+                     CLI_OK);
+    cli_assert_request(server, 0, "PATCH ",
+                       "{\"audience_claim\":\"azp\",\"audience\":[\"web\",\"ios\",\"My App\"],"
+                       "\"origins\":[\"https://a.invalid\",\"https://b.invalid\"]}");
+}
+
+/* From a configuration at @path that names the issuer @named; with --issuer @meant, unless NULL. */
+static enum cli_exit create_from(struct cli_fixture *f, const char *path, const char *named,
+                                 const char *meant)
+{
+    struct issuer issuer;
+    enum cli_exit code;
+
+    issuer_open_as(&issuer, named, ONE_SET);
+    (void)snprintf(issuer.url, sizeof issuer.url, "%s%s", stub_server_url(issuer.server), path);
+    code = cli_call(f, "issuer", "create", "users", "none", "--audience", "shop", "--keys",
+                    issuer.url, meant == NULL ? NULL : "--issuer", meant, NULL);
+    issuer_close(&issuer);
+    return code;
+}
+
+static void a_configuration_must_be_that_of_the_issuer(void **state)
+{
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, STORED}, STUB_LAST};
+    static const char realm[] = "/realms/a/.well-known/openid-configuration?p=1";
+    static const char template[] = "https://id.invalid/{tenantid}/v2.0";
+    struct cli_fixture *f = *state;
+    struct issuer issuer;
+
+    (void)cli_serve(f, script);
+    assert_int_equal(create_from(f, realm, "/realms/a", NULL), CLI_OK);
+    assert_int_equal(create_from(f, "/.well-known/oauth-authorization-server/a", "/a", NULL),
+                     CLI_OK);
+    assert_int_equal(create_from(f, realm, "https://id.invalid", "https://id.invalid"), CLI_OK);
+    assert_int_equal(create_from(f, realm, template, "https://id.invalid/42/v2.0"), CLI_OK);
+
+    assert_int_equal(create_from(f, realm, "/realms/b", NULL), CLI_FAILURE);
+    assert_int_equal(create_from(f, realm, "https://id.invalid/realms/a", NULL), CLI_FAILURE);
+    assert_non_null(strstr(f->cli.error.text, "another issuer"));
+    assert_int_equal(create_from(f, realm, "/realms/a", "https://id.invalid"), CLI_FAILURE);
+    assert_int_equal(create_from(f, realm, template, "https://other.invalid/42/v2.0"), CLI_FAILURE);
+    assert_int_equal(create_from(f, realm, template, template), CLI_USAGE);
+    assert_int_equal(create_from(f, realm, template, NULL), CLI_FAILURE);
+    assert_non_null(strstr(f->cli.error.text, "template"));
+
+    issuer_open_as(&issuer, "/", ONE_SET);
+    assert_int_equal(cli_call(f, "issuer", "set", "users", "--keys", issuer.url, NULL),
+                     CLI_FAILURE);
+    assert_non_null(strstr(f->cli.error.text, "nothing was changed"));
     issuer_close(&issuer);
 }
 
@@ -256,6 +333,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_configuration_of_an_issuer_is_enough),
+        TEST(lists_are_given_with_commas_or_by_repeating_the_flag),
+        TEST(a_configuration_must_be_that_of_the_issuer),
         TEST(the_same_keys_are_not_written_again),
         TEST(what_brings_no_keys_changes_nothing),
         TEST(keys_are_not_fetched_where_others_can_replace_them),

@@ -1,0 +1,86 @@
+/* The lines of the log that say who did what, and who was refused why. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "api/access/access.h"
+#include "api/access/caller.h"
+#include "base/os/log.h"
+#include "base/text/percent.h"
+#include "storage/json/jsontext.h"
+
+#define PATH_BYTES 2048u /* A longer path would push the rest off the line. */
+
+static bool is_refusal(const struct response *response)
+{
+    return response->status == 401 || response->status == 403;
+}
+
+/* A node fetches an archive in parts, and names the first one's tag in the others. */
+static bool is_next_part(const struct request *request)
+{
+    struct slice tag;
+
+    return slice_equals_string(slice_of(request->caller, request->caller_size), CALLER_NODE) &&
+           request_header(request, "if-match", &tag);
+}
+
+bool access_is_audited(const struct request *request, const struct response *response)
+{
+    return is_refusal(response) || (request->right == RIGHT_BACKUP && !is_next_part(request)) ||
+           (request->right == RIGHT_ADMIN && request->method != METHOD_GET &&
+            request->method != METHOD_HEAD);
+}
+
+/* Of the answer, as its header says; 0: it has none. */
+static uint64_t revision_of(const struct response *response)
+{
+    static const char name[] = "Holdfast-Revision: ";
+    const char *line =
+        memmem(response->headers.data, response->headers.size, name, sizeof name - 1);
+
+    return line == NULL ? 0 : strtoull(line + sizeof name - 1, NULL, 10);
+}
+
+/* The detail of a refusal as a JSON string, so that no part of it can pass for a field of the line.
+ * Details never contain a token. */
+static struct slice detail_of(const struct response *response)
+{
+    struct slice detail = slice_of_string("\"\"");
+    struct jsontext_inside inside;
+    struct jsontext reader;
+    struct slice name;
+
+    jsontext_begin(&reader, buffer_slice(&response->body));
+    if (jsontext_peek(&reader) == '{') {
+        inside = jsontext_enter(&reader);
+        while (jsontext_next(&reader, &inside, &name)) {
+            struct slice value = jsontext_skip(&reader);
+
+            detail = slice_equals_string(name, "\"detail\"") ? value : detail;
+        }
+    }
+    return jsontext_finish(&reader, NULL) == STATUS_OK ? detail : slice_of_string("\"\"");
+}
+
+void access_audit(const struct request *request, const struct response *response,
+                  const char *address)
+{
+    const uint8_t *query = memchr(request->target.data, '?', request->target.size);
+    size_t size = query == NULL ? request->target.size : (size_t)(query - request->target.data);
+    struct slice detail = is_refusal(response) ? detail_of(response) : slice_of_string("");
+    struct buffer caller = BUFFER_EMPTY;
+
+    /* A user's id may have blanks, which end a word of the line. */
+    percent_encode(slice_of(request->caller, request->caller_size), PERCENT_UNRESERVED "/()",
+                   &caller);
+    size = size < PATH_BYTES ? size : PATH_BYTES;
+    log_info("audit",
+             "%s token=%.*s address=%s method=%s path=%.*s status=%u revision=%" PRIu64 "%s%.*s",
+             is_refusal(response) ? "refused a request" : "answered a request",
+             caller.size == 0 ? 1 : (int)caller.size,
+             caller.size == 0 ? "-" : (const char *)caller.data, address,
+             method_name(request->method), (int)size, (const char *)request->target.data,
+             response->status, revision_of(response), detail.size > 0 ? " detail=" : "",
+             (int)detail.size, (const char *)detail.data);
+    buffer_close(&caller);
+}

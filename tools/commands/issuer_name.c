@@ -1,0 +1,97 @@
+#include "tools/commands/issuer_name.h"
+
+#include <string.h>
+#include <strings.h>
+
+#define TENANT     "{tenantid}" /* In the configurations of Microsoft Entra for all tenants. */
+#define WELL_KNOWN "/.well-known/"
+
+enum cli_exit issuer_name_check(struct cli *cli, const char *name)
+{
+    if (strcasestr(name, TENANT) == NULL) {
+        return CLI_OK;
+    }
+    return cli_fail(cli, CLI_USAGE,
+                    "the issuer \"%s\" is a template that no token has: use the id of your tenant "
+                    "in the URL of the configuration, or in --issuer",
+                    name);
+}
+
+/* Is @meant the same as @named, or @named with a tenant filled in? */
+static bool is_instance(const char *named, const char *meant)
+{
+    const char *tenant = strcasestr(named, TENANT);
+    size_t before = tenant == NULL ? 0 : (size_t)(tenant - named);
+
+    if (tenant == NULL) {
+        return strcmp(named, meant) == 0;
+    }
+    return strncmp(named, meant, before) == 0 &&
+           strcmp(tenant + strlen(TENANT), meant + before + strcspn(meant + before, "/")) == 0;
+}
+
+static struct slice without_slashes(struct slice url)
+{
+    while (url.size > 0 && url.data[url.size - 1] == '/') {
+        url.size--;
+    }
+    return url;
+}
+
+/* Scheme, host and port. */
+static size_t origin_size(const char *url)
+{
+    const char *host = strstr(url, "://");
+
+    return host == NULL ? 0 : (size_t)(host + 3 - url) + strcspn(host + 3, "/?#");
+}
+
+/* The URL is the issuer's name with /.well-known/NAME after its path, or before it (RFC 8414). Of
+ * any other URL, only the server can be compared. */
+static bool is_published_at(const char *named, const char *url)
+{
+    const char *mark = strstr(url, WELL_KNOWN);
+    size_t origin = origin_size(url);
+    struct buffer path = BUFFER_EMPTY;
+    const char *rest;
+    bool is_same;
+
+    if (origin_size(named) != origin || strncasecmp(named, url, origin) != 0) {
+        return false;
+    }
+    if (mark == NULL || mark < url + origin) {
+        return true;
+    }
+    rest = mark + strlen(WELL_KNOWN);
+    rest += strcspn(rest, "/?#");
+    buffer_append_slice(&path,
+                        without_slashes(slice_of(url + origin, (size_t)(mark - url) - origin)));
+    buffer_append_slice(&path, without_slashes(slice_of(rest, strcspn(rest, "?#"))));
+    is_same = slice_equals(buffer_slice(&path), without_slashes(slice_of_string(named + origin)));
+    buffer_close(&path);
+    return is_same;
+}
+
+enum cli_exit issuer_name_compare(struct cli *cli, const char *named, const char *from,
+                                  const char *meant)
+{
+    if (meant != NULL) {
+        return is_instance(named, meant)
+                   ? CLI_OK
+                   : cli_fail(cli, CLI_FAILURE,
+                              "the configuration is that of the issuer \"%s\", not of \"%s\"; "
+                              "nothing was changed. If its keys are the right ones, give its "
+                              "jwks_uri as --keys",
+                              named, meant);
+    }
+    if (issuer_name_check(cli, named) != CLI_OK) {
+        return CLI_FAILURE;
+    }
+    if (origin_size(from) == 0 || is_published_at(named, from)) {
+        return CLI_OK;
+    }
+    return cli_fail(cli, CLI_FAILURE,
+                    "the configuration at %s names another issuer, \"%s\": if that is the \"iss\" "
+                    "of your tokens, confirm it with --issuer",
+                    from, named);
+}
