@@ -11,6 +11,20 @@ AC_PROG_RANLIB
 AC_SUBST([ARFLAGS], [cr])
 PKG_PROG_PKG_CONFIG([0.29])
 
+# The state is mapped into memory as a whole.
+AC_MSG_CHECKING([for a 64-bit system])
+AC_COMPILE_IFELSE([AC_LANG_SOURCE([[_Static_assert(sizeof(void *) == 8 && sizeof(long) == 8, "");]])],
+    [AC_MSG_RESULT([yes])],
+    [AC_MSG_RESULT([no])
+     AC_MSG_ERROR([Holdfast runs only on 64-bit systems])])
+# There, _FILE_OFFSET_BITS=64 only renames functions, among them those that Holdfast and its tests replace.
+AC_COMPILE_IFELSE([AC_LANG_SOURCE([[
+    #ifdef _FILE_OFFSET_BITS
+    #error
+    #endif
+    int unused;]])],
+    [], [CFLAGS="$CFLAGS -U_FILE_OFFSET_BITS -U_TIME_BITS"])
+
 AC_ARG_ENABLE([werror],
     [AS_HELP_STRING([--enable-werror], [make every warning an error (as CI does)])],
     [], [enable_werror=no])

@@ -1,3 +1,7 @@
+/* With these, the C library's headers would rename posix_fallocate. Both names are defined here. */
+#undef _FILE_OFFSET_BITS
+#undef _TIME_BITS
+
 #include "raft/log/preallocation.h"
 
 #include <errno.h>
@@ -109,6 +113,14 @@ int posix_fallocate(int fd, off_t offset, off_t size)
     atomic_store(&last_error, rv);
     return rv;
 }
+
+#ifdef __GLIBC__
+/* What a libraft calls that was compiled with _FILE_OFFSET_BITS=64. */
+int posix_fallocate64(int fd, off64_t offset, off64_t size)
+{
+    return posix_fallocate(fd, offset, size);
+}
+#endif
 
 int preallocation_error(void)
 {

@@ -1,3 +1,7 @@
+/* With these, the C library's headers would rename pwrite to pwrite64. Both are defined here. */
+#undef _FILE_OFFSET_BITS
+#undef _TIME_BITS
+
 #include "storage/kv/paced_writes.h"
 
 #include <fcntl.h>
@@ -64,6 +68,17 @@ __attribute__((weak)) ssize_t pwrite(int fd, const void *bytes, size_t size, off
 
     return pace(fd, original(fd, bytes, size, offset));
 }
+
+#ifdef __GLIBC__
+/* What an LMDB calls that was compiled with _FILE_OFFSET_BITS=64. */
+__attribute__((weak)) ssize_t pwrite64(int fd, const void *bytes, size_t size, off64_t offset)
+{
+    static interposed_fn *_Atomic found;
+    pwrite_fn *original = (pwrite_fn *)interposed_original(&found, "pwrite64");
+
+    return pace(fd, original(fd, bytes, size, offset));
+}
+#endif
 
 __attribute__((weak)) ssize_t writev(int fd, const struct iovec *pieces, int n)
 {

@@ -168,6 +168,7 @@ static void only_new_segments_are_filled(void **state)
     int used = make_file(f, "used");
     int other = make_file(f, "other");
     int segment = make_file(f, "segment");
+    int segment64 = make_file(f, "segment64");
     bool knows_holes;
 
     preallocation_fill((size_t)size);
@@ -177,11 +178,13 @@ static void only_new_segments_are_filled(void **state)
     assert_string_equal(text, "kept");
     assert_int_equal(posix_fallocate(other, 0, size / 2), 0);
     assert_int_equal(posix_fallocate(segment, 0, size), 0);
+    assert_int_equal(posix_fallocate64(segment64, 0, size), 0);
 
     assert_int_equal(lseek(segment, 0, SEEK_END), size);
     knows_holes = first_hole_of(other) == 0;
     assert_true(!knows_holes || first_hole_of(used) < size);
     assert_int_equal(first_hole_of(segment), size);
+    assert_int_equal(first_hole_of(segment64), size);
     assert_int_equal(posix_fallocate(-1, 0, size), EBADF);
 }
 

@@ -49,7 +49,7 @@ int sync_file_range(int fd, off_t offset, off_t size, unsigned flags)
     return 0;
 }
 
-/* Write eight pieces in quarters, in both of LMDB's ways. */
+/* Write eight pieces in quarters, in all of LMDB's ways. */
 static void write_pieces(void)
 {
     uint8_t *bytes = calloc(PIECE / 4, 1);
@@ -57,8 +57,9 @@ static void write_pieces(void)
     int fd = scratch_file();
 
     n_begun = 0;
-    for (unsigned i = 0; i < 16; i++) {
+    for (unsigned i = 0; i < 8; i++) {
         assert_int_equal(pwrite(fd, bytes, PIECE / 4, 0), PIECE / 4);
+        assert_int_equal(pwrite64(fd, bytes, PIECE / 4, 0), PIECE / 4);
     }
     for (unsigned i = 0; i < 8; i++) {
         assert_int_equal(writev(fd, half, 2), PIECE / 2);
