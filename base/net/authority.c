@@ -50,6 +50,7 @@ static void add_extension(X509 *certificate, X509 *issuer, int kind, const char 
 static X509 *begin_certificate(EVP_PKEY *key, const char *name)
 {
     X509 *certificate = X509_new();
+    X509_NAME *subject = X509_NAME_new();
     uint64_t serial;
 
     CHECK(certificate != NULL);
@@ -57,8 +58,11 @@ static X509 *begin_certificate(EVP_PKEY *key, const char *name)
     CHECK(X509_set_version(certificate, X509_VERSION_3) == 1);
     CHECK(ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial >> 1) == 1);
     CHECK(X509_set_pubkey(certificate, key) == 1);
-    CHECK(X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_UTF8,
-                                     (const unsigned char *)name, -1, -1, 0) == 1);
+    CHECK(subject != NULL);
+    CHECK(X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const unsigned char *)name, -1,
+                                     -1, 0) == 1);
+    CHECK(X509_set_subject_name(certificate, subject) == 1);
+    X509_NAME_free(subject);
     return certificate;
 }
 

@@ -275,7 +275,7 @@ struct tls *tls_connect_server(struct tls_trust *trust, const char *name)
 
     if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(tls->ssl), name) != 1) {
         ERR_clear_error(); /* It is no address. */
-        CHECK(SSL_set1_host(tls->ssl, name) == 1);
+        CHECK(X509_VERIFY_PARAM_set1_host(SSL_get0_param(tls->ssl), name, 0) == 1);
         CHECK(SSL_set_tlsext_host_name(tls->ssl, name) == 1);
     }
     SSL_set_connect_state(tls->ssl);

@@ -63,7 +63,7 @@ static SSL *new_ssl(int fd, const struct secure_client_options *options)
     SSL_CTX_free(context); /* @ssl holds it. */
     if (options->name != NULL) {
         CHECK(SSL_set_tlsext_host_name(ssl, options->name) == 1);
-        CHECK(SSL_set1_host(ssl, options->name) == 1);
+        CHECK(X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl), options->name, 0) == 1);
     } else {
         CHECK(X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), options->address) == 1);
     }

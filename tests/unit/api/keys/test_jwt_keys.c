@@ -277,6 +277,16 @@ static void the_older_form_of_an_rsa_key_is_converted(void **state)
     EVP_PKEY_free(key);
 }
 
+static void set_name(X509 *certificate, int (*set)(X509 *, const X509_NAME *), const char *text)
+{
+    X509_NAME *name = X509_NAME_new();
+
+    assert_int_equal(
+        X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, (const uint8_t *)text, -1, -1, 0), 1);
+    assert_int_equal(set(certificate, name), 1);
+    X509_NAME_free(name);
+}
+
 static X509 *make_certificate(EVP_PKEY *key, const char *name, EVP_PKEY *by, const char *by_name)
 {
     X509 *made = X509_new();
@@ -284,12 +294,8 @@ static X509 *make_certificate(EVP_PKEY *key, const char *name, EVP_PKEY *by, con
     assert_int_equal(X509_set_version(made, X509_VERSION_3), 1);
     assert_non_null(X509_gmtime_adj(X509_getm_notBefore(made), 0));
     assert_non_null(X509_gmtime_adj(X509_getm_notAfter(made), 3600));
-    assert_int_equal(X509_NAME_add_entry_by_txt(X509_get_subject_name(made), "CN", MBSTRING_ASC,
-                                                (const uint8_t *)name, -1, -1, 0),
-                     1);
-    assert_int_equal(X509_NAME_add_entry_by_txt(X509_get_issuer_name(made), "CN", MBSTRING_ASC,
-                                                (const uint8_t *)by_name, -1, -1, 0),
-                     1);
+    set_name(made, X509_set_subject_name, name);
+    set_name(made, X509_set_issuer_name, by_name);
     assert_int_equal(X509_set_pubkey(made, key), 1);
     assert_true(X509_sign(made, by, EVP_sha256()) > 0);
     return made;

@@ -223,7 +223,7 @@ static bool client_accepts(struct authority *authority, const struct authority *
     SSL_set_connect_state(ssl);
     SSL_set_verify(ssl, SSL_VERIFY_PEER, NULL);
     assert_int_equal(SSL_set_tlsext_host_name(ssl, name), 1);
-    assert_int_equal(SSL_set1_host(ssl, name), 1);
+    assert_int_equal(X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl), name, 0), 1);
     for (unsigned i = 0; i < 4 && !is_ready; i++) {
         char *sent;
         long size;
