@@ -9,6 +9,9 @@ authoritySecret: ""
 # A Secret with further settings of holdfastd, as variables such as HOLDFAST_ARCHIVE, and keys for its archive.
 settingsSecret: ""
 
+# Leave the user and group ids (65532) out of the pods, for platforms that assign them, such as OpenShift.
+userFromPlatform: false
+
 # Nodes with a vote: 3, 5 or 7. Remove members before you lower it.
 voters: 3
 

@@ -30,9 +30,11 @@ spec:
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
+        {{- if not .Values.userFromPlatform }}
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
+        {{- end }}
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
@@ -87,6 +89,14 @@ spec:
               containerPort: 7081
             - name: metrics
               containerPort: 7082
+          # A node checks its log before it listens, which may take long on a slow volume: up to an hour.
+          startupProbe:
+            httpGet:
+              path: /livez
+              port: api
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 1800
           # An election must not leave the service without pods.
           readinessProbe:
             httpGet:
