@@ -4,10 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/core/limits.h"
 #include "base/core/memory.h"
 #include "base/net/address.h"
+#include "base/os/files.h"
 #include "base/text/grammar.h"
 #include "base/text/hex.h"
 #include "raft/recovery/offline.h"
@@ -141,6 +143,32 @@ static void append_archive(struct buffer *out, const struct cli_options *options
     }
 }
 
+/* No backup has the key. Without it, a closed cluster can invite no other node. */
+static void append_authority(struct buffer *out, const char *directory)
+{
+    char *path = files_join(directory, "/authority.pem");
+    struct buffer word = BUFFER_EMPTY;
+
+    if (access(path, F_OK) != 0) {
+        text_append_word(&word, path);
+        buffer_append_string(out, "\n"
+                                  "If the old cluster had an authority.pem, this node needs one "
+                                  "for TLS and to invite other\n"
+                                  "nodes; backups do not contain it. Copy your saved file here, or "
+                                  "name it with --authority:\n"
+                                  "  ");
+        text_append_escaped(out, buffer_slice(&word), TEXT_LINE);
+        buffer_append_string(out, "\nIf it is lost, create a new one as the node's user, and give "
+                                  "clients the new ca.pem:\n"
+                                  "  holdfast tls new ");
+        text_append_escaped(out, buffer_slice(&word), TEXT_LINE);
+        buffer_append_string(out, "\nWith that file, leave out --allow-insecure-peers, and add "
+                                  "nodes with holdfast member invite.\n");
+    }
+    buffer_close(&word);
+    free(path);
+}
+
 static json_t *made_to_json(const char *directory, const struct offline_made *made,
                             struct slice start)
 {
@@ -190,6 +218,7 @@ static void print_made(struct cli *cli, const char *directory, const struct offl
                               "Then start the other nodes with --join and empty data directories. "
                               "The new cluster cannot\n"
                               "use the data directories of the old one.\n");
+    append_authority(out, directory);
     buffer_close(&start);
 }
 

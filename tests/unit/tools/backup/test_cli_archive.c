@@ -305,6 +305,18 @@ static void only_files_and_urls_are_restored(void **state)
     scratch_remove(directory);
 }
 
+static void a_restore_says_how_the_node_gets_its_key(void **state)
+{
+    struct fixture *f = *state;
+    char directory[SCRATCH_BYTES];
+
+    scratch_directory(directory, "restore");
+    assert_int_equal(restore(f, f->archive->url, "--data-dir", directory, NULL), CLI_OK);
+    assert_non_null(strstr(output(f), "If the old cluster had an authority.pem"));
+    assert_non_null(strstr(output(f), "holdfast tls new "));
+    scratch_remove(directory);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -318,6 +330,7 @@ int main(void)
         TEST(a_copy_has_what_the_archive_has),
         TEST(a_server_that_is_silent_is_given_up_in_time),
         TEST(only_files_and_urls_are_restored),
+        TEST(a_restore_says_how_the_node_gets_its_key),
     };
 
     process_limit_test(60);
