@@ -96,7 +96,7 @@ static bool is_of_others(struct slice variable)
 {
     static const char *const others[] = {SETTING_PREFIX "CONFIG", SETTING_PREFIX "ENDPOINTS",
                                          SETTING_PREFIX "ENDPOINT", SETTING_PREFIX "CA",
-                                         SETTING_PREFIX "NAMESPACE"};
+                                         SETTING_PREFIX "NAMESPACE", SETTING_PREFIX "TOKEN"};
     static const char *const parts[] = {"_SERVICE_HOST", "_SERVICE_PORT", "_PORT_"};
     static const char end[] = "_PORT";
 

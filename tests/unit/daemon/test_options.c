@@ -66,7 +66,8 @@ static int teardown(void **state)
 {
     static const char *const variables[] = {"HOLDFAST_NAME",    "HOLDFAST_HEARTBEAT",
                                             "HOLDFAST_DATADIR", "HOLDFAST_ENDPOINTS",
-                                            "HOLDFAST_ZONE",    "HOLDFAST_PORT_7080_TCP"};
+                                            "HOLDFAST_ZONE",    "HOLDFAST_PORT_7080_TCP",
+                                            "HOLDFAST_TOKEN"};
     struct fixture *f = *state;
 
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++) {
@@ -287,6 +288,7 @@ static void mistyped_variables_are_warned_of(void **state)
     assert_int_equal(setenv("HOLDFAST_DATADIR", "/x", 1), 0);
     assert_int_equal(setenv("HOLDFAST_ENDPOINTS", "h", 1), 0);           /* Of the command line. */
     assert_int_equal(setenv("HOLDFAST_PORT_7080_TCP", "tcp://h", 1), 0); /* Of Kubernetes. */
+    assert_int_equal(setenv("HOLDFAST_TOKEN", "t", 1), 0);
     assert_int_equal(setenv("HOLDFAST_ZONE", "", 1), 0);
 
     assert_int_equal(parse(f, "--name", "n1", NULL), STATUS_OK);
@@ -297,6 +299,7 @@ static void mistyped_variables_are_warned_of(void **state)
     assert_non_null(strstr(warnings, "the variable HOLDFAST_DATADIR is not known: did you mean "
                                      "HOLDFAST_DATA_DIR?\n"));
     assert_null(strstr(warnings, "HOLDFAST_ENDPOINTS"));
+    assert_null(strstr(warnings, "HOLDFAST_TOKEN"));
     assert_null(strstr(warnings, "HOLDFAST_PORT_7080_TCP"));
 }
 
