@@ -8,7 +8,7 @@
  * 4. a container's or pod's identity: AWS_CONTAINER_CREDENTIALS_FULL_URI or
  *    AWS_CONTAINER_CREDENTIALS_RELATIVE_URI, with AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE or
  *    AWS_CONTAINER_AUTHORIZATION_TOKEN;
- * 5. the role of an EC2 instance (IMDSv2), unless AWS_EC2_METADATA_DISABLED is "true";
+ * 5. the role of an EC2 instance (IMDSv2), unless AWS_EC2_METADATA_DISABLED is "true", in any case;
  *    AWS_EC2_METADATA_SERVICE_ENDPOINT is another place to ask.
  *
  * Keys that end are renewed before they do. No error holds a secret key or a token. One thread at a

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/os/saved_text.h"
 #include "storage/archive/s3/aws_secret.h"
@@ -357,7 +358,7 @@ static enum status find_in_instance(struct aws_endpoints *endpoints, struct aws_
     size_t size;
     enum status status;
 
-    if (disabled != NULL && strcmp(disabled, "true") == 0) {
+    if (disabled != NULL && strcasecmp(disabled, "true") == 0) {
         return STATUS_NOT_FOUND;
     }
     status = check_length("AWS_EC2_METADATA_SERVICE_ENDPOINT", sizeof host - 1, error);

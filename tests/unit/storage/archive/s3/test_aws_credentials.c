@@ -313,6 +313,25 @@ static void an_instance_is_asked_with_a_session(void **state)
         strstr(stub_server_request(f->server, 2), "x-aws-ec2-metadata-token: hush-session\r\n"));
 }
 
+static void the_instance_metadata_can_be_disabled_in_any_case(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, NULL, "hush-session"},
+        {STUB_ANSWER, 200, NULL, "archiver\n"},
+        {STUB_ANSWER, 200, NULL, KEY("AKROLE", "2100-01-01T00:00:00Z")},
+        STUB_LAST};
+    struct fixture *f = *state;
+
+    serve(f, script, "AWS_EC2_METADATA_SERVICE_ENDPOINT", "");
+    (void)setenv("AWS_EC2_METADATA_DISABLED", "True", 1);
+    assert_int_not_equal(get(f, 0), STATUS_OK);
+    (void)setenv("AWS_EC2_METADATA_DISABLED", "TRUE", 1);
+    assert_int_not_equal(get(f, 0), STATUS_OK);
+
+    (void)setenv("AWS_EC2_METADATA_DISABLED", "False", 1);
+    assert_int_equal(get(f, 0), STATUS_OK);
+}
+
 static void an_instance_without_a_role_is_told(void **state)
 {
     static const struct stub_step script[] = {
@@ -409,6 +428,7 @@ int main(void)
         TEST(a_web_identity_is_shown_to_sts),
         TEST(tokens_are_not_sent_in_the_clear_to_anywhere),
         TEST(an_instance_is_asked_with_a_session),
+        TEST(the_instance_metadata_can_be_disabled_in_any_case),
         TEST(an_instance_without_a_role_is_told),
         TEST(answers_without_good_keys_are_refused),
         TEST(a_url_that_is_too_long_is_refused_and_not_cut),
