@@ -134,6 +134,7 @@ static void one_may_be_killed_and_started_again(void **state)
     kill_node(f, "# n1");
 
     await(f, "To start n1 again");
+    assert_false(find_line(f, "Killed", false, command));
     assert_true(find_line(f, " leads now", false, command));
     assert_null(strstr(command, "n1 leads"));
     assert_true(find_line(f, "To start n1 again", true, command));
