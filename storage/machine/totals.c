@@ -17,7 +17,6 @@
 #define PERIOD_MS 5000u
 #define REST_PERIODS                                                                               \
     20 /* Of the time that adding up took: more agents do not take more of a core. */
-#define WORKERLESS_MS (24ull * 3600 * 1000)
 /* Tasks of one agent that are looked at. One that waits behind so many others that are more urgent
  * is not found. */
 #define LOOKED_AT 64
@@ -79,13 +78,6 @@ static enum status walk_namespaces(struct sum *sum, struct buffer *position)
 }
 
 /* --- Agents --- */
-
-static bool may_have_worker(const struct sum *sum, const struct agent_row *row,
-                            const struct agent_counts *counts)
-{
-    return row->paused_until_ms <= sum->now_ms &&
-           (counts->instances > 0 || counts->left_at_ms + WORKERLESS_MS > sum->now_ms);
-}
 
 /* Urgent tasks are the first ones, but others may have waited for longer. None has that stands
  * behind the time since which another one waits. */
@@ -162,7 +154,7 @@ static enum status add_agent(void *data, struct slice key, struct slice payload,
         return status;
     }
     status = agent_read_counts(sum->view->txn, row.object_id, &counts);
-    if (status != STATUS_OK || counts.queued == 0 || !may_have_worker(sum, &row, &counts)) {
+    if (status != STATUS_OK || counts.queued == 0 || row.paused_until_ms > sum->now_ms) {
         return status;
     }
     return find_longest_wait(sum, namespace_id, row.object_id, &counts);

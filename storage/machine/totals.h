@@ -16,8 +16,8 @@ struct totals_sums {
     uint64_t sessions_by_status[SESSION_STATUSES];
     uint64_t tasks_by_status[TASK_STATUSES];
     uint64_t answer_bytes;
-    /* For how long a task has been ready and no worker took it; 0: none is. Agents that are paused,
-     * or had no worker for a day, are left out: their tasks may be for people. */
+    /* For how long a task has been ready and no worker took it; 0: none is. Agents that are paused
+     * are left out. */
     uint64_t longest_wait_ms;
     double quota_used; /* The used part of the quota that is the fullest; 0: there is none. */
 };

@@ -98,17 +98,17 @@ static void the_task_that_waits_longest_is_found_behind_urgent_ones(void **state
     assert_int_equal(add_up(f).longest_wait_ms / MINUTE_MS, 5);
 }
 
-static void tasks_for_people_do_not_wait_for_a_worker(void **state)
+static void an_agent_that_never_had_a_worker_counts(void **state)
 {
     struct api_fixture *f = *state;
 
     create_task(f, "");
     fake_node_pass(f->node, 15 * MINUTE_MS);
 
-    assert_int_equal(add_up(f).longest_wait_ms, 0);
+    assert_int_equal(add_up(f).longest_wait_ms / MINUTE_MS, 15);
 }
 
-static void workers_that_left_are_missed_for_a_day(void **state)
+static void an_agent_whose_workers_left_long_ago_counts(void **state)
 {
     struct api_fixture *f = *state;
 
@@ -119,7 +119,7 @@ static void workers_that_left_are_missed_for_a_day(void **state)
     assert_int_equal(add_up(f).longest_wait_ms / MINUTE_MS, 24 * 60 - 1);
     fake_node_pass(f->node, 2 * MINUTE_MS);
 
-    assert_int_equal(add_up(f).longest_wait_ms, 0);
+    assert_int_equal(add_up(f).longest_wait_ms / MINUTE_MS, 24 * 60 + 1);
 }
 
 static void a_paused_agent_waits_for_nobody(void **state)
@@ -212,8 +212,8 @@ int main(void)
         TEST(all_namespaces_are_added_up),
         TEST(the_fullest_quota_counts),
         TEST(the_task_that_waits_longest_is_found_behind_urgent_ones),
-        TEST(tasks_for_people_do_not_wait_for_a_worker),
-        TEST(workers_that_left_are_missed_for_a_day),
+        TEST(an_agent_that_never_had_a_worker_counts),
+        TEST(an_agent_whose_workers_left_long_ago_counts),
         TEST(a_paused_agent_waits_for_nobody),
         TEST(a_deleted_namespace_waits_for_nobody),
         TEST(only_tasks_that_did_end_are_counted),
