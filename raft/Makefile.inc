@@ -42,6 +42,7 @@ libraftroom_a_SOURCES = \
 	raft/members/membership_restart.c \
 	raft/members/membership_table.c \
 	raft/members/warnings.c raft/members/warnings.h \
+	raft/members/writers.c raft/members/writers.h \
 	raft/model/draft_table.c raft/model/draft_table.h \
 	raft/model/frame.c raft/model/frame.h \
 	raft/model/identity.c raft/model/identity.h \
@@ -122,6 +123,7 @@ unit_tests += \
 	tests/unit/raft/members/test_level_age \
 	tests/unit/raft/members/test_membership \
 	tests/unit/raft/members/test_warnings \
+	tests/unit/raft/members/test_writers \
 	tests/unit/raft/model/test_frame \
 	tests/unit/raft/model/test_identity \
 	tests/unit/raft/model/test_initial_cluster \

@@ -155,6 +155,7 @@ cluster_tests = \
 	tests/cluster/api/test_users \
 	tests/cluster/backup/test_archive \
 	tests/cluster/backup/test_archive_s3 \
+	tests/cluster/backup/test_archive_writers \
 	tests/cluster/backup/test_mirror \
 	tests/cluster/backup/test_mirror_roles \
 	tests/cluster/backup/test_mirror_tables \

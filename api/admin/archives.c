@@ -13,6 +13,7 @@
 #include "api/render/render.h"
 #include "api/thread/context.h"
 #include "base/core/memory.h"
+#include "raft/members/writers.h"
 #include "raft/node/node.h"
 #include "storage/archive/archiver/archive.h"
 #include "storage/archive/backup/contents.h"
@@ -33,16 +34,13 @@ static void append_text(struct buffer *text, const char *lead, const char *value
     render_member_text_or_null(text, lead, slice_of_string(value));
 }
 
-/* Who archives to what is shared, and mirrors; "": nobody knows. */
-static void find_writer(const struct request *request, char name[LIMIT_NAME_BYTES + 1])
+/* The name of the member that writes to the shared target at @url; "": none does. */
+static const char *writer_of(const struct node_status *cluster, enum target_kind kind,
+                             const char *url)
 {
-    struct node_status *status = memory_new(sizeof *status); /* Large for a stack. */
-    const struct node_member *member;
+    const struct node_member *member = writers_current(cluster, writers_target_id(kind, url));
 
-    node_status(request->thread->node, status);
-    member = node_archiving_member(status);
-    (void)snprintf(name, LIMIT_NAME_BYTES + 1, "%s", member == NULL ? "" : member->name);
-    free(status);
+    return member == NULL ? "" : member->name;
 }
 
 static void append_repository(struct buffer *text, size_t number,
@@ -113,7 +111,8 @@ static void append_full(struct buffer *text, const struct place *place,
     buffer_append_byte(text, '}');
 }
 
-static void append_mirror(struct buffer *text, struct mirror *mirror, const char *mirrored_by)
+static void append_mirror(struct buffer *text, struct mirror *mirror,
+                          const struct node_status *cluster)
 {
     struct mirror_status status;
 
@@ -123,7 +122,7 @@ static void append_mirror(struct buffer *text, struct mirror *mirror, const char
     }
     mirror_status(mirror, &status);
     append_text(text, "{\"url\":", status.url);
-    append_text(text, ",\"mirrored_by\":", mirrored_by);
+    append_text(text, ",\"mirrored_by\":", writer_of(cluster, TARGET_MIRROR, status.url));
     append_text(text, ",\"activity\":", mirror_activity_text(status.activity));
     append_text(text, ",\"error\":", status.error);
     render_member_number(text, ",\"revision\":", status.revision);
@@ -256,12 +255,13 @@ void archives_list(struct request *request)
     const struct archive *archive = node_archive(request->thread->node);
     struct response response = {.status = 200};
     struct buffer *text = &response.body;
-    char writer[LIMIT_NAME_BYTES + 1];
+    struct node_status *cluster;
 
     if (!request_allows_parameters(request, no_parameters)) {
         return;
     }
-    find_writer(request, writer);
+    cluster = memory_new(sizeof *cluster); /* Large for a stack. */
+    node_status(request->thread->node, cluster);
     append_text(text, "{\"node\":", request->thread->name);
     buffer_append_string(text, ",\"repositories\":[");
     for (size_t i = 0; i < archive_count(archive); i++) {
@@ -269,10 +269,13 @@ void archives_list(struct request *request)
 
         archiver_status(archive_at(archive, i), &status);
         buffer_append_string(text, i == 0 ? "" : ",");
-        append_repository(text, i, &status, status.is_local ? request->thread->name : writer);
+        append_repository(text, i, &status,
+                          status.is_local ? request->thread->name
+                                          : writer_of(cluster, TARGET_ARCHIVE, status.url));
     }
     buffer_append_string(text, "],\"mirror\":");
-    append_mirror(text, node_mirror(request->thread->node), writer);
+    append_mirror(text, node_mirror(request->thread->node), cluster);
+    free(cluster);
     buffer_append_string(text, ",\"items\":[");
     walk_fulls(request->thread, list_full, text);
     buffer_append_string(text, "],\"next_cursor\":null}");

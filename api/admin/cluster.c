@@ -153,7 +153,7 @@ static void append_cluster(struct buffer *text, const struct api_thread *thread,
                            const struct node_status *status, struct view *view,
                            const struct zones *zones)
 {
-    const struct node_member *archiving = node_archiving_member(status);
+    const struct node_member *archiving = archives_writer(thread->node, status);
     uint64_t hash[2];
 
     txn_state_hash(view->txn, hash);
@@ -166,17 +166,15 @@ static void append_cluster(struct buffer *text, const struct api_thread *thread,
     render_member_number(text, ",\"feature_level\":", status->feature_level);
     render_member_text_or_null(text,
                                ",\"archive\":", slice_of_string(archives_where(thread->node)));
-    render_member_text_or_null(
-        text, ",\"archived_by\":",
-        slice_of_string(archiving == NULL || strcmp(archives_where(thread->node), "shared") != 0
-                            ? ""
-                            : archiving->name));
-    render_member_number(text, ",\"archive_lag_ms\":", archives_lag_ms(thread->node));
-    render_member_number(text, ",\"mirror_lag_ms\":", mirrors_lag_ms(thread->node));
+    render_member_text_or_null(text, ",\"archived_by\":",
+                               slice_of_string(archiving == NULL ? "" : archiving->name));
+    render_member_number(text, ",\"archive_lag_ms\":", archives_lag_ms(thread->node, status));
+    render_member_number(text, ",\"mirror_lag_ms\":", mirrors_lag_ms(thread->node, status));
     buffer_append_format(text, ",\"clock_offset_ms\":%" PRId64, status->clock_offset_ms);
     append_members(text, status, zones);
     buffer_append_string(text, ",\"warnings\":");
     (void)cluster_warnings_append(text, status, thread->certificates, false);
+    render_member_bool(text, ",\"ready\":", status->causes == 0);
     buffer_append_format(text, ",\"state_hash\":\"%016" PRIx64 "%016" PRIx64 "\"}", hash[1],
                          hash[0]);
 }

@@ -28,6 +28,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "storage/machine/rates.h"
+#include "storage/schema/feature.h"
 
 struct writes {
     struct api_thread *thread;
@@ -283,6 +284,27 @@ static void on_gone(struct request *request)
     atomic_store(&write->submission.abandoned, true);
 }
 
+/* An upgrade helps only if a member runs a program that holds the feature level back. */
+static void fail_for_level(struct request *request)
+{
+    const struct node_status *status = api_node_status(request->thread);
+
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        if (member->feature_level != 0 && member->feature_level < FEATURE_LEVEL) {
+            request_fail(request, PROBLEM_NOT_READY,
+                         "not all members of the cluster know this request yet; upgrade the "
+                         "others, such as %s, then repeat it",
+                         member->name);
+            return;
+        }
+    }
+    request_fail(request, PROBLEM_NOT_READY,
+                 "the cluster has not enabled this request yet; it does so by itself as soon as all "
+                 "members are healthy and any --feature-delay is over, so repeat the request");
+}
+
 void write_answer_failure(struct request *request, enum status status)
 {
     switch (status) {
@@ -296,9 +318,7 @@ void write_answer_failure(struct request *request, enum status status)
                      "too many writes are waiting in the cluster; this request was not executed");
         break;
     case STATUS_UNSUPPORTED:
-        request_fail(request, PROBLEM_NOT_READY,
-                     "not all members of the cluster know this request yet; upgrade the others, "
-                     "then repeat it");
+        fail_for_level(request);
         break;
     case STATUS_CLOSED:
         request_fail(request, PROBLEM_NOT_READY,

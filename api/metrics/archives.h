@@ -5,12 +5,17 @@
 #include <stdint.h>
 
 struct node;
+struct node_member;
+struct node_status;
 
 /* Beyond so much, /readyz and holdfast status warn. */
 #define ARCHIVES_LAG_WARNING_MS 60000u
 
-/* The largest of all repositories that this node archives to. */
-uint64_t archives_lag_ms(struct node *node);
+/* The largest of this node's own repositories, and of the shared ones of all members. */
+uint64_t archives_lag_ms(struct node *node, const struct node_status *cluster);
+
+/* The member that writes to this node's first shared repository; NULL: there is none. */
+const struct node_member *archives_writer(struct node *node, const struct node_status *cluster);
 
 /* Where it is: "none", "local" (on this node alone), or "shared" (also where it outlives this node).
  */

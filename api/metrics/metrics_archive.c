@@ -1,13 +1,14 @@
 /* The metrics of this node's archives, and the functions of archives.h. */
 #include "api/metrics/archives.h"
 #include "api/metrics/metrics_node.h"
+#include "raft/members/writers.h"
 #include "raft/node/node.h"
 #include "storage/archive/archiver/archive.h"
 
-uint64_t archives_lag_ms(struct node *node)
+uint64_t archives_lag_ms(struct node *node, const struct node_status *cluster)
 {
     const struct archive *archive = node_archive(node);
-    uint64_t lag_ms = 0;
+    uint64_t lag_ms = writers_lag_ms(cluster, TARGET_ARCHIVE);
 
     for (size_t i = 0; i < archive_count(archive); i++) {
         struct archiver_status status;
@@ -18,6 +19,21 @@ uint64_t archives_lag_ms(struct node *node)
         }
     }
     return lag_ms;
+}
+
+const struct node_member *archives_writer(struct node *node, const struct node_status *cluster)
+{
+    const struct archive *archive = node_archive(node);
+
+    for (size_t i = 0; i < archive_count(archive); i++) {
+        struct archiver_status status;
+
+        archiver_status(archive_at(archive, i), &status);
+        if (!status.is_local) {
+            return writers_current(cluster, writers_target_id(TARGET_ARCHIVE, status.url));
+        }
+    }
+    return NULL;
 }
 
 const char *archives_where(struct node *node)

@@ -5,11 +5,12 @@
 #include <stdint.h>
 
 struct node;
+struct node_status;
 
 /* Beyond so much, /readyz and holdfast status warn. */
 #define MIRRORS_LAG_WARNING_MS 60000u
 
-/* 0: it is not behind, or another node mirrors, or nobody does. */
-uint64_t mirrors_lag_ms(struct node *node);
+/* Whichever member writes it. 0: it is not behind, or there is no mirror. */
+uint64_t mirrors_lag_ms(struct node *node, const struct node_status *cluster);
 
 #endif

@@ -59,10 +59,10 @@ static unsigned warnings_of(struct node *node, const struct node_status *status,
     if (llabs(status->clock_offset_ms) > NODE_CLOCK_OFFSET_WARNING_MS) {
         warnings[count++] = "clock-offset";
     }
-    if (archives_lag_ms(node) > ARCHIVES_LAG_WARNING_MS) {
+    if (archives_lag_ms(node, status) > ARCHIVES_LAG_WARNING_MS) {
         warnings[count++] = "archive-behind";
     }
-    if (mirrors_lag_ms(node) > MIRRORS_LAG_WARNING_MS) {
+    if (mirrors_lag_ms(node, status) > MIRRORS_LAG_WARNING_MS) {
         warnings[count++] = "mirror-behind";
     }
     return count;

@@ -3,13 +3,17 @@
 /* The node's status is that old at most anyway. */
 #define REFRESH_MS 100
 
+#define STARTING (NODE_CAUSE_FORMING | NODE_CAUSE_JOINING | NODE_CAUSE_BEHIND)
+
 const struct node_status *api_node_status(struct api_thread *thread)
 {
     uint64_t now_ms = api_now_ms(thread);
 
     if (now_ms >= thread->status_expires_ms) {
         node_status(thread->node, &thread->status);
-        thread->status_expires_ms = now_ms + REFRESH_MS;
+        /* A client that was just told that the node is ready must not meet an earlier status. */
+        thread->status_expires_ms =
+            (thread->status.causes & STARTING) != 0 ? 0 : now_ms + REFRESH_MS;
     }
     return &thread->status;
 }

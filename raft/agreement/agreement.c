@@ -267,6 +267,9 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
     case FRAME_STATUS_STEPS:
         agreement_on_status(agreement, peer_id, &frame->status);
         return;
+    case FRAME_DUTIES:
+        roster_find(&agreement->roster, peer_id)->duties = frame->duties;
+        return;
     case FRAME_BACKLOG:
         agreement_on_backlog(agreement, peer_id, frame->waited_ms);
         return;

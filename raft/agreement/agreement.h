@@ -169,6 +169,8 @@ bool agreement_has_left(const struct agreement *agreement);
 
 /* Fill in all that agreement knows (not the members' names and addresses). */
 void agreement_status(struct agreement *agreement, uint64_t now_ms, struct node_status *status);
+/* What this node reports to the other members from now on. */
+void agreement_set_duties(struct agreement *agreement, const struct member_duties *duties);
 
 /* Answer what is still waiting (STATUS_CLOSED, or STATUS_UNCERTAIN if it was sent), release. */
 void agreement_close(struct agreement *agreement);

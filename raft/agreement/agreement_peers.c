@@ -3,9 +3,11 @@
 
 #include "raft/agreement/agreement_private.h"
 #include "raft/model/member_name.h"
+#include "storage/schema/feature.h"
 
 #define STATUS_PERIOD_MS 100u
 #define TIME_WAIT_MS     5000u /* So long the clocks of a majority are awaited silently. */
+#define LEVEL_WAIT_MS    5000u /* So long a node that starts waits for the feature level. */
 
 /* --- Who is there, and who leads --- */
 
@@ -28,6 +30,48 @@ static void on_new_leader(struct agreement *agreement)
     }
 }
 
+/* A new cluster starts at the first feature level, and a restored one at that of its backup. The
+ * leader raises it as soon as it has heard all members. */
+static bool is_level_about_to_rise(const struct agreement *agreement)
+{
+    const struct agreement_options *options = &agreement->options;
+    unsigned level = agreement_feature_level(agreement);
+
+    if (level >= options->feature_level ||
+        (options->feature_delay_ms != 0 && !options->is_new_cluster)) {
+        return false;
+    }
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        const struct roster_peer *peer = &agreement->roster.peers[i];
+
+        if (peer->was_heard ? peer->status.feature_level <= level : !options->is_new_cluster) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A node that says it is ready must accept all requests. But a member that fails at this moment
+ * keeps the level from rising, and must not keep the others from serving. */
+static void watch_catching_up(struct agreement *agreement)
+{
+    const struct seam_view *view = &agreement->view;
+
+    if (agreement->caught_up_index == 0) {
+        agreement->caught_up_index =
+            view->state == SEAM_LEADER ? view->barrier_index : view->heard_commit_index;
+    }
+    if (agreement->has_caught_up || agreement->caught_up_index == 0 || !agreement->has_genesis ||
+        agreement->executed_index < agreement->caught_up_index) {
+        return;
+    }
+    if (agreement->caught_up_ms == 0) {
+        agreement->caught_up_ms = agreement->now_ms;
+    }
+    agreement->has_caught_up = !is_level_about_to_rise(agreement) ||
+                               agreement->now_ms - agreement->caught_up_ms >= LEVEL_WAIT_MS;
+}
+
 void agreement_observe(struct agreement *agreement)
 {
     uint64_t led = agreement->proposer.term;
@@ -44,14 +88,7 @@ void agreement_observe(struct agreement *agreement)
         log_info("raft", "lost leadership term=%" PRIu64, view->term);
     }
     proposer_lead(&agreement->proposer, view->state == SEAM_LEADER ? view->term : 0);
-    if (agreement->caught_up_index == 0) {
-        agreement->caught_up_index =
-            view->state == SEAM_LEADER ? view->barrier_index : view->heard_commit_index;
-    }
-    if (!agreement->has_caught_up && agreement->caught_up_index != 0 && agreement->has_genesis &&
-        agreement->executed_index >= agreement->caught_up_index) {
-        agreement->has_caught_up = true;
-    }
+    watch_catching_up(agreement);
 }
 
 /* --- Statuses --- */
@@ -100,11 +137,32 @@ static void send_status(struct agreement *agreement)
     }
 }
 
+/* An earlier program closes the connection on this frame. So the member's level must have been
+ * heard since the last connection to it ended. */
+static void send_duties(struct agreement *agreement)
+{
+    const struct frame frame = {.type = FRAME_DUTIES, .duties = agreement->duties};
+
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        const struct roster_peer *peer = &agreement->roster.peers[i];
+        const struct roster_link *link = roster_link(&agreement->roster, peer->id);
+
+        if (link->is_up && peer->heard_ms > link->down_ms &&
+            peer->status.feature_level >= FEATURE_LEVEL_DUTIES) {
+            /* A lost one is followed by another. */
+            (void)agreement->options.send(agreement->options.data, peer->id, &frame);
+        }
+    }
+}
+
 void agreement_tell_status(struct agreement *agreement)
 {
     if (agreement->now_ms - agreement->status_ms >= STATUS_PERIOD_MS) {
         agreement->status_ms = agreement->now_ms;
         send_status(agreement);
+        if (agreement->duties.is_known) {
+            send_duties(agreement);
+        }
     }
 }
 

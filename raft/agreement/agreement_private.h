@@ -63,7 +63,8 @@ struct agreement {
     uint64_t executed_index;
     struct queue awaited; /* struct committed_bundles that clients wait for, the oldest first. */
     uint64_t caught_up_index; /* This node is behind until it has executed this; 0: not known. */
-    bool has_caught_up;
+    uint64_t caught_up_ms;    /* When it had executed that; 0: it has not. */
+    bool has_caught_up;       /* And the feature level is not about to rise. */
     bool has_genesis;        /* The state holds what the first entry of a new cluster brings. */
     uint64_t maintain_index; /* Of the last maintenance entry. */
     uint64_t maintain_sequence;
@@ -76,6 +77,7 @@ struct agreement {
     uint64_t status_ms; /* When the last status was sent. */
     uint64_t unled_ms;  /* For so long this node has needed the state, and heard no leader. */
     struct state_progress receiving;
+    struct member_duties duties;
     bool is_told_of_clocks; /* The log says that this leader lacks the clocks of a majority. */
     bool is_short_of_disk;
     bool storage_full;

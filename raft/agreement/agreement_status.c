@@ -73,6 +73,7 @@ static void describe_self(const struct agreement *agreement, struct node_member 
     member->free_disk_bytes = agreement->free_disk_bytes;
     member->needs_state = agreement->view.needs_state;
     member->receiving = agreement->receiving;
+    member->duties = agreement->duties;
     describe_wanted(agreement, member);
 }
 
@@ -96,6 +97,7 @@ static void describe_peer(const struct agreement *agreement, const struct roster
     member->free_disk_bytes = peer->was_heard ? peer->status.free_disk_bytes : UINT64_MAX;
     member->needs_state = peer->status.needs_state;
     member->receiving = peer->status.receiving;
+    member->duties = peer->duties;
     describe_wanted(agreement, member);
 }
 
@@ -153,6 +155,11 @@ void agreement_status(struct agreement *agreement, uint64_t now_ms, struct node_
         describe_peer(agreement, &agreement->roster.peers[i],
                       &status->members[status->n_members++]);
     }
+}
+
+void agreement_set_duties(struct agreement *agreement, const struct member_duties *duties)
+{
+    agreement->duties = *duties;
 }
 
 /* --- State transfer --- */

@@ -7,6 +7,7 @@
 
 #include "base/core/memory.h"
 #include "base/os/log.h"
+#include "raft/members/writers.h"
 #include "raft/model/member_name.h"
 
 /* A restart or an election takes less, and is nobody's business. */
@@ -248,6 +249,55 @@ static void look_at_states(struct search *search)
     }
 }
 
+/* Fill in the names of the members that lack a target that another one has. False: none does. */
+static bool find_lacking(const struct node_status *status, enum target_kind kind, char *names,
+                         size_t size)
+{
+    names[0] = '\0';
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        if (!member->is_leaving && writers_lacks_target(status, member, kind)) {
+            append_name(names, size, name_of(member, (char[MEMBER_NAME_BYTES]){0}));
+        }
+    }
+    return names[0] != '\0';
+}
+
+static void look_at_targets(struct search *search)
+{
+    char names[ERROR_MAX_TEXT / 2];
+
+    if (find_lacking(search->status, TARGET_ARCHIVE, names, sizeof names)) {
+        add(search, WARNING_ARCHIVES, 0,
+            "a shared archive of another member is missing on %s, which cannot take over writing "
+            "it: give all nodes the same --archive",
+            names);
+    }
+    if (find_lacking(search->status, TARGET_MIRROR, names, sizeof names)) {
+        add(search, WARNING_MIRRORS, 0,
+            "the mirror of another member is missing on %s, which cannot take over writing it: "
+            "give all nodes the same --mirror",
+            names);
+    }
+}
+
+static void look_at_schedules(struct search *search)
+{
+    const struct node_status *status = search->status;
+
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        if (member->id == status->leader_id && member->duties.missing_time_zone[0] != '\0') {
+            add(search, WARNING_TIME_ZONE, 0,
+                "schedules in the time zone %s create no tasks, because the leader %s does not "
+                "know that zone: install or update the package tzdata there",
+                member->duties.missing_time_zone, name_of(member, (char[MEMBER_NAME_BYTES]){0}));
+        }
+    }
+}
+
 static void look_at_api(struct search *search)
 {
     if (search->status->needs_no_token && search->status->is_api_exposed) {
@@ -267,6 +317,8 @@ unsigned warnings_find(const struct node_status *status, struct warning list[WAR
     for (unsigned i = 0; i < status->n_members; i++) {
         look_at_member(&search, &status->members[i]);
     }
+    look_at_schedules(&search);
+    look_at_targets(&search);
     look_at_api(&search);
     return search.n;
 }
@@ -284,6 +336,9 @@ const char *warning_code(enum warning_kind kind)
         [WARNING_PLAIN] = "member-not-encrypted",
         [WARNING_OPEN] = "api-open",
         [WARNING_FALLS_BEHIND] = "member-falls-behind",
+        [WARNING_ARCHIVES] = "archives-differ",
+        [WARNING_MIRRORS] = "mirrors-differ",
+        [WARNING_TIME_ZONE] = "time-zone-missing",
     };
 
     return codes[kind];

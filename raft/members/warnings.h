@@ -16,6 +16,9 @@ enum warning_kind {
     WARNING_PLAIN,         /* There is an authority, and it is reached without encryption. */
     WARNING_OPEN,          /* Other machines may do everything in this node's API. */
     WARNING_FALLS_BEHIND,  /* A member catches up more slowly than clients write. */
+    WARNING_ARCHIVES,      /* Members have different shared repositories. */
+    WARNING_MIRRORS,       /* They have different mirrors. */
+    WARNING_TIME_ZONE,     /* The leader lacks the time zone of a schedule. */
     WARNING_KINDS
 };
 
@@ -25,7 +28,7 @@ struct warning {
     char text[ERROR_MAX_TEXT];
 };
 
-#define WARNINGS_MAX (4u * LIMIT_MEMBERS + 4u)
+#define WARNINGS_MAX (4u * LIMIT_MEMBERS + 7u)
 
 /* Fill in @list, the worst first; gives how many there are. */
 unsigned warnings_find(const struct node_status *status, struct warning list[WARNINGS_MAX]);

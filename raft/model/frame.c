@@ -192,6 +192,28 @@ static void code_status(struct codec *codec, struct frame_status *status)
     code_u8(codec, &status->feature_level);
 }
 
+static void code_duties(struct codec *codec, struct member_duties *duties)
+{
+    struct slice zone = slice_of_string(duties->missing_time_zone);
+
+    duties->is_known = true;
+    duties->n_targets = code_choice(codec, duties->n_targets, 0, MEMBER_TARGETS);
+    for (unsigned i = 0; i < duties->n_targets; i++) {
+        struct shared_target *target = &duties->targets[i];
+
+        code_u64(codec, &target->id);
+        code_u64(codec, &target->position);
+        code_u64(codec, &target->lag_ms);
+        target->kind = code_choice(codec, target->kind, TARGET_ARCHIVE, TARGET_MIRROR);
+        code_flag(codec, &target->is_writing);
+    }
+    code_name(codec, &zone, MEMBER_TIME_ZONE_BYTES);
+    if (codec->buffer == NULL && zone.size > 0) {
+        memcpy(duties->missing_time_zone, zone.data, zone.size);
+        duties->missing_time_zone[zone.size] = '\0';
+    }
+}
+
 static void code_state_offer(struct codec *codec, struct frame_state_offer *offer)
 {
     offer->status = code_choice(codec, offer->status, STATUS_OK, STATUS_END);
@@ -345,6 +367,9 @@ static void code_fields(struct codec *codec, struct frame *frame)
         code_status(codec, &frame->status);
         code_u64(codec, &frame->status.receiving.missing_steps);
         code_flag(codec, &frame->status.receiving.is_falling_behind);
+        return;
+    case FRAME_DUTIES:
+        code_duties(codec, &frame->duties);
         return;
     case FRAME_STATE_RESUME:
         code_u64(codec, &frame->state_ask.min_index);

@@ -69,6 +69,7 @@ enum frame_type {
     FRAME_STEPS = 38,        /* Sender: these, or none. */
     /* Control, from feature level 3 on. */
     FRAME_STATUS_STEPS = 39, /* FRAME_STATUS of a member that catches up from a journal. */
+    FRAME_DUTIES = 40,       /* With each status: what the sender archives and mirrors. */
     FRAME_TYPES
 };
 
@@ -274,6 +275,7 @@ struct frame {
         struct frame_forward_refused forward_refused;
         struct frame_read read;
         struct frame_status status;
+        struct member_duties duties;
         struct frame_marks marks;
         struct frame_state_ask state_ask;
         struct frame_state_offer state_offer;

@@ -43,6 +43,31 @@ struct state_progress {
     bool is_falling_behind; /* More are missing than some seconds ago. */
 };
 
+/* Sent: never change or reuse a number. */
+enum target_kind { TARGET_ARCHIVE = 0, TARGET_MIRROR = 1 };
+
+/* A shared repository or the mirror, as one member sees it (raft/members/writers.h). */
+struct shared_target {
+    uint64_t id;
+    uint64_t position; /* The last index, or revision, that it has; 0: not known. */
+    uint64_t lag_ms;
+    enum target_kind kind;
+    bool is_writing; /* The member writes to it, and the last attempt succeeded. */
+};
+
+#define MEMBER_TARGETS         9u /* All repositories of a node, and its mirror. */
+#define MEMBER_TIME_ZONE_BYTES 64u
+
+/* The work that one member does for all. */
+struct member_duties {
+    bool
+        is_known; /* False until it was reported, which programs before feature level 3 never do. */
+    unsigned n_targets;
+    struct shared_target targets[MEMBER_TARGETS];
+    /* It leads, and cannot run a schedule because it lacks this time zone; else "". */
+    char missing_time_zone[MEMBER_TIME_ZONE_BYTES + 1];
+};
+
 struct node_member {
     uint64_t id;
     char name[LIMIT_NAME_BYTES + 1];
@@ -66,12 +91,13 @@ struct node_member {
     bool is_drained;
     bool is_leaving; /* It is being removed. */
     enum member_wanted wanted;
+    struct member_duties duties;
 };
 
 /* Why this node is not ready; bits. */
 #define NODE_CAUSE_FORMING     1u  /* The cluster is not formed yet. */
 #define NODE_CAUSE_NO_LEADER   2u  /* It sees no leader. */
-#define NODE_CAUSE_BEHIND      4u  /* It has not executed what was committed when it started. */
+#define NODE_CAUSE_BEHIND      4u  /* It has started, and lacks entries or the feature level. */
 #define NODE_CAUSE_NEEDS_STATE 8u  /* It waits for the state from another member. */
 #define NODE_CAUSE_SLOW_DISK   16u /* A log write is pending for over a second. */
 #define NODE_CAUSE_CLOSING     32u

@@ -275,6 +275,7 @@ static void on_tick(uv_timer_t *ticker)
         if (atomic_load(&node->is_resigning)) {
             agreement_resign(node->agreement);
         }
+        node_report_duties(node);
         agreement_tick(node->agreement, node_now_ms(node), node_wall_ms(),
                        watcher_free_disk_bytes(node->watcher));
         if (node->ticks++ % (WANT_STATE_MS / TICK_MS) == 0) {
@@ -451,7 +452,8 @@ static enum status open_storage(struct node *node, struct error *error)
         .on_failure = on_applier_failure,
         .is_urgent = node_is_state_urgent,
         .identify = node_identify,
-        .is_chosen = node_is_archiving,
+        .is_archiving = node_is_archiving,
+        .is_mirroring = node_is_mirroring,
         .is_behind = node_is_behind,
     };
 
@@ -527,6 +529,8 @@ enum status node_open(const struct node_options *options, struct node **node, st
         status = node_storage_start(&opened->storage, error);
     }
     if (status == STATUS_OK) {
+        atomic_store(&opened->has_started_storage, true);
+        node_gather_duties(opened);
         status = thread_start(&opened->thread, "consensus", run, opened, error);
     }
     if (status == STATUS_OK) {

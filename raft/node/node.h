@@ -133,7 +133,5 @@ void node_renew_lease(struct node *node, uint64_t epoch);
 
 /* Any thread; never waits for the consensus thread. */
 void node_status(struct node *node, struct node_status *status);
-/* Who archives to what all nodes share, and mirrors, as far as @status tells; NULL: nobody. */
-const struct node_member *node_archiving_member(const struct node_status *status);
 
 #endif

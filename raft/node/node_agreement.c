@@ -211,6 +211,7 @@ static enum status open_watcher(struct node *node, struct error *error)
         .authority_look_ms = node->options.authority_look_ms,
         .owns_drain = &node->owns_drain,
         .data = node,
+        .on_look = node_gather_duties,
         .on_lost_files = on_lost_files,
     };
 

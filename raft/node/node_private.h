@@ -85,9 +85,11 @@ struct node {
     atomic_bool is_closing;      /* node_close() was called. */
     atomic_bool is_state_urgent; /* agreement_is_state_urgent(), for other threads. */
     atomic_bool owns_drain;      /* See struct watcher_options. */
+    atomic_bool has_started_storage;
     atomic_bool has_exited;      /* on_exit() was called. */
 
     pthread_mutex_t status_mutex;
+    struct member_duties duties;
     struct node_status status; /* As published. */
     struct node_status next;   /* The consensus thread's, to be published. */
     struct warnings_log warnings;
@@ -174,7 +176,13 @@ void node_hold_journal(struct node *node);
 
 /* Any thread: the callbacks of the archive and the mirror (node_storage.h), of this struct node. */
 bool node_identify(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint64_t *node_id);
-bool node_is_archiving(void *data);
+bool node_is_archiving(void *data, const char *url);
+bool node_is_mirroring(void *data, const char *url);
 bool node_is_behind(void *data);
+
+/* The watcher's thread, as this may wait for the journal: fill in node->duties. */
+void node_gather_duties(void *data);
+/* The consensus thread: pass them to agreement, which tells the other members. */
+void node_report_duties(struct node *node);
 
 #endif

@@ -117,7 +117,7 @@ static enum status open_archive(struct node_storage *storage, struct error *erro
                 .reserve_bytes = reserve_bytes(storage),
                 .data = storage->options.data,
                 .identify = storage->options.identify,
-                .is_chosen = storage->options.is_chosen,
+                .is_chosen = storage->options.is_archiving,
                 .is_behind = storage->options.is_behind,
             },
     };
@@ -133,7 +133,7 @@ static enum status open_mirror(struct node_storage *storage, struct error *error
         .node = storage->options.name,
         .data = storage->options.data,
         .identify = storage->options.identify,
-        .is_chosen = storage->options.is_chosen,
+        .is_chosen = storage->options.is_mirroring,
     };
 
     return options.url == NULL ? STATUS_OK : mirror_open(&options, &storage->mirror, error);

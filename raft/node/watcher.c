@@ -183,6 +183,7 @@ static void *run(void *data)
         }
         look_at_files(watcher);
         look_at_members(watcher);
+        watcher->options.on_look(watcher->options.data);
         known_places_save(watcher->options.places);
     } while (wait_for_next_look(watcher));
     view_close(&watcher->view);

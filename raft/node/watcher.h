@@ -29,6 +29,8 @@ struct watcher_options {
      * The thread sets it when the node has caught up and is not drained. */
     atomic_bool *owns_drain;
     void *data;
+    /* From the thread, at each look. */
+    void (*on_look)(void *data);
     /* One of them is gone, so the node must end. From the thread, once. */
     void (*on_lost_files)(void *data, const struct error *error);
 };

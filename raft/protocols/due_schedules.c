@@ -1,16 +1,16 @@
 #include "raft/protocols/due_schedules.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/core/limits.h"
-#include "base/os/clock.h"
 #include "base/os/cron.h"
 #include "storage/tasks/look.h"
 
 struct search {
     uint64_t now_ms;
     struct runs_operation *runs;
-    char unknown_zone[65]; /* Of the last one that could not be planned; empty: none. */
+    char *missing_zone; /* Of the last one that could not be planned; empty: none. */
 };
 
 static enum status plan(const struct schedule_row *row, uint64_t now_ms, struct schedule_run *run)
@@ -42,25 +42,18 @@ static bool take(void *data, uint64_t namespace_id, const struct schedule_row *r
     if (status == STATUS_OK) {
         runs->runs[runs->n_runs++] = run;
     } else {
-        (void)snprintf(search->unknown_zone, sizeof search->unknown_zone, "%.*s",
+        (void)snprintf(search->missing_zone, MEMBER_TIME_ZONE_BYTES + 1, "%.*s",
                        (int)row->time_zone.size, (const char *)row->time_zone.data);
     }
     return runs->n_runs < LIMIT_SCHEDULE_RUNS;
 }
 
 enum status due_schedules_find(struct view *view, uint64_t now_ms, struct runs_operation *runs,
-                               struct log_reminder *unknown)
+                               char missing_zone[MEMBER_TIME_ZONE_BYTES + 1])
 {
-    struct search search = {now_ms, runs, ""};
-    enum status status;
+    struct search search = {now_ms, runs, missing_zone};
 
     runs->n_runs = 0;
-    status = look_due_schedules(view, now_ms, take, &search);
-    if (log_reminder_is_due(unknown, search.unknown_zone[0] != '\0', clock_ms())) {
-        log_warn("tasks",
-                 "this node leads and does not know the time zone of a schedule, so its tasks have "
-                 "to wait: install tzdata time_zone=%s",
-                 search.unknown_zone);
-    }
-    return status;
+    memset(missing_zone, 0, MEMBER_TIME_ZONE_BYTES + 1);
+    return look_due_schedules(view, now_ms, take, &search);
 }

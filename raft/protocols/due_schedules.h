@@ -3,13 +3,14 @@
 #ifndef HOLDFAST_RAFT_DUE_SCHEDULES_H
 #define HOLDFAST_RAFT_DUE_SCHEDULES_H
 
-#include "base/os/log.h"
+#include "raft/model/status.h"
 #include "storage/schema/tasks/fields.h"
 #include "storage/state/view.h"
 
-/* Fill runs->runs, which has room for LIMIT_SCHEDULE_RUNS. The ids borrow from the view. @unknown
- * remembers that a time zone was unknown here, which is told in the log. */
+/* Fill runs->runs, which has room for LIMIT_SCHEDULE_RUNS. The ids borrow from the view.
+ * @missing_zone gets a time zone that this node lacks and a due schedule needs, or "". */
 MUST_USE enum status due_schedules_find(struct view *view, uint64_t now_ms,
-                                        struct runs_operation *runs, struct log_reminder *unknown);
+                                        struct runs_operation *runs,
+                                        char missing_zone[MEMBER_TIME_ZONE_BYTES + 1]);
 
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/core/check.h"
+#include "storage/schema/feature.h"
 
 void roster_configure(struct roster *roster, const struct seam_configuration *configuration,
                       uint64_t now_ms)
@@ -61,6 +62,9 @@ void roster_hear(struct roster *roster, uint64_t id, const struct frame_status *
     peer->was_heard = true;
     peer->heard_ms = now_ms;
     peer->status = *status;
+    if (status->feature_level < FEATURE_LEVEL_DUTIES) {
+        peer->duties = (struct member_duties){0}; /* It may have been downgraded. */
+    }
     clock_low_hear(&peer->clock, status->wall_ms, now_ms);
     if (status->needs_state) {
         peer->needed_state_ms = now_ms;

@@ -33,6 +33,7 @@ struct roster_peer {
     bool was_heard;
     uint64_t heard_ms;
     struct frame_status status;
+    struct member_duties duties;
     struct clock_low clock;
     struct journal_need journal_need;
     uint64_t needed_state_ms; /* When it last said that it needs state; 0: never. */

@@ -48,6 +48,7 @@ struct timekeeper {
     uint64_t stepped_ms; /* When some of them were taken last. */
     struct buffer due;
     uint64_t heard_ms; /* When the consensus thread asked last. */
+    char missing_zone[MEMBER_TIME_ZONE_BYTES + 1];
 
     /* Of who looks. */
     struct view view;
@@ -59,7 +60,6 @@ struct timekeeper {
     uint64_t forgiven_ms;  /* Up to which a pause was added to all leases. */
     uint64_t run_revision; /* Of the state in which schedules were found to be due last. */
     uint64_t run_ms;
-    struct log_reminder unknown_zone;
 };
 
 static void lock(struct timekeeper *keeper)
@@ -201,12 +201,16 @@ static enum status find_schedules(struct timekeeper *keeper, uint64_t wall_ms)
     struct schedule_run runs[LIMIT_SCHEDULE_RUNS];
     struct operation operation = {.kind = OPERATION_SCHEDULES_RUN, .runs = {.runs = runs}};
     uint64_t revision = keeper->view.state->revision;
+    char missing_zone[MEMBER_TIME_ZONE_BYTES + 1];
     enum status status;
 
     if (revision == keeper->run_revision && keeper->now_ms - keeper->run_ms < AGAIN_MS) {
         return STATUS_OK;
     }
-    status = due_schedules_find(&keeper->view, wall_ms, &operation.runs, &keeper->unknown_zone);
+    status = due_schedules_find(&keeper->view, wall_ms, &operation.runs, missing_zone);
+    lock(keeper);
+    memcpy(keeper->missing_zone, missing_zone, sizeof missing_zone);
+    unlock(keeper);
     if (status == STATUS_OK && operation.runs.n_runs > 0) {
         keeper->run_revision = revision;
         keeper->run_ms = keeper->now_ms;
@@ -275,6 +279,7 @@ static uint64_t begin_look(struct timekeeper *keeper)
     lock(keeper);
     term = keeper->term;
     if (term != keeper->known_term) {
+        keeper->missing_zone[0] = '\0';
         lease_table_close(&keeper->table);
         drop_offers(keeper);
     } else {
@@ -427,4 +432,11 @@ bool timekeeper_take(struct timekeeper *keeper, uint64_t now_ms, struct buffer *
     }
     unlock(keeper);
     return command->size > before;
+}
+
+void timekeeper_missing_zone(struct timekeeper *keeper, char zone[MEMBER_TIME_ZONE_BYTES + 1])
+{
+    lock(keeper);
+    memcpy(zone, keeper->missing_zone, sizeof keeper->missing_zone);
+    unlock(keeper);
 }

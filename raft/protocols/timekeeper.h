@@ -14,6 +14,7 @@
 
 #include "base/core/buffer.h"
 #include "base/core/error.h"
+#include "raft/model/status.h"
 
 struct store;
 struct timekeeper;
@@ -36,5 +37,8 @@ bool timekeeper_renew(struct timekeeper *keeper, const uint64_t *epochs, size_t 
  * false: there is none. It ends no lease that was renewed before this call. What is in it comes
  * again after a while if nothing becomes of it. */
 bool timekeeper_take(struct timekeeper *keeper, uint64_t now_ms, struct buffer *command);
+
+/* Any thread: the time zone of a schedule that is due and that this leader cannot run; else "". */
+void timekeeper_missing_zone(struct timekeeper *keeper, char zone[MEMBER_TIME_ZONE_BYTES + 1]);
 
 #endif

@@ -29,6 +29,9 @@
  * Levels 1 and 2 are released and never change. Level 3 is not released yet. It brings:
  *
  * - answers for idempotency keys are counted, and have a quota (quota.h)
+ * - nodes tell each other what they archive and mirror (writers.h)
+ * - a PUT of a schedule without "paused" keeps its pause (tasks/schedule.c)
+ * - more forms of cron expressions and time zones (cron.h)
  * - commands are deferred when their entry has done enough work (execution.h)
  * - a task that waits in its lane keeps its place when it is queued again (tasks/life.c)
  * - a task of another lane that reuses an id is not the newest of a lane (tasks/create.c)
@@ -72,6 +75,15 @@
 
 /* The first that knows several audiences of an issuer, and other claims for them than "aud". */
 #define FEATURE_LEVEL_AUDIENCES 3
+
+/* The first whose programs know FRAME_DUTIES. */
+#define FEATURE_LEVEL_DUTIES 3
+
+/* The first at which a PUT of a schedule without "paused" keeps its pause. */
+#define FEATURE_LEVEL_KEPT_PAUSE 3
+
+/* The first whose programs evaluate extended cron expressions, and offsets as time zones. */
+#define FEATURE_LEVEL_EXTENDED_CRON 3
 
 /* The first that refuses a client's command whose changes do not fit into one record. */
 #define FEATURE_LEVEL_CHANGE_LIMIT 3

@@ -230,8 +230,8 @@ static void warn_of_level(struct cli *cli, const json_t *cluster, const json_t *
     }
     buffer_append_format(&text,
                          ": the cluster stays at feature level %" JSON_INTEGER_FORMAT
-                         " until this member is upgraded or removed",
-                         used);
+                         " until this member is %s or removed",
+                         used, level == 0 ? "running" : "upgraded");
     warn_in_words(cli, member, buffer_slice(&text));
     buffer_close(&text);
 }
@@ -333,6 +333,12 @@ static void warn_of_voters(struct cli *cli, const json_t *cluster, size_t voters
     }
 }
 
+/* Earlier programs do not say whether they are ready. */
+static bool is_unready(const json_t *cluster)
+{
+    return json_is_false(json_object_get(cluster, "ready"));
+}
+
 static void print_warnings(struct cli *cli, const json_t *cluster)
 {
     const json_t *members = json_object_get(cluster, "members");
@@ -363,6 +369,9 @@ static void print_warnings(struct cli *cli, const json_t *cluster)
     }
     if (!is_told) {
         warn_of_voters(cli, cluster, voters, healthy);
+    }
+    if (is_unready(cluster) && text_of(cluster, "leader")[0] != '\0') {
+        warn(cli, cluster, "is not ready for all requests; see holdfast status --all");
     }
     warn_of_lag(cli, cluster, "archive_lag_ms", "archive");
     warn_of_lag(cli, cluster, "mirror_lag_ms", "mirror");
@@ -420,7 +429,7 @@ static bool is_well(const json_t *cluster)
             return false;
         }
     }
-    return text_of(cluster, "leader")[0] != '\0';
+    return text_of(cluster, "leader")[0] != '\0' && !is_unready(cluster);
 }
 
 /* The cluster as a node sees it; with --wait, once all is well or the time is over. */

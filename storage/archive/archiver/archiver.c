@@ -254,15 +254,19 @@ static void succeed(struct archiver *archiver, enum archiver_activity rests, boo
     archiver->n_retries = 0;
     archiver_note_lag(archiver);
     archiver_lock(archiver);
+    if (rests == ARCHIVER_STANDBY) {
+        archiver->foreign_since_ms = 0; /* The member that archives reports it. */
+    }
     archiver->status.activity = archiver->verify_failure[0] == '\0' ? rests : ARCHIVER_FAILING;
     memcpy(archiver->status.error, archiver->verify_failure, sizeof archiver->status.error);
     if (is_done) {
+        archiver->foreign_since_ms = 0;
         archiver->status.completed = archiver->asked;
     }
     archiver_unlock(archiver);
 }
 
-static void fail(struct archiver *archiver, const struct error *error)
+static void fail(struct archiver *archiver, enum status status, const struct error *error)
 {
     if (archiver->n_retries++ == 0 || strcmp(archiver->status.error, error->text) != 0) {
         log_warn("archive", "archiving paused, will retry repository=%s: %s", archiver->status.url,
@@ -272,6 +276,9 @@ static void fail(struct archiver *archiver, const struct error *error)
     archiver_lock(archiver);
     archiver->status.activity = ARCHIVER_FAILING;
     archiver->status.failures++;
+    if (status == STATUS_MISMATCH && archiver->foreign_since_ms == 0) {
+        archiver->foreign_since_ms = clock_ms();
+    }
     memcpy(archiver->status.error, error->text, sizeof archiver->status.error);
     archiver_unlock(archiver);
 }
@@ -318,7 +325,7 @@ static void turn(struct archiver *archiver)
         return;
     }
     set_base(archiver, archiver->is_local ? node_id : 0);
-    is_chosen = archiver->is_local || options->is_chosen(options->data) ||
+    is_chosen = archiver->is_local || options->is_chosen(options->data, archiver->status.url) ||
                 clock_ms() < archiver->stand_in_until_ms;
     is_asked = is_asked && (options->is_behind == NULL || !options->is_behind(options->data));
     status = is_chosen || is_asked ? archive(archiver, &error) : watch_other(archiver, &error);
@@ -326,7 +333,7 @@ static void turn(struct archiver *archiver)
         succeed(archiver, is_chosen ? ARCHIVER_IDLE : ARCHIVER_STANDBY,
                 (is_chosen || is_asked) && archiver->ahead_since_ms == 0);
     } else if (!archiver_is_canceled(archiver)) {
-        fail(archiver, &error);
+        fail(archiver, status, &error);
         archiver_note_lag(archiver);
     }
 }

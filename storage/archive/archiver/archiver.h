@@ -49,8 +49,9 @@ struct archiver_options {
     void *data;
     /* The archiver's thread: the cluster and this node in it; false: it is in none yet. */
     bool (*identify)(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint64_t *node_id);
-    /* The archiver's thread: this node is the one that archives to what all nodes share. */
-    bool (*is_chosen)(void *data);
+    /* The archiver's thread: this node is the one that archives to the shared repository with
+     * this archiver_status.url. */
+    bool (*is_chosen)(void *data, const char *url);
     /* Likewise: it may have still to execute what was acknowledged before. May be NULL. */
     bool (*is_behind)(void *data);
     void *turn_data;

@@ -97,5 +97,10 @@ void archiver_tell_lag(const struct archiver *archiver, const struct journal_sta
         since_ms = lag->noted_ms; /* It came since then. */
         status->lag_entries = journal->last_index - status->index;
     }
+    /* The chain of another history may reach further than this cluster, and has none of its writes. */
+    if (archiver->foreign_since_ms != 0 &&
+        (since_ms == 0 || archiver->foreign_since_ms < since_ms)) {
+        since_ms = archiver->foreign_since_ms;
+    }
     status->lag_ms = since_ms == 0 ? 0 : clock_ms() - since_ms;
 }

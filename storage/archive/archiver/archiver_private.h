@@ -63,6 +63,7 @@ struct archiver {
     pthread_mutex_t mutex; /* Guards what follows. */
     pthread_cond_t wake;
     uint64_t n_asked;
+    uint64_t foreign_since_ms; /* That the chain is known to have another history; 0: it is not. */
     struct archiver_lag lag;
     struct archiver_status status; /* Its lag is told when it is asked for. */
     struct catalog catalog;        /* Changed by the thread alone. */

@@ -287,7 +287,8 @@ static void turn(struct mirror *mirror)
         rest_as(mirror, MIRROR_WAITING);
         return;
     }
-    if (!options->is_chosen(options->data) && clock_ms() >= mirror->stand_in_until_ms) {
+    if (!options->is_chosen(options->data, mirror->status.url) &&
+        clock_ms() >= mirror->stand_in_until_ms) {
         stand_by(mirror);
         return;
     }

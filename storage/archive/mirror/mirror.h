@@ -29,8 +29,8 @@ struct mirror_options {
     void *data;
     /* The mirror's thread: the cluster and this node in it; false: it is in none yet. */
     bool (*identify)(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint64_t *node_id);
-    /* The mirror's thread: this node is the one that mirrors. */
-    bool (*is_chosen)(void *data);
+    /* The mirror's thread: this node is the one that mirrors to this mirror_status.url. */
+    bool (*is_chosen)(void *data, const char *url);
 };
 
 /* Is @url one that could be opened? STATUS_INVALID, with what is wrong. */

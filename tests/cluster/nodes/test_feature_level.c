@@ -98,6 +98,22 @@ static void the_level_rises_with_the_last_node_and_the_earlier_program_is_refuse
     f->passed = true;
 }
 
+static void a_new_cluster_is_ready_only_at_its_feature_level(void **state)
+{
+    struct cluster cluster;
+
+    (void)state;
+    assert_true(cluster_open(&cluster));
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        assert_true(cluster_start_node(&cluster, i));
+    }
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        assert_true(cluster_wait_node_ready(&cluster, i));
+        assert_int_equal(expect_metric(&cluster.nodes[i], LEVEL), EARLIER_LEVEL);
+    }
+    cluster_close(&cluster, true);
+}
+
 static void a_node_that_holds_back_holds_the_cluster(void **state)
 {
     struct under_load *f = *state;
@@ -187,6 +203,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, under_load_setup, under_load_teardown)
     const struct CMUnitTest tests[] = {
         TEST(the_level_rises_with_the_last_node_and_the_earlier_program_is_refused),
+        cmocka_unit_test(a_new_cluster_is_ready_only_at_its_feature_level),
         TEST(a_node_that_holds_back_holds_the_cluster),
         cmocka_unit_test_setup_teardown(within_the_delay_all_nodes_may_go_back,
                                         setup_with_long_delay, under_load_teardown),

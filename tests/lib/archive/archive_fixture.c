@@ -29,10 +29,11 @@ static bool identify(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint6
     return true;
 }
 
-static bool is_chosen(void *data)
+static bool is_chosen(void *data, const char *url)
 {
     const struct archive_fixture *f = data;
 
+    (void)url;
     return f->is_chosen;
 }
 

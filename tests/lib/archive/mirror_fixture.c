@@ -53,8 +53,9 @@ static bool identify(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint6
     return true;
 }
 
-static bool is_chosen(void *data)
+static bool is_chosen(void *data, const char *url)
 {
+    (void)url;
     return atomic_load(&((struct mirror_fixture *)data)->is_chosen);
 }
 

@@ -226,6 +226,7 @@ static const struct number frame_types[] = {
     NUMBER(FRAME_STEPS_ASK),
     NUMBER(FRAME_STEPS),
     NUMBER(FRAME_STATUS_STEPS),
+    NUMBER(FRAME_DUTIES),
 };
 
 static const struct number frame_purposes[] = {

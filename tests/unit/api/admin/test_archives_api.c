@@ -44,9 +44,10 @@ static bool identify(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint6
     return is_member;
 }
 
-static bool is_chosen(void *data)
+static bool is_chosen(void *data, const char *url)
 {
     (void)data;
+    (void)url;
     return is_own;
 }
 

@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "base/core/memory.h"
+#include "base/os/log.h"
 #include "raft/protocols/due_schedules.h"
 #include "storage/schema/keys.h"
 #include "storage/tasks/look.h"
@@ -142,9 +143,9 @@ static void run_schedules(struct run *run)
     struct schedule_run runs[LIMIT_SCHEDULE_RUNS] = {0};
     struct buffer ids[LIMIT_SCHEDULE_RUNS] = {0}; /* Those in runs borrow from the view. */
     struct operation operation = {.kind = OPERATION_SCHEDULES_RUN, .runs = {.runs = runs}};
-    struct log_reminder unknown_zone = {0};
+    char missing_zone[MEMBER_TIME_ZONE_BYTES + 1];
     enum status status = due_schedules_find(state_view(run->state), run->state->now_ms,
-                                            &operation.runs, &unknown_zone);
+                                            &operation.runs, missing_zone);
 
     assert_int_equal(status, STATUS_OK);
     for (uint32_t i = 0; i < operation.runs.n_runs; i++) {

@@ -128,6 +128,12 @@ static struct frame example(enum frame_type type)
         frame.state_piece = (struct frame_state_piece){
             .piece = 1, .size = 9, .offset = 2, .bytes = slice_of_string("part")};
         break;
+    case FRAME_DUTIES:
+        frame.duties = (struct member_duties){
+            .n_targets = 2,
+            .targets = {{1, 2, 3, TARGET_ARCHIVE, true}, {4, 5, 6, TARGET_MIRROR, false}},
+            .missing_time_zone = "Europe/Kyiv"};
+        break;
     case FRAME_BACKLOG:
         frame.waited_ms = 123;
         break;
@@ -274,6 +280,7 @@ static void every_type_is_as_it_was(void **state)
         [FRAME_STEPS_ASK] = "steps_ask",
         [FRAME_STEPS] = "steps",
         [FRAME_STATUS_STEPS] = "status_steps",
+        [FRAME_DUTIES] = "duties",
     };
 
     (void)state;

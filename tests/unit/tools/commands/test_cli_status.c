@@ -159,13 +159,14 @@ static void status_waits_until_all_is_well(void **state)
     static const struct stub_step script[] = {
         {STUB_ANSWER, 200, JSON, "{\"leader\":null,\"members\":[]}"},
         {STUB_ANSWER, 200, JSON, "{\"leader\":\"n1\",\"members\":[{\"healthy\":false}]}"},
+        {STUB_ANSWER, 200, JSON, "{\"leader\":\"n1\",\"ready\":false,\"members\":[]}"},
         {STUB_ANSWER, 200, JSON, "{\"leader\":\"n1\",\"members\":[{\"healthy\":true}]}"},
         STUB_LAST};
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
     assert_int_equal(cli_call(f, "status", "--wait", NULL), CLI_OK);
-    assert_int_equal(stub_server_count(server), 3);
+    assert_int_equal(stub_server_count(server), 4);
 }
 
 static void status_says_why_a_member_is_not_healthy(void **state)

@@ -1,0 +1,201 @@
+#include "raft/members/writers.h"
+
+#include <string.h>
+
+#include <xxhash.h>
+
+/* The report of a member that was silent for longer is out of date. */
+#define HEARD_MS 5000u
+
+uint64_t writers_target_id(enum target_kind kind, const char *url)
+{
+    return XXH3_64bits_withSeed(url, strlen(url), kind);
+}
+
+const struct shared_target *writers_find(const struct node_member *member, uint64_t id)
+{
+    for (unsigned i = 0; i < member->duties.n_targets; i++) {
+        if (member->duties.targets[i].id == id) {
+            return &member->duties.targets[i];
+        }
+    }
+    return NULL;
+}
+
+/* --- Who writes --- */
+
+enum rank { RANK_FOLLOWER, RANK_LEADER, RANK_UNHEALTHY, RANK_UNABLE };
+
+static bool is_heard(const struct node_member *member)
+{
+    return member->last_contact_ms < HEARD_MS;
+}
+
+static enum rank rank_of(const struct node_status *status, const struct node_member *member)
+{
+    if (member->id == status->leader_id) {
+        return RANK_LEADER;
+    }
+    if ((member->role != NODE_ROLE_VOTER && member->role != NODE_ROLE_STANDBY) ||
+        member->needs_state) {
+        return RANK_UNABLE;
+    }
+    if (member->healthy && !member->is_leaving) {
+        return RANK_FOLLOWER;
+    }
+    return is_heard(member) ? RANK_UNHEALTHY : RANK_UNABLE;
+}
+
+static bool is_preferred(const struct node_status *status, const struct node_member *member,
+                         const struct node_member *other)
+{
+    if (other == NULL) {
+        return true;
+    }
+    if (rank_of(status, member) != rank_of(status, other)) {
+        return rank_of(status, member) < rank_of(status, other);
+    }
+    return member->id < other->id;
+}
+
+/* A program before feature level 3 reports no targets, and writes only if it is this member. */
+static const struct node_member *first_of_all(const struct node_status *status)
+{
+    const struct node_member *first = NULL;
+
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        if (rank_of(status, member) <= RANK_LEADER && is_preferred(status, member, first)) {
+            first = member;
+        }
+    }
+    return first;
+}
+
+const struct node_member *writers_chosen(const struct node_status *status, uint64_t id)
+{
+    const struct node_member *chosen = first_of_all(status);
+
+    if (chosen != NULL && !chosen->duties.is_known) {
+        return chosen;
+    }
+    chosen = NULL;
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        if (writers_find(member, id) != NULL && rank_of(status, member) != RANK_UNABLE &&
+            is_preferred(status, member, chosen)) {
+            chosen = member;
+        }
+    }
+    return chosen;
+}
+
+static bool is_writing(const struct node_member *member, uint64_t id)
+{
+    const struct shared_target *target = writers_find(member, id);
+
+    return target != NULL && target->is_writing && is_heard(member);
+}
+
+const struct node_member *writers_current(const struct node_status *status, uint64_t id)
+{
+    const struct node_member *chosen = writers_chosen(status, id);
+
+    if (chosen != NULL && (!chosen->duties.is_known || is_writing(chosen, id))) {
+        return chosen;
+    }
+    for (unsigned i = 0; i < status->n_members; i++) {
+        if (is_writing(&status->members[i], id)) {
+            return &status->members[i];
+        }
+    }
+    return chosen;
+}
+
+/* --- Lag --- */
+
+/* Members that do not write look at a target only now and then, so those that know its furthest
+ * position are right. False: no member that has the target is heard. */
+static bool find_reported_lag(const struct node_status *status, uint64_t id, uint64_t *lag_ms)
+{
+    const struct shared_target *best = NULL;
+
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct shared_target *target = writers_find(&status->members[i], id);
+
+        if (target != NULL && is_heard(&status->members[i]) &&
+            (best == NULL || target->position > best->position ||
+             (target->position == best->position && target->lag_ms > best->lag_ms))) {
+            best = target;
+        }
+    }
+    if (best != NULL) {
+        *lag_ms = best->lag_ms;
+    }
+    return best != NULL;
+}
+
+/* Nobody has written to the target since the last member that has it fell silent. */
+static uint64_t abandoned_lag_ms(const struct node_status *status, uint64_t id)
+{
+    const struct node_member *last = NULL;
+    uint64_t lag_ms;
+
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        if (writers_find(member, id) != NULL &&
+            (last == NULL || member->last_contact_ms < last->last_contact_ms)) {
+            last = member;
+        }
+    }
+    if (last == NULL || last->last_contact_ms == UINT64_MAX) {
+        return 0;
+    }
+    lag_ms = writers_find(last, id)->lag_ms;
+    return lag_ms > 0 || status->applied_index > last->applied_index
+               ? lag_ms + last->last_contact_ms
+               : 0;
+}
+
+uint64_t writers_lag_ms(const struct node_status *status, enum target_kind kind)
+{
+    uint64_t largest_ms = 0;
+
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct member_duties *duties = &status->members[i].duties;
+
+        for (unsigned k = 0; k < duties->n_targets; k++) {
+            uint64_t lag_ms;
+
+            if (duties->targets[k].kind != kind) {
+                continue;
+            }
+            if (!find_reported_lag(status, duties->targets[k].id, &lag_ms)) {
+                lag_ms = abandoned_lag_ms(status, duties->targets[k].id);
+            }
+            largest_ms = lag_ms > largest_ms ? lag_ms : largest_ms;
+        }
+    }
+    return largest_ms;
+}
+
+/* --- Settings that differ --- */
+
+bool writers_lacks_target(const struct node_status *status, const struct node_member *member,
+                          enum target_kind kind)
+{
+    for (unsigned i = 0; i < status->n_members && member->duties.is_known; i++) {
+        const struct member_duties *duties = &status->members[i].duties;
+
+        for (unsigned k = 0; k < duties->n_targets; k++) {
+            if (duties->targets[k].kind == kind &&
+                writers_find(member, duties->targets[k].id) == NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
