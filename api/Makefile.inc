@@ -71,6 +71,7 @@ libapi_a_SOURCES = \
 	api/render/page.c api/render/page.h \
 	api/render/render.c api/render/render.h \
 	api/render/render_issuers.c api/render/render_issuers.h \
+	api/render/render_schedule_times.c api/render/render_schedule_times.h \
 	api/render/render_tasks.c api/render/render_tasks.h \
 	api/render/render_tokens.c api/render/render_tokens.h \
 	api/render/write_render.c api/render/write_render.h \

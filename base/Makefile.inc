@@ -42,6 +42,10 @@ libbase_a_SOURCES = \
 	base/os/watchdog.c base/os/watchdog.h \
 	base/os/zone.c base/os/zone.h \
 	base/text/calendar.c base/text/calendar.h \
+	base/text/cron_expression.c base/text/cron_expression.h \
+	base/text/cron_field.c \
+	base/text/cron_interval.c \
+	base/text/cron_parser.h \
 	base/text/flags.c base/text/flags.h \
 	base/text/grammar.c base/text/grammar.h \
 	base/text/hex.c base/text/hex.h \
@@ -52,6 +56,7 @@ libbase_a_SOURCES = \
 	base/text/utf8.c base/text/utf8.h \
 	base/text/uuid.c base/text/uuid.h \
 	base/text/word_list.c base/text/word_list.h \
+	base/text/zone_index.c base/text/zone_index.h \
 	base/text/zone_rule.c base/text/zone_rule.h
 
 # --- tests ------------------------------------------------------------------------------------------

@@ -330,6 +330,7 @@ fuzz_targets = \
 	tests/fuzz/fuzz_client_tls \
 	tests/fuzz/fuzz_command \
 	tests/fuzz/fuzz_credentials \
+	tests/fuzz/fuzz_cron \
 	tests/fuzz/fuzz_cursor \
 	tests/fuzz/fuzz_entry \
 	tests/fuzz/fuzz_frame \

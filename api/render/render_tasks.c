@@ -1,8 +1,7 @@
 #include "api/render/render_tasks.h"
 
 #include "api/render/render.h"
-#include "base/os/clock.h"
-#include "base/os/cron.h"
+#include "api/render/render_schedule_times.h"
 #include "storage/schema/tasks/result.h"
 
 static void member_json_or_null(struct buffer *text, const char *lead, struct slice json)
@@ -149,21 +148,6 @@ static void render_scheduled_task(struct buffer *text, const struct new_task *ta
     buffer_append_byte(text, '}');
 }
 
-static uint64_t next_time(const struct schedule_row *row)
-{
-    struct cron cron;
-    uint64_t next_ms;
-
-    if (row->is_paused) {
-        return 0;
-    }
-    if (row->next_at_ms != 0 || cron_parse(row->cron, &cron, NULL) != STATUS_OK ||
-        cron_next(&cron, row->time_zone, clock_wall_ms(), &next_ms) != STATUS_OK) {
-        return row->next_at_ms;
-    }
-    return next_ms;
-}
-
 void render_schedule(struct buffer *text, const struct schedule_row *row)
 {
     struct new_task task;
@@ -175,8 +159,7 @@ void render_schedule(struct buffer *text, const struct schedule_row *row)
         render_scheduled_task(text, &task);
     }
     render_member_bool(text, ",\"paused\":", row->is_paused);
-    render_member_time_or_null(text, ",\"next_at\":", next_time(row));
-    render_member_time_or_null(text, ",\"last_at\":", row->last_at_ms);
+    render_schedule_times(text, row);
     render_member_number(text, ",\"revision\":", row->revision);
     render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
     buffer_append_byte(text, '}');

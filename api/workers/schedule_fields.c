@@ -1,8 +1,10 @@
 #include "api/workers/schedule_fields.h"
 
 #include "api/input/place.h"
+#include "api/thread/node_status.h"
 #include "api/workers/task_fields.h"
 #include "base/os/cron.h"
+#include "storage/schema/feature.h"
 
 const struct outline schedule_fields_outline[] = {OUTLINE_OBJECT("task", task_fields_one_outline),
                                                   {0}};
@@ -16,34 +18,86 @@ static enum status take_text(const struct place *place, const char *name, struct
         return STATUS_OK;
     }
     if (!json_is_string(value) || json_string_length(value) > LIMIT_SCHEDULE_TIMING_BYTES) {
-        return place_refuse(place, name, "it must be a short string");
+        return place_refuse(place, name, "it must be a string of at most 256 bytes");
     }
     *text = slice_trim(place_string(value));
     return STATUS_OK;
 }
 
-static enum status take_timing(const struct place *place, struct schedule_operation *schedule)
+/* Any member may become the leader, which evaluates the schedules. */
+static void require_extended_cron(struct input *input)
 {
-    const json_t *zone = json_object_get(place->object, "time_zone");
+    if (input->feature_level < FEATURE_LEVEL_EXTENDED_CRON) {
+        input->feature_level = FEATURE_LEVEL_EXTENDED_CRON;
+    }
+}
+
+/* Replace @zone, which is in the member @name, with the name to store. */
+static enum status resolve_zone(const struct place *place, const char *name, struct slice *zone)
+{
+    struct zone_names names;
+    struct error error;
+    const char *stored = names.spelled;
+
+    if (cron_check_zone(*zone, &names, &error) != STATUS_OK) {
+        return place_refuse(place, name, error.text);
+    }
+    if (names.file[0] == '\0') {
+        require_extended_cron(place->input);
+    } else if (api_feature_level(place->input->request->thread) < FEATURE_LEVEL_EXTENDED_CRON) {
+        stored = names.file; /* Earlier programs find a zone only by its file. */
+    }
+    *zone = arena_copy(&place->input->arena, slice_of_string(stored));
+    return STATUS_OK;
+}
+
+/* A zone before the expression is stored as the time zone. */
+static enum status take_cron(const struct place *place, struct schedule_operation *schedule)
+{
     struct error error;
     struct cron cron;
     enum status status = take_text(place, "cron", &schedule->cron);
 
-    if (status == STATUS_OK && schedule->cron.size > 0 &&
-        cron_parse(schedule->cron, &cron, &error) != STATUS_OK) {
+    if (status != STATUS_OK || schedule->cron.size == 0) {
+        return status;
+    }
+    if (cron_take_zone(&schedule->cron, &schedule->time_zone)) {
+        status = resolve_zone(place, "cron", &schedule->time_zone);
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+    if (cron_parse(schedule->cron, schedule->id, &cron, &error) != STATUS_OK) {
         return place_refuse(place, "cron", error.text);
     }
-    if (status == STATUS_OK) {
-        status = take_text(place, "time_zone", &schedule->time_zone);
+    if (cron.is_extended) {
+        require_extended_cron(place->input);
     }
-    if (status == STATUS_OK && json_is_null(zone)) {
+    return STATUS_OK;
+}
+
+static enum status take_zone(const struct place *place, struct schedule_operation *schedule)
+{
+    struct slice zone = slice_of(NULL, 0);
+    enum status status = take_text(place, "time_zone", &zone);
+
+    if (json_is_null(json_object_get(place->object, "time_zone")) &&
+        schedule->time_zone.size == 0) {
         schedule->time_zone = slice_of_string("UTC");
     }
-    if (status == STATUS_OK && schedule->time_zone.size > 0 &&
-        cron_check_zone(schedule->time_zone, &error) != STATUS_OK) {
-        return place_refuse(place, "time_zone", error.text);
+    if (status != STATUS_OK || zone.size == 0) {
+        return status;
     }
-    return status;
+    status = resolve_zone(place, "time_zone", &zone);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (schedule->time_zone.size > 0 && !slice_equals(schedule->time_zone, zone)) {
+        return place_refuse(place, "time_zone",
+                            "cron begins with another time zone; give only one of the two");
+    }
+    schedule->time_zone = zone;
+    return STATUS_OK;
 }
 
 /* By default, its tasks are in a lane of their own, where one at a time waits. */
@@ -82,16 +136,19 @@ static enum status take_scheduled_task(const struct place *place, struct slice i
     return STATUS_OK;
 }
 
-enum status schedule_fields(struct input *input, const json_t *object,
-                            struct schedule_operation *schedule)
+enum status schedule_fields(struct input *input, const json_t *object, struct operation *operation)
 {
     static const char *const names[] = {"cron", "time_zone", "task", "paused", NULL};
+    struct schedule_operation *schedule = &operation->schedule;
     const struct place place = {input, object, ""};
     const json_t *paused = json_object_get(object, "paused");
     enum status status = fields_allow(input, object, "", names);
 
     if (status == STATUS_OK) {
-        status = take_timing(&place, schedule);
+        status = take_cron(&place, schedule);
+    }
+    if (status == STATUS_OK) {
+        status = take_zone(&place, schedule);
     }
     if (status == STATUS_OK) {
         status = take_scheduled_task(&place, schedule->id, &schedule->task);
@@ -102,7 +159,8 @@ enum status schedule_fields(struct input *input, const json_t *object,
     if (!json_is_boolean(paused) && !json_is_null(paused)) {
         return place_refuse(&place, "paused", "paused must be true or false");
     }
-    schedule->has_paused = true;
+    /* In a merge patch, null resets it. In a PUT, it is how many clients leave a member out. */
+    schedule->has_paused = !json_is_null(paused) || operation->kind == OPERATION_SCHEDULE_PATCH;
     schedule->is_paused = json_is_true(paused);
     return STATUS_OK;
 }

@@ -8,6 +8,6 @@
 /* {cron, time_zone?, task, paused?} */
 extern const struct outline schedule_fields_outline[];
 MUST_USE enum status schedule_fields(struct input *input, const json_t *object,
-                                     struct schedule_operation *schedule);
+                                     struct operation *operation);
 
 #endif

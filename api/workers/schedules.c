@@ -37,7 +37,7 @@ static enum status take_body(struct input *input, struct operation *operation)
     const json_t *object;
     enum status status = input_object(input, false, schedule_fields_outline, &object);
 
-    return status == STATUS_OK ? schedule_fields(input, object, &operation->schedule) : status;
+    return status == STATUS_OK ? schedule_fields(input, object, operation) : status;
 }
 
 static enum status put_operation(struct input *input, struct operation *operation)

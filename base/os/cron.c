@@ -3,9 +3,7 @@
 #include "base/os/cron.h"
 
 #include <string.h>
-#include <strings.h>
 
-#include "base/os/zone.h"
 #include "base/text/calendar.h"
 
 #define MINUTE 60
@@ -15,210 +13,8 @@
 /* February 29 that has to be a certain weekday can be 40 years away. */
 #define HORIZON (41ll * 366 * DAY)
 
-/* --- Reading a field --- */
-
-struct field {
-    const char *name;
-    unsigned least;
-    unsigned most;
-    const char *names; /* Three letters each, for the numbers from @first_name on; or NULL. */
-    unsigned first_name;
-};
-
-static const struct field fields[] = {
-    {"minute", 0, 59, NULL, 0},
-    {"hour", 0, 23, NULL, 0},
-    {"day of the month", 1, 31, NULL, 0},
-    {"month", 1, 12, "janfebmaraprmayjunjulaugsepoctnovdec", 1},
-    {"day of the week", 0, 7, "sunmontuewedthufrisat", 0},
-};
-
-#define FIELDS (sizeof fields / sizeof *fields)
-
-static bool take_digits(struct slice *text, unsigned *number)
-{
-    size_t size = 0;
-
-    *number = 0;
-    while (size < text->size && text->data[size] >= '0' && text->data[size] <= '9' && size < 9) {
-        *number = *number * 10 + (unsigned)(text->data[size++] - '0');
-    }
-    *text = slice_from(*text, size);
-    return size > 0;
-}
-
-static bool take_value(const struct field *field, struct slice *text, unsigned *value)
-{
-    if (field->names != NULL && text->size >= 3) {
-        for (unsigned i = 0; field->names[(size_t)3 * i] != '\0'; i++) {
-            if (strncasecmp((const char *)text->data, field->names + (size_t)3 * i, 3) == 0) {
-                *value = field->first_name + i;
-                *text = slice_from(*text, 3);
-                return true;
-            }
-        }
-    }
-    return take_digits(text, value) && *value >= field->least && *value <= field->most;
-}
-
-static bool take_character(struct slice *text, char character)
-{
-    if (text->size == 0 || text->data[0] != (uint8_t)character) {
-        return false;
-    }
-    *text = slice_from(*text, 1);
-    return true;
-}
-
-/* "*", "5", "1-5", each with an optional "/2"; "5/10" is from 5 on. */
-static bool take_range(const struct field *field, struct slice *text, uint64_t *set)
-{
-    unsigned first = field->least;
-    unsigned last = field->most;
-    unsigned step = 1;
-
-    if (!take_character(text, '*') && !take_character(text, '?')) {
-        if (!take_value(field, text, &first)) {
-            return false;
-        }
-        if (take_character(text, '-')) {
-            if (!take_value(field, text, &last)) {
-                return false;
-            }
-        } else if (text->size == 0 || text->data[0] != '/') {
-            last = first;
-        }
-    }
-    if (take_character(text, '/') && (!take_digits(text, &step) || step == 0)) {
-        return false;
-    }
-    for (unsigned value = first; value <= last; value += step) {
-        *set |= UINT64_C(1) << value;
-    }
-    return first <= last;
-}
-
-static bool take_field(const struct field *field, struct slice text, uint64_t *set)
-{
-    *set = 0;
-    do {
-        if (!take_range(field, &text, set)) {
-            return false;
-        }
-    } while (take_character(&text, ','));
-    return text.size == 0;
-}
-
-/* --- Reading the whole --- */
-
-static struct slice take_word(struct slice *text)
-{
-    size_t size = 0;
-    struct slice word;
-
-    *text = slice_trim(*text);
-    while (size < text->size && text->data[size] != ' ' && text->data[size] != '\t') {
-        size++;
-    }
-    word = slice_of(text->data, size);
-    *text = slice_trim(slice_from(*text, size));
-    return word;
-}
-
-static bool is_word(struct slice word, const char *name)
-{
-    return word.size == strlen(name) && strncasecmp((const char *)word.data, name, word.size) == 0;
-}
-
-/* "90s", "5m", "1h30m"; at least a second, at most a year. */
-static enum status parse_every(struct slice text, struct cron *cron, struct error *error)
-{
-    uint64_t seconds = 0;
-    unsigned number;
-
-    while (text.size > 0) {
-        if (!take_digits(&text, &number)) {
-            break;
-        }
-        if (take_character(&text, 's')) {
-            seconds += number;
-        } else if (take_character(&text, 'm')) {
-            seconds += (uint64_t)number * MINUTE;
-        } else if (take_character(&text, 'h')) {
-            seconds += (uint64_t)number * HOUR;
-        } else {
-            break;
-        }
-    }
-    if (text.size > 0 || seconds == 0 || seconds > 366ull * DAY) {
-        return error_set(error, STATUS_INVALID,
-                         "@every needs a time from 1s to a year, like 90s, 5m or 1h30m");
-    }
-    cron->every_ms = seconds * 1000;
-    return STATUS_OK;
-}
-
-static bool begins_with_star(struct slice word)
-{
-    return word.size > 0 && (word.data[0] == '*' || word.data[0] == '?');
-}
-
-static enum status parse_fields(struct slice text, struct cron *cron, struct error *error)
-{
-    uint64_t sets[FIELDS];
-    struct slice words[FIELDS];
-
-    for (size_t i = 0; i < FIELDS; i++) {
-        words[i] = take_word(&text);
-    }
-    if (words[FIELDS - 1].size == 0 || text.size > 0) {
-        return error_set(error, STATUS_INVALID,
-                         "cron needs five fields, like \"0 9 * * mon-fri\": minute, hour, day of "
-                         "the month, month, day of the week; or @every with a time");
-    }
-    for (size_t i = 0; i < FIELDS; i++) {
-        if (!take_field(&fields[i], words[i], &sets[i])) {
-            return error_set(error, STATUS_INVALID,
-                             "the %s in cron must be from %u to %u, like 5, "
-                             "1-5, 1,5 or */5",
-                             fields[i].name, fields[i].least, fields[i].most);
-        }
-    }
-    cron->minutes = sets[0];
-    cron->hours = (uint32_t)sets[1];
-    cron->days = (uint32_t)sets[2];
-    cron->months = (uint32_t)sets[3];
-    cron->weekdays = (uint32_t)((sets[4] | sets[4] >> 7) & 127); /* 7 is Sunday too. */
-    cron->is_hourly = begins_with_star(words[1]);
-    cron->has_days = !begins_with_star(words[2]);
-    cron->has_weekdays = !begins_with_star(words[4]);
-    return STATUS_OK;
-}
-
-enum status cron_parse(struct slice text, struct cron *cron, struct error *error)
-{
-    static const struct {
-        const char *name;
-        const char *fields;
-    } names[] = {
-        {"@hourly", "0 * * * *"},   {"@daily", "0 0 * * *"},   {"@midnight", "0 0 * * *"},
-        {"@weekly", "0 0 * * 0"},   {"@monthly", "0 0 1 * *"}, {"@yearly", "0 0 1 1 *"},
-        {"@annually", "0 0 1 1 *"},
-    };
-    struct slice rest = text;
-    struct slice word = take_word(&rest);
-
-    *cron = (struct cron){0};
-    if (is_word(word, "@every")) {
-        return parse_every(rest, cron, error);
-    }
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        if (is_word(word, names[i].name) && rest.size == 0) {
-            return parse_fields(slice_of_string(names[i].fields), cron, error);
-        }
-    }
-    return parse_fields(text, cron, error);
-}
+#define SUNDAY   0u
+#define SATURDAY 6u
 
 /* --- Time zones --- */
 
@@ -235,7 +31,23 @@ static enum status open_zone(struct slice name, struct zone *zone)
     return zone_open(ZONE_DIRECTORY, name, zone);
 }
 
-enum status cron_check_zone(struct slice name, struct error *error)
+static enum status refuse_unknown_zone(struct error *error)
+{
+    struct zone zone;
+
+    if (open_zone(slice_of_string("Europe/Berlin"), &zone) != STATUS_OK) {
+        return error_set(error, STATUS_INVALID,
+                         "this node knows no time zones but UTC and offsets such as +05:30; "
+                         "install the package tzdata on all nodes");
+    }
+    zone_close(&zone);
+    return error_set(error, STATUS_INVALID,
+                     "this node does not know the time zone; use a name like Europe/Berlin or "
+                     "America/Los_Angeles (not an abbreviation like PST), or an offset from -18:00 "
+                     "to +18:00. A new zone needs an update of the package tzdata");
+}
+
+enum status cron_check_zone(struct slice name, struct zone_names *names, struct error *error)
 {
     struct zone zone;
 
@@ -250,10 +62,9 @@ enum status cron_check_zone(struct slice name, struct error *error)
                          "Europe/Berlin");
     }
     if (open_zone(name, &zone) != STATUS_OK) {
-        return error_set(error, STATUS_INVALID,
-                         "this node does not know the time zone; names are like Europe/Berlin, and "
-                         "come with the package tzdata");
+        return refuse_unknown_zone(error);
     }
+    *names = zone.names;
     zone_close(&zone);
     return STATUS_OK;
 }
@@ -287,12 +98,62 @@ static int64_t moment_of(const struct zone *zone, int64_t local)
 
 /* --- The next time --- */
 
+static unsigned days_in_month(const struct calendar_time *parts)
+{
+    return (unsigned)((calendar_month_start(parts->year, parts->month + 1) -
+                       calendar_month_start(parts->year, parts->month)) /
+                      DAY);
+}
+
+/* The day from Monday to Friday that is nearest to @day, within the month of @parts. */
+static unsigned workday_near(const struct calendar_time *parts, unsigned day, unsigned last)
+{
+    unsigned weekday = (parts->weekday + 35 + day - parts->day) % 7;
+
+    if (weekday == SATURDAY) {
+        return day == 1 ? 3 : day - 1;
+    }
+    if (weekday == SUNDAY) {
+        return day == last ? day - 2 : day + 1;
+    }
+    return day;
+}
+
+static bool fits_day_of_month(const struct cron *cron, const struct calendar_time *parts,
+                              unsigned last)
+{
+    for (unsigned day = 0; day <= last && cron->workdays_near >> day != 0; day++) {
+        if ((cron->workdays_near >> day & 1) != 0 &&
+            workday_near(parts, day == 0 ? last : day, last) == parts->day) {
+            return true;
+        }
+    }
+    return (cron->days >> parts->day & 1) != 0 ||
+           (cron->days_before_end >> (last - parts->day) & 1) != 0;
+}
+
+static bool fits_weekday(const struct cron *cron, const struct calendar_time *parts, unsigned last)
+{
+    return (cron->weekdays >> parts->weekday & 1) != 0 ||
+           (cron->nth_weekdays & CRON_NTH_BIT(parts->weekday, (parts->day + 6) / 7)) != 0 ||
+           ((cron->nth_weekdays & CRON_NTH_BIT(parts->weekday, 0)) != 0 && parts->day + 7 > last);
+}
+
+static bool fits_year(const struct cron *cron, int64_t year)
+{
+    uint64_t bit = (uint64_t)(year - CRON_FIRST_YEAR);
+
+    return !cron->has_years || (year >= CRON_FIRST_YEAR && year <= CRON_LAST_YEAR &&
+                                (cron->years[bit / 64] >> bit % 64 & 1) != 0);
+}
+
 static bool fits_day(const struct cron *cron, const struct calendar_time *parts)
 {
-    bool day = (cron->days >> parts->day & 1) != 0;
-    bool weekday = (cron->weekdays >> parts->weekday & 1) != 0;
+    unsigned last = days_in_month(parts);
+    bool day = fits_day_of_month(cron, parts, last);
+    bool weekday = fits_weekday(cron, parts, last);
 
-    if ((cron->months >> parts->month & 1) == 0) {
+    if ((cron->months >> parts->month & 1) == 0 || !fits_year(cron, parts->year)) {
         return false;
     }
     return cron->has_days && cron->has_weekdays ? day || weekday : day && weekday;
@@ -306,7 +167,8 @@ static bool has_any_day(const struct cron *cron)
     for (unsigned month = 1; month <= 12; month++) {
         uint64_t days = (2ull << longest[month - 1]) - 1;
 
-        if ((cron->months >> month & 1) != 0 && (cron->days & days) != 0) {
+        if ((cron->months >> month & 1) != 0 && (((cron->days | cron->workdays_near) & days) != 0 ||
+                                                 (cron->days_before_end & days >> 1) != 0)) {
             return true;
         }
     }
@@ -318,7 +180,10 @@ static int64_t misses_by(const struct cron *cron, int64_t local)
 {
     struct calendar_time parts = calendar_split(local);
 
-    /* To two days before the month ends: clocks have been set forward by a whole day. */
+    /* To two days before the year or month ends: clocks have been set forward by a whole day. */
+    if (!fits_year(cron, parts.year) && parts.month < 12) {
+        return calendar_month_start(parts.year, 13) - 2 * DAY - local;
+    }
     if ((cron->months >> parts.month & 1) == 0 && parts.day < 26) {
         return calendar_month_start(parts.year, parts.month + 1) - 2 * DAY - local;
     }
@@ -331,11 +196,16 @@ static int64_t misses_by(const struct cron *cron, int64_t local)
     return (cron->minutes >> parts.minute & 1) == 0 ? MINUTE : 0;
 }
 
+static int64_t end_of_search(const struct cron *cron, int64_t start)
+{
+    return cron->has_years ? calendar_month_start(CRON_LAST_YEAR, 13) + DAY : start + HORIZON;
+}
+
 /* By the clock on the wall. */
 static int64_t next_by_clock(const struct cron *cron, const struct zone *zone, int64_t after)
 {
     int64_t local = after + zone_offset(zone, after);
-    int64_t end = local + HORIZON;
+    int64_t end = end_of_search(cron, local);
 
     local -= local % MINUTE;
     while (local < end) {
@@ -358,7 +228,7 @@ static int64_t next_by_clock(const struct cron *cron, const struct zone *zone, i
 static int64_t next_by_hours(const struct cron *cron, const struct zone *zone, int64_t after)
 {
     int64_t moment = after - after % MINUTE + MINUTE;
-    int64_t end = moment + HORIZON;
+    int64_t end = end_of_search(cron, moment);
 
     while (moment < end) {
         int64_t missed = misses_by(cron, moment + zone_offset(zone, moment));
@@ -372,17 +242,27 @@ static int64_t next_by_hours(const struct cron *cron, const struct zone *zone, i
     return 0;
 }
 
+/* The start of the first minute after @after that fits; 0: there is none. */
+static int64_t next_minute(const struct cron *cron, const struct zone *zone, int64_t after)
+{
+    if (!has_any_day(cron)) {
+        return 0;
+    }
+    return cron->is_hourly ? next_by_hours(cron, zone, after) : next_by_clock(cron, zone, after);
+}
+
 static enum status next_in(const struct cron *cron, const struct zone *zone, uint64_t after_ms,
                            uint64_t *next_ms)
 {
     int64_t after = (int64_t)(after_ms / 1000);
-    int64_t next = 0;
+    int64_t start = after - after % MINUTE;
+    uint64_t seconds = cron->seconds & UINT64_MAX << (after % MINUTE + 1);
+    int64_t next = next_minute(cron, zone, seconds != 0 && start > 0 ? start - 1 : after);
 
-    if (has_any_day(cron)) {
-        next =
-            cron->is_hourly ? next_by_hours(cron, zone, after) : next_by_clock(cron, zone, after);
+    if (next != start) {
+        seconds = cron->seconds;
     }
-    *next_ms = (uint64_t)next * 1000;
+    *next_ms = next == 0 ? 0 : (uint64_t)(next + __builtin_ctzll(seconds)) * 1000;
     return next == 0 ? STATUS_END : STATUS_OK;
 }
 
@@ -419,6 +299,19 @@ static enum status next_behind(const struct cron *cron, const struct zone *zone,
                    own_ms == time_ms || cron->is_hourly ? time_ms : time_ms + HOUR * 1000, next_ms);
 }
 
+/* The last time in the minute of @time_ms that has come by @now_ms. */
+static uint64_t last_in_minute(const struct cron *cron, uint64_t time_ms, uint64_t now_ms)
+{
+    uint64_t start_ms = time_ms - time_ms % (MINUTE * UINT64_C(1000));
+
+    for (uint64_t second = MINUTE - 1; start_ms + second * 1000 > time_ms; second--) {
+        if ((cron->seconds >> second & 1) != 0 && start_ms + second * 1000 <= now_ms) {
+            return start_ms + second * 1000;
+        }
+    }
+    return time_ms;
+}
+
 static enum status catch_up_in(const struct cron *cron, const struct zone *zone, uint64_t due_ms,
                                uint64_t now_ms, uint64_t *run_ms, uint64_t *next_ms)
 {
@@ -434,14 +327,13 @@ static enum status catch_up_in(const struct cron *cron, const struct zone *zone,
         if (from_ms <= due_ms || from_ms > now_ms) {
             break;
         }
-        status = next_in(cron, zone, from_ms, &found_ms);
-        if (status == STATUS_OK && found_ms <= now_ms) {
+        if (next_in(cron, zone, from_ms, &found_ms) == STATUS_OK && found_ms <= now_ms) {
             *run_ms = found_ms;
         }
     }
     *next_ms = *run_ms;
     while (status == STATUS_OK && *next_ms <= now_ms) {
-        *run_ms = *next_ms;
+        *run_ms = last_in_minute(cron, *next_ms, now_ms);
         status = next_behind(cron, zone, *run_ms, next_ms);
     }
     return status;

@@ -1,4 +1,4 @@
-/* When something happens again and again: five fields as in crontab(5), or "@every 90s".
+/* The times of a cron expression in a time zone.
  *
  * Clock changes count as they do for cron. A time that the clocks skip comes right after the jump,
  * and one that they repeat comes once; but if the hours begin with "*", each hour that passes
@@ -9,27 +9,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/core/error.h"
-#include "base/core/slice.h"
+#include "base/os/zone.h"
+#include "base/text/cron_expression.h"
 
-struct cron {
-    uint64_t every_ms; /* 0: by the fields, each a set of bits. */
-    uint64_t minutes;
-    uint32_t hours;
-    uint32_t days;
-    uint32_t months;
-    uint32_t weekdays;
-    bool has_days; /* Not "*": then one of the two has to fit, if both are given. */
-    bool has_weekdays;
-    bool is_hourly; /* The hours begin with "*". */
-};
-
-/* STATUS_INVALID: @error says what is wrong. */
-MUST_USE enum status cron_parse(struct slice text, struct cron *cron, struct error *error);
-
-/* May a new schedule have this time zone, like Europe/Berlin? STATUS_INVALID: @error says why not.
- * The functions below also work with the zones that only stored schedules can have. */
-MUST_USE enum status cron_check_zone(struct slice name, struct error *error);
+/* May a new schedule have this time zone, like Europe/Berlin? If so, @names gets its names.
+ * STATUS_INVALID: @error says why not. The functions below also work with the zones that only
+ * stored schedules can have. */
+MUST_USE enum status cron_check_zone(struct slice name, struct zone_names *names,
+                                     struct error *error);
 
 /* The first time after @after_ms. STATUS_END: there is none for years; STATUS_NOT_FOUND: the time
  * zone is unknown here. */

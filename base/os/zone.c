@@ -8,15 +8,18 @@
 #include "base/os/zone.h"
 
 #include <fcntl.h>
+#include <stdio.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/core/wire.h"
 #include "base/os/files.h"
+#include "base/text/zone_index.h"
 
-#define MAX_NAME_BYTES 64
-#define MAX_FILE_BYTES (64u << 10) /* The largest zone has 4 KiB. */
-#define TYPE_BYTES     6
-#define MAX_OFFSET_S   (26 * 3600) /* RFC 8536, section 3.2. */
+#define MAX_FILE_BYTES  (64u << 10) /* The largest zone has 4 KiB. */
+#define MAX_INDEX_BYTES (1u << 20)  /* It has about 110 KiB. */
+#define TYPE_BYTES      6
+#define MAX_OFFSET_S    (26 * 3600) /* RFC 8536, section 3.2. */
 
 enum count { UT_MARKS, STANDARD_MARKS, LEAPS, TRANSITIONS, TYPES, CHARACTERS, COUNTS };
 
@@ -126,10 +129,11 @@ static bool is_zone_name(struct slice name)
         }
         follows_slash = is_slash;
     }
-    return !follows_slash && name.size <= MAX_NAME_BYTES;
+    return !follows_slash && name.size <= ZONE_NAME_BYTES;
 }
 
-static bool read_file(const char *directory, struct slice name, struct buffer *bytes)
+static bool read_file(const char *directory, struct slice name, size_t max_bytes,
+                      struct buffer *bytes)
 {
     struct buffer path = BUFFER_EMPTY;
     bool is_read = false;
@@ -139,31 +143,112 @@ static bool read_file(const char *directory, struct slice name, struct buffer *b
     buffer_append_byte(&path, 0);
     fd = open((const char *)path.data, O_RDONLY | O_CLOEXEC);
     if (fd >= 0) {
-        is_read =
-            files_read(fd, 0, MAX_FILE_BYTES, (const char *)path.data, bytes, NULL) == STATUS_OK;
+        is_read = files_read(fd, 0, max_bytes, (const char *)path.data, bytes, NULL) == STATUS_OK;
         (void)close(fd); /* Nothing was written. */
     }
     buffer_close(&path);
     return is_read;
 }
 
-enum status zone_open(const char *directory, struct slice name, struct zone *zone)
+static void set_name(char text[ZONE_NAME_BYTES + 1], struct slice name)
+{
+    (void)snprintf(text, ZONE_NAME_BYTES + 1, "%.*s", (int)name.size, (const char *)name.data);
+}
+
+static bool open_file(const char *directory, struct slice name, struct zone *zone)
 {
     struct buffer file = BUFFER_EMPTY;
     struct zone parsed;
 
-    if (slice_equals_string(name, "UTC")) {
-        *zone = (struct zone){.has_rule = true};
-        return STATUS_OK;
-    }
-    if (!is_zone_name(name) || !read_file(directory, name, &file) ||
+    if (!is_zone_name(name) || !read_file(directory, name, MAX_FILE_BYTES, &file) ||
         !zone_parse(buffer_slice(&file), &parsed)) {
         buffer_close(&file);
-        return STATUS_NOT_FOUND;
+        return false;
     }
     parsed.file = file;
+    set_name(parsed.names.spelled, name);
+    set_name(parsed.names.file, name);
     *zone = parsed;
-    return STATUS_OK;
+    return true;
+}
+
+/* A name in another case, or an old one. */
+static bool open_by_index(const char *directory, struct slice name, struct zone *zone)
+{
+    struct buffer index = BUFFER_EMPTY;
+    struct slice spelled;
+    struct slice target;
+    bool is_open =
+        is_zone_name(name) &&
+        read_file(directory, slice_of_string(ZONE_INDEX_FILE), MAX_INDEX_BYTES, &index) &&
+        zone_index_find(buffer_slice(&index), name, &spelled, &target) &&
+        (open_file(directory, spelled, zone) || open_file(directory, target, zone));
+
+    if (is_open) {
+        set_name(zone->names.spelled, spelled);
+    }
+    buffer_close(&index);
+    return is_open;
+}
+
+static bool begins_with(struct slice name, const char *start)
+{
+    return name.size >= strlen(start) &&
+           strncasecmp((const char *)name.data, start, strlen(start)) == 0;
+}
+
+/* "8", "08", "0530", "5:30" or "05:30". */
+static bool parse_minutes(struct slice text, unsigned *minutes)
+{
+    bool has_colon = text.size >= 4 && text.data[text.size - 3] == ':';
+    unsigned number = 0;
+
+    if (text.size == 0 || text.size > (has_colon ? 5 : 4)) {
+        return false;
+    }
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] >= '0' && text.data[i] <= '9') {
+            number = number * 10 + (unsigned)(text.data[i] - '0');
+        } else if (!has_colon || i != text.size - 3) {
+            return false;
+        }
+    }
+    number *= text.size <= 2 ? 100 : 1;
+    *minutes = number / 100 * 60 + number % 100;
+    return number % 100 < 60 && *minutes <= 18 * 60;
+}
+
+/* "+05:30", also after "UTC" or "GMT". Plus is east, as in ISO 8601 and Java. */
+static bool open_offset(struct slice name, struct zone *zone)
+{
+    unsigned minutes;
+
+    if (begins_with(name, "UTC") || begins_with(name, "GMT")) {
+        name = slice_from(name, 3);
+    }
+    if ((!begins_with(name, "+") && !begins_with(name, "-")) ||
+        !parse_minutes(slice_from(name, 1), &minutes)) {
+        return false;
+    }
+    *zone = (struct zone){
+        .has_rule = true,
+        .rule = zone_rule_of_offset((int32_t)minutes * (name.data[0] == '-' ? -60 : 60))};
+    (void)snprintf(zone->names.spelled, sizeof zone->names.spelled, "%c%02u:%02u", name.data[0],
+                   minutes / 60, minutes % 60);
+    return true;
+}
+
+enum status zone_open(const char *directory, struct slice name, struct zone *zone)
+{
+    if ((name.size == 3 && begins_with(name, "UTC")) ||
+        (name.size == 1 && begins_with(name, "Z"))) {
+        *zone = (struct zone){.names = {"UTC", "UTC"}, .has_rule = true};
+        return STATUS_OK;
+    }
+    return open_file(directory, name, zone) || open_offset(name, zone) ||
+                   open_by_index(directory, name, zone)
+               ? STATUS_OK
+               : STATUS_NOT_FOUND;
 }
 
 /* --- Using --- */

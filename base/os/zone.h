@@ -12,7 +12,15 @@
 
 #define ZONE_DIRECTORY "/usr/share/zoneinfo"
 
+#define ZONE_NAME_BYTES 64
+
+struct zone_names {
+    char spelled[ZONE_NAME_BYTES + 1]; /* In the right case; an offset is like +05:30. */
+    char file[ZONE_NAME_BYTES + 1]; /* Differs for an old name without a file; "" for an offset. */
+};
+
 struct zone {
+    struct zone_names names;
     /* Private. */
     struct buffer file;
     size_t n_transitions;
@@ -24,8 +32,9 @@ struct zone {
     struct zone_rule rule; /* From the last transition on. */
 };
 
-/* Open the zone @name, such as Europe/Berlin, in @directory. UTC needs no file. STATUS_NOT_FOUND:
- * there is no such zone, or its file cannot be read or is damaged. */
+/* Open the zone @name, such as Europe/Berlin in any case, in @directory. UTC and offsets (+05:30,
+ * UTC-8) need no file. STATUS_NOT_FOUND: there is no such zone, or its file cannot be read or is
+ * damaged. */
 MUST_USE enum status zone_open(const char *directory, struct slice name, struct zone *zone);
 
 /* The same from the bytes of a file, which stay where they are while @zone is used. Leap seconds

@@ -30,6 +30,12 @@ struct zone_rule {
 /* False: @text is not a rule. */
 bool zone_rule_parse(struct slice text, struct zone_rule *rule);
 
+/* The rule of a zone that is always @offset_s ahead of UTC. */
+static inline struct zone_rule zone_rule_of_offset(int32_t offset_s)
+{
+    return (struct zone_rule){.standard_s = offset_s};
+}
+
 /* Seconds that local time is ahead of UTC at @time_s. */
 int32_t zone_rule_offset(const struct zone_rule *rule, int64_t time_s);
 

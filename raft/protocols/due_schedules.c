@@ -16,7 +16,7 @@ struct search {
 static enum status plan(const struct schedule_row *row, uint64_t now_ms, struct schedule_run *run)
 {
     struct cron cron;
-    enum status status = cron_parse(row->cron, &cron, NULL);
+    enum status status = cron_parse(row->cron, row->id, &cron, NULL);
 
     if (status != STATUS_OK) {
         return status;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/text/calendar.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/state/change.h"
 #include "storage/tasks/life.h"
@@ -135,6 +136,7 @@ enum status execute_schedule_put(struct execution *execution, const struct opera
     row = (struct schedule_row){
         .id = operation->schedule.id,
         .time_zone = slice_of_string(UTC),
+        .is_paused = was.is_paused && execution->feature_level >= FEATURE_LEVEL_KEPT_PAUSE,
         .next_at_ms = was.next_at_ms,
         .last_at_ms = was.last_at_ms,
         .created_at_ms = was.revision == 0 ? execution->now_ms : was.created_at_ms,

@@ -51,6 +51,24 @@ static void print_tasks(struct cli *cli, const json_t *rows)
     cli_print_rows(cli, rows, columns);
 }
 
+static void print_schedule_warnings(struct cli *cli, const json_t *row)
+{
+    const char *id = json_string_value(json_object_get(row, "id"));
+    size_t i;
+    json_t *warning;
+
+    json_array_foreach(json_object_get(row, "warnings"), i, warning)
+    {
+        if (id != NULL && json_is_string(warning)) {
+            buffer_append_string(&cli->out, "warning: ");
+            text_append_escaped(&cli->out, slice_of_string(id), TEXT_LINE);
+            buffer_append_string(&cli->out, ": ");
+            text_append_escaped(&cli->out, slice_of_string(json_string_value(warning)), TEXT_LINE);
+            buffer_append_byte(&cli->out, '\n');
+        }
+    }
+}
+
 static void print_schedules(struct cli *cli, const json_t *rows)
 {
     static const char *const names[] = {"ID",     "CRON", "TIME ZONE", "AGENT",
@@ -71,6 +89,10 @@ static void print_schedules(struct cli *cli, const json_t *rows)
         cli_add_time(&table, row, "last_at");
     }
     cli_print_table(cli, &table);
+    json_array_foreach(rows, i, row)
+    {
+        print_schedule_warnings(cli, row);
+    }
 }
 
 static void print_agent_page(struct cli *cli, const json_t *page)

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "storage/schema/feature.h"
 #include "tests/lib/api/api_fixture.h"
 
 #define SCHEDULE NS "/schedules/report"
@@ -43,6 +44,9 @@ static void what_is_no_schedule_is_refused(void **state)
         {"{" TASK "}", "/cron"},
         {"{\"cron\":\"* * * * *\"}", "/task"},
         {"{\"cron\":\"0 9 * *\"," TASK "}", "/cron"},
+        {"{\"cron\":\"TZ=Mars @daily\"," TASK "}", "/cron"},
+        {"{\"cron\":\"TZ=UTC\"," TASK "}", "/cron"},
+        {"{\"cron\":\"TZ=UTC @daily\",\"time_zone\":\"CET\"," TASK "}", "/time_zone"},
         {"{\"cron\":5," TASK "}", "/cron"},
         {"{\"cron\":\"@daily\",\"time_zone\":\"Europe/Atlantis\"," TASK "}", "/time_zone"},
         {"{\"cron\":\"@daily\",\"paused\":1," TASK "}", "/paused"},
@@ -58,12 +62,79 @@ static void what_is_no_schedule_is_refused(void **state)
     api_refuses(f, "PUT", NS "/schedules/a%2Fb", "", "{}", "invalid-field", "schedule");
 }
 
+/* PUT the schedule with @members and a task. */
+static void expect_put(struct api_fixture *f, const char *members, unsigned status,
+                       const char *text)
+{
+    char body[256];
+
+    (void)snprintf(body, sizeof body, "{%s," TASK "}", members);
+    (void)api_expect(f, "PUT", SCHEDULE, "", body, status, text);
+}
+
+static void only_paused_false_ends_a_pause(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect_put(f, "\"cron\":\"@daily\",\"paused\":true", 201, "\"paused\":true");
+    expect_put(f, "\"cron\":\"@hourly\"", 200, "\"paused\":true,\"next_at\":null");
+    expect_put(f, "\"cron\":\"@hourly\",\"paused\":null", 200, "\"paused\":true");
+    expect_put(f, "\"cron\":\"@hourly\",\"paused\":false", 200, "\"paused\":false");
+}
+
+static void the_row_has_warnings(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect_put(f, "\"cron\":\"*/15 * * * *\"", 201, "\"warnings\":[]");
+    expect_put(f, "\"cron\":\"0 0 30 2 *\"", 200, "[\"this schedule will never create a task");
+    expect_put(f, "\"cron\":\"0 0 1 1 ? 2020\"", 200, "[\"this schedule will never");
+    expect_put(f, "\"cron\":\"*/90 0 30 2 *\"", 200, "use @every\",\"this schedule will never");
+    (void)api_expect(f, "GET", NS "/schedules", "", NULL, 200, "\"warnings\":[\"the step of");
+}
+
+static void earlier_programs_get_only_what_they_can_evaluate(void **state)
+{
+    struct api_fixture *f = *state;
+
+    f->node->status.feature_level = FEATURE_LEVEL_EXTENDED_CRON - 1;
+    expect_put(f, "\"cron\":\"CRON_TZ=asia/tokyo 0 9 * * *\"", 201,
+               "\"cron\":\"0 9 * * *\",\"time_zone\":\"Asia/Tokyo\"");
+    expect_put(f, "\"cron\":\"@daily\",\"time_zone\":\"utc\"", 200, "\"time_zone\":\"UTC\"");
+    expect_put(f, "\"cron\":\"0 9 L * *\"", 503, NULL);
+    (void)api_expect(f, "PATCH", SCHEDULE, "", "{\"time_zone\":\"+02:00\"}", 503, NULL);
+
+    f->node->status.feature_level = FEATURE_LEVEL_EXTENDED_CRON;
+    expect_put(f, "\"cron\":\"0 9 L * *\",\"time_zone\":\"UTC+2\"", 200, "\"+02:00\"");
+}
+
+static void an_upgrade_is_advised_only_if_a_member_needs_one(void **state)
+{
+    struct api_fixture *f = *state;
+    struct node_status *status = &f->node->status;
+
+    status->feature_level = FEATURE_LEVEL_FIRST;
+    status->causes = NODE_CAUSE_BEHIND;
+    status->n_members = 2;
+    status->members[0] = (struct node_member){.name = "n1", .feature_level = FEATURE_LEVEL};
+    status->members[1] = (struct node_member){.name = "n2"};
+    expect_put(f, "\"cron\":\"@daily\"", 503, "has not enabled this request yet");
+    status->members[1].feature_level = FEATURE_LEVEL_FIRST;
+    expect_put(f, "\"cron\":\"@daily\"", 503, "upgrade the others, such as n2");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_schedule_is_kept_as_it_was_given, api_setup,
                                         api_teardown),
         cmocka_unit_test_setup_teardown(what_is_no_schedule_is_refused, api_setup, api_teardown),
+        TEST(only_paused_false_ends_a_pause),
+        TEST(the_row_has_warnings),
+        TEST(earlier_programs_get_only_what_they_can_evaluate),
+        TEST(an_upgrade_is_advised_only_if_a_member_needs_one),
     };
 
     return cmocka_run_group_tests_name("schedules_api", tests, NULL, NULL);

@@ -25,7 +25,7 @@ static struct cron parse(const char *text)
     struct error error;
     struct cron cron;
 
-    if (cron_parse(slice_of_string(text), &cron, &error) != STATUS_OK) {
+    if (cron_parse(slice_of_string(text), slice_of_string("s"), &cron, &error) != STATUS_OK) {
         fail_msg("%s: %s", text, error.text);
     }
     return cron;
@@ -138,10 +138,10 @@ static void of_what_was_missed_the_last_one_is_made_up(void **state)
 static void what_is_no_schedule_is_refused(void **state)
 {
     static const char *const bad[] = {
-        "",           "* * * *",      "* * * * * *",  "60 * * * *",  "* 24 * * *",
-        "* * 0 * *",  "* * * 13 *",   "* * * * 8",    "5-1 * * * *", "*/0 * * * *",
-        "1, * * * *", "a * * * *",    "* * * * mond", "@every",      "@every 5",
-        "@every 0s",  "@every 9000h", "@reboot",      "@daily 5",    "-1 * * * *",
+        "",           "* * * *",      "* * * * * * * *", "60 * * * *", "* 24 * * *",
+        "* * 0 * *",  "* * * 13 *",   "* * * * 8",       "5- * * * *", "*/0 * * * *",
+        "1, * * * *", "a * * * *",    "* * * * mont",    "@every",     "@every 5",
+        "@every 0s",  "@every 9000h", "@reboot",         "@daily 5",   "-1 * * * *",
         "1;2 * * * *"};
     static const char *const zones[] = {"",
                                         "Europe",
@@ -158,16 +158,230 @@ static void what_is_no_schedule_is_refused(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        if (cron_parse(slice_of_string(bad[i]), &cron, &error) != STATUS_INVALID) {
+        if (cron_parse(slice_of_string(bad[i]), slice_of_string("s"), &cron, &error) !=
+            STATUS_INVALID) {
             fail_msg("\"%s\" was taken", bad[i]);
         }
     }
     cron = parse("0 0 31 2 *");
     assert_int_equal(cron_next(&cron, slice_of_string("UTC"), 0, &next_ms), STATUS_END);
     for (size_t i = 0; i < sizeof zones / sizeof *zones; i++) {
-        assert_int_equal(cron_check_zone(slice_of_string(zones[i]), NULL), STATUS_INVALID);
+        assert_int_equal(cron_check_zone(slice_of_string(zones[i]), &(struct zone_names){0}, NULL),
+                         STATUS_INVALID);
     }
     assert_int_equal(cron_next(&cron, slice_of_string("Mars"), 0, &next_ms), STATUS_NOT_FOUND);
+}
+
+static bool are_the_same(const struct cron *a, const struct cron *b)
+{
+    return a->every_ms == b->every_ms && a->seconds == b->seconds && a->minutes == b->minutes &&
+           a->hours == b->hours && a->days == b->days && a->months == b->months &&
+           a->weekdays == b->weekdays && a->has_years == b->has_years;
+}
+
+/* Only the second of each pair can be read by earlier programs. */
+static void other_dialects_mean_the_same(void **state)
+{
+    static const char *const pairs[][2] = {
+        {"0 9 * * sat-sun", "0 9 * * 6,0"},
+        {"0 9 * * Fri-Mon", "0 9 * * 5-7,1"},
+        {"0 9 * * MONDAY-friday", "0 9 ? * MON-fri"},
+        {"0 9 * Sept tues,thurs", "0 9 * sep 2,4"},
+        {"5 22-5/2 * nov-feb *", "5\t22,0-4/2  * 11,12,1,2 *"},
+        {"50-10/10 0 30-2 * *", "0,10,50 0 1,2,30,31 * *"},
+        {"/15 * * * *", "0/15 * * * *"},
+        {"0 9 * * *\n", "0 9 * * *"},
+        {"0 0 9 * * 1-5", "0 9 * * 1-5"},
+        {"0 0 9 ? * MON-FRI", "0 9 * * 1-5"},
+        {"0 0 9 ? * 2-6 *", "0 9 * * 1-5"},
+        {"0 0/5 14 * * ?", "*/5 14 * * *"},
+        {"0 12 * * ? *", "0 12 * * *"},
+        {"cron(0 9 ? * 1,7 *)", "0 9 * * sat,sun"},
+        {"H(7-7) 0 * * *", "7 0 * * *"},
+        {"@every 1d", "@every 24h"},
+        {"@every 1w", "@every 168h"},
+        {"@every 366d", "@every 8784h"},
+        {"@every 1.5h", "@every 1h30m"},
+        {"@every 1H 30m", "@every 90m"},
+        {"@every 2000ms", "@every 2s"},
+        {"rate(5 minutes)", "@EVERY 300s"},
+        {"cron(@daily)", "@Midnight"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
+        struct cron extended = parse(pairs[i][0]);
+        struct cron plain = parse(pairs[i][1]);
+
+        if (!are_the_same(&extended, &plain) || !extended.is_extended || plain.is_extended) {
+            fail_msg("\"%s\" and \"%s\"", pairs[i][0], pairs[i][1]);
+        }
+    }
+}
+
+static void days_may_depend_on_the_month(void **state)
+{
+    static const char *const cases[][2] = {
+        {"0 0 L * *", "2026-01-31T00:00:00Z 2026-02-28T00:00:00Z"},
+        {"0 0 l 2 *", "2026-02-28T00:00:00Z 2027-02-28T00:00:00Z 2028-02-29T00:00:00Z"},
+        {"0 0 15,L-2 * *", "2026-01-15T00:00:00Z 2026-01-29T00:00:00Z 2026-02-15T00:00:00Z"},
+        {"0 0 L-30 * *", "2026-03-01T00:00:00Z 2026-05-01T00:00:00Z"},
+        {"0 0 LW 1,5,6 *", "2026-01-30T00:00:00Z 2026-05-29T00:00:00Z 2026-06-30T00:00:00Z"},
+        {"0 0 15W 1,2,8 *", "2026-01-15T00:00:00Z 2026-02-16T00:00:00Z 2026-08-14T00:00:00Z"},
+        {"0 0 1W 8 *", "2026-08-03T00:00:00Z"},
+        {"0 0 31W 4,5 *", "2026-05-29T00:00:00Z"},
+        {"0 0 * * 5L", "2026-01-30T00:00:00Z 2026-02-27T00:00:00Z"},
+        {"0 0 0 ? * FRIL", "2026-01-30T00:00:00Z"},
+        {"0 0 0 ? * 6L 2026", "2026-01-30T00:00:00Z"},
+        {"0 0 * * 1#1,7#L", "2026-01-05T00:00:00Z 2026-01-25T00:00:00Z 2026-02-02T00:00:00Z"},
+        {"0 0 * * mon#5", "2026-03-30T00:00:00Z"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        assert_true(parse(cases[i][0]).is_extended);
+        expect(cases[i][0], "UTC", "2026-01-01T00:00:00Z", cases[i][1]);
+    }
+}
+
+static void seconds_and_years_count(void **state)
+{
+    struct cron cron = parse("*/20 * 3 * * * 2026");
+    uint64_t next_ms;
+    uint64_t run_ms;
+
+    (void)state;
+    expect("10/20 0 9 * * *", "Europe/Berlin", "2026-01-31T08:00:10Z",
+           "2026-01-31T08:00:30Z 2026-01-31T08:00:50Z 2026-02-01T08:00:10Z");
+    expect("* * * * * *", "UTC", "2026-01-31T23:59:58Z",
+           "2026-01-31T23:59:59Z 2026-02-01T00:00:00Z 2026-02-01T00:00:01Z");
+    expect("0 0 1 1 ? 2030,2199", "+05:30", "2026-01-01T00:00:00Z",
+           "2029-12-31T18:30:00Z 2198-12-31T18:30:00Z");
+
+    assert_int_equal(cron_catch_up(&cron, slice_of_string("UTC"), ms_of("2026-01-01T03:00:00Z"),
+                                   ms_of("2026-02-15T03:30:25Z"), &run_ms, &next_ms),
+                     STATUS_OK);
+    assert_int_equal(run_ms, ms_of("2026-02-15T03:30:20Z"));
+    assert_int_equal(next_ms, ms_of("2026-02-15T03:30:40Z"));
+    assert_int_equal(cron_catch_up(&cron, slice_of_string("UTC"), ms_of("2026-12-01T03:00:00Z"),
+                                   ms_of("2027-01-15T00:00:00Z"), &run_ms, &next_ms),
+                     STATUS_END);
+    assert_int_equal(run_ms, ms_of("2026-12-31T03:59:40Z"));
+}
+
+static void h_spreads_schedules_by_their_names(void **state)
+{
+    uint64_t minutes = 0;
+
+    (void)state;
+    for (uint8_t name = 0; name < 200; name++) {
+        struct cron cron;
+
+        assert_int_equal(
+            cron_parse(slice_of_string("H/15 H(2-4) H * *"), slice_of(&name, 1), &cron, NULL),
+            STATUS_OK);
+        assert_int_equal(__builtin_popcountll(cron.minutes), 4);
+        assert_true(cron.hours == 4 || cron.hours == 8 || cron.hours == 16);
+        assert_int_equal(__builtin_popcount(cron.days), 1);
+        assert_in_range(cron.days, 1u << 1, 1u << 28);
+        minutes |= cron.minutes;
+    }
+    assert_int_equal(__builtin_popcountll(minutes), 60);
+}
+
+static void a_refusal_names_its_cause(void **state)
+{
+    static const char *const cases[][2] = {
+        {"0 9 * *", "has 4 fields"},
+        {"0 24 * * *", "the hour \"24\" in cron: it must be from 0 to 23"},
+        {"0 9 * * Montag", "an English name"},
+        {"0 9 * * * /bin/backup", "with 6 fields, the first is the second"},
+        {"0 0 9 ? * 2", "1 is Sunday in Quartz"},
+        {"0 9 ? * 0 *", "1 (Sunday) to 7"},
+        {"0 0 9 13 * fri", "both a day of the month and a day of the week"},
+        {"0 9 * * L", "L needs a day"},
+        {"0 9 L-31 * *", "up to 30"},
+        {"0 9 * * 1#6", "from 1 to 5"},
+        {"0 9 * * ? 2200", "from 1970 to 2199"},
+        {"0 9 * * ? 2030-2028", "ends before it begins"},
+        {"0 9 * * 1\xe2\x80\x93"
+         "5",
+         "character 10 of cron is not printable ASCII"},
+        {"0 9, * * *", "comma"},
+        {"H(1-5 * * * *", "parenthesis"},
+        {"@reboot", "@reboot is not supported"},
+        {"@sometimes", "is not known"},
+        {"@every 1M", "not a unit"},
+        {"@every 1d12", "needs a unit"},
+        {"@every 366d1s", "from 1s to 366d"},
+        {"@every 999ms", "from 1s to 366d"},
+        {"@every 1.5s", "whole seconds"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct error error = {0};
+        struct cron cron;
+
+        if (cron_parse(slice_of_string(cases[i][0]), slice_of_string("s"), &cron, &error) !=
+                STATUS_INVALID ||
+            strstr(error.text, cases[i][1]) == NULL) {
+            fail_msg("%s: %s", cases[i][0], error.text);
+        }
+    }
+}
+
+static void surprising_expressions_get_warnings(void **state)
+{
+    static const char *const cases[][2] = {
+        {"*/90 * * * *", "only once per hour"},
+        {"0 */36 * * *", "only once per day"},
+        {"0 0 */45 * *", "only once per month"},
+        {"0 0 * * 1/14", "only once per week"},
+        {"10-20/30 * * * *", "only once per hour"},
+        {"*/45 * * * *", "not equal"},
+        {"0 */5 * * *", "not equal"},
+        {"@every 1h30", "the 30 at the end"},
+        {"0 9 ? * 2 *", "1 is Sunday"},
+        {"*/60 */24 */2 */3 *", NULL},
+        {"5/15 9-17/3 * * 1-5", NULL},
+        {"0 9 ? * mon *", NULL},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct buffer lines = BUFFER_EMPTY;
+
+        (void)parse(cases[i][0]);
+        cron_find_warnings(slice_of_string(cases[i][0]), &lines);
+        buffer_append_byte(&lines, 0);
+        if (cases[i][1] == NULL ? lines.size > 1
+                                : strstr((const char *)lines.data, cases[i][1]) == NULL) {
+            fail_msg("%s: %s", cases[i][0], (const char *)lines.data);
+        }
+        buffer_close(&lines);
+    }
+}
+
+static void zones_may_have_any_case_or_be_offsets(void **state)
+{
+    static const char *const cases[][2] = {
+        {"utc", "UTC"},       {"Z", "UTC"},        {"europe/BERLIN", "Europe/Berlin"},
+        {"+0530", "+05:30"},  {"UTC-8", "-08:00"}, {"gmt+5:45", "+05:45"},
+        {"+18:00", "+18:00"}, {"+18:01", NULL},    {"+01:60", NULL},
+        {"+", NULL},          {"+:30", NULL},      {"PST", NULL},
+        {"Right/UTC", NULL},  {"LOCALTIME", NULL},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct zone_names names = {0};
+
+        assert_int_equal(cron_check_zone(slice_of_string(cases[i][0]), &names, NULL),
+                         cases[i][1] == NULL ? STATUS_INVALID : STATUS_OK);
+        assert_string_equal(names.spelled, cases[i][1] == NULL ? "" : cases[i][1]);
+    }
+    expect("0 9 * * *", "-08:00", "2026-01-01T00:00:00Z", "2026-01-01T17:00:00Z");
 }
 
 static unsigned n_offsets;
@@ -208,6 +422,13 @@ int main(void)
         cmocka_unit_test(of_what_was_missed_the_last_one_is_made_up),
         cmocka_unit_test(a_time_that_is_far_or_never_comes_takes_few_steps),
         cmocka_unit_test(what_is_no_schedule_is_refused),
+        cmocka_unit_test(other_dialects_mean_the_same),
+        cmocka_unit_test(days_may_depend_on_the_month),
+        cmocka_unit_test(seconds_and_years_count),
+        cmocka_unit_test(h_spreads_schedules_by_their_names),
+        cmocka_unit_test(a_refusal_names_its_cause),
+        cmocka_unit_test(surprising_expressions_get_warnings),
+        cmocka_unit_test(zones_may_have_any_case_or_be_offsets),
     };
 
     return cmocka_run_group_tests_name("cron", tests, NULL, NULL);

@@ -1,4 +1,5 @@
 /* Time zones and the calendar, compared with the C library, which reads the same files. */
+#include <limits.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -189,7 +190,8 @@ static uint64_t hour_of_nine(const char *zone)
     struct cron cron;
     uint64_t next_ms;
 
-    assert_int_equal(cron_parse(slice_of_string("0 9 * * *"), &cron, NULL), STATUS_OK);
+    assert_int_equal(cron_parse(slice_of_string("0 9 * * *"), slice_of_string("s"), &cron, NULL),
+                     STATUS_OK);
     assert_int_equal(cron_next(&cron, slice_of_string(zone), 0, &next_ms), STATUS_OK);
     assert_int_equal(next_ms % (HOUR_S * 1000), 0);
     return next_ms / (HOUR_S * 1000);
@@ -212,11 +214,36 @@ static void zones_that_only_stored_schedules_have_keep_working(void **state)
     install("Here", ZONE_DIRECTORY "/Etc/GMT-1");
     install("localtime", ZONE_DIRECTORY "/Etc/GMT-1");
     install("posixrules", ZONE_DIRECTORY "/Etc/GMT-1");
-    assert_int_equal(cron_check_zone(slice_of_string("Here"), NULL), STATUS_OK);
+    assert_int_equal(cron_check_zone(slice_of_string("Here"), &(struct zone_names){0}, NULL),
+                     STATUS_OK);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        assert_int_equal(cron_check_zone(slice_of_string(names[i]), NULL), STATUS_INVALID);
+        assert_int_equal(cron_check_zone(slice_of_string(names[i]), &(struct zone_names){0}, NULL),
+                         STATUS_INVALID);
         assert_int_equal(hour_of_nine(names[i]), 8);
     }
+}
+
+/* As on Debian 13 without the package tzdata-legacy. */
+static void old_names_work_without_their_files(void **state)
+{
+    struct zone_names names;
+    char path[PATH_MAX];
+    FILE *index;
+
+    (void)state;
+    install("Here", ZONE_DIRECTORY "/Etc/GMT-1");
+    (void)snprintf(path, sizeof path, "%s/tzdata.zi", other_directory);
+    index = fopen(path, "w");
+    assert_non_null(index);
+    assert_true(fputs("# version\nZ Here 1 - X\nL Old Older\nL Here Old\nL Loop Pool\nL Pool Loop",
+                      index) >= 0);
+    assert_int_equal(fclose(index), 0);
+
+    assert_int_equal(hour_of_nine("Old"), 8);
+    assert_int_equal(cron_check_zone(slice_of_string("older"), &names, NULL), STATUS_OK);
+    assert_string_equal(names.spelled, "Older");
+    assert_string_equal(names.file, "Here");
+    assert_int_equal(cron_check_zone(slice_of_string("Loop"), &names, NULL), STATUS_INVALID);
 }
 
 static void schedules_leave_the_zone_of_the_process_alone(void **state)
@@ -235,6 +262,8 @@ int main(void)
         cmocka_unit_test(rules_may_count_the_days_of_the_year),
         cmocka_unit_test(daylight_saving_time_may_last_all_year),
         cmocka_unit_test(damaged_files_and_rules_are_refused),
+        cmocka_unit_test_setup_teardown(old_names_work_without_their_files, setup_directory,
+                                        teardown_directory),
         cmocka_unit_test_setup_teardown(an_update_of_a_zone_counts_at_once, setup_directory,
                                         teardown_directory),
         cmocka_unit_test_setup_teardown(zones_that_only_stored_schedules_have_keep_working,

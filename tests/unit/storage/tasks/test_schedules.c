@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "storage/schema/feature.h"
 #include "storage/tasks/schedule.h"
 #include "tests/lib/storage/task_fixture.h"
 
@@ -140,6 +141,24 @@ static void a_paused_one_rests(void **state)
     assert_int_equal(execution_count(f, KEY_TASK), 0);
 }
 
+static void a_put_keeps_the_pause_from_level_3_on(void **state)
+{
+    struct execution_fixture *f = *state;
+    const struct operation pause = {
+        .kind = OPERATION_SCHEDULE_PATCH,
+        .schedule = {.id = slice_of_string("s"), .has_paused = true, .is_paused = true}};
+    struct new_task task = in_its_lane("1");
+
+    (void)put(f, OPERATION_SCHEDULE_PUT, "* * * * *", &task);
+    for (unsigned level = FEATURE_LEVEL_KEPT_PAUSE - 1; level <= FEATURE_LEVEL; level++) {
+        f->execution.feature_level = level;
+        assert_int_equal(execution_run(f, &pause), OUTCOME_OK);
+        assert_int_equal(put(f, OPERATION_SCHEDULE_PUT, "0 * * * *", &task), OUTCOME_OK);
+        assert_int_equal(row_of(f).is_paused, level >= FEATURE_LEVEL_KEPT_PAUSE);
+        assert_int_equal(execution_count(f, KEY_SCHEDULE_DUE), level < FEATURE_LEVEL_KEPT_PAUSE);
+    }
+}
+
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
 
@@ -150,6 +169,7 @@ int main(void)
         TEST(one_task_at_most_waits),
         TEST(the_same_timing_keeps_the_next_time),
         TEST(a_paused_one_rests),
+        TEST(a_put_keeps_the_pause_from_level_3_on),
     };
 
     return cmocka_run_group_tests_name("schedules", tests, NULL, NULL);

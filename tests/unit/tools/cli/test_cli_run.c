@@ -549,6 +549,17 @@ static void a_schedule_says_all_that_was_given(void **state)
                        "{\"paused\":true}");
 }
 
+static void the_warnings_of_a_schedule_are_printed(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 201, JSON, "{\"id\":\"s\",\"warnings\":[\"it never comes\"]}"}, STUB_LAST};
+    struct cli_fixture *f = *state;
+
+    (void)cli_serve(f, script);
+    assert_int_equal(cli_call(f, "schedule", "create", "s", "0 0 30 2 *", "a", NULL), CLI_OK);
+    assert_non_null(strstr(cli_output(f), "\nwarning: s: it never comes\n"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, cli_setup, cli_teardown)
 
 int main(void)
@@ -582,6 +593,7 @@ int main(void)
         TEST(a_user_is_erased_and_waited_for),
         TEST(who_named_no_node_reads_how_to_do_it),
         TEST(a_schedule_says_all_that_was_given),
+        TEST(the_warnings_of_a_schedule_are_printed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

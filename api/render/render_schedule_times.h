@@ -1,0 +1,11 @@
+/* The members of a schedule's row that are computed from its cron expression. */
+#ifndef HOLDFAST_API_RENDER_SCHEDULE_TIMES_H
+#define HOLDFAST_API_RENDER_SCHEDULE_TIMES_H
+
+#include "base/core/buffer.h"
+#include "storage/schema/tasks/rows.h"
+
+/* Append "next_at", "last_at" and "warnings", each with a comma before it. */
+void render_schedule_times(struct buffer *text, const struct schedule_row *row);
+
+#endif

@@ -1,0 +1,235 @@
+/* Which form an expression has, and which word is which field:
+ *
+ *   five words    minute hour day month weekday                crontab, Kubernetes, Jenkins
+ *   six words     second minute hour day month weekday         Spring, node-cron, Quartz
+ *                 minute hour day month weekday year           EventBridge
+ *   seven words   second minute hour day month weekday year    Quartz */
+#include "base/text/cron_expression.h"
+
+#include "base/text/cron_parser.h"
+
+static bool is_blank(uint8_t character)
+{
+    return character == ' ' || character == '\t' || character == '\n' || character == '\r';
+}
+
+static struct slice trim(struct slice text)
+{
+    while (text.size > 0 && is_blank(text.data[0])) {
+        text = slice_from(text, 1);
+    }
+    while (text.size > 0 && is_blank(text.data[text.size - 1])) {
+        text.size--;
+    }
+    return text;
+}
+
+static struct slice take_word(struct slice *text)
+{
+    struct slice word;
+
+    *text = trim(*text);
+    word = slice_of(text->data, 0);
+    while (word.size < text->size && !is_blank(text->data[word.size])) {
+        word.size++;
+    }
+    *text = trim(slice_from(*text, word.size));
+    return word;
+}
+
+/* --- Fields --- */
+
+static bool is_unrestricted(struct slice word)
+{
+    return word.data[0] == '*' || word.data[0] == '?' || word.data[0] == '/';
+}
+
+/* EventBridge requires "?" in one of the two days, which stand elsewhere if seconds come first. */
+static bool ends_with_year(const struct slice words[6])
+{
+    struct slice last = words[5];
+    unsigned number;
+
+    return slice_equals_string(words[2], "?") || slice_equals_string(words[4], "?") ||
+           (cron_take_digits(&last, &number) && number >= 1000);
+}
+
+/* Quartz and EventBridge count from Sunday as 1, and always have a "?". Spring counts as crontab
+ * does, may have a "?", and never has a year. */
+static enum cron_numbering numbering_of(const struct slice words[CRON_FIELDS], size_t n_words,
+                                        bool has_year)
+{
+    bool has_question_mark = slice_equals_string(words[CRON_DAY], "?");
+
+    if (has_year) {
+        return has_question_mark ? CRON_SUNDAY_IS_1 : CRON_SUNDAY_IS_UNCLEAR;
+    }
+    return n_words == 6 && has_question_mark ? CRON_SUNDAY_IS_UNCLEAR : CRON_SUNDAY_IS_0;
+}
+
+static enum status parse_words(struct cron_parser *parser, const struct slice words[CRON_FIELDS])
+{
+    struct cron *cron = parser->cron;
+
+    for (enum cron_field kind = 0; kind < CRON_FIELDS; kind++) {
+        enum status status = cron_parse_field(parser, kind, words[kind]);
+
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+    cron->is_hourly = is_unrestricted(words[CRON_HOUR]);
+    cron->has_days = !is_unrestricted(words[CRON_DAY]);
+    cron->has_weekdays = !is_unrestricted(words[CRON_WEEKDAY]);
+    cron->has_years = !slice_equals_string(words[CRON_YEAR], "*");
+    if (parser->warnings != NULL && parser->numbering == CRON_SUNDAY_IS_1 &&
+        parser->has_weekday_number) {
+        buffer_append_string(parser->warnings,
+                             "the days of the week are read as in Quartz and EventBridge, where 1 "
+                             "is Sunday; names such as mon-fri mean the same everywhere\n");
+    }
+    return STATUS_OK;
+}
+
+static enum status parse_fields(struct cron_parser *parser, struct slice text)
+{
+    struct slice words[CRON_FIELDS] = {
+        [CRON_SECOND] = slice_of_string("0"), [CRON_YEAR] = slice_of_string("*")};
+    struct slice given[CRON_FIELDS];
+    size_t n = 0;
+    bool has_seconds;
+    enum status status;
+
+    for (text = trim(text); text.size > 0; n++) {
+        given[n % CRON_FIELDS] = take_word(&text);
+    }
+    if (n < 5 || n > CRON_FIELDS) {
+        return error_set(parser->error, STATUS_INVALID,
+                         "cron has %zu %s, but needs five, like \"0 9 * * mon-fri\": minute, hour, "
+                         "day of the month, month, day of the week; a second may come before them, "
+                         "and a year after them",
+                         n, n == 1 ? "field" : "fields");
+    }
+    has_seconds = n == 7 || (n == 6 && !ends_with_year(given));
+    memcpy(&words[has_seconds ? CRON_SECOND : CRON_MINUTE], given, n * sizeof *given);
+    parser->numbering = numbering_of(words, n, n == (has_seconds ? 7 : 6));
+    parser->cron->is_extended |= n > 5;
+    status = parse_words(parser, words);
+    if (status != STATUS_OK && n > 5) {
+        (void)error_prefix(parser->error, "with %zu fields, the %s", n,
+                           has_seconds ? "first is the second" : "last is the year");
+    }
+    if (status == STATUS_OK && n > 5 && parser->cron->has_days && parser->cron->has_weekdays) {
+        return error_set(parser->error, STATUS_INVALID,
+                         "cron has both a day of the month and a day of the week; with more than "
+                         "five fields, some programs require both to match and others either: set "
+                         "one to *, or write a day such as mon#1");
+    }
+    return status;
+}
+
+/* --- The whole --- */
+
+static enum status parse_shorthand(struct cron_parser *parser, struct slice word, struct slice rest)
+{
+    static const struct {
+        const char *name;
+        const char *fields;
+    } shorthands[] = {
+        {"@hourly", "0 * * * *"},   {"@daily", "0 0 * * *"},   {"@midnight", "0 0 * * *"},
+        {"@weekly", "0 0 * * 0"},   {"@monthly", "0 0 1 * *"}, {"@yearly", "0 0 1 1 *"},
+        {"@annually", "0 0 1 1 *"},
+    };
+
+    if (cron_is_word(word, "@every")) {
+        return cron_parse_interval(parser, rest);
+    }
+    if (cron_is_word(word, "@reboot")) {
+        return error_set(parser->error, STATUS_INVALID,
+                         "@reboot is not supported, because a cluster keeps running when a node "
+                         "restarts; create a task when your program starts");
+    }
+    for (size_t i = 0; i < sizeof shorthands / sizeof *shorthands; i++) {
+        if (!cron_is_word(word, shorthands[i].name)) {
+            continue;
+        }
+        if (rest.size > 0) {
+            return error_set(parser->error, STATUS_INVALID, "nothing may follow %s in cron",
+                             shorthands[i].name);
+        }
+        return parse_fields(parser, slice_of_string(shorthands[i].fields));
+    }
+    return error_set(parser->error, STATUS_INVALID,
+                     "\"%.*s\" is not known; there are @hourly, @daily, @midnight, @weekly, "
+                     "@monthly, @yearly, @annually, and @every with an interval, as in @every 5m",
+                     (int)word.size, (const char *)word.data);
+}
+
+/* EventBridge writes "cron(...)" and "rate(...)". */
+static bool unwrap(struct slice *text, const char *opening)
+{
+    if (text->size == 0 || text->data[text->size - 1] != ')' || !cron_take(text, opening)) {
+        return false;
+    }
+    text->size--;
+    *text = trim(*text);
+    return true;
+}
+
+static enum status parse(struct cron_parser *parser, struct slice text)
+{
+    struct slice word;
+
+    *parser->cron = (struct cron){0};
+    for (size_t i = 0; i < text.size; i++) {
+        if ((text.data[i] < ' ' && !is_blank(text.data[i])) || text.data[i] > '~') {
+            return error_set(parser->error, STATUS_INVALID,
+                             "character %zu of cron is not printable ASCII; it may be a "
+                             "typographic dash or a non-breaking space",
+                             i + 1);
+        }
+        parser->cron->is_extended |= text.data[i] == '\n' || text.data[i] == '\r';
+    }
+    text = trim(text);
+    if (unwrap(&text, "rate(")) {
+        parser->cron->is_extended = true;
+        return cron_parse_interval(parser, text);
+    }
+    parser->cron->is_extended |= unwrap(&text, "cron(");
+    if (text.size == 0 || text.data[0] != '@') {
+        return parse_fields(parser, text);
+    }
+    word = take_word(&text);
+    return parse_shorthand(parser, word, text);
+}
+
+enum status cron_parse(struct slice text, struct slice name, struct cron *cron, struct error *error)
+{
+    struct cron_parser parser = {.cron = cron, .name = name, .error = error};
+
+    return parse(&parser, text);
+}
+
+void cron_find_warnings(struct slice text, struct buffer *lines)
+{
+    struct cron cron;
+    struct cron_parser parser = {.cron = &cron, .name = slice_of_string(""), .warnings = lines};
+
+    (void)parse(&parser, text); /* It is valid. */
+}
+
+bool cron_take_zone(struct slice *text, struct slice *zone)
+{
+    struct slice rest = trim(*text);
+
+    if (!cron_take(&rest, "CRON_TZ=") && !cron_take(&rest, "TZ=")) {
+        return false;
+    }
+    *zone = take_word(&rest);
+    if (zone->size >= 2 && (zone->data[0] == '"' || zone->data[0] == '\'') &&
+        zone->data[zone->size - 1] == zone->data[0]) {
+        *zone = slice_of(zone->data + 1, zone->size - 2);
+    }
+    *text = rest;
+    return true;
+}

@@ -1,0 +1,52 @@
+/* Cron expressions: five fields as in crontab(5), the additions of Quartz, Spring, EventBridge and
+ * Jenkins, and intervals such as "@every 90s". What these programs read in different ways is
+ * refused. base/os/cron.h finds the times. Pure. */
+#ifndef HOLDFAST_BASE_CRON_EXPRESSION_H
+#define HOLDFAST_BASE_CRON_EXPRESSION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/core/buffer.h"
+#include "base/core/error.h"
+#include "base/core/slice.h"
+
+#define CRON_FIRST_YEAR 1970u
+#define CRON_LAST_YEAR  2199u
+#define CRON_SET_WORDS  4u
+
+/* The bit in cron.nth_weekdays for the @nth (1 to 5; 0: the last) @weekday of a month. */
+#define CRON_NTH_BIT(weekday, nth) (UINT64_C(1) << ((weekday)*8 + (nth)))
+
+struct cron {
+    uint64_t every_ms; /* 0: by the fields, each a set of bits. */
+    uint64_t seconds;
+    uint64_t minutes;
+    uint32_t hours;
+    uint32_t days;
+    uint32_t days_before_end; /* "L" is bit 0, and "L-3" bit 3. */
+    uint32_t workdays_near;   /* "15W" is bit 15, and "LW" bit 0. */
+    uint32_t months;
+    uint32_t weekdays;              /* Bit 0 is Sunday. */
+    uint64_t nth_weekdays;          /* "mon#1" and "friL". */
+    uint64_t years[CRON_SET_WORDS]; /* Bit 0 is CRON_FIRST_YEAR. */
+    bool has_years;
+    bool has_days; /* Not "*": then one of the two has to fit, if both are given. */
+    bool has_weekdays;
+    bool is_hourly;   /* The hours begin with "*". */
+    bool is_extended; /* Programs before FEATURE_LEVEL_EXTENDED_CRON cannot read it. */
+};
+
+/* @name, of the schedule, decides which value "H" stands for. STATUS_INVALID: @error says what is
+ * wrong. */
+MUST_USE enum status cron_parse(struct slice text, struct slice name, struct cron *cron,
+                                struct error *error);
+
+/* Append a line for each part of the valid expression @text that may not do what its author
+ * expects. */
+void cron_find_warnings(struct slice text, struct buffer *lines);
+
+/* If @text begins with "CRON_TZ=ZONE" or "TZ=ZONE", remove that and set @zone. */
+bool cron_take_zone(struct slice *text, struct slice *zone);
+
+#endif
