@@ -239,6 +239,10 @@ static void operations_on_issuers(void **state)
     check_operation("issuer_patch", "", (struct operation){OPERATION_ISSUER_PATCH, .issuer = name});
     check_operation("issuer_delete", "",
                     (struct operation){OPERATION_ISSUER_DELETE, .issuer = name});
+    all.audience = set("web\nios");
+    all.audience_claim = set("azp");
+    check_operation("issuer_put-audiences", "",
+                    (struct operation){OPERATION_ISSUER_PUT, .issuer = all});
 }
 
 static void transaction_with_an_idempotency_key(void **state)
