@@ -59,6 +59,7 @@ libapi_a_SOURCES = \
 	api/keys/jwt_keys.c api/keys/jwt_keys.h \
 	api/keys/known_issuers.c api/keys/known_issuers.h \
 	api/keys/recent_tokens.c api/keys/recent_tokens.h \
+	api/keys/server_names.c api/keys/server_names.h \
 	api/keys/user_tokens.c api/keys/user_tokens.h \
 	api/metrics/archives.h \
 	api/metrics/metrics.c api/metrics/metrics.h \

@@ -26,6 +26,7 @@ libbase_a_SOURCES = \
 	base/net/invitation.c base/net/invitation.h \
 	base/net/lookup.c base/net/lookup.h \
 	base/net/node_token.c base/net/node_token.h \
+	base/net/pem.c base/net/pem.h \
 	base/net/tls.c base/net/tls.h \
 	base/os/backtrace.c base/os/backtrace.h \
 	base/os/clock.c base/os/clock.h \
@@ -72,6 +73,7 @@ unit_tests += \
 	tests/unit/base/net/test_foreign_keys \
 	tests/unit/base/net/test_invitation \
 	tests/unit/base/net/test_lookup \
+	tests/unit/base/net/test_pem \
 	tests/unit/base/net/test_tls \
 	tests/unit/base/os/test_cron \
 	tests/unit/base/os/test_saved_text \

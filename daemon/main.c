@@ -192,6 +192,7 @@ static enum status open_parts(const struct options *options, struct process *pro
         .proxies = options->proxies,
         .certificate_file = options->tls_certificate,
         .key_file = options->tls_key,
+        .tls_names = options->tls_names,
         .certificate_look_ms = node_options.authority_look_ms,
         .advertised = node_options.api_address,
         .name = options->name,
@@ -204,6 +205,7 @@ static enum status open_parts(const struct options *options, struct process *pro
         return status;
     }
     resources_keep_memory(&process->budget);
+    authority_file_note(options->data_directory, options->authority);
     local_socket = files_join(options->data_directory, "/api.sock");
     server_options.local_socket = local_socket;
     server_options.node = *node;

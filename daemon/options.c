@@ -17,6 +17,7 @@
 
 #include "api/access/cors.h"
 #include "api/access/proxies.h"
+#include "api/keys/server_names.h"
 #include "base/core/check.h"
 #include "base/text/flags.h"
 #include "base/os/saved_text.h"
@@ -143,7 +144,8 @@ enum { FLAG_CONFIG = SETTINGS_MAX + 1, FLAG_CHECK, FLAG_HELP, FLAG_VERSION };
 
 /* What the flags said, before they are applied on top of file and environment. */
 struct flags {
-    const char *values[SETTINGS_MAX];
+    struct buffer values[SETTINGS_MAX]; /* With a NUL; empty: not given. */
+    bool has_dropped[SETTINGS_MAX];     /* An earlier list was replaced. */
     const char *config;
     enum options_action action;
 };
@@ -181,6 +183,34 @@ static const char *take_switch(int argc, char **argv)
     return optarg == NULL ? "true" : optarg;
 }
 
+static bool is_one_of(const char *name, const char *const *names)
+{
+    while (*names != NULL && strcmp(*names, name) != 0) {
+        names++;
+    }
+    return *names != NULL;
+}
+
+/* The last value of a flag counts, so that it can override one of a script. Only lists whose parts
+ * are independent of each other add up. */
+static void take_value(struct flags *flags, size_t i, const char *text)
+{
+    static const char *const sums[] = {"cors-origin", "proxies", "tls-names", NULL};
+    static const char *const lists[] = {"archive", "initial-cluster", "join", NULL};
+    struct buffer *value = &flags->values[i];
+
+    if (value->size > 0 && is_one_of(setting_at(i)->name, sums)) {
+        value->data[value->size - 1] = ',';
+    } else if (value->size > 0) {
+        const char *earlier = (const char *)value->data;
+
+        flags->has_dropped[i] = is_one_of(setting_at(i)->name, lists) &&
+                                strcmp(earlier, text) != 0 && strcmp(earlier, "none") != 0;
+        buffer_clear(value);
+    }
+    buffer_append(value, text, strlen(text) + 1);
+}
+
 static enum status read_flags(int argc, char **argv, struct flags *flags, struct error *error)
 {
     struct option known[SETTINGS_MAX + 5];
@@ -209,9 +239,10 @@ static enum status read_flags(int argc, char **argv, struct flags *flags, struct
         } else if (found == FLAG_CHECK) {
             flags->action = OPTIONS_CHECK;
         } else {
-            flags->values[found - 1] = setting_at((size_t)found - 1)->kind == SETTING_SWITCH
-                                           ? take_switch(argc, argv)
-                                           : optarg;
+            size_t i = (size_t)found - 1;
+
+            take_value(flags, i,
+                       setting_at(i)->kind == SETTING_SWITCH ? take_switch(argc, argv) : optarg);
         }
     }
     if (optind < argc) {
@@ -227,8 +258,14 @@ static enum status apply_flags(struct options *options, const struct flags *flag
     const struct setting *setting;
 
     for (size_t i = 0; (setting = setting_at(i)) != NULL; i++) {
-        if (flags->values[i] != NULL &&
-            setting_set(setting, options, flags->values[i], error) != STATUS_OK) {
+        if (flags->has_dropped[i]) {
+            buffer_append_format(&options->warnings,
+                                 "--%s is given several times, and only the last one counts: to "
+                                 "use all, separate them with commas\n",
+                                 setting->name);
+        }
+        if (flags->values[i].size > 0 &&
+            setting_set(setting, options, (const char *)flags->values[i].data, error) != STATUS_OK) {
             return error_prefix(error, "--%s", setting->name);
         }
     }
@@ -288,39 +325,53 @@ static enum status check_together(const struct options *options, struct error *e
                          options->tls_key == NULL ? "tls-cert" : "tls-key",
                          options->tls_key == NULL ? "tls-key" : "tls-cert");
     }
+    if (server_names_parse(options->tls_names, &(struct server_names){0}, error) != STATUS_OK) {
+        return error_prefix(error, "--tls-names");
+    }
     status = check_origins(options, error);
     return status == STATUS_OK ? check_proxies(options, error) : status;
 }
 
-enum status options_parse(int argc, char **argv, struct options *options,
-                          enum options_action *action, struct error *error)
+static enum status parse(int argc, char **argv, struct flags *flags, struct options *options,
+                         enum options_action *action, struct error *error)
 {
-    struct flags flags = {.action = OPTIONS_RUN};
     enum status status;
 
     set_defaults(options);
-    status = read_flags(argc, argv, &flags, error);
+    status = read_flags(argc, argv, flags, error);
     if (status != STATUS_OK) {
         return status;
     }
-    *action = flags.action;
-    if (flags.action == OPTIONS_HELP || flags.action == OPTIONS_VERSION) {
+    *action = flags->action;
+    if (flags->action == OPTIONS_HELP || flags->action == OPTIONS_VERSION) {
         return STATUS_OK;
     }
-    if (flags.config == NULL) {
-        flags.config = getenv(SETTING_PREFIX "CONFIG");
+    if (flags->config == NULL) {
+        flags->config = getenv(SETTING_PREFIX "CONFIG");
     }
-    if (flags.config != NULL && flags.config[0] != '\0') {
-        status = config_file_read(flags.config, options, &options->warnings, error);
+    if (flags->config != NULL && flags->config[0] != '\0') {
+        status = config_file_read(flags->config, options, &options->warnings, error);
     }
     if (status == STATUS_OK) {
         warn_of_variables(options);
         status = read_environment(options, error);
     }
     if (status == STATUS_OK) {
-        status = apply_flags(options, &flags, error);
+        status = apply_flags(options, flags, error);
     }
     return status == STATUS_OK ? check_together(options, error) : status;
+}
+
+enum status options_parse(int argc, char **argv, struct options *options,
+                          enum options_action *action, struct error *error)
+{
+    struct flags flags = {.action = OPTIONS_RUN};
+    enum status status = parse(argc, argv, &flags, options, action, error);
+
+    for (size_t i = 0; i < SETTINGS_MAX; i++) {
+        buffer_close(&flags.values[i]);
+    }
+    return status;
 }
 
 void options_close(struct options *options)

@@ -48,6 +48,7 @@ struct options {
     char *proxies;            /* The same. */
     char *tls_certificate;    /* Both or neither. */
     char *tls_key;
+    char *tls_names;
     uint64_t reload_interval_s; /* Of the authority, the certificate and its key. */
     uint64_t election_timeout_ms;
     uint64_t heartbeat_ms;

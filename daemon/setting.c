@@ -94,6 +94,9 @@ static const struct setting settings[] = {
      "(PEM)"},
     {"tls-key", SETTING_PATH, FIELD(tls_key), NULL, 0, 0, 0, "FILE",
      "private key of --tls-cert (PEM, without a password)"},
+    {"tls-names", SETTING_TEXT, FIELD(tls_names), NULL, 0, 0, 0, "NAME,...",
+     "further addresses and names for the certificates that the cluster signs: those of a TCP "
+     "balancer or NAT, and names without a dot"},
     {"reload-interval", SETTING_DURATION, FIELD(reload_interval_s), "10s", 1, 10, QUANTITY_SECOND,
      "TIME", "interval at which the files of --authority, --tls-cert and --tls-key are read again"},
     {"election-timeout", SETTING_DURATION, FIELD(election_timeout_ms), "150ms", 50, 60000,

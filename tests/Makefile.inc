@@ -139,6 +139,7 @@ EXTRA_DIST += tests/golden tests/released
 
 cluster_tests = \
 	tests/cluster/api/test_api \
+	tests/cluster/api/test_cli_causes \
 	tests/cluster/api/test_cut_off \
 	tests/cluster/api/test_drafts \
 	tests/cluster/api/test_erasure \

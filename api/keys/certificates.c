@@ -1,11 +1,11 @@
 #include "api/keys/certificates.h"
 
-#include <ctype.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "api/keys/certificate_files.h"
+#include "api/keys/server_names.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "base/net/address.h"
@@ -18,8 +18,6 @@
 #define MAX_SIGNED                                                                                 \
     64u /* Of each name and address that clients use; the others are signed anew.                  \
          */
-#define MAX_NAME  253u
-#define MAX_LABEL 63u
 
 /* The names that a certificate is for, "" if there are fewer. */
 struct names {
@@ -39,6 +37,7 @@ struct certificates {
     struct certificate_files *files; /* NULL: none. */
     struct authority_file *authority;
     char advertised[ADDRESS_HOST_BYTES + 1]; /* "": none. */
+    struct server_names given;
     pthread_mutex_t mutex;
     uint64_t uses;
     struct signed_certificate made[MAX_SIGNED];
@@ -46,59 +45,11 @@ struct certificates {
 
 /* --- Names --- */
 
-static bool is_host_name(const char *name)
-{
-    size_t size = strlen(name);
-
-    if (size == 0 || size > MAX_NAME) {
-        return false;
-    }
-    for (const char *label = name;; label++) {
-        size = strcspn(label, ".");
-        if (size == 0 || size > MAX_LABEL) {
-            return false;
-        }
-        for (const char *end = label + size; label < end; label++) {
-            if (!isalnum((unsigned char)*label) && *label != '-' && *label != '_') {
-                return false;
-            }
-        }
-        if (*label == '\0') {
-            return true;
-        }
-    }
-}
-
-static bool is_address(const char *name)
-{
-    struct address address = {.port = 0};
-    struct sockaddr_storage ignored;
-
-    if (strlen(name) > ADDRESS_HOST_BYTES || strchr(name, '%') != NULL) {
-        return false;
-    }
-    memcpy(address.host, name, strlen(name) + 1);
-    return address_is_literal(&address, &ignored);
-}
-
-/* What is neither becomes "". */
-static void copy_name(const char *name, char copy[ADDRESS_HOST_BYTES + 1])
-{
-    size_t i = 0;
-
-    copy[0] = '\0';
-    if (is_host_name(name) || is_address(name)) {
-        do {
-            copy[i] = (char)tolower((unsigned char)name[i]);
-        } while (name[i++] != '\0');
-    }
-}
-
 static struct names find_names(const char *asked, const struct sockaddr *reached)
 {
     struct names names = {.reached = ""};
 
-    copy_name(asked, names.asked);
+    server_names_copy(asked, names.asked);
     if ((reached->sa_family == AF_INET || reached->sa_family == AF_INET6) &&
         uv_ip_name(reached, names.reached, sizeof names.reached) != 0) {
         names.reached[0] = '\0';
@@ -108,20 +59,35 @@ static struct names find_names(const char *asked, const struct sockaddr *reached
 
 /* --- Those that the authority signs --- */
 
+static void add_once(const char **list, unsigned *n, const char *name)
+{
+    bool is_new = name[0] != '\0';
+
+    for (unsigned i = 0; i < *n && is_new; i++) {
+        is_new = strcmp(list[i], name) != 0;
+    }
+    if (is_new) {
+        list[(*n)++] = name;
+    }
+}
+
 static struct certificate *sign(const struct certificates *certificates,
                                 const struct authority *authority, const struct names *names,
                                 int64_t now_s)
 {
-    const char *const all[] = {names->asked, names->reached, certificates->advertised};
-    const char *used[3];
+    /* Published ports of containers, and tunnels, lead here from the client's own machine. */
+    const char *const always[] = {names->asked, names->reached, certificates->advertised,
+                                  "localhost",  "127.0.0.1",    "::1"};
+    const char *used[sizeof always / sizeof *always + SERVER_NAMES_MAX];
     unsigned n = 0;
 
-    for (unsigned i = 0; i < 3; i++) {
-        if (all[i][0] != '\0') {
-            used[n++] = all[i];
-        }
+    for (size_t i = 0; i < sizeof always / sizeof *always; i++) {
+        add_once(used, &n, always[i]);
     }
-    return n == 0 ? NULL : authority_certify(authority, used, n, now_s);
+    for (unsigned i = 0; i < certificates->given.n; i++) {
+        add_once(used, &n, certificates->given.list[i]);
+    }
+    return authority_certify(authority, used, n, now_s);
 }
 
 /* With the mutex. */
@@ -212,6 +178,26 @@ bool certificates_are_there(struct certificates *certificates)
     return certificates_have_authority(certificates) || certificates->files != NULL;
 }
 
+static bool is_for_unsent(const struct certificate *own, const char *name)
+{
+    return server_names_may_be_unsent(name) && certificate_is_for(own, name);
+}
+
+/* A client that sends no name may have used any of those that clients do not send. */
+static bool is_wanted(const struct certificates *certificates, const struct certificate *own,
+                      const struct names *names)
+{
+    if (names->asked[0] != '\0') {
+        return certificate_is_for(own, names->asked);
+    }
+    for (unsigned i = 0; i < certificates->given.n; i++) {
+        if (is_for_unsent(own, certificates->given.list[i])) {
+            return true;
+        }
+    }
+    return is_for_unsent(own, names->reached);
+}
+
 struct certificate *certificates_choose(struct certificates *certificates, const char *name,
                                         const struct sockaddr *reached)
 {
@@ -222,7 +208,7 @@ struct certificate *certificates_choose(struct certificates *certificates, const
     struct authority *authority;
     unsigned version;
 
-    if (own != NULL && names.asked[0] != '\0' && certificate_is_for(own, names.asked)) {
+    if (own != NULL && is_wanted(certificates, own, &names)) {
         return own;
     }
     /* Before the authority: if that changes now, its next client finds another version. */
@@ -296,7 +282,7 @@ static void set_advertised(struct certificates *certificates, const char *advert
         address_parse(slice_of_string(advertised), ADDRESS_LISTEN, 0, &address, NULL) ==
             STATUS_OK &&
         !address_is_any(&address)) {
-        copy_name(address.host, certificates->advertised);
+        server_names_copy(address.host, certificates->advertised);
     }
 }
 
@@ -307,10 +293,11 @@ enum status certificates_open(const struct certificates_options *options,
                                                     .key = options->key_file,
                                                     .look_ms = options->look_ms};
     struct certificates *opened = memory_new_zeroed(1, sizeof *opened);
-    enum status status = options->certificate_file == NULL
-                             ? STATUS_OK
-                             : certificate_files_open(&files, &opened->files, error);
+    enum status status = server_names_parse(options->names, &opened->given, error);
 
+    if (status == STATUS_OK && options->certificate_file != NULL) {
+        status = certificate_files_open(&files, &opened->files, error);
+    }
     if (status != STATUS_OK) {
         free(opened);
         return status;

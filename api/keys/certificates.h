@@ -1,6 +1,7 @@
-/* Which certificate a client gets: that of --tls-cert, if it asks for a name in it. All others get
- * one that the cluster's authority signs for the name that they ask for and the address that they
- * reached, so that ca.pem is enough for any of them. Any thread, but for opening and closing. */
+/* Which certificate a client gets: that of --tls-cert, if it asks for a name in it, or asks for
+ * none and has reached an address in it. All others get one that the cluster's authority signs for
+ * the name that they ask for, the address that they reached, localhost and --tls-names, so that
+ * ca.pem is enough for any of them. Any thread, but for opening and closing. */
 #ifndef HOLDFAST_API_CERTIFICATES_H
 #define HOLDFAST_API_CERTIFICATES_H
 
@@ -19,9 +20,10 @@ struct certificates_options {
     unsigned look_ms;                 /* How often they are looked at; 0: every 10 s. */
     struct authority_file *authority; /* Borrowed. NULL: this cluster has none. */
     const char *advertised;           /* HOST:PORT at which others reach this node, or NULL. */
+    const char *names;                /* --tls-names, or NULL. */
 };
 
-/* As certificate_files_open(). */
+/* As certificate_files_open() and server_names_parse(). */
 MUST_USE enum status certificates_open(const struct certificates_options *options,
                                        struct certificates **certificates, struct error *error);
 void certificates_close(struct certificates *certificates); /* Accepts NULL. */

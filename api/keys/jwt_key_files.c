@@ -12,6 +12,7 @@
 #include "api/keys/jwk.h"
 #include "api/keys/jwt_keys.h"
 #include "base/core/check.h"
+#include "base/net/pem.h"
 #include "storage/json/document.h"
 #include "storage/json/outline.h"
 
@@ -190,14 +191,18 @@ static enum status add_block(struct conversion *conversion, const char *name, st
 static enum status read_pem(struct conversion *conversion, struct slice pem, const char *id,
                             struct error *error)
 {
-    /* OpenSSL refuses NULL, which is what an empty answer of a server has. */
-    BIO *bio = BIO_new_mem_buf(pem.size == 0 ? (const void *)"" : pem.data, (int)pem.size);
-    enum status status = STATUS_OK;
+    struct buffer clean;
+    enum status status = pem_clean(pem, &clean, error);
     uint8_t *der;
     char *header;
     char *name;
     long size;
+    BIO *bio;
 
+    if (status != STATUS_OK) {
+        return status;
+    }
+    bio = BIO_new_mem_buf(clean.data, (int)clean.size);
     CHECK(bio != NULL);
     while (status == STATUS_OK && PEM_read_bio(bio, &name, &header, &der, &size) == 1) {
         status = add_block(conversion, name, slice_of(der, (size_t)size), id, error);
@@ -206,6 +211,7 @@ static enum status read_pem(struct conversion *conversion, struct slice pem, con
         OPENSSL_clear_free(der, (size_t)size);
     }
     BIO_free_all(bio);
+    pem_close(&clean);
     return status;
 }
 
@@ -266,7 +272,7 @@ static enum status read_file(struct conversion *conversion, struct slice file, s
     struct slice text = slice_starts_with(file, mark) ? slice_from(file, mark.size) : file;
     enum status status;
 
-    if (text.size > INT_MAX) {
+    if (text.size > INT_MAX / 2) {
         return error_set(error, STATUS_INVALID, "it is too large");
     }
     while (text.size > 0 && strchr(" \t\r\n", text.data[0]) != NULL && text.data[0] != 0) {

@@ -449,6 +449,7 @@ static enum status open_certificates(struct server *server, const struct server_
                                                       .key_file = options->key_file,
                                                       .look_ms = options->certificate_look_ms,
                                                       .authority = options->authority,
+                                                      .names = options->tls_names,
                                                       .advertised = options->advertised};
 
     return certificates_open(&certificates, &server->certificates, error);

@@ -35,6 +35,7 @@ struct server_options {
     const char *local_socket;    /* Path of one that gives all rights (access.h); NULL: none. */
     const char *certificate_file; /* For those who speak TLS: see certificates.h. NULL: none. */
     const char *key_file;
+    const char *tls_names; /* See server_names.h; NULL: none. */
     unsigned certificate_look_ms;     /* 0: every 10 s. */
     struct authority_file *authority; /* Borrowed; NULL: none. */
     const char *advertised;           /* HOST:PORT at which others reach this node, or NULL. */

@@ -14,6 +14,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "base/net/certificate.h"
+#include "base/net/pem.h"
 #include "base/text/hex.h"
 
 #define YEAR_S 31536000
@@ -268,11 +269,11 @@ static bool is_intact(EVP_PKEY *key)
     return is_valid;
 }
 
-/* A key and its certificate. False: there is no other one. */
-static bool read_one(BIO *bio, struct authority *authority, struct error *error)
+/* A key and its certificate, which may come in either order. False: there is no other one. */
+static bool read_one(BIO *keys, BIO *certificates, struct authority *authority, struct error *error)
 {
-    EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, NULL, "");
-    X509 *certificate = key == NULL ? NULL : PEM_read_bio_X509(bio, NULL, NULL, "");
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(keys, NULL, NULL, "");
+    X509 *certificate = key == NULL ? NULL : PEM_read_bio_X509(certificates, NULL, NULL, "");
 
     if (key == NULL) {
         return false;
@@ -304,16 +305,26 @@ static unsigned count_parts(struct slice pem)
     return n;
 }
 
-enum status authority_parse(struct slice pem, struct authority **authority, struct error *error)
+static enum status refuse(const char *why, struct error *error)
+{
+    return error_set(error, STATUS_INVALID,
+                     "this is no whole authority.pem (%s); make one with "
+                     "\"holdfast tls new\", or copy another member's",
+                     why);
+}
+
+static enum status parse_clean(struct slice pem, struct authority **authority, struct error *error)
 {
     struct authority *read = new_empty();
-    BIO *bio = BIO_new_mem_buf(pem.data, (int)pem.size);
+    BIO *keys = BIO_new_mem_buf(pem.data, (int)pem.size);
+    BIO *certificates = BIO_new_mem_buf(pem.data, (int)pem.size);
     struct error why = {.status = STATUS_OK};
 
-    CHECK(bio != NULL);
-    while (read->n < AUTHORITY_KEYS && read_one(bio, read, &why)) {
+    CHECK(keys != NULL && certificates != NULL);
+    while (read->n < AUTHORITY_KEYS && read_one(keys, certificates, read, &why)) {
     }
-    BIO_free_all(bio);
+    BIO_free_all(keys);
+    BIO_free_all(certificates);
     ERR_clear_error();
     if (why.status == STATUS_OK && read->n > 0 && count_parts(pem) == 2 * read->n) {
         *authority = read;
@@ -325,10 +336,21 @@ enum status authority_parse(struct slice pem, struct authority **authority, stru
                          "authority.pem may have at most %u keys, each with its certificate",
                          AUTHORITY_KEYS);
     }
-    return error_set(error, STATUS_INVALID,
-                     "this is no whole authority.pem (%s); make one with "
-                     "\"holdfast tls new\", or copy another member's",
-                     why.status == STATUS_OK ? "it holds no key, or a part of one" : why.text);
+    return refuse(why.status == STATUS_OK ? "it holds no key, or a part of one" : why.text, error);
+}
+
+enum status authority_parse(struct slice pem, struct authority **authority, struct error *error)
+{
+    struct buffer clean;
+    struct error why;
+    enum status status;
+
+    if (pem_clean(pem, &clean, &why) != STATUS_OK) {
+        return refuse(why.text, error);
+    }
+    status = parse_clean(buffer_slice(&clean), authority, error);
+    pem_close(&clean);
+    return status;
 }
 
 static void take_text(BIO *bio, struct buffer *pem)

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -16,6 +17,8 @@
 #include "base/os/saved_text.h"
 
 #define MOST_BYTES (64u << 10)
+#define USUAL      "/authority.pem"
+#define NOTE       "/authority.path"
 
 struct authority_file {
     char *path;
@@ -169,6 +172,49 @@ void authority_file_look(struct authority_file *file)
         file->is_told = true;
         log_warn("tls", "the authority stays as it was: %s", error.text);
     }
+}
+
+static enum status write_note(const char *note, const char *path, struct error *error)
+{
+    int fd = open(note, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    enum status status;
+
+    if (fd < 0) {
+        return files_error("create", note, error);
+    }
+    status = files_write(fd, slice_of_string(path), note, error);
+    if (close(fd) != 0 && status == STATUS_OK) {
+        status = files_error("write", note, error);
+    }
+    return status;
+}
+
+void authority_file_note(const char *directory, const char *path)
+{
+    char *usual = files_join(directory, USUAL);
+    char *note = files_join(directory, NOTE);
+    struct error error;
+
+    (void)unlink(note); /* Of the last start, if there is one. */
+    if (path != NULL && strcmp(path, usual) != 0 && write_note(note, path, &error) != STATUS_OK) {
+        log_warn("tls", "\"holdfast tls ca\" will need the path of the authority: %s", error.text);
+    }
+    free(note);
+    free(usual);
+}
+
+char *authority_file_locate(const char *directory)
+{
+    char *note = files_join(directory, NOTE);
+    struct buffer path = BUFFER_EMPTY;
+    bool is_noted = saved_text_read(note, PATH_MAX, &path, NULL) == STATUS_OK && path.size > 0;
+
+    free(note);
+    if (!is_noted) {
+        buffer_append_format(&path, "%s" USUAL, directory);
+    }
+    buffer_append_byte(&path, 0);
+    return (char *)path.data;
 }
 
 /* As root makes it for the user of the daemon. */

@@ -23,6 +23,12 @@ unsigned authority_file_version(const struct authority_file *file);
 /* One thread, which may wait for a disk: look whether it has changed. */
 void authority_file_look(struct authority_file *file);
 
+/* Note in a node's data @directory where its authority is, if that is elsewhere, so that the
+ * command line finds it. A failure is only logged. */
+void authority_file_note(const char *directory, const char *path);
+/* The path of the authority of the node in @directory, for free(). */
+char *authority_file_locate(const char *directory);
+
 /* Read it once. STATUS_NOT_FOUND: there is none; and as authority_file_open(). */
 MUST_USE enum status authority_file_read(const char *path, struct authority **authority,
                                          struct error *error);

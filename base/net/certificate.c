@@ -9,12 +9,13 @@
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
+#include "base/net/pem.h"
 
 struct certificate {
     atomic_uint n_holders;
     X509 *leaf;
     EVP_PKEY *key;
-    STACK_OF(X509) * chain; /* Those behind it; NULL: none. */
+    STACK_OF(X509) * chain; /* Those behind it; may be NULL. */
 };
 
 struct certificate *certificate_of(X509 *certificate, EVP_PKEY *key)
@@ -53,41 +54,46 @@ static int on_password(char *text, int size, int is_written, void *data)
     return -1;
 }
 
-static EVP_PKEY *read_key(struct slice pem)
+static enum status read_key(struct slice text, struct certificate *certificate, struct error *error)
 {
-    BIO *bio = BIO_new_mem_buf(pem.data, (int)pem.size);
-    EVP_PKEY *key;
+    struct buffer pem;
+    BIO *bio;
 
-    CHECK(bio != NULL);
-    key = PEM_read_bio_PrivateKey(bio, NULL, on_password, NULL);
-    BIO_free_all(bio);
-    return key;
-}
-
-static void read_chain(struct slice pem, struct certificate *certificate)
-{
-    BIO *bio = BIO_new_mem_buf(pem.data, (int)pem.size);
-    X509 *next;
-
-    CHECK(bio != NULL);
-    certificate->leaf = PEM_read_bio_X509(bio, NULL, on_password, NULL);
-    while (certificate->leaf != NULL &&
-           (next = PEM_read_bio_X509(bio, NULL, on_password, NULL)) != NULL) {
-        if (certificate->chain == NULL) {
-            certificate->chain = sk_X509_new_null();
-        }
-        CHECK(certificate->chain != NULL && sk_X509_push(certificate->chain, next) > 0);
+    if (pem_clean(text, &pem, error) != STATUS_OK) {
+        (void)error_prefix(error, "the key file"); /* Gives another status without @error. */
+        return STATUS_INVALID;
     }
+    bio = BIO_new_mem_buf(pem.data, (int)pem.size);
+    CHECK(bio != NULL);
+    certificate->key = PEM_read_bio_PrivateKey(bio, NULL, on_password, NULL);
     BIO_free_all(bio);
+    ERR_clear_error();
+    pem_close(&pem);
+    return STATUS_OK;
 }
 
-enum status certificate_parse(struct slice chain, struct slice key,
-                              struct certificate **certificate, struct error *error)
+static enum status read_chain(struct slice text, struct certificate *certificate,
+                              struct error *error)
 {
-    struct certificate *read = certificate_of(NULL, read_key(key));
+    struct buffer pem;
+    enum status status = pem_clean(text, &pem, error);
+
+    if (status == STATUS_OK) {
+        status = pem_certificates(buffer_slice(&pem), &certificate->chain, error);
+        pem_close(&pem);
+    }
+    if (status != STATUS_OK) {
+        (void)error_prefix(error, "the certificate file"); /* As above. */
+        return status;
+    }
+    certificate->leaf = sk_X509_shift(certificate->chain);
+    return STATUS_OK;
+}
+
+static enum status check_pair(const struct certificate *read, struct error *error)
+{
     enum status status = STATUS_OK;
 
-    read_chain(chain, read);
     if (read->leaf == NULL) {
         status = error_set(error, STATUS_INVALID,
                            "the certificate file holds no certificate in PEM format");
@@ -103,6 +109,21 @@ enum status certificate_parse(struct slice chain, struct slice key,
                            "the first certificate in the file has an invalid expiry date");
     }
     ERR_clear_error();
+    return status;
+}
+
+enum status certificate_parse(struct slice chain, struct slice key,
+                              struct certificate **certificate, struct error *error)
+{
+    struct certificate *read = certificate_of(NULL, NULL);
+    enum status status = read_chain(chain, read, error);
+
+    if (status == STATUS_OK) {
+        status = read_key(key, read, error);
+    }
+    if (status == STATUS_OK) {
+        status = check_pair(read, error);
+    }
     if (status != STATUS_OK) {
         certificate_release(read);
         return status;

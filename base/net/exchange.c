@@ -10,11 +10,13 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <strings.h>
+#include <sys/stat.h>
 
 #include <curl/curl.h>
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
+#include "base/net/pem.h"
 
 #define MAX_HEAD          (64u << 10)
 #define MAX_DATE_BYTES    64u
@@ -25,6 +27,8 @@ struct exchange_client {
     struct exchange_options options;
     struct curl_slist *connect_to; /* NULL: as the URL says. */
     CURL *curl;
+    struct buffer trusted; /* What options.ca_file holds; empty: not read yet. */
+    struct stat ca_facts;  /* Of that file when it was read. */
 };
 
 /* What the callbacks of one exchange share. */
@@ -223,19 +227,48 @@ static void set_method(CURL *curl, const struct run *run)
     }
 }
 
-/* libcurl would trust the system's directory of certificates beside them. */
-static void set_trust(CURL *curl, const struct exchange_options *options)
+static bool is_same_file(const struct stat *a, const struct stat *b)
 {
-    struct curl_blob ca = {.data = (void *)options->ca.data, .len = options->ca.size};
+    return a->st_ino == b->st_ino && a->st_size == b->st_size &&
+           a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
+}
 
-    if (options->ca_file != NULL || options->ca.data != NULL) {
-        SET(curl, CURLOPT_CAPATH, NULL);
+/* libcurl would read the file less tolerantly, and not say what is wrong with it. It is read again
+ * when it was replaced, but a pipe only once. */
+static enum status read_trusted(struct exchange_client *client, const char *url, struct error *error)
+{
+    const char *path = client->options.ca_file;
+    struct stat facts = {0};
+    struct buffer trusted;
+    enum status status;
+
+    if (path == NULL || strncasecmp(url, "https:", strlen("https:")) != 0) {
+        return STATUS_OK;
     }
-    if (options->ca_file != NULL) {
-        SET(curl, CURLOPT_CAINFO, options->ca_file);
+    if ((stat(path, &facts) != 0 || !S_ISREG(facts.st_mode) ||
+         is_same_file(&facts, &client->ca_facts)) &&
+        client->trusted.size > 0) {
+        return STATUS_OK;
     }
-    if (options->ca.data != NULL) {
-        SET(curl, CURLOPT_CAINFO_BLOB, &ca);
+    status = pem_read_trusted(path, &trusted, error);
+    if (status == STATUS_OK) {
+        pem_close(&client->trusted);
+        client->trusted = trusted;
+        client->ca_facts = facts;
+    }
+    return status;
+}
+
+/* libcurl would trust the system's directory of certificates beside them. */
+static void set_trust(const struct exchange_client *client)
+{
+    struct slice pem =
+        client->options.ca.data != NULL ? client->options.ca : buffer_slice(&client->trusted);
+    struct curl_blob ca = {.data = (void *)pem.data, .len = pem.size};
+
+    if (client->options.ca.data != NULL || pem.size > 0) {
+        SET(client->curl, CURLOPT_CAPATH, NULL);
+        SET(client->curl, CURLOPT_CAINFO_BLOB, &ca);
     }
 }
 
@@ -280,7 +313,7 @@ static void set_up(struct run *run, struct curl_slist *fields)
     if (run->client->connect_to != NULL) {
         SET(curl, CURLOPT_CONNECT_TO, run->client->connect_to);
     }
-    set_trust(curl, options);
+    set_trust(run->client);
     if (options->socket_path != NULL) {
         SET(curl, CURLOPT_UNIX_SOCKET_PATH, options->socket_path);
     }
@@ -329,6 +362,14 @@ static enum status status_from_curl(CURLcode code)
     }
 }
 
+/* What OpenSSL says, in its various versions, if the first bytes of a server are not TLS. */
+static bool is_plain_server(const struct run *run, CURLcode code)
+{
+    return code == CURLE_SSL_CONNECT_ERROR && (strstr(run->why, "wrong version number") != NULL ||
+                                               strstr(run->why, "packet length too long") != NULL ||
+                                               strstr(run->why, "record layer failure") != NULL);
+}
+
 static enum status settle(struct run *run, CURLcode code)
 {
     long http_status = 0;
@@ -343,6 +384,10 @@ static enum status settle(struct run *run, CURLcode code)
         return http_status >= 300 ? STATUS_OK
                                   : error_set(run->error, STATUS_TOO_LARGE,
                                               "the response is longer than expected");
+    }
+    if (is_plain_server(run, code)) {
+        run->answer->is_plain = true;
+        return error_set(run->error, STATUS_IO, "the server speaks plain HTTP, not HTTPS");
     }
     if (code != CURLE_OK) {
         return error_set(run->error, status_from_curl(code), "%s",
@@ -359,10 +404,14 @@ enum status exchange_run(struct exchange_client *client, const struct exchange_r
                       .answer = answer,
                       .error = error,
                       .size = request->read != NULL ? request->size_bytes : request->body.size};
-    struct curl_slist *fields = make_fields(request);
-    enum status status;
+    struct curl_slist *fields;
+    enum status status = read_trusted(client, request->url, error);
 
     *answer = (struct exchange_answer){0};
+    if (status != STATUS_OK) {
+        return status;
+    }
+    fields = make_fields(request);
     set_up(&run, fields);
     /* libcurl refuses more than 8 MB, and a server may have supplied a part of the URL. */
     if (curl_easy_setopt(client->curl, CURLOPT_URL, request->url) != CURLE_OK) {
@@ -440,6 +489,7 @@ void exchange_close(struct exchange_client *client)
     if (client != NULL) {
         curl_easy_cleanup(client->curl);
         curl_slist_free_all(client->connect_to); /* Accepts NULL. */
+        pem_close(&client->trusted);
         free(client);
     }
 }

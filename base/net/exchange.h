@@ -51,6 +51,7 @@ struct exchange_answer {
     unsigned n_sent;
     bool was_sent_whole; /* At least once, as far as one can know. */
     bool was_ended_here; /* By a callback, or canceled; not by the server or the network. */
+    bool is_plain;       /* The URL is https://, and the server answered without TLS. */
 };
 
 /* Write up to @size bytes of what is sent, from @offset on, to @bytes; their number, at least 1, to

@@ -9,6 +9,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "base/net/certificate.h"
+#include "base/net/pem.h"
 
 #define READ_BYTES (16u << 10) /* The most that one record holds. */
 
@@ -243,17 +244,44 @@ struct tls_trust {
     SSL_CTX *context;
 };
 
+static enum status trust_file(SSL_CTX *context, const char *path, struct error *error)
+{
+    STACK_OF(X509) * certificates;
+    struct buffer pem;
+    enum status status = pem_read_trusted(path, &pem, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = pem_certificates(buffer_slice(&pem), &certificates, error);
+    pem_close(&pem);
+    if (status != STATUS_OK) {
+        (void)error_prefix(error, "\"%s\"", path); /* Gives another status without @error. */
+        return status;
+    }
+    for (int i = 0; i < sk_X509_num(certificates); i++) {
+        CHECK(X509_STORE_add_cert(SSL_CTX_get_cert_store(context),
+                                  sk_X509_value(certificates, i)) == 1);
+    }
+    sk_X509_pop_free(certificates, X509_free);
+    return STATUS_OK;
+}
+
 enum status tls_trust_open(const char *ca_file, struct tls_trust **trust, struct error *error)
 {
     SSL_CTX *context = new_context(TLS_client_method(), TLS1_2_VERSION);
-    int result = ca_file == NULL ? SSL_CTX_set_default_verify_paths(context)
-                                 : SSL_CTX_load_verify_locations(context, ca_file, NULL);
+    enum status status = STATUS_OK;
 
+    if (ca_file != NULL) {
+        status = trust_file(context, ca_file, error);
+    } else if (SSL_CTX_set_default_verify_paths(context) != 1) {
+        status = error_set(error, STATUS_INVALID, "could not read certificates from \"%s\"",
+                           X509_get_default_cert_file());
+    }
     ERR_clear_error();
-    if (result != 1) {
+    if (status != STATUS_OK) {
         SSL_CTX_free(context);
-        return error_set(error, STATUS_INVALID, "could not read certificates from \"%s\"",
-                         ca_file == NULL ? X509_get_default_cert_file() : ca_file);
+        return status;
     }
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
     *trust = memory_new(sizeof **trust);

@@ -507,6 +507,7 @@ static enum cli_exit await(struct cli *cli, const json_t *asked, json_t **answer
         }
         json_decref(last);
         if (code != CLI_OK) {
+            (void)error_prefix(&cli->error, "the backup was started, but its result is not known");
             return code;
         }
         if (strcmp(text_of(*answer, "node"), text_of(asked, "node")) != 0) {

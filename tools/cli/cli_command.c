@@ -118,7 +118,7 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
     [CLI_MAX_ANSWER_BYTES] = {"max-answer-bytes", 0, VALUE_REQUIRED, "SIZE|none", SCOPE_LISTED,
                               "limit of the answers that are kept for Idempotency-Key"},
     [CLI_AUTHORITY] = {"authority", 0, VALUE_REQUIRED, "FILE", SCOPE_LISTED,
-                       "the cluster's key, if the node was started with --authority"},
+                       "the cluster's key [the file that the node uses]"},
     [CLI_FINISH] = {"finish", 0, VALUE_NONE, NULL, SCOPE_LISTED, "end the old key or token"},
     [CLI_UNDO] = {"undo", 0, VALUE_NONE, NULL, SCOPE_LISTED,
                   "let the member become leader again, or end the new token"},

@@ -31,6 +31,21 @@ enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *format, 
     return code;
 }
 
+void cli_warn(const char *format, ...)
+{
+    struct buffer escaped = BUFFER_EMPTY;
+    char text[ERROR_MAX_TEXT];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args); /* Cut if too long. */
+    va_end(args);
+    text_append_escaped(&escaped, slice_of_string(text), TEXT_LINE);
+    (void)fprintf(stderr, "holdfast: warning: %.*s\n", (int)escaped.size,
+                  (const char *)escaped.data);
+    buffer_close(&escaped);
+}
+
 /* What is below @path. */
 static const char *kind_of(const char *path)
 {

@@ -122,6 +122,9 @@ void cli_add_time(struct table *table, const json_t *object, const char *name);
 /* The same for a state, data or a value of an answer. */
 void cli_add_text_cell(struct table *table, const json_t *object, const char *name);
 
+/* Print a line to standard error at once; the command continues. */
+void cli_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
 enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 

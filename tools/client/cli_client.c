@@ -142,6 +142,17 @@ static uint64_t asked_pause_ms(const struct exchange_answer *answer)
 
 /* --- All attempts --- */
 
+static const char *advise_on_tls(const struct exchange_answer *answer, const struct error *error)
+{
+    if (answer->is_plain) {
+        return "write http:// and leave out --ca and HOLDFAST_CA, or give the node an authority or "
+               "--tls-cert";
+    }
+    return strstr(error->text, "subject name") != NULL
+               ? "if this address leads to the node, add it to the node's --tls-names"
+               : "\"holdfast tls ca\" on a member prints what --ca needs";
+}
+
 static void note_failure(const struct client *client, const struct client_request *request,
                          enum attempt attempt, const struct exchange_answer *answer,
                          const struct error *error, struct failure *failure)
@@ -176,11 +187,12 @@ static void note_failure(const struct client *client, const struct client_reques
                          client->endpoints->socket_path != NULL
                              ? client->endpoints->socket_path
                              : address_format_url(current_node(client), url),
-                         is_untrusted ? "cannot be trusted" : "does not answer");
+                         is_untrusted       ? "cannot be trusted"
+                         : answer->is_plain ? "cannot be used"
+                                            : "does not answer");
     text_append_escaped(&failure->reason, slice_of_string(error->text), TEXT_LINE);
-    if (is_untrusted) {
-        buffer_append_string(&failure->reason, "; \"holdfast tls ca\" on a member prints what "
-                                               "--ca needs");
+    if (is_untrusted || answer->is_plain) {
+        buffer_append_format(&failure->reason, "; %s", advise_on_tls(answer, error));
     }
     failure->code = CLI_UNAVAILABLE;
 }
@@ -283,7 +295,7 @@ enum cli_exit client_send(struct client *client, const struct client_request *re
         }
         note_failure(client, request, attempt, &got, error, &failure);
         CHECK(getrandom(&dice, sizeof dice, 0) == sizeof dice);
-        n_untrusted += attempt != ATTEMPT_ANSWERED && error->status == STATUS_INVALID;
+        n_untrusted += attempt != ATTEMPT_ANSWERED && (error->status == STATUS_INVALID || got.is_plain);
         if (request->is_once || n_untrusted == client->endpoints->count ||
             (attempt != ATTEMPT_ANSWERED && error->status == STATUS_TOO_LARGE) ||
             !retry_next(&retry, attempt, got.status, asked_pause_ms(&got), clock_ms(), dice,

@@ -55,7 +55,8 @@ static void append_text(struct buffer *out, const char *text)
 static void append_facts(struct buffer *out, const json_t *problem)
 {
     static const char *const names[] = {"field", "op",     "revision", "last_seq",
-                                        "epoch", "holder", "address",  "expires_at"};
+                                        "epoch", "holder", "address",  "expires_at",
+                                        "needs", "task_id"};
     bool is_first = true;
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
@@ -188,6 +189,10 @@ void problem_append(struct buffer *out, unsigned status, struct slice body,
 
     if (title == NULL && detail == NULL) {
         buffer_append_format(out, "the server answered with HTTP status %u", status);
+        buffer_append_string(out, status >= 300 && status <= 400
+                                      ? ", and not as a node would: check the endpoint, and whether "
+                                        "it needs https://"
+                                      : "");
     } else if (!append_known(out, problem, subject)) {
         append_text(out, title == NULL ? detail : title);
         if (title != NULL && detail != NULL && strcmp(title, detail) != 0) {

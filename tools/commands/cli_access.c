@@ -32,6 +32,44 @@ json_t *cli_access_rights(const struct cli *cli)
                             cli->options->n_operands - 1);
 }
 
+/* The rights were accepted, so the name needs no encoding. */
+static void check_namespace(struct cli *cli, const char *name)
+{
+    struct client_request request = {.method = "GET", .is_once = true};
+    struct client_answer answer;
+
+    buffer_append_format(&request.path, "/v1/namespaces/%s", name);
+    if (cli_send(cli, &request, &answer) == CLI_NOT_FOUND) {
+        cli_warn("namespace \"%s\" does not exist, so the rights for it allow nothing yet: correct "
+                 "the name, or run \"holdfast namespace create %s\"",
+                 name, name);
+    }
+    client_answer_close(&answer);
+}
+
+void cli_access_check_namespaces(struct cli *cli)
+{
+    json_t *rights = cli_access_rights(cli);
+    json_t *names = json_object(); /* Each one once. */
+    const char *name;
+    json_t *value;
+
+    for (size_t i = 0; i < json_array_size(rights); i++) {
+        const char *colon = strchr(json_string_value(json_array_get(rights, i)), ':');
+
+        if (colon != NULL) {
+            CHECK(json_object_setn_new_nocheck(names, colon + 1, strcspn(colon + 1, "/"),
+                                               json_null()) == 0);
+        }
+    }
+    json_object_foreach(names, name, value)
+    {
+        check_namespace(cli, name);
+    }
+    json_decref(names);
+    json_decref(rights);
+}
+
 void cli_access_print(struct cli *cli, const char *verb, json_t *document)
 {
     if (cli->options->as_json) {

@@ -10,6 +10,10 @@ json_t *cli_access_words(const char *const *texts, size_t n);
 /* The same for the operands after the name. */
 json_t *cli_access_rights(const struct cli *cli);
 
+/* Warn of each namespace that those rights name and that does not exist. Rights may be given
+ * before their namespace is created, so this is no failure. */
+void cli_access_check_namespaces(struct cli *cli);
+
 /* Print @document, or without -o json only @verb and the name. Takes it. */
 void cli_access_print(struct cli *cli, const char *verb, json_t *document);
 

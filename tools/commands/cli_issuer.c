@@ -154,6 +154,7 @@ static enum cli_exit run_issuer_create(struct cli *cli)
     code = cli_send_for_json(cli, &request, &document, NULL);
     if (code == CLI_OK) {
         cli_access_print(cli, "created", document);
+        cli_access_check_namespaces(cli);
     } else if (code == CLI_CONFLICT) {
         return cli_fail(cli, code,
                         "issuer \"%s\" exists already: change it with \"holdfast issuer set %s\"",
@@ -189,6 +190,7 @@ static enum cli_exit send_change(struct cli *cli, json_t *change)
     code = cli_send_for_json(cli, &request, &document, NULL);
     if (code == CLI_OK) {
         cli_access_print(cli, "changed", document);
+        cli_access_check_namespaces(cli);
     }
     return code;
 }

@@ -330,18 +330,66 @@ static enum cli_exit run_task_list(struct cli *cli)
     return cli_show_list(cli, &request, NULL, print_task_page);
 }
 
+static const char *text_of(const json_t *task, const char *name)
+{
+    const char *text = json_string_value(json_object_get(task, name));
+
+    return text == NULL ? "" : text;
+}
+
+static bool has_status(const json_t *task, const char *status)
+{
+    return strcmp(text_of(task, "status"), status) == 0;
+}
+
+static void explain_cancel(const json_t *task)
+{
+    if (has_status(task, "succeeded") || has_status(task, "failed")) {
+        cli_warn("nothing was changed: the task has already %s", text_of(task, "status"));
+    }
+}
+
+static void explain_retry(const json_t *task)
+{
+    if (has_status(task, "queued")) {
+        cli_warn("nothing was changed: the task has not failed for good, and is queued for %s. To "
+                 "run it now, cancel it and then retry it",
+                 text_of(task, "run_at"));
+    } else if (!has_status(task, "failed") && !has_status(task, "cancelled")) {
+        cli_warn("nothing was changed: only a failed or cancelled task can be retried, and the "
+                 "status of this one is %s",
+                 text_of(task, "status"));
+    }
+}
+
+/* The API answers with the row also if the step does not apply. @explain gets the row before it. */
+static enum cli_exit take_step(struct cli *cli, const char *step,
+                               void (*explain)(const json_t *task))
+{
+    struct client_request request = request_for(cli, "GET", "tasks/", "");
+    json_t *before;
+    enum cli_exit code = cli_send_for_json(cli, &request, &before, NULL);
+
+    if (code != CLI_OK) {
+        return code;
+    }
+    request = request_for(cli, "POST", "tasks/", step);
+    code = show_row(cli, &request, print_tasks);
+    if (code == CLI_OK) {
+        explain(before);
+    }
+    json_decref(before);
+    return code;
+}
+
 static enum cli_exit run_task_cancel(struct cli *cli)
 {
-    struct client_request request = request_for(cli, "POST", "tasks/", "/cancel");
-
-    return show_row(cli, &request, print_tasks);
+    return take_step(cli, "/cancel", explain_cancel);
 }
 
 static enum cli_exit run_task_retry(struct cli *cli)
 {
-    struct client_request request = request_for(cli, "POST", "tasks/", "/retry");
-
-    return show_row(cli, &request, print_tasks);
+    return take_step(cli, "/retry", explain_retry);
 }
 
 /* --- Schedules --- */

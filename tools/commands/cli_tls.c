@@ -35,7 +35,8 @@ const char *cli_data_directory(const struct cli *cli)
 
 enum cli_exit cli_read_authority(struct cli *cli, const char *path, struct authority **authority)
 {
-    char *own = files_join(cli_data_directory(cli), "/authority.pem");
+    char *own = authority_file_locate(cli_data_directory(cli));
+    bool is_given = path != NULL;
     enum status status;
 
     path = path == NULL ? own : strcmp(path, "-") == 0 ? "/dev/stdin" : path;
@@ -45,6 +46,16 @@ enum cli_exit cli_read_authority(struct cli *cli, const char *path, struct autho
                       "holdfast: warning: other users of this machine can read this file, and so "
                       "act as the cluster; run:\n  chmod 600 %s\n",
                       path);
+    }
+    if (!is_given && (status == STATUS_NOT_FOUND || status == STATUS_PERMISSION)) {
+        struct error cause = cli->error;
+
+        (void)cli_fail(cli, CLI_FAILURE, "%s; %s", cause.text, /* The status follows below. */
+                       status == STATUS_PERMISSION
+                           ? "run this with sudo, or as the user of the node"
+                           : "name the data directory of a member with -e. A cluster without "
+                             "this file is not encrypted; after a restore, copy the old cluster's "
+                             "authority.pem there, or create one with \"holdfast tls new\"");
     }
     free(own);
     return status == STATUS_OK ? CLI_OK : exit_of(status);

@@ -78,6 +78,7 @@ static enum cli_exit run_token_create(struct cli *cli)
     code = cli_send_for_json(cli, &request, &document, NULL);
     if (code == CLI_OK) {
         print_secret(cli, &secret, document);
+        cli_access_check_namespaces(cli);
     } else if (code == CLI_CONFLICT) {
         const char *name = cli->options->operands[0];
 
@@ -105,6 +106,7 @@ static enum cli_exit run_token_set(struct cli *cli)
     code = cli_send_for_json(cli, &request, &document, NULL);
     if (code == CLI_OK) {
         cli_access_print(cli, "changed", document);
+        cli_access_check_namespaces(cli);
     }
     return code;
 }

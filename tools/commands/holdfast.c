@@ -4,8 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/net/pem.h"
 #include "base/os/files.h"
 #include "tools/cli/cli_run.h"
 #include "tools/commands/cli_catalog.h"
@@ -37,6 +39,31 @@ static size_t terminal_width(void)
     struct winsize size;
 
     return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
+}
+
+/* Otherwise it would look as if no node were available. A pipe can only be read once, later. */
+static enum status check_ca(const struct cli_options *options, struct error *error)
+{
+    const struct endpoints *endpoints = &options->endpoints;
+    bool is_needed = false;
+    struct buffer trusted;
+    struct error cause;
+    struct stat facts;
+
+    for (size_t i = 0; i < endpoints->count; i++) {
+        is_needed = is_needed || endpoints->list[i].scheme == ADDRESS_HTTPS;
+    }
+    if (!is_needed || endpoints->ca_file == NULL ||
+        (stat(endpoints->ca_file, &facts) == 0 && S_ISFIFO(facts.st_mode))) {
+        return STATUS_OK;
+    }
+    if (pem_read_trusted(endpoints->ca_file, &trusted, &cause) != STATUS_OK) {
+        return error_set(error, STATUS_INVALID,
+                         "%s: %s; \"holdfast tls ca\" on a member prints what the file must hold",
+                         cli_given(options, CLI_CA) ? "--ca" : "HOLDFAST_CA", cause.text);
+    }
+    pem_close(&trusted);
+    return STATUS_OK;
 }
 
 static enum cli_exit run(const struct cli_options *options)
@@ -79,7 +106,8 @@ int main(int argc, char **argv)
     files_hold_standard();
     /* For the width of characters only; without it each counts as one column. */
     (void)setlocale(LC_CTYPE, "");
-    if (cli_options_parse(cli_catalog, argc, argv, &options, &action, &error) != STATUS_OK) {
+    if (cli_options_parse(cli_catalog, argc, argv, &options, &action, &error) != STATUS_OK ||
+        check_ca(&options, &error) != STATUS_OK) {
         complain(&error);
         code = CLI_USAGE;
     } else if (action == CLI_RUN) {

@@ -12,6 +12,10 @@ settingsSecret: ""
 # Leave the user and group ids (65532) out of the pods, for platforms that assign them, such as OpenShift.
 userFromPlatform: false
 
+# Further addresses, and names without a dot, by which clients reach the cluster with https, such as the address of a
+# LoadBalancer. The name of the service and localhost always work.
+tlsNames: []
+
 # Nodes with a vote: 3, 5 or 7. Remove members before you lower it.
 voters: 3
 

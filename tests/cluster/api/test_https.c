@@ -119,6 +119,31 @@ static void a_large_body_passes_in_both_directions(void **state)
         cluster.nodes[1].api_port);
 }
 
+static void the_command_line_finds_an_authority_outside_the_data_directory(void **state)
+{
+    struct command_line cli = {.directory = cluster.directory};
+
+    (void)state;
+    assert_true(command_line_run(&cli, "tls ca -e '%s'", cluster.nodes[0].data_directory));
+    run("cmp holdfast.out ca.pem");
+    assert_true(
+        command_line_run(&cli, "member invite n4 -e '%s'", cluster.nodes[0].data_directory));
+    assert_true(command_line_has(&cli, "--invitation"));
+    command_line_close(&cli);
+}
+
+static void the_command_line_reads_certificates_that_were_joined(void **state)
+{
+    struct command_line cli = {.directory = cluster.directory};
+
+    (void)state;
+    make_authority("first");
+    run("cat first.pem ca.pem | tr -d '\\n' >joined.pem");
+    assert_true(command_line_run(&cli, "ping --ca '%s/joined.pem' -e localhost:%u",
+                                 cluster.directory, port));
+    command_line_close(&cli);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -128,6 +153,8 @@ int main(void)
         cmocka_unit_test(the_certificate_of_another_cluster_is_not_trusted),
         cmocka_unit_test(plain_http_is_served_on_the_same_port),
         cmocka_unit_test(a_large_body_passes_in_both_directions),
+        cmocka_unit_test(the_command_line_finds_an_authority_outside_the_data_directory),
+        cmocka_unit_test(the_command_line_reads_certificates_that_were_joined),
     };
     int failed;
 

@@ -13,7 +13,8 @@ static X509 *make(EVP_PKEY *key, const char *name, int64_t end_s)
     X509_EXTENSION *names;
     char text[300];
 
-    (void)snprintf(text, sizeof text, "DNS:%s", name);
+    (void)snprintf(text, sizeof text, "%s:%s", name[0] >= '0' && name[0] <= '9' ? "IP" : "DNS",
+                   name);
     names = X509V3_EXT_conf_nid(NULL, NULL, NID_subject_alt_name, text);
     CHECK(names != NULL && X509_add_ext(certificate, names, -1) == 1);
     X509_EXTENSION_free(names);

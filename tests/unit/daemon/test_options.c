@@ -354,6 +354,23 @@ static void help_and_version_need_nothing_else(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static void a_list_that_is_given_twice_is_not_cut_silently(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(parse(f, "--name=n1", "--tls-names=a,b", "--tls-names=10.0.0.9",
+                           "--proxies=10.0.0.5", "--proxies=10.0.0.6", "--archive=file:///a",
+                           "--archive=file:///b", NULL),
+                     STATUS_OK);
+    assert_string_equal(f->options.tls_names, "a,b,10.0.0.9");
+    assert_string_equal(f->options.proxies, "10.0.0.5,10.0.0.6");
+    assert_string_equal(f->options.archive, "file:///b");
+    assert_non_null(memmem(f->options.warnings.data, f->options.warnings.size, "--archive is", 12));
+
+    assert_int_equal(parse(f, "--name=n1", "--tls-names=a:7080", NULL), STATUS_INVALID);
+    assert_non_null(strstr(f->error.text, "--tls-names"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -374,6 +391,8 @@ int main(void)
         TEST(what_does_not_fit_together_is_refused),
         TEST(a_flag_without_value_is_true),
         TEST(help_and_version_need_nothing_else),
+        cmocka_unit_test_setup_teardown(a_list_that_is_given_twice_is_not_cut_silently, setup,
+                                        teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -60,6 +60,9 @@ spec:
                   fieldPath: metadata.name
             - name: HOLDFAST_AUTHORITY
               value: /etc/holdfast/authority.pem
+            # Clients do not tell a node the address that they use, and Java no name without a dot.
+            - name: HOLDFAST_TLS_NAMES
+              value: {{ prepend (.Values.tlsNames | default list) $name | join "," | quote }}
             - name: HOLDFAST_INITIAL_CLUSTER
               value: {{ join "," $peers | quote }}
             - name: HOLDFAST_TARGET_VOTERS

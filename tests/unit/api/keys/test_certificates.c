@@ -12,6 +12,7 @@
 #include <netinet/in.h>
 
 #include "api/keys/certificates.h"
+#include "api/keys/server_names.h"
 #include "base/net/certificate.h"
 #include "base/os/clock.h"
 #include "tests/lib/base/patience.h"
@@ -29,6 +30,7 @@ struct fixture {
     char key[PATH_BYTES];
     struct authority_file *authority;
     struct buffer ca;
+    const char *names;
     struct certificates *certificates;
 };
 
@@ -69,6 +71,7 @@ static enum status try_open(struct fixture *f, struct authority_file *authority,
                                                  .key_file = has_files ? f->key : NULL,
                                                  .look_ms = LOOK_MS,
                                                  .authority = authority,
+                                                 .names = f->names,
                                                  .advertised = "n1.example.invalid:7080"};
 
     return certificates_open(&options, &f->certificates, error);
@@ -215,6 +218,55 @@ static void who_asks_for_a_name_in_the_file_gets_it(void **state)
     assert_true(is_for(f, "", "10.0.0.1"));
 }
 
+static void a_client_that_sends_no_name_finds_all_that_it_may_have_used(void **state)
+{
+    static const char *const names[] = {"203.0.113.7", "holdfast",  "fd00::7", "10.0.0.1",
+                                        "localhost",   "127.0.0.1", "::1"};
+    struct fixture *f = *state;
+
+    f->names = "203.0.113.7, Holdfast [fd00::7]";
+    assert_int_equal(try_open(f, f->authority, false, NULL), STATUS_OK);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        assert_true(is_for(f, "", names[i]));
+    }
+}
+
+/* Only the authority's certificates are for localhost. */
+static bool gets_file_without_a_name(struct fixture *f, const char *name_in_file)
+{
+    certificates_close(f->certificates);
+    test_certificate_write(f->certificate, f->key, name_in_file, now_s() + DAY_S);
+    assert_int_equal(try_open(f, f->authority, true, NULL), STATUS_OK);
+    assert_true(is_for(f, "other.invalid", "other.invalid"));
+    return !is_for(f, "", "localhost");
+}
+
+static void a_file_for_an_address_is_chosen_without_a_name(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_true(gets_file_without_a_name(f, "10.0.0.1"));
+    assert_false(gets_file_without_a_name(f, "203.0.113.7"));
+    f->names = "203.0.113.7,shop.invalid";
+    assert_true(gets_file_without_a_name(f, "203.0.113.7"));
+    assert_false(gets_file_without_a_name(f, "shop.invalid"));
+}
+
+static void there_is_a_limit_to_the_names(void **state)
+{
+    struct fixture *f = *state;
+    char names[8 * SERVER_NAMES_MAX] = "last";
+
+    f->names = names;
+    for (unsigned i = 0; i < SERVER_NAMES_MAX; i++) {
+        (void)snprintf(names + strlen(names), sizeof names - strlen(names), ",n%u", i);
+    }
+    assert_int_equal(try_open(f, f->authority, false, NULL), STATUS_INVALID);
+    f->names = names + strlen("last");
+    assert_int_equal(try_open(f, f->authority, false, NULL), STATUS_OK);
+    assert_true(is_for(f, "", "n63"));
+}
+
 static void without_an_authority_all_get_the_file(void **state)
 {
     struct fixture *f = *state;
@@ -273,7 +325,7 @@ static void files_that_do_not_match_change_nothing(void **state)
     assert_int_equal(ftruncate(fileno(file), 100), 0); /* Half of it was copied. */
     assert_int_equal(fclose(file), 0);
     for (struct patience patience = patience_start();
-         strstr(text, "holds no certificate") == NULL;) {
+         strstr(text, "line 1 is cut off") == NULL;) {
         assert_true(patience_is_left(&patience, 0));
         await_warning(f, true, text);
     }
@@ -328,6 +380,9 @@ int main(void)
         TEST(a_certificate_is_signed_once_for_each_name),
         TEST(a_new_authority_signs_for_new_clients),
         TEST(who_asks_for_a_name_in_the_file_gets_it),
+        TEST(a_client_that_sends_no_name_finds_all_that_it_may_have_used),
+        TEST(a_file_for_an_address_is_chosen_without_a_name),
+        TEST(there_is_a_limit_to_the_names),
         TEST(without_an_authority_all_get_the_file),
         TEST(new_files_are_taken_while_the_node_runs),
         TEST(files_that_do_not_match_change_nothing),

@@ -1,0 +1,119 @@
+/* When a command fails or has no effect, the command line says why and what to do. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "tests/lib/base/patience.h"
+#include "tests/lib/cluster/served_cluster.h"
+#include "tests/lib/cluster/soon.h"
+#include "tools/client/cli_problem.h"
+
+#define TASKS "/v1/namespaces/default/tasks"
+
+static struct cluster cluster;
+static struct http_client clients[CLUSTER_NODES];
+static struct answer answer;
+
+/* Run a shell command in the cluster's directory, where hf is the command line for the first node.
+ * It must end with @status, and its standard error must contain @words, or be empty for NULL. */
+static void expect_message(const char *command, enum cli_exit status, const char *words)
+{
+    char log[CLUSTER_MAX_PATH + 16];
+
+    (void)snprintf(log, sizeof log, "%s/commands.log", cluster.directory);
+    assert_true(process_run(log,
+                            "hf() { \"$program\" -t %ums -e 127.0.0.1:%u \"$@\"; }; umask 077; "
+                            "program=$(realpath \"${HOLDFAST_CLI:-holdfast}\") && cd '%s' && "
+                            "{ { %s; } 2>said; status=$?; cat said; [ $status = %d ]; } && "
+                            "%s grep -qF -e '%s' said",
+                            (unsigned)PATIENCE_MS, cluster.nodes[0].api_port, cluster.directory,
+                            command, (int)status, words == NULL ? "!" : "",
+                            words == NULL ? "" : words));
+}
+
+static int start_cluster(void **state)
+{
+    (void)state;
+    served_cluster_start(&cluster, clients);
+    return 0;
+}
+
+static void a_missing_right_is_named(void **state)
+{
+    (void)state;
+    expect_message("hf token create reader read:default >reader", CLI_OK, NULL);
+    expect_message("hf --token-file reader put a 1", CLI_FAILURE, "needs write:default");
+    expect_message("hf --token-file reader status", CLI_FAILURE, "needs monitor");
+    expect_message("hf --token-file reader snapshot save image", CLI_FAILURE, "needs backup");
+}
+
+static void an_unusable_ca_file_is_wrong_usage(void **state)
+{
+    (void)state;
+    expect_message("hf --ca missing status", CLI_USAGE, "No such file");
+    expect_message(": >empty; hf --ca empty status", CLI_USAGE, "is empty");
+    expect_message("echo text >other; export HOLDFAST_CA=other; hf status", CLI_USAGE,
+                   "HOLDFAST_CA: \"other\" has no certificate");
+}
+
+static void https_to_a_plain_node_is_explained(void **state)
+{
+    (void)state;
+    if (cluster.authority[0] != '\0') {
+        skip();
+    }
+    expect_message("hf tls ca -e .", CLI_NOT_FOUND, "is not encrypted");
+    expect_message("$program tls new key && $program tls ca key >ca && hf --ca ca status",
+                   CLI_UNAVAILABLE, "plain HTTP, not HTTPS; write http://");
+}
+
+static void a_backup_token_is_enough_for_a_backup(void **state)
+{
+    (void)state;
+    expect_message("hf token create saver backup >saver && hf --token-file saver archive now",
+                   CLI_OK, NULL);
+}
+
+static void a_step_that_does_not_apply_to_a_task_is_explained(void **state)
+{
+    (void)state;
+    expect(&answer, &clients[0], 201, "POST", TASKS, NULL,
+           "{\"tasks\":[{\"id\":\"t\",\"agent_id\":\"a\",\"delay_ms\":3600000}]}");
+    expect_message("hf task retry t", CLI_OK, "cancel it and then retry it");
+    expect_message("hf task cancel t && hf task retry t", CLI_OK, NULL);
+
+    expect_message("hf task create a --id done", CLI_OK, NULL);
+    expect(&answer, &clients[0], 200, "POST", TASKS "/done/complete", NULL, "{\"epoch\":0}");
+    expect_message("hf task retry done", CLI_OK, "status of this one is succeeded");
+    expect_message("hf task cancel done", CLI_OK, "has already succeeded");
+}
+
+static void rights_for_a_missing_namespace_get_a_warning(void **state)
+{
+    (void)state;
+    expect_message("hf token create web write:shpo", CLI_OK, "holdfast namespace create shpo");
+    expect_message("hf token set web read:default,read:shop/items/a/", CLI_OK,
+                   "\"shop\" does not exist");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_missing_right_is_named),
+        cmocka_unit_test(an_unusable_ca_file_is_wrong_usage),
+        cmocka_unit_test(https_to_a_plain_node_is_explained),
+        cmocka_unit_test(a_backup_token_is_enough_for_a_backup),
+        cmocka_unit_test(a_step_that_does_not_apply_to_a_task_is_explained),
+        cmocka_unit_test(rights_for_a_missing_namespace_get_a_warning),
+    };
+    int failed;
+
+    process_limit_test(PROCESS_LIMIT_S);
+    failed = cmocka_run_group_tests(tests, start_cluster, NULL);
+    served_cluster_end(&cluster, clients, &answer, failed == 0);
+    return failed;
+}
