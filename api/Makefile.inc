@@ -198,6 +198,7 @@ unit_tests += \
 	tests/unit/api/thread/test_reads \
 	tests/unit/api/thread/test_subscription \
 	tests/unit/api/thread/test_watches \
+	tests/unit/api/workers/test_attempts_api \
 	tests/unit/api/workers/test_owners_api \
 	tests/unit/api/workers/test_poll_turns \
 	tests/unit/api/workers/test_polls_api \
@@ -270,6 +271,8 @@ tests_unit_api_thread_test_reads_SOURCES = tests/unit/api/thread/test_reads.c $(
 tests_unit_api_thread_test_subscription_SOURCES = tests/unit/api/thread/test_subscription.c $(FAKE_NODE)
 tests_unit_api_thread_test_watches_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=change_read,--wrap=look_task
 tests_unit_api_thread_test_watches_SOURCES = tests/unit/api/thread/test_watches.c $(FAKE_NODE)
+tests_unit_api_workers_test_attempts_api_SOURCES = \
+	tests/unit/api/workers/test_attempts_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_owners_api_SOURCES = tests/unit/api/workers/test_owners_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_poll_turns_SOURCES = tests/unit/api/workers/test_poll_turns.c $(FAKE_NODE)
 tests_unit_api_workers_test_polls_api_SOURCES = tests/unit/api/workers/test_polls_api.c $(FAKE_NODE)

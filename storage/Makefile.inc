@@ -238,6 +238,7 @@ unit_tests += \
 	tests/unit/storage/state/test_item_record \
 	tests/unit/storage/state/test_large_changes \
 	tests/unit/storage/state/test_merge \
+	tests/unit/storage/tasks/test_attempts \
 	tests/unit/storage/tasks/test_joins \
 	tests/unit/storage/tasks/test_lanes \
 	tests/unit/storage/tasks/test_long_tasks \

@@ -145,6 +145,9 @@ static void render_scheduled_task(struct buffer *text, const struct new_task *ta
     render_member_number(text, ",\"backoff_ms\":", task->backoff_ms);
     render_member_number_or_null(text, ",\"timeout_ms\":", task->timeout_ms);
     render_member_number(text, ",\"retention_ms\":", task->retention_ms);
+    if (task->max_backoff_ms != 0) {
+        render_member_number(text, ",\"max_backoff_ms\":", task->max_backoff_ms);
+    }
     buffer_append_byte(text, '}');
 }
 

@@ -105,9 +105,9 @@ static enum status take_scheduled_task(const struct place *place, struct slice i
                                        struct slice *encoded)
 {
     static const char *const names[] = {
-        "agent_id",   "type",       "payload",      "session_id", "user_id",
-        "lane",       "parallel",   "when_busy",    "priority",   "max_attempts",
-        "backoff_ms", "timeout_ms", "retention_ms", NULL};
+        "agent_id",   "type",       "payload",      "session_id",     "user_id",
+        "lane",       "parallel",   "when_busy",    "priority",       "max_attempts",
+        "backoff_ms", "timeout_ms", "retention_ms", "max_backoff_ms", NULL};
     const struct place inner = {place->input, json_object_get(place->object, "task"), "/task"};
     struct buffer buffer = BUFFER_EMPTY;
     struct new_task task;

@@ -6,6 +6,7 @@
 #include "base/os/clock.h"
 #include "base/text/timestamp.h"
 #include "base/text/uuid.h"
+#include "storage/schema/feature.h"
 
 #define DEFAULT_ATTEMPTS     3u
 #define DEFAULT_BACKOFF_MS   1000u
@@ -89,6 +90,26 @@ static enum status take_names(const struct place *place, struct new_task *task)
     return place_label(place, "lane", &task->lane);
 }
 
+static enum status take_backoff(const struct place *place, struct new_task *task)
+{
+    enum status status = place_number(place, "backoff_ms", 0, LIMIT_TTL_MS, &task->backoff_ms);
+
+    if (status == STATUS_OK) {
+        status = place_number(place, "max_backoff_ms", 1, LIMIT_TTL_MS, &task->max_backoff_ms);
+    }
+    if (status != STATUS_OK || task->max_backoff_ms == 0) {
+        return status;
+    }
+    if (task->max_backoff_ms < task->backoff_ms && place_get(place, "backoff_ms") != NULL) {
+        return place_refuse(place, "max_backoff_ms",
+                            "max_backoff_ms must not be less than backoff_ms");
+    }
+    if (place->input->feature_level < FEATURE_LEVEL_LONG_BACKOFF) {
+        place->input->feature_level = FEATURE_LEVEL_LONG_BACKOFF;
+    }
+    return STATUS_OK;
+}
+
 static enum status take_times(const struct place *place, struct new_task *task)
 {
     enum status status = place_number(place, "parallel", 1, LIMIT_LANE_PARALLEL, &task->parallel);
@@ -106,7 +127,7 @@ static enum status take_times(const struct place *place, struct new_task *task)
         status = place_number(place, "max_attempts", 1, LIMIT_TASK_ATTEMPTS, &task->max_attempts);
     }
     if (status == STATUS_OK) {
-        status = place_number(place, "backoff_ms", 0, LIMIT_TTL_MS, &task->backoff_ms);
+        status = take_backoff(place, task);
     }
     if (status == STATUS_OK) {
         status = place_number(place, "timeout_ms", 1, LIMIT_TTL_MS, &task->timeout_ms);
@@ -152,7 +173,8 @@ enum status task_fields_create(struct input *input, const json_t *object,
     static const char *const task_names[] = {
         "id",     "agent_id",     "type",       "payload",    "session_id",   "user_id",
         "lane",   "parallel",     "when_busy",  "blocks",     "priority",     "delay_ms",
-        "run_at", "max_attempts", "backoff_ms", "timeout_ms", "retention_ms", NULL};
+        "run_at", "max_attempts", "backoff_ms", "timeout_ms", "retention_ms", "max_backoff_ms",
+        NULL};
     const json_t *list = json_object_get(object, "tasks");
     size_t n = json_array_size(list);
     enum status status = fields_allow(input, object, "", names);

@@ -35,6 +35,7 @@
  * - commands are deferred when their entry has done enough work (execution.h)
  * - a task that waits in its lane keeps its place when it is queued again (tasks/life.c)
  * - a task of another lane that reuses an id is not the newest of a lane (tasks/create.c)
+ * - a back-off can be longer than an hour; max_backoff_ms (tasks/life.c)
  * - tasks that a poll gets again count for LIMIT_POLL_BYTES (tasks/poll.c)
  * - an instance adopts tasks only up to LIMIT_HELD_TASKS (tasks/poll.c)
  * - the changes of a command fit into one record (change.h)
@@ -84,6 +85,9 @@
 
 /* The first whose programs evaluate extended cron expressions, and offsets as time zones. */
 #define FEATURE_LEVEL_EXTENDED_CRON 3
+
+/* The first at which a back-off can be longer than an hour, and that knows max_backoff_ms. */
+#define FEATURE_LEVEL_LONG_BACKOFF 3
 
 /* The first that refuses a client's command whose changes do not fit into one record. */
 #define FEATURE_LEVEL_CHANGE_LIMIT 3

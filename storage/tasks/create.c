@@ -227,6 +227,7 @@ static enum status make(struct creation *creation, const struct agent_row *agent
         .status = TASK_QUEUED,
         .max_attempts = given->max_attempts,
         .backoff_ms = given->backoff_ms,
+        .max_backoff_ms = given->max_backoff_ms,
         .timeout_ms = given->timeout_ms,
         .retention_ms = given->retention_ms,
         .run_at_ms = first_time(execution, given),

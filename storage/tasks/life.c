@@ -6,7 +6,7 @@
 #include "storage/state/expiry.h"
 
 #define PRIORITY_MS         3600000ull /* A step of priority counts like an hour of waiting. */
-#define MAX_BACKOFF_MS      3600000ull
+#define MAX_BACKOFF_MS      3600000ull /* Unless the task has its own, or a longer first one. */
 #define CANCEL_MS           30000u
 #define FAILED_RETENTION_MS (14ull * 24 * 3600 * 1000)
 
@@ -242,20 +242,34 @@ enum status life_end(struct execution *execution, enum task_status end, const st
 
 /* --- Back into the queue --- */
 
-static uint64_t backoff(const struct task_row *row)
+static uint64_t longest_backoff(const struct execution *execution, const struct task_row *row)
 {
+    if (row->max_backoff_ms != 0) {
+        return row->max_backoff_ms;
+    }
+    return execution->feature_level >= FEATURE_LEVEL_LONG_BACKOFF &&
+                   row->backoff_ms > MAX_BACKOFF_MS
+               ? row->backoff_ms
+               : MAX_BACKOFF_MS;
+}
+
+static uint64_t backoff(const struct execution *execution, const struct task_row *row)
+{
+    uint64_t longest_ms = longest_backoff(execution, row);
     uint64_t ms = row->backoff_ms;
 
-    for (uint64_t i = 1; i < row->attempt && ms < MAX_BACKOFF_MS; i++) {
+    for (uint64_t i = 1; i < row->attempt && ms < longest_ms; i++) {
         ms *= 2;
     }
-    return earlier(ms, MAX_BACKOFF_MS);
+    return earlier(ms, longest_ms);
 }
 
 enum status life_return(struct execution *execution, const struct life_return *how,
                         const struct task_row *was, struct task_row *row)
 {
-    uint64_t delay_ms = how->has_delay ? how->delay_ms : how->is_counted ? backoff(row) : 0;
+    uint64_t delay_ms = how->has_delay    ? how->delay_ms
+                        : how->is_counted ? backoff(execution, row)
+                                          : 0;
     enum status status;
 
     if (row->cancelled_at_ms != 0) {

@@ -13,6 +13,9 @@
 #define FLAG_DELAY 2u
 #define TASK_FLAGS 4u
 
+/* Added to when_busy of a new task: max_backoff_ms follows its other fields. */
+#define HAS_MAX_BACKOFF 128u
+
 /* --- Shared --- */
 
 static struct slice get_id(struct decoder *decoder)
@@ -234,7 +237,8 @@ static void put_new_task(struct buffer *buffer, const struct new_task *task)
     wire_put_bytes(buffer, task->lane);
     wire_put_bytes(buffer, task->blocks);
     wire_put_bytes(buffer, task->payload);
-    wire_put_u8(buffer, (uint8_t)task->when_busy);
+    wire_put_u8(buffer,
+                (uint8_t)(task->when_busy | (task->max_backoff_ms != 0 ? HAS_MAX_BACKOFF : 0)));
     wire_put_u8(buffer, (uint8_t)task->parallel);
     wire_put_u8(buffer, (uint8_t)task->priority);
     wire_put_u64(buffer, task->delay_ms);
@@ -243,10 +247,16 @@ static void put_new_task(struct buffer *buffer, const struct new_task *task)
     wire_put_u64(buffer, task->backoff_ms);
     wire_put_u64(buffer, task->timeout_ms);
     wire_put_u64(buffer, task->retention_ms);
+    if (task->max_backoff_ms != 0) {
+        wire_put_u64(buffer, task->max_backoff_ms);
+    }
 }
 
 static void get_new_task(struct decoder *decoder, struct new_task *task)
 {
+    unsigned when_busy;
+    bool has_max_backoff;
+
     task->id = get_id(decoder);
     task->agent_id = get_id(decoder);
     task->type = get_optional_label(decoder);
@@ -255,8 +265,14 @@ static void get_new_task(struct decoder *decoder, struct new_task *task)
     task->lane = get_optional_label(decoder);
     task->blocks = get_optional_id(decoder);
     task->payload = get_limited(decoder, LIMIT_TASK_BYTES);
-    task->when_busy =
-        (enum when_busy)decoder_get_known(decoder, WHEN_BUSY_KINDS, "unknown value of when_busy");
+    when_busy = wire_get_u8(&decoder->reader);
+    has_max_backoff = (when_busy & HAS_MAX_BACKOFF) != 0;
+    when_busy &= ~HAS_MAX_BACKOFF;
+    if (when_busy >= WHEN_BUSY_KINDS) {
+        decoder_refuse(decoder, STATUS_UNSUPPORTED, "unknown value of when_busy");
+        when_busy = WHEN_BUSY_QUEUE;
+    }
+    task->when_busy = (enum when_busy)when_busy;
     task->parallel = wire_get_u8(&decoder->reader);
     decoder_require(decoder, task->parallel > 0 && task->parallel <= LIMIT_LANE_PARALLEL,
                     "a number is out of range");
@@ -268,6 +284,7 @@ static void get_new_task(struct decoder *decoder, struct new_task *task)
     task->backoff_ms = get_number(decoder, 0, LIMIT_TTL_MS);
     task->timeout_ms = get_number(decoder, 0, LIMIT_TTL_MS);
     task->retention_ms = get_number(decoder, 0, LIMIT_TTL_MS);
+    task->max_backoff_ms = has_max_backoff ? get_number(decoder, 1, LIMIT_TTL_MS) : 0;
 }
 
 void new_task_encode(const struct new_task *task, struct buffer *buffer)

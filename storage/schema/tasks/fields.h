@@ -104,6 +104,7 @@ struct new_task {
     uint64_t backoff_ms;
     uint64_t timeout_ms; /* 0: none. */
     uint64_t retention_ms;
+    uint64_t max_backoff_ms; /* 0: not given. Needs FEATURE_LEVEL_LONG_BACKOFF. */
 };
 
 /* One task as a value by itself. Borrows from @bytes. STATUS_CORRUPT, STATUS_UNSUPPORTED. */

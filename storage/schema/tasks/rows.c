@@ -81,6 +81,7 @@ static const struct row_field task_row_fields[] = {
     ROW_ENUM(task_row, place, TASK_PLACES),
     ROW_FIELD(task_row, place_number),
     ROW_FIELD(task_row, due_ms),
+    ROW_FIELD_SINCE(2, task_row, max_backoff_ms),
 };
 
 static const struct row_field lane_row_fields[] = {

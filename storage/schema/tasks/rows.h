@@ -74,6 +74,7 @@ struct task_row {
     uint64_t attempt;
     uint64_t max_attempts;
     uint64_t backoff_ms;
+    uint64_t max_backoff_ms; /* 0: null. */
     uint64_t timeout_ms; /* 0: null. */
     uint64_t retention_ms;
     uint64_t epoch;           /* 0: no worker has had it. */

@@ -67,7 +67,7 @@ static void operations_on_tasks(void **state)
 {
     struct new_task tasks[] = {
         {TEXT("t1"), TEXT("a"), TEXT("type"), TEXT("s"), TEXT("user"), TEXT("lane"), TEXT("t0"),
-         TEXT("{\"n\":1}"), WHEN_BUSY_INTERRUPT, 2, 3, 4, 5, 6, 7, 8, 9},
+         TEXT("{\"n\":1}"), WHEN_BUSY_INTERRUPT, 2, 3, 4, 5, 6, 7, 8, 9, 0},
         {.id = TEXT("t2"), .agent_id = TEXT("a"), .parallel = 1, .max_attempts = 1}};
     const struct task_operation task = {TEXT("t1"), 1,    TEXT("[1]"), TEXT("type"),
                                         TEXT("no"), true, false,       2};
@@ -86,6 +86,20 @@ static void operations_on_tasks(void **state)
     check_operation("task_cancel", "ns",
                     (struct operation){OPERATION_TASK_CANCEL, .task = delayed});
     check_operation("task_retry", "ns", (struct operation){OPERATION_TASK_RETRY, .task = delayed});
+}
+
+static void a_task_with_a_longest_backoff(void **state)
+{
+    struct new_task task = {.id = TEXT("t1"),
+                            .agent_id = TEXT("a"),
+                            .when_busy = WHEN_BUSY_REJECT,
+                            .parallel = 1,
+                            .max_attempts = 2,
+                            .max_backoff_ms = 4};
+
+    (void)state;
+    check_operation("tasks_create-max_backoff", "ns",
+                    (struct operation){OPERATION_TASKS_CREATE, .tasks = {1, &task}});
 }
 
 static void operations_on_owners(void **state)
@@ -208,6 +222,8 @@ static void rows(void **state)
                                                              TEXT("ws:h"), TEXT("{}"), 3, 4});
     check_lease_row("lease_row", (struct lease_row){1, TEXT("a"), TEXT("i"), 2});
     check_task_row("task_row", make_task());
+    check_task_row("task_row-max_backoff",
+                   (struct task_row){.id = TEXT("t1"), .max_backoff_ms = 1});
     check_lane_row("lane_row", (struct lane_row){1, 2, 3, 4, TEXT("t1"), 0});
     check_lane_row("lane_row-advanced", (struct lane_row){1, 2, 3, 4, TEXT("t1"), 5});
     check_retried_row("retried_row", (struct retried_row){1, true});
@@ -256,6 +272,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(operations_on_agents_and_instances),
         cmocka_unit_test(operations_on_tasks),
+        cmocka_unit_test(a_task_with_a_longest_backoff),
         cmocka_unit_test(operations_on_owners),
         cmocka_unit_test(operations_on_schedules),
         cmocka_unit_test(rows),

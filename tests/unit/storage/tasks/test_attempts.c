@@ -1,0 +1,84 @@
+/* How attempts end: the wait before the next one, the error that is left, and what is counted. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "storage/schema/feature.h"
+#include "tests/lib/storage/task_fixture.h"
+
+#define HOUR_MS 3600000ull
+#define DAY_MS  (24 * HOUR_MS)
+
+/* Take the task "t", fail it, and wait for its next attempt. Returns how long that took. */
+static uint64_t fail_and_wait(struct execution_fixture *f, uint64_t epoch)
+{
+    struct hands hands = {0};
+    uint64_t wait_ms;
+
+    assert_int_equal(task_step(f, OPERATION_TASK_FAIL, "t", worker_take(f, "i", epoch, &hands, "t")), OUTCOME_OK);
+    wait_ms = task_row_of(f, "t").run_at_ms - f->now_ms;
+    task_wait_ms(f, wait_ms);
+    return wait_ms;
+}
+
+/* Returns the epoch of a worker for the new task "t". */
+static uint64_t begin_with_backoff(struct execution_fixture *f, unsigned level, uint64_t first_ms, uint64_t longest_ms)
+{
+    struct new_task task = task_new("t");
+
+    f->execution.feature_level = level;
+    task.max_attempts = 10;
+    task.backoff_ms = first_ms;
+    task.max_backoff_ms = longest_ms;
+    create_task(f, task);
+    return worker_register(f, "i");
+}
+
+static void a_backoff_of_a_day_waits_a_day(void **state)
+{
+    uint64_t epoch = begin_with_backoff(*state, FEATURE_LEVEL_LONG_BACKOFF, DAY_MS, 0);
+
+    assert_int_equal(fail_and_wait(*state, epoch), DAY_MS);
+    assert_int_equal(fail_and_wait(*state, epoch), DAY_MS);
+}
+
+static void at_level_2_no_backoff_is_longer_than_an_hour(void **state)
+{
+    uint64_t epoch = begin_with_backoff(*state, 2, HOUR_MS + 1, 0);
+
+    assert_int_equal(fail_and_wait(*state, epoch), HOUR_MS);
+}
+
+static void by_default_a_backoff_doubles_up_to_an_hour(void **state)
+{
+    uint64_t epoch = begin_with_backoff(*state, FEATURE_LEVEL_LONG_BACKOFF, HOUR_MS / 2 + 1, 0);
+
+    assert_int_equal(fail_and_wait(*state, epoch), HOUR_MS / 2 + 1);
+    assert_int_equal(fail_and_wait(*state, epoch), HOUR_MS);
+}
+
+static void a_backoff_doubles_up_to_the_limit_of_its_task(void **state)
+{
+    uint64_t epoch = begin_with_backoff(*state, FEATURE_LEVEL_LONG_BACKOFF, HOUR_MS, 3 * HOUR_MS);
+
+    assert_int_equal(fail_and_wait(*state, epoch), HOUR_MS);
+    assert_int_equal(fail_and_wait(*state, epoch), 2 * HOUR_MS);
+    assert_int_equal(fail_and_wait(*state, epoch), 3 * HOUR_MS);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_backoff_of_a_day_waits_a_day),
+        TEST(at_level_2_no_backoff_is_longer_than_an_hour),
+        TEST(by_default_a_backoff_doubles_up_to_an_hour),
+        TEST(a_backoff_doubles_up_to_the_limit_of_its_task),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
