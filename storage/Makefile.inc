@@ -242,6 +242,7 @@ unit_tests += \
 	tests/unit/storage/tasks/test_joins \
 	tests/unit/storage/tasks/test_lanes \
 	tests/unit/storage/tasks/test_long_tasks \
+	tests/unit/storage/tasks/test_replace \
 	tests/unit/storage/tasks/test_schedule_interrupts \
 	tests/unit/storage/tasks/test_schedule_times \
 	tests/unit/storage/tasks/test_schedules \

@@ -36,6 +36,7 @@
  * - a task that waits in its lane keeps its place when it is queued again (tasks/life.c)
  * - a task of another lane that reuses an id is not the newest of a lane (tasks/create.c)
  * - a back-off can be longer than an hour; max_backoff_ms (tasks/life.c)
+ * - a task that is replaced gets the user, session and settings of the new one (tasks/create.c)
  * - tasks that a poll gets again count for LIMIT_POLL_BYTES (tasks/poll.c)
  * - an instance adopts tasks only up to LIMIT_HELD_TASKS (tasks/poll.c)
  * - the changes of a command fit into one record (change.h)
@@ -88,6 +89,9 @@
 
 /* The first at which a back-off can be longer than an hour, and that knows max_backoff_ms. */
 #define FEATURE_LEVEL_LONG_BACKOFF 3
+
+/* The first at which all that describes a payload goes with it when a task is replaced. */
+#define FEATURE_LEVEL_WHOLE_REPLACE 3
 
 /* The first that refuses a client's command whose changes do not fit into one record. */
 #define FEATURE_LEVEL_CHANGE_LIMIT 3

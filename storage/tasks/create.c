@@ -120,6 +120,36 @@ static enum status interrupt(struct execution *execution, uint64_t agent, struct
     return status;
 }
 
+/* Another task must not lose the part that it is to wait for. */
+static bool can_stand_in(const struct execution *execution, const struct task_row *row,
+                         const struct new_task *given)
+{
+    return row->status == TASK_QUEUED && row->attempt == 0 &&
+           slice_equals(row->type, given->type) &&
+           (execution->feature_level < FEATURE_LEVEL_WHOLE_REPLACE || given->blocks.size == 0 ||
+            slice_equals(row->blocks, given->blocks));
+}
+
+/* What describes the new payload goes with it, and nothing of the old one stays. */
+static enum status take_description(struct execution *execution, const struct new_task *given,
+                                    struct task_row *row)
+{
+    row->session_id = given->session_id;
+    row->user_id = given->user_id;
+    row->max_attempts = given->max_attempts;
+    row->backoff_ms = given->backoff_ms;
+    row->max_backoff_ms = given->max_backoff_ms;
+    row->timeout_ms = given->timeout_ms;
+    row->retention_ms = given->retention_ms;
+    row->error_type = slice_of(NULL, 0);
+    row->error_message = slice_of(NULL, 0);
+    life_set_priority(row, given->priority);
+    if (row->holder.size > 0) { /* Its worker has left, and could still complete the old payload. */
+        life_end_epoch(execution, row);
+    }
+    return task_write_text(execution->txn, row, TASK_PROGRESS, slice_of(NULL, 0));
+}
+
 /* If the newest task of the lane has not started, it gets the content of the new one. */
 static enum status replace(struct execution *execution, uint64_t agent, struct slice newest,
                            const struct new_task *given, bool *replaced)
@@ -131,14 +161,16 @@ static enum status replace(struct execution *execution, uint64_t agent, struct s
     if (status == STATUS_NOT_FOUND) {
         return STATUS_OK;
     }
-    *replaced = status == STATUS_OK && was.status == TASK_QUEUED && was.attempt == 0 &&
-                slice_equals(was.type, given->type) &&
+    *replaced = status == STATUS_OK && can_stand_in(execution, &was, given) &&
                 !is_elsewhere(execution, &was, agent, given->lane);
     if (!*replaced) {
         return status;
     }
     row = was;
     status = task_write_text(execution->txn, &row, TASK_PAYLOAD, given->payload);
+    if (status == STATUS_OK && execution->feature_level >= FEATURE_LEVEL_WHOLE_REPLACE) {
+        status = take_description(execution, given, &row);
+    }
     if (status == STATUS_OK && row.run_at_ms > execution->now_ms) {
         row.run_at_ms = first_time(execution, given);
         status = life_wait(execution, &row);

@@ -30,6 +30,17 @@ uint64_t life_ready_since_ms(const struct task_row *row)
     return row->place_number + row->priority * PRIORITY_MS;
 }
 
+void life_set_priority(struct task_row *row, uint64_t priority)
+{
+    if (row->place == PLACE_READY) {
+        uint64_t since_ms = life_ready_since_ms(row);
+        uint64_t ahead = priority * PRIORITY_MS;
+
+        row->place_number = since_ms > ahead ? since_ms - ahead : 0;
+    }
+    row->priority = priority;
+}
+
 /* Below FEATURE_LEVEL_LANE_PLACES, a task that entered its lane twice took next_number without
  * raising it. That task may still have the number, or have started and moved first_number past it.
  */
@@ -146,6 +157,13 @@ static enum status advance_lane(struct execution *execution, uint64_t agent, str
 }
 
 /* --- With a worker --- */
+
+void life_end_epoch(const struct execution *execution, struct task_row *row)
+{
+    row->epoch = execution->revision;
+    row->holder = slice_of(NULL, 0);
+    row->holder_epoch = 0;
+}
 
 static void set_running(struct execution *execution, struct slice id, uint64_t epoch,
                         struct task_row *row)
@@ -282,9 +300,7 @@ enum status life_return(struct execution *execution, const struct life_return *h
         row->attempt--;
     }
     if (!how->can_be_continued) {
-        row->epoch = execution->revision;
-        row->holder = slice_of(NULL, 0);
-        row->holder_epoch = 0;
+        life_end_epoch(execution, row);
     }
     row->status = TASK_QUEUED;
     row->run_at_ms = execution->now_ms + delay_ms;
@@ -346,9 +362,7 @@ enum status life_retry(struct execution *execution, struct task_row *row)
     CHECK(row->status == TASK_FAILED || row->status == TASK_CANCELLED);
     row->status = TASK_QUEUED;
     row->attempt = 0;
-    row->epoch = execution->revision;
-    row->holder = slice_of(NULL, 0);
-    row->holder_epoch = 0;
+    life_end_epoch(execution, row);
     row->ended_at_ms = 0;
     row->run_at_ms = execution->now_ms;
     status = life_wait(execution, row);

@@ -15,6 +15,12 @@ MUST_USE enum status life_wait(struct execution *execution, struct task_row *row
 /* Since when a task with PLACE_READY has been in the queue. */
 uint64_t life_ready_since_ms(const struct task_row *row);
 
+/* The time that it has waited still counts. Saves nothing. */
+void life_set_priority(struct task_row *row, uint64_t priority);
+
+/* The worker that had the task can no longer continue or end it. Saves nothing. */
+void life_end_epoch(const struct execution *execution, struct task_row *row);
+
 /* A new task that blocks none; nothing happens if its id is known, or its lane refuses it. */
 MUST_USE enum status life_create(struct execution *execution, const struct new_task *given);
 

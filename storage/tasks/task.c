@@ -60,9 +60,10 @@ enum entry {
     /* These stay as long as the task does. */
     ENTRY_ALL,
     ENTRY_AGENT,
+    ENTRY_BLOCKED,
+    /* These change when it is replaced. */
     ENTRY_SESSION,
     ENTRY_USER,
-    ENTRY_BLOCKED,
     /* These come and go. */
     ENTRY_STATUS,
     ENTRY_READY,
@@ -169,10 +170,22 @@ static enum status move_held(struct txn *txn, uint64_t namespace_id, const struc
     return status;
 }
 
+/* The entries before this one are the same for both. */
+static enum entry first_to_move(const struct task_row *was, const struct task_row *now)
+{
+    if (was == NULL || now == NULL) {
+        return ENTRY_ALL;
+    }
+    return slice_equals(was->session_id, now->session_id) &&
+                   slice_equals(was->user_id, now->user_id)
+               ? ENTRY_STATUS
+               : ENTRY_SESSION;
+}
+
 static enum status move_entries(struct txn *txn, uint64_t namespace_id, const struct task_row *was,
                                 const struct task_row *now)
 {
-    enum entry first = was != NULL && now != NULL ? ENTRY_STATUS : ENTRY_ALL;
+    enum entry first = first_to_move(was, now);
     enum status status = STATUS_OK;
 
     for (unsigned i = first; i < ENTRIES && status == STATUS_OK; i++) {
