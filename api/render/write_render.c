@@ -8,6 +8,7 @@
 #include "api/thread/cluster_warnings.h"
 #include "api/thread/context.h"
 #include "storage/nouns/issuer.h"
+#include "storage/schema/tasks/result.h"
 
 /* Why the cluster refuses a field that was good by itself. */
 static const char *detail_of_field(struct slice pointer)
@@ -17,6 +18,10 @@ static const char *detail_of_field(struct slice pointer)
     }
     if (slice_equals_string(pointer, "/audience")) {
         return "another entry has this issuer with this audience: change or delete that entry";
+    }
+    if (slice_starts_with(pointer, slice_of_string("/tasks/"))) {
+        return "the task that blocks names does not exist; create it in the same request, before "
+               "the tasks that block it";
     }
     return "the field would not be valid after this write";
 }
@@ -61,8 +66,10 @@ static const char *detail_of(const struct request *request,
         return "use a new Idempotency-Key for each new request; a key can be used again after a "
                "day";
     case OUTCOME_BUSY:
-        return "the lane has an unfinished task, or the blocked task may have started; task_id is "
-               "in the way";
+        return operation->number == BUSY_BLOCKED
+                   ? "the task that blocks names may have started; it must be created in the same "
+                     "request, or still be blocked by another task"
+                   : "the lane has an unfinished task, which task_id names";
     case OUTCOME_FENCED:
         return "the epoch in the request is out of date: another holder has taken over since";
     case OUTCOME_OWNED:

@@ -17,6 +17,7 @@ struct creation {
     struct execution *execution;
     struct operation_result *result;
     uint64_t first_object_id; /* Tasks of this request have it, or a higher one. */
+    uint32_t nth;             /* The one that is being created. */
     uint32_t n_created;
     bool has_blockers; /* One of the new tasks blocks another. */
 };
@@ -214,6 +215,16 @@ static enum status meet_lane(struct creation *creation, uint64_t agent,
 
 /* --- Making one --- */
 
+static void refuse_unknown_blocked(struct creation *creation)
+{
+    struct buffer *field = &creation->execution->row;
+
+    buffer_clear(field);
+    buffer_append_format(field, "/tasks/%u/blocks", creation->nth);
+    creation->result->outcome = OUTCOME_INVALID_FIELD;
+    creation->result->text = buffer_slice(field);
+}
+
 /* The task that shall wait for the new one: it was made before it in this request, or waits for
  * others still; else it may have started. */
 static enum status block(struct creation *creation, const struct new_task *given)
@@ -227,12 +238,17 @@ static enum status block(struct creation *creation, const struct new_task *given
         return STATUS_OK;
     }
     status = task_read(execution->txn, execution->ns.id, given->blocks, &was);
-    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+    if (status == STATUS_NOT_FOUND) {
+        refuse_unknown_blocked(creation);
+        return STATUS_OK;
+    }
+    if (status != STATUS_OK) {
         return status;
     }
-    if (status == STATUS_NOT_FOUND || was.status != TASK_QUEUED ||
+    if (was.status != TASK_QUEUED ||
         (was.blocked_by == 0 && was.object_id < creation->first_object_id)) {
         refuse_busy(creation->result, given->blocks);
+        creation->result->number = BUSY_BLOCKED;
         return STATUS_OK;
     }
     row = was;
@@ -363,6 +379,7 @@ enum status execute_tasks_create(struct execution *execution, const struct opera
         creation.has_blockers = creation.has_blockers || given->tasks[i].blocks.size > 0;
     }
     for (uint32_t i = 0; i < given->n_tasks && status == STATUS_OK; i++) {
+        creation.nth = i;
         status = create(&creation, &given->tasks[i], &ids[i]);
         if (status == STATUS_OK && result_is_refusal(result)) {
             return STATUS_OK;

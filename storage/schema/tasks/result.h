@@ -27,6 +27,12 @@ void polled_add(struct buffer *list, const struct polled *polled);
 /* The next one of a row of the kind ROW_POLLED; @walk starts as the row. False behind the last. */
 bool polled_next(struct slice *walk, struct polled *polled);
 
+/* The number of OUTCOME_BUSY: why its task is in the way. */
+enum busy_cause {
+    BUSY_LANE = 0,   /* It is unfinished, and in the lane of the new task. */
+    BUSY_BLOCKED = 1 /* The new task is to block it, but it may have started. */
+};
+
 struct created_task {
     bool is_duplicate; /* It was there already. */
     struct task_row row;

@@ -32,12 +32,25 @@ static void the_longest_backoff_needs_level_3_and_is_not_below_the_first(void **
     post(f, TASKS, task, 503, "not-ready");
 }
 
+static void blocks_says_whether_its_task_is_unknown_or_may_have_started(void **state)
+{
+    static const char tasks[] = "{\"tasks\":[{\"agent_id\":\"a\"},{\"agent_id\":\"a\"," "\"blocks\":\"t\"}]}";
+    struct api_fixture *f = *state;
+
+    api_refuses(f, "POST", TASKS, "", tasks, "invalid-field", "/tasks/1/blocks");
+    post(f, TASKS, tasks, 400, "does not exist");
+    api_refuses(f, "POST", NS "/transactions", "", "{\"ops\":[{\"method\":\"POST\",\"path\":\"tasks\",\"else\":\"skip\"," "\"body\":{\"tasks\":[{\"agent_id\":\"a\",\"blocks\":\"t\"}]}}]}", "invalid-field", "/ops/0/body/tasks/0/blocks");
+    post(f, TASKS, "{\"tasks\":[{\"id\":\"t\",\"agent_id\":\"a\"}]}", 201, NULL);
+    post(f, TASKS, tasks, 409, "may have started");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_longest_backoff_needs_level_3_and_is_not_below_the_first),
+        TEST(blocks_says_whether_its_task_is_unknown_or_may_have_started),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
