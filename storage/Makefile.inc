@@ -151,6 +151,7 @@ libstorage_a_SOURCES = \
 	storage/tasks/create.c \
 	storage/tasks/held.c storage/tasks/held.h \
 	storage/tasks/instance.c storage/tasks/instance.h \
+	storage/tasks/join.c storage/tasks/join.h \
 	storage/tasks/life.c storage/tasks/life.h \
 	storage/tasks/look.c storage/tasks/look.h \
 	storage/tasks/operations.h \

@@ -9,6 +9,7 @@
 #include "storage/nouns/token.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/instance.h"
+#include "storage/tasks/join.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/schedule.h"
 
@@ -105,6 +106,12 @@ static const struct noun nouns[] = {
         .key = KEY_TOKEN,
         .due = DUE_TOKEN,
         .expire = token_expire,
+    },
+    {
+        .name = "kept parts of a join",
+        .key = KEY_TASK_INDEX,
+        .due = DUE_PARTS,
+        .expire = join_expire_parts,
     },
 };
 

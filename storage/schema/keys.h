@@ -90,6 +90,7 @@ enum task_attribute {
     TASK_BY_SESSION = 2,
     TASK_BY_USER = 3,
     TASK_BY_BLOCKED = 4, /* The task that waits for it. */
+    TASK_BY_KEEPER = 5,  /* The same, if it is kept only for that task (tasks/join.h). */
     /* An agent's tasks with one status: 16 + status. */
     TASK_BY_AGENT_STATUS = 16
 };

@@ -18,7 +18,8 @@ enum due_kind {
     DUE_TASK = 5,
     DUE_INSTANCE = 6,
     DUE_ERASURE = 7,
-    DUE_TOKEN = 8
+    DUE_TOKEN = 8,
+    DUE_PARTS = 9 /* Of the task with this name (tasks/join.h). */
 };
 
 /* Move the entry of one thing: @old_due_ms as it was set before, @new_due_ms as it shall be; 0 for

@@ -4,6 +4,7 @@
 #include "base/core/mutation.h"
 #include "storage/schema/feature.h"
 #include "storage/state/expiry.h"
+#include "storage/tasks/join.h"
 
 #define PRIORITY_MS         3600000ull /* A step of priority counts like an hour of waiting. */
 #define MAX_BACKOFF_MS      3600000ull /* Unless the task has its own, or a longer first one. */
@@ -213,10 +214,9 @@ static enum status unblock(struct execution *execution, const struct task_row *e
 {
     struct task_row was;
     struct task_row row;
-    enum status status = task_read(execution->txn, execution->ns.id, ended->blocks, &was);
+    enum status status = join_read_blocked(execution, ended, &was);
 
-    if (status != STATUS_OK || was.blocked_by == 0 || was.object_id > ended->object_id) {
-        /* It was cancelled, and is gone; one that is younger has only its name. */
+    if (status != STATUS_OK || was.blocked_by == 0) {
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     row = was;
@@ -254,6 +254,9 @@ enum status life_end(struct execution *execution, enum task_status end, const st
     }
     if (status == STATUS_OK && row->blocks.size > 0 && !was->was_ended) {
         status = unblock(execution, row);
+    }
+    if (status == STATUS_OK && execution->feature_level >= FEATURE_LEVEL_KEPT_PARTS) {
+        status = join_release_parts(execution, row->id);
     }
     return status;
 }
@@ -354,6 +357,42 @@ enum status life_erase(struct execution *execution, struct task_row *row)
     return status == STATUS_OK ? task_save(execution, &was, NULL) : status;
 }
 
+/* A queued task leaves the queue, and gives up its place in its lane: its part may need that. */
+static enum status hold_back(struct execution *execution, const struct task_row *was,
+                             struct task_row *row)
+{
+    enum status status;
+
+    row->is_active = false;
+    if (row->holder.size > 0) { /* A lost worker must not continue it without that place. */
+        life_end_epoch(execution, row);
+    }
+    status = life_wait(execution, row);
+    if (status == STATUS_OK) {
+        status = task_save(execution, was, row);
+    }
+    return status == STATUS_OK && row->lane.size > 0
+               ? advance_lane(execution, row->agent_object_id, row->lane)
+               : status;
+}
+
+/* The task that @part blocks waits for it again, unless that task runs or has succeeded. */
+static enum status block_again(struct execution *execution, struct task_row *part)
+{
+    struct task_row was;
+    struct task_row row;
+    enum status status = join_read_blocked(execution, part, &was);
+
+    if (status != STATUS_OK || was.status == TASK_RUNNING || was.status == TASK_SUCCEEDED) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    part->was_ended = false;
+    row = was;
+    row.blocked_by++;
+    return row.status == TASK_QUEUED ? hold_back(execution, &was, &row)
+                                     : task_save(execution, &was, &row);
+}
+
 enum status life_retry(struct execution *execution, struct task_row *row)
 {
     struct task_row was = *row;
@@ -365,7 +404,11 @@ enum status life_retry(struct execution *execution, struct task_row *row)
     life_end_epoch(execution, row);
     row->ended_at_ms = 0;
     row->run_at_ms = execution->now_ms;
-    status = life_wait(execution, row);
+    status = execution->feature_level >= FEATURE_LEVEL_KEPT_PARTS ? block_again(execution, row)
+                                                                  : STATUS_OK;
+    if (status == STATUS_OK) {
+        status = life_wait(execution, row);
+    }
     return status == STATUS_OK ? task_save(execution, &was, row) : status;
 }
 
@@ -378,7 +421,7 @@ static enum status on_due(struct execution *execution, struct task_row *row)
     enum status status;
 
     if (!task_is_unfinished(row)) {
-        return task_save(execution, &was, NULL);
+        return join_remove_or_keep(execution, row);
     }
     if (row->status == TASK_QUEUED) {
         status = life_wait(execution, row);

@@ -69,6 +69,7 @@ enum entry {
     ENTRY_READY,
     ENTRY_WAITING,
     ENTRY_ACTIVE,
+    ENTRY_KEPT,
     ENTRIES
 };
 
@@ -122,6 +123,12 @@ static bool find_entry(uint64_t namespace_id, const struct task_row *row, enum e
         exists = row->is_active;
         if (exists) {
             *key = key_lane_task(row->agent_object_id, row->lane, true, row->object_id);
+        }
+        break;
+    case ENTRY_KEPT:
+        exists = task_is_kept_part(row);
+        if (exists) {
+            *key = index_key(namespace_id, row, TASK_BY_KEEPER, row->blocks);
         }
         break;
     case ENTRIES:

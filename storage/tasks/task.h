@@ -5,6 +5,7 @@
  *   payload, progress, result  by object id, each if it is not null
  *   index entries              in the order of creation: of all, by agent, session, user, the task
  *                              that waits for it, and by agent and status (but for "succeeded")
+ *   kept                       by the task that it is kept for, after its retention
  *   ready                      the agent's queue
  *   lane entries               behind others, or active
  *   held                       by the registration that runs it
@@ -21,6 +22,12 @@
 static inline bool task_is_unfinished(const struct task_row *row)
 {
     return row->status == TASK_QUEUED || row->status == TASK_RUNNING;
+}
+
+/* Its retention is over, but the task that it blocks has not ended (join.h). */
+static inline bool task_is_kept_part(const struct task_row *row)
+{
+    return !task_is_unfinished(row) && row->due_ms == 0 && row->blocks.size > 0;
 }
 
 /* STATUS_NOT_FOUND. */

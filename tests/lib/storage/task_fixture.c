@@ -243,7 +243,8 @@ static void expect_task(struct expected *expected, const struct task_row *row)
 
     expected->tasks++;
     expected->index += 2 + count_if(row->session_id.size > 0) + count_if(row->user_id.size > 0) +
-                       count_if(row->blocks.size > 0) + count_if(row->status != TASK_SUCCEEDED);
+                       count_if(row->blocks.size > 0) + count_if(row->status != TASK_SUCCEEDED) +
+                       count_if(task_is_kept_part(row));
     expected->ready += count_if(row->place == PLACE_READY);
     expected->lane_tasks += count_if(row->is_active) + count_if(row->place == PLACE_LANE);
     expected->held += count_if(row->status == TASK_RUNNING);

@@ -160,8 +160,9 @@ static const struct number erasure_stages[] = {
 };
 
 static const struct number due_kinds[] = {
-    NUMBER(DUE_ITEM), NUMBER(DUE_SESSION),  NUMBER(DUE_TOMBSTONE), NUMBER(DUE_IDEMPOTENCY),
-    NUMBER(DUE_TASK), NUMBER(DUE_INSTANCE), NUMBER(DUE_ERASURE),   NUMBER(DUE_TOKEN),
+    NUMBER(DUE_ITEM),        NUMBER(DUE_SESSION), NUMBER(DUE_TOMBSTONE),
+    NUMBER(DUE_IDEMPOTENCY), NUMBER(DUE_TASK),    NUMBER(DUE_INSTANCE),
+    NUMBER(DUE_ERASURE),     NUMBER(DUE_TOKEN),   NUMBER(DUE_PARTS),
 };
 
 static const struct number purge_kinds[] = {

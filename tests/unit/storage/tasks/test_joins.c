@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "storage/schema/feature.h"
 #include "tests/lib/storage/task_fixture.h"
 
 static void a_join_starts_once_after_all_that_it_waits_for(void **state)
@@ -90,6 +91,112 @@ static void a_task_does_not_wait_for_what_an_earlier_one_of_its_name_waited_for(
     assert_int_equal(task_row_of(f, "sum").place, PLACE_READY);
 }
 
+/* "sum" and its parts p0, p1, ..., which are kept for a second, all in @lane. */
+static void create_join(struct execution_fixture *f, unsigned level, uint32_t n_parts,
+                        const char *lane)
+{
+    struct new_task tasks[LIMIT_CREATED_TASKS] = {task_in_lane("sum", lane)};
+    char ids[LIMIT_CREATED_TASKS][12];
+
+    f->execution.feature_level = level;
+    for (uint32_t i = 0; i < n_parts; i++) {
+        (void)snprintf(ids[i], sizeof ids[i], "p%u", i);
+        tasks[i + 1] = task_in_lane(ids[i], lane);
+        tasks[i + 1].blocks = slice_of_string("sum");
+        tasks[i + 1].retention_ms = 1000;
+    }
+    assert_int_equal(create_tasks(f, tasks, n_parts + 1), OUTCOME_CREATED);
+}
+
+static void step(struct execution_fixture *f, enum operation_kind kind, const char *id)
+{
+    assert_int_equal(task_step(f, kind, id, task_row_of(f, id).epoch), OUTCOME_OK);
+    tasks_check_records(f);
+}
+
+static void parts_are_kept_until_the_blocked_task_has_ended(void **state)
+{
+    struct execution_fixture *f = *state;
+    char id[12];
+
+    create_join(f, FEATURE_LEVEL_KEPT_PARTS, 200, "");
+    for (unsigned i = 0; i < 200; i++) {
+        (void)snprintf(id, sizeof id, "p%u", i);
+        assert_int_equal(task_step(f, OPERATION_TASK_COMPLETE, id, 0), OUTCOME_OK);
+    }
+    task_wait_ms(f, 1000);
+    assert_int_equal(execution_count(f, KEY_TASK), 201);
+
+    step(f, OPERATION_TASK_COMPLETE, "sum");
+    f->now_ms++;
+    (void)execution_maintain(f, 40);
+    assert_in_range(execution_count(f, KEY_TASK), 190, 200);
+    for (unsigned i = 0; i < 20; i++) {
+        task_wait_ms(f, 1);
+    }
+    assert_int_equal(execution_count(f, KEY_TASK), 1);
+    tasks_check_records(f);
+}
+
+static void parts_stay_if_the_blocked_task_starts_over_at_once(void **state)
+{
+    struct execution_fixture *f = *state;
+
+    create_join(f, FEATURE_LEVEL_KEPT_PARTS, 1, "");
+    step(f, OPERATION_TASK_CANCEL, "p0");
+    task_wait_ms(f, 1000);
+    for (unsigned i = 0; i < 2; i++) {
+        step(f, OPERATION_TASK_CANCEL, "sum");
+        step(f, OPERATION_TASK_RETRY, "sum");
+    }
+    task_wait_ms(f, 1);
+
+    step(f, OPERATION_TASK_RETRY, "p0");
+    assert_int_equal(task_row_of(f, "sum").blocked_by, 1);
+}
+
+static void a_retried_part_blocks_again_and_gets_the_lane(void **state)
+{
+    struct execution_fixture *f = *state;
+
+    create_join(f, FEATURE_LEVEL_KEPT_PARTS, 1, "l");
+    step(f, OPERATION_TASK_CANCEL, "p0");
+    assert_int_equal(task_row_of(f, "sum").place, PLACE_READY);
+
+    step(f, OPERATION_TASK_RETRY, "p0");
+    assert_int_equal(task_row_of(f, "sum").place, PLACE_NONE);
+    assert_int_equal(task_row_of(f, "p0").place, PLACE_READY);
+    step(f, OPERATION_TASK_COMPLETE, "p0");
+    assert_int_equal(task_row_of(f, "sum").place, PLACE_READY);
+}
+
+static void a_part_that_is_retried_before_its_sum_blocks_it(void **state)
+{
+    struct execution_fixture *f = *state;
+
+    create_join(f, FEATURE_LEVEL_KEPT_PARTS, 1, "");
+    step(f, OPERATION_TASK_CANCEL, "p0");
+    step(f, OPERATION_TASK_CANCEL, "sum");
+
+    step(f, OPERATION_TASK_RETRY, "p0");
+    step(f, OPERATION_TASK_RETRY, "sum");
+    assert_int_equal(task_row_of(f, "sum").place, PLACE_NONE);
+}
+
+static void at_level_2_parts_expire_and_block_once(void **state)
+{
+    struct execution_fixture *f = *state;
+
+    create_join(f, 2, 2, "");
+    step(f, OPERATION_TASK_COMPLETE, "p0");
+    step(f, OPERATION_TASK_CANCEL, "p1");
+    step(f, OPERATION_TASK_RETRY, "p1");
+    task_wait_ms(f, 1000);
+
+    assert_int_equal(task_row_of(f, "sum").blocked_by, 0);
+    assert_int_equal(execution_count(f, KEY_TASK), 2);
+}
+
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
 
@@ -99,6 +206,11 @@ int main(void)
         TEST(a_join_starts_once_after_all_that_it_waits_for),
         TEST(what_may_have_started_cannot_be_blocked),
         TEST(a_task_does_not_wait_for_what_an_earlier_one_of_its_name_waited_for),
+        TEST(parts_are_kept_until_the_blocked_task_has_ended),
+        TEST(parts_stay_if_the_blocked_task_starts_over_at_once),
+        TEST(a_retried_part_blocks_again_and_gets_the_lane),
+        TEST(a_part_that_is_retried_before_its_sum_blocks_it),
+        TEST(at_level_2_parts_expire_and_block_once),
     };
 
     return cmocka_run_group_tests_name("joins", tests, NULL, NULL);

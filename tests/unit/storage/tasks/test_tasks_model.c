@@ -15,6 +15,7 @@
 
 #include <cmocka.h>
 
+#include "storage/schema/feature.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/storage/task_fixture.h"
 
@@ -223,7 +224,11 @@ static unsigned check(struct model *m)
         unfinished++;
         for (unsigned j = 1; j < sizeof lanes / sizeof *lanes; j++) {
             if (slice_equals_string(row.lane, lanes[j].name)) {
-                started[j] += row.attempt > 0 ? 1 : 0;
+                /* A sum whose part was retried has given up its place, and its epoch. */
+                bool is_held_back = m->f->execution.feature_level >= FEATURE_LEVEL_KEPT_PARTS &&
+                                    !row.is_active && row.holder.size == 0;
+
+                started[j] += row.attempt > 0 && !is_held_back ? 1 : 0;
                 active[j] += row.is_active ? 1 : 0;
                 has_waiting[j] = has_waiting[j] || row.place == PLACE_LANE;
             }
@@ -244,6 +249,7 @@ static unsigned run(struct execution_fixture *f, uint64_t seed)
 
     assert_non_null(m);
     *m = (struct model){.f = f, .random = seed * 0x9e3779b97f4a7c15u + 1};
+    f->execution.feature_level = seed % 2 == 0 ? 2 : FEATURE_LEVEL;
     for (unsigned i = 0; i < WORKERS; i++) {
         m->epochs[i] = worker_register(f, names[i]);
     }

@@ -1,0 +1,99 @@
+#include "storage/tasks/join.h"
+
+#include "storage/schema/feature.h"
+#include "storage/state/expiry.h"
+
+enum status join_read_blocked(struct execution *execution, const struct task_row *part,
+                              struct task_row *blocked)
+{
+    enum status status;
+
+    if (part->blocks.size == 0) {
+        return STATUS_NOT_FOUND;
+    }
+    status = task_read(execution->txn, execution->ns.id, part->blocks, blocked);
+    /* A task that is younger than the part has only reused the id. */
+    return status == STATUS_OK && blocked->object_id > part->object_id ? STATUS_NOT_FOUND : status;
+}
+
+static enum status is_needed(struct execution *execution, const struct task_row *part, bool *needed)
+{
+    struct task_row blocked;
+    enum status status = execution->feature_level >= FEATURE_LEVEL_KEPT_PARTS
+                             ? join_read_blocked(execution, part, &blocked)
+                             : STATUS_NOT_FOUND;
+
+    *needed = status == STATUS_OK && task_is_unfinished(&blocked);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+enum status join_remove_or_keep(struct execution *execution, const struct task_row *row)
+{
+    struct task_row kept = *row;
+    bool needed;
+    enum status status = is_needed(execution, row, &needed);
+
+    kept.due_ms = 0;
+    return status == STATUS_OK ? task_save(execution, row, needed ? &kept : NULL) : status;
+}
+
+enum status join_release_parts(struct execution *execution, struct slice id)
+{
+    /* Not now: maintenance deletes the entry that it is working on, which may have this time. */
+    uint64_t due_ms = execution->now_ms + 1;
+    struct key key = key_due(due_ms, DUE_PARTS, execution->ns.id, id);
+    struct key prefix = key_task_index_prefix(execution->ns.id, TASK_BY_KEEPER, id);
+    struct slice payload;
+    struct slice found;
+    enum status status =
+        txn_seek(execution->txn, key_slice(&prefix), key_slice(&prefix), &found, &payload);
+
+    if (status != STATUS_OK) {
+        return status == STATUS_END ? STATUS_OK : status;
+    }
+    status = txn_get(execution->txn, key_slice(&key), &payload);
+    return status == STATUS_NOT_FOUND
+               ? expiry_set(execution->txn, DUE_PARTS, execution->ns.id, id, 0, due_ms)
+               : status;
+}
+
+/* STATUS_END: no part is left to be removed. The parts of an earlier task with this id come first,
+ * so if one part is needed, all later ones are. */
+static enum status remove_first(struct execution *execution, struct slice id)
+{
+    struct key prefix = key_task_index_prefix(execution->ns.id, TASK_BY_KEEPER, id);
+    struct task_row part;
+    struct slice part_id;
+    struct slice found;
+    bool needed = false;
+    enum status status = txn_first(execution->txn, key_slice(&prefix), &found, &part_id);
+
+    if (status == STATUS_OK) {
+        status = task_read(execution->txn, execution->ns.id, part_id, &part);
+    }
+    if (status == STATUS_OK) {
+        status = is_needed(execution, &part, &needed);
+    }
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
+    }
+    return needed ? STATUS_END : task_save(execution, &part, NULL);
+}
+
+enum status join_expire_parts(struct execution *execution, uint64_t namespace_id, struct slice id,
+                              uint32_t *budget)
+{
+    enum status status = execution_enter_id(execution, namespace_id);
+
+    if (status == STATUS_NOT_FOUND) {
+        return STATUS_OK; /* The namespace is deleted, and its tasks go with it. */
+    }
+    while (status == STATUS_OK && *budget > 0) {
+        task_spend(budget);
+        status = remove_first(execution, id);
+    }
+    if (status == STATUS_OK) {
+        return join_release_parts(execution, id); /* The next step continues. */
+    }
+    return status == STATUS_END ? STATUS_OK : status;
+}
