@@ -99,6 +99,9 @@ static void look_up_agent(struct request *request, struct view *view)
         return;
     }
     status = look_agent(view, ns.id, request->captures[0], &row, &counts);
+    if (status == STATUS_OK) {
+        status = look_exact_counts(view, ns.id, &row, &counts);
+    }
     if (status != STATUS_OK) {
         page_fail(request, view, status);
         return;
@@ -217,6 +220,9 @@ void instance_get(struct request *request)
 struct agent_list {
     struct page_query query;
     struct page page;
+    struct view *view;
+    uint64_t namespace_id;
+    enum status status; /* Of add_agent(). */
 };
 
 static enum status read_list(struct input *input, void *data)
@@ -234,11 +240,13 @@ static enum status read_list(struct input *input, void *data)
 static bool add_agent(void *data, const struct agent_row *row, const struct agent_counts *counts)
 {
     struct agent_list *list = data;
+    struct agent_counts exact = *counts;
 
-    if (!page_begin_row(&list->page)) {
+    list->status = look_exact_counts(list->view, list->namespace_id, row, &exact);
+    if (list->status != STATUS_OK || !page_begin_row(&list->page)) {
         return false;
     }
-    render_agent(&list->page.response.body, row, counts);
+    render_agent(&list->page.response.body, row, &exact);
     return page_end_row(&list->page);
 }
 
@@ -267,11 +275,14 @@ static void answer_list(struct request *request, struct view *view, void *data)
         page_fail(request, view, STATUS_NOT_FOUND); /* No agent has such an id. */
         return;
     }
+    list->view = view;
+    list->namespace_id = ns.id;
     page_begin(&list->page, query);
     status = request->n_captures == 0
                  ? look_agents(view, ns.id, query->order, &query->position, add_agent, list)
                  : look_instances(view, ns.id, request->captures[0], query->order, &query->position,
                                   add_instance, list);
+    status = status == STATUS_OK ? list->status : status;
     if (page_end(&list->page, query, request, view, status)) {
         page_respond(&list->page, request, view);
     }

@@ -38,6 +38,7 @@
  * - a back-off can be longer than an hour; max_backoff_ms (tasks/life.c)
  * - a task that is replaced gets the user, session and settings of the new one (tasks/create.c)
  * - a part is kept for the task that it blocks, and blocks it again on retry (tasks/join.h)
+ * - an agent's counts of ended tasks are those of its stored tasks (tasks/agent.c)
  * - tasks that a poll gets again count for LIMIT_POLL_BYTES (tasks/poll.c)
  * - an instance adopts tasks only up to LIMIT_HELD_TASKS (tasks/poll.c)
  * - the changes of a command fit into one record (change.h)
@@ -96,6 +97,9 @@
 
 /* The first that keeps a part for the task that it blocks, and lets a retried part block again. */
 #define FEATURE_LEVEL_KEPT_PARTS 3
+
+/* The first at which an agent's counts of ended tasks also fall. */
+#define FEATURE_LEVEL_AGENT_COUNTS 3
 
 /* The first that refuses a client's command whose changes do not fit into one record. */
 #define FEATURE_LEVEL_CHANGE_LIMIT 3

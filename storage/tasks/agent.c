@@ -1,6 +1,7 @@
 #include "storage/tasks/agent.h"
 
 #include "base/core/check.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/state/metadata.h"
 #include "storage/tasks/operations.h"
@@ -25,6 +26,46 @@ enum status agent_read_counts(struct txn *txn, uint64_t agent, struct agent_coun
         return STATUS_CORRUPT;
     }
     return status == STATUS_OK ? agent_counts_decode(payload, counts) : status;
+}
+
+static enum status count_by_status(struct txn *txn, uint64_t namespace_id, struct slice id,
+                                   enum task_status which, uint64_t *n)
+{
+    struct key prefix = key_task_index_prefix(namespace_id, TASK_BY_AGENT_STATUS + which, id);
+    struct cursor *cursor;
+    struct slice payload;
+    struct slice found;
+    enum status status = cursor_open(txn, &cursor);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    *n = 0;
+    status = cursor_seek(cursor, key_slice(&prefix), &found, &payload);
+    while (status == STATUS_OK && slice_starts_with(found, key_slice(&prefix))) {
+        ++*n;
+        status = cursor_next(cursor, &found, &payload);
+    }
+    cursor_close(cursor);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+/* No count is ever too low, so all are right if their sum is. */
+enum status agent_correct_counts(struct txn *txn, uint64_t namespace_id, struct slice id,
+                                 struct agent_counts *counts)
+{
+    uint64_t n_ended = counts->tasks - counts->queued - counts->running;
+    enum status status;
+
+    if (counts->succeeded + counts->failed + counts->cancelled == n_ended) {
+        return STATUS_OK;
+    }
+    status = count_by_status(txn, namespace_id, id, TASK_FAILED, &counts->failed);
+    if (status == STATUS_OK) {
+        status = count_by_status(txn, namespace_id, id, TASK_CANCELLED, &counts->cancelled);
+    }
+    counts->succeeded = n_ended - counts->failed - counts->cancelled; /* They have no index. */
+    return status;
 }
 
 uint64_t agent_room(const struct agent_row *row, const struct agent_counts *counts, uint64_t now_ms)
@@ -113,6 +154,20 @@ static uint64_t *ended(struct agent_counts *counts, enum task_status status)
     return NULL;
 }
 
+/* The stored task @was leaves its status. */
+static enum status count_out_ended(struct execution *execution, const struct task_row *was,
+                                   struct agent_counts *counts)
+{
+    uint64_t *end = ended(counts, was->status);
+    enum status status =
+        agent_correct_counts(execution->txn, execution->ns.id, was->agent_id, counts);
+
+    if (status == STATUS_OK && end != NULL) {
+        *end -= 1;
+    }
+    return status;
+}
+
 enum status agent_count_task(struct execution *execution, const struct task_row *was,
                              const struct task_row *now)
 {
@@ -135,6 +190,12 @@ enum status agent_count_task(struct execution *execution, const struct task_row 
     }
     if (has_status) {
         return STATUS_OK;
+    }
+    if (was != NULL && execution->feature_level >= FEATURE_LEVEL_AGENT_COUNTS) {
+        status = count_out_ended(execution, was, counts);
+        if (status != STATUS_OK) {
+            return status;
+        }
     }
     counts->tasks += (now != NULL ? 1u : 0u) - (uint64_t)(was != NULL ? 1u : 0u);
     counts->queued -= was != NULL && was->status == TASK_QUEUED ? 1 : 0;

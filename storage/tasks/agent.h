@@ -16,6 +16,11 @@ MUST_USE enum status agent_read(struct txn *txn, uint64_t namespace_id, struct s
 MUST_USE enum status agent_read_counts(struct txn *txn, uint64_t agent,
                                        struct agent_counts *counts);
 
+/* Below FEATURE_LEVEL_AGENT_COUNTS, the counts of ended tasks only grow. If @counts of the agent
+ * @id are too high for that reason, count its failed and cancelled tasks again. Any thread. */
+MUST_USE enum status agent_correct_counts(struct txn *txn, uint64_t namespace_id, struct slice id,
+                                          struct agent_counts *counts);
+
 /* The counts of @agent, to be read and changed until another one is asked for. */
 MUST_USE enum status agent_count(struct execution *execution, uint64_t agent,
                                  struct agent_counts **counts);

@@ -19,6 +19,12 @@ enum status look_agent(struct view *view, uint64_t namespace_id, struct slice id
     return status == STATUS_OK ? agent_read_counts(view->txn, row->object_id, counts) : status;
 }
 
+enum status look_exact_counts(struct view *view, uint64_t namespace_id, const struct agent_row *row,
+                              struct agent_counts *counts)
+{
+    return agent_correct_counts(view->txn, namespace_id, row->id, counts);
+}
+
 static enum status read_instance(struct view *view, uint64_t namespace_id, struct slice agent_id,
                                  struct slice id, struct agent_row *agent, struct instance_row *row)
 {

@@ -14,6 +14,10 @@ MUST_USE enum status look_instance(struct view *view, uint64_t namespace_id, str
 MUST_USE enum status look_task(struct view *view, uint64_t namespace_id, struct slice id,
                                struct task_row *row);
 
+/* Make the counts of ended tasks exact, which they may not be after an upgrade (agent.h). */
+MUST_USE enum status look_exact_counts(struct view *view, uint64_t namespace_id,
+                                       const struct agent_row *row, struct agent_counts *counts);
+
 /* The documents of a task that are kept apart from its row; empty: null. */
 struct task_values {
     struct slice payload;

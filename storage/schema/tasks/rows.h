@@ -20,7 +20,7 @@ struct agent_counts {
     uint64_t tasks;     /* That are stored, ended ones too. */
     uint64_t queued;
     uint64_t running;
-    /* Ended so since the agent was created. */
+    /* That are stored. Below FEATURE_LEVEL_AGENT_COUNTS they only grow: agent_correct_counts(). */
     uint64_t succeeded;
     uint64_t failed;
     uint64_t cancelled;
@@ -75,7 +75,7 @@ struct task_row {
     uint64_t max_attempts;
     uint64_t backoff_ms;
     uint64_t max_backoff_ms; /* 0: null. */
-    uint64_t timeout_ms; /* 0: null. */
+    uint64_t timeout_ms;     /* 0: null. */
     uint64_t retention_ms;
     uint64_t epoch;           /* 0: no worker has had it. */
     struct slice holder;      /* The instance's id; empty: null. */

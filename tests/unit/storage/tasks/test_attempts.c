@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "storage/schema/feature.h"
+#include "storage/tasks/look.h"
 #include "tests/lib/storage/task_fixture.h"
 
 #define HOUR_MS 3600000ull
@@ -69,6 +70,53 @@ static void a_backoff_doubles_up_to_the_limit_of_its_task(void **state)
     assert_int_equal(fail_and_wait(*state, epoch), 3 * HOUR_MS);
 }
 
+/* Each of three tasks ends in its own way. Then one starts over, and another expires. */
+static void end_three_and_keep_one(struct execution_fixture *f, unsigned level)
+{
+    struct new_task tasks[] = {task_new("failed"), task_new("retried"), task_new("expired")};
+
+    f->execution.feature_level = level;
+    tasks[0].max_attempts = 0;
+    tasks[2].retention_ms = 1;
+    assert_int_equal(create_tasks(f, tasks, 3), OUTCOME_CREATED);
+    assert_int_equal(task_step(f, OPERATION_TASK_FAIL, "failed", 0), OUTCOME_OK);
+    assert_int_equal(task_step(f, OPERATION_TASK_CANCEL, "retried", 0), OUTCOME_OK);
+    assert_int_equal(task_step(f, OPERATION_TASK_COMPLETE, "expired", 0), OUTCOME_OK);
+    assert_int_equal(task_step(f, OPERATION_TASK_RETRY, "retried", 0), OUTCOME_OK);
+    task_wait_ms(f, 1);
+}
+
+static void expect_ended(struct agent_counts counts, uint64_t succeeded, uint64_t failed, uint64_t cancelled)
+{
+    assert_int_equal(counts.succeeded, succeeded);
+    assert_int_equal(counts.failed, failed);
+    assert_int_equal(counts.cancelled, cancelled);
+}
+
+static void an_agent_counts_the_ended_tasks_that_are_stored(void **state)
+{
+    end_three_and_keep_one(*state, FEATURE_LEVEL_AGENT_COUNTS);
+
+    expect_ended(agent_counts_of(*state), 0, 1, 0);
+}
+
+static void counts_that_grew_at_level_2_are_corrected(void **state)
+{
+    struct execution_fixture *f = *state;
+    struct agent_counts counts;
+    struct agent_row row;
+
+    end_three_and_keep_one(f, 2);
+    assert_int_equal(look_agent(&f->view, FIXTURE_NAMESPACE_ID, slice_of_string(TASK_AGENT), &row, &counts), STATUS_OK);
+    expect_ended(counts, 1, 1, 1);
+    assert_int_equal(look_exact_counts(&f->view, FIXTURE_NAMESPACE_ID, &row, &counts), STATUS_OK);
+    expect_ended(counts, 0, 1, 0);
+
+    f->execution.feature_level = FEATURE_LEVEL_AGENT_COUNTS;
+    assert_int_equal(task_step(f, OPERATION_TASK_RETRY, "failed", 0), OUTCOME_OK);
+    expect_ended(agent_counts_of(f), 0, 0, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
 
 int main(void)
@@ -78,6 +126,8 @@ int main(void)
         TEST(at_level_2_no_backoff_is_longer_than_an_hour),
         TEST(by_default_a_backoff_doubles_up_to_an_hour),
         TEST(a_backoff_doubles_up_to_the_limit_of_its_task),
+        TEST(an_agent_counts_the_ended_tasks_that_are_stored),
+        TEST(counts_that_grew_at_level_2_are_corrected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
