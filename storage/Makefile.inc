@@ -149,6 +149,7 @@ libstorage_a_SOURCES = \
 	storage/state/view_walk.h \
 	storage/tasks/agent.c storage/tasks/agent.h \
 	storage/tasks/create.c \
+	storage/tasks/epoch.c storage/tasks/epoch.h \
 	storage/tasks/held.c storage/tasks/held.h \
 	storage/tasks/instance.c storage/tasks/instance.h \
 	storage/tasks/join.c storage/tasks/join.h \

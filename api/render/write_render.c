@@ -26,6 +26,33 @@ static const char *detail_of_field(struct slice pointer)
     return "the field would not be valid after this write";
 }
 
+/* @reason is empty if the epoch is that of a session or an instance. */
+static const char *detail_of_fence(struct slice reason)
+{
+    static const char *const details[FENCE_REASONS] = {
+        [FENCE_NO_TASK] = "the task does not exist; it may have been removed or erased",
+        [FENCE_RESTORED] = "the epoch is from before the cluster was restored",
+        [FENCE_UNKNOWN_EPOCH] = "the task has never had this epoch; send the one that came with "
+                                "the task, not that of the instance",
+        [FENCE_TAKEN_OVER] = "the epoch is out of date: the task was given to a worker since",
+        [FENCE_WORKER_LOST] = "the task has failed: its worker was lost in the last attempt; poll "
+                              "more often, or register with a longer ttl_ms",
+        [FENCE_TIMEOUT] = "the attempt is over: it took longer than timeout_ms",
+        [FENCE_REQUEUED] = "the attempt is over, and the task is queued again",
+        [FENCE_SUCCEEDED] = "the task has already succeeded",
+        [FENCE_FAILED] = "the task has already failed",
+        [FENCE_CANCELLED] = "the task was cancelled",
+    };
+
+    for (enum fence_reason i = 0; i < FENCE_REASONS; i++) {
+        if (slice_equals_string(reason, fence_reason_name(i))) {
+            return details[i];
+        }
+    }
+    return "the epoch in the request is not the current one: another process has claimed the "
+           "session or registered the instance, the session is gone, or the cluster was restored";
+}
+
 /* What a client may need beyond the name of the problem. */
 static const char *detail_of(const struct request *request,
                              const struct operation_result *operation)
@@ -71,7 +98,7 @@ static const char *detail_of(const struct request *request,
                      "request, or still be blocked by another task"
                    : "the lane has an unfinished task, which task_id names";
     case OUTCOME_FENCED:
-        return "the epoch in the request is out of date: another holder has taken over since";
+        return detail_of_fence(operation->text);
     case OUTCOME_OWNED:
         return "another live instance owns the session; send the client to address, or if nobody "
                "answers there, claim again with this epoch as takeover";
@@ -175,6 +202,9 @@ static void render_failure_facts(const struct operation_result *operation, const
         break;
     case OUTCOME_FENCED:
         problem_number(response, "epoch", operation->number);
+        if (operation->text.size > 0) {
+            problem_text(response, "reason", operation->text);
+        }
         break;
     case OUTCOME_PRECONDITION_FAILED:
         if (operation->number == 0) {

@@ -26,6 +26,7 @@
 #include "base/os/clock.h"
 #include "base/core/limits.h"
 #include "base/core/memory.h"
+#include "base/os/log.h"
 #include "base/os/thread.h"
 #include "base/os/watchdog.h"
 #include "storage/kv/paced_writes.h"
@@ -87,6 +88,7 @@ struct applier {
     uint64_t rest_ns;    /* That is owed. */
     uint64_t resumed_ns; /* After the last entry, and its rest. */
     unsigned random;
+    struct log_limit lost_workers;
 };
 
 /* All nodes execute the same entries at the same time. If they flushed at the same time too, they
@@ -426,6 +428,21 @@ static void on_command(void *data, const struct command *command, uint64_t write
     rates_on_command(applier->options.rates, command, writes_per_s, clock_ms(), time_ms);
 }
 
+static void on_worker_lost(void *data, struct slice ns, const struct task_row *task)
+{
+    struct applier *applier = data;
+
+    if (log_limit_allows(&applier->lost_workers, clock_ms())) {
+        log_warn("tasks",
+                 "a task lost its worker namespace=%.*s task=%.*s agent=%.*s instance=%.*s "
+                 "attempt=%llu",
+                 (int)ns.size, (const char *)ns.data, (int)task->id.size,
+                 (const char *)task->id.data, (int)task->agent_id.size,
+                 (const char *)task->agent_id.data, (int)task->holder.size,
+                 (const char *)task->holder.data, (unsigned long long)task->attempt);
+    }
+}
+
 static enum status execute(struct applier *applier, struct applied *work, struct error *error)
 {
     struct machine *machine = applier->machine;
@@ -608,6 +625,7 @@ enum status applier_open(const struct applier_options *options, struct applier *
     if (status != STATUS_OK) {
         goto err_after_alloc;
     }
+    machine_watch_workers(a->machine, on_worker_lost, a);
     if (options->rates != NULL) {
         machine_watch(a->machine, on_command, a);
     }

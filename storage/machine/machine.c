@@ -31,7 +31,7 @@
 #include "storage/schema/origin.h"
 #include "storage/state/change.h"
 #include "storage/state/quota_check.h"
-#include "storage/tasks/task.h"
+#include "storage/tasks/epoch.h"
 
 #define LOCAL_MACHINE   "machine"
 #define MACHINE_VERSION 1
@@ -187,6 +187,12 @@ void machine_watch(struct machine *machine, machine_command_cb on_command, void 
     machine->on_command_data = data;
 }
 
+void machine_watch_workers(struct machine *machine, worker_lost_cb on_lost, void *data)
+{
+    machine->execution.on_worker_lost = on_lost;
+    machine->execution.on_worker_lost_data = data;
+}
+
 static enum status begin(struct machine *machine, struct error *error)
 {
     enum status status;
@@ -246,7 +252,8 @@ static bool is_skipped(const struct operation *operation, enum outcome outcome)
 static enum status execute_operation(struct execution *execution, const struct operation *operation,
                                      struct operation_result *result)
 {
-    enum status status = task_fence(execution, &operation->preconditions, result);
+    enum status status = epoch_check_task(execution->txn, execution->ns.id,
+                                          execution->numbers_above, &operation->preconditions, result);
 
     if (status != STATUS_OK || result->outcome == OUTCOME_FENCED) {
         return status;
@@ -287,6 +294,7 @@ static enum status execute_operations(struct machine *machine, const struct comm
         execution->work_bytes += result.row.size;
         if (is_skipped(&command->operations[i], result.outcome)) {
             result.row_kind = ROW_SKIPPED;
+            result.text = slice_of(NULL, 0); /* Stored results have no reason for a fence. */
         }
         if (machine->result.size + result.row.size > LIMIT_COMMAND_BYTES ||
             execution->written_bytes > LIMIT_TRANSACTION_WRITES ||

@@ -12,6 +12,7 @@
 
 #include "storage/schema/feature.h"
 #include "storage/schema/tasks/fields.h"
+#include "storage/state/execution.h"
 
 struct command;
 struct machine;
@@ -35,6 +36,9 @@ typedef void (*machine_result_cb)(void *data, uint32_t bundle, uint32_t command,
 typedef void (*machine_command_cb)(void *data, const struct command *command, uint64_t writes_per_s,
                                    uint64_t time_ms);
 void machine_watch(struct machine *machine, machine_command_cb on_command, void *data);
+
+/* Have @on_lost called during execution for each attempt whose worker is lost. */
+void machine_watch_workers(struct machine *machine, worker_lost_cb on_lost, void *data);
 
 /* Execute the entry at @index. @on_result runs once per command, in order, except when the index
  * was executed before.

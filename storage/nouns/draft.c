@@ -2,8 +2,7 @@
 
 #include "storage/schema/keys.h"
 #include "storage/schema/origin.h"
-#include "storage/tasks/look.h"
-#include "storage/tasks/task.h"
+#include "storage/tasks/epoch.h"
 
 enum status draft_was_appended(struct view *view, const struct session_row *session,
                                struct slice event_id)
@@ -14,30 +13,20 @@ enum status draft_was_appended(struct view *view, const struct session_row *sess
     return txn_get(view->txn, key_slice(&key), &payload);
 }
 
-/* As task_fence() does. */
 static enum status check_task(struct view *view, uint64_t namespace_id,
                               const struct preconditions *preconditions,
                               struct operation_result *result)
 {
-    struct task_row task = {0};
+    struct origin_row origin;
     enum status status;
 
     if (preconditions->task_id.size == 0) {
         return STATUS_OK;
     }
-    status = look_task(view, namespace_id, preconditions->task_id, &task);
-    if (status == STATUS_OK) {
-        status = origin_current_epoch(view->txn, &task.epoch);
-    }
-    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
-        return status;
-    }
-    if (status == STATUS_NOT_FOUND || !task_is_unfinished(&task) ||
-        task.epoch != preconditions->task_epoch) {
-        result->outcome = OUTCOME_FENCED;
-        result->number = task.epoch;
-    }
-    return STATUS_OK;
+    status = origin_read(view->txn, &origin);
+    return status == STATUS_OK ? epoch_check_task(view->txn, namespace_id, origin.numbers_above,
+                                                  preconditions, result)
+                               : status;
 }
 
 enum status draft_check(struct view *view, uint64_t namespace_id, const struct session_row *session,

@@ -50,6 +50,9 @@ struct agent_tally {
 #define EXECUTION_WORK_BYTES   (32u << 20)
 #define EXECUTION_CHANGE_BYTES 1024u
 
+/* An attempt of @task in the namespace @ns ends because its worker is lost. Both are borrowed. */
+typedef void (*worker_lost_cb)(void *data, struct slice ns, const struct task_row *task);
+
 struct execution {
     struct txn *txn;
     uint64_t now_ms;        /* The entry's time. */
@@ -78,6 +81,8 @@ struct execution {
     size_t written_bytes;                /* Of items, by this command. */
     uint64_t work_bytes;                 /* Of this entry, also by commands that were undone. */
     uint64_t tasks_ended[TASK_STATUSES]; /* Since the machine was opened, by how they ended. */
+    worker_lost_cb on_worker_lost;       /* Or NULL. It has no effect on the state. */
+    void *on_worker_lost_data;
 
     /* Private. */
     struct buffer ns_record;                   /* What @ns borrows from. */

@@ -1,6 +1,7 @@
 #include "storage/tasks/instance.h"
 
 #include "base/core/check.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/state/metadata.h"
 #include "storage/tasks/agent.h"
@@ -242,6 +243,30 @@ enum status instance_revive(struct execution *execution, uint64_t agent, struct 
 
 /* --- Maintenance --- */
 
+/* The worker of @row did not leave: its lease ended, or another process took its name. */
+static enum status note_loss(struct execution *execution, struct task_row *row)
+{
+    struct instance_row instance;
+    bool was_replaced;
+    enum status status =
+        instance_read(execution->txn, row->agent_object_id, row->holder, &instance);
+
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    was_replaced = status == STATUS_OK && instance.epoch != row->holder_epoch;
+    if (execution->feature_level >= FEATURE_LEVEL_ATTEMPT_ERRORS) {
+        row->error_type = slice_of_string(TASK_ERROR_WORKER_LOST);
+        row->error_message = slice_of_string(
+            was_replaced ? "another process registered under the name of the worker"
+                         : "the worker did not poll before its lease ended");
+    }
+    if (execution->on_worker_lost != NULL) {
+        execution->on_worker_lost(execution->on_worker_lost_data, execution->ns.name, row);
+    }
+    return STATUS_OK;
+}
+
 static enum status free_one(struct execution *execution, struct slice id, bool counts)
 {
     const struct life_return how = {.is_counted = counts, .can_be_continued = true};
@@ -249,7 +274,11 @@ static enum status free_one(struct execution *execution, struct slice id, bool c
     struct task_row row;
     enum status status = task_read(execution->txn, execution->ns.id, id, &was);
 
+    if (status != STATUS_OK) {
+        return status;
+    }
     row = was;
+    status = counts ? note_loss(execution, &row) : STATUS_OK;
     return status == STATUS_OK ? life_return(execution, &how, &was, &row) : status;
 }
 

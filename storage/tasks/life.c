@@ -166,6 +166,15 @@ void life_end_epoch(const struct execution *execution, struct task_row *row)
     row->holder_epoch = 0;
 }
 
+void life_note_return(const struct execution *execution, struct task_row *row)
+{
+    if (execution->feature_level >= FEATURE_LEVEL_ATTEMPT_ERRORS && row->status == TASK_QUEUED &&
+        row->holder.size > 0 && slice_equals_string(row->error_type, TASK_ERROR_WORKER_LOST)) {
+        row->error_type = slice_of(NULL, 0);
+        row->error_message = slice_of(NULL, 0);
+    }
+}
+
 static void set_running(struct execution *execution, struct slice id, uint64_t epoch,
                         struct task_row *row)
 {
@@ -203,6 +212,7 @@ enum status life_hold(struct execution *execution, struct slice id, uint64_t epo
     if (row->status == TASK_RUNNING && row->holder_epoch == epoch) {
         return STATUS_OK;
     }
+    life_note_return(execution, row);
     set_running(execution, id, epoch, row);
     return task_save(execution, &was, row);
 }
@@ -428,7 +438,7 @@ static enum status on_due(struct execution *execution, struct task_row *row)
         return status == STATUS_OK ? task_save(execution, &was, row) : status;
     }
     if (row->cancelled_at_ms == 0) {
-        row->error_type = slice_of_string("timeout");
+        row->error_type = slice_of_string(TASK_ERROR_TIMEOUT);
         row->error_message = slice_of_string("the attempt took longer than timeout_ms");
     }
     return life_return(execution, &timed_out, &was, row);

@@ -31,6 +31,10 @@ MUST_USE enum status life_start(struct execution *execution, struct slice id, ui
 MUST_USE enum status life_hold(struct execution *execution, struct slice id, uint64_t epoch,
                                struct task_row *row);
 
+/* A worker continues or ends the attempt. If it was taken for lost, that error is removed. Saves
+ * nothing. */
+void life_note_return(const struct execution *execution, struct task_row *row);
+
 /* An attempt is over without a result. */
 struct life_return {
     bool is_counted;       /* Else the attempt does not count. */

@@ -3,9 +3,11 @@
  * Only the epoch counts: whoever names the current one may end the task, also if its lease has
  * ended meanwhile and nobody has taken the task since. */
 #include "base/core/mutation.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/state/quota_check.h"
 #include "storage/tasks/agent.h"
+#include "storage/tasks/epoch.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
 
@@ -39,17 +41,10 @@ static void answer(struct execution *execution, const struct task_row *row,
 static bool is_current(const struct execution *execution, const struct task_operation *given,
                        const struct task_row *row, struct operation_result *result)
 {
-    uint64_t epoch = execution_current_epoch(execution, row->epoch);
-
-    if (MUTATION(task_epoch_ignored)) {
-        epoch = given->epoch;
-    }
-    if (epoch == given->epoch && task_is_unfinished(row)) {
+    if (MUTATION(task_epoch_ignored) && task_is_unfinished(row)) {
         return true;
     }
-    result->outcome = OUTCOME_FENCED;
-    result->number = epoch;
-    return false;
+    return epoch_is_current(row, given->epoch, execution->numbers_above, result);
 }
 
 /* Repeated alone, it has its first answer; in a transaction, the other effects must not come twice.
@@ -70,6 +65,7 @@ enum status life_complete(struct execution *execution, const struct task_operati
     if (is_repeated(execution, given, row) || !is_current(execution, given, row, result)) {
         return STATUS_OK;
     }
+    life_note_return(execution, row);
     status = task_write_text(execution->txn, row, TASK_RESULT, given->value);
     return status == STATUS_OK ? life_end(execution, TASK_SUCCEEDED, &was, row) : status;
 }
@@ -103,7 +99,9 @@ static enum status give_back(struct execution *execution, const struct operation
         return status;
     }
     row = was;
-    if (given->error_type.size > 0 || given->error_message.size > 0) {
+    life_note_return(execution, &row);
+    if (given->error_type.size > 0 || given->error_message.size > 0 ||
+        (how->is_counted && execution->feature_level >= FEATURE_LEVEL_ATTEMPT_ERRORS)) {
         row.error_type = given->error_type;
         row.error_message = given->error_message;
     }

@@ -390,24 +390,3 @@ enum status task_abandon(struct execution *execution, uint64_t namespace_id, str
     task_spend(budget);
     return remove_records(execution->txn, namespace_id, &row);
 }
-
-enum status task_fence(struct execution *execution, const struct preconditions *preconditions,
-                       struct operation_result *result)
-{
-    struct task_row row = {0};
-    enum status status;
-
-    if (preconditions->task_id.size == 0) {
-        return STATUS_OK;
-    }
-    status = task_read(execution->txn, execution->ns.id, preconditions->task_id, &row);
-    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
-        return status;
-    }
-    result->number = execution_current_epoch(execution, row.epoch);
-    if (status == STATUS_NOT_FOUND || !task_is_unfinished(&row) ||
-        result->number != preconditions->task_epoch) {
-        result->outcome = OUTCOME_FENCED;
-    }
-    return STATUS_OK;
-}

@@ -19,6 +19,10 @@
 #include "storage/schema/tasks/rows.h"
 #include "storage/state/execution.h"
 
+/* The types of the errors that the cluster gives a task. */
+#define TASK_ERROR_TIMEOUT     "timeout"
+#define TASK_ERROR_WORKER_LOST "worker-lost"
+
 static inline bool task_is_unfinished(const struct task_row *row)
 {
     return row->status == TASK_QUEUED || row->status == TASK_RUNNING;
@@ -49,11 +53,6 @@ MUST_USE enum status task_read_text(struct txn *txn, const struct task_row *row,
 /* Those of one lane; STATUS_NOT_FOUND: it has no unfinished task. */
 MUST_USE enum status lane_read(struct txn *txn, uint64_t agent, struct slice lane,
                                struct lane_row *row);
-
-/* Refuse with @result if the task that @preconditions name has ended, or has another epoch. */
-MUST_USE enum status task_fence(struct execution *execution,
-                                const struct preconditions *preconditions,
-                                struct operation_result *result);
 
 /* A step of maintenance counts a task as several records. */
 static inline void task_spend(uint32_t *budget)

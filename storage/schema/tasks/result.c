@@ -56,6 +56,24 @@ bool polled_next(struct slice *walk, struct polled *polled)
     return true;
 }
 
+const char *fence_reason_name(enum fence_reason reason)
+{
+    static const char *const names[FENCE_REASONS] = {
+        [FENCE_NO_TASK] = "no-task",
+        [FENCE_RESTORED] = "restored",
+        [FENCE_UNKNOWN_EPOCH] = "unknown-epoch",
+        [FENCE_TAKEN_OVER] = "taken-over",
+        [FENCE_WORKER_LOST] = "worker-lost",
+        [FENCE_TIMEOUT] = "timeout",
+        [FENCE_REQUEUED] = "requeued",
+        [FENCE_SUCCEEDED] = "succeeded",
+        [FENCE_FAILED] = "failed",
+        [FENCE_CANCELLED] = "cancelled",
+    };
+
+    return names[reason];
+}
+
 void created_add(struct buffer *list, const struct created_task *created)
 {
     wire_put_u8(list, created->is_duplicate ? 1 : 0);

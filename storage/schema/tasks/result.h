@@ -27,6 +27,22 @@ void polled_add(struct buffer *list, const struct polled *polled);
 /* The next one of a row of the kind ROW_POLLED; @walk starts as the row. False behind the last. */
 bool polled_next(struct slice *walk, struct polled *polled);
 
+/* Why an epoch is not that of its task. The name is the text of OUTCOME_FENCED. */
+enum fence_reason {
+    FENCE_NO_TASK,
+    FENCE_RESTORED,
+    FENCE_UNKNOWN_EPOCH,
+    FENCE_TAKEN_OVER,
+    FENCE_WORKER_LOST,
+    FENCE_TIMEOUT,
+    FENCE_REQUEUED,
+    FENCE_SUCCEEDED,
+    FENCE_FAILED,
+    FENCE_CANCELLED,
+    FENCE_REASONS
+};
+const char *fence_reason_name(enum fence_reason reason);
+
 /* The number of OUTCOME_BUSY: why its task is in the way. */
 enum busy_cause {
     BUSY_LANE = 0,   /* It is unfinished, and in the lane of the new task. */

@@ -44,6 +44,74 @@ static void blocks_says_whether_its_task_is_unknown_or_may_have_started(void **s
     post(f, TASKS, tasks, 409, "may have started");
 }
 
+/* The instance, whose epoch is 2, takes the task t with the epoch 4. */
+static void begin_attempt(struct api_fixture *f, const char *tasks)
+{
+    (void)api_expect(f, "PUT", INSTANCE, "", "{}", 201, "\"epoch\":2,");
+    post(f, TASKS, tasks, 201, NULL);
+    post(f, INSTANCE "/poll", "{\"epoch\":2,\"take\":1}", 200, "\"epoch\":4,");
+}
+
+static void maintain_after(struct api_fixture *f, uint64_t ms)
+{
+    const struct operation maintain = {.kind = OPERATION_MAINTAIN, .maintain.max_records = 100};
+
+    fake_node_pass(f->node, ms);
+    fake_node_operate(f->node, &maintain);
+}
+
+/* Both a late complete and a write with Task-Epoch are told @reason. */
+static void expect_fenced(struct api_fixture *f, const char *reason)
+{
+    char text[64];
+
+    (void)snprintf(text, sizeof text, "\"reason\":\"%s\"", reason);
+    post(f, NS "/transactions", "{\"ops\":[{\"method\":\"POST\",\"path\":\"tasks/t/complete\"," "\"body\":{\"epoch\":4}}]}", 409, text);
+    (void)api_expect(f, "PUT", NS "/items/k", "Task-Epoch: t=4\r\n", "1", 409, text);
+}
+
+static void a_worker_that_was_lost_in_the_last_attempt_is_told_so(void **state)
+{
+    struct api_fixture *f = *state;
+
+    begin_attempt(f, "{\"tasks\":[{\"id\":\"t\",\"agent_id\":\"a\",\"max_attempts\":1}]}");
+    (void)api_expect(f, "PUT", INSTANCE, "", "{}", 201, NULL);
+    maintain_after(f, 1);
+
+    (void)api_expect(f, "GET", TASK, "", NULL, 200, "\"error\":{\"type\":\"worker-lost\",");
+    expect_fenced(f, "worker-lost");
+    post(f, TASK "/retry", "{}", 200, NULL);
+    expect_fenced(f, "requeued");
+    post(f, TASK "/cancel", "{}", 200, NULL);
+    expect_fenced(f, "cancelled");
+}
+
+static void a_late_worker_is_told_of_the_timeout_and_then_of_its_successor(void **state)
+{
+    struct api_fixture *f = *state;
+
+    begin_attempt(f, "{\"tasks\":[{\"id\":\"t\",\"agent_id\":\"a\",\"timeout_ms\":5," "\"backoff_ms\":0}]}");
+    maintain_after(f, 5);
+
+    expect_fenced(f, "timeout");
+    post(f, INSTANCE "/poll", "{\"epoch\":2,\"take\":1}", 200, "\"attempt\":2,");
+    expect_fenced(f, "taken-over");
+}
+
+static void an_epoch_that_is_over_or_never_was_is_explained(void **state)
+{
+    struct api_fixture *f = *state;
+
+    begin_attempt(f, "{\"tasks\":[{\"id\":\"t\",\"agent_id\":\"a\"}]}");
+
+    post(f, TASK "/complete", "{\"epoch\":5}", 409, "\"reason\":\"unknown-epoch\"");
+    (void)api_expect(f, "PUT", NS "/items/k", "Task-Epoch: u=4\r\n", "1", 409, "\"reason\":\"no-task\"");
+    post(f, TASK "/complete", "{\"epoch\":4}", 200, NULL);
+    expect_fenced(f, "succeeded");
+    fake_node_restore(f->node);
+    expect_fenced(f, "restored");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
@@ -51,6 +119,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_longest_backoff_needs_level_3_and_is_not_below_the_first),
         TEST(blocks_says_whether_its_task_is_unknown_or_may_have_started),
+        TEST(a_worker_that_was_lost_in_the_last_attempt_is_told_so),
+        TEST(a_late_worker_is_told_of_the_timeout_and_then_of_its_successor),
+        TEST(an_epoch_that_is_over_or_never_was_is_explained),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

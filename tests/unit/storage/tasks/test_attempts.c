@@ -19,14 +19,17 @@ static uint64_t fail_and_wait(struct execution_fixture *f, uint64_t epoch)
     struct hands hands = {0};
     uint64_t wait_ms;
 
-    assert_int_equal(task_step(f, OPERATION_TASK_FAIL, "t", worker_take(f, "i", epoch, &hands, "t")), OUTCOME_OK);
+    assert_int_equal(
+        task_step(f, OPERATION_TASK_FAIL, "t", worker_take(f, "i", epoch, &hands, "t")),
+        OUTCOME_OK);
     wait_ms = task_row_of(f, "t").run_at_ms - f->now_ms;
     task_wait_ms(f, wait_ms);
     return wait_ms;
 }
 
 /* Returns the epoch of a worker for the new task "t". */
-static uint64_t begin_with_backoff(struct execution_fixture *f, unsigned level, uint64_t first_ms, uint64_t longest_ms)
+static uint64_t begin_with_backoff(struct execution_fixture *f, unsigned level, uint64_t first_ms,
+                                   uint64_t longest_ms)
 {
     struct new_task task = task_new("t");
 
@@ -86,7 +89,8 @@ static void end_three_and_keep_one(struct execution_fixture *f, unsigned level)
     task_wait_ms(f, 1);
 }
 
-static void expect_ended(struct agent_counts counts, uint64_t succeeded, uint64_t failed, uint64_t cancelled)
+static void expect_ended(struct agent_counts counts, uint64_t succeeded, uint64_t failed,
+                         uint64_t cancelled)
 {
     assert_int_equal(counts.succeeded, succeeded);
     assert_int_equal(counts.failed, failed);
@@ -107,7 +111,9 @@ static void counts_that_grew_at_level_2_are_corrected(void **state)
     struct agent_row row;
 
     end_three_and_keep_one(f, 2);
-    assert_int_equal(look_agent(&f->view, FIXTURE_NAMESPACE_ID, slice_of_string(TASK_AGENT), &row, &counts), STATUS_OK);
+    assert_int_equal(
+        look_agent(&f->view, FIXTURE_NAMESPACE_ID, slice_of_string(TASK_AGENT), &row, &counts),
+        STATUS_OK);
     expect_ended(counts, 1, 1, 1);
     assert_int_equal(look_exact_counts(&f->view, FIXTURE_NAMESPACE_ID, &row, &counts), STATUS_OK);
     expect_ended(counts, 0, 1, 0);
@@ -117,7 +123,81 @@ static void counts_that_grew_at_level_2_are_corrected(void **state)
     expect_ended(agent_counts_of(f), 0, 0, 0);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
+static void count_loss(void *data, struct slice ns, const struct task_row *task)
+{
+    assert_true(slice_equals_string(ns, "default"));
+    assert_true(slice_equals_string(task->holder, "i"));
+    ++*(unsigned *)data;
+}
+
+/* Returns the epoch of the worker "i", which has the task "t" in @hands. */
+static uint64_t begin_running(struct execution_fixture *f, unsigned level, struct hands *hands)
+{
+    uint64_t epoch = begin_with_backoff(f, level, 0, 0);
+
+    (void)worker_take(f, "i", epoch, hands, "t");
+    return epoch;
+}
+
+static void expect_error(struct execution_fixture *f, const char *type, const char *message_start)
+{
+    struct task_row row;
+
+    execution_maintain_all(f);
+    row = task_row_of(f, "t");
+    assert_true(slice_equals_string(row.error_type, type));
+    assert_true(slice_starts_with(row.error_message, slice_of_string(message_start)));
+}
+
+static void a_lease_that_ends_leaves_an_error_until_the_worker_is_back(void **state)
+{
+    struct execution_fixture *f = *state;
+    struct hands hands = {0};
+    uint64_t epoch = begin_running(f, FEATURE_LEVEL_ATTEMPT_ERRORS, &hands);
+    unsigned n_losses = 0;
+
+    f->execution.on_worker_lost = count_loss;
+    f->execution.on_worker_lost_data = &n_losses;
+    worker_end_lease(f, epoch);
+    expect_error(f, "worker-lost", "the worker did not poll");
+    assert_int_equal(n_losses, 1);
+
+    (void)worker_take(f, "i", epoch, &hands, NULL);
+    expect_error(f, "", "");
+}
+
+static void a_restart_leaves_an_error_until_the_next_failure(void **state)
+{
+    struct hands hands = {0};
+    uint64_t epoch;
+
+    (void)begin_running(*state, FEATURE_LEVEL_ATTEMPT_ERRORS, &hands);
+    epoch = worker_register(*state, "i");
+    expect_error(*state, "worker-lost", "another process");
+
+    (void)fail_and_wait(*state, epoch);
+    expect_error(*state, "", "");
+}
+
+static void a_worker_that_leaves_is_not_lost(void **state)
+{
+    struct hands hands = {0};
+    uint64_t epoch = begin_running(*state, FEATURE_LEVEL_ATTEMPT_ERRORS, &hands);
+
+    assert_int_equal(worker_leave(*state, "i", epoch), OUTCOME_NO_CONTENT);
+    expect_error(*state, "", "");
+}
+
+static void at_level_2_a_lost_worker_leaves_no_error(void **state)
+{
+    struct hands hands = {0};
+
+    worker_end_lease(*state, begin_running(*state, 2, &hands));
+    expect_error(*state, "", "");
+}
+
+#define TEST(name)                                                                                 \
+    cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
 
 int main(void)
 {
@@ -128,6 +208,10 @@ int main(void)
         TEST(a_backoff_doubles_up_to_the_limit_of_its_task),
         TEST(an_agent_counts_the_ended_tasks_that_are_stored),
         TEST(counts_that_grew_at_level_2_are_corrected),
+        TEST(a_lease_that_ends_leaves_an_error_until_the_worker_is_back),
+        TEST(a_restart_leaves_an_error_until_the_next_failure),
+        TEST(a_worker_that_leaves_is_not_lost),
+        TEST(at_level_2_a_lost_worker_leaves_no_error),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
