@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "base/text/grammar.h"
 #include "base/text/timestamp.h"
+#include "base/text/utf8.h"
 #include "base/text/uuid.h"
 #include "storage/schema/feature.h"
 
@@ -201,12 +203,36 @@ enum status task_fields_create(struct input *input, const json_t *object,
     return status;
 }
 
+/* @text as a label: cut, and with a space in place of each control character. */
+static struct slice make_label(struct input *input, struct slice text)
+{
+    struct buffer repaired = BUFFER_EMPTY;
+    struct buffer label = BUFFER_EMPTY;
+    struct slice rest;
+
+    utf8_append_repaired(&repaired, utf8_cut(text, LIMIT_ID_BYTES));
+    rest = utf8_cut(buffer_slice(&repaired), LIMIT_ID_BYTES);
+    while (rest.size > 0) {
+        uint32_t ignored;
+        struct slice character = slice_of(rest.data, utf8_decode(rest, &ignored));
+
+        buffer_append_slice(&label, grammar_is_label(character) ? character : slice_of_string(" "));
+        rest = slice_from(rest, character.size);
+    }
+    text = label.size == 0 ? slice_of(NULL, 0) : arena_copy(&input->arena, buffer_slice(&label));
+    buffer_close(&repaired);
+    buffer_close(&label);
+    return text;
+}
+
+/* No text is refused for its size or content: the attempt would not end, and run again. */
 static enum status take_error(const struct place *place, struct task_operation *task)
 {
     static const char *const names[] = {"type", "message", NULL};
     const json_t *error = place_get(place, "error");
     const struct place inside = {place->input, error, "/error"};
     const json_t *message;
+    const json_t *type;
     enum status status;
 
     if (error == NULL) {
@@ -216,20 +242,19 @@ static enum status take_error(const struct place *place, struct task_operation *
         return place_refuse(place, "error", "error must be an object {type, message}");
     }
     status = fields_allow(place->input, error, "/error", names);
-    if (status == STATUS_OK) {
-        status = place_label(&inside, "type", &task->error_type);
-    }
-    message = place_get(&inside, "message");
-    if (status != STATUS_OK || message == NULL) {
+    if (status != STATUS_OK) {
         return status;
     }
-    if (!json_is_string(message)) {
+    type = place_get(&inside, "type");
+    message = place_get(&inside, "message");
+    if (type != NULL && !json_is_string(type)) {
+        return place_refuse(&inside, "type", "type must be a string");
+    }
+    if (message != NULL && !json_is_string(message)) {
         return place_refuse(&inside, "message", "message must be a string");
     }
-    task->error_message = place_string(message);
-    if (task->error_message.size > LIMIT_TASK_ERROR_BYTES) {
-        return place_refuse(&inside, "message", "message must have at most 2048 bytes");
-    }
+    task->error_type = make_label(place->input, place_string(type));
+    task->error_message = utf8_cut(place_string(message), LIMIT_TASK_ERROR_BYTES);
     return STATUS_OK;
 }
 

@@ -49,3 +49,38 @@ bool utf8_is_valid(struct slice text)
     }
     return true;
 }
+
+static bool is_continuation(uint8_t byte)
+{
+    return (byte & 0xc0) == 0x80;
+}
+
+struct slice utf8_cut(struct slice text, size_t most)
+{
+    if (text.size <= most) {
+        return text;
+    }
+    while (most > 0 && is_continuation(text.data[most])) {
+        most--;
+    }
+    return slice_of(text.data, most);
+}
+
+void utf8_append_repaired(struct buffer *buffer, struct slice text)
+{
+    while (text.size > 0) {
+        uint32_t character = 0;
+        size_t size = utf8_decode(text, &character);
+
+        if (size > 0 && character != 0) {
+            buffer_append(buffer, text.data, size);
+        } else {
+            buffer_append_string(buffer, "\xef\xbf\xbd");
+            size = 1;
+            while (size < text.size && is_continuation(text.data[size])) {
+                size++;
+            }
+        }
+        text = slice_from(text, size);
+    }
+}

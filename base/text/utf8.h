@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_BASE_UTF8_H
 #define HOLDFAST_BASE_UTF8_H
 
+#include "base/core/buffer.h"
 #include "base/core/slice.h"
 
 /* Decode the character at the start of @text, which is not empty. Returns the number of its bytes;
@@ -9,5 +10,11 @@
 size_t utf8_decode(struct slice text, uint32_t *character);
 
 bool utf8_is_valid(struct slice text);
+
+/* At most @most bytes from the start of @text, without a part of a character at the end. */
+struct slice utf8_cut(struct slice text, size_t most);
+
+/* Append @text, with U+FFFD in place of each NUL, lone surrogate and other invalid sequence. */
+void utf8_append_repaired(struct buffer *buffer, struct slice text);
 
 #endif

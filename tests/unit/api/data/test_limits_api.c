@@ -108,12 +108,9 @@ static void what_is_said_of_a_task_has_limits(void **state)
          LIMIT_PROGRESS_BYTES - 2, 200, "/progress"},
         {"POST", TASKS "/t/complete", "{\"epoch\":0,\"result\":\"", PART_BYTES, "x", "\"}",
          LIMIT_TASK_BYTES - 2, 200, "/result"},
-        {"POST", TASKS "/u/fail", "{\"epoch\":0,\"error\":{\"message\":\"", PART_BYTES, "x", "\"}}",
-         LIMIT_TASK_ERROR_BYTES, 200, "/error/message"},
     };
 
     (void)api_expect(*state, "POST", TASKS, "", TASK "\"id\":\"t\"}]}", 201, NULL);
-    (void)api_expect(*state, "POST", TASKS, "", TASK "\"id\":\"u\"}]}", 201, NULL);
 
     check_limits(*state, limits, sizeof limits / sizeof *limits);
 }

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "base/core/limits.h"
 #include "tests/lib/api/api_fixture.h"
 
 #define TASKS    NS "/tasks"
@@ -112,6 +113,37 @@ static void an_epoch_that_is_over_or_never_was_is_explained(void **state)
     expect_fenced(f, "restored");
 }
 
+/* Fail a new task with an error whose @member is @n times "x", and then @given. The row must
+ * have as many, and then @kept. */
+static void expect_kept(struct api_fixture *f, const char *member, size_t n, const char *given, const char *kept)
+{
+    char start[LIMIT_TASK_ERROR_BYTES + 1] = "";
+    char body[2 * LIMIT_TASK_ERROR_BYTES];
+    char text[2 * LIMIT_TASK_ERROR_BYTES];
+
+    memset(start, 'x', n);
+    (void)snprintf(text, sizeof text, "\"%s\":\"%s%s\"", member, start, kept);
+    (void)snprintf(body, sizeof body, "{\"ops\":[{\"method\":\"POST\",\"path\":\"tasks\"," "\"body\":{\"tasks\":[{\"id\":\"t\",\"agent_id\":\"a\"," "\"retention_ms\":0}]}},{\"method\":\"POST\",\"path\":\"tasks/t/fail\"," "\"body\":{\"epoch\":0,\"error\":{\"%s\":\"%s%s\"}}}," "{\"method\":\"POST\",\"path\":\"tasks/t/cancel\"}]}", member, start, given);
+    post(f, NS "/transactions", body, 200, text);
+    maintain_after(f, 1);
+}
+
+static void the_text_of_an_error_is_cut_and_never_refused(void **state)
+{
+    struct api_fixture *f = *state;
+
+    expect_kept(f, "message", LIMIT_TASK_ERROR_BYTES, "", "");
+    expect_kept(f, "message", LIMIT_TASK_ERROR_BYTES, "y", "");
+    expect_kept(f, "message", LIMIT_TASK_ERROR_BYTES - 3, "\\ud83d\\ude00", "");
+    expect_kept(f, "message", LIMIT_TASK_ERROR_BYTES - 2, "\\ud83d", "");
+    expect_kept(f, "message", 1, "\\u0000\\udc80", "\\u0000\\udc80");
+    expect_kept(f, "type", LIMIT_ID_BYTES, "y", "");
+    expect_kept(f, "type", LIMIT_ID_BYTES - 1, "\\u0000", "");
+    expect_kept(f, "type", 1, "\\n\\u0085\\ud83d!", "  \xef\xbf\xbd!");
+    post(f, TASKS, "{\"tasks\":[{\"id\":\"t\",\"agent_id\":\"a\"}]}", 201, NULL);
+    post(f, TASK "/fail", "{\"epoch\":0,\"error\":{\"type\":\"\",\"message\":\"m\"}}", 200, "\"error\":{\"type\":null,\"message\":\"m\"}");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
@@ -122,6 +154,7 @@ int main(void)
         TEST(a_worker_that_was_lost_in_the_last_attempt_is_told_so),
         TEST(a_late_worker_is_told_of_the_timeout_and_then_of_its_successor),
         TEST(an_epoch_that_is_over_or_never_was_is_explained),
+        TEST(the_text_of_an_error_is_cut_and_never_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
