@@ -3,6 +3,8 @@
 #include <endian.h>
 #include <string.h>
 
+#include "base/text/utf8.h"
+
 /* What a file for COPY begins with (PostgreSQL's manual, "COPY", binary format): the signature,
  * flags, and the size of an extension. */
 static const uint8_t header[] = {'P', 'G', 'C', 'O', 'P', 'Y', '\n', 0xff, '\r', '\n',
@@ -122,6 +124,16 @@ static void put_text_or_null(struct buffer *rows, struct slice text)
     } else {
         put_bytes(rows, text);
     }
+}
+
+/* PostgreSQL refuses a text with NUL or a lone surrogate, and with it the whole batch. */
+static void put_repaired_text_or_null(struct buffer *rows, struct slice text)
+{
+    struct buffer repaired = BUFFER_EMPTY;
+
+    utf8_append_repaired(&repaired, text);
+    put_text_or_null(rows, buffer_slice(&repaired));
+    buffer_close(&repaired);
 }
 
 static void put_bool(struct buffer *rows, bool value)
@@ -431,7 +443,7 @@ static void put_task(void *data, const struct mirror_namespace *ns, const struct
     put_number(rows, row->epoch);
     put_text_or_null(rows, row->holder);
     put_text_or_null(rows, row->error_type);
-    put_text_or_null(rows, row->error_message);
+    put_repaired_text_or_null(rows, row->error_message);
     put_time(rows, row->run_at_ms);
     put_time(rows, row->created_at_ms);
     put_time_or_null(rows, row->started_at_ms);

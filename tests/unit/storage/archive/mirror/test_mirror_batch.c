@@ -81,6 +81,23 @@ static void text_that_is_no_json_is_no_trouble(void **state)
     }
 }
 
+static void an_error_message_becomes_text_that_postgresql_accepts(void **state)
+{
+    static const char message[] = "a\0b\xed\xa0\xbd!\xc3\xa4";
+    static const char repaired[] = "a\xef\xbf\xbd" "b\xef\xbf\xbd!\xc3\xa4";
+    const struct task_row row = {.error_message = slice_of(message, sizeof message - 1)};
+    struct mirror_batch batch;
+    struct slice data;
+
+    (void)state;
+    mirror_batch_open(&batch);
+    batch.sink.put_task(batch.sink.data, &(struct mirror_namespace){0}, &row,
+                        &(struct task_values){0});
+    data = mirror_batch_data(&batch, MIRROR_NEW_TASKS);
+    assert_non_null(memmem(data.data, data.size, repaired, sizeof repaired - 1));
+    mirror_batch_close(&batch);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -89,6 +106,7 @@ int main(void)
         cmocka_unit_test(half_an_emoji_does_not),
         cmocka_unit_test(numbers_out_of_all_bounds_do_not),
         cmocka_unit_test(text_that_is_no_json_is_no_trouble),
+        cmocka_unit_test(an_error_message_becomes_text_that_postgresql_accepts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
