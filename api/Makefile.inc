@@ -45,6 +45,7 @@ libapi_a_SOURCES = \
 	api/http/response.c api/http/response.h \
 	api/input/consistency.c api/input/consistency.h \
 	api/input/cursor.c api/input/cursor.h \
+	api/input/duration.c api/input/duration.h \
 	api/input/fields.c api/input/fields.h \
 	api/input/input.c api/input/input.h \
 	api/input/params.c api/input/params.h \
@@ -199,6 +200,7 @@ unit_tests += \
 	tests/unit/api/thread/test_subscription \
 	tests/unit/api/thread/test_watches \
 	tests/unit/api/workers/test_attempts_api \
+	tests/unit/api/workers/test_computed_input_api \
 	tests/unit/api/workers/test_owners_api \
 	tests/unit/api/workers/test_poll_turns \
 	tests/unit/api/workers/test_polls_api \
@@ -273,6 +275,8 @@ tests_unit_api_thread_test_watches_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=change_rea
 tests_unit_api_thread_test_watches_SOURCES = tests/unit/api/thread/test_watches.c $(FAKE_NODE)
 tests_unit_api_workers_test_attempts_api_SOURCES = \
 	tests/unit/api/workers/test_attempts_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_computed_input_api_SOURCES = \
+	tests/unit/api/workers/test_computed_input_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_owners_api_SOURCES = tests/unit/api/workers/test_owners_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_poll_turns_SOURCES = tests/unit/api/workers/test_poll_turns.c $(FAKE_NODE)
 tests_unit_api_workers_test_polls_api_SOURCES = tests/unit/api/workers/test_polls_api.c $(FAKE_NODE)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "api/input/duration.h"
 #include "api/input/params.h"
 #include "api/thread/node_status.h"
 #include "base/core/limits.h"
@@ -109,9 +110,9 @@ enum status fields_ttl(struct input *input, const json_t *object, const char *po
         ttl->kind = TTL_CLEAR;
         return STATUS_OK;
     }
-    if (!take_whole(value, &ttl->ms) || ttl->ms < 1 || ttl->ms > LIMIT_TTL_MS) {
+    if (!duration_of_json(value, DURATION_POSITIVE, &ttl->ms)) {
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, place,
-                                 "ttl_ms must be a whole number from 1 to %" PRIu64 ", or null",
+                                 "ttl_ms must be a number from 1 to %" PRIu64 ", or null",
                                  (uint64_t)LIMIT_TTL_MS);
     }
     ttl->kind = TTL_SET;

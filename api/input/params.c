@@ -80,6 +80,19 @@ enum status param_number(struct input *input, const char *name, uint64_t min, ui
     return STATUS_OK;
 }
 
+enum status param_duration(struct input *input, const char *name, struct duration_range range,
+                           uint64_t *ms)
+{
+    struct slice text;
+
+    if (!input_parameter(input, name, &text) || duration_of_text(text, range, ms)) {
+        return STATUS_OK;
+    }
+    return input_refuse(input, PROBLEM_INVALID_FIELD, name,
+                        "%s must be a number from %" PRIu64 " to %" PRIu64, name, range.least_ms,
+                        range.most_ms);
+}
+
 enum status param_name(struct input *input, const char *name, struct slice *text)
 {
     struct slice value;
@@ -99,10 +112,10 @@ enum status param_name(struct input *input, const char *name, struct slice *text
 
 enum status param_ttl(struct input *input, struct ttl *ttl)
 {
-    bool is_given;
-    enum status status = param_number(input, "ttl_ms", 1, LIMIT_TTL_MS, &ttl->ms, &is_given);
+    uint64_t ms = 0;
+    enum status status = param_duration(input, "ttl_ms", DURATION_POSITIVE, &ms);
 
-    ttl->kind = is_given ? TTL_SET : TTL_ABSENT;
+    *ttl = (struct ttl){.kind = ms > 0 ? TTL_SET : TTL_ABSENT, .ms = ms};
     return status;
 }
 

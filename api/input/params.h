@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_API_PARAMS_H
 #define HOLDFAST_API_PARAMS_H
 
+#include "api/input/duration.h"
 #include "api/input/input.h"
 #include "storage/schema/command.h"
 #include "storage/state/view.h"
@@ -22,6 +23,9 @@ MUST_USE enum status param_item_key(struct input *input, struct slice *key);
 /* A whole number of the parameter @name from @min to @max; @number is untouched if it is absent. */
 MUST_USE enum status param_number(struct input *input, const char *name, uint64_t min, uint64_t max,
                                   uint64_t *number, bool *is_given);
+/* @ms is untouched if the parameter is absent. */
+MUST_USE enum status param_duration(struct input *input, const char *name,
+                                    struct duration_range range, uint64_t *ms);
 /* agent_id or user_id; empty if absent. */
 MUST_USE enum status param_name(struct input *input, const char *name, struct slice *text);
 MUST_USE enum status param_ttl(struct input *input, struct ttl *ttl);

@@ -47,6 +47,20 @@ enum status place_number(const struct place *place, const char *name, uint64_t l
     return STATUS_OK;
 }
 
+enum status place_duration(const struct place *place, const char *name, struct duration_range range,
+                           uint64_t *ms)
+{
+    const json_t *value = place_get(place, name);
+    char detail[128];
+
+    if (value == NULL || duration_of_json(value, range, ms)) {
+        return STATUS_OK;
+    }
+    (void)snprintf(detail, sizeof detail, "%s must be a number from %" PRIu64 " to %" PRIu64, name,
+                   range.least_ms, range.most_ms);
+    return place_refuse(place, name, detail);
+}
+
 enum status place_id(const struct place *place, const char *name, struct slice *id)
 {
     const json_t *value = place_get(place, name);

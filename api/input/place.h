@@ -5,6 +5,7 @@
 #ifndef HOLDFAST_API_PLACE_H
 #define HOLDFAST_API_PLACE_H
 
+#include "api/input/duration.h"
 #include "api/input/fields.h"
 #include "api/input/input.h"
 
@@ -24,6 +25,8 @@ MUST_USE enum status place_refuse(const struct place *place, const char *name, c
 /* From @least to @most. */
 MUST_USE enum status place_number(const struct place *place, const char *name, uint64_t least,
                                   uint64_t most, uint64_t *number);
+MUST_USE enum status place_duration(const struct place *place, const char *name,
+                                    struct duration_range range, uint64_t *ms);
 MUST_USE enum status place_id(const struct place *place, const char *name, struct slice *id);
 MUST_USE enum status place_label(const struct place *place, const char *name, struct slice *label);
 /* Null is an object without members. */

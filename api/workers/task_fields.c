@@ -41,15 +41,17 @@ static enum status take_when_busy(const struct place *place, struct new_task *ta
 static enum status take_run_at(const struct place *place, uint64_t *run_at_ms)
 {
     const json_t *value = place_get(place, "run_at");
+    int64_t ms;
 
     if (value == NULL) {
         return STATUS_OK;
     }
-    if (!json_is_string(value) || !timestamp_parse(json_string_value(value), run_at_ms)) {
-        return place_refuse(
-            place, "run_at",
-            "run_at must be a time with its offset from UTC, like " TIMESTAMP_EXAMPLE);
+    if (!json_is_string(value) || !timestamp_parse_signed(json_string_value(value), &ms)) {
+        return place_refuse(place, "run_at",
+                            "run_at must be a time with its offset from UTC, like " TIMESTAMP_EXAMPLE
+                            "; to a local time, add its offset, like +01:00");
     }
+    *run_at_ms = ms < 0 ? 0 : (uint64_t)ms;
     return *run_at_ms <= LIMIT_TIME_MS
                ? STATUS_OK
                : place_refuse(place, "run_at", "run_at must be before the year 10000 in UTC");
@@ -94,10 +96,10 @@ static enum status take_names(const struct place *place, struct new_task *task)
 
 static enum status take_backoff(const struct place *place, struct new_task *task)
 {
-    enum status status = place_number(place, "backoff_ms", 0, LIMIT_TTL_MS, &task->backoff_ms);
+    enum status status = place_duration(place, "backoff_ms", DURATION_DELAY, &task->backoff_ms);
 
     if (status == STATUS_OK) {
-        status = place_number(place, "max_backoff_ms", 1, LIMIT_TTL_MS, &task->max_backoff_ms);
+        status = place_duration(place, "max_backoff_ms", DURATION_POSITIVE, &task->max_backoff_ms);
     }
     if (status != STATUS_OK || task->max_backoff_ms == 0) {
         return status;
@@ -114,13 +116,15 @@ static enum status take_backoff(const struct place *place, struct new_task *task
 
 static enum status take_times(const struct place *place, struct new_task *task)
 {
+    /* Not negative: -1 often means "for ever", and must not remove the task at once. */
+    const struct duration_range retention = {0, LIMIT_TTL_MS, false};
     enum status status = place_number(place, "parallel", 1, LIMIT_LANE_PARALLEL, &task->parallel);
 
     if (status == STATUS_OK) {
         status = place_number(place, "priority", 0, LIMIT_TASK_PRIORITY, &task->priority);
     }
     if (status == STATUS_OK) {
-        status = place_number(place, "delay_ms", 0, LIMIT_TTL_MS, &task->delay_ms);
+        status = place_duration(place, "delay_ms", DURATION_DELAY, &task->delay_ms);
     }
     if (status == STATUS_OK) {
         status = take_run_at(place, &task->run_at_ms);
@@ -132,10 +136,10 @@ static enum status take_times(const struct place *place, struct new_task *task)
         status = take_backoff(place, task);
     }
     if (status == STATUS_OK) {
-        status = place_number(place, "timeout_ms", 1, LIMIT_TTL_MS, &task->timeout_ms);
+        status = place_duration(place, "timeout_ms", DURATION_POSITIVE, &task->timeout_ms);
     }
     return status == STATUS_OK
-               ? place_number(place, "retention_ms", 0, LIMIT_TTL_MS, &task->retention_ms)
+               ? place_duration(place, "retention_ms", retention, &task->retention_ms)
                : status;
 }
 
@@ -261,7 +265,7 @@ static enum status take_error(const struct place *place, struct task_operation *
 static enum status take_delay(const struct place *place, struct task_operation *task)
 {
     task->has_delay = place_get(place, "delay_ms") != NULL;
-    return place_number(place, "delay_ms", 0, LIMIT_TTL_MS, &task->delay_ms);
+    return place_duration(place, "delay_ms", DURATION_DELAY, &task->delay_ms);
 }
 
 static enum status take_retry(const struct place *place, struct task_operation *task)

@@ -17,8 +17,6 @@
 #include "base/core/memory.h"
 #include "base/text/grammar.h"
 
-#define MOST_WAIT_MS 30000u
-
 static const char *const no_parameters[] = {NULL};
 
 static enum status take_task_id(struct input *input, struct slice *id)
@@ -252,15 +250,13 @@ static void look_up_task(struct request *request, struct view *view, struct slic
 static enum status read_get(struct input *input, struct slice *id, uint64_t *wait_ms)
 {
     static const char *const names[] = {"wait_ms", "consistency", "min_revision", NULL};
-    bool is_given;
     enum status status = input_allow(input, names);
 
     *wait_ms = 0;
     if (status == STATUS_OK) {
         status = take_task_id(input, id);
     }
-    return status == STATUS_OK ? param_number(input, "wait_ms", 0, MOST_WAIT_MS, wait_ms, &is_given)
-                               : status;
+    return status == STATUS_OK ? param_duration(input, "wait_ms", DURATION_WAIT, wait_ms) : status;
 }
 
 static void get_from(struct request *request, struct view *view)

@@ -8,7 +8,6 @@
 
 #define DEFAULT_LEASE_MS 15000u
 #define LEAST_LEASE_MS   1000u
-#define MOST_WAIT_MS     30000u
 
 const struct outline worker_fields_outline[] = {OUTLINE_TEXT("metadata"), {0}};
 
@@ -27,8 +26,9 @@ enum status worker_fields_agent(struct input *input, const json_t *object,
     if (status == STATUS_OK) {
         status = place_number(&place, "max_running", 1, UINT32_MAX, &agent->max_running);
     }
-    return status == STATUS_OK ? place_number(&place, "pause_ms", 0, LIMIT_TTL_MS, &agent->pause_ms)
-                               : status;
+    return status == STATUS_OK
+               ? place_duration(&place, "pause_ms", DURATION_DELAY, &agent->pause_ms)
+               : status;
 }
 
 enum status worker_fields_instance(struct input *input, const json_t *object,
@@ -36,13 +36,14 @@ enum status worker_fields_instance(struct input *input, const json_t *object,
 {
     static const char *const names[] = {"ttl_ms", "address", "metadata", NULL};
     const struct place place = {input, object, ""};
+    const struct duration_range lease = {LEAST_LEASE_MS, LIMIT_LEASE_MS, false};
     const json_t *address = place_get(&place, "address");
     enum status status = fields_allow(input, object, "", names);
 
     instance->ttl_ms = DEFAULT_LEASE_MS;
     instance->metadata = slice_of_string("{}");
     if (status == STATUS_OK) {
-        status = place_number(&place, "ttl_ms", LEAST_LEASE_MS, LIMIT_LEASE_MS, &instance->ttl_ms);
+        status = place_duration(&place, "ttl_ms", lease, &instance->ttl_ms);
     }
     if (status == STATUS_OK) {
         status = place_metadata(&place, &instance->metadata);
@@ -160,7 +161,7 @@ enum status worker_fields_poll(struct input *input, const json_t *object,
         status = place_number(&place, "take", 0, LIMIT_TAKEN_TASKS, &take);
     }
     if (status == STATUS_OK) {
-        status = place_number(&place, "wait_ms", 0, MOST_WAIT_MS, wait_ms);
+        status = place_duration(&place, "wait_ms", DURATION_WAIT, wait_ms);
     }
     poll->take = (uint32_t)take;
     if (status == STATUS_OK) {

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 #include "base/text/calendar.h"
@@ -16,28 +17,44 @@ static int two_digits(const char *text)
                : -1;
 }
 
-/* "Z" or "+01:00" to the end of @text: by how much local time is ahead of UTC. */
+/* Nothing, or the name of a zone that only explains the offset before it: "[Europe/Berlin]" as in
+ * RFC 9557, or " (Central European Time)" as JavaScript writes it. */
+static bool is_end(const char *text)
+{
+    size_t size = strlen(text);
+
+    return size == 0 || (text[0] == '[' && text[size - 1] == ']') ||
+           (strncmp(text, " (", 2) == 0 && text[size - 1] == ')');
+}
+
+/* "Z", "+01:00", " +0100", " GMT" or " GMT+0100" to the end of @text: by how much local time is
+ * ahead of UTC. */
 static bool take_offset(const char *text, int *offset_s)
 {
-    int sign = text[0] == '+' ? 1 : -1;
+    int sign;
     int hours;
     int minutes = 0;
 
+    *offset_s = 0;
     if (text[0] == 'Z' || text[0] == 'z') {
-        *offset_s = 0;
-        return text[1] == '\0';
+        return is_end(text + 1);
     }
+    if (strcmp(text, " GMT") == 0 || strcmp(text, " UTC") == 0) {
+        return true;
+    }
+    text += strncmp(text, " GMT", 4) == 0 ? 4 : text[0] == ' ';
     if (text[0] != '+' && text[0] != '-') {
         return false;
     }
+    sign = text[0] == '+' ? 1 : -1;
     hours = two_digits(text + 1);
-    if (hours >= 0 && text[3] != '\0') {
+    if (hours >= 0 && !is_end(text + 3)) {
         text += text[3] == ':';
         minutes = two_digits(text + 3);
         text += 2;
     }
     *offset_s = sign * (hours * 3600 + minutes * 60);
-    return hours >= 0 && hours < 24 && minutes >= 0 && minutes < 60 && text[3] == '\0';
+    return hours >= 0 && hours < 24 && minutes >= 0 && minutes < 60 && is_end(text + 3);
 }
 
 static const char *take_fraction(const char *text, unsigned *ms)
@@ -45,7 +62,7 @@ static const char *take_fraction(const char *text, unsigned *ms)
     unsigned weight = 100;
 
     *ms = 0;
-    if (text[0] != '.' || !isdigit((unsigned char)text[1])) {
+    if ((text[0] != '.' && text[0] != ',') || !isdigit((unsigned char)text[1])) {
         return text;
     }
     for (text++; isdigit((unsigned char)text[0]); text++) {
@@ -55,32 +72,54 @@ static const char *take_fraction(const char *text, unsigned *ms)
     return text;
 }
 
-bool timestamp_parse(const char *text, uint64_t *ms)
+/* The date and the separator after it. Returns the rest of @text, or NULL. */
+static const char *take_date(const char *text, int64_t *midnight_s)
+{
+    /* RFC 3339; JavaScript's toUTCString() and HTTP; JavaScript's toString(). */
+    static const char *const formats[] = {"%Y-%m-%d", "%a, %d %b %Y", "%a %b %d %Y"};
+
+    for (size_t i = 0; i < sizeof formats / sizeof *formats; i++) {
+        struct tm parts = {0};
+        const char *rest = strptime(text, formats[i], &parts);
+        int day = parts.tm_mday;
+
+        if (rest != NULL && (rest[0] == 'T' || rest[0] == 't' || rest[0] == ' ')) {
+            *midnight_s = timegm(&parts);
+            return parts.tm_mday == day ? rest + 1 : NULL; /* The 30th of February is in March. */
+        }
+    }
+    return NULL;
+}
+
+bool timestamp_parse_signed(const char *text, int64_t *ms)
 {
     struct tm parts = {0};
-    const char *rest = strptime(text, "%Y-%m-%d", &parts);
-    int day = parts.tm_mday;
-    unsigned fraction_ms;
+    unsigned fraction_ms = 0;
+    int64_t moment_s = 0;
+    const char *rest = take_date(text, &moment_s);
     int offset_s;
-    int64_t moment_s;
 
-    /* Blanks are skipped by strptime(). */
-    if (rest == NULL || (rest[0] != 'T' && rest[0] != 't' && rest[0] != ' ')) {
-        return false;
+    rest = rest == NULL ? NULL : strptime(rest, "%H:%M", &parts);
+    if (rest != NULL && rest[0] == ':') {
+        rest = strptime(rest, ":%S", &parts);
+        rest = rest == NULL ? NULL : take_fraction(rest, &fraction_ms);
     }
-    moment_s = timegm(&parts);
-    if (parts.tm_mday != day) {
-        return false; /* The 30th of February is in March. */
-    }
-    rest = strptime(rest + 1, "%H:%M:%S", &parts);
-    if (rest == NULL || !take_offset(take_fraction(rest, &fraction_ms), &offset_s)) {
+    if (rest == NULL || !take_offset(rest, &offset_s)) {
         return false;
     }
     moment_s += parts.tm_hour * 3600 + parts.tm_min * 60 + parts.tm_sec - offset_s;
-    if (moment_s < 0) {
+    *ms = moment_s * 1000 + fraction_ms;
+    return true;
+}
+
+bool timestamp_parse(const char *text, uint64_t *ms)
+{
+    int64_t moment_ms;
+
+    if (!timestamp_parse_signed(text, &moment_ms) || moment_ms < 0) {
         return false;
     }
-    *ms = (uint64_t)moment_s * 1000 + fraction_ms;
+    *ms = (uint64_t)moment_ms;
     return true;
 }
 

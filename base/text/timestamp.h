@@ -10,9 +10,11 @@
 
 /* RFC 3339 with any offset, "2030-01-31T10:00:00.5+01:00", in milliseconds since 1970; what is
  * shorter than one is cut off. The offset may also be "+0100" or "+01", as date and PostgreSQL
- * print it. False: anything else, a time without an offset, a day that there is not, or before
- * 1970. */
+ * print it, and the seconds may be left out. What JavaScript's Date prints is read too. False:
+ * anything else, a time without an offset, a day that there is not, or before 1970. */
 bool timestamp_parse(const char *text, uint64_t *ms);
+/* The same, but times before 1970 are negative. */
+bool timestamp_parse_signed(const char *text, int64_t *ms);
 
 #define TIMESTAMP_BYTES 32 /* For any year, with the NUL. */
 

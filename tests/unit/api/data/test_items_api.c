@@ -196,7 +196,7 @@ static void parameters_are_checked(void **state)
     } bad[] = {
         {"PUT", "ttl_ms=0", "ttl_ms"},
         {"PUT", "ttl_ms=1000000000001", "ttl_ms"},
-        {"PUT", "ttl_ms=1.5", "ttl_ms"},
+        {"PUT", "ttl_ms=1,5", "ttl_ms"},
         {"PUT", "ttl_ms=", "ttl_ms"},
         {"PUT", "ttl_ms=05", "ttl_ms"},
         {"PUT", "user_id=", "user_id"},

@@ -130,7 +130,7 @@ static void fields_are_checked(void **state)
         {"{\"metadata\":{\"a\":1}}", "/metadata/a"},
         {"{\"state\":[]}", "/state"},
         {"{\"ttl_ms\":0}", "/ttl_ms"},
-        {"{\"ttl_ms\":1.5}", "/ttl_ms"},
+        {"{\"ttl_ms\":-1.5}", "/ttl_ms"},
         {"{\"ttl_ms\":-1.0}", "/ttl_ms"},
         {"{\"ttl_ms\":1e300}", "/ttl_ms"},
         {"{\"ttl_ms\":\"1\"}", "/ttl_ms"},

@@ -24,6 +24,13 @@ static void one_moment_has_many_forms(void **state)
         "2030-01-31 09:00:00.000+00",       /* PostgreSQL */
         "2030-02-01T00:00:00+15:00",
         "2030-01-31T08:59:60Z",
+        "2030-01-31T09:00Z",
+        "2030-01-31T10:00+01:00[Europe/Berlin]", /* Java, and JavaScript's Temporal */
+        "2030-01-31T10:00:00,000000000+01:00",   /* date -Ins */
+        "2030-01-31 10:00:00 +0100",             /* Ruby */
+        "2030-01-31 09:00:00 UTC",
+        "Thu, 31 Jan 2030 09:00:00 GMT",
+        "Thu Jan 31 2030 10:00:00 GMT+0100 (Central European Standard Time)",
     };
 
     (void)state;
@@ -56,7 +63,11 @@ static void what_could_be_another_moment_is_refused(void **state)
         "now",
         "1896080400",
         "2030-01-31",
-        "2030-01-31T09:00Z",
+        "2030-01-31T09:00", /* An HTML input, in a zone that only the browser knows. */
+        "2030-01-31T09:00.5Z",
+        "2030-01-31T09:00:Z",
+        "2030-01-31T09:00:00[Europe/Berlin]",
+        "Thu, 31 Jan 2030 09:00:00 CET",
         "2030-01-31T09:00:00", /* Where? */
         "2030-01-31T09:00:00 Z",
         "2030-01-31T09:00:00.Z",
