@@ -38,6 +38,10 @@ static enum status take_parameters(struct input *input, struct operation *operat
     if (status == STATUS_OK) {
         status = param_name(input, "user_id", &item->user_id.value);
     }
+    if (status == STATUS_OK && grammar_is_dot_segment(item->user_id.value)) {
+        return input_refuse(input, PROBLEM_INVALID_FIELD, "user_id",
+                            "user_id must not be . or .., because no path could name it");
+    }
     item->user_id.kind = item->user_id.value.size > 0 ? FIELD_SET : FIELD_ABSENT;
     return status;
 }

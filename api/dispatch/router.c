@@ -66,11 +66,6 @@ static bool decode(struct buffer *memory, struct slice raw, bool plus_is_blank, 
     return true;
 }
 
-static bool is_dots(struct slice segment)
-{
-    return slice_equals_string(segment, ".") || slice_equals_string(segment, "..");
-}
-
 /* True if a part of @text between slashes is "." or "..". */
 static bool has_dots(struct slice text)
 {
@@ -78,7 +73,7 @@ static bool has_dots(struct slice text)
         const uint8_t *slash = memchr(text.data, '/', text.size);
         size_t size = slash == NULL ? text.size : (size_t)(slash - text.data);
 
-        if (is_dots(slice_of(text.data, size))) {
+        if (grammar_is_dot_segment(slice_of(text.data, size))) {
             return true;
         }
         text = slice_from(text, slash == NULL ? size : size + 1);
@@ -102,7 +97,7 @@ static bool split_path(struct request *request, struct slice raw, struct path *p
         if (!decode(&request->decoded, slice_of(raw.data + at, end - at), false, segment)) {
             return fail(failure, PROBLEM_MALFORMED, BAD_ESCAPE);
         }
-        if (is_dots(*segment)) {
+        if (grammar_is_dot_segment(*segment)) {
             return fail(failure, PROBLEM_MALFORMED,
                         "the path must not contain . or .. as a segment");
         }

@@ -90,6 +90,19 @@ static enum status take_text(struct input *input, const json_t *object, const ch
     return STATUS_OK;
 }
 
+enum status fields_no_dot_segment(struct input *input, const char *pointer, const char *name,
+                                  struct slice value)
+{
+    char place[MAX_POINTER];
+
+    if (!grammar_is_dot_segment(value)) {
+        return STATUS_OK;
+    }
+    (void)snprintf(place, sizeof place, "%s/%s", pointer, name); /* Ours are short. */
+    return input_refuse_body(input, PROBLEM_INVALID_FIELD, place,
+                             "%s must not be . or .., because no path could name it", name);
+}
+
 static bool take_whole(const json_t *value, uint64_t *number)
 {
     *number = (uint64_t)json_integer_value(value);
@@ -275,6 +288,9 @@ enum status fields_session(struct input *input, const json_t *object, const char
         status = take_text(input, object, pointer, "user_id", grammar_is_label, &fields->user_id);
     }
     if (status == STATUS_OK) {
+        status = fields_no_dot_segment(input, pointer, "user_id", fields->user_id.value);
+    }
+    if (status == STATUS_OK) {
         status = take_status(input, object, pointer, fields);
     }
     if (status == STATUS_OK) {
@@ -330,6 +346,9 @@ static enum status take_event(struct input *input, const json_t *event, size_t i
     status = fields_allow(input, event, pointer, names);
     if (status == STATUS_OK) {
         status = take_text(input, event, pointer, "id", grammar_is_id, &id);
+    }
+    if (status == STATUS_OK) {
+        status = fields_no_dot_segment(input, pointer, "id", id.value);
     }
     if (status == STATUS_OK) {
         status = take_text(input, event, pointer, "type", grammar_is_event_type, &type);

@@ -43,4 +43,8 @@ MUST_USE enum status fields_append(struct input *input, const json_t *object,
 MUST_USE enum status fields_namespace(struct input *input, const json_t *object,
                                       enum fields_use use, struct namespace_operation *ns);
 
+/* Refuse the value of the member @name of the object at @pointer if it is "." or "..". */
+MUST_USE enum status fields_no_dot_segment(struct input *input, const char *pointer,
+                                           const char *name, struct slice value);
+
 #endif

@@ -47,9 +47,10 @@ static enum status take_run_at(const struct place *place, uint64_t *run_at_ms)
         return STATUS_OK;
     }
     if (!json_is_string(value) || !timestamp_parse_signed(json_string_value(value), &ms)) {
-        return place_refuse(place, "run_at",
-                            "run_at must be a time with its offset from UTC, like " TIMESTAMP_EXAMPLE
-                            "; to a local time, add its offset, like +01:00");
+        return place_refuse(
+            place, "run_at",
+            "run_at must be a time with its offset from UTC, like " TIMESTAMP_EXAMPLE
+            "; to a local time, add its offset, like +01:00");
     }
     *run_at_ms = ms < 0 ? 0 : (uint64_t)ms;
     return *run_at_ms <= LIMIT_TIME_MS
@@ -63,6 +64,19 @@ static struct slice make_id(struct input *input)
 
     uuid_make_ordered(clock_wall_ms(), text);
     return arena_copy(&input->arena, slice_of(text, UUID_TEXT_BYTES));
+}
+
+/* Each of these is a segment of some path. */
+static enum status refuse_dot_segments(const struct place *place, const struct new_task *task)
+{
+    const char *const names[] = {"id", "agent_id", "session_id", "user_id"};
+    const struct slice values[] = {task->id, task->agent_id, task->session_id, task->user_id};
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names && status == STATUS_OK; i++) {
+        status = fields_no_dot_segment(place->input, place->pointer, names[i], values[i]);
+    }
+    return status;
 }
 
 static enum status take_names(const struct place *place, struct new_task *task)
@@ -84,6 +98,9 @@ static enum status take_names(const struct place *place, struct new_task *task)
     }
     if (status == STATUS_OK) {
         status = place_id(place, "blocks", &task->blocks);
+    }
+    if (status == STATUS_OK) {
+        status = refuse_dot_segments(place, task);
     }
     if (status != STATUS_OK) {
         return status;

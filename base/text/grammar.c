@@ -59,6 +59,11 @@ bool grammar_is_label(struct slice label)
     return true;
 }
 
+bool grammar_is_dot_segment(struct slice text)
+{
+    return slice_equals_string(text, ".") || slice_equals_string(text, "..");
+}
+
 bool grammar_is_event_type(struct slice type)
 {
     return type.size <= LIMIT_TYPE_BYTES && grammar_is_label(type);

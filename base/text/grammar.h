@@ -17,6 +17,10 @@ bool grammar_is_id(struct slice id);
 /* agent_id and user_id: 1 to 128 bytes of UTF-8 without control characters. */
 bool grammar_is_label(struct slice label);
 
+/* "." or "..": URLs cannot have it as a segment. The API refuses such an id when it is created; the
+ * rules above allow it, because logs and states may have one. */
+bool grammar_is_dot_segment(struct slice text);
+
 /* A label of at most LIMIT_TYPE_BYTES. */
 bool grammar_is_event_type(struct slice type);
 
