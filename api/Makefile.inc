@@ -43,6 +43,7 @@ libapi_a_SOURCES = \
 	api/http/problem_pages.c \
 	api/http/request.c api/http/request.h \
 	api/http/response.c api/http/response.h \
+	api/input/conditions.c api/input/conditions.h \
 	api/input/consistency.c api/input/consistency.h \
 	api/input/cursor.c api/input/cursor.h \
 	api/input/duration.c api/input/duration.h \
@@ -201,6 +202,7 @@ unit_tests += \
 	tests/unit/api/thread/test_watches \
 	tests/unit/api/workers/test_attempts_api \
 	tests/unit/api/workers/test_computed_input_api \
+	tests/unit/api/data/test_conditions_api \
 	tests/unit/api/workers/test_owners_api \
 	tests/unit/api/workers/test_poll_turns \
 	tests/unit/api/workers/test_polls_api \
@@ -277,6 +279,8 @@ tests_unit_api_workers_test_attempts_api_SOURCES = \
 	tests/unit/api/workers/test_attempts_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_computed_input_api_SOURCES = \
 	tests/unit/api/workers/test_computed_input_api.c $(FAKE_NODE)
+tests_unit_api_data_test_conditions_api_SOURCES = \
+	tests/unit/api/data/test_conditions_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_owners_api_SOURCES = tests/unit/api/workers/test_owners_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_poll_turns_SOURCES = tests/unit/api/workers/test_poll_turns.c $(FAKE_NODE)
 tests_unit_api_workers_test_polls_api_SOURCES = tests/unit/api/workers/test_polls_api.c $(FAKE_NODE)

@@ -102,6 +102,7 @@ libstorage_a_SOURCES = \
 	storage/nouns/erasure.c storage/nouns/erasure.h \
 	storage/nouns/event.c storage/nouns/event.h \
 	storage/nouns/event_log.c storage/nouns/event_log.h \
+	storage/nouns/fence.c storage/nouns/fence.h \
 	storage/nouns/get.c \
 	storage/nouns/idempotency.c storage/nouns/idempotency.h \
 	storage/nouns/issuer.c storage/nouns/issuer.h \

@@ -10,6 +10,7 @@
 #include "api/admin/handlers.h"
 #include "api/admin/images.h"
 #include "api/http/problem.h"
+#include "api/input/conditions.h"
 #include "api/render/render.h"
 #include "api/thread/context.h"
 #include "base/core/memory.h"
@@ -372,7 +373,8 @@ void archives_post(struct request *request)
     struct response response = {.status = 202};
     struct buffer *text = &response.body;
 
-    if (!request_allows_parameters(request, no_parameters) || !has_archive(request)) {
+    if (!request_allows_parameters(request, no_parameters) || !conditions_are_absent(request) ||
+        !has_archive(request)) {
         return;
     }
     append_text(text, "{\"node\":", request->thread->name);

@@ -123,15 +123,6 @@ void issuer_write(struct request *request)
 
 /* --- GET of one --- */
 
-/* Takes @response, which has the rendered entry of this @revision. */
-static void respond(struct request *request, const struct view *view, uint64_t revision,
-                    struct response *response)
-{
-    render_revision(response, view->state->revision);
-    render_etag(response, revision);
-    request_respond(request, response);
-}
-
 static void look_up_token(struct request *request, struct view *view)
 {
     struct response response = {.status = 200};
@@ -145,7 +136,7 @@ static void look_up_token(struct request *request, struct view *view)
         return;
     }
     render_token(&response.body, &row);
-    respond(request, view, row.revision, &response);
+    page_respond_row(request, view, row.revision, &response);
 }
 
 void token_get(struct request *request)
@@ -166,7 +157,7 @@ static void look_up_issuer(struct request *request, struct view *view)
         return;
     }
     render_issuer(&response.body, &row);
-    respond(request, view, row.revision, &response);
+    page_respond_row(request, view, row.revision, &response);
 }
 
 void issuer_get(struct request *request)

@@ -11,6 +11,7 @@
 #include "api/access/access.h"
 #include "api/admin/handlers.h"
 #include "api/dispatch/write.h"
+#include "api/input/conditions.h"
 #include "api/input/fields.h"
 #include "api/input/params.h"
 #include "api/thread/context.h"
@@ -466,7 +467,10 @@ static void run(struct request *request, enum member_change_kind kind,
     enum status status;
 
     input_init(&input, request);
-    status = read(&input, &changing->change);
+    status = conditions_refuse_all(&input, "send it without that header");
+    if (status == STATUS_OK) {
+        status = read(&input, &changing->change);
+    }
     if (status != STATUS_OK) {
         free(changing);
         input_answer_refusal(&input);

@@ -24,7 +24,7 @@ static enum status erase_operation(struct input *input, struct operation *operat
                             "a user id must be 1 to %u bytes of UTF-8 without control characters",
                             LIMIT_ID_BYTES);
     }
-    return status == STATUS_OK ? param_no_session_epoch(input) : status;
+    return status;
 }
 
 void user_delete(struct request *request)

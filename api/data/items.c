@@ -23,10 +23,7 @@ static enum status begin_operation(struct input *input, const char *const *names
     if (status == STATUS_OK) {
         status = param_item_key(input, &operation->item.key);
     }
-    if (status == STATUS_OK) {
-        status = param_conditions(input, &operation->preconditions);
-    }
-    return status == STATUS_OK ? param_no_session_epoch(input) : status;
+    return status == STATUS_OK ? param_conditions(input, &operation->preconditions) : status;
 }
 
 /* ttl_ms and user_id. */
@@ -203,7 +200,7 @@ static enum status delete_prefix_operation(struct input *input, struct operation
         return input_refuse(input, PROBLEM_INVALID_FIELD, "prefix",
                             "the parameter prefix is missing or empty");
     }
-    return status == STATUS_OK ? param_no_session_epoch(input) : status;
+    return status;
 }
 
 void items_put(struct request *request)

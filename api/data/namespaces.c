@@ -75,10 +75,8 @@ static void look_up_namespace(struct request *request, struct view *view)
     if (!page_namespace(request, view, &row)) {
         return;
     }
-    render_revision(&response, view->state->revision);
-    render_etag(&response, row.revision);
     render_namespace(&response.body, &row);
-    request_respond(request, &response);
+    page_respond_row(request, view, row.revision, &response);
 }
 
 void namespace_get(struct request *request)

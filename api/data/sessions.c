@@ -167,10 +167,8 @@ static void look_up_session(struct request *request, struct view *view, struct s
         page_fail(request, view, status);
         return;
     }
-    render_revision(&response, view->state->revision);
-    render_etag(&response, row.revision);
     render_session(&response.body, &row, true);
-    request_respond(request, &response);
+    page_respond_row(request, view, row.revision, &response);
 }
 
 void session_get_from(struct request *request, struct view *view)

@@ -9,6 +9,7 @@
 #include "api/dispatch/router.h"
 #include "api/dispatch/write.h"
 #include "api/http/base64.h"
+#include "api/input/conditions.h"
 #include "api/input/consistency.h"
 #include "api/input/fields.h"
 #include "api/input/params.h"
@@ -298,7 +299,7 @@ static enum status take_operation(struct transaction *transaction, uint32_t inde
     (void)snprintf(step->input.pointer, sizeof(step->input.pointer), "/ops/%u/body", index);
     status = make(&step->input, &transaction->operations[index]);
     if (status == STATUS_OK) {
-        status = param_task_epoch(&step->input, &transaction->operations[index].preconditions);
+        status = conditions_finish(&step->input, &transaction->operations[index]);
     }
     if (status != STATUS_OK) {
         transaction->input->refusal = step->input.refusal;
@@ -399,11 +400,7 @@ static enum status read_transaction(struct transaction *transaction)
     enum status status = input_allow(input, names);
 
     if (status == STATUS_OK) {
-        status = param_no_session_epoch(input);
-    }
-    if (status == STATUS_OK && input_header(input, "Task-Epoch", &value)) {
-        return input_refuse(input, PROBLEM_INVALID_FIELD, "Task-Epoch",
-                            "in a transaction, Task-Epoch belongs in the headers of an operation");
+        status = conditions_refuse_all(input, "put it into the headers of an operation");
     }
     if (status == STATUS_OK) {
         status = input_object(input, false, outline, &object);

@@ -19,6 +19,7 @@
 
 #include "api/access/own_key.h"
 #include "api/access/scope.h"
+#include "api/input/conditions.h"
 #include "api/input/params.h"
 #include "api/render/render.h"
 #include "api/thread/cluster_warnings.h"
@@ -234,7 +235,7 @@ void write_operation(struct input *input, struct operation *operation, enum writ
 {
     struct command command = {.n_operations = 1, .operations = operation};
 
-    if (param_task_epoch(input, &operation->preconditions) != STATUS_OK) {
+    if (conditions_finish(input, operation) != STATUS_OK) {
         input_answer_refusal(input);
         return;
     }

@@ -22,7 +22,7 @@ static const uint8_t is_token[256] = {
 static const char *const singletons[] = {
     "host",          "content-length", "transfer-encoding", "content-type",     "idempotency-key",
     "if-match",      "if-none-match",  "session-epoch",     "expect",           "authorization",
-    "last-event-id", "range",          "if-range",          "content-encoding",
+    "last-event-id", "range",          "if-range",          "content-encoding", "task-epoch",
 };
 
 static int fail(struct http *http, enum problem problem, const char *detail)

@@ -261,9 +261,14 @@ static enum status take_condition(struct input *input, const char *name,
     return STATUS_OK;
 }
 
+enum status param_if_match(struct input *input, struct condition *condition)
+{
+    return take_condition(input, "If-Match", condition);
+}
+
 enum status param_conditions(struct input *input, struct preconditions *preconditions)
 {
-    enum status status = take_condition(input, "If-Match", &preconditions->if_match);
+    enum status status = param_if_match(input, &preconditions->if_match);
 
     return status == STATUS_OK
                ? take_condition(input, "If-None-Match", &preconditions->if_none_match)
@@ -279,18 +284,6 @@ enum status param_session_epoch(struct input *input, struct preconditions *preco
         return input_refuse(input, PROBLEM_INVALID_FIELD, "Session-Epoch",
                             "Session-Epoch must be a whole number: the epoch that claiming the "
                             "session gave, or 0 if nobody has claimed it yet");
-    }
-    return STATUS_OK;
-}
-
-enum status param_no_session_epoch(struct input *input)
-{
-    struct slice text;
-
-    if (input_header(input, "Session-Epoch", &text)) {
-        return input_refuse(input, PROBLEM_INVALID_FIELD, "Session-Epoch",
-                            "Session-Epoch belongs to a request, or an operation of a "
-                            "transaction, that is about one session");
     }
     return STATUS_OK;
 }

@@ -35,11 +35,11 @@ MUST_USE enum status param_order(struct input *input, enum list_order *order);
 /* True for "?name", "?name=" and "?name=true", false if absent or "false". */
 MUST_USE enum status param_flag(struct input *input, const char *name, bool *flag);
 
+MUST_USE enum status param_if_match(struct input *input, struct condition *condition);
 /* If-Match and If-None-Match. */
 MUST_USE enum status param_conditions(struct input *input, struct preconditions *preconditions);
 /* Session-Epoch of a request about one session; others refuse it. */
 MUST_USE enum status param_session_epoch(struct input *input, struct preconditions *preconditions);
-MUST_USE enum status param_no_session_epoch(struct input *input);
 /* Task-Epoch, which any write may have. */
 MUST_USE enum status param_task_epoch(struct input *input, struct preconditions *preconditions);
 /* Idempotency-Key; empty if absent. */

@@ -117,6 +117,35 @@ static void fail_with(struct request *request, struct view *view, enum problem p
     request_respond(request, &response);
 }
 
+void page_respond_row(struct request *request, const struct view *view, uint64_t revision,
+                      struct response *response)
+{
+    struct condition if_match;
+    struct input input;
+
+    input_init(&input, request);
+    if (param_if_match(&input, &if_match) != STATUS_OK) {
+        response_close(response);
+        input_answer_refusal(&input);
+        input_close(&input);
+        return;
+    }
+    input_close(&input);
+    if (if_match.kind == CONDITION_NONE || condition_matches(&if_match, revision)) {
+        render_revision(response, view->state->revision);
+        render_etag(response, revision);
+    } else {
+        response_close(response);
+        *response = (struct response){0};
+        render_revision(response, view->state->revision);
+        problem_begin(response, PROBLEM_PRECONDITION_FAILED,
+                      "the current revision is not among the ETags in If-Match");
+        problem_number(response, "revision", revision);
+        problem_end(response);
+    }
+    request_respond(request, response);
+}
+
 void page_fail(struct request *request, struct view *view, enum status status)
 {
     switch (status) {

@@ -78,6 +78,11 @@ void page_get(struct request *request, reads_serve_cb serve);
 /* The request's namespace; false if that is answered with 404. */
 bool page_namespace(struct request *request, struct view *view, struct namespace_row *row);
 
+/* Answer a GET with @response, which has the row of this @revision and is taken; or with 412 if the
+ * request's If-Match names another revision. */
+void page_respond_row(struct request *request, const struct view *view, uint64_t revision,
+                      struct response *response);
+
 /* Answer what went wrong while reading: 404, 410 or 500, with the revision that was read. */
 void page_fail(struct request *request, struct view *view, enum status status);
 

@@ -84,6 +84,9 @@ static enum status read_wanted(struct input *input, struct wanted *wanted)
         status = param_id(input, 1, &event, &wanted->id);
     }
     if (status == STATUS_OK) {
+        status = param_conditions(input, &wanted->preconditions);
+    }
+    if (status == STATUS_OK) {
         status = param_session_epoch(input, &wanted->preconditions);
     }
     if (status == STATUS_OK) {

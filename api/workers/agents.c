@@ -106,10 +106,8 @@ static void look_up_agent(struct request *request, struct view *view)
         page_fail(request, view, status);
         return;
     }
-    render_revision(&response, view->state->revision);
-    render_etag(&response, row.revision);
     render_agent(&response.body, &row, &counts);
-    request_respond(request, &response);
+    page_respond_row(request, view, row.revision, &response);
 }
 
 static void look_up_instance(struct request *request, struct view *view)
@@ -167,6 +165,9 @@ static enum status begin_instance(struct input *input, enum operation_kind kind,
     operation->kind = kind;
     if (status == STATUS_OK) {
         status = take_id(input, 0, &operation->instance.agent_id);
+    }
+    if (status == STATUS_OK) {
+        status = param_conditions(input, &operation->preconditions);
     }
     return status == STATUS_OK ? take_id(input, 1, &operation->instance.id) : status;
 }

@@ -15,7 +15,7 @@ static enum status begin(struct input *input, enum operation_kind kind, struct o
         status = param_session_id(input, &operation->claim.session_id);
     }
     if (status == STATUS_OK) {
-        status = param_no_session_epoch(input);
+        status = param_conditions(input, &operation->preconditions);
     }
     return status == STATUS_OK ? input_object(input, false, NULL, object) : status;
 }

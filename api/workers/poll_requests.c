@@ -7,6 +7,7 @@
  */
 #include "api/access/access.h"
 #include "api/dispatch/write.h"
+#include "api/input/conditions.h"
 #include "api/input/consistency.h"
 #include "api/input/params.h"
 #include "api/render/page.h"
@@ -203,7 +204,8 @@ static void poll_from(struct request *request, struct view *view)
     uint64_t wait_ms;
 
     input_init(&input, request);
-    if (read_poll(&input, &operation.poll, &wait_ms) != STATUS_OK) {
+    if (read_poll(&input, &operation.poll, &wait_ms) != STATUS_OK ||
+        conditions_finish(&input, &operation) != STATUS_OK) {
         input_answer_refusal(&input);
     } else if (view != NULL) {
         look(&input, view, &operation, wait_ms);

@@ -100,10 +100,8 @@ static void look_up(struct request *request, struct view *view)
         page_fail(request, view, status);
         return;
     }
-    render_revision(&response, view->state->revision);
-    render_etag(&response, row.revision);
     render_schedule(&response.body, &row);
-    request_respond(request, &response);
+    page_respond_row(request, view, row.revision, &response);
 }
 
 void schedule_get(struct request *request)

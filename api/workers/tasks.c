@@ -28,12 +28,23 @@ static enum status take_task_id(struct input *input, struct slice *id)
 
 /* --- Writes --- */
 
+/* Session-Epoch is that of the session which the task belongs to. */
+static enum status take_conditions(struct input *input, struct operation *operation)
+{
+    enum status status = param_conditions(input, &operation->preconditions);
+
+    return status == STATUS_OK ? param_session_epoch(input, &operation->preconditions) : status;
+}
+
 enum status tasks_create_operation(struct input *input, struct operation *operation)
 {
     const json_t *object;
     enum status status = input_allow(input, no_parameters);
 
     operation->kind = OPERATION_TASKS_CREATE;
+    if (status == STATUS_OK) {
+        status = take_conditions(input, operation);
+    }
     if (status == STATUS_OK) {
         status = input_object(input, false, task_fields_outline, &object);
     }
@@ -51,7 +62,7 @@ static enum status step_operation(struct input *input, enum operation_kind kind,
         status = take_task_id(input, &operation->task.id);
     }
     if (status == STATUS_OK) {
-        status = param_conditions(input, &operation->preconditions);
+        status = take_conditions(input, operation);
     }
     if (status == STATUS_OK) {
         status = input_object(input, true, task_fields_outline, &object);
@@ -241,10 +252,8 @@ static void look_up_task(struct request *request, struct view *view, struct slic
         page_fail(request, view, status);
         return;
     }
-    render_revision(&response, view->state->revision);
-    render_etag(&response, row.revision);
     render_task(&response.body, &row, &values);
-    request_respond(request, &response);
+    page_respond_row(request, view, row.revision, &response);
 }
 
 static enum status read_get(struct input *input, struct slice *id, uint64_t *wait_ms)

@@ -21,6 +21,7 @@
 #include "base/core/memory.h"
 #include "base/core/wire.h"
 #include "storage/machine/operation_table.h"
+#include "storage/nouns/fence.h"
 #include "storage/nouns/idempotency.h"
 #include "storage/nouns/maintenance.h"
 #include "storage/nouns/namespace.h"
@@ -31,7 +32,6 @@
 #include "storage/schema/origin.h"
 #include "storage/state/change.h"
 #include "storage/state/quota_check.h"
-#include "storage/tasks/epoch.h"
 
 #define LOCAL_MACHINE   "machine"
 #define MACHINE_VERSION 1
@@ -252,8 +252,7 @@ static bool is_skipped(const struct operation *operation, enum outcome outcome)
 static enum status execute_operation(struct execution *execution, const struct operation *operation,
                                      struct operation_result *result)
 {
-    enum status status = epoch_check_task(execution->txn, execution->ns.id,
-                                          execution->numbers_above, &operation->preconditions, result);
+    enum status status = fence_check(execution, operation, result);
 
     if (status != STATUS_OK || result->outcome == OUTCOME_FENCED) {
         return status;
@@ -264,6 +263,27 @@ static enum status execute_operation(struct execution *execution, const struct o
         return status;
     }
     return operation_table_execute(execution, operation, result);
+}
+
+/* Mark @result as skipped, if the operation may be left out. */
+static enum status skip(struct execution *execution, const struct operation *operation,
+                        struct operation_result *result)
+{
+    if (!is_skipped(operation, result->outcome)) {
+        return STATUS_OK;
+    }
+    if (execution->feature_level >= FEATURE_LEVEL_ALL_CONDITIONS) {
+        enum status status = result->outcome == OUTCOME_FENCED
+                                 ? STATUS_OK
+                                 : fence_check_skipped(execution, operation, result);
+
+        if (status != STATUS_OK || result->outcome == OUTCOME_FENCED) {
+            return status;
+        }
+    }
+    result->row_kind = ROW_SKIPPED;
+    result->text = slice_of(NULL, 0); /* Stored results have no reason for a fence. */
+    return STATUS_OK;
 }
 
 /* The cluster's own commands are exempt: they would be proposed again for ever. */
@@ -288,14 +308,13 @@ static enum status execute_operations(struct machine *machine, const struct comm
         result = (struct operation_result){0};
         buffer_clear(&execution->row);
         status = execute_operation(execution, &command->operations[i], &result);
+        if (status == STATUS_OK) {
+            status = skip(execution, &command->operations[i], &result);
+        }
         if (status != STATUS_OK) {
             return status;
         }
         execution->work_bytes += result.row.size;
-        if (is_skipped(&command->operations[i], result.outcome)) {
-            result.row_kind = ROW_SKIPPED;
-            result.text = slice_of(NULL, 0); /* Stored results have no reason for a fence. */
-        }
         if (machine->result.size + result.row.size > LIMIT_COMMAND_BYTES ||
             execution->written_bytes > LIMIT_TRANSACTION_WRITES ||
             changes_too_much(execution, command)) {

@@ -73,7 +73,8 @@ enum status execute_session_claim(struct execution *execution, const struct oper
     bool is_owner;
     enum status status;
 
-    if (!find_session(execution, given, &object, result, &status)) {
+    if (!find_session(execution, given, &object, result, &status) ||
+        !execution_matches(execution, operation, row->revision, result)) {
         return status;
     }
     if (row->status == SESSION_CLOSED) {
@@ -114,7 +115,8 @@ enum status execute_session_release(struct execution *execution, const struct op
     struct session_row *row = &object.row;
     enum status status;
 
-    if (!find_session(execution, given, &object, result, &status)) {
+    if (!find_session(execution, given, &object, result, &status) ||
+        !execution_matches(execution, operation, row->revision, result)) {
         return status;
     }
     if (row->epoch != given->epoch) {

@@ -60,3 +60,8 @@ unsigned operation_feature_level(const struct operation *operation)
     }
     return level;
 }
+
+bool operation_is_about_tasks(enum operation_kind kind)
+{
+    return kind == OPERATION_TASKS_CREATE || operation_type(kind)->body == &operation_body_task;
+}

@@ -313,4 +313,7 @@ const struct operation_type *operation_type(unsigned number);
 /* The feature level that the cluster needs to execute @operation. */
 unsigned operation_feature_level(const struct operation *operation);
 
+/* Does it create tasks, or take a step with one? Session-Epoch is then that of their session. */
+bool operation_is_about_tasks(enum operation_kind kind);
+
 #endif

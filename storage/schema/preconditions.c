@@ -16,8 +16,8 @@ bool condition_matches(const struct condition *condition, uint64_t revision)
     return condition->kind == CONDITION_ANY;
 }
 
-bool preconditions_hold(const struct preconditions *preconditions, uint64_t revision,
-                        uint64_t epoch, struct operation_result *result)
+bool preconditions_match(const struct preconditions *preconditions, uint64_t revision,
+                         struct operation_result *result)
 {
     const struct condition *if_match = &preconditions->if_match;
     bool is_matched = if_match->kind == CONDITION_NONE || condition_matches(if_match, revision);
@@ -28,6 +28,15 @@ bool preconditions_hold(const struct preconditions *preconditions, uint64_t revi
     if (!is_matched || condition_matches(&preconditions->if_none_match, revision)) {
         result->outcome = OUTCOME_PRECONDITION_FAILED;
         result->number = revision;
+        return false;
+    }
+    return true;
+}
+
+bool preconditions_hold(const struct preconditions *preconditions, uint64_t revision,
+                        uint64_t epoch, struct operation_result *result)
+{
+    if (!preconditions_match(preconditions, revision, result)) {
         return false;
     }
     if (preconditions->has_epoch && preconditions->epoch != epoch) {

@@ -47,4 +47,8 @@ struct operation_result;
 bool preconditions_hold(const struct preconditions *preconditions, uint64_t revision,
                         uint64_t epoch, struct operation_result *result);
 
+/* The same for If-Match and If-None-Match alone. */
+bool preconditions_match(const struct preconditions *preconditions, uint64_t revision,
+                         struct operation_result *result);
+
 #endif

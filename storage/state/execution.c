@@ -1,6 +1,7 @@
 #include "storage/state/execution.h"
 
 #include "base/core/check.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 
 /* What a missing part of a namespace's records means. */
@@ -143,6 +144,13 @@ enum status execution_leave(struct execution *execution)
         execution_forget(execution);
     }
     return status;
+}
+
+bool execution_matches(const struct execution *execution, const struct operation *operation,
+                       uint64_t revision, struct operation_result *result)
+{
+    return execution->feature_level < FEATURE_LEVEL_ALL_CONDITIONS ||
+           preconditions_match(&operation->preconditions, revision, result);
 }
 
 void execution_close(struct execution *execution)

@@ -120,6 +120,10 @@ static inline uint64_t execution_current_epoch(const struct execution *execution
     return epoch > execution->numbers_above ? epoch : 0;
 }
 
+/* preconditions_match() for the operations that check nothing below FEATURE_LEVEL_ALL_CONDITIONS. */
+bool execution_matches(const struct execution *execution, const struct operation *operation,
+                       uint64_t revision, struct operation_result *result);
+
 /* Declares the function that executes a row of OPERATION_LIST. It fills @result (zeroed by the
  * machine) and returns STATUS_OK also for a refusal; any other status (STATUS_CORRUPT, STATUS_IO,
  * STATUS_DISK_FULL) stops the process. */

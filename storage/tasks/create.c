@@ -372,7 +372,7 @@ enum status execute_tasks_create(struct execution *execution, const struct opera
 
     CHECK(given->n_tasks <= LIMIT_CREATED_TASKS);
 
-    if (!preconditions_hold(&operation->preconditions, 0, 0, result)) {
+    if (!preconditions_match(&operation->preconditions, 0, result)) {
         return STATUS_OK;
     }
     for (uint32_t i = 0; i < given->n_tasks; i++) {

@@ -8,6 +8,7 @@
 #include "storage/tasks/held.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
+#include "storage/tasks/owner.h"
 
 #define FORGET_MS (24ull * 3600 * 1000)
 #define SEPARATOR '/' /* No id has it. */
@@ -110,6 +111,21 @@ static enum status free_held(struct execution *execution, uint64_t epoch, bool c
 
 /* --- The operations --- */
 
+/* For conditions, an instance exists while it is alive, and its epoch is its revision. False:
+ * nothing is to be done, as *@status or @result says. */
+static bool meets_conditions(struct execution *execution, const struct operation *operation,
+                             struct operation_result *result, enum status *status)
+{
+    const struct instance_operation *given = &operation->instance;
+    struct instance_row row;
+    uint64_t revision;
+
+    *status = owner_find_alive(execution->txn, execution->ns.id, given->agent_id, given->id, &row);
+    revision = *status == STATUS_OK ? row.epoch : 0;
+    *status = *status == STATUS_NOT_FOUND ? STATUS_OK : *status;
+    return *status == STATUS_OK && execution_matches(execution, operation, revision, result);
+}
+
 enum status execute_instance_register(struct execution *execution,
                                       const struct operation *operation,
                                       struct operation_result *result)
@@ -123,7 +139,8 @@ enum status execute_instance_register(struct execution *execution,
     enum status status = metadata_merge(execution, slice_of_string(METADATA_EMPTY), given->metadata,
                                         &metadata, result);
 
-    if (status != STATUS_OK || !outcome_is_success(result->outcome)) {
+    if (status != STATUS_OK || !outcome_is_success(result->outcome) ||
+        !meets_conditions(execution, operation, result, &status)) {
         buffer_close(&metadata);
         return status;
     }
@@ -176,6 +193,9 @@ enum status execute_instance_leave(struct execution *execution, const struct ope
         result->outcome = OUTCOME_FENCED;
         result->number = execution_current_epoch(execution, row.epoch);
         return STATUS_OK;
+    }
+    if (!meets_conditions(execution, operation, result, &status)) {
+        return status;
     }
     result->outcome = OUTCOME_NO_CONTENT;
     status = free_held(execution, row.epoch, false);
@@ -257,9 +277,9 @@ static enum status note_loss(struct execution *execution, struct task_row *row)
     was_replaced = status == STATUS_OK && instance.epoch != row->holder_epoch;
     if (execution->feature_level >= FEATURE_LEVEL_ATTEMPT_ERRORS) {
         row->error_type = slice_of_string(TASK_ERROR_WORKER_LOST);
-        row->error_message = slice_of_string(
-            was_replaced ? "another process registered under the name of the worker"
-                         : "the worker did not poll before its lease ended");
+        row->error_message =
+            slice_of_string(was_replaced ? "another process registered under the name of the worker"
+                                         : "the worker did not poll before its lease ended");
     }
     if (execution->on_worker_lost != NULL) {
         execution->on_worker_lost(execution->on_worker_lost_data, execution->ns.name, row);

@@ -24,7 +24,7 @@ static bool find_for(struct execution *execution, const struct operation *operat
         return false;
     }
     return *status == STATUS_OK &&
-           preconditions_hold(&operation->preconditions, row->revision, 0, result);
+           preconditions_match(&operation->preconditions, row->revision, result);
 }
 
 static void answer(struct execution *execution, const struct task_row *row,
@@ -218,6 +218,9 @@ enum status execute_agent_retry(struct execution *execution, const struct operat
     if (status == STATUS_NOT_FOUND) {
         result->outcome = OUTCOME_NOT_FOUND;
         return STATUS_OK;
+    }
+    if (status != STATUS_OK || !execution_matches(execution, operation, agent.revision, result)) {
+        return status;
     }
     room = room > 0 ? room : 1; /* Then the quota refuses the request. */
     while (status == STATUS_OK && retried.retried < RETRIES_AT_A_TIME && retried.retried < room) {

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "storage/schema/entry.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "tests/lib/storage/state.h"
 
@@ -712,6 +713,28 @@ static void a_state_of_a_later_level_is_refused(void **state)
     machine_close(machine);
 }
 
+static void a_fenced_operation_is_skipped_only_below_level_3(void **state)
+{
+    struct state_fixture *f = *state;
+    struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = 2};
+    struct operation operations[] = {item_put("a", "1"), item_put("b", "1")};
+    struct command command = command_of(operations, 2);
+    struct operation_result first;
+
+    operations[0].is_optional = true;
+    operations[0].preconditions.task_id = slice_of_string("t");
+    state_operate(f, &raise);
+    first = state_execute(f, &command).first;
+    assert_int_equal(first.row_kind, ROW_SKIPPED);
+    assert_int_equal(first.text.size, 0);
+
+    raise.feature_level = FEATURE_LEVEL_ALL_CONDITIONS;
+    state_operate(f, &raise);
+    operations[1] = item_put("b", "2");
+    assert_int_equal(state_execute(f, &command).first.outcome, OUTCOME_FENCED);
+    assert_string_equal(value_of(f, "b"), "1");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, state_setup, state_teardown)
@@ -745,6 +768,7 @@ int main(void)
         TEST(a_full_map_fails_the_flush_and_keeps_what_was_flushed),
         TEST(a_process_that_dies_goes_on_from_its_last_commit_to_the_same_state),
         TEST(equal_entries_give_equal_states_whenever_they_are_committed),
+        TEST(a_fenced_operation_is_skipped_only_below_level_3),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
