@@ -108,6 +108,7 @@ libapi_a_SOURCES = \
 	api/workers/agents.c \
 	api/workers/claims.c \
 	api/workers/handlers.h \
+	api/workers/poll_holdings.c api/workers/poll_holdings.h \
 	api/workers/poll_requests.c \
 	api/workers/poll_shares.c api/workers/poll_shares.h \
 	api/workers/poll_turns.c api/workers/poll_turns.h \

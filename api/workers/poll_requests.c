@@ -132,7 +132,7 @@ static void take(struct input *input, struct operation *operation, uint64_t wait
     write_operation(input, operation, WRITE_ANSWER_ROW);
 }
 
-static void wait_or_answer(struct poll *poll, const struct view *view,
+static void wait_or_answer(struct poll *poll, const struct poll_operation *given, struct view *view,
                            const struct poll_view *found, uint64_t namespace_id)
 {
     struct request *request = poll->request;
@@ -141,7 +141,7 @@ static void wait_or_answer(struct poll *poll, const struct view *view,
         poll_answer_nothing(request);
         return;
     }
-    polls_wait(poll, view, namespace_id, found->paused_until_ms);
+    polls_wait(poll, given, view, namespace_id, found->paused_until_ms);
 }
 
 static void look(struct input *input, struct view *view, struct operation *operation,
@@ -174,7 +174,7 @@ static void look(struct input *input, struct view *view, struct operation *opera
     case POLL_WAITS:
         poll = keep(request, &operation->poll, wait_ms);
         limit_wait(poll, found.ttl_ms);
-        wait_or_answer(poll, view, &found, ns.id);
+        wait_or_answer(poll, &operation->poll, view, &found, ns.id);
         return;
     }
 }
@@ -243,11 +243,28 @@ static bool find_wait(struct view *view, struct poll *poll, uint64_t *namespace_
     return poll->until_ms > api_now_ms(request->thread);
 }
 
+static bool wait_again(struct poll *poll, struct view *view)
+{
+    struct poll_operation given = {0};
+    uint64_t namespace_id;
+    struct input input;
+    uint64_t wait_ms;
+    bool waits;
+
+    input_init(&input, poll->request);
+    waits =
+        find_wait(view, poll, &namespace_id) && read_poll(&input, &given, &wait_ms) == STATUS_OK;
+    if (waits) {
+        polls_wait_again(poll, &given, view, namespace_id);
+    }
+    input_close(&input);
+    return waits;
+}
+
 bool polls_take_back(struct request *request, struct response *response)
 {
     struct api_thread *thread = request->thread;
     struct poll *poll = request->state;
-    uint64_t namespace_id;
     struct view *view;
     struct slice key;
     bool waits;
@@ -265,10 +282,9 @@ bool polls_take_back(struct request *request, struct response *response)
     if (view == NULL) {
         return false;
     }
-    waits = find_wait(view, poll, &namespace_id);
+    waits = wait_again(poll, view);
     if (waits) {
         response_close(response);
-        polls_wait_again(poll, view, namespace_id);
     }
     reads_view_end(thread->reads);
     return waits;

@@ -14,6 +14,7 @@
 #include "api/thread/context.h"
 #include "api/thread/node_status.h"
 #include "api/thread/reads.h"
+#include "api/workers/poll_holdings.h"
 #include "api/workers/poll_shares.h"
 #include "api/workers/poll_turns.h"
 #include "base/core/check.h"
@@ -138,6 +139,8 @@ static void stop_waiting(struct poll *poll)
     CHECK(agent != NULL);
     poll->agent = NULL;
     poll->request->on_gone = NULL;
+    poll_holdings_end(poll->holdings);
+    poll->holdings = NULL;
     deadline_disarm(&poll->deadline);
     queue_remove(&poll->link);
     if (queue_is_empty(&agent->waiting)) {
@@ -177,6 +180,13 @@ static void on_gone(struct request *request)
 {
     stop_waiting(request->state);
     poll_answer_nothing(request); /* To nobody. */
+}
+
+/* The worker has to stop one of its tasks. */
+static void on_stop(struct request *request)
+{
+    stop_waiting(request->state);
+    poll_go(request);
 }
 
 /* A new poll of an instance takes the place of an old one. */
@@ -222,8 +232,8 @@ static void leave(struct polled_agent *agent, uint64_t delay_ms)
     }
 }
 
-static void begin_waiting(struct poll *poll, const struct view *view, uint64_t namespace_id,
-                          bool is_first)
+static void begin_waiting(struct poll *poll, const struct poll_operation *given, struct view *view,
+                          uint64_t namespace_id, bool is_first)
 {
     struct request *request = poll->request;
     struct api_thread *thread = request->thread;
@@ -241,6 +251,7 @@ static void begin_waiting(struct poll *poll, const struct view *view, uint64_t n
     }
     poll->deadline.on_due = on_due;
     deadlines_arm(&thread->deadlines, &poll->deadline, poll->until_ms - api_now_ms(thread));
+    poll->holdings = poll_holdings_begin(request, given, view, namespace_id, on_stop);
     request->is_long_poll = true;
     request->on_gone = on_gone;
     withdraw_earlier(poll->agent, poll);
@@ -252,18 +263,19 @@ static void begin_waiting(struct poll *poll, const struct view *view, uint64_t n
     }
 }
 
-void polls_wait(struct poll *poll, const struct view *view, uint64_t namespace_id,
-                uint64_t paused_until_ms)
+void polls_wait(struct poll *poll, const struct poll_operation *given, struct view *view,
+                uint64_t namespace_id, uint64_t paused_until_ms)
 {
-    begin_waiting(poll, view, namespace_id, false);
+    begin_waiting(poll, given, view, namespace_id, false);
     await_end_of_pause(poll->agent, view, paused_until_ms);
 }
 
-void polls_wait_again(struct poll *poll, const struct view *view, uint64_t namespace_id)
+void polls_wait_again(struct poll *poll, const struct poll_operation *given, struct view *view,
+                      uint64_t namespace_id)
 {
     struct poll_turn turn;
 
-    begin_waiting(poll, view, namespace_id, true);
+    begin_waiting(poll, given, view, namespace_id, true);
     if (poll->has_gone) { /* Somebody else got it. */
         poll->has_gone = false;
         turn = turn_of(poll->agent);
@@ -279,26 +291,6 @@ static void note_news(struct polled_agent *agent, uint64_t revision)
     agent->has_news = true;
     agent->changed = revision;
     agent->round = 0;
-}
-
-/* A task is to be ended, and its worker waits here. */
-static void tell_worker(struct polls *polls, struct view *view, const struct change *change)
-{
-    struct polled_agent *agent = find_agent(polls, change->namespace_id, change->agent_id);
-    struct task_row row;
-
-    if (agent == NULL || look_task(view, change->namespace_id, change->name, &row) != STATUS_OK) {
-        return;
-    }
-    for (struct link *link = queue_first(&agent->waiting); link != NULL;
-         link = queue_next(&agent->waiting, link)) {
-        struct poll *poll = CONTAINER_OF(link, struct poll, link);
-
-        if (poll->epoch == row.holder_epoch) {
-            go_on(polls, poll);
-            return;
-        }
-    }
 }
 
 /* Another process has the name of one that waits, or its lease has ended all the same. */
@@ -325,8 +317,6 @@ static void note_change(void *data, const struct change *change)
 
     if (change->resource == RESOURCE_INSTANCE) {
         tell_instance(polls, change);
-    } else if (change->resource == RESOURCE_TASK && change->action == CHANGE_TOUCH) {
-        tell_worker(polls, &polls->thread->view, change);
     } else if (change->resource == RESOURCE_TASK || change->resource == RESOURCE_AGENT) {
         agent = find_agent(polls, change->namespace_id, change->agent_id);
         if (agent != NULL) {

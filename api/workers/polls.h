@@ -7,10 +7,12 @@
 #include "api/http/request.h"
 #include "api/thread/deadlines.h"
 #include "base/core/queue.h"
+#include "storage/schema/tasks/fields.h"
 #include "storage/state/view.h"
 
 struct polls;
 struct polled_agent;
+struct poll_holdings;
 struct api_thread;
 
 struct polls *polls_new(struct api_thread *thread);
@@ -29,15 +31,17 @@ struct poll {
     struct link link;           /* In agent->waiting. */
     struct polled_agent *agent; /* NULL: it does not wait. */
     struct deadline deadline;
-    bool has_gone; /* Through the log, for a task that was seen. */
+    struct poll_holdings *holdings; /* While it waits. */
+    bool has_gone;                  /* Through the log, for a task that was seen. */
 };
 
 /* Let it wait until there is something, or its time is over; @view has shown nothing. No task
  * starts until @paused_until_ms by the cluster's time; 0: there is no pause. */
-void polls_wait(struct poll *poll, const struct view *view, uint64_t namespace_id,
-                uint64_t paused_until_ms);
+void polls_wait(struct poll *poll, const struct poll_operation *given, struct view *view,
+                uint64_t namespace_id, uint64_t paused_until_ms);
 /* The same for one that went through the log in vain: before the others. */
-void polls_wait_again(struct poll *poll, const struct view *view, uint64_t namespace_id);
+void polls_wait_again(struct poll *poll, const struct poll_operation *given, struct view *view,
+                      uint64_t namespace_id);
 
 /* Would the waiting poll @request be told to stop a task, or that its registration has ended? */
 bool poll_is_outdated(struct request *request, struct view *view, uint64_t namespace_id);

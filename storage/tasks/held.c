@@ -95,3 +95,13 @@ const struct held_task *held_find(const struct poll_operation *poll, struct slic
     }
     return NULL;
 }
+
+bool held_is_completed(const struct poll_operation *poll, struct slice id)
+{
+    for (uint32_t i = 0; i < poll->n_done; i++) {
+        if (slice_equals(poll->done[i].id, id)) {
+            return true;
+        }
+    }
+    return false;
+}

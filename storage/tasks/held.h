@@ -23,5 +23,7 @@ MUST_USE enum status held_remove(struct txn *txn, uint64_t epoch, struct slice i
 
 /* What a poll says of the task @id; NULL: that it does not hold it. Any thread. */
 const struct held_task *held_find(const struct poll_operation *poll, struct slice id);
+/* Does the poll complete the task @id? Any thread. */
+bool held_is_completed(const struct poll_operation *poll, struct slice id);
 
 #endif

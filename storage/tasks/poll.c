@@ -76,16 +76,6 @@ static enum status complete_one(struct poll *poll, const struct task_operation *
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-static bool is_done(const struct poll_operation *given, struct slice id)
-{
-    for (uint32_t i = 0; i < given->n_done; i++) {
-        if (slice_equals(given->done[i].id, id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* --- What it holds --- */
 
 /* May the instance hold @row? It may already run tasks that it has left out of this poll. */
@@ -262,7 +252,7 @@ static enum status run(struct poll *poll)
         status = complete_one(poll, &poll->given->done[i]);
     }
     for (uint32_t i = 0; i < poll->given->n_held && status == STATUS_OK; i++) {
-        if (!is_done(poll->given, poll->given->held[i].id)) {
+        if (!held_is_completed(poll->given, poll->given->held[i].id)) {
             status = keep_one(poll, &poll->given->held[i]);
         }
     }
