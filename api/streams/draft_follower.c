@@ -1,5 +1,6 @@
 /* A follower reads the session's drafts in the order of their changes, and remembers only those
  * that its client shows. It forgets a draft when it sends the event, or a frame without parts.
+ * If a task writes the draft, the follower watches that task, and ends the draft with its attempt.
  *
  * What can go wrong:
  * - The event is appended and removed again before it is sent. The client is told of the end when
@@ -12,6 +13,7 @@
 #include <stdlib.h>
 
 #include "api/render/render.h"
+#include "api/thread/watches.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "storage/json/document.h"
@@ -33,6 +35,10 @@ struct shown_draft {
     struct slice id; /* First, as the key in the tree. It borrows from below. */
     struct link link;
     struct progress progress;
+    struct draft_follower *follower;
+    struct live_body *body;
+    struct draft_writer writer; /* If it has a task, that is watched, and the id is the watch's. */
+    struct watch watch;
     uint8_t name[];
 };
 
@@ -48,7 +54,9 @@ struct pass {
     struct draft_key key;
     uint64_t change;
     struct progress next; /* When the client has the frame. */
+    struct draft_writer writer;
     uint8_t id[LIMIT_ID_BYTES];
+    uint8_t task_id[LIMIT_ID_BYTES];
 };
 
 /* --- The drafts that the client shows --- */
@@ -65,18 +73,64 @@ static struct shown_draft *find(const struct draft_follower *follower, struct sl
     return node == NULL ? NULL : *node;
 }
 
-static void remember(struct draft_follower *follower, struct slice id, struct progress progress)
+static void on_task_news(struct watch *watch, const struct watch_news *news)
 {
+    struct shown_draft *shown = CONTAINER_OF(watch, struct shown_draft, watch);
+
+    if (news->cause == WATCH_CHANGE) { /* The stream itself handles the other causes. */
+        queue_remove(&shown->link);
+        queue_push(&shown->follower->unchecked, &shown->link);
+        live_body_resume(shown->body);
+    }
+}
+
+static void stop_watching(struct shown_draft *shown)
+{
+    if (shown->writer.task_id.size > 0) {
+        watch_end(shown->body->thread->watches, &shown->watch);
+        shown->writer.task_id = slice_of(NULL, 0);
+    }
+}
+
+static void watch_writer(const struct pass *pass, struct shown_draft *shown)
+{
+    if (!slice_equals(shown->writer.task_id, pass->writer.task_id)) {
+        stop_watching(shown);
+    }
+    if (shown->writer.task_id.size == 0 && pass->writer.task_id.size > 0) {
+        watch_begin(pass->body->thread->watches, &shown->watch, pass->view, WATCH_TASK,
+                    pass->key.namespace_id, pass->writer.task_id);
+        shown->writer.task_id = watch_name(&shown->watch);
+    }
+    shown->writer.epoch = pass->writer.epoch;
+    shown->writer.revision = pass->writer.revision;
+}
+
+/* The client was sent the frame that @pass has prepared. */
+static void remember(const struct pass *pass)
+{
+    struct draft_follower *follower = pass->follower;
+    struct slice id = pass->key.id;
     struct shown_draft *shown = find(follower, id);
 
     if (shown == NULL) {
-        shown = memory_new(sizeof *shown + id.size);
+        shown = memory_new_zeroed(1, sizeof *shown + id.size);
         memcpy(shown->name, id.data, id.size);
         shown->id = slice_of(shown->name, id.size);
+        shown->follower = follower;
+        shown->body = pass->body;
+        shown->watch.on_news = on_task_news;
         CHECK(tsearch(shown, &follower->tree, compare_ids) != NULL);
         queue_push(&follower->shown, &shown->link);
     }
-    shown->progress = progress;
+    shown->progress = pass->next;
+    watch_writer(pass, shown);
+}
+
+static void free_shown(void *shown)
+{
+    stop_watching(shown);
+    free(shown);
 }
 
 void draft_follower_init(struct draft_follower *follower)
@@ -93,13 +147,13 @@ void draft_follower_forget(struct draft_follower *follower, struct slice id)
     if (shown != NULL) {
         (void)tdelete(shown, &follower->tree, compare_ids); /* It is there. */
         queue_remove(&shown->link);
-        free(shown);
+        free_shown(shown);
     }
 }
 
 void draft_follower_close(struct draft_follower *follower)
 {
-    tdestroy(follower->tree, free);
+    tdestroy(follower->tree, free_shown);
 }
 
 /* --- Frames --- */
@@ -167,6 +221,9 @@ static bool skip_if_sent(void *data, const struct draft *draft)
     render(&pass->frame, draft->key.id, has.n_parts, parts);
     memcpy(pass->id, draft->key.id.data, draft->key.id.size);
     pass->key.id = slice_of(pass->id, draft->key.id.size);
+    pass->writer = draft->writer;
+    pass->writer.task_id = slice_of(pass->task_id, draft->writer.task_id.size);
+    memcpy(pass->task_id, draft->writer.task_id.data, draft->writer.task_id.size);
     pass->change = draft->change;
     pass->next = (struct progress){.version = draft->version,
                                    .n_parts = has.n_parts + draft_count(parts),
@@ -174,36 +231,54 @@ static bool skip_if_sent(void *data, const struct draft *draft)
     return false;
 }
 
+static enum status has_stopped(const struct pass *pass, const struct draft_writer *writer,
+                               bool *is_over)
+{
+    *is_over = false;
+    return writer->task_id.size == 0
+               ? STATUS_OK
+               : draft_attempt_is_over(pass->view, pass->key.namespace_id, writer->task_id,
+                                       writer->epoch, writer->revision, is_over);
+}
+
 /* Send what skip_if_sent() has prepared, unless the draft is over. */
 static enum status write_prepared(struct pass *pass)
 {
     enum status status = draft_was_appended(pass->view, pass->session, pass->key.id);
+    bool is_over = true;
 
-    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+    if (status == STATUS_NOT_FOUND) {
+        status = has_stopped(pass, &pass->writer, &is_over);
+    }
+    if (status != STATUS_OK) {
         return status;
     }
-    if (status == STATUS_NOT_FOUND && pass->next.n_parts > 0) {
+    if (!is_over && pass->next.n_parts > 0) {
         live_body_write(pass->body, buffer_slice(&pass->frame));
-        remember(pass->follower, pass->key.id, pass->next);
+        remember(pass);
         return STATUS_OK;
     }
     write_end(pass, pass->key.id);
     pass->follower->position.seen = pass->change;
-    if (status == STATUS_OK && pass->next.n_parts > 0) {
+    if (pass->next.n_parts > 0) {
         draft_table_hide(pass->table, &pass->key, pass->change);
     }
     return STATUS_OK;
 }
 
-/* End a draft that the client shows, if the table no longer has it. */
-static void check(struct pass *pass, struct shown_draft *shown)
+/* End a draft that the client shows, if its writer has stopped or the table no longer has it. */
+static enum status check(struct pass *pass, struct shown_draft *shown)
 {
+    bool is_over;
+    enum status status = has_stopped(pass, &shown->writer, &is_over);
+
     queue_remove(&shown->link);
     queue_push(&pass->follower->shown, &shown->link);
     pass->key.id = shown->id;
-    if (!draft_table_has(pass->table, &pass->key)) {
+    if (status == STATUS_OK && (is_over || !draft_table_has(pass->table, &pass->key))) {
         write_end(pass, shown->id);
     }
+    return status;
 }
 
 /* STATUS_END: there is nothing to do. */
@@ -223,8 +298,7 @@ static enum status step(struct pass *pass)
     if (unchecked == NULL) {
         return STATUS_END;
     }
-    check(pass, CONTAINER_OF(unchecked, struct shown_draft, link));
-    return STATUS_OK;
+    return check(pass, CONTAINER_OF(unchecked, struct shown_draft, link));
 }
 
 enum status draft_follower_write(struct draft_follower *follower, struct live_body *body,

@@ -13,7 +13,7 @@ struct draft_follower {
     struct draft_position position;
     void *tree;             /* The drafts that the client shows, by id (tsearch()). Each is ... */
     struct queue shown;     /* ... in here, ... */
-    struct queue unchecked; /* ... or in here if it may be gone from the table. */
+    struct queue unchecked; /* ... or in here if it may be over. */
 };
 
 void draft_follower_init(struct draft_follower *follower);

@@ -15,10 +15,12 @@
 #include "api/render/render.h"
 #include "api/streams/handlers.h"
 #include "api/thread/context.h"
+#include "api/thread/node_status.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "storage/json/jsontext.h"
 #include "storage/nouns/draft.h"
+#include "storage/schema/feature.h"
 
 /* What the request asks for; borrowed from the input. */
 struct wanted {
@@ -154,16 +156,20 @@ static void append_lines(struct buffer *lines, struct slice array)
 }
 
 static void add_parts(struct request *request, const struct wanted *wanted, uint64_t namespace_id,
-                      uint64_t object_id)
+                      uint64_t object_id, uint64_t revision)
 {
     struct post *post = memory_new_zeroed(1, sizeof *post);
     struct draft_addition *addition = &post->addition;
     struct buffer *bytes = &addition->bytes;
+    struct slice task_id = api_feature_level(request->thread) >= FEATURE_LEVEL_DRAFT_WRITERS
+                               ? wanted->preconditions.task_id
+                               : slice_of(NULL, 0);
     size_t ids_size = wanted->session_id.size + wanted->id.size;
     enum status status;
 
     buffer_append_slice(bytes, wanted->session_id);
     buffer_append_slice(bytes, wanted->id);
+    buffer_append_slice(bytes, task_id);
     append_lines(bytes, wanted->parts);
     addition->key = (struct draft_key){
         .namespace_id = namespace_id,
@@ -171,7 +177,12 @@ static void add_parts(struct request *request, const struct wanted *wanted, uint
         .session_id = slice_of(bytes->data, wanted->session_id.size),
         .id = slice_of(bytes->data + wanted->session_id.size, wanted->id.size),
     };
-    addition->parts = slice_from(buffer_slice(bytes), ids_size);
+    addition->writer = (struct draft_writer){
+        .task_id = slice_of(bytes->data + ids_size, task_id.size),
+        .epoch = wanted->preconditions.task_epoch,
+        .revision = revision,
+    };
+    addition->parts = slice_from(buffer_slice(bytes), ids_size + task_id.size);
     addition->from = wanted->from;
     addition->base.message.deliver = on_added;
     addition->base.home = &request->thread->mailbox;
@@ -207,7 +218,7 @@ static void judge(struct request *request, struct view *view, const struct wante
         write_render_refusal(request, &result, &response);
         request_respond(request, &response);
     } else {
-        add_parts(request, wanted, ns.id, session.object_id);
+        add_parts(request, wanted, ns.id, session.object_id, view->state->revision);
     }
 }
 

@@ -5,6 +5,7 @@
 #include <xxhash.h>
 
 #include "base/core/buffer.h"
+#include "base/core/limits.h"
 #include "base/core/memory.h"
 
 #define PLACES 4096u
@@ -21,6 +22,7 @@ struct entry {
     struct session *session; /* NULL: its event was appended, so followers skip it. */
     struct draft draft;      /* Its slices borrow from below. */
     struct buffer parts;
+    uint8_t task_id[LIMIT_ID_BYTES];
     uint8_t names[];
 };
 
@@ -356,8 +358,19 @@ void draft_table_expire(struct draft_table *table, uint64_t now_ms)
     }
 }
 
-void draft_table_write(struct draft_table *table, const struct draft_key *key, uint64_t version,
-                       uint32_t from, struct slice parts, uint64_t changed_ms)
+static void set_writer(struct entry *entry, const struct draft_writer *writer)
+{
+    CHECK(writer->task_id.size <= sizeof entry->task_id);
+    if (writer->task_id.size > 0) {
+        memcpy(entry->task_id, writer->task_id.data, writer->task_id.size);
+    }
+    entry->draft.writer = *writer;
+    entry->draft.writer.task_id = slice_of(entry->task_id, writer->task_id.size);
+}
+
+void draft_table_write(struct draft_table *table, const struct draft_key *key,
+                       const struct draft_writer *writer, uint64_t version, uint32_t from,
+                       struct slice parts, uint64_t changed_ms)
 {
     struct entry *entry;
     struct link *oldest;
@@ -375,6 +388,9 @@ void draft_table_write(struct draft_table *table, const struct draft_key *key, u
     }
     buffer_append_slice(&entry->parts, parts);
     table->bytes += entry->parts.capacity;
+    if (from == 0 || writer->task_id.size > 0) {
+        set_writer(entry, writer);
+    }
     entry->draft.version = version;
     entry->draft.n_parts = from + draft_count(parts);
     note_change(table, entry, changed_ms);

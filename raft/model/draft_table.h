@@ -21,8 +21,16 @@ struct draft_key {
     struct slice id; /* That the event will have. */
 };
 
+/* The attempt that writes a draft, from Task-Epoch. Followers do not show the draft after it. */
+struct draft_writer {
+    struct slice task_id; /* Empty: there is none. */
+    uint64_t epoch;
+    uint64_t revision; /* Of a state in which the attempt was going on. */
+};
+
 struct draft {
     struct draft_key key;
+    struct draft_writer writer;
     uint64_t version;    /* Grows when parts were replaced; else there are only more. */
     uint32_t n_parts;    /* 0: it was dropped, or taken back. */
     uint64_t changed_ms; /* Monotonic. */
@@ -46,9 +54,11 @@ void draft_table_close(struct draft_table *table);
  * its parts then. */
 bool draft_table_find(const struct draft_table *table, const struct draft_key *key,
                       struct draft *draft);
-/* Replace the parts from number @from on, of which there are that many. */
-void draft_table_write(struct draft_table *table, const struct draft_key *key, uint64_t version,
-                       uint32_t from, struct slice parts, uint64_t changed_ms);
+/* Replace the parts from number @from on, of which there are that many. Without a
+ * task in @writer, the draft keeps its writer unless @from is 0. */
+void draft_table_write(struct draft_table *table, const struct draft_key *key,
+                       const struct draft_writer *writer, uint64_t version, uint32_t from,
+                       struct slice parts, uint64_t changed_ms);
 void draft_table_expire(struct draft_table *table, uint64_t now_ms);
 
 typedef void (*draft_cb)(void *data, const struct draft *draft);
@@ -75,8 +85,8 @@ bool draft_table_follow(struct draft_table *table, const struct draft_key *key,
 /* Is the draft in the table, with parts or without? */
 bool draft_table_has(struct draft_table *table, const struct draft_key *key);
 
-/* The event of the draft was appended: draft_table_follow() skips the draft until it changes again.
- * Does nothing if it has changed since @change. */
+/* The event of the draft was appended, or its writer has stopped: draft_table_follow() skips the
+ * draft until it changes again. Does nothing if it has changed since @change. */
 void draft_table_hide(struct draft_table *table, const struct draft_key *key, uint64_t change);
 
 /* Who gets a message when drafts have changed. */

@@ -293,6 +293,20 @@ static void code_join_answer(struct codec *codec, struct frame_join_answer *answ
     code_message(codec, &answer->text);
 }
 
+/* Left out if there is none, so that the frame is as programs of feature level 2 know it. */
+static void code_draft_writer(struct codec *codec, struct draft_writer *writer)
+{
+    if (codec->buffer != NULL ? writer->task_id.size == 0 : codec->reader.rest.size == 0) {
+        return;
+    }
+    code_text(codec, &writer->task_id, LIMIT_ID_BYTES);
+    code_u64(codec, &writer->epoch);
+    code_u64(codec, &writer->revision);
+    if (writer->task_id.size == 0) {
+        codec->reader.failed = true;
+    }
+}
+
 static void code_draft(struct codec *codec, enum frame_type type, struct frame_draft *draft)
 {
     if (type == FRAME_DRAFT_ADD || type == FRAME_DRAFT_ADDED) {
@@ -321,6 +335,7 @@ static void code_draft(struct codec *codec, enum frame_type type, struct frame_d
     if (type == FRAME_DRAFT_PARTS || type == FRAME_DRAFT_ADD) {
         code_u32(codec, &draft->from);
         code_bytes(codec, &draft->parts);
+        code_draft_writer(codec, &draft->writer);
     }
 }
 

@@ -241,6 +241,7 @@ struct frame_leases {
 struct frame_draft {
     uint64_t number; /* ADD, ADDED: the asker's. */
     struct draft_key key;
+    struct draft_writer writer; /* ADD, PARTS: last, if there is one; from feature level 3 on. */
     uint64_t version;   /* PARTS, KNOWN. */
     uint64_t base;      /* PARTS: the version of the parts before @from. */
     uint32_t from;      /* ADD, PARTS: the number of the first one. */

@@ -62,6 +62,7 @@ struct read_ticket {
 struct draft_addition {
     struct node_request base;
     struct draft_key key;
+    struct draft_writer writer;
     uint32_t from;       /* How many there are already; 0: it begins anew. */
     struct slice parts;  /* As in struct draft; without any, and 0, it is taken back. */
     uint32_t n_parts;    /* Filled in: how many there are. */

@@ -48,6 +48,7 @@ static void tell_others(struct drafts *drafts, const struct draft *draft, uint64
     struct frame frame = {
         .type = FRAME_DRAFT_PARTS,
         .draft = {.key = draft->key,
+                  .writer = draft->writer,
                   .version = draft->version,
                   .base = base,
                   .from = from,
@@ -91,10 +92,19 @@ static bool is_ready(const struct drafts *drafts)
     return is_whole || drafts->now_ms - drafts->led_ms >= COMPARE_MS;
 }
 
-/* Add what a client sent to this node or another one. */
-static enum status take(struct drafts *drafts, const struct draft_key *key, uint32_t from,
-                        struct slice parts, uint32_t *n_parts)
+/* The parts of an earlier attempt are over, and must not come back with those of the next. */
+static bool is_of_other_attempt(const struct draft *draft, const struct draft_writer *writer)
 {
+    return writer->task_id.size > 0 && slice_equals(draft->writer.task_id, writer->task_id) &&
+           draft->writer.epoch != writer->epoch;
+}
+
+/* Add what a client sent to this node or another one. */
+static enum status take(struct drafts *drafts, const struct frame_draft *add, uint32_t *n_parts)
+{
+    const struct draft_key *key = &add->key;
+    struct slice parts = add->parts;
+    uint32_t from = add->from;
     struct draft_table *table = drafts->options.table;
     struct draft draft;
     uint64_t base;
@@ -104,8 +114,8 @@ static enum status take(struct drafts *drafts, const struct draft_key *key, uint
         return STATUS_BUSY;
     }
     (void)draft_table_find(table, key, &draft);
-    *n_parts = draft.n_parts;
-    if (from != 0 && from != draft.n_parts) {
+    *n_parts = is_of_other_attempt(&draft, &add->writer) ? 0 : draft.n_parts;
+    if (from != 0 && from != *n_parts) {
         return STATUS_MISMATCH;
     }
     if ((from == 0 ? 0 : draft.parts.size) + parts.size > LIMIT_DRAFT_BYTES) {
@@ -113,7 +123,7 @@ static enum status take(struct drafts *drafts, const struct draft_key *key, uint
     }
     base = draft.version;
     version = from > 0 && base >> 32 == drafts->view.term ? base : next_version(drafts);
-    draft_table_write(table, key, version, from, parts, drafts->now_ms);
+    draft_table_write(table, key, &add->writer, version, from, parts, drafts->now_ms);
     (void)draft_table_find(table, key, &draft);
     *n_parts = draft.n_parts;
     tell_others(drafts, &draft, base, from, 0);
@@ -126,7 +136,7 @@ static void on_add(struct drafts *drafts, uint64_t peer, const struct frame_draf
                           .draft = {.number = add->number, .status = STATUS_BUSY}};
 
     if (drafts->view.is_leader) {
-        frame.draft.status = take(drafts, &add->key, add->from, add->parts, &frame.draft.n_parts);
+        frame.draft.status = take(drafts, add, &frame.draft.n_parts);
     }
     (void)send_frame(drafts, peer, &frame); /* Else it asks again. */
 }
@@ -183,6 +193,7 @@ static bool give_to_leader(struct drafts *drafts, struct draft_addition *additio
         .type = FRAME_DRAFT_ADD,
         .draft = {.number = addition->number,
                   .key = addition->key,
+                  .writer = addition->writer,
                   .from = addition->from,
                   .parts = addition->parts},
     };
@@ -192,7 +203,7 @@ static bool give_to_leader(struct drafts *drafts, struct draft_addition *additio
     if (!drafts->view.is_leader) {
         return send_frame(drafts, drafts->view.leader_id, &frame);
     }
-    status = take(drafts, &addition->key, addition->from, addition->parts, &n_parts);
+    status = take(drafts, &frame.draft, &n_parts);
     queue_remove(&addition->base.message.link);
     answer(drafts, addition, status, n_parts);
     return true;
@@ -344,6 +355,7 @@ static void on_pull(struct drafts *drafts, uint64_t peer, const struct draft_key
     struct draft draft;
 
     if (draft_table_find(drafts->options.table, key, &draft)) {
+        frame.draft.writer = draft.writer;
         frame.draft.version = draft.version;
         frame.draft.age_ms = (uint32_t)(drafts->now_ms - draft.changed_ms);
         frame.draft.parts = draft.parts;
@@ -398,7 +410,7 @@ static void on_parts(struct drafts *drafts, uint64_t peer, const struct frame_dr
         new = slice_from(new, draft_size(new, own.n_parts - from));
         from = own.n_parts;
     }
-    draft_table_write(table, &parts->key, parts->version, from, new,
+    draft_table_write(table, &parts->key, &parts->writer, parts->version, from, new,
                       drafts->now_ms - parts->age_ms);
     if (drafts->view.is_leader) { /* It was pulled: the others may lack it, too. */
         (void)draft_table_find(table, &parts->key, &own);

@@ -3,6 +3,7 @@
 #include "storage/schema/keys.h"
 #include "storage/schema/origin.h"
 #include "storage/tasks/epoch.h"
+#include "storage/tasks/task.h"
 
 enum status draft_was_appended(struct view *view, const struct session_row *session,
                                struct slice event_id)
@@ -11,6 +12,27 @@ enum status draft_was_appended(struct view *view, const struct session_row *sess
     struct slice payload;
 
     return txn_get(view->txn, key_slice(&key), &payload);
+}
+
+enum status draft_attempt_is_over(struct view *view, uint64_t namespace_id, struct slice task_id,
+                                  uint64_t epoch, uint64_t revision, bool *is_over)
+{
+    struct task_row task;
+    enum status status;
+
+    *is_over = false;
+    if (view->state->revision <= revision) {
+        return STATUS_OK; /* Drafts can arrive before the log does. */
+    }
+    status = task_read(view->txn, namespace_id, task_id, &task);
+    if (status != STATUS_OK) {
+        *is_over = status == STATUS_NOT_FOUND;
+        return *is_over ? STATUS_OK : status;
+    }
+    /* A task whose worker is lost keeps its epoch in the queue, until another worker takes it. */
+    *is_over = task.revision > revision && (!task_is_unfinished(&task) || task.epoch != epoch ||
+                                            (task.status == TASK_QUEUED && task.holder.size > 0));
+    return STATUS_OK;
 }
 
 static enum status check_task(struct view *view, uint64_t namespace_id,

@@ -12,6 +12,12 @@
 MUST_USE enum status draft_was_appended(struct view *view, const struct session_row *session,
                                         struct slice event_id);
 
+/* Has the attempt ended, or lost its worker, that the task @task_id had with @epoch at @revision?
+ */
+MUST_USE enum status draft_attempt_is_over(struct view *view, uint64_t namespace_id,
+                                           struct slice task_id, uint64_t epoch, uint64_t revision,
+                                           bool *is_over);
+
 /* Would an append of this event be refused? Then @result says why; else its outcome is OK. */
 MUST_USE enum status draft_check(struct view *view, uint64_t namespace_id,
                                  const struct session_row *session, struct slice event_id,

@@ -41,6 +41,7 @@
  * - an agent's counts of ended tasks are those of its stored tasks (tasks/agent.c)
  * - the error of a task is that of its last attempt, also worker-lost (tasks/instance.c)
  * - a fence fails its transaction, and all conditions are checked (nouns/fence.h)
+ * - drafts know the task that writes them, and end with its epoch (draft_table.h)
  * - tasks that a poll gets again count for LIMIT_POLL_BYTES (tasks/poll.c)
  * - an instance adopts tasks only up to LIMIT_HELD_TASKS (tasks/poll.c)
  * - the changes of a command fit into one record (change.h)
@@ -108,6 +109,9 @@
 
 /* The first that never skips a fenced operation, and checks the conditions of all operations. */
 #define FEATURE_LEVEL_ALL_CONDITIONS 3
+
+/* The first at which nodes tell each other which task writes a draft. */
+#define FEATURE_LEVEL_DRAFT_WRITERS 3
 
 /* The first that refuses a client's command whose changes do not fit into one record. */
 #define FEATURE_LEVEL_CHANGE_LIMIT 3

@@ -351,7 +351,7 @@ static void old_drafts_go(void **state)
 
         (void)snprintf(id, sizeof id, "%u", i);
         key = key_of(id);
-        draft_table_write(table, &key, 1, 0, part, 1000);
+        draft_table_write(table, &key, &(struct draft_writer){0}, 1, 0, part, 1000);
     }
     assert_false(draft_table_find(table, &first, &draft) && draft.n_parts > 0);
     assert_true(draft_table_find(table, &last, &draft));
@@ -363,6 +363,70 @@ static void old_drafts_go(void **state)
     draft_table_expire(table, 1000 + 2 * DRAFT_LIFE_MS);
     assert_false(draft_table_find(table, &last, &draft));
     draft_table_close(table);
+}
+
+#define INSTANCE NS "/agents/a/instances/i"
+
+/* A worker runs the task t, which has no session, and drafts an answer that @client sees. */
+static struct reply *follow_a_worker(struct api_fixture *f, struct event_log_client *client)
+{
+    struct reply *stream;
+
+    begin_session(f);
+    (void)api_expect(f, "PUT", INSTANCE, "", "{}", 201, "\"epoch\":3,");
+    (void)api_expect(f, "POST", NS "/tasks", "", "{\"tasks\":[{\"id\":\"t\",\"agent_id\":\"a\"}]}",
+                     201, NULL);
+    (void)api_expect(f, "POST", INSTANCE "/poll", "", "{\"epoch\":3,\"take\":1}", 200,
+                     "\"epoch\":5,");
+    stream = follow(f);
+    (void)api_expect(f, "POST", DRAFT, "Task-Epoch: t=5\r\n", "{\"from\":0,\"parts\":[1]}", 200,
+                     NULL);
+    (void)api_expect(f, "POST", NS "/tasks/t/progress", "", "{\"epoch\":5,\"progress\":1}", 200,
+                     NULL);
+    take_all(f, stream, client);
+    expect_draft(client, "1\n");
+    return stream;
+}
+
+/* Takes @stream and @client. Neither they nor a new follower show the draft. */
+static void expect_no_draft(struct api_fixture *f, struct reply *stream,
+                            struct event_log_client *client)
+{
+    take_all(f, stream, client);
+    expect_draft(client, "");
+    api_free(stream);
+    event_log_client_return(client);
+    stream = follow(f);
+    take_all(f, stream, client);
+    expect_draft(client, "");
+    api_free(stream);
+    event_log_client_close(client);
+}
+
+static void a_draft_ends_with_the_epoch_of_its_task(void **state)
+{
+    struct api_fixture *f = *state;
+    struct event_log_client client = {0};
+    struct reply *stream = follow_a_worker(f, &client);
+
+    (void)api_expect(f, "POST", NS "/tasks/t/release", "", "{\"epoch\":5}", 200, "\"epoch\":7,");
+
+    expect_no_draft(f, stream, &client);
+    (void)api_expect(f, "POST", DRAFT, "Task-Epoch: t=7\r\n", "{\"from\":1,\"parts\":[2]}", 409,
+                     "\"parts\":0");
+}
+
+static void a_draft_ends_when_its_worker_is_lost(void **state)
+{
+    const struct operation maintain = {.kind = OPERATION_MAINTAIN, .maintain.max_records = 100};
+    struct api_fixture *f = *state;
+    struct event_log_client client = {0};
+    struct reply *stream = follow_a_worker(f, &client);
+
+    (void)api_expect(f, "PUT", INSTANCE, "", "{}", 201, NULL);
+    fake_node_operate(f->node, &maintain);
+
+    expect_no_draft(f, stream, &client);
 }
 
 int main(void)
@@ -379,6 +443,8 @@ int main(void)
         TEST(a_draft_ends_when_its_event_was_rewound_before_it_was_sent),
         TEST(a_slow_follower_is_told_of_drafts_that_the_table_has_removed),
         cmocka_unit_test(old_drafts_go),
+        TEST(a_draft_ends_with_the_epoch_of_its_task),
+        TEST(a_draft_ends_when_its_worker_is_lost),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -451,7 +451,8 @@ static void news_of_many_small_texts_leave_room_on_a_connection(void **state)
     for (unsigned i = 0; i < 200000; i++) {
         (void)snprintf(id, sizeof id, "%0*u", (int)LIMIT_ID_BYTES, i);
         key.id = slice_of(id, LIMIT_ID_BYTES);
-        draft_table_write(table, &key, 1, 0, slice_of_string("1\n"), 1000);
+        draft_table_write(table, &key, &(struct draft_writer){0}, 1, 0, slice_of_string("1\n"),
+                          1000);
     }
     draft_table_walk(table, add_news, &news);
     assert_in_range(news.size, 1, LIMIT_PEER_QUEUE_BYTES / 2);
@@ -489,6 +490,31 @@ static void large_additions_do_not_overfill_the_connection_to_the_leader(void **
     free(part);
 }
 
+static void the_writer_of_a_draft_reaches_all_nodes_and_those_that_return(void **state)
+{
+    const struct draft_writer given = {slice_of_string("task"), 5, 6};
+    struct world *world = begin_world(1);
+    struct draft_addition *addition = &world->writers[0].addition;
+
+    (void)state;
+    settle(world);
+    addition->writer = given;
+    submit(world, 0, 1);
+    settle(world);
+    restart(world, 2);
+    settle(world);
+
+    for (unsigned i = 0; i < NODES; i++) {
+        struct draft draft;
+
+        assert_true(draft_table_find(world->nodes[i].table, &addition->key, &draft));
+        assert_true(slice_equals(draft.writer.task_id, given.task_id));
+        assert_int_equal(draft.writer.epoch, given.epoch);
+        assert_int_equal(draft.writer.revision, given.revision);
+    }
+    end_world(world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -496,6 +522,7 @@ int main(void)
         cmocka_unit_test(news_of_many_small_texts_leave_room_on_a_connection),
         cmocka_unit_test(what_was_acknowledged_is_on_all_nodes),
         cmocka_unit_test(large_additions_do_not_overfill_the_connection_to_the_leader),
+        cmocka_unit_test(the_writer_of_a_draft_reaches_all_nodes_and_those_that_return),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
