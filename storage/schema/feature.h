@@ -30,7 +30,7 @@
  *
  * - answers for idempotency keys are counted, and have a quota (quota.h)
  * - nodes tell each other what they archive and mirror (writers.h)
- * - a PUT of a schedule without "paused" keeps its pause (tasks/schedule.c)
+ * - a PUT of a schedule or an agent that does not mention its pause keeps it (tasks/schedule.c)
  * - more forms of cron expressions and time zones (cron.h)
  * - commands are deferred when their entry has done enough work (execution.h)
  * - a task that waits in its lane keeps its place when it is queued again (tasks/life.c)
@@ -86,7 +86,7 @@
 /* The first whose programs know FRAME_DUTIES. */
 #define FEATURE_LEVEL_DUTIES 3
 
-/* The first at which a PUT of a schedule without "paused" keeps its pause. */
+/* The first at which a PUT of a schedule or an agent that does not mention its pause keeps it. */
 #define FEATURE_LEVEL_KEPT_PAUSE 3
 
 /* The first whose programs evaluate extended cron expressions, and offsets as time zones. */

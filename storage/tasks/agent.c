@@ -306,7 +306,9 @@ enum status execute_agent_put(struct execution *execution, const struct operatio
         row.id = given->id;
         row.metadata = buffer_slice(&metadata);
         row.max_running = 0;
-        row.paused_until_ms = 0;
+        if (execution->feature_level < FEATURE_LEVEL_KEPT_PAUSE) {
+            row.paused_until_ms = 0;
+        }
         status = save_given(execution, given, &row, result);
     }
     buffer_close(&metadata);

@@ -8,8 +8,8 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* PUT: what is not given gets its default. PATCH: it stays, and metadata is a merge patch. DELETE,
- * and RETRY of its failed tasks: the id alone. */
+/* PUT: what is not given gets its default, except a pause. PATCH: it stays, and metadata is a merge
+ * patch. DELETE, and RETRY of its failed tasks: the id alone. */
 struct agent_operation {
     struct slice id;
     struct slice metadata; /* JSON object; empty: not given. */

@@ -371,6 +371,29 @@ static void large_tasks_come_again_all_at_once_at_level_2(void **state)
     assert_int_equal(polled.n_tasks, LARGE_TASKS);
 }
 
+/* Pause the agent, and PUT it without a pause. Then a worker must get the task @id, or none. */
+static void pause_and_put(struct execution_fixture *f, unsigned level, const char *id)
+{
+    struct operation put = {
+        .kind = OPERATION_AGENT_PUT,
+        .agent = {.id = slice_of_string(TASK_AGENT), .has_pause = true, .pause_ms = 1000}};
+    struct hands hands = {0};
+
+    f->execution.feature_level = level;
+    assert_int_equal(execution_run(f, &put), OUTCOME_OK);
+    put.agent.has_pause = false;
+    assert_int_equal(execution_run(f, &put), OUTCOME_OK);
+    (void)worker_take(f, "i", worker_register(f, "i"), &hands, id);
+}
+
+static void a_put_of_an_agent_keeps_its_pause_from_level_3_on(void **state)
+{
+    create_task(*state, task_new("t"));
+
+    pause_and_put(*state, FEATURE_LEVEL_KEPT_PAUSE, NULL);
+    pause_and_put(*state, 2, "t");
+}
+
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
 
@@ -393,6 +416,7 @@ int main(void)
         TEST(nobody_owns_what_he_had_before_a_restore),
         TEST(all_that_failed_can_start_over),
         TEST(an_agent_may_run_only_so_many),
+        TEST(a_put_of_an_agent_keeps_its_pause_from_level_3_on),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
