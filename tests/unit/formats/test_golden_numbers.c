@@ -108,8 +108,9 @@ static const struct number key_kinds[] = {
 };
 
 static const struct number task_attributes[] = {
-    NUMBER(TASK_BY_NONE), NUMBER(TASK_BY_AGENT),   NUMBER(TASK_BY_SESSION),
-    NUMBER(TASK_BY_USER), NUMBER(TASK_BY_BLOCKED), NUMBER(TASK_BY_AGENT_STATUS),
+    NUMBER(TASK_BY_NONE),   NUMBER(TASK_BY_AGENT),   NUMBER(TASK_BY_SESSION),
+    NUMBER(TASK_BY_USER),   NUMBER(TASK_BY_BLOCKED), NUMBER(TASK_BY_AGENT_STATUS),
+    NUMBER(TASK_BY_KEEPER),
 };
 
 static const struct number task_texts[] = {

@@ -304,6 +304,23 @@ static void every_type_is_as_it_was(void **state)
     }
 }
 
+static void the_writer_of_a_draft_follows_its_parts(void **state)
+{
+    struct frame frame = example(FRAME_DRAFT_PARTS);
+    struct buffer bytes = BUFFER_EMPTY;
+    struct frame decoded;
+
+    (void)state;
+    frame.draft.writer = (struct draft_writer){slice_of_string("t1"), 9, 10};
+    frame_encode(&frame, &bytes);
+    golden_check("draft_parts-writer", buffer_slice(&bytes));
+    assert_int_equal(frame_decode(buffer_slice(&bytes), &decoded, NULL), STATUS_OK);
+    assert_true(slice_equals_string(decoded.draft.writer.task_id, "t1"));
+    assert_int_equal(decoded.draft.writer.epoch, 9);
+    assert_int_equal(decoded.draft.writer.revision, 10);
+    buffer_close(&bytes);
+}
+
 static void a_frame_has_room_for_all_members(void **state)
 {
     struct frame frame = example(FRAME_BOOTSTRAP_PREPARE);
@@ -556,6 +573,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_type_is_as_it_was),
+        cmocka_unit_test(the_writer_of_a_draft_follows_its_parts),
         cmocka_unit_test(a_frame_has_room_for_all_members),
         cmocka_unit_test(hello_carries_every_field),
         cmocka_unit_test(any_flipped_bit_is_noticed),
