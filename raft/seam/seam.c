@@ -468,7 +468,8 @@ void seam_view(struct seam *seam, struct seam_view *view)
                   : raft->state == RAFT_FOLLOWER  ? SEAM_FOLLOWER
                                                   : SEAM_UNAVAILABLE;
     raft_leader(raft, &leader, &address);
-    view->leader_id = leader;
+    /* A follower that learns of a later term keeps its leader in libraft until it hears the next. */
+    view->leader_id = view->state == SEAM_FOLLOWER && seam->heard_term != view->term ? 0 : leader;
     if (view->state == SEAM_LEADER) {
         view->barrier_index = seam->barrier_index;
         view->own_index = own_index(seam);

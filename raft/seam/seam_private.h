@@ -93,6 +93,7 @@ struct seam {
     uint64_t barrier_index;
     unsigned char append_version; /* Of libraft's AppendEntries. */
     uint64_t heard_ms;
+    uint64_t heard_term; /* Of the leader that was heard then. */
     uint64_t heard_commit_index;
     size_t backlog;
     bool needs_state;

@@ -110,6 +110,7 @@ static void hear(struct seam *seam, const struct raft_message *message)
         return;
     }
     seam->heard_ms = seam->io->time(seam->io);
+    seam->heard_term = term;
     if (seam->heard_commit_index == 0 && message->type == RAFT_APPEND_ENTRIES) {
         seam->heard_commit_index = message->append_entries.leader_commit;
         prefer_state(seam);

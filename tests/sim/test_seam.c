@@ -315,6 +315,28 @@ static void votes_that_come_late_change_nothing(void **state)
     assert_int_equal(view_of(f).term, 2);
 }
 
+static void the_leader_of_an_earlier_term_is_not_reported(void **state)
+{
+    struct fixture *f = *state;
+    struct raft_message handover = {.type = RAFT_REQUEST_VOTE};
+
+    handover.request_vote = (struct raft_request_vote){.version = 2,
+                                                       .term = 6,
+                                                       .candidate_id = OTHER,
+                                                       .last_log_index = 9,
+                                                       .last_log_term = 5,
+                                                       .disrupt_leader = true};
+    receive_heartbeat(f, 5, 1);
+    assert_int_equal(view_of(f).leader_id, OTHER);
+
+    receive(f, handover);
+    assert_int_equal(view_of(f).term, 6);
+    assert_int_equal(view_of(f).leader_id, 0);
+
+    receive_heartbeat(f, 6, 1);
+    assert_int_equal(view_of(f).leader_id, OTHER);
+}
+
 static void what_an_earlier_leader_offers_is_not_accepted(void **state)
 {
     struct fixture *f = *state;
@@ -760,6 +782,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(votes_that_come_late_change_nothing, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_leader_of_an_earlier_term_is_not_reported, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(what_an_earlier_leader_offers_is_not_accepted, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(entries_that_were_cut_off_are_not_taken_again, set_up,
