@@ -13,9 +13,11 @@
 #include "raft/node/node.h"
 #include "raft/node/presence.h"
 #include "storage/schema/command.h"
+#include "storage/schema/result.h"
 
 #define LOOK_MS      100
 #define DISK_PERIODS 10 /* The free space is asked for with every tenth look. */
+#define BEHIND_LOOKS 5  /* A node that needs more to catch up ends an old drain without seeing it. */
 
 struct watcher {
     struct watcher_options options;
@@ -29,7 +31,9 @@ struct watcher {
     struct buffer texts; /* What options.self borrows from. */
     struct submission announcement;
     atomic_bool is_announcing;
+    bool ends_drain; /* Of the announcement. */
     unsigned looks;
+    unsigned led_looks; /* Those at which there was a leader. */
     struct presence *presence; /* NULL once it was told that files are gone. */
 };
 
@@ -65,11 +69,24 @@ static void look_at_files(struct watcher *watcher)
 
 /* --- The member table --- */
 
-/* The consensus thread. The next look sees whether it worked. */
+static bool was_executed(const struct submission *submission)
+{
+    struct operation_result first;
+    struct result result;
+
+    return submission->base.status == STATUS_OK &&
+           result_decode(buffer_slice(&submission->result), &result) == STATUS_OK &&
+           result_next(&result.operations, &first) && first.outcome == OUTCOME_OK;
+}
+
+/* The consensus thread. If it failed, the next look repeats it. */
 static void on_announced(struct message *message)
 {
     struct watcher *watcher = CONTAINER_OF(message, struct watcher, announcement.base.message);
 
+    if (watcher->ends_drain && was_executed(&watcher->announcement)) {
+        atomic_store(watcher->options.owns_drain, true); /* Any drain is a later one now. */
+    }
     atomic_store(&watcher->is_announcing, false);
 }
 
@@ -113,9 +130,7 @@ static void announce(struct watcher *watcher, bool ends_drain)
 {
     struct submission *submission = &watcher->announcement;
 
-    if (atomic_load(&watcher->is_announcing)) {
-        return;
-    }
+    watcher->ends_drain = ends_drain;
     buffer_close(&submission->command);
     buffer_close(&submission->result);
     *submission = (struct submission){
@@ -128,27 +143,34 @@ static void announce(struct watcher *watcher, bool ends_drain)
     }
 }
 
+/* A restart ends a drain. A node that is behind cannot tell whether a drain that it executes is older
+ * than its process. So it does not wait for that: its announcement ends the drains before it in the
+ * log, and those after it stay. */
 static void look_at_members(struct watcher *watcher)
 {
-    struct outlook outlook = look_around(watcher); /* Before the table, which must not be older. */
-    uint64_t self = watcher->options.self.id;
+    /* All before the table, which must not be older. */
+    bool is_announcing = atomic_load(&watcher->is_announcing);
+    struct outlook outlook = look_around(watcher);
+    atomic_bool *owns_drain = watcher->options.owns_drain;
     struct error error;
-    bool is_known;
-    bool has_old_drain;
+    bool is_drained;
 
     if (members_read(watcher->options.members, &watcher->view, watcher->options.store, &error) !=
         STATUS_OK) {
         log_warn("node", "%s", error.text);
         return;
     }
-    is_known = members_say(watcher->options.members, &watcher->options.self);
-    has_old_drain = members_is_drained(watcher->options.members, self) &&
-                    !atomic_load(watcher->options.owns_drain);
-    if (outlook.has_leader && (!is_known || has_old_drain)) {
-        announce(watcher, has_old_drain);
+    is_drained = members_is_drained(watcher->options.members, watcher->options.self.id);
+    if (outlook.has_caught_up && !is_drained) {
+        atomic_store(owns_drain, true);
     }
-    if (outlook.has_caught_up && !has_old_drain) {
-        atomic_store(watcher->options.owns_drain, true);
+    if (!outlook.has_leader || is_announcing) {
+        return;
+    }
+    watcher->led_looks++;
+    if (!members_say(watcher->options.members, &watcher->options.self) ||
+        (!atomic_load(owns_drain) && (is_drained || watcher->led_looks > BEHIND_LOOKS))) {
+        announce(watcher, !atomic_load(owns_drain));
     }
 }
 

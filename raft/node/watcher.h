@@ -26,7 +26,7 @@ struct watcher_options {
     struct authority_file *authority; /* Or NULL. */
     unsigned authority_look_ms;       /* Between two reads of it. 0: AUTHORITY_LOOK_MS. */
     /* Until this is set, a drain in the table is that of an earlier process, and the thread ends it.
-     * The thread sets it when the node has caught up and is not drained. */
+     * It is set when that is done, or when the node has caught up and is not drained. */
     atomic_bool *owns_drain;
     void *data;
     /* From the thread, at each look. */

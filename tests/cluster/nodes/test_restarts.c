@@ -125,6 +125,33 @@ static void a_node_that_has_just_started_keeps_its_turn(void **state)
     f->passed = true;
 }
 
+static void a_node_that_is_catching_up_keeps_a_drain_from_another_node(void **state)
+{
+    struct under_load *f = *state;
+    struct command_line cli = {.directory = f->cluster.directory};
+    struct cluster_node *node = &f->cluster.nodes[0];
+
+    under_load_stop_node(f, 0);
+    assert_true(writers_wait_progress(&f->writers));
+    signal_others(f, SIGSTOP);
+    node->extra[0] = "--zone"; /* It shows that the others have the node's first announcement. */
+    node->extra[1] = "new";
+    assert_true(cluster_start_node(&f->cluster, 0));
+    json_decref(expect_view(node));
+    assert_true(cluster_hold_writes(node));
+    signal_others(f, SIGCONT);
+    expect_soon(&f->cluster.nodes[1], "members[n1].zone", "\"new\"");
+    assert_true(
+        command_line_run(&cli, "drain n1 -e http://127.0.0.1:%u", f->cluster.nodes[1].api_port));
+    assert_true(cluster_release_writes(node));
+
+    assert_true(cluster_wait_ready(&f->cluster));
+    assert_false(wait_until(is_undrained, &f->cluster.nodes[1], LOOKS_MS));
+    command_line_close(&cli);
+    under_load_verify(f);
+    f->passed = true;
+}
+
 static void a_cluster_of_one_does_not_wait(void **state)
 {
     struct under_load *f = *state;
@@ -160,6 +187,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(nodes_that_ask_together_restart_one_after_the_other,
                                         under_load_setup, under_load_teardown),
         cmocka_unit_test_setup_teardown(a_node_that_has_just_started_keeps_its_turn,
+                                        setup_with_held_writes, under_load_teardown),
+        cmocka_unit_test_setup_teardown(a_node_that_is_catching_up_keeps_a_drain_from_another_node,
                                         setup_with_held_writes, under_load_teardown),
         cmocka_unit_test_setup_teardown(a_cluster_of_one_does_not_wait, prepare,
                                         under_load_teardown),
