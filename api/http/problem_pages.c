@@ -10,17 +10,15 @@ static const char *const pages[PROBLEMS] = {
         "A field of the body, a query parameter or a header is unknown or has a value that is not "
         "allowed. \"field\" says which one: a JSON pointer into the body, or the name of the "
         "parameter or header. Nothing was written.",
-    [PROBLEM_UNAUTHENTICATED] = "The request has no token, or one that does not exist any more. "
-                                "\"needs\" is the right that "
-                                "the token must have. Send it as \"Authorization: Bearer "
-                                "holdfast_...\"; an operator makes one "
-                                "with \"holdfast token create\".",
+    [PROBLEM_UNAUTHENTICATED] =
+        "The request has no token, or one that is refused: \"detail\" says why. \"needs\" is the "
+        "right that the token must have. Send it as \"Authorization: Bearer holdfast_...\"; an "
+        "operator makes one with \"holdfast token create\".",
     [PROBLEM_FORBIDDEN] =
         "The token is good, but does not have the right that \"needs\" names. An operator can "
-        "change "
-        "that with \"holdfast token set\". Without a token, the request came from the node's own "
-        "machine and called it by a name in Host that a web page could have: \"detail\" says which "
-        "names are good.",
+        "change that with \"holdfast token set\". Without a token, the request was a write from a "
+        "web page of another origin, or it came from the node's own machine with a name in Host "
+        "that a web page could have. \"detail\" says which.",
     [PROBLEM_TLS_REQUIRED] =
         "The token came over a connection that is not encrypted, so others may have read it. It "
         "was "

@@ -47,8 +47,8 @@ static bool take_label(struct slice *text, struct slice *label)
 {
     size_t size = 0;
 
-    while (size < text->size && size < LABEL_BYTES && text->data[size] != '-' &&
-           isprint(text->data[size])) {
+    while (size < text->size && size < LABEL_BYTES && isprint(text->data[size]) &&
+           !slice_starts_with(slice_from(*text, size), slice_of_string(DASHES))) {
         size++;
     }
     *label = slice_of(text->data, size);
@@ -184,8 +184,8 @@ enum status pem_certificates(struct slice clean, STACK_OF(X509) * *certificates,
 enum status pem_read_trusted(const char *path, struct buffer *clean, struct error *error)
 {
     static const char end[] = "CERTIFICATE" DASHES;
+    struct buffer made = BUFFER_EMPTY;
     struct buffer text;
-    struct buffer made;
     enum status status = saved_text_read(path, MOST_BYTES, &text, error);
     bool is_empty;
 
@@ -202,7 +202,7 @@ enum status pem_read_trusted(const char *path, struct buffer *clean, struct erro
         (void)error_prefix(error, "\"%s\"", path); /* Gives another status without @error. */
         return status;
     }
-    if (memmem(made.data, made.size, end, sizeof end - 1) == NULL) {
+    if (made.size == 0 || memmem(made.data, made.size, end, sizeof end - 1) == NULL) {
         pem_close(&made);
         return error_set(error, STATUS_INVALID, "\"%s\" %s", path,
                          is_empty ? "is empty" : "has no certificate in PEM format");

@@ -353,7 +353,7 @@ static void explain_retry(const json_t *task)
 {
     if (has_status(task, "queued")) {
         cli_warn("nothing was changed: the task has not failed for good, and is queued for %s. To "
-                 "run it now, cancel it and then retry it",
+                 "skip a back-off or a delay, cancel it and then retry it",
                  text_of(task, "run_at"));
     } else if (!has_status(task, "failed") && !has_status(task, "cancelled")) {
         cli_warn("nothing was changed: only a failed or cancelled task can be retried, and the "

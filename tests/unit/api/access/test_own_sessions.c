@@ -243,7 +243,7 @@ static char *ask_about(struct api_fixture *f, const char *const request[3], char
     char *body = request[2] == NULL ? NULL : strdup(request[2]);
     char *response;
 
-    *(strchr(target, '%') != NULL ? strchr(target, '%') : strchr(body, '%')) = id;
+    *strchr(strchr(target, '%') != NULL || body == NULL ? target : body, '%') = id;
     (void)api_call(f, request[0], target, by("bob"), body);
     assert_true(asprintf(&response, "%u %s", f->last->status, reply_body(f->last)) > 0);
     free(target);

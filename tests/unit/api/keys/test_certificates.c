@@ -324,8 +324,7 @@ static void files_that_do_not_match_change_nothing(void **state)
     assert_non_null(file);
     assert_int_equal(ftruncate(fileno(file), 100), 0); /* Half of it was copied. */
     assert_int_equal(fclose(file), 0);
-    for (struct patience patience = patience_start();
-         strstr(text, "line 1 is cut off") == NULL;) {
+    for (struct patience patience = patience_start(); strstr(text, "line 1 is cut off") == NULL;) {
         assert_true(patience_is_left(&patience, 0));
         await_warning(f, true, text);
     }

@@ -11,7 +11,7 @@
 #include "base/net/certificate.h"
 #include "base/net/pem.h"
 
-#define BLOCK(end) "-----BEGIN A B-----" end "QUJD" end "-----END A B-----"
+#define BLOCK(end) "-----BEGIN A-B C-----" end "QUJD" end "-----END A-B C-----"
 #define STRICT     BLOCK("\n") "\n"
 
 static void every_block_is_found(void **state)
@@ -26,7 +26,7 @@ static void every_block_is_found(void **state)
         "  " BLOCK(" \n  ") "\n\t" BLOCK("\n\n"),
         BLOCK(" ") " " BLOCK(""),
         "\"" BLOCK("\\n") "\\n" BLOCK("\\r\\n") "\"",
-        "Paste from -----BEGIN A B----- on:\n" STRICT "#" STRICT STRICT,
+        "Paste from -----BEGIN A-B C----- on:\n" STRICT "#" STRICT STRICT,
     };
 
     (void)state;
@@ -45,11 +45,11 @@ static void a_damaged_block_is_refused_with_its_line(void **state)
 {
     static const char *const files[] = {
         STRICT "-----BEGIN A",
-        STRICT "-----BEGIN A B-----\nQUJD\n",
-        STRICT "-----BEGIN A B-----\nQUJD\n" STRICT,
-        STRICT "-----BEGIN A B-----\nQUJ\n-----END A B-----\n",
-        STRICT "-----BEGIN A B-----\nQU*D\n-----END A B-----\n",
-        STRICT "-----BEGIN A B-----\nQUJD\n-----END C-----\n",
+        STRICT "-----BEGIN A-B C-----\nQUJD\n",
+        STRICT "-----BEGIN A-B C-----\nQUJD\n" STRICT,
+        STRICT "-----BEGIN A-B C-----\nQUJ\n-----END A-B C-----\n",
+        STRICT "-----BEGIN A-B C-----\nQU*D\n-----END A-B C-----\n",
+        STRICT "-----BEGIN A-B C-----\nQUJD\n-----END C-----\n",
         STRICT "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n",
     };
     struct buffer clean;
