@@ -55,9 +55,10 @@ static const char *const pages[PROBLEMS] = {
         "Another live instance owns the session. \"holder\" and \"address\" say who and where: "
         "send the client there. If nobody answers there, claim the session again with \"epoch\" "
         "as \"takeover\".",
-    [PROBLEM_FENCED] = "The epoch or fence in the request is no longer the current one: another "
-                       "holder has taken over since. Nothing was written. Stop working on the "
-                       "resource, and claim it again if you still need it.",
+    [PROBLEM_FENCED] =
+        "The epoch in the request is not the current one: another process has taken over, or the "
+        "attempt of the task has ended. For a task, \"reason\" says what happened. Nothing was "
+        "written. Stop working on the task or session; claim a session again if you still need it.",
     [PROBLEM_LEASE_LOST] =
         "The instance that is to own the session has no lease: it has not polled in time, or was "
         "registered again since. Poll, which revives the lease; if that is refused, register "
