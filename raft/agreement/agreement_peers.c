@@ -43,8 +43,10 @@ static bool is_level_about_to_rise(const struct agreement *agreement)
     }
     for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
         const struct roster_peer *peer = &agreement->roster.peers[i];
+        bool is_awaited =
+            options->is_new_cluster || agreement->now_ms - peer->known_ms < ROSTER_FRESH_MS;
 
-        if (peer->was_heard ? peer->status.feature_level <= level : !options->is_new_cluster) {
+        if (peer->was_heard ? peer->status.feature_level <= level : !is_awaited) {
             return false;
         }
     }
