@@ -31,11 +31,16 @@ struct nodes {
 
 /* The files of time zones on this node are old: they know of no summer time. */
 static bool has_old_zones;
+/* It has none. */
+static bool lacks_zones;
 
 enum status __real_zone_open(const char *directory, struct slice name, struct zone *zone);
 enum status __wrap_zone_open(const char *directory, struct slice name, struct zone *zone);
 enum status __wrap_zone_open(const char *directory, struct slice name, struct zone *zone)
 {
+    if (lacks_zones) {
+        return STATUS_NOT_FOUND;
+    }
     return __real_zone_open(directory, has_old_zones ? slice_of_string("Etc/GMT-1") : name, zone);
 }
 
@@ -60,6 +65,7 @@ static int setup(void **state)
     nodes->now_ms = STATE_START_MS;
     lead(nodes, 0);
     has_old_zones = false;
+    lacks_zones = false;
     *state = nodes;
     return 0;
 }
@@ -306,6 +312,23 @@ static void ids_of_tasks_do_not_count_leap_seconds(void **state)
     expect_times(nodes, "2023-11-15T08:00:00Z ");
 }
 
+static void a_leader_reports_a_zone_while_it_lacks_it(void **state)
+{
+    struct nodes *nodes = *state;
+    char zone[MEMBER_TIME_ZONE_BYTES + 1];
+
+    lacks_zones = true;
+    put(nodes, "0 9 * * *", "Europe/Berlin");
+    pass(nodes, MINUTE_MS);
+    timekeeper_missing_zone(nodes->keepers[nodes->leader], zone);
+    assert_string_equal(zone, "Europe/Berlin");
+
+    lacks_zones = false;
+    pass(nodes, MINUTE_MS);
+    timekeeper_missing_zone(nodes->keepers[nodes->leader], zone);
+    assert_string_equal(zone, "");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -316,6 +339,7 @@ int main(void)
         TEST(after_two_weeks_off_the_last_time_is_made_up),
         TEST(each_day_has_one_task_though_nodes_know_other_clock_changes),
         TEST(ids_of_tasks_do_not_count_leap_seconds),
+        TEST(a_leader_reports_a_zone_while_it_lacks_it),
     };
 
     return cmocka_run_group_tests_name("schedule_times", tests, NULL, NULL);
