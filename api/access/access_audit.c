@@ -36,7 +36,9 @@ static uint64_t revision_of(const struct response *response)
 {
     static const char name[] = "Holdfast-Revision: ";
     const char *line =
-        memmem(response->headers.data, response->headers.size, name, sizeof name - 1);
+        response->headers.size == 0
+            ? NULL
+            : memmem(response->headers.data, response->headers.size, name, sizeof name - 1);
 
     return line == NULL ? 0 : strtoull(line + sizeof name - 1, NULL, 10);
 }

@@ -552,6 +552,16 @@ static void nodes_share_the_time(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static void a_second_source_of_keys_is_not_dropped_silently(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(parse(f, "issuer", "set", "u", "--keys", "a", "--keys", "a", NULL), STATUS_OK);
+    assert_int_equal(parse(f, "issuer", "set", "u", "--keys", "a", "--keys", "b", NULL),
+                     STATUS_INVALID);
+    assert_non_null(strstr(f->error.text, "--keys is given twice"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -579,6 +589,8 @@ int main(void)
         cmocka_unit_test(what_takes_a_day_is_asked_for_seldom),
         cmocka_unit_test(the_deadline_ends_it),
         cmocka_unit_test(nodes_share_the_time),
+        cmocka_unit_test_setup_teardown(a_second_source_of_keys_is_not_dropped_silently, setup,
+                                        teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
