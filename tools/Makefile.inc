@@ -88,7 +88,7 @@ tools_compare_bench_delivery_SOURCES = tools/compare/bench-delivery.c
 tools_compare_bench_delivery_LDADD = libbase.a
 tools_compare_bench_etcd_SOURCES = tools/compare/bench-etcd.c
 tools_compare_bench_etcd_CFLAGS = $(AM_CFLAGS) $(NGHTTP2_CFLAGS)
-tools_compare_bench_etcd_LDADD = libtools.a libbase.a $(NGHTTP2_LIBS)
+tools_compare_bench_etcd_LDADD = libtools.a libbase.a $(NGHTTP2_LIBS) -lm
 tools_compare_bench_floor_SOURCES = tools/compare/bench-floor.c
 tools_compare_bench_floor_LDADD = libbase.a
 
