@@ -243,6 +243,14 @@ static struct archive_fixture *open_copy(struct archive_fixture *f)
     return copy;
 }
 
+static bool shows_lag(void *archiver)
+{
+    struct archiver_status status;
+
+    archiver_status(archiver, &status);
+    return status.lag_ms > 0;
+}
+
 /* A cluster whose disks are all set back to an earlier time keeps its UUID. It has nothing for the
  * archive either, until it has come as far as that goes, and then has something else. */
 static void a_cluster_that_was_set_back_is_told(void **state)
@@ -263,6 +271,7 @@ static void a_cluster_that_was_set_back_is_told(void **state)
     back->options.schedule.full_ms = 1; /* One is due. */
     archive_fixture_open_archiver(back);
     await_failure(back, "was rolled back");
+    assert_true(await_condition(shows_lag, back->archiver));
     archiver_status(back->archiver, &status);
     assert_int_equal(status.fulls, 1);
     archive_fixture_close_archiver(back);
