@@ -1,6 +1,7 @@
 #include "base/os/usage.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -138,8 +139,8 @@ unsigned usage_descriptors(void)
     const struct dirent *entry;
     unsigned count = 0;
 
-    if (directory == NULL) {
-        return 0;
+    if (directory == NULL) { /* Counting needs a descriptor itself. */
+        return errno == EMFILE ? (unsigned)sysconf(_SC_OPEN_MAX) : 0;
     }
     while ((entry = readdir(directory)) != NULL) {
         count += entry->d_name[0] != '.' ? 1 : 0;

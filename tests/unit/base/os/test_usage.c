@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -129,6 +130,23 @@ static void open_files_are_counted(void **state)
     assert_int_equal(usage_descriptors(), before);
 }
 
+static void a_process_that_can_open_no_more_files_has_its_limit_open(void **state)
+{
+    struct rlimit usual;
+    struct rlimit lowered;
+    int lowest_free = open("/dev/null", O_RDONLY);
+    unsigned count;
+
+    (void)state;
+    assert_int_equal(close(lowest_free), 0);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    lowered = (struct rlimit){.rlim_cur = (rlim_t)lowest_free, .rlim_max = usual.rlim_max};
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &lowered), 0);
+    count = usage_descriptors();
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(count, lowest_free);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -139,6 +157,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(groups_of_version_1_have_a_limit_too, setup, teardown),
         cmocka_unit_test_setup_teardown(mapped_files_are_no_used_memory, setup, teardown),
         cmocka_unit_test(open_files_are_counted),
+        cmocka_unit_test(a_process_that_can_open_no_more_files_has_its_limit_open),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
