@@ -106,7 +106,7 @@ static enum status parse_fields(struct cron_parser *parser, struct slice text)
     if (n < 5 || n > CRON_FIELDS) {
         return error_set(parser->error, STATUS_INVALID,
                          "cron has %zu %s, but needs five, like \"0 9 * * mon-fri\": minute, hour, "
-                         "day of the month, month, day of the week; a second may come before them, "
+                         "day of the month, month, day of the week; seconds may come before them, "
                          "and a year after them",
                          n, n == 1 ? "field" : "fields");
     }
@@ -116,8 +116,8 @@ static enum status parse_fields(struct cron_parser *parser, struct slice text)
     parser->cron->is_extended |= n > 5;
     status = parse_words(parser, words);
     if (status != STATUS_OK && n > 5) {
-        (void)error_prefix(parser->error, "with %zu fields, the %s", n,
-                           has_seconds ? "first is the second" : "last is the year");
+        (void)error_prefix(parser->error, "with %zu fields, %s", n,
+                           has_seconds ? "seconds come first" : "the year comes last");
     }
     if (status == STATUS_OK && n > 5 && parser->cron->has_days && parser->cron->has_weekdays) {
         return error_set(parser->error, STATUS_INVALID,

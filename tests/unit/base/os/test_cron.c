@@ -295,7 +295,7 @@ static void a_refusal_names_its_cause(void **state)
         {"0 9 * *", "has 4 fields"},
         {"0 24 * * *", "the hour \"24\" in cron: it must be from 0 to 23"},
         {"0 9 * * Montag", "an English name"},
-        {"0 9 * * * /bin/backup", "with 6 fields, the first is the second"},
+        {"0 9 * * * /bin/backup", "with 6 fields, seconds come first"},
         {"0 0 9 ? * 2", "1 is Sunday in Quartz"},
         {"0 9 ? * 0 *", "1 (Sunday) to 7"},
         {"0 0 9 13 * fri", "both a day of the month and a day of the week"},
