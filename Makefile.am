@@ -33,6 +33,7 @@ include api/Makefile.inc
 include daemon/Makefile.inc
 include tools/Makefile.inc
 include tests/Makefile.inc
+include clients/Makefile.inc
 
 # --- running the tests ------------------------------------------------------------------------------
 
@@ -49,9 +50,9 @@ check_DATA += $(suite_helpers)
 endif
 endif
 EXTRA_DIST += $(unit_scripts)
-TESTS = $(check_PROGRAMS) $(check_SCRIPTS)
+TESTS = $(check_PROGRAMS) $(check_SCRIPTS) $(client_tests)
 if SUITES
-TESTS += $(suite_programs) $(suite_scripts)
+TESTS += $(suite_programs) $(suite_scripts) $(clients_tests)
 endif
 LOG_COMPILER = $(top_srcdir)/tests/lib/shell/timed
 
@@ -80,7 +81,9 @@ suite-programs: all $(check_DATA) $(cluster_tests) $(suite_programs) $(suite_hel
 check-unit: unit-programs
 	$(run_tests) TESTS='$(unit_tests) $(unit_scripts)'
 check-cluster: all $(check_DATA) $(cluster_tests)
-	$(run_tests) TESTS='$(cluster_tests)'
+	$(run_tests) TESTS='$(cluster_tests) $(client_tests)'
+check-clients: all
+	$(run_tests) TESTS='$(client_tests) $(clients_tests)'
 check-faults: suite-programs
 	$(run_tests) TESTS='$(faults_tests)'
 check-interop: suite-programs
@@ -95,7 +98,7 @@ chaos: all $(check_DATA) $(suite_helpers) tests/faults/test_chaos
 	$(AM_TESTS_ENVIRONMENT) HOLDFAST_CHAOS_SECONDS=$${CHAOS_SECONDS:-0} tests/faults/test_chaos
 else
 unit-programs default-programs suite-programs check-unit check-cluster check-faults check-interop \
-		check-manual check-deploy chaos:
+		check-manual check-deploy check-clients chaos:
 	$(AM_V_at)$(NO_CMOCKA)
 endif
 
@@ -123,5 +126,5 @@ lint:
 	$(AM_V_at)$(top_srcdir)/tools/lint $(DEFS) -iquote $(abs_top_srcdir) $(AM_CPPFLAGS) \
 		$(CPPFLAGS) $(HOLDFAST_CFLAGS)
 
-.PHONY: chaos check-cluster check-deploy check-execution check-faults check-includes check-interop \
+.PHONY: chaos check-clients check-cluster check-deploy check-execution check-faults check-includes check-interop \
 	check-manual check-unit default-programs fuzzers lint sim sim-mutations suite-programs unit-programs

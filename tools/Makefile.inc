@@ -12,6 +12,7 @@ EXTRA_DIST += \
 	tools/bench-recovery \
 	tools/check-execution \
 	tools/check-includes \
+	tools/build-client \
 	tools/configure-in \
 	tools/dev \
 	tools/free-ports.sh \

@@ -1,0 +1,21 @@
+# The client libraries and the examples. Their own tools build them; "make check" runs their tests.
+
+# The default tier.
+client_tests = \
+	clients/typescript/test/arguments.test.js \
+	clients/typescript/test/calls.test.js \
+	clients/typescript/test/chat-turn.test.js \
+	clients/typescript/test/conformance.test.js \
+	clients/typescript/test/lock.test.js \
+	clients/typescript/test/worker.test.js
+
+# The suite "clients".
+clients_tests = \
+	clients/typescript/test/full/failover.test.js \
+	clients/typescript/test/full/methods.test.js \
+	clients/typescript/test/full/package.test.js
+
+# Without what npm and the compiler have put there.
+dist-hook:
+	cd $(top_srcdir) && find clients examples \( -name node_modules -o -name dist \) -prune -o \
+		-type f ! -name '*.tgz' -print | tar -cf - -T - | tar -xf - --skip-old-files -C '$(abs_builddir)/$(distdir)'

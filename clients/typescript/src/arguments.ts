@@ -1,0 +1,150 @@
+// Checks of arguments. Each throws InvalidArgument with the name of the argument.
+import { isBytes, utf8 } from './encoding.js'
+import { InvalidArgument } from './errors.js'
+import { isId } from './ids.js'
+
+export type Rule = (value: unknown, name: string) => void
+export type Shape = Readonly<Record<string, Rule>>
+
+const DEEPEST_JSON = 64
+
+export function rule(isValid: (value: unknown) => boolean, expected: string): Rule {
+  return (value, name) => {
+    if (!isValid(value)) throw new InvalidArgument(name, `must be ${expected}`)
+  }
+}
+
+const isText = (value: unknown): value is string => typeof value === 'string'
+const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
+
+/** Text that can be percent-encoded: it has no half of a surrogate pair. */
+function isWellFormed(value: unknown, most_bytes: number): value is string {
+  return isText(value) && !/\p{Cs}/u.test(value) && (3 * value.length <= most_bytes || utf8(value).length <= most_bytes)
+}
+
+export const text = rule((value) => isWellFormed(value, Infinity), 'a string without half a surrogate pair')
+export const anyText = rule(isText, 'a string')
+export const boolean = rule((value) => typeof value === 'boolean', 'true or false')
+export const callback = rule((value) => typeof value === 'function', 'a function')
+export const milliseconds = rule(Number.isFinite, 'a number of milliseconds')
+export const limit_ms = rule(
+  (value) => typeof value === 'number' && value >= 0,
+  'a number of milliseconds, or Infinity',
+)
+export const signal = rule((value) => isObject(value) && 'aborted' in value, 'an AbortSignal')
+export const id = rule(
+  (value) => isText(value) && isId(value),
+  '1 to 128 letters, digits or . _ : @ -, and not "." or ".."; safeId() converts any other string',
+)
+export const label = rule(
+  (value) => isWellFormed(value, 128) && value !== '' && !/\p{Cc}/u.test(value),
+  'a string of 1 to 128 bytes without control characters',
+)
+export const key = rule(
+  (value) => isWellFormed(value, 384) && value !== '' && !value.includes('\0') && !/(^|\/)\.\.?(\/|$)/.test(value),
+  'a string of 1 to 384 bytes without NUL, and without the segments "." and ".."',
+)
+export const time = rule(
+  (value) => isText(value) || (value instanceof Date && !Number.isNaN(value.getTime())),
+  'a valid Date, or a string in RFC 3339',
+)
+
+export function integer(least = 0, most = Number.MAX_SAFE_INTEGER): Rule {
+  const range = most === Number.MAX_SAFE_INTEGER ? `from ${least} to 2^53` : `from ${least} to ${most}`
+  return rule(
+    (value) => Number.isInteger(value) && (value as number) >= least && (value as number) <= most,
+    `a whole number ${range}`,
+  )
+}
+
+export const oneOf = (...words: string[]): Rule =>
+  rule((value) => words.includes(value as string), words.map((word) => `"${word}"`).join(' or '))
+
+export const orNull =
+  (inner: Rule): Rule =>
+  (value, name) =>
+    value === null ? undefined : inner(value, name)
+
+export function listOf(inner: Rule, most: number, least = 1): Rule {
+  const size = rule(
+    (value) => Array.isArray(value) && value.length >= least && value.length <= most,
+    most === Infinity ? 'an array' : `an array of ${least} to ${most} elements`,
+  )
+  return (value, name) => {
+    size(value, name)
+    for (const [i, element] of (value as unknown[]).entries()) inner(element, `${name}[${i}]`)
+  }
+}
+
+/** An object with no other members than those of the shape. A member that is undefined counts as absent. */
+export function object(shape: Shape, required: readonly string[] = []): Rule {
+  return (value, name) => {
+    if (!isObject(value)) throw new InvalidArgument(name, 'must be an object')
+    for (const [member, inner] of Object.entries(value)) {
+      if (inner === undefined) continue
+      if (!Object.hasOwn(shape, member)) {
+        throw new InvalidArgument(`${name}.${member}`, `is not known; there are: ${Object.keys(shape).join(', ')}`)
+      }
+      shape[member]?.(inner, `${name}.${member}`)
+    }
+    const missing = required.find((member) => value[member] === undefined)
+    if (missing !== undefined) throw new InvalidArgument(`${name}.${missing}`, 'is missing')
+  }
+}
+
+/** Finds what JSON.stringify() would lose or refuse: where it is, and what it is. */
+function findLoss(value: unknown, depth: number): [string, string] | undefined {
+  if (typeof value === 'number') return Number.isFinite(value) ? undefined : ['', `is ${value}`]
+  if (typeof value === 'bigint') return 'toJSON' in BigInt.prototype ? undefined : ['', 'is a bigint']
+  if (typeof value !== 'object' || value === null || 'toJSON' in value) return undefined
+  if (depth > DEEPEST_JSON) return ['', 'is circular or nested too deeply']
+  const kind = Object.prototype.toString.call(value).slice(8, -1)
+  if (ArrayBuffer.isView(value) || ['Map', 'Set', 'Promise', 'ArrayBuffer', 'Blob'].includes(kind)) {
+    return ['', `is of the type ${kind}`]
+  }
+  for (const member of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+    const loss = findLoss((value as Record<string, unknown>)[member], depth + 1)
+    if (loss === undefined) continue
+    const step = typeof member === 'number' ? `[${member}]` : `.${member}`
+    return [depth > 8 ? '' : step + loss[0], loss[1]]
+  }
+  return undefined
+}
+
+export const json: Rule = (value, name) => {
+  const isNothing = value === undefined || typeof value === 'function' || typeof value === 'symbol'
+  const loss = isNothing ? ['', `is ${value === undefined ? 'undefined' : `a ${typeof value}`}`] : findLoss(value, 1)
+  if (loss !== undefined) throw new InvalidArgument(name + loss[0], `${loss[1]}, which JSON cannot hold`)
+}
+
+export const jsonOrBytes: Rule = (value, name) => (isBytes(value) ? undefined : json(value, name))
+
+export const jsonObject: Rule = (value, name) => {
+  if (!isObject(value)) throw new InvalidArgument(name, 'must be an object')
+  json(value, name)
+}
+
+export const metadata = rule(
+  (value) =>
+    isObject(value) && Object.values(value).every((inner) => inner === undefined || inner === null || isText(inner)),
+  'an object of strings',
+)
+
+const isTag = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) > 0
+
+export const CALL: Shape = { signal, deadline_ms: limit_ms }
+export const consistency = oneOf('linearizable', 'own-writes', 'stale')
+export const READ: Shape = { ...CALL, consistency, min_revision: integer() }
+export const WRITE: Shape = {
+  ...CALL,
+  idempotency_key: rule((value) => isText(value) && /^[!-~]{1,128}$/.test(value), '1 to 128 visible ASCII characters'),
+}
+export const CONDITIONS: Shape = {
+  if_match: rule(
+    (value) =>
+      isText(value) ? /^(\*|(W\/)?"[!#-~]*")$/.test(value) : [value].flat().length > 0 && [value].flat().every(isTag),
+    'a revision, a list of revisions, an ETag with its quotes, or "*"',
+  ),
+  if_none_match: oneOf('*'),
+}

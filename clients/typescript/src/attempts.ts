@@ -1,0 +1,173 @@
+// The attempts of one call or stream: which endpoint is next, how long it may take, and how long to pause.
+import type { Cluster } from './cluster.js'
+import { InvalidArgument, messageOf } from './errors.js'
+import { authorizationOf } from './settings.js'
+import { ABORTED, Backoff, TIMED_OUT, now, sleep, within } from './time.js'
+import { isUntrusted, type Exchange, type HttpRequest, type HttpResponse } from './transport.js'
+import type { Problem } from './types.js'
+
+const FIRST_LIMIT_MS = 2000
+const LONGEST_LIMIT_MS = 16_000
+const QUOTED_CHARACTERS = 200
+
+export interface Success {
+  response: HttpResponse
+  /** Empty for a stream, which the caller reads and closes. */
+  body: Uint8Array
+  exchange: Exchange
+}
+
+export interface Failure {
+  /** For people: what has happened at which endpoint. */
+  reason: string
+  /** Empty if there was no response. */
+  problem: Partial<Problem>
+  /** The node may have executed the request. */
+  isUncertain: boolean
+  retry_after_ms?: number
+  cause?: unknown
+}
+
+export type Outcome = Success | Failure
+
+export const isFailure = (outcome: Outcome): outcome is Failure => 'reason' in outcome
+
+export const textOf = (body: Uint8Array): string => new TextDecoder().decode(body)
+
+/** Balancers answer with pages of their own, so the body may be anything. */
+function parseProblem(response: HttpResponse, body: Uint8Array): Partial<Problem> {
+  const { status } = response
+  const text = textOf(body)
+  const type = response.header('holdfast-problem') // HEAD has no body.
+  try {
+    const problem = Object(JSON.parse(text)) as Partial<Problem>
+    if (typeof problem.type === 'string') return { ...problem, status, type: problem.type.replace(/^.*\//, '') }
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+  }
+  return {
+    status,
+    type,
+    detail: text
+      .slice(0, QUOTED_CHARACTERS)
+      .replace(/[\s\p{Cc}]+/gu, ' ')
+      .trim(),
+  }
+}
+
+function parseRetryAfter(text: string | undefined): number | undefined {
+  const delay_ms = /^\d+$/.test(text ?? '') ? 1000 * Number(text) : Date.parse(text ?? '') - Date.now()
+  return Number.isNaN(delay_ms) ? undefined : delay_ms
+}
+
+function refusalOf(endpoint: string, response: HttpResponse, body: Uint8Array): Failure {
+  const problem = parseProblem(response, body)
+  const { status, type, detail, field, retry_after_ms } = problem
+  const where = type === undefined || response.status >= 500 ? ` from ${endpoint}` : ''
+  return {
+    reason: `${status}${type ? ` ${type}` : ''}${where}${detail ? `: ${detail}` : ''}${field ? ` (${field})` : ''}`,
+    problem,
+    isUncertain: status === 502 || status === 504,
+    retry_after_ms:
+      typeof retry_after_ms === 'number' ? retry_after_ms : parseRetryAfter(response.header('retry-after')),
+  }
+}
+
+export class Attempts {
+  readonly #cluster: Cluster
+  readonly #signal: AbortSignal | undefined
+  readonly #backoff = new Backoff()
+  readonly #untrusted = new Set<number>()
+  #index: number
+  #limit_ms = FIRST_LIMIT_MS
+  #failures = 0
+  #token: 'usual' | 'refresh' | 'refreshed' = 'usual'
+
+  constructor(cluster: Cluster, signal: AbortSignal | undefined) {
+    this.#cluster = cluster
+    this.#signal = signal
+    this.#index = cluster.current
+  }
+
+  get endpoint(): string {
+    return this.#cluster.endpoints[this.#index] as string
+  }
+
+  /** No endpoint has a certificate that can be verified. */
+  get isNoneTrusted(): boolean {
+    return this.#untrusted.size === this.#cluster.endpoints.length
+  }
+
+  /** Makes one attempt. `url` is a path with its query. It ends early when the signal aborts, or at the time `end`. */
+  async send(request: HttpRequest, { wait_ms = 0, end = Infinity, isStream = false }): Promise<Outcome> {
+    const { endpoint } = this
+    const limit_ms = Math.min(this.#limit_ms + wait_ms, end - now())
+    let exchange: Exchange | undefined
+    let isOver = false
+
+    const attempt = async (): Promise<Outcome | undefined> => {
+      const authorization = await this.#authorization()
+      if (isOver) return undefined
+      const headers = authorization === undefined ? request.headers : { ...request.headers, authorization }
+      exchange = this.#cluster.transport({ ...request, url: endpoint + request.url, headers })
+      const response = await exchange.response
+      const isGood = response.status >= 200 && response.status < 300
+      const body = isStream && isGood ? new Uint8Array() : await response.bytes()
+      this.#cluster.revision = Math.max(this.#cluster.revision, Number(response.header('holdfast-revision')) || 0)
+      return isGood ? { response, body, exchange } : refusalOf(endpoint, response, body)
+    }
+    const failure = (reason: string, cause?: unknown): Failure => {
+      isOver = true
+      exchange?.abort()
+      return { reason: `${endpoint}: ${reason}`, problem: {}, isUncertain: exchange?.mayBeSent() ?? false, cause }
+    }
+
+    try {
+      const outcome = await within(attempt(), limit_ms, this.#signal)
+      if (outcome === ABORTED) return failure('cancelled')
+      if (outcome === TIMED_OUT || outcome === undefined) {
+        this.#limit_ms = Math.min(2 * this.#limit_ms, LONGEST_LIMIT_MS)
+        return failure(
+          `${exchange ? 'no response' : 'no token from the token function'} within ${Math.round(limit_ms)} ms`,
+        )
+      }
+      if (!isFailure(outcome) && this.#failures > 0) this.#cluster.current = this.#index
+      return outcome
+    } catch (error) {
+      if (exchange === undefined && !(error instanceof InvalidArgument)) {
+        return failure(`the token function has failed: ${messageOf(error)}`, error)
+      }
+      if (isUntrusted(error)) this.#untrusted.add(this.#index)
+      return failure(messageOf((error as Error | undefined)?.cause ?? error), error)
+    }
+  }
+
+  async #authorization(): Promise<string | undefined> {
+    const token = await this.#cluster.askForToken({ refresh: this.#token === 'refresh' })
+    if (this.#token === 'refresh') this.#token = 'refreshed'
+    return authorizationOf(token, 'the result of the token function')
+  }
+
+  /** True once after a 401, if the next attempt can have a fresh token. */
+  shouldRefreshToken(failure: Failure): boolean {
+    if (failure.problem.status !== 401 || this.#token !== 'usual' || !this.#cluster.hasTokenFunction) return false
+    this.#token = 'refresh'
+    return true
+  }
+
+  /** The token has worked, so a later 401 is a new case. */
+  noteAccepted(): void {
+    this.#token = 'usual'
+  }
+
+  /** Moves to the next endpoint. It pauses after a 429, and whenever all endpoints were tried, at most until `end`. */
+  async moveOn(failure: Failure | undefined, end = Infinity): Promise<void> {
+    const { endpoints } = this.#cluster
+    const next = (this.#index + 1) % endpoints.length
+    if (this.#cluster.current === this.#index) this.#cluster.current = next
+    this.#index = next
+    if (failure !== undefined && (++this.#failures % endpoints.length === 0 || failure.problem.status === 429)) {
+      await sleep(Math.min(failure.retry_after_ms ?? this.#backoff.next(), end - now()), this.#signal)
+    }
+  }
+}

@@ -1,0 +1,126 @@
+// One call: its attempts until one is answered, or its deadline.
+import { Attempts, isFailure, textOf, type Failure } from './attempts.js'
+import type { Cluster, Scope } from './cluster.js'
+import {
+  Aborted,
+  HoldfastError,
+  InvalidArgument,
+  OutcomeUnknown,
+  Unavailable,
+  classOf,
+  type CallFacts,
+} from './errors.js'
+import { withQuery, type Operation } from './operation.js'
+import { now } from './time.js'
+import type { HttpRequest } from './transport.js'
+import type { ReadOptions, WriteOptions } from './types.js'
+
+const RETRIED = [408, 429, 502, 503, 504]
+
+export interface Reply<Body = unknown> {
+  status: number
+  header(name: string): string | undefined
+  /** JSON is parsed, text is a string, other types are a `Uint8Array`, and no body is undefined. */
+  body: Body
+}
+
+export interface SendOptions extends ReadOptions, WriteOptions {
+  /** Replaces the operation before each attempt but the first. Only for those without a key. */
+  renew?: () => Operation
+  /** Called after each attempt that has failed, with the time at which it began. */
+  onRetry?: (began: number) => void
+}
+
+export const targetOf = (cluster: Cluster, path: string): string =>
+  path.startsWith('/') ? path : `/v1/namespaces/${cluster.namespace}/${path}`
+
+function withConsistency(cluster: Cluster, target: string, options: ReadOptions): string {
+  const { consistency = cluster.consistency, min_revision } = options
+  if (!/^\/v1\/(namespaces|tokens|issuers|snapshot)/.test(target) || /[?&](consistency|min_revision)=/.test(target)) {
+    return target
+  }
+  if (min_revision !== undefined) return withQuery(target, { min_revision })
+  if (consistency === 'own-writes') return withQuery(target, { min_revision: cluster.revision })
+  return consistency === 'stale' ? withQuery(target, { consistency }) : target
+}
+
+function requestOf({ cluster, fence }: Scope, operation: Operation, options: SendOptions, key?: string): HttpRequest {
+  const { method, kind, body } = operation
+  const target = targetOf(cluster, operation.path)
+  const headers: Record<string, string> = {}
+  if (body !== undefined)
+    headers['content-type'] = typeof body === 'string' ? 'application/json' : 'application/octet-stream'
+  if (key !== undefined) headers['idempotency-key'] = key
+  if (fence !== undefined && kind !== 'read') headers['task-epoch'] = fence
+  for (const [name, value] of Object.entries(operation.headers ?? {})) headers[name.toLowerCase()] = value
+  return { url: kind === 'read' ? withConsistency(cluster, target, options) : target, method, headers, body }
+}
+
+function decode(type: string, body: Uint8Array): unknown {
+  if (type.startsWith('application/octet-stream')) return body
+  if (body.length === 0) return undefined
+  return /^application\/([\w.-]+\+)?json/.test(type) ? JSON.parse(textOf(body)) : textOf(body)
+}
+
+export function errorOf(failure: Failure, facts: CallFacts): HoldfastError {
+  return new (classOf(failure.problem))(failure.reason, facts, failure.problem, failure.cause)
+}
+
+export async function call<Body = unknown>(
+  scope: Scope,
+  first: Operation,
+  options: SendOptions = {},
+): Promise<Reply<Body>> {
+  const { cluster } = scope
+  const { signal, deadline_ms = cluster.deadline_ms } = options
+  const idempotency_key = first.kind === 'write' ? (options.idempotency_key ?? cluster.uuid()) : undefined
+  const path = targetOf(cluster, first.path).replace(/\?.*/, '')
+  const facts: CallFacts = { method: first.method, path, may_be_executed: false, idempotency_key }
+  const attempts = new Attempts(cluster, signal)
+  const end = now() + deadline_ms + (first.wait_ms ?? 0)
+  let failure: Failure | undefined
+
+  const giveUp = (reason: string): HoldfastError => {
+    const sure = first.kind === 'read' || facts.may_be_executed ? '' : '; the write was not executed'
+    const Kind = signal?.aborted ? Aborted : facts.may_be_executed ? OutcomeUnknown : Unavailable
+    return new Kind(reason + sure, facts, failure?.problem, signal?.aborted ? signal.reason : failure?.cause)
+  }
+
+  for (let operation = first; !signal?.aborted; operation = options.renew?.() ?? first) {
+    const began = now()
+    const request = requestOf(scope, operation, options, idempotency_key)
+    const outcome = await attempts.send(request, { wait_ms: operation.wait_ms, end })
+    if (!isFailure(outcome)) {
+      const { status, header } = outcome.response
+      const type = header('content-type') ?? ''
+      try {
+        // A web server in the wrong place answers every path with its start page.
+        if (type.startsWith('text/html') && path.startsWith('/v1/')) throw new SyntaxError('it is HTML')
+        return { status, header, body: decode(type, outcome.body) as Body }
+      } catch (cause) {
+        facts.may_be_executed = first.kind !== 'read'
+        throw new HoldfastError(`the response of ${attempts.endpoint} is not that of a node`, facts, { status }, cause)
+      }
+    }
+
+    failure = outcome
+    facts.may_be_executed ||= failure.isUncertain && first.kind !== 'read'
+    const { status } = failure.problem
+    const shouldRefresh = attempts.shouldRefreshToken(failure)
+    if (signal?.aborted) break
+    if (failure.cause instanceof InvalidArgument) throw giveUp(failure.cause.message)
+    if (status !== undefined && !RETRIED.includes(status) && !shouldRefresh) throw errorOf(failure, facts)
+    if (attempts.isNoneTrusted)
+      throw giveUp(`no certificate can be verified, so check the option ca (${failure.reason})`)
+
+    if (now() < end) cluster.report(errorOf({ ...failure, reason: `${failure.reason}; trying again` }, facts))
+    options.onRetry?.(began)
+    if (!shouldRefresh) await attempts.moveOn(failure, end)
+    if (now() >= end && !signal?.aborted) throw giveUp(`no success within ${deadline_ms} ms (${failure.reason})`)
+  }
+  throw giveUp('cancelled')
+}
+
+export async function bodyOf<Body>(scope: Scope, operation: Operation, options?: SendOptions): Promise<Body> {
+  return (await call<Body>(scope, operation, options)).body
+}

@@ -1,0 +1,55 @@
+// What all calls of one client share.
+import { messageOf } from './errors.js'
+import { uuidMaker } from './ids.js'
+import { checkOptions, endpointsOf, type HoldfastOptions, type Platform, type TokenSource } from './settings.js'
+import type { Transport } from './transport.js'
+import type { Consistency } from './types.js'
+
+export class Cluster {
+  readonly endpoints: readonly string[]
+  readonly namespace: string
+  readonly consistency: Consistency
+  readonly deadline_ms: number
+  readonly transport: Transport
+  readonly uuid: () => string
+  readonly hostname: () => string
+  readonly askForToken: TokenSource
+  readonly hasTokenFunction: boolean
+  readonly #onError: HoldfastOptions['onError']
+  /** The index of the endpoint at which calls begin. */
+  current: number
+  /** The highest that a response has shown. */
+  revision = 0
+
+  constructor(given: HoldfastOptions, platform: Platform) {
+    checkOptions(given, 'options')
+    const options = platform.withDefaults(given)
+    const { token } = options
+    this.endpoints = endpointsOf(options)
+    this.namespace = options.namespace ?? 'default'
+    this.consistency = options.consistency ?? 'linearizable'
+    this.deadline_ms = options.deadline_ms ?? 30_000
+    this.transport = platform.transport(options)
+    this.uuid = uuidMaker(platform.fillRandom)
+    this.hostname = platform.hostname
+    this.askForToken = typeof token === 'function' ? token : () => token
+    this.hasTokenFunction = typeof token === 'function'
+    this.#onError = options.onError
+    this.current = Math.floor(Math.random() * this.endpoints.length)
+  }
+
+  /** Passes an error in the background to the application. */
+  report(error: unknown): void {
+    if (this.#onError === undefined) return
+    const reported = error instanceof Error ? error : new Error(messageOf(error), { cause: error })
+    // An error of the callback itself has nowhere to go, and must not end the process.
+    new Promise((resolve) => resolve(this.#onError?.(reported))).catch(() => undefined)
+  }
+}
+
+/** A client's access to the cluster. That of a handler fences its writes with the task's epoch. */
+export interface Scope {
+  cluster: Cluster
+  /** The value of Task-Epoch. */
+  fence?: string
+}

@@ -1,0 +1,93 @@
+// The frames of a session's stream and of the change feed.
+import * as is from './arguments.js'
+import type { Cluster } from './cluster.js'
+import { withQuery } from './operation.js'
+import { follow, type Frame, type StreamNews } from './stream.js'
+import type { Change, SessionEvent, TaskChange } from './types.js'
+
+export type SessionFrame<Data = unknown, Part = unknown> =
+  /** A connection has begun. Forget all drafts and tasks: they are sent again. */
+  | { type: 'open' }
+  | { type: 'event'; event: SessionEvent<Data> }
+  /** Drop all events after this number. */
+  | { type: 'rewind'; after_seq: number }
+  /** Keep the first `from` parts of the draft, and add these. A draft without parts has ended. */
+  | { type: 'draft'; id: string; from: number; parts: Part[] }
+  | { type: 'task'; task: TaskChange }
+
+export type ChangeFrame =
+  | { type: 'open' }
+  | { type: 'change'; revision: number; time: string; changes: Change[] }
+  /** Nothing that matches has changed up to this revision. */
+  | { type: 'mark'; revision: number }
+  /** Changes were missed: list again. The feed continues after this revision. */
+  | { type: 'reset'; revision: number }
+
+export interface FollowOptions {
+  /** Begin after this event; by default, with the first. */
+  after_seq?: number
+  /** Begin with all unfinished tasks of the session, not only with the newest task. */
+  tasks?: 'unfinished'
+  /** Ends the loop, without an error. */
+  signal?: AbortSignal
+}
+
+export interface ChangeOptions {
+  /** Of resources, such as `items/web/` or `tasks/`. */
+  prefix?: string
+  agent_id?: string
+  user_id?: string
+  /** Begin after this revision; by default, now. */
+  after?: number
+  /** Ends the loop, without an error. */
+  signal?: AbortSignal
+}
+
+export function sessionNews(
+  cluster: Cluster,
+  path: string,
+  { signal, ...query }: FollowOptions,
+): AsyncGenerator<StreamNews, void> {
+  return follow(cluster, withQuery(`${path}/events`, query), ['message', 'rewind', 'draft', 'task'], signal)
+}
+
+export function toSessionFrame<Data, Part>({ event, data }: Frame): SessionFrame<Data, Part> {
+  if (event === 'message') return { type: 'event', event: data as SessionEvent<Data> }
+  if (event === 'task') return { type: 'task', task: data as TaskChange }
+  return { ...(data as object), type: event } as SessionFrame<Data, Part>
+}
+
+async function* flatten<T>(
+  stream: AsyncGenerator<StreamNews, void>,
+  convert: (frame: Frame) => T,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<T | { type: 'open' }, void> {
+  for await (const news of stream) {
+    if (news === 'open') yield { type: 'open' }
+    if (typeof news === 'string') continue
+    for (const frame of news) {
+      if (signal?.aborted) return
+      yield convert(frame)
+    }
+  }
+}
+
+export function followSession<Data, Part>(
+  cluster: Cluster,
+  path: string,
+  options: FollowOptions,
+): AsyncGenerator<SessionFrame<Data, Part>, void> {
+  is.object({ after_seq: is.integer(), tasks: is.oneOf('unfinished'), signal: is.signal })(options, 'options')
+  return flatten(sessionNews(cluster, path, options), toSessionFrame<Data, Part>, options.signal)
+}
+
+export function followChanges(cluster: Cluster, options: ChangeOptions): AsyncGenerator<ChangeFrame, void> {
+  is.object({ prefix: is.text, agent_id: is.label, user_id: is.label, after: is.integer(), signal: is.signal })(
+    options,
+    'options',
+  )
+  const { signal, ...query } = options
+  const convert = ({ event, data }: Frame): ChangeFrame =>
+    ({ ...(data as object), type: event === 'message' ? 'change' : event }) as ChangeFrame
+  return flatten(follow(cluster, withQuery('changes', query), ['message', 'mark', 'reset'], signal), convert, signal)
+}

@@ -1,0 +1,41 @@
+import { hex, utf8 } from './encoding.js'
+import { InvalidArgument } from './errors.js'
+import { sha256 } from './sha256.js'
+
+const LONGEST_ID = 128
+
+export const isId = (text: string): boolean => /^[\w.:@-]{1,128}$/.test(text) && text !== '.' && text !== '..'
+
+/**
+ * Maps any string to an id that the API accepts, and different strings to different ids. A valid id stays as it is,
+ * unless it begins with `@`. `auth0|123` becomes `@auth0:7C123`.
+ */
+export function safeId(id: string): string {
+  if (typeof id !== 'string') throw new InvalidArgument('id', 'must be a string')
+  if (isId(id) && !id.startsWith('@')) return id
+  const bytes = utf8(id)
+  let escaped = '@'
+  for (const byte of bytes.subarray(0, LONGEST_ID)) {
+    const character = String.fromCharCode(byte)
+    escaped += /[\w.-]/.test(character) ? character : `:${hex(Uint8Array.of(byte)).toUpperCase()}`
+  }
+  return escaped.length <= LONGEST_ID ? escaped : `@@${hex(sha256(bytes))}`
+}
+
+/** Makes UUIDs of version 7. They begin with the time, so the nodes store new keys next to each other. */
+export function uuidMaker(fillRandom: (bytes: Uint8Array<ArrayBuffer>) => unknown): () => string {
+  const RANDOM_BYTES = 10
+  const pool = new Uint8Array(64 * RANDOM_BYTES)
+  let used = pool.length
+  return () => {
+    if (used === pool.length) {
+      fillRandom(pool)
+      used = 0
+    }
+    const random = pool.subarray(used, (used += RANDOM_BYTES))
+    random[0] = ((random[0] as number) & 0x0f) | 0x70
+    random[2] = ((random[2] as number) & 0x3f) | 0x80
+    const text = Date.now().toString(16).padStart(12, '0') + hex(random)
+    return `${text.slice(0, 8)}-${text.slice(8, 12)}-${text.slice(12, 16)}-${text.slice(16, 20)}-${text.slice(20)}`
+  }
+}

@@ -1,0 +1,29 @@
+// The entry for browsers, Expo and other platforms with fetch(). It imports nothing from Node.
+import { Client } from './client.js'
+import { Cluster } from './cluster.js'
+import { InvalidArgument } from './errors.js'
+import type { HoldfastOptions, Platform } from './settings.js'
+import { fetchTransport } from './transport.js'
+
+export * from './exports.js'
+
+const platform: Platform = {
+  transport(options) {
+    if (options.ca !== undefined)
+      throw new InvalidArgument('options.ca', 'works only in Node: fetch() trusts what the system trusts')
+    if (typeof globalThis.crypto?.getRandomValues !== 'function') {
+      throw new Error('crypto.getRandomValues() is missing; in Expo, import react-native-get-random-values first')
+    }
+    return fetchTransport(options.fetch ?? ((url, init) => fetch(url, init)))
+  },
+  fillRandom: (bytes) => crypto.getRandomValues(bytes),
+  hostname: () => 'web',
+  withDefaults: (options) => options,
+}
+
+/** A client for one namespace of a cluster. Creating it sends nothing, and it needs no closing. */
+export class Holdfast extends Client {
+  constructor(options: HoldfastOptions = {}) {
+    super({ cluster: new Cluster(options, platform) })
+  }
+}

@@ -1,0 +1,80 @@
+// Waiting, on the monotonic clock, and with signals.
+
+const LONGEST_TIMER_MS = 2 ** 31 - 1
+const FIRST_PAUSE_MS = 50
+const LONGEST_PAUSE_MS = 2000
+
+type Cancel = () => void
+
+export const now = (): number => performance.now()
+
+/** Like setTimeout, for any length, including Infinity. */
+export function after(delay_ms: number, callback: () => void): Cancel {
+  if (delay_ms === Infinity) return () => undefined
+  let cancelRest: Cancel | undefined
+  const timer =
+    delay_ms <= LONGEST_TIMER_MS
+      ? setTimeout(callback, Math.max(Math.ceil(delay_ms), 0))
+      : setTimeout(() => (cancelRest = after(delay_ms - LONGEST_TIMER_MS, callback)), LONGEST_TIMER_MS)
+  return () => {
+    clearTimeout(timer)
+    cancelRest?.()
+  }
+}
+
+// Node prints a warning when a signal has more than ten listeners, so all calls share one.
+const listeners = new WeakMap<AbortSignal, Set<() => void>>()
+
+/** Calls back when the signal aborts, or at once if it has. */
+export function onAbort(signal: AbortSignal | undefined, callback: () => void): Cancel {
+  if (signal?.aborted) callback()
+  if (signal === undefined || signal.aborted) return () => undefined
+  const callbacks = listeners.get(signal) ?? new Set()
+  if (!listeners.has(signal)) {
+    listeners.set(signal, callbacks)
+    signal.addEventListener('abort', () => callbacks.forEach((each) => each()), { once: true })
+  }
+  callbacks.add(callback)
+  return () => callbacks.delete(callback)
+}
+
+export const TIMED_OUT = Symbol('timed out')
+export const ABORTED = Symbol('aborted')
+
+/** Settles like the promise, or resolves earlier with the reason why the wait has ended. */
+export function within<T>(
+  promise: Promise<T> | undefined,
+  limit_ms: number,
+  signal?: AbortSignal,
+): Promise<T | typeof TIMED_OUT | typeof ABORTED> {
+  return new Promise((resolve, reject) => {
+    let stopListening: Cancel | undefined = undefined
+    const end = <V>(settle: (value: V) => void, value: V): void => {
+      stopTimer()
+      stopListening?.()
+      settle(value)
+    }
+    const stopTimer = after(limit_ms, () => end(resolve, TIMED_OUT))
+    stopListening = onAbort(signal, () => end(resolve, ABORTED))
+    promise?.then(
+      (value) => end(resolve, value),
+      (error: unknown) => end(reject, error),
+    )
+  })
+}
+
+/** Returns early when the signal aborts. */
+export async function sleep(delay_ms: number, signal?: AbortSignal): Promise<void> {
+  if (delay_ms > 0) await within(undefined, delay_ms, signal)
+}
+
+/** Random pauses below a limit that doubles. */
+export class Backoff {
+  #limit_ms = FIRST_PAUSE_MS
+
+  next(): number {
+    const pause_ms = Math.random() * this.#limit_ms
+    this.#limit_ms = Math.min(2 * this.#limit_ms, LONGEST_PAUSE_MS)
+    return pause_ms
+  }
+}
