@@ -83,6 +83,10 @@ void render_task_status(struct buffer *text, const struct task_row *row)
     render_member_text_or_null(text, "{\"id\":", row->id);
     render_status(text, row);
     render_error(text, row);
+    render_member_text_or_null(text, ",\"type\":", row->type);
+    render_member_text_or_null(text, ",\"agent_id\":", row->agent_id);
+    render_member_number(text, ",\"attempt\":", row->attempt);
+    render_member_bool(text, ",\"cancelling\":", row->cancelled_at_ms != 0);
     buffer_append_byte(text, '}');
 }
 

@@ -194,22 +194,41 @@ static void on_news(struct watch *watch, const struct watch_news *news)
 
 /* --- Beginning --- */
 
-/* @last: the event that the client has got last. */
-static enum status read_request(struct input *input, struct slice *session_id, uint64_t *last)
+struct asked {
+    struct slice session_id;
+    uint64_t last; /* The event that the client has got last. */
+    bool wants_unfinished;
+};
+
+static enum status read_tasks(struct input *input, bool *wants_unfinished)
 {
-    static const char *const names[] = {"after_seq", LIVE_BODY_LAST_ID, NULL};
+    struct slice text;
+
+    *wants_unfinished = input_parameter(input, "tasks", &text);
+    if (*wants_unfinished && !slice_equals_string(text, "unfinished")) {
+        return input_refuse(input, PROBLEM_INVALID_FIELD, "tasks", "tasks must be unfinished");
+    }
+    return STATUS_OK;
+}
+
+static enum status read_request(struct input *input, struct asked *asked)
+{
+    static const char *const names[] = {"after_seq", "tasks", LIVE_BODY_LAST_ID, NULL};
     enum status status = input_allow(input, names);
     bool is_given;
 
-    *last = 0;
+    *asked = (struct asked){0};
     if (status == STATUS_OK) {
-        status = param_session_id(input, session_id);
+        status = param_session_id(input, &asked->session_id);
     }
     if (status == STATUS_OK) {
-        status = param_number(input, "after_seq", 0, UINT64_MAX, last, &is_given);
+        status = param_number(input, "after_seq", 0, UINT64_MAX, &asked->last, &is_given);
     }
     if (status == STATUS_OK) {
-        (void)live_body_last_id(input->request, last);
+        status = read_tasks(input, &asked->wants_unfinished);
+    }
+    if (status == STATUS_OK) {
+        (void)live_body_last_id(input->request, &asked->last);
     }
     return status;
 }
@@ -244,8 +263,7 @@ static enum status compare_origin(struct view *view, const struct session_row *s
     return status;
 }
 
-static void answer(struct request *request, struct view *view, struct slice session_id,
-                   uint64_t last)
+static void answer(struct request *request, struct view *view, const struct asked *asked)
 {
     struct event_stream *stream;
     bool has_other_log = false;
@@ -256,9 +274,9 @@ static void answer(struct request *request, struct view *view, struct slice sess
     if (!page_namespace(request, view, &ns)) {
         return;
     }
-    status = scope_view_session(request, view, ns.id, session_id, &session);
+    status = scope_view_session(request, view, ns.id, asked->session_id, &session);
     if (status == STATUS_OK) {
-        status = compare_origin(view, &session, last, &has_other_log);
+        status = compare_origin(view, &session, asked->last, &has_other_log);
     }
     if (status != STATUS_OK) {
         page_fail(request, view, status);
@@ -269,29 +287,30 @@ static void answer(struct request *request, struct view *view, struct slice sess
     stream->body.close = close_stream;
     stream->watch.on_news = on_news;
     draft_follower_init(&stream->drafts);
-    stream->last = last;
+    stream->last = asked->last;
+    stream->tasks.wants_unfinished = asked->wants_unfinished;
     stream->has_other_log = has_other_log;
     stream->namespace_id = ns.id;
     scope_remember_user(request, &stream->user_id);
-    watch_begin(request->thread->watches, &stream->watch, view, WATCH_SESSION, ns.id, session_id);
+    watch_begin(request->thread->watches, &stream->watch, view, WATCH_SESSION, ns.id,
+                asked->session_id);
     live_body_respond(&stream->body, request);
 }
 
 /* When the request comes, with @view NULL, and when it may look. */
 static void stream_from(struct request *request, struct view *view)
 {
-    struct slice session_id;
+    struct asked asked;
     struct input input;
-    uint64_t last;
 
     input_init(&input, request);
-    if (read_request(&input, &session_id, &last) != STATUS_OK) {
+    if (read_request(&input, &asked) != STATUS_OK) {
         input_answer_refusal(&input);
     } else if (view == NULL) {
         request->on_unconfirmed = live_body_respond_later;
         consistency_read(request, stream_from);
     } else {
-        answer(request, view, session_id, last);
+        answer(request, view, &asked);
     }
     input_close(&input);
 }

@@ -4,10 +4,11 @@
 #include "api/render/render_tasks.h"
 #include "storage/state/change.h"
 #include "storage/tasks/look.h"
+#include "storage/tasks/task.h"
 
 /* Of the ids that are kept. Further ones are read from the change log again, which is slower. */
 #define MOST_IDS_BYTES 4096u
-/* Records and changes that one piece of the body looks at, so that others are served in between. */
+/* Records, changes and tasks that one piece looks at, so that others are served in between. */
 #define MOST_STEPS 2000u
 
 /* One call of task_follower_write(). */
@@ -39,20 +40,53 @@ void task_follower_note(struct task_follower *follower, uint64_t revision, struc
     follower->last = revision;
 }
 
-static bool write_row(void *data, const struct task_row *row)
+static bool may_continue(const struct pass *pass)
 {
-    const struct pass *pass = data;
+    return pass->n_steps < MOST_STEPS && !live_body_is_full(pass->body);
+}
+
+/* Writes nothing if the client may not see the task. */
+static void write_row(const struct pass *pass, const struct task_row *row)
+{
     struct buffer frame = BUFFER_EMPTY;
 
     if (!scope_may_see_task(pass->user_id, pass->session, row)) {
-        return true;
+        return;
     }
     buffer_append_string(&frame, "event: task\ndata: ");
     render_task_status(&frame, row);
     buffer_append_string(&frame, "\n\n");
     live_body_write(pass->body, buffer_slice(&frame));
     buffer_close(&frame);
-    return false; /* For look_tasks(): one is enough. */
+}
+
+/* --- The first tasks --- */
+
+static bool take_unfinished(void *data, const struct task_row *row)
+{
+    struct pass *pass = data;
+
+    if (!may_continue(pass)) {
+        return false;
+    }
+    pass->n_steps++;
+    if (task_is_unfinished(row)) {
+        write_row(pass, row);
+    }
+    return true;
+}
+
+static bool take_newest(void *data, const struct task_row *row)
+{
+    const struct pass *pass = data;
+
+    if (!scope_may_see_task(pass->user_id, pass->session, row)) {
+        return true;
+    }
+    if (!pass->follower->wants_unfinished || !task_is_unfinished(row)) {
+        write_row(pass, row);
+    }
+    return false;
 }
 
 static enum status write_newest(struct pass *pass)
@@ -60,11 +94,32 @@ static enum status write_newest(struct pass *pass)
     const struct task_filter filter = {.session_id = pass->session->id, .order = ORDER_DESC};
     struct buffer position = BUFFER_EMPTY;
     enum status status =
-        look_tasks(pass->view, pass->namespace_id, &filter, &position, write_row, pass);
+        look_tasks(pass->view, pass->namespace_id, &filter, &position, take_newest, pass);
 
     buffer_close(&position);
     return status;
 }
+
+/* The list is read in several views. A task that changes in between is noted, and follows later. */
+static enum status write_first(struct pass *pass)
+{
+    const struct task_filter filter = {.session_id = pass->session->id, .order = ORDER_ASC};
+    struct task_follower *follower = pass->follower;
+
+    if (follower->wants_unfinished) {
+        enum status status = look_tasks(pass->view, pass->namespace_id, &filter, &follower->cursor,
+                                        take_unfinished, pass);
+
+        if (status != STATUS_OK || follower->cursor.size > 0) {
+            return status;
+        }
+        buffer_close(&follower->cursor);
+    }
+    follower->has_begun = true;
+    return write_newest(pass);
+}
+
+/* --- Tasks that have changed --- */
 
 /* Writes nothing if the task is gone, or belongs to another session. */
 static enum status write_task(struct pass *pass, struct slice id)
@@ -73,7 +128,7 @@ static enum status write_task(struct pass *pass, struct slice id)
     enum status status = look_task(pass->view, pass->namespace_id, id, &row);
 
     if (status == STATUS_OK && slice_equals(row.session_id, pass->session->id)) {
-        (void)write_row(pass, &row); /* The result is for look_tasks(). */
+        write_row(pass, &row);
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
@@ -93,11 +148,6 @@ static enum status write_kept(struct pass *pass)
     buffer_append_slice(&pass->follower->ids, rest);
     buffer_close(&ids);
     return status;
-}
-
-static bool may_continue(const struct pass *pass)
-{
-    return pass->n_steps < MOST_STEPS && !live_body_is_full(pass->body);
 }
 
 /* Continue with the first revision that is left. */
@@ -133,12 +183,13 @@ enum status task_follower_write(struct task_follower *follower, struct live_body
                                 const struct session_row *session, struct slice user_id)
 {
     struct pass pass = {follower, body, view, namespace_id, session, user_id, 0};
-    enum status status = follower->has_begun ? STATUS_OK : write_newest(&pass);
+    enum status status = follower->has_begun ? STATUS_OK : write_first(&pass);
 
-    follower->has_begun = true;
-    if (status == STATUS_OK) {
-        status = write_kept(&pass);
+    if (status != STATUS_OK || !follower->has_begun) {
+        body->has_more = true;
+        return status;
     }
+    status = write_kept(&pass);
     while (status == STATUS_OK && follower->first != 0 && may_continue(&pass)) {
         status = write_from_log(&pass);
     }
@@ -148,5 +199,6 @@ enum status task_follower_write(struct task_follower *follower, struct live_body
 
 void task_follower_close(struct task_follower *follower)
 {
+    buffer_close(&follower->cursor);
     buffer_close(&follower->ids);
 }

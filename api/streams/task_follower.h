@@ -1,5 +1,6 @@
 /* The "task" frames of an event stream: first the newest task of the session, then each one that
- * changes. Its memory is limited, however many tasks change. On the thread of the stream. */
+ * changes. If the client asks for it, all unfinished tasks come before these, oldest first. Its
+ * memory is limited, however many tasks there are or change. On the thread of the stream. */
 #ifndef HOLDFAST_API_TASK_FOLLOWER_H
 #define HOLDFAST_API_TASK_FOLLOWER_H
 
@@ -7,8 +8,11 @@
 #include "storage/state/view.h"
 
 struct task_follower { /* Zeroed at first. */
+    /* Set by the owner. */
+    bool wants_unfinished;
     /* Private. */
-    bool has_begun;        /* The newest task was sent. */
+    bool has_begun;        /* The first tasks were sent. */
+    struct buffer cursor;  /* Until then: the position in the list of the session's tasks. */
     struct buffer ids;     /* Of tasks that have changed: the size of each id, and the id. */
     uint64_t ids_revision; /* The revision of the last ids, ... */
     size_t ids_start;      /* ... and where they begin. */
