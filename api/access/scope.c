@@ -28,16 +28,16 @@ static bool has_items(const struct request *request, enum right needed, struct s
                                                      request->ns, scope_user(request), prefix);
 }
 
-/* Has the user sessions of his own? */
-static bool has_own(const struct request *request)
+/* Does the user have this right for own sessions? */
+static bool has_own(const struct request *request, enum right needed)
 {
     return scope_user(request).size > 0 &&
-           rights_include_own(buffer_slice(&request->part_rights), request->ns);
+           rights_include_own(buffer_slice(&request->part_rights), needed, request->ns);
 }
 
 static bool is_own(const struct request *request, struct slice user_id)
 {
-    return has_own(request) && slice_equals(user_id, scope_user(request));
+    return has_own(request, RIGHT_READ) && slice_equals(user_id, scope_user(request));
 }
 
 /* What is wrong with the token may be the real cause. */
@@ -88,7 +88,7 @@ enum status scope_changes(struct input *input, struct slice *prefix, struct slic
                          "prefix, like items/cart/, or your id as user_id");
 }
 
-enum status scope_view_session(const struct request *request, struct view *view,
+enum status scope_view_session(const struct request *request, enum right needed, struct view *view,
                                uint64_t namespace_id, struct slice id, struct session_row *row)
 {
     enum status status = view_session(view, namespace_id, id, row);
@@ -96,7 +96,7 @@ enum status scope_view_session(const struct request *request, struct view *view,
     if (is_whole(request) || (status != STATUS_OK && status != STATUS_CLOSED)) {
         return status;
     }
-    if (!has_own(request)) {
+    if (!has_own(request, needed)) {
         return STATUS_NOT_FOUND;
     }
     if (status == STATUS_OK) {
@@ -145,14 +145,6 @@ static bool take_user(const struct request *request, bool is_new, struct text_fi
     return is_new || user_id->kind == FIELD_ABSENT;
 }
 
-static bool take_session(const struct request *request, struct slice id,
-                         struct preconditions *preconditions)
-{
-    preconditions->session_id = id;
-    preconditions->session_user = scope_user(request);
-    return has_own(request);
-}
-
 static bool take_item(const struct request *request, struct item_operation *item)
 {
     if (rights_make_item_own(buffer_slice(&request->part_rights), request->ns, scope_user(request),
@@ -168,11 +160,17 @@ static bool is_reading(const struct operation *operation)
            operation->kind == OPERATION_SESSION_GET || operation->kind == OPERATION_SESSION_CHECK;
 }
 
+static bool take_session(const struct request *request, struct slice id,
+                         struct operation *operation)
+{
+    operation->preconditions.session_id = id;
+    operation->preconditions.session_user = scope_user(request);
+    return has_own(request, is_reading(operation) ? RIGHT_READ : RIGHT_WRITE);
+}
+
 /* What is not named here is not for who has rights for a part only. */
 static bool take_operation(const struct request *request, struct operation *operation)
 {
-    struct preconditions *preconditions = &operation->preconditions;
-
     if (is_reading(operation) &&
         rights_include(buffer_slice(&request->part_rights), RIGHT_READ, request->ns)) {
         return true;
@@ -190,22 +188,22 @@ static bool take_operation(const struct request *request, struct operation *oper
     case OPERATION_ITEM_DELETE_PREFIX:
         return has_items(request, RIGHT_WRITE, operation->item.key);
     case OPERATION_SESSION_PUT:
-        return take_session(request, operation->session.id, preconditions) &&
+        return take_session(request, operation->session.id, operation) &&
                take_user(request, true, &operation->session.fields.user_id);
     case OPERATION_SESSION_PATCH:
-        return take_session(request, operation->session.id, preconditions) &&
+        return take_session(request, operation->session.id, operation) &&
                take_user(request, false, &operation->session.fields.user_id);
     case OPERATION_SESSION_GET:
     case OPERATION_SESSION_CHECK:
     case OPERATION_SESSION_TOUCH:
     case OPERATION_SESSION_DELETE:
-        return take_session(request, operation->session.id, preconditions);
+        return take_session(request, operation->session.id, operation);
     case OPERATION_EVENTS_APPEND:
-        return take_session(request, operation->append.session_id, preconditions) &&
+        return take_session(request, operation->append.session_id, operation) &&
                (!operation->append.has_create ||
                 take_user(request, true, &operation->append.create.user_id));
     case OPERATION_EVENTS_DELETE:
-        return take_session(request, operation->trim.session_id, preconditions);
+        return take_session(request, operation->trim.session_id, operation);
     default:
         return false;
     }

@@ -25,9 +25,10 @@ MUST_USE enum status scope_sessions(struct input *input, struct slice user_id);
  * these are all that the request may see. */
 MUST_USE enum status scope_changes(struct input *input, struct slice *prefix, struct slice user_id);
 
-/* view_session(), to which the sessions of others are not there, and never were. */
-MUST_USE enum status scope_view_session(const struct request *request, struct view *view,
-                                        uint64_t namespace_id, struct slice id,
+/* view_session(), to which the sessions of others are not there, and never were. Nor are own ones
+ * without the right that is @needed. */
+MUST_USE enum status scope_view_session(const struct request *request, enum right needed,
+                                        struct view *view, uint64_t namespace_id, struct slice id,
                                         struct session_row *row);
 /* For who looks again later: whose session it has to be; nothing if anybody's will do. */
 void scope_remember_user(const struct request *request, struct buffer *user_id);

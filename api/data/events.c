@@ -176,7 +176,7 @@ static void answer_list(struct request *request, struct view *view, void *data)
     if (!page_namespace(request, view, &ns)) {
         return;
     }
-    status = scope_view_session(request, view, ns.id, list->session_id, &session);
+    status = scope_view_session(request, RIGHT_READ, view, ns.id, list->session_id, &session);
     if (status == STATUS_OK) {
         status = fill_page(view, &session, list);
     }

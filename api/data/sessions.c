@@ -162,7 +162,7 @@ static void look_up_session(struct request *request, struct view *view, struct s
     if (!page_namespace(request, view, &ns)) {
         return;
     }
-    status = scope_view_session(request, view, ns.id, id, &row);
+    status = scope_view_session(request, RIGHT_READ, view, ns.id, id, &row);
     if (status != STATUS_OK) {
         page_fail(request, view, status);
         return;

@@ -208,7 +208,7 @@ static void judge(struct request *request, struct view *view, const struct wante
     if (!page_namespace(request, view, &ns)) {
         return;
     }
-    status = scope_view_session(request, view, ns.id, wanted->session_id, &session);
+    status = scope_view_session(request, RIGHT_WRITE, view, ns.id, wanted->session_id, &session);
     if (status == STATUS_OK) {
         status = draft_check(view, ns.id, &session, wanted->id, &wanted->preconditions, &result);
     }

@@ -274,7 +274,7 @@ static void answer(struct request *request, struct view *view, const struct aske
     if (!page_namespace(request, view, &ns)) {
         return;
     }
-    status = scope_view_session(request, view, ns.id, asked->session_id, &session);
+    status = scope_view_session(request, RIGHT_READ, view, ns.id, asked->session_id, &session);
     if (status == STATUS_OK) {
         status = compare_origin(view, &session, asked->last, &has_other_log);
     }

@@ -48,6 +48,7 @@
  * - users cannot tell the sessions of others, also deleted ones, from missing ones (session_user.h)
  * - idempotency keys without a token cannot collide with those of a token (api/access/own_key.h)
  * - issuers with several audiences, or with another claim for them (issuer.h)
+ * - the right read-own (rights.h)
  * - nodes catch up from the journals of others after a state transfer (catch_up.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
@@ -118,6 +119,9 @@
 
 /* The first at which a node catches up from the journals of others after a state transfer. */
 #define FEATURE_LEVEL_CATCH_UP 3
+
+/* The first that knows the right read-own. */
+#define FEATURE_LEVEL_READ_OWN 3
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

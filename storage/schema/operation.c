@@ -2,6 +2,7 @@
 
 #include "storage/schema/feature.h"
 #include "storage/schema/operation_codec.h"
+#include "storage/schema/rights.h"
 
 #define IN_NAMESPACE true
 #define OF_CLUSTER   false
@@ -31,6 +32,19 @@ static bool is_list(struct slice audience)
            memchr(audience.data, ISSUER_AUDIENCE_SEPARATOR, audience.size) != NULL;
 }
 
+static unsigned issuer_level(const struct issuer_operation *issuer)
+{
+    unsigned level = FEATURE_LEVEL_FIRST;
+
+    if (issuer->audience_claim.kind != FIELD_ABSENT || is_list(issuer->audience.value)) {
+        level = FEATURE_LEVEL_AUDIENCES;
+    }
+    if (rights_name_read_own(issuer->rights.value)) {
+        level = highest(level, FEATURE_LEVEL_READ_OWN);
+    }
+    return level;
+}
+
 unsigned operation_feature_level(const struct operation *operation)
 {
     unsigned level = operation_type(operation->kind)->level;
@@ -53,10 +67,8 @@ unsigned operation_feature_level(const struct operation *operation)
         operation->item.value.size > FEATURE_FIRST_ITEM_BYTES) {
         level = highest(level, FEATURE_LARGE_LEVEL);
     }
-    if ((operation->kind == OPERATION_ISSUER_PUT || operation->kind == OPERATION_ISSUER_PATCH) &&
-        (operation->issuer.audience_claim.kind != FIELD_ABSENT ||
-         is_list(operation->issuer.audience.value))) {
-        level = highest(level, FEATURE_LEVEL_AUDIENCES);
+    if (operation->kind == OPERATION_ISSUER_PUT || operation->kind == OPERATION_ISSUER_PATCH) {
+        level = highest(level, issuer_level(&operation->issuer));
     }
     return level;
 }

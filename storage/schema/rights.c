@@ -81,9 +81,10 @@ static bool parse(struct slice text, struct given *given)
     if (memchr(text.data, ' ', text.size) != NULL) {
         return false; /* That is what stands between two. */
     }
-    if (colon != NULL && slice_equals_string(name, "own")) {
+    if (colon != NULL &&
+        (slice_equals_string(name, "own") || slice_equals_string(name, "read-own"))) {
         given->extent = OWN_SESSIONS;
-        given->right = RIGHT_WRITE;
+        given->right = slice_equals_string(name, "own") ? RIGHT_WRITE : RIGHT_READ;
         given->ns = slice_from(text, name.size + 1);
         return grammar_is_namespace(given->ns);
     }
@@ -106,16 +107,22 @@ static bool includes(enum right given, enum right needed)
            (needed == RIGHT_LIST_BACKUPS && (given == RIGHT_MONITOR || given == RIGHT_BACKUP));
 }
 
+/* Remove the first of @rights, which are not empty, and return it. */
+static struct slice take_first(struct slice *rights)
+{
+    const uint8_t *blank = memchr(rights->data, ' ', rights->size);
+    size_t size = blank == NULL ? rights->size : (size_t)(blank - rights->data);
+    struct slice text = slice_of(rights->data, size);
+
+    *rights = slice_from(*rights, blank == NULL ? size : size + 1);
+    return text;
+}
+
 /* The next of @rights that allows @needed in @ns or a part of it. */
 static bool next(struct slice *rights, enum right needed, struct slice ns, struct given *given)
 {
     while (rights->size > 0) {
-        const uint8_t *blank = memchr(rights->data, ' ', rights->size);
-        size_t size = blank == NULL ? rights->size : (size_t)(blank - rights->data);
-        struct slice text = slice_of(rights->data, size);
-
-        *rights = slice_from(*rights, blank == NULL ? size : size + 1);
-        if (parse(text, given) && includes(given->right, needed) &&
+        if (parse(take_first(rights), given) && includes(given->right, needed) &&
             (given->extent == EVERYWHERE || slice_equals(given->ns, ns))) {
             return true;
         }
@@ -200,12 +207,25 @@ bool rights_include_shared_part(struct slice rights, enum right needed, struct s
     return false;
 }
 
-bool rights_include_own(struct slice rights, struct slice ns)
+bool rights_include_own(struct slice rights, enum right needed, struct slice ns)
 {
     struct given given;
 
-    while (next(&rights, RIGHT_WRITE, ns, &given)) {
+    while (next(&rights, needed, ns, &given)) {
         if (given.extent == OWN_SESSIONS) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool rights_name_read_own(struct slice rights)
+{
+    struct given given;
+
+    while (rights.size > 0) {
+        if (parse(take_first(&rights), &given) && given.extent == OWN_SESSIONS &&
+            given.right == RIGHT_READ) {
             return true;
         }
     }
@@ -238,7 +258,9 @@ enum status rights_check_for_users(struct slice text, struct error *error)
 
     return parse(text, &given)
                ? STATUS_OK
-               : refuse(text, ", in which {sub} is the user's id, own:NAMESPACE for own sessions",
+               : refuse(text,
+                        ", in which {sub} is the user's id, own:NAMESPACE and read-own:NAMESPACE "
+                        "for own sessions",
                         error);
 }
 

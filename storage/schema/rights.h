@@ -4,6 +4,7 @@
  *   read:NS/items/PREFIX/, write... items whose keys begin so. In the rights of users, {sub} stands
  *                                   for the user's id
  *   own:NS                          the user's own sessions, and to make some; only for users
+ *   read-own:NS                     the same, but only to read and follow them
  *   monitor                         metrics, the state of the cluster, the lists of namespaces and
  *                                   backups
  *   backup                          snapshots, and the list and contents of backups: all data
@@ -48,7 +49,10 @@ bool rights_make_item_own(struct slice rights, struct slice ns, struct slice use
 /* For a part that does not depend on the user's id? */
 bool rights_include_shared_part(struct slice rights, enum right needed, struct slice ns);
 /* For the user's own sessions? */
-bool rights_include_own(struct slice rights, struct slice ns);
+bool rights_include_own(struct slice rights, enum right needed, struct slice ns);
+
+/* Is read-own among @rights, for any namespace? */
+bool rights_name_read_own(struct slice rights);
 
 /* Is @text one right that a token may have, or one for users? STATUS_INVALID with the reason. */
 MUST_USE enum status rights_check(struct slice text, struct error *error);

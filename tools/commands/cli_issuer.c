@@ -321,7 +321,8 @@ const struct cli_command cli_issuer_commands[] = {
         .summary = "let an app's users in",
         .text =
             "An app's users send the JSON Web Token that they have from the app's issuer, and "
-            "each can do what the rights say: own:shop is for the user's own sessions. Most "
+            "each can do what the rights say: own:shop is for the user's own sessions, and "
+            "read-own:shop only to read and follow them. Most "
             "issuers have a configuration that names them and their keys; others need --issuer, "
             "and a file with their public keys.\n"
             "\n"

@@ -426,6 +426,105 @@ static void a_reused_session_id_does_not_lead_to_earlier_tasks(void **state)
     api_free(reply);
 }
 
+static struct reply *follow_unfinished(struct api_fixture *f, const char *user)
+{
+    struct reply *reply;
+    char headers[2200];
+
+    (void)snprintf(headers, sizeof headers, "%sAccept: text/event-stream\r\n", by(user));
+    reply =
+        api_start(f, "GET", NS "/sessions/a/events?tasks=unfinished", headers, slice_of(NULL, 0));
+    api_finish(f, reply);
+    assert_int_equal(reply->status, 200);
+    return reply;
+}
+
+static void unfinished_tasks_of_others_are_not_sent(void **state)
+{
+    struct api_fixture *f = *state;
+    struct buffer frames = BUFFER_EMPTY;
+    struct reply *reply;
+
+    as_server(f, "POST", NS "/tasks",
+              "{\"tasks\":[{\"id\":\"other1\",\"agent_id\":\"w\",\"session_id\":\"a\"}]}");
+    fake_node_pass(f->node, 1000);
+    expect(f, "ann", "PUT", NS "/sessions/a", "{}", 201, NULL);
+    as_server(f, "POST", NS "/tasks",
+              "{\"tasks\":[{\"id\":\"mine1\",\"agent_id\":\"w\",\"session_id\":\"a\"},"
+              "{\"id\":\"other2\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"bob\"},"
+              "{\"id\":\"mine2\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"ann\"},"
+              "{\"id\":\"other3\",\"agent_id\":\"w\",\"session_id\":\"a\",\"user_id\":\"bob\"}]}");
+    as_server(f, "POST", NS "/tasks/mine2/cancel", NULL);
+    reply = follow_unfinished(f, "ann");
+
+    assert_non_null(strstr(read_frames(f, reply, &frames, "mine2"), "mine1"));
+    assert_null(strstr((const char *)frames.data, "other"));
+    buffer_close(&frames);
+    api_free(reply);
+}
+
+static void read_own_reads_and_follows_only_own_sessions(void **state)
+{
+    static const char get[] = "{\"ops\":[{\"method\":\"GET\",\"path\":\"sessions/a\"}]}";
+    struct api_fixture *f = *state;
+    struct buffer frames = BUFFER_EMPTY;
+    struct reply *reply;
+
+    give_rights(f, "read-own:default");
+    as_server(
+        f, "POST", NS "/sessions/a/events",
+        "{\"create\":{\"user_id\":\"ann\"},\"events\":[{\"type\":\"t\",\"data\":\"hello\"}]}");
+
+    expect(f, "ann", "GET", NS "/sessions/a", NULL, 200, "\"user_id\":\"ann\"");
+    expect(f, "ann", "GET", NS "/sessions/a/events", NULL, 200, "hello");
+    expect(f, "ann", "GET", NS "/sessions?user_id=ann", NULL, 200, "\"id\":\"a\"");
+    expect(f, "ann", "POST", NS "/transactions", get, 200, "\"user_id\":\"ann\"");
+    reply = follow_unfinished(f, "ann");
+    (void)read_frames(f, reply, &frames, "hello");
+    expect(f, "ann", "GET", NS "/items/a", NULL, 403, NULL);
+    expect(f, "ann", "GET", NS "/tasks", NULL, 403, NULL);
+    expect(f, "bob", "GET", NS "/sessions/a", NULL, 404, "not-found");
+    expect(f, "bob", "GET", NS "/sessions/a/events", NULL, 404, "not-found");
+    expect(f, "bob", "GET", NS "/sessions?user_id=ann", NULL, 403, NULL);
+    expect(f, "bob", "POST", NS "/transactions", get, 200, "\"status\":404");
+    buffer_close(&frames);
+    api_free(reply);
+}
+
+static void expect_no_writes(struct api_fixture *f, unsigned draft_status)
+{
+    static const char events[] = "{\"events\":[{\"type\":\"t\",\"data\":1}]}";
+
+    expect(f, "ann", "POST", NS "/sessions", "{}", 403, NULL);
+    expect(f, "ann", "PUT", NS "/sessions/a", "{}", 403, NULL);
+    expect(f, "ann", "PATCH", NS "/sessions/a", "{\"state\":{}}", 403, NULL);
+    expect(f, "ann", "POST", NS "/sessions/a/touch", "{}", 403, NULL);
+    expect(f, "ann", "DELETE", NS "/sessions/a", NULL, 403, NULL);
+    expect(f, "ann", "POST", NS "/sessions/a/events", events, 403, NULL);
+    expect(f, "ann", "DELETE", NS "/sessions/a/events?after_seq=0", NULL, 403, NULL);
+    expect(f, "ann", "POST", NS "/sessions/a/drafts/d", "{\"from\":0,\"parts\":[1]}", draft_status,
+           NULL);
+    expect(f, "ann", "POST", NS "/transactions",
+           "{\"ops\":[{\"method\":\"DELETE\",\"path\":\"sessions/a\"}]}", 403, NULL);
+}
+
+static void read_own_writes_nothing_even_beside_a_right_to_write_items(void **state)
+{
+    struct api_fixture *f = *state;
+
+    as_server(f, "PUT", NS "/sessions/a", "{\"user_id\":\"ann\"}");
+    give_rights(f, "read-own:default");
+    expect_no_writes(f, 403);
+
+    give_rights(f, "read-own:default write:default/items/cart/{sub}/");
+    expect_no_writes(f, 404);
+    expect(f, "ann", "POST", NS "/transactions",
+           "{\"ops\":[{\"method\":\"CHECK\",\"path\":\"sessions/a\","
+           "\"headers\":{\"If-Match\":\"*\"}},"
+           "{\"method\":\"PUT\",\"path\":\"items/cart/ann/x\",\"body\":1}]}",
+           200, NULL);
+}
+
 static void a_stream_ends_with_its_token(void **state)
 {
     struct api_fixture *f = *state;
@@ -465,6 +564,9 @@ int main(void)
         TEST(a_key_from_before_an_upgrade_is_still_found),
         TEST(an_idempotency_key_belongs_to_one_user),
         TEST(a_reused_session_id_does_not_lead_to_earlier_tasks),
+        TEST(unfinished_tasks_of_others_are_not_sent),
+        TEST(read_own_reads_and_follows_only_own_sessions),
+        TEST(read_own_writes_nothing_even_beside_a_right_to_write_items),
         TEST(a_stream_ends_with_its_token),
         TEST(a_stream_ends_with_the_rights_of_its_issuer),
     };

@@ -90,6 +90,20 @@ static void several_audiences_have_a_limit_and_need_their_feature_level(void **s
     (void)api_expect(f, "PATCH", USERS, "", "{\"audience_claim\":\"azp\"}", 503, NULL);
 }
 
+static void read_own_needs_its_feature_level(void **state)
+{
+    static const char rights[] = "{\"rights\":[\"monitor\",\"read-own:shop\"]}";
+    struct api_fixture *f = *state;
+
+    (void)api_expect(f, "PUT", USERS, "", WHOLE, 201, NULL);
+    (void)api_expect(f, "PATCH", USERS, "", rights, 200, "read-own:shop");
+
+    f->node->status.feature_level = FEATURE_LEVEL_READ_OWN - 1;
+    f->thread.status_expires_ms = 0;
+    (void)api_expect(f, "PATCH", USERS, "", rights, 503, "not-ready");
+    (void)api_expect(f, "PATCH", USERS, "", "{\"rights\":[\"own:read-own\"]}", 200, NULL);
+}
+
 static void issuers_are_listed_by_name(void **state)
 {
     struct api_fixture *f = *state;
@@ -201,6 +215,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_issuer_is_created_changed_and_deleted, api_setup,
                                         api_teardown),
         cmocka_unit_test_setup_teardown(issuers_are_listed_by_name, api_setup, api_teardown),
+        cmocka_unit_test_setup_teardown(read_own_needs_its_feature_level, api_setup, api_teardown),
         cmocka_unit_test_setup_teardown(origins_are_kept_as_browsers_send_them, api_setup,
                                         api_teardown),
         cmocka_unit_test_setup_teardown(what_is_no_issuer_is_refused, api_setup, api_teardown),

@@ -54,6 +54,11 @@ static void other_words_are_no_rights(void **state)
     }
 }
 
+static bool include_own(const char *rights, enum right needed, const char *ns)
+{
+    return rights_include_own(slice_of_string(rights), needed, slice_of_string(ns));
+}
+
 static bool include_items(const char *rights, enum right needed, const char *user,
                           const char *prefix)
 {
@@ -96,10 +101,13 @@ static void the_users_id_stands_in_a_prefix(void **state)
 
 static void users_have_rights_that_tokens_cannot_have(void **state)
 {
-    static const char *const users[] = {"own:shop", "read:shop/items/{sub}/"};
+    static const char *const users[] = {"own:shop", "read-own:shop", "read:shop/items/{sub}/"};
     static const char *const both[] = {"read:shop/items/a/b/", "write:shop/items/", "admin"};
     static const char *const none[] = {"own",
                                        "own:",
+                                       "read-own",
+                                       "read-own:",
+                                       "read-own:shop/items/a/",
                                        "own:shop/items/a/",
                                        "write:shop/items",
                                        "write:shop/items/a",
@@ -122,9 +130,14 @@ static void users_have_rights_that_tokens_cannot_have(void **state)
     for (unsigned i = 0; i < sizeof none / sizeof *none; i++) {
         assert_int_equal(rights_check_for_users(slice_of_string(none[i]), NULL), STATUS_INVALID);
     }
-    assert_true(rights_include_own(slice_of_string("monitor own:shop"), slice_of_string("shop")));
-    assert_false(rights_include_own(slice_of_string("own:shop"), slice_of_string("shop2")));
-    assert_false(rights_include_own(slice_of_string("write:shop"), slice_of_string("shop")));
+    assert_true(include_own("monitor own:shop", RIGHT_WRITE, "shop"));
+    assert_true(include_own("own:shop", RIGHT_READ, "shop"));
+    assert_false(include_own("own:shop", RIGHT_READ, "shop2"));
+    assert_false(include_own("write:shop", RIGHT_READ, "shop"));
+    assert_true(include_own("read-own:shop", RIGHT_READ, "shop"));
+    assert_false(include_own("read-own:shop own:other", RIGHT_WRITE, "shop"));
+    assert_false(include("read-own:shop", RIGHT_READ, "shop"));
+    assert_false(include_items("read-own:shop", RIGHT_READ, "a", "a"));
     assert_false(include("own:shop", RIGHT_READ, "shop"));
     assert_false(include_items("own:shop", RIGHT_READ, "a", "a"));
 }
