@@ -224,6 +224,8 @@ static void what_can_never_be_streamed_is_refused(void **state)
                 "invalid-field", "consistency");
     api_refuses(f, "GET", EVENTS "?after_seq=x", "Accept: text/event-stream\r\n", NULL,
                 "invalid-field", "after_seq");
+    api_refuses(f, "GET", EVENTS "?tasks=all", "Accept: text/event-stream\r\n", NULL,
+                "invalid-field", "tasks");
 }
 
 static void a_stream_ends_when_the_server_stops_or_the_session_is_deleted(void **state)

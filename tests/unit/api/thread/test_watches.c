@@ -374,6 +374,93 @@ static void a_follower_gets_each_task_when_the_thread_is_far_behind(void **state
     api_free(stream);
 }
 
+static void cancel(struct api_fixture *f, unsigned id)
+{
+    char target[96];
+
+    (void)snprintf(target, sizeof target, NS "/tasks/%031u/cancel", id);
+    (void)api_expect(f, "POST", target, "", "{}", 200, NULL);
+}
+
+static struct reply *follow_unfinished(struct api_fixture *f)
+{
+    struct reply *reply =
+        api_start(f, "GET", NS "/sessions/s/events?tasks=unfinished", ACCEPT, slice_of(NULL, 0));
+
+    api_finish(f, reply);
+    return reply;
+}
+
+static unsigned count_first(struct api_fixture *f, const char *text)
+{
+    struct reply *stream = follow_unfinished(f);
+    unsigned n = take(stream, text);
+
+    api_free(stream);
+    return n;
+}
+
+static void a_follower_can_begin_with_all_unfinished_tasks_and_the_newest(void **state)
+{
+    struct api_fixture *f = *state;
+
+    put(f, NS "/sessions/s", "{}");
+    assert_int_equal(count_first(f, "event: task"), 0);
+    for (unsigned i = 0; i < 4; i++) {
+        create_tasks(f, "s", 1000 * i, LIMIT_CREATED_TASKS);
+        create_tasks(f, "other", 1000 * i + 500, 1);
+    }
+    cancel(f, 1);
+    assert_int_equal(count_first(f, "event: task"), 4 * LIMIT_CREATED_TASKS - 1);
+    assert_int_equal(count_first(f, "\"cancelled\""), 0);
+
+    cancel(f, 3000 + LIMIT_CREATED_TASKS - 1);
+    assert_int_equal(count_first(f, "\"queued\""), 4 * LIMIT_CREATED_TASKS - 2);
+    assert_int_equal(count_first(f, "\"cancelled\""), 1);
+}
+
+static void a_task_that_ends_while_the_first_ones_are_sent_is_sent_again(void **state)
+{
+    struct api_fixture *f = *state;
+    struct buffer bytes = BUFFER_EMPTY;
+    struct reply *stream;
+
+    put(f, NS "/sessions/s", "{}");
+    create_tasks(f, "s", 0, LIMIT_CREATED_TASKS);
+    stream = follow_unfinished(f);
+    assert_true(api_read(stream, PIECE, &bytes));
+    cancel(f, 0);
+    turn(f);
+
+    assert_int_equal(take(stream, "\"cancelled\""), 1);
+    buffer_close(&bytes);
+    api_free(stream);
+}
+
+/* One piece looks at 2000 tasks. */
+static void ended_tasks_are_passed_in_several_pieces(void **state)
+{
+    struct api_fixture *f = *state;
+    struct buffer bytes = BUFFER_EMPTY;
+    struct reply *stream;
+
+    put(f, NS "/sessions/s", "{}");
+    for (unsigned i = 0; i < 2000; i++) {
+        if (i % 250 == 0) {
+            create_tasks(f, "s", i, 250);
+        }
+        cancel(f, i);
+    }
+    create_tasks(f, "s", 2000, 1);
+    stream = follow_unfinished(f);
+
+    assert_true(api_read(stream, PIECE, &bytes));
+    assert_null(memmem(bytes.data, bytes.size, "task", 4));
+    assert_int_equal(take(stream, "event: task"), 1);
+    buffer_close(&bytes);
+    api_free(stream);
+}
+
 /* --- A node that gets no changes --- */
 
 static void streams_and_feeds_end_after_five_seconds_without_a_leader(void **state)
@@ -431,6 +518,9 @@ int main(void)
         TEST(a_waiting_request_is_answered_when_the_server_stops),
         TEST(a_follower_gets_each_task_however_many_change),
         TEST(a_follower_gets_each_task_when_the_thread_is_far_behind),
+        TEST(a_follower_can_begin_with_all_unfinished_tasks_and_the_newest),
+        TEST(a_task_that_ends_while_the_first_ones_are_sent_is_sent_again),
+        TEST(ended_tasks_are_passed_in_several_pieces),
         TEST(streams_and_feeds_end_after_five_seconds_without_a_leader),
         TEST(a_feed_ends_when_the_apply_thread_is_stuck),
     };
