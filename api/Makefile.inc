@@ -195,6 +195,7 @@ unit_tests += \
 	tests/unit/api/streams/test_change_feed \
 	tests/unit/api/streams/test_drafts_api \
 	tests/unit/api/streams/test_event_stream \
+	tests/unit/api/streams/test_large_events \
 	tests/unit/api/streams/test_stream_libraries \
 	tests/unit/api/thread/test_client_rates \
 	tests/unit/api/thread/test_deadlines \
@@ -268,6 +269,8 @@ tests_unit_api_server_test_server_tls_SOURCES = $(tests_unit_api_server_test_ser
 tests_unit_api_streams_test_change_feed_SOURCES = tests/unit/api/streams/test_change_feed.c $(FAKE_NODE)
 tests_unit_api_streams_test_drafts_api_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=draft_was_appended
 tests_unit_api_streams_test_drafts_api_SOURCES = tests/unit/api/streams/test_drafts_api.c $(FAKE_NODE)
+tests_unit_api_streams_test_large_events_SOURCES = tests/unit/api/streams/test_large_events.c $(FAKE_NODE)
+tests_unit_api_streams_test_large_events_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=record_open
 tests_unit_api_streams_test_event_stream_SOURCES = tests/unit/api/streams/test_event_stream.c $(FAKE_NODE)
 tests_unit_api_streams_test_stream_libraries_SOURCES = \
 	tests/unit/api/streams/test_stream_libraries.c $(FAKE_NODE)

@@ -226,14 +226,25 @@ void render_item(struct buffer *text, const struct item_row *row, bool with_valu
     buffer_append_byte(text, '}');
 }
 
-void render_event(struct buffer *text, const struct event_row *row)
+void render_event_start(struct buffer *text, const struct event_row *row)
 {
     render_member_number(text, "{\"seq\":", row->seq);
     render_member_text_or_null(text, ",\"id\":", row->id);
     member_text(text, ",\"type\":", row->type);
-    member_json(text, ",\"data\":", row->data);
+    render_literal(text, ",\"data\":");
+}
+
+void render_event_end(struct buffer *text, const struct event_row *row)
+{
     member_time(text, ",\"created_at\":", row->created_at_ms);
     buffer_append_byte(text, '}');
+}
+
+void render_event(struct buffer *text, const struct event_row *row)
+{
+    render_event_start(text, row);
+    buffer_append_slice(text, row->data);
+    render_event_end(text, row);
 }
 
 static void render_append(struct buffer *text, const struct append_row *row)

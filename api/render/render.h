@@ -26,6 +26,9 @@ void render_stats(struct buffer *text, const struct namespace_counters *counters
 void render_session(struct buffer *text, const struct session_row *row, bool with_state);
 void render_item(struct buffer *text, const struct item_row *row, bool with_value);
 void render_event(struct buffer *text, const struct event_row *row);
+/* What render_event() writes before and after row->data. */
+void render_event_start(struct buffer *text, const struct event_row *row);
+void render_event_end(struct buffer *text, const struct event_row *row);
 
 /* @archives_ms: how long archives can restore what was deleted; 0: there are none. */
 void render_erasure(struct buffer *text, const struct erasure_row *row, uint64_t archives_ms);

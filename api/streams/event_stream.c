@@ -7,8 +7,8 @@
  * says from where on the client has to drop what it has.
  *
  * What can go wrong:
- * - An event is rewound of which the client has got a part. Then the body ends, and the client
- *   returns without it.
+ * - An event of which the client has got a part is removed, or its session is. Then the body ends,
+ *   and the client returns without it.
  * - The change log no longer says which tasks have changed. The body ends, too. */
 #include <stdlib.h>
 
@@ -31,7 +31,9 @@ struct event_stream {
     struct watch watch; /* Its name is the id of the session. */
     uint64_t namespace_id;
     uint64_t last;      /* The event that the client has got last; 0: it has none. */
-    uint64_t next;      /* The one of which it has got a part, if it has. */
+    uint64_t begun;     /* The one of which it has got a part; 0: none. */
+    size_t begun_bytes; /* Of its data. */
+    uint64_t object_id; /* Of its session: another one may get the same id and numbers. */
     bool has_other_log; /* What the client has is of another log than this one. */
     struct task_follower tasks;
     struct draft_follower drafts;
@@ -58,25 +60,70 @@ static void write_rewind(struct event_stream *stream, uint64_t after_seq)
     stream->last = after_seq;
 }
 
-/* The row is compact JSON, so it has no line ends. */
+static void begin_event(struct event_stream *stream, const struct event_row *row)
+{
+    struct buffer text = BUFFER_EMPTY;
+
+    buffer_append_string(&text, "id: ");
+    render_number(&text, row->seq);
+    buffer_append_string(&text, "\ndata: ");
+    render_event_start(&text, row);
+    live_body_write(&stream->body, buffer_slice(&text));
+    buffer_close(&text);
+    stream->begun = row->seq;
+    stream->begun_bytes = 0;
+}
+
+/* Continue with the data of the begun event. It is compact JSON, so it has no line ends. */
+static void write_data(struct event_stream *stream, struct slice data)
+{
+    stream->begun_bytes +=
+        live_body_write_some(&stream->body, slice_from(data, stream->begun_bytes));
+}
+
+static void end_event(struct event_stream *stream, const struct event_row *row)
+{
+    struct buffer text = BUFFER_EMPTY;
+
+    render_event_end(&text, row);
+    buffer_append_string(&text, "\n\n");
+    live_body_write(&stream->body, buffer_slice(&text));
+    buffer_close(&text);
+    stream->begun = 0;
+    stream->last = row->seq;
+    draft_follower_forget(&stream->drafts, row->id);
+}
+
+/* False: some of its data is left for the next piece. */
 static bool write_event(struct event_stream *stream, const struct event_row *row)
 {
-    struct buffer frame = BUFFER_EMPTY;
-    bool is_whole;
-
-    buffer_append_string(&frame, "id: ");
-    render_number(&frame, row->seq);
-    buffer_append_string(&frame, "\ndata: ");
-    render_event(&frame, row);
-    buffer_append_string(&frame, "\n\n");
-    is_whole = live_body_write_large(&stream->body, buffer_slice(&frame));
-    buffer_close(&frame);
-    if (is_whole) {
-        stream->last = row->seq;
-        draft_follower_forget(&stream->drafts, row->id);
+    if (stream->begun == 0) {
+        begin_event(stream, row);
     }
-    stream->next = row->seq;
-    return is_whole;
+    write_data(stream, row->data);
+    if (stream->begun_bytes < row->data.size) {
+        return false;
+    }
+    end_event(stream, row);
+    return true;
+}
+
+/* Checking the whole record for each piece would take quadratic time. take_event() gets it checked
+ * again before the frame ends, and clients drop a frame that does not end. */
+static enum status continue_event(struct event_stream *stream, struct view *view,
+                                  const struct session_row *session)
+{
+    struct slice data;
+    enum status status = view_event_data_unchecked(view, session, stream->begun, &data);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (data.size < stream->begun_bytes) {
+        return STATUS_CORRUPT;
+    }
+    write_data(stream, data);
+    return STATUS_OK;
 }
 
 static bool take_event(void *data, const struct event_row *row)
@@ -85,7 +132,7 @@ static bool take_event(void *data, const struct event_row *row)
     struct event_stream *stream = scan->stream;
 
     scan->has_event = true;
-    if (live_body_has_begun(&stream->body) && row->seq != stream->next) {
+    if (stream->begun != 0 && row->seq != stream->begun) {
         scan->is_broken = true;
         return false;
     }
@@ -101,7 +148,7 @@ static void compare_end(struct event_scan *scan, const struct session_row *sessi
 {
     struct event_stream *stream = scan->stream;
 
-    if (live_body_has_begun(&stream->body)) {
+    if (stream->begun != 0) {
         scan->is_broken = true;
     } else if (stream->last != 0 && session->last_seq < stream->last) {
         write_rewind(stream, session->last_seq);
@@ -118,6 +165,14 @@ static enum status write_events(struct event_stream *stream, struct view *view,
     struct buffer position = BUFFER_EMPTY;
     enum status status;
 
+    if (stream->begun != 0) {
+        status = session->object_id == stream->object_id ? continue_event(stream, view, session)
+                                                         : STATUS_END;
+        if (status != STATUS_OK || live_body_is_full(&stream->body)) {
+            return status;
+        }
+    }
+    stream->object_id = session->object_id;
     if (stream->has_other_log || stream->last >= session->next_seq) {
         write_rewind(stream, 0);
         stream->has_other_log = false;
@@ -154,7 +209,7 @@ static enum status write_news(struct live_body *body, struct view *view)
     }
     if (status == STATUS_OK) {
         status = write_events(stream, view, &session);
-    } else if (status == STATUS_NOT_FOUND || status == STATUS_CLOSED) {
+    } else if ((status == STATUS_NOT_FOUND || status == STATUS_CLOSED) && stream->begun == 0) {
         write_rewind(stream, 0); /* It is gone; the client hears that when it returns. */
     }
     if (status == STATUS_OK && !live_body_is_full(body)) {

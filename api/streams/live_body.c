@@ -91,6 +91,22 @@ void live_body_write(struct live_body *body, struct slice frame)
     buffer_close(&copy);
 }
 
+size_t live_body_write_some(struct live_body *body, struct slice text)
+{
+    size_t room = body->end - body->bytes->size;
+    size_t size = text.size < room ? text.size : room;
+
+    /* A character is escaped only if it is whole. It has at most three continuation bytes. */
+    for (unsigned i = 0; i < 3 && size < text.size && (text.data[size] & 0xc0) == 0x80; i++) {
+        size++;
+    }
+    if (size > 0) {
+        live_body_write(body, slice_of(text.data, size));
+    }
+    body->is_full = body->is_full || size < text.size;
+    return size;
+}
+
 bool live_body_write_large(struct live_body *body, struct slice frame)
 {
     struct buffer copy = BUFFER_EMPTY;

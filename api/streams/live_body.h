@@ -50,8 +50,12 @@ static inline bool live_body_is_full(const struct live_body *body)
     return body->is_full;
 }
 
-/* In write(): append a small frame, which is kept as far as it does not fit. */
+/* In write(): append a small frame or part of one, which is kept as far as it does not fit. */
 void live_body_write(struct live_body *body, struct slice frame);
+
+/* In write(): append as much of @text, which is UTF-8, as fills the piece. Returns how many of its
+ * bytes were taken. The time does not depend on how many are left. */
+size_t live_body_write_some(struct live_body *body, struct slice text);
 
 /* In write(): append a frame of any size. False if it did not fit: the next frame that is written
  * has to be the same one again, or live_body_has_begun() tells that it cannot be. */

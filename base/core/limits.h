@@ -5,8 +5,8 @@
 /* Clients: part of the API. */
 #define LIMIT_BODY_BYTES            (4u << 20)   /* One request body, and one transaction. */
 #define LIMIT_STATE_BYTES           (256u << 10) /* A session's state, as compact JSON. */
-#define LIMIT_EVENT_DATA_BYTES      (256u << 10) /* One event's data, as compact JSON. */
-#define LIMIT_DRAFT_BYTES           (256u << 10) /* Of one draft: an event's data at its most. */
+#define LIMIT_EVENT_DATA_BYTES      (4u << 20)   /* One event's data, as compact JSON. */
+#define LIMIT_DRAFT_BYTES           (256u << 10) /* One draft, which every node has in memory. */
 #define LIMIT_ITEM_BYTES            (4u << 20)   /* One item's value. */
 #define LIMIT_LOG_EVENTS            50000u       /* Live events of one session. */
 #define LIMIT_LOG_BYTES             (64u << 20)  /* Live bytes of one session's events. */

@@ -273,28 +273,32 @@ static enum status get_from_lmdb(struct txn *txn, MDB_dbi tree, struct slice key
 }
 
 /* @key as the memtables know it, and as LMDB does. */
-static enum status get(struct txn *txn, struct slice marked_key, MDB_dbi tree, struct slice key,
-                       struct slice *payload)
+static enum status get_sealed(struct txn *txn, struct slice marked_key, MDB_dbi tree,
+                              struct slice key, struct slice *bytes)
 {
     const struct layers *layers = &txn->layers;
     enum memtable_found found;
-    enum status status = STATUS_OK;
-    struct slice bytes;
 
     CHECK(txn->is_active);
-    found = memtable_get(layers->active, marked_key, layers->sequence, &bytes);
+    found = memtable_get(layers->active, marked_key, layers->sequence, bytes);
     if (MUTATION(memory_not_read) && !txn->is_write) {
         found = MEMTABLE_NOTHING;
     }
     if (found == MEMTABLE_NOTHING && layers->frozen != NULL) {
-        found = memtable_get(layers->frozen, marked_key, layers->sequence, &bytes);
+        found = memtable_get(layers->frozen, marked_key, layers->sequence, bytes);
     }
     if (found == MEMTABLE_DELETED) {
         return STATUS_NOT_FOUND;
     }
-    if (found == MEMTABLE_NOTHING) {
-        status = get_from_lmdb(txn, tree, key, &bytes);
-    }
+    return found == MEMTABLE_NOTHING ? get_from_lmdb(txn, tree, key, bytes) : STATUS_OK;
+}
+
+static enum status get(struct txn *txn, struct slice marked_key, MDB_dbi tree, struct slice key,
+                       struct slice *payload)
+{
+    struct slice bytes;
+    enum status status = get_sealed(txn, marked_key, tree, key, &bytes);
+
     return status == STATUS_OK ? store_open_record(txn->store, key, bytes, payload) : status;
 }
 
@@ -369,6 +373,21 @@ enum status txn_get(struct txn *txn, struct slice key, struct slice *payload)
         *payload = found;
     }
     return status;
+}
+
+enum status txn_get_unchecked(struct txn *txn, struct slice key, struct slice *payload)
+{
+    struct slice bytes;
+    enum status status = get_sealed(txn, key, txn->store->records, key, &bytes);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (bytes.size < RECORD_HEADER_BYTES) {
+        return store_open_record(txn->store, key, bytes, payload); /* Reports the damage. */
+    }
+    *payload = slice_from(bytes, RECORD_HEADER_BYTES);
+    return STATUS_OK;
 }
 
 enum status txn_put(struct txn *txn, struct slice key, struct slice payload)

@@ -10,6 +10,7 @@
 #include "storage/nouns/event_log.h"
 #include "storage/nouns/operations.h"
 #include "storage/nouns/session.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/state/expiry.h"
 
@@ -50,7 +51,8 @@ static bool has_hash(const struct new_event *event, const struct event_id *known
 }
 
 /* Are these the contents of the event that is @known? One that was stored below JSONTEXT_LEVEL has
- * its numbers as document_write() writes them, and a client repeats it with its own digits. */
+ * its numbers as document_write() writes them, and a client repeats it with its own digits. No large
+ * event is that old, and parsing one would take much time and memory. */
 static bool has_contents(const struct new_event *event, const struct event_id *known)
 {
     struct new_event rewritten = *event;
@@ -61,7 +63,8 @@ static bool has_contents(const struct new_event *event, const struct event_id *k
     if (has_hash(event, known)) {
         return true;
     }
-    if (document_parse(event->data, &data, NULL) != STATUS_OK) {
+    if (event->data.size > FEATURE_SMALL_EVENT_BYTES ||
+        document_parse(event->data, &data, NULL) != STATUS_OK) {
         return false;
     }
     document_write(data, &text);

@@ -455,3 +455,20 @@ enum status view_events(struct view *view, const struct session_row *session, ui
     cursor_close(walk.cursor);
     return status;
 }
+
+enum status view_event_data_unchecked(struct view *view, const struct session_row *session,
+                                      uint64_t seq, struct slice *data)
+{
+    struct key key = key_event(session->object_id, seq);
+    struct event_row event;
+    struct slice payload;
+    enum status status = txn_get_unchecked(view->txn, key_slice(&key), &payload);
+
+    if (status == STATUS_OK) {
+        status = event_row_decode(payload, &event);
+    }
+    if (status == STATUS_OK) {
+        *data = event.data;
+    }
+    return status;
+}

@@ -49,6 +49,7 @@
  * - idempotency keys without a token cannot collide with those of a token (api/access/own_key.h)
  * - issuers with several audiences, or with another claim for them (issuer.h)
  * - the right read-own (rights.h)
+ * - events of more than 256 KiB
  * - nodes catch up from the journals of others after a state transfer (catch_up.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
@@ -122,6 +123,10 @@
 
 /* The first that knows the right read-own. */
 #define FEATURE_LEVEL_READ_OWN 3
+
+/* The first that takes events whose data has more than FEATURE_SMALL_EVENT_BYTES. */
+#define FEATURE_LEVEL_LARGE_EVENTS 3
+#define FEATURE_SMALL_EVENT_BYTES  (256u << 10)
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

@@ -45,6 +45,16 @@ static unsigned issuer_level(const struct issuer_operation *issuer)
     return level;
 }
 
+static bool has_large_event(const struct append_operation *append)
+{
+    for (uint32_t i = 0; i < append->n_events; i++) {
+        if (append->events[i].data.size > FEATURE_SMALL_EVENT_BYTES) {
+            return true;
+        }
+    }
+    return false;
+}
+
 unsigned operation_feature_level(const struct operation *operation)
 {
     unsigned level = operation_type(operation->kind)->level;
@@ -66,6 +76,9 @@ unsigned operation_feature_level(const struct operation *operation)
     if (operation->kind == OPERATION_ITEM_PUT &&
         operation->item.value.size > FEATURE_FIRST_ITEM_BYTES) {
         level = highest(level, FEATURE_LARGE_LEVEL);
+    }
+    if (operation->kind == OPERATION_EVENTS_APPEND && has_large_event(&operation->append)) {
+        level = highest(level, FEATURE_LEVEL_LARGE_EVENTS);
     }
     if (operation->kind == OPERATION_ISSUER_PUT || operation->kind == OPERATION_ISSUER_PATCH) {
         level = highest(level, issuer_level(&operation->issuer));

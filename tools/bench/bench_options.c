@@ -37,6 +37,8 @@ struct number {
     enum kind kind;
 };
 
+#define MOST_VALUE_BYTES ((256u << 10) - 2) /* With its quotes, it fits wherever a load puts it. */
+
 #define FIELD(member) offsetof(struct bench_options, member)
 
 static const struct number numbers[] = {
@@ -44,7 +46,7 @@ static const struct number numbers[] = {
     {"pipeline", FIELD(pipeline), 1, 1, 1024, KIND_COUNT},
     {"duration", FIELD(duration_ms), 10000, 0, 86400000, KIND_SECONDS},
     {"warmup", FIELD(warmup_ms), 1000, 0, 3600000, KIND_SECONDS},
-    {"value-size", FIELD(value_size), 256, 0, LIMIT_EVENT_DATA_BYTES - 2, KIND_SIZE},
+    {"value-size", FIELD(value_size), 256, 0, MOST_VALUE_BYTES, KIND_SIZE},
     {"keys", FIELD(keys), 1000000, 1, 1000000000000, KIND_COUNT},
     {"sessions", FIELD(sessions), 10000, 1, 1000000000000, KIND_COUNT},
     {"rate", FIELD(rate), 0, 1, 10000000, KIND_COUNT},

@@ -158,6 +158,8 @@ static enum status take_bytes(void *data, const struct exchange_answer *answer, 
                               struct error *error)
 {
     struct follower *follower = data;
+    /* What came before has no empty line, but its last byte may begin one. */
+    size_t searched = follower->frames.size > 0 ? follower->frames.size - 1 : 0;
     struct slice rest;
     const uint8_t *end;
 
@@ -167,11 +169,13 @@ static enum status take_bytes(void *data, const struct exchange_answer *answer, 
     follower->n_silent = 0;
     buffer_append_slice(&follower->frames, bytes);
     rest = buffer_slice(&follower->frames);
-    while (rest.size > 0 && (end = memmem(rest.data, rest.size, "\n\n", 2)) != NULL) {
+    while (rest.size > searched &&
+           (end = memmem(rest.data + searched, rest.size - searched, "\n\n", 2)) != NULL) {
         size_t size = (size_t)(end - rest.data);
 
         take_frame(follower, slice_of(rest.data, size));
         rest = slice_from(rest, size + 2);
+        searched = 0;
     }
     buffer_consume(&follower->frames, follower->frames.size - rest.size);
     return follower->write_error == 0 ? STATUS_OK : STATUS_CANCELED;

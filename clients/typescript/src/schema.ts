@@ -513,7 +513,7 @@ export interface components {
             /** @description Makes the append safe to repeat. Either all events have an id, or none has. */
             id?: string | null;
             type: string;
-            /** @description Any JSON value, up to 256 KiB. */
+            /** @description Any JSON value that fits into the request's 4 MiB. More than 256 KiB needs feature level 3. */
             data: unknown;
         };
         NewMember: {
@@ -1027,6 +1027,10 @@ export interface components {
             id: string;
             status: components["schemas"]["TaskStatus"];
             error: components["schemas"]["TaskError"] | null;
+            type: string | null;
+            agent_id: string;
+            attempt: number;
+            cancelling: boolean;
         };
         TaskPage: {
             items: components["schemas"]["Task"][];

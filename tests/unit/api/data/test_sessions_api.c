@@ -457,20 +457,6 @@ static void appends_are_checked(void **state)
     buffer_close(&many);
 }
 
-static void an_event_has_a_largest_size(void **state)
-{
-    struct api_fixture *f = *state;
-    struct buffer body = BUFFER_EMPTY;
-
-    make(f, "s");
-    buffer_append_string(&body, "{\"events\":[{\"type\":\"t\",\"data\":\"");
-    memset(buffer_extend(&body, LIMIT_EVENT_DATA_BYTES - 1), 'a', LIMIT_EVENT_DATA_BYTES - 1);
-    buffer_append(&body, "\"}]}", 5);
-    api_refuses(f, "POST", NS "/sessions/s/events", "", (const char *)body.data, "too-large",
-                "/events/0/data");
-    buffer_close(&body);
-}
-
 static void an_append_may_expect_truncate_patch_and_create(void **state)
 {
     struct api_fixture *f = *state;
@@ -589,7 +575,6 @@ int main(void)
         TEST(an_append_is_numbered_and_read_back),
         TEST(appends_with_ids_are_recognised),
         TEST(appends_are_checked),
-        TEST(an_event_has_a_largest_size),
         TEST(an_append_may_expect_truncate_patch_and_create),
         TEST(a_log_is_rewound_or_trimmed),
         TEST(a_closed_session_takes_no_events_until_reopened),

@@ -208,18 +208,15 @@ static void a_session_takes_its_limit_of_bytes_and_no_more(void **state)
 {
     struct execution_fixture *f = *state;
     char *data = memory_new(LIMIT_EVENT_DATA_BYTES);
-    struct append_operation *wanted = events_prepare(16, NULL);
 
+    (void)events_prepare(1, NULL);
     memset(data, '1', LIMIT_EVENT_DATA_BYTES);
-    for (unsigned i = 0; i < 16; i++) {
-        events_making.events[i].type = slice_of_string("");
-        events_making.events[i].data = slice_of(data, LIMIT_EVENT_DATA_BYTES);
-    }
-    for (unsigned i = 0; i < LIMIT_LOG_BYTES / LIMIT_EVENT_DATA_BYTES / 16; i++) {
+    events_making.events[0].type = slice_of_string("");
+    events_making.events[0].data = slice_of(data, LIMIT_EVENT_DATA_BYTES);
+    for (unsigned i = 0; i < LIMIT_LOG_BYTES / LIMIT_EVENT_DATA_BYTES; i++) {
         assert_int_equal(events_run(f), OUTCOME_CREATED);
     }
     assert_int_equal(events_session(f).event_bytes, LIMIT_LOG_BYTES);
-    wanted->n_events = 1;
     events_making.events[0].data = slice_of_string("1");
     assert_int_equal(events_run(f), OUTCOME_SESSION_FULL);
     free(data);

@@ -374,6 +374,8 @@ static void events_out_of_limits_are_refused(void **state)
     many[1].id = TEXT("only-this-one");
     assert_int_equal(try_operation(bad), STATUS_CORRUPT);
     many[1].id = TEXT("");
+    many[1].data = slice_of(large, LIMIT_EVENT_DATA_BYTES);
+    assert_int_equal(try_operation(bad), STATUS_OK);
     many[1].data = slice_of(large, sizeof large);
     assert_int_equal(try_operation(bad), STATUS_CORRUPT);
     many[1].data = TEXT("");
