@@ -3,18 +3,27 @@ import { X509Certificate, randomFillSync } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 
+import type { Rule } from './arguments.js'
 import { Client } from './client.js'
 import { Cluster } from './cluster.js'
 import { InvalidArgument, messageOf } from './errors.js'
-import { checkOptions, type HoldfastOptions, type Platform } from './settings.js'
+import { checkNamespace, checkToken, type HoldfastOptions, type Platform } from './settings.js'
 import { nodeTransport } from './transport-node.js'
 import { fetchTransport } from './transport.js'
 
 export * from './exports.js'
 
 /** Files of variables often leave quotation marks or a carriage return in the value. */
-function variable(name: string): string | undefined {
-  return process.env[name]?.trim().replace(/^(["'])(.*)\1$/s, '$2') || undefined
+function variable(name: string, check?: Rule): string | undefined {
+  const value = process.env[name]?.trim().replace(/^(["'])(.*)\1$/s, '$2') || undefined
+  if (value !== undefined) check?.(value, name)
+  return value
+}
+
+/** As for the command line, which reads the same variable, the default port is 7080 even in a URL. */
+function endpointsOfEnvironment(): string[] | undefined {
+  const list = variable('HOLDFAST_ENDPOINTS') ?? variable('HOLDFAST_ENDPOINT')
+  return list?.split(/[\s,]+/).map((word) => word.replace(/^(\w+:\/\/(\[.*\]|[^/:]+))\/*$/, '$1:7080'))
 }
 
 /** PowerShell saves files as UTF-16. */
@@ -45,17 +54,13 @@ const platform: Platform = {
   },
   fillRandom: (bytes) => randomFillSync(bytes),
   hostname,
-  withDefaults(given) {
-    const options = {
-      ...given,
-      endpoints: given.endpoints ?? variable('HOLDFAST_ENDPOINTS') ?? variable('HOLDFAST_ENDPOINT'),
-      namespace: given.namespace ?? variable('HOLDFAST_NAMESPACE'),
-      token: given.token ?? variable('HOLDFAST_TOKEN'),
-      ca: given.ca ?? variable('HOLDFAST_CA'),
-    }
-    checkOptions(options, 'the environment: options')
-    return options
-  },
+  withDefaults: (given) => ({
+    ...given,
+    endpoints: given.endpoints ?? endpointsOfEnvironment(),
+    namespace: given.namespace ?? variable('HOLDFAST_NAMESPACE', checkNamespace),
+    token: given.token ?? variable('HOLDFAST_TOKEN', checkToken),
+    ca: given.ca ?? variable('HOLDFAST_CA'),
+  }),
 }
 
 export class Holdfast extends Client {

@@ -1,10 +1,11 @@
 // Requests for paths that have no method of their own.
 import * as is from './arguments.js'
+import { SESSION_CONDITIONS } from './builders.js'
 import { call, targetOf, type Reply } from './call.js'
 import type { Scope } from './cluster.js'
+import { InvalidArgument } from './errors.js'
 import { withQuery, write, type Operation, type Query } from './operation.js'
 import type { ReadOptions, SessionConditions, WriteOptions } from './types.js'
-import { SESSION_CONDITIONS } from './builders.js'
 
 export interface RequestOptions extends ReadOptions, SessionConditions, Omit<WriteOptions, 'idempotency_key'> {
   query?: Query
@@ -64,6 +65,9 @@ export async function request<Body>(
   checkMethod(method, 'method')
   checkPath(path, 'path')
   checkOptions(options, 'options')
+  if (options.body !== undefined && (method === 'GET' || method === 'HEAD')) {
+    throw new InvalidArgument('options.body', `cannot be sent with ${method}`)
+  }
   const { cluster } = scope
   const { idempotency_key } = options
   const target = targetOf(cluster, withQuery(path, options.query ?? {}))

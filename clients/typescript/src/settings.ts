@@ -37,13 +37,19 @@ export interface Platform {
   withDefaults(options: HoldfastOptions): HoldfastOptions
 }
 
+export const checkNamespace = is.rule(
+  (value) => typeof value === 'string' && /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(value),
+  '1 to 63 lower-case letters, digits or hyphens, with no hyphen at either end',
+)
+
+export const checkToken: is.Rule = (value, name) => {
+  if (typeof value !== 'function') authorizationOf(value, name)
+}
+
 export const checkOptions = is.object({
   endpoints: (value, name) => (typeof value === 'string' ? undefined : is.listOf(is.text, Infinity)(value, name)),
-  namespace: is.rule(
-    (value) => typeof value === 'string' && /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(value),
-    '1 to 63 lower-case letters, digits or hyphens, with no hyphen at either end',
-  ),
-  token: (value, name) => (typeof value === 'function' ? undefined : void authorizationOf(value, name)),
+  namespace: checkNamespace,
+  token: checkToken,
   ca: is.rule((value) => typeof value === 'string' || isBytes(value), "PEM text, or a file's name"),
   allow_plain_http: is.boolean,
   consistency: is.consistency,

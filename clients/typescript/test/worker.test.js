@@ -1,0 +1,361 @@
+import assert from 'node:assert/strict'
+import { hostname } from 'node:os'
+import { test } from 'node:test'
+
+import { Fail, Fenced, ProcessBlocked, Release, TaskStopped } from 'holdfast-client'
+
+import { Fake, problem, watch } from './lib/fake.js'
+
+const REGISTER = /^PUT agents\/a\/instances\/[\w.-]+$/
+const POLL = /\/poll$/
+const LEAVE = /^DELETE agents\/a\/instances\/[\w.-]+\?epoch=5$/
+const OF_A_TASK = /^POST (tasks|transactions)/
+const FENCED = problem(409, 'fenced')
+const row = (id, epoch = 7) => ({ id, epoch, session_id: 's', payload: id })
+
+/** A registered worker whose handlers run until the test ends them. */
+async function start(t, options, clientOptions) {
+  const fake = new Fake(t, clientOptions)
+  const runs = []
+  const handler = (task) => new Promise((finish, fail) => runs.push({ task, finish, fail }))
+  const worker = fake.hf.worker('a', handler, options)
+  await fake.answer(REGISTER, { status: 201, json: { epoch: 5 } })
+  /** Answers the waiting poll, and returns its body. */
+  const poll = async (tasks = [], stop = {}) => (await fake.answer(POLL, { status: 200, json: { tasks, stop } })).body
+  return { fake, worker, runs, poll }
+}
+
+async function startWithTask(t, options) {
+  const started = await start(t, options)
+  await started.poll([row('t')])
+  return { ...started, run: started.runs[0], task: started.runs[0].task }
+}
+
+test('rule 19: each worker has a new name, and registers again after 404', async (t) => {
+  const { fake, worker } = await start(t)
+  assert(worker.name.startsWith(`${hostname()}-`))
+  await fake.answer(POLL, problem(404, 'not-found'))
+  await fake.tick(10)
+  await fake.answer(REGISTER, { status: 201, json: { epoch: 6 } })
+  assert.equal((await fake.take(POLL)).body.epoch, 6)
+  assert.notEqual(fake.hf.worker('a', () => {}).name, worker.name)
+})
+
+for (const refusal of [FENCED, problem(404, 'namespace-not-found'), problem(403, 'forbidden')]) {
+  test(`rule 19: ${refusal.json.type} ends the worker and its handlers`, async (t) => {
+    const { fake, worker, run, task } = await startWithTask(t)
+    await fake.answer(POLL, refusal)
+    assert.equal(task.stop_reason, 'lost')
+    assert.deepEqual(
+      fake.errors.map((error) => error.status),
+      [refusal.status],
+    )
+    await assert.rejects(worker.done, { status: refusal.status })
+    run.finish()
+    await worker.close()
+    await fake.tick(60_000)
+    assert.deepEqual([fake.requests, fake.clock.countTimers()], [[], 0])
+  })
+}
+
+test('rule 19: a worker outlasts all other failures', async (t) => {
+  const { fake, poll, runs } = await start(t, {}, { endpoints: 1 })
+  const failures = [
+    'refuse',
+    'cut',
+    problem(500, 'internal'),
+    problem(507, 'storage-full'),
+    problem(429, 'rate-limited'),
+  ]
+  for (let i = 0; i < 200; i++) {
+    await fake.answer(POLL, failures[i % failures.length])
+    await fake.tick(400)
+  }
+  await poll([row('t')])
+  assert.equal(runs.length, 1)
+})
+
+test('rule 20: one poll is under way, and takes what the free slots allow', async (t) => {
+  const { fake, poll, runs } = await start(t, { concurrency: 33 })
+  const many = Array.from({ length: 32 }, (_, i) => row(`t${i}`))
+  assert.deepEqual(await poll(many), { epoch: 5, holding: {}, take: 32, wait_ms: 5000 })
+  assert.equal((await poll([row('last')])).take, 1)
+  runs[0].finish('result')
+  await fake.tick()
+  assert.equal(fake.requests.filter(({ line }) => POLL.test(line)).length, 1)
+  assert.equal((await poll()).take, 0)
+  const next = await poll() // The end is not answered yet, but the slot is free.
+  assert.deepEqual([next.take, next.holding.t0, next.complete], [1, 7, undefined])
+})
+
+test('rule 20: polls wait as long as they may, but 200 ms while a stopped handler has a slot', async (t) => {
+  const { fake, poll, run } = await startWithTask(t, { ttl_ms: 300_000 })
+  assert.equal((await poll([], { t: 'gone' })).wait_ms, 30_000)
+  run.finish()
+  assert.deepEqual(await poll(), { epoch: 5, holding: {}, take: 0, wait_ms: 200 })
+  assert.deepEqual(await poll(), { epoch: 5, holding: {}, take: 1, wait_ms: 30_000 })
+  await fake.expectNo(OF_A_TASK)
+})
+
+test('rule 21: a task is held until its end was answered', async (t) => {
+  const { fake, poll, run } = await startWithTask(t)
+  run.finish('result')
+  await poll()
+  const { body } = await fake.answer(/tasks\/t\/complete/)
+  assert.deepEqual(body, { epoch: 7, result: 'result' })
+  assert.deepEqual((await poll()).holding, { t: 7 })
+  assert.deepEqual((await poll()).holding, {})
+})
+
+test('rule 21: one answer stops a task and gives it again', async (t) => {
+  const { fake, poll, runs } = await startWithTask(t, { concurrency: 2 })
+  await poll([row('t', 9)], { t: 'gone' })
+  assert.deepEqual(
+    runs.map(({ task }) => task.stop_reason),
+    ['lost', undefined],
+  )
+  runs[0].finish()
+  await poll()
+  assert.deepEqual((await poll()).holding, { t: 9 })
+  await fake.expectNo(OF_A_TASK)
+})
+
+test('rule 21: tasks beyond take wait for a slot, and a stop removes them', async (t) => {
+  const { fake, poll, runs } = await start(t)
+  await poll([row('a'), row('b'), row('c'), row('d')])
+  const { holding, take } = await poll([], { b: 'gone', c: 'cancelled' })
+  assert.deepEqual([holding, take, runs.length], [{ a: 7, b: 7, c: 7, d: 7 }, 0, 1])
+  await fake.answer(/tasks\/c\/release/)
+  runs[0].finish()
+  await fake.answer(/tasks\/a\/complete/)
+  assert.deepEqual(
+    runs.map(({ task }) => task.id),
+    ['a', 'd'],
+  )
+  await fake.expectNo(OF_A_TASK)
+})
+
+test('rule 21: a stop after the return signals nothing, and the end is still sent', async (t) => {
+  const { fake, poll, run, task } = await startWithTask(t)
+  run.finish()
+  const first = await fake.take(/complete/)
+  await poll([], { t: 'gone' })
+  first.answer('cut')
+  await fake.answer(/complete/)
+  assert(!task.signal.aborted)
+})
+
+test('rule 21: ids that are names of Object.prototype are ids like any other', async (t) => {
+  const { poll } = await start(t, { concurrency: 2 })
+  await poll([row('__proto__'), row('constructor')])
+  assert.deepEqual(Object.keys((await poll()).holding), ['__proto__', 'constructor'])
+})
+
+test("rule 22: the handler's client fences every write but the release of a lock", async (t) => {
+  const { fake, task } = await startWithTask(t)
+  const { client } = task
+  const fenceOf = async (pattern, answer) => (await fake.answer(pattern, answer)).headers['task-epoch']
+
+  const putting = watch(client.items.put('k', 1))
+  assert.equal(await fenceOf(/^PUT items\/k/, FENCED), 't=7')
+  assert(putting.error instanceof Fenced)
+  assert(!task.signal.aborted)
+  watch(client.items.get('k'))
+  assert.equal(await fenceOf(/^GET/), undefined)
+  task.draft().add('a')
+  assert.equal(await fenceOf(/drafts/), 't=7')
+  watch(client.request('PUT', 'agents/b'))
+  assert.equal(await fenceOf(/agents\/b/), 't=7')
+  watch(client.lock('l', { ttl_ms: 1000 }, () => {}))
+  assert.equal(await fenceOf(/^PUT items\/l/, { status: 201, json: { revision: 1 } }), 't=7')
+  assert.equal(await fenceOf(/^DELETE items\/l/), undefined)
+
+  const ops = [
+    { method: 'GET', path: 'items/a' },
+    { method: 'CHECK', path: 'items/a' },
+    { method: 'DELETE', path: 'items/a' },
+    { method: 'DELETE', path: 'items/b' },
+  ]
+  watch(client.request('POST', 'transactions', { body: { ops } }))
+  watch(
+    client.transaction((tx) => [
+      tx.items.get('a'),
+      tx.items.check('a', {}),
+      tx.items.delete('a'),
+      tx.items.delete('b'),
+    ]),
+  )
+  for (let i = 0; i < 2; i++) {
+    const { headers, body } = await fake.take(/transactions/)
+    assert.equal(headers['task-epoch'], undefined)
+    assert.deepEqual(
+      body.ops.map((op) => op.headers?.['Task-Epoch']),
+      [undefined, undefined, 't=7', undefined],
+    )
+  }
+})
+
+test('rule 23: effects and complete are one transaction, which has one key and no deadline', async (t) => {
+  const { fake, run, task } = await startWithTask(t)
+  const ends = []
+  fake.onRequest = (request) => request.answer(POLL.test(request.line) ? 'stall' : (ends.push(request), 'cut'))
+  const draft = task.draft()
+  task.effects.items.put('k', 1)
+  run.finish('result')
+  await fake.tick(100_000)
+  draft.add('too late')
+  assert.throws(() => task.effects.items.put('k', 2), /already sent/)
+  assert(ends.at(-1).at_ms > 99_000)
+  assert.equal(new Set(ends.map(({ line, text, headers }) => line + text + headers['idempotency-key'])).size, 1)
+  assert.deepEqual(ends[0].body.ops, [
+    { method: 'PUT', path: 'items/k', body: 1 },
+    { method: 'POST', path: 'tasks/t/complete', body: { epoch: 7, result: 'result' } },
+  ])
+})
+
+for (const refusal of [FENCED, problem(413, 'too-large'), problem(507, 'quota-exceeded')]) {
+  test(`rule 23: after ${refusal.json.type}, the task is held until a fail gets 404 or 409`, async (t) => {
+    const { fake, poll, run, task } = await startWithTask(t)
+    task.effects.items.put('k', 1)
+    run.finish()
+    await fake.answer(/transactions/, refusal)
+    const { body } = await fake.answer(/fail/, problem(500, 'internal'))
+    assert.match(body.error.message, new RegExp(`${refusal.status}`))
+    await fake.tick(10)
+    await poll()
+    await fake.answer(/fail/, refusal === FENCED ? FENCED : problem(404, 'not-found'))
+    assert.deepEqual([(await poll()).holding, (await poll()).holding], [{ t: 7 }, {}])
+  })
+}
+
+const ENDS = [
+  [(run) => run.fail(new RangeError('no')), 'fail', { error: { type: 'RangeError', message: 'no' } }],
+  [(run) => run.fail('text'), 'fail', { error: { type: 'Error', message: 'text' } }],
+  [(run) => run.fail(undefined), 'fail', { error: { type: 'Error', message: 'undefined' } }],
+  [(run) => run.fail(Object.create(null)), 'fail', { error: { type: 'Error', message: '[object Object]' } }],
+  [(run) => run.fail(new Error('x'.repeat(2049))), 'fail', { error: { type: 'Error', message: 'x'.repeat(2048) } }],
+  [
+    (run) => run.fail(new Fail('no', { retry: false })),
+    'fail',
+    { error: { type: 'Fail', message: 'no' }, retry: false },
+  ],
+  [(run) => run.fail(new Release({ delay_ms: 500 })), 'release', { delay_ms: 500 }],
+  [
+    (run) => run.finish({ a: NaN }),
+    'fail',
+    { error: { type: 'InvalidArgument', message: 'result.a is NaN, which JSON cannot hold' } },
+  ],
+]
+for (const [end, step, fields] of ENDS) {
+  test(`rule 24: ${end} discards the effects, and sends ${step}`, async (t) => {
+    const { fake, run, task } = await startWithTask(t)
+    task.effects.items.put('k', 1)
+    end(run)
+    const { line, body } = await fake.answer(OF_A_TASK)
+    assert.deepEqual([line, body], [`POST tasks/t/${step}`, { epoch: 7, ...fields }])
+    await fake.expectNo(OF_A_TASK)
+  })
+}
+
+test('rule 24: an option replaces the message, and a refused one is left out', async (t) => {
+  const { fake, run } = await startWithTask(t, { describeError: (error, task) => ({ message: `${task.id} failed` }) })
+  run.fail(new Fail('a secret', { retry: false }))
+  assert.deepEqual((await fake.answer(/fail/, problem(413, 'too-large'))).body.error, { message: 't failed' })
+  assert.deepEqual((await fake.answer(/fail/)).body, { epoch: 7, retry: false })
+  assert.equal(fake.errors[0].message, 'a secret')
+})
+
+test('rule 25: a cancelled handler that returns keeps its effects, and one that throws does not', async (t) => {
+  const { fake, poll, runs } = await start(t, { concurrency: 2 })
+  await poll([row('a'), row('b')])
+  await poll([], { a: 'cancelled', b: 'cancelled' })
+  for (const { task } of runs) task.effects.items.put('half', 1)
+  const { reason } = runs[0].task.signal
+  assert.deepEqual([reason instanceof TaskStopped, reason.reason, reason.name], [true, 'cancelled', 'AbortError'])
+  runs[0].finish()
+  assert.deepEqual(
+    (await fake.answer(OF_A_TASK)).body.ops.map((op) => op.path),
+    ['items/half', 'tasks/a/release'],
+  )
+  runs[1].fail(reason)
+  assert.equal((await fake.answer(OF_A_TASK)).line, 'POST tasks/b/release')
+  assert.deepEqual(fake.errors, [])
+})
+
+test('rule 25: a task is lost when an attempt fails that began after the lease', async (t) => {
+  const { fake, run, task } = await startWithTask(t)
+  await fake.tick(7000 + 9000 + 12_999) // The third attempt begins after 16 s.
+  assert(!task.signal.aborted)
+  await fake.tick(1)
+  assert.equal(task.signal.reason.reason, 'lost')
+  run.finish()
+  await fake.expectNo(OF_A_TASK)
+})
+
+test('rule 26: a process that was blocked polls first, keeps its task, and reports the pause', async (t) => {
+  const { fake, poll, task } = await startWithTask(t)
+  await fake.take(POLL)
+  fake.clock.jump(20_000)
+  assert.deepEqual((await poll()).holding, { t: 7 })
+  assert(!task.signal.aborted)
+  const blocked = () => fake.errors.filter((error) => error instanceof ProcessBlocked)
+  assert.match(blocked()[0].message, /blocked for 20000 ms.*worker thread, or raise ttl_ms/)
+
+  fake.clock.jump(7500)
+  assert.equal(blocked().length, 1)
+  fake.clock.jump(7501)
+  assert.equal(blocked().length, 2)
+})
+
+test('rule 27: closing releases what still comes, waits for the handlers, and unregisters', async (t) => {
+  const { fake, worker, poll, runs } = await startWithTask(t, { concurrency: 2 })
+  const closing = watch(worker.close())
+  await poll([row('late')])
+  await fake.answer(/tasks\/late\/release/)
+  assert.equal((await poll()).take, 0)
+  runs[0].finish()
+  await fake.expectNo(LEAVE)
+  await fake.answer(/tasks\/t\/complete/)
+  await fake.expectNo(POLL)
+  assert(!closing.isOver)
+  await fake.answer(LEAVE, { status: 204 })
+  assert.deepEqual([closing.isOver, runs.length, await worker.done, fake.clock.countTimers()], [true, 1, undefined, 0])
+})
+
+test('rule 27: without a cluster, closing returns 5 s after the grace period', async (t) => {
+  const { fake, worker, poll, runs } = await start(t, { concurrency: 2, ttl_ms: 300_000 })
+  await poll([row('slow'), row('ending')])
+  const closing = watch(worker.close())
+  runs[1].finish()
+  await fake.tick(24_999)
+  assert(!runs[0].task.signal.aborted)
+  await fake.tick(1)
+  assert.equal(runs[0].task.stop_reason, 'shutdown')
+  runs[0].finish()
+  await fake.tick(5000)
+  assert.deepEqual([closing, fake.clock.countTimers()], [{ isOver: true, value: undefined }, 0])
+  assert(fake.requests.some(({ line }) => LEAVE.test(line)))
+  assert(!fake.requests.some(({ line }) => line.includes('tasks/slow')))
+})
+
+test('rule 27: a worker can be closed while it registers', async (t) => {
+  const fake = new Fake(t)
+  const worker = fake.hf.worker('a', () => {})
+  const closing = watch(worker.close())
+  await fake.expectNo()
+  assert.deepEqual([closing.isOver, await worker.done, fake.clock.countTimers()], [true, undefined, 0])
+})
+
+test('rule 28: a decision completes a queued task with its epoch, in a transaction', async (t) => {
+  const fake = new Fake(t)
+  const deciding = watch(fake.hf.tasks.decide('t', 'yes'))
+  await fake.answer(/^GET tasks\/t$/, { status: 200, json: { status: 'queued', epoch: 31 } })
+  const { body } = await fake.answer(/transactions/, { status: 200, json: { results: [{ body: { id: 't' } }] } })
+  assert.deepEqual(body.ops, [{ method: 'POST', path: 'tasks/t/complete', body: { epoch: 31, result: 'yes' } }])
+  assert.deepEqual(deciding.value, { id: 't' })
+
+  const late = watch(fake.hf.tasks.decide('t', 'no'))
+  await fake.answer(/^GET/, { status: 200, json: { status: 'succeeded', epoch: 31 } })
+  assert(late.error instanceof Fenced)
+  await fake.expectNo()
+})
