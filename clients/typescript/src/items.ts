@@ -42,7 +42,8 @@ export class Items {
     const reply = await unlessAbsent(call<Value>(this.#scope, build.get(itemPath(key), options), options))
     if (reply === undefined) return undefined
     const revision = Number(/\d+/.exec(reply.header('etag') ?? '')) // Proxies turn "8" into W/"8" or "8-gzip".
-    return { key, value: reply.body, revision, expires_at: reply.header('holdfast-expires-at') ?? null }
+    const value = (reply.body === undefined ? new Uint8Array() : reply.body) as Value // No bytes come without a type.
+    return { key, value, revision, expires_at: reply.header('holdfast-expires-at') ?? null }
   }
 
   /** The items that exist, by key. They are of one moment if they fit into one response: 500 items, or 16 MiB. */

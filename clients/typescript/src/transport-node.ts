@@ -1,6 +1,6 @@
 // Node's fetch() accepts no CA, and cannot tell whether a request was sent.
-import http from 'node:http'
-import https from 'node:https'
+import * as http from 'node:http'
+import * as https from 'node:https'
 
 import { concat } from './encoding.js'
 import type { HttpResponse, Transport } from './transport.js'

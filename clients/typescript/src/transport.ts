@@ -35,7 +35,7 @@ export type Fetch = (
   status: number
   headers: { get(name: string): string | null }
   arrayBuffer(): Promise<ArrayBuffer>
-  body?: { getReader(): { read(): Promise<{ done: boolean; value?: Uint8Array }> } } | null
+  body?: { getReader(): { read(): Promise<{ done: boolean; value?: Uint8Array | undefined }> } } | null
 }>
 
 /** The code of a system error, also below fetch()'s TypeError. Browsers give none. */

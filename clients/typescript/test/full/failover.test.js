@@ -54,7 +54,9 @@ test('rules 15 to 18: followers and views get each event once, and drafts heal',
 
   const draft = hf.sessions.draft('followed')
   await repeat(1, async (i) => {
-    const { last_seq } = await hf.sessions.append('followed', [{ type: 't', data: `${i}\u2028${'😀'.repeat(i % 50 ? 1 : 20_000)}` }])
+    const { last_seq } = await hf.sessions.append('followed', [
+      { type: 't', data: `${i}\u2028${'😀'.repeat(i % 50 ? 1 : 20_000)}` },
+    ])
     if (i % 7 === 6) await hf.sessions.rewind('followed', last_seq - 1)
     draft.add(i)
     await sleep(5)
@@ -117,7 +119,10 @@ test('rules 22 and 25: a cancelled handler keeps its effects, and a lost one can
   await until(() => lateWrites.length === started.size)
   assert(lateWrites.length > 0 && lateWrites.every((error) => error instanceof Fenced))
   const items = await hf.items.getMany(['cancelled', 'lost', 'late'])
-  assert.deepEqual(Array.from(items.values(), ({ key, value }) => [key, value]), [['cancelled', counts.cancelled]])
+  assert.deepEqual(
+    Array.from(items.values(), ({ key, value }) => [key, value]),
+    [['cancelled', counts.cancelled]],
+  )
 })
 
 test('rule 29: no update under a lock is lost', async () => {

@@ -30,7 +30,10 @@ testBoth('items hold any JSON and bytes under any key', async (hf) => {
     assert.deepEqual(await hf.items.get(key), { key, value: values[i], revision, expires_at: null })
   }
   const found = await hf.items.getMany([...keys, 'none', keys[0]])
-  assert.deepEqual(Array.from(found.values(), (row) => row.value), values)
+  assert.deepEqual(
+    Array.from(found.values(), (row) => row.value),
+    values,
+  )
   assert.equal((await hf.items.list({ values: true, limit: 2 }).toArray()).length, keys.length)
   await assert.rejects(hf.items.put('large', bytesOf((4 << 20) + 1)), { status: 413, may_be_executed: false })
   await assert.rejects(hf.items.put('large', bytesOf(64 << 20)), { status: 413 })
@@ -38,21 +41,34 @@ testBoth('items hold any JSON and bytes under any key', async (hf) => {
 
 testBoth('items are changed under conditions, counted, touched and deleted', async (hf) => {
   const { revision } = await hf.items.put('k', { a: 1 }, { if_none_match: '*', ttl_ms: 60_000.5, user_id: 'auth0|1' })
-  await assert.rejects(hf.items.put('k', 2, { if_none_match: '*' }), (error) => error instanceof PreconditionFailed && error.revision === revision)
+  await assert.rejects(
+    hf.items.put('k', 2, { if_none_match: '*' }),
+    (error) => error instanceof PreconditionFailed && error.revision === revision,
+  )
   assert.equal((await hf.items.patch('k', { b: 2 }, { if_match: [1, revision] })).user_id, 'auth0|1')
   await hf.items.touch('k', { ttl_ms: 3_600_000 })
   const { value, expires_at } = await hf.items.get('k')
   assert.deepEqual([value, Date.parse(expires_at) > Date.now() + 600_000], [{ a: 1, b: 2 }, true])
   assert.deepEqual([await hf.items.add('n', 2), await hf.items.add('n', -5)], [2, -3])
-  assert.deepEqual([await hf.items.delete('k'), await hf.items.delete('k'), await hf.items.get('k')], [true, false, undefined])
+  assert.deepEqual(
+    [await hf.items.delete('k'), await hf.items.delete('k'), await hf.items.get('k')],
+    [true, false, undefined],
+  )
   await assert.rejects(hf.items.touch('k'), NotFound)
 })
 
 testBoth('rule 11: thousands of items are listed, read and deleted', async (hf) => {
   const keys = Array.from({ length: 2560 }, (_, i) => `many/${1e4 + i}`)
-  for (let i = 0; i < keys.length; i += 256) await hf.transaction((tx) => keys.slice(i, i + 256).forEach((key) => tx.items.put(key, key)))
-  await assert.rejects(hf.transaction((tx) => keys.slice(0, 257).forEach((key) => tx.items.delete(key))), { field: '/ops' })
-  assert.deepEqual((await hf.items.list({ prefix: 'many/' }).toArray()).map((row) => row.key), keys)
+  for (let i = 0; i < keys.length; i += 256)
+    await hf.transaction((tx) => keys.slice(i, i + 256).forEach((key) => tx.items.put(key, key)))
+  await assert.rejects(
+    hf.transaction((tx) => keys.slice(0, 257).forEach((key) => tx.items.delete(key))),
+    { field: '/ops' },
+  )
+  assert.deepEqual(
+    (await hf.items.list({ prefix: 'many/' }).toArray()).map((row) => row.key),
+    keys,
+  )
   const list = hf.items.list({ order: 'desc', limit: 500 })
   assert.equal((await list.page((await list.page()).next_cursor)).items[0].key, keys.at(-501))
   assert.deepEqual([...(await hf.items.getMany(keys)).keys()], keys)
@@ -68,16 +84,28 @@ testBoth('sessions and their logs', async (hf) => {
   await hf.sessions.patch(id, { state: { b: 2 }, metadata: { title: 'x' } })
   await hf.sessions.touch(id, { ttl_ms: 60_000 })
   await hf.sessions.append(id, events(1, 2, 3, 4), { expected_seq: 0, state_patch: { a: null } })
-  await assert.rejects(hf.sessions.append(id, events(5), { expected_seq: 3 }), (error) => error instanceof Conflict && error.last_seq === 4)
+  await assert.rejects(
+    hf.sessions.append(id, events(5), { expected_seq: 3 }),
+    (error) => error instanceof Conflict && error.last_seq === 4,
+  )
   await assert.rejects(hf.sessions.append(id, events(5), { session_epoch: 9 }), Fenced)
   assert.equal((await hf.sessions.rewind(id, 3, { expected_seq: 4 })).deleted, 1)
   assert.equal((await hf.sessions.trim(id, 2)).first_seq, 2)
-  assert.deepEqual((await hf.sessions.events(id, { limit: 1 }).toArray()).map((event) => event.data), [2, 3])
+  assert.deepEqual(
+    (await hf.sessions.events(id, { limit: 1 }).toArray()).map((event) => event.data),
+    [2, 3],
+  )
   assert.equal((await hf.sessions.events(id, { order: 'desc' }).page()).last_seq, 3)
   assert.deepEqual((await hf.sessions.get(id)).state, { b: 2 })
   await hf.sessions.put('a:b@c')
-  assert.deepEqual((await hf.sessions.list({ user_id: 'ada' }).toArray()).map((row) => row.id), [id])
-  assert.deepEqual([await hf.sessions.delete(id), await hf.sessions.delete(id), await hf.sessions.get(id)], [true, false, undefined])
+  assert.deepEqual(
+    (await hf.sessions.list({ user_id: 'ada' }).toArray()).map((row) => row.id),
+    [id],
+  )
+  assert.deepEqual(
+    [await hf.sessions.delete(id), await hf.sessions.delete(id), await hf.sessions.get(id)],
+    [true, false, undefined],
+  )
   await assert.rejects(hf.sessions.events('none').toArray(), NotFound)
 })
 
@@ -104,12 +132,18 @@ testBoth('a transaction has every kind of operation', async (hf) => {
     tx.tasks.create({ id: 't', agent_id: 'a' })
     assert.equal(tx.tasks.cancel('t'), 18)
   })
-  assert.equal(results.map((result) => result.status).join(), '201,200,412,201,200,204,201,204,204,201,200,201,200,200,204,200,204,201,200')
+  assert.equal(
+    results.map((result) => result.status).join(),
+    '201,200,412,201,200,204,201,204,204,201,200,201,200,200,204,200,204,201,200',
+  )
   assert.deepEqual([results[1].body, results[15].body.event_count], [bytes, 1])
   const reading = await hf.transaction((tx) => tx.items.get('json'), { consistency: 'own-writes' })
   assert.deepEqual(reading.results[0].body, { a: 1, b: 2 })
   assert.deepEqual((await hf.transaction(() => {})).results, [])
-  await assert.rejects(hf.transaction((tx) => [tx.items.delete('json'), tx.items.delete('none')]), { op: 1, status: 404 })
+  await assert.rejects(
+    hf.transaction((tx) => [tx.items.delete('json'), tx.items.delete('none')]),
+    { op: 1, status: 404 },
+  )
   assert(await hf.items.get('json'))
 })
 
@@ -121,7 +155,10 @@ testBoth('rule 28: of people who decide at once, one succeeds, also after a retr
   const decide = (i) => hf.tasks.decide('t', i, { effects: (tx) => tx.items.add('decisions', 1) })
   const outcomes = await Promise.allSettled([0, 1, 2, 3].map(decide))
   assert.equal(outcomes.filter(({ reason }) => reason instanceof Fenced).length, 3)
-  assert.equal((await hf.tasks.wait('t')).result, outcomes.findIndex(({ value }) => value?.status === 'succeeded'))
+  assert.equal(
+    (await hf.tasks.wait('t')).result,
+    outcomes.findIndex(({ value }) => value?.status === 'succeeded'),
+  )
   assert.equal((await hf.items.get('decisions')).value, 1)
 })
 
@@ -138,7 +175,11 @@ testBoth('a worker retries with its progress, times out, and fails a task whose 
   const worker = hf.worker('a', (task) => handlers[task.id](task), { concurrency: 3, metadata: { version: '1' } })
   t.after(() => worker.close())
   const common = { agent_id: 'a', backoff_ms: 0, max_attempts: 2 }
-  await hf.tasks.create([{ id: 'resume', ...common }, { id: 'large', ...common }, { id: 'slow', timeout_ms: 50, ...common }])
+  await hf.tasks.create([
+    { id: 'resume', ...common },
+    { id: 'large', ...common },
+    { id: 'slow', timeout_ms: 50, ...common },
+  ])
   assert.deepEqual((await hf.tasks.wait('resume')).result, { step: 1 })
   assert.match((await hf.tasks.wait('large')).error.message, /result is larger/)
   assert.equal((await hf.tasks.wait('slow')).error.type, 'timeout')

@@ -12,7 +12,14 @@ const project = new Project()
 const clone = join(project.source, '../..')
 
 // What the blocks print, in their order.
-const OUTPUTS = ['question: Ada\nanswer: Hello, Ada\n', 'carts/ada { apples: 4 }\n', '1\n', "{ to: 'ada@example.com' }\n", 'hello\n', '']
+const OUTPUTS = [
+  'question: Ada\nanswer: Hello, Ada\n',
+  'carts/ada { apples: 4 }\n',
+  '1\n',
+  "{ to: 'ada@example.com' }\n",
+  'hello\n',
+  '',
+]
 
 test('the commands of the README install the package, and nothing else', async () => {
   const [pack, install] = readFileSync(README, 'utf8').match(/(?<=^ {4}).*npm .*/gm)
@@ -52,17 +59,26 @@ test('the types check in a strict project, without those of Node', async () => {
 
 test('the entry for browsers and Expo needs nothing of Node, and of crypto only getRandomValues', async () => {
   const cluster = await Cluster.start({ size: 1 })
-  project.write('page.js', `
+  project.write(
+    'page.js',
+    `
     import { Holdfast, safeId } from 'holdfast-client'
     const hf = new Holdfast({ endpoints: '/state' })
-    hf.items.add(safeId('|'.repeat(200)), 2).then(console.log)`)
-  project.write('sandbox.cjs', `
+    hf.items.add(safeId('|'.repeat(200)), 2).then(console.log)`,
+  )
+  project.write(
+    'sandbox.cjs',
+    `
     const crypto = { getRandomValues: (bytes) => require('node:crypto').randomFillSync(bytes) }
     const web = { AbortController, TextDecoder, TextEncoder, URL, btoa, clearTimeout, console, performance, setTimeout }
     const page = { ...web, crypto, location: { href: '${cluster.endpoints[0]}/index.html' } }
     page.fetch = (url, init) => fetch(url.replace('/state', ''), init)
-    require('node:vm').runInNewContext(require('node:fs').readFileSync('bundle.js', 'utf8'), page)`)
-  for (const [flags, output] of [['--platform=browser', '2\n'], ['--platform=neutral --conditions=react-native --format=iife', '4\n']]) {
+    require('node:vm').runInNewContext(require('node:fs').readFileSync('bundle.js', 'utf8'), page)`,
+  )
+  for (const [flags, output] of [
+    ['--platform=browser', '2\n'],
+    ['--platform=neutral --conditions=react-native --format=iife', '4\n'],
+  ]) {
     assert.equal(await project.run(`esbuild page.js --bundle ${flags} --outfile=bundle.js && node sandbox.cjs`), output)
   }
 })

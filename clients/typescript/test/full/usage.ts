@@ -15,17 +15,22 @@ export async function ask(id: string, user_id: string, text: string): Promise<nu
   return revision
 }
 
-export const worker = hf.worker<string>('writer', async (task) => {
-  const draft = task.draft<string>()
-  for await (const word of model(task.payload, task.signal)) draft.add(word)
-  task.effects.sessions.append(task.session_id, [{ id: draft.id, type: 'answer', data: draft.parts.join('') }])
-}, { concurrency: 8 })
+export const worker = hf.worker<string>(
+  'writer',
+  async (task) => {
+    const draft = task.draft<string>()
+    for await (const word of model(task.payload, task.signal)) draft.add(word)
+    task.effects.sessions.append(task.session_id, [{ id: draft.id, type: 'answer', data: draft.parts.join('') }])
+  },
+  { concurrency: 8 },
+)
 
 const view = hf.sessions.view<string, string>('s')
 export const stop: () => void = view.subscribe(() => show(view.snapshot()))
 
 export async function count(): Promise<number | undefined> {
-  for await (const frame of hf.sessions.follow<{ n: number }>('s')) if (frame.type === 'event') return frame.event.data.n
+  for await (const frame of hf.sessions.follow<{ n: number }>('s'))
+    if (frame.type === 'event') return frame.event.data.n
   try {
     return await hf.lock('locks/report', { ttl_ms: 10_000 }, async () => (await hf.items.get<number>('n'))?.value)
   } catch (error) {

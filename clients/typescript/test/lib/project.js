@@ -10,7 +10,8 @@ export const PACKAGE = fileURLToPath(new URL('../..', import.meta.url))
 export const TOP = join(PACKAGE, '../..')
 
 /** The fenced blocks of JavaScript in a page. */
-export const codeOf = (page) => Array.from(readFileSync(page, 'utf8').matchAll(/^```js\n(.*?)^```/gms), ([, code]) => code)
+export const codeOf = (page) =>
+  Array.from(readFileSync(page, 'utf8').matchAll(/^```js\n(.*?)^```/gms), ([, code]) => code)
 
 export class Project {
   directory = mkdtempSync(join(tmpdir(), 'holdfast-project.'))
@@ -19,7 +20,10 @@ export class Project {
   application = mkdtempSync(join(this.directory, 'application.'))
 
   constructor() {
-    cpSync(PACKAGE, this.source, { recursive: true, filter: (path) => !/^(node_modules|dist|.*\.tgz)$/.test(basename(path)) })
+    cpSync(PACKAGE, this.source, {
+      recursive: true,
+      filter: (path) => !/^(node_modules|dist|.*\.tgz)$/.test(basename(path)),
+    })
     this.write('package.json', '{"private":true}')
     process.once('exit', () => rmSync(this.directory, { recursive: true }))
   }
@@ -30,7 +34,11 @@ export class Project {
 
   /** Returns the output. The error of a command that fails has it, too. */
   async run(command, cwd = this.application) {
-    const env = { ...process.env, PATH: `${process.env.PATH}:${TOP}/node_modules/.bin`, npm_config_prefer_offline: 'true' }
+    const env = {
+      ...process.env,
+      PATH: `${process.env.PATH}:${TOP}/node_modules/.bin`,
+      npm_config_prefer_offline: 'true',
+    }
     try {
       return (await promisify(execFile)('sh', ['-c', command], { cwd, env })).stdout
     } catch (error) {
