@@ -35,3 +35,18 @@ start_postgres() {
 
 psql_bench() { psql -h 127.0.0.1 -p "$postgres_port" -U bench -d postgres -XAtq "$@"; }
 ask_postgres() { psql_bench -c "$1"; }
+postgres_version() { ask_postgres 'SHOW server_version' | cut -d' ' -f1; }
+
+# A copy of the server, without which it commits nothing.
+start_standby() {
+    (postgres_program pg_basebackup -D "$work/postgres/standby" -h 127.0.0.1 -p "$postgres_port" -U bench -R \
+        -X stream -c fast >>"$work/postgres.log" 2>&1) || die "pg_basebackup failed: $(tail -n 3 "$work/postgres.log")"
+    take_port standby_port
+    (postgres_program postgres -D "$work/postgres/standby" -p "$standby_port" -k "$work/postgres" \
+        -c listen_addresses=127.0.0.1 >>"$work/standby.log" 2>&1) &
+    standby_pid=$!
+    ask_postgres "ALTER SYSTEM SET synchronous_standby_names = '*'"
+    ask_postgres 'SELECT pg_reload_conf()' >/dev/null
+    await 'the standby did not follow' "$work/standby.log" has_standby
+}
+has_standby() { [ "$(ask_postgres "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync'")" = 1 ]; }

@@ -2,20 +2,6 @@
 # tools/bench-compare tasks
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# A copy of the server, without which it commits nothing.
-start_standby() {
-    (postgres_program pg_basebackup -D "$work/postgres/standby" -h 127.0.0.1 -p "$postgres_port" -U bench -R \
-        -X stream -c fast >>"$work/postgres.log" 2>&1) || die "pg_basebackup failed: $(tail -n 3 "$work/postgres.log")"
-    take_port standby_port
-    (postgres_program postgres -D "$work/postgres/standby" -p "$standby_port" -k "$work/postgres" \
-        -c listen_addresses=127.0.0.1 >>"$work/standby.log" 2>&1) &
-    standby_pid=$!
-    ask_postgres "ALTER SYSTEM SET synchronous_standby_names = '*'"
-    ask_postgres 'SELECT pg_reload_conf()' >/dev/null
-    await 'the standby did not follow' "$work/standby.log" has_standby
-}
-has_standby() { [ "$(ask_postgres "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync'")" = 1 ]; }
-
 # A table with the tasks that wait in an index of their own; a worker takes one, and completes it.
 make_postgres_queue() {
     ask_postgres "CREATE TABLE tasks (id bigserial PRIMARY KEY, payload text, made timestamptz DEFAULT clock_timestamp(),
@@ -104,7 +90,7 @@ run_tasks() {
     postgres_rate=$(median <"$work/postgres.rates")
     [ -z "$redis_pid" ] || redis_rate=$(median <"$work/redis.rates" | cut -d. -f1)
     printf '\n| 64 workers, medians of %s rounds in turns | Holdfast, 3 nodes | PostgreSQL %s, synchronous standby | Redis, one node |\n| --- | --- | --- | --- |\n' \
-        "$rounds" "$(ask_postgres 'SHOW server_version' | cut -d' ' -f1)"
+        "$rounds" "$(postgres_version)"
     printf '| tasks made, taken and completed per second | %.0f: %.1fx | %.0f | %s |\n' "$holdfast_rate" \
         "$(awk "BEGIN {print $holdfast_rate / $postgres_rate}")" "$postgres_rate" "$redis_rate"
     printf '| from making to taking at 200/s, median and 99 %% | %.2f ms, %.2f ms | %.2f ms, %.2f ms | - |\n' \

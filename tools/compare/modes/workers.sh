@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# tools/bench-compare workers
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+client=$top/clients/typescript
+queues=(holdfast graphile graphile-batched bullmq)
+
+install_queues() {
+    local program
+    for program in npm redis-server psql; do
+        command -v "$program" >/dev/null || die "$program is missing (apt-get install npm redis-server postgresql)"
+    done
+    [ -d "$client/node_modules" ] || (cd "$client" && npm ci --ignore-scripts >&2)
+    [ "$client/bench/node_modules/.package-lock.json" -nt "$client/bench/package-lock.json" ] ||
+        (cd "$client/bench" && npm ci --ignore-scripts >&2)
+    "$top/tools/build-client"
+}
+
+# Append the figures of queue $1 at the address $2 to its file.
+measure_queue() {
+    node "$client/bench/measure.js" speed "$1" "$2" 20000 "$seconds" >>"$work/$1.figures"
+    say "$1: $(tail -n 1 "$work/$1.figures")"
+}
+
+package_version() { node -p "require('$client/bench/package.json').dependencies['$1']"; }
+
+print_queues() {
+    local queue
+    local -A titles=(
+        [holdfast]='Holdfast, 3 nodes'
+        [graphile]="Graphile Worker $(package_version graphile-worker), PostgreSQL $(postgres_version) with a synchronous standby"
+        [graphile-batched]='the same, with batching'
+        [bullmq]="BullMQ $(package_version bullmq), one Redis $(redis-server --version | sed 's/.* v=\([0-9]*\).*/\1/')"
+    )
+    printf '\n| one worker process, concurrency 64, medians of %s rounds | tasks per second | from creating to starting: median | p99 |\n' "$rounds"
+    printf '| --- | --- | --- | --- |\n'
+    for queue in "${queues[@]}"; do
+        printf '| %s | %.0f | %.1f ms | %.1f ms |\n' "${titles[$queue]}" "$(figure "$work/$queue.figures" 1)" \
+            "$(figure "$work/$queue.figures" 2)" "$(figure "$work/$queue.figures" 3)"
+    done
+}
+
+print_worker_memory() {
+    printf "\n| tasks | heap of Holdfast's worker after a garbage collection | RSS |\n| --- | --- | --- |\n"
+    node "$client/bench/measure.js" memory holdfast "$holdfast_endpoints" 100000 |
+        awk '{printf "| %s | %s MiB | %s MiB |\n", $1, $2, $3}'
+}
+
+run_workers() {
+    local round node queue
+    install_queues
+    start_postgres
+    start_standby
+    start_redis
+    start_fresh holdfast
+    describe_machine
+    echo "Node.js $(node --version), load average $(cut -d' ' -f1 /proc/loadavg) at the start."
+    for round in $(seq "$rounds"); do
+        say "round $round of $rounds: tasks per second, and the median and p99 of the delay"
+        measure_queue holdfast "$holdfast_endpoints"
+        kill -STOP "${pids[@]}" # Nobody has work left while another one is measured.
+        for queue in graphile graphile-batched; do
+            measure_queue $queue "postgres://bench@127.0.0.1:$postgres_port/postgres"
+            ask_postgres CHECKPOINT
+        done
+        measure_queue bullmq "redis://127.0.0.1:$redis_port"
+        kill -CONT "${pids[@]}"
+        for node in 1 2 3; do wait_ready $node; done
+    done
+    print_queues
+    print_worker_memory
+}
