@@ -106,8 +106,8 @@ MUST_USE enum status store_flush(struct store *store, struct error *error);
 /* Records. The payload borrows until the end of the transaction. STATUS_NOT_FOUND; STATUS_CORRUPT
  * after on_damage() was called. A key is not empty and does not begin with a zero byte. */
 MUST_USE enum status txn_get(struct txn *txn, struct slice key, struct slice *payload);
-/* The same without comparing the checksum, so the time does not depend on the size. It is for reading
- * a large record in many pieces: what they hold counts only after another, checked read. */
+/* The same without comparing the checksum, so the time does not depend on the size. For reading a
+ * large record in many pieces: what they hold counts only after another, checked read. */
 MUST_USE enum status txn_get_unchecked(struct txn *txn, struct slice key, struct slice *payload);
 MUST_USE enum status txn_put(struct txn *txn, struct slice key, struct slice payload);
 /* The same where the caller knows that there is none, which nobody looks up then. */

@@ -51,8 +51,8 @@ static bool has_hash(const struct new_event *event, const struct event_id *known
 }
 
 /* Are these the contents of the event that is @known? One that was stored below JSONTEXT_LEVEL has
- * its numbers as document_write() writes them, and a client repeats it with its own digits. No large
- * event is that old, and parsing one would take much time and memory. */
+ * its numbers as document_write() writes them, and a client repeats it with its own digits. No
+ * large event is that old, and parsing one would take much time and memory. */
 static bool has_contents(const struct new_event *event, const struct event_id *known)
 {
     struct new_event rewritten = *event;

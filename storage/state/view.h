@@ -71,8 +71,8 @@ typedef bool (*event_row_cb)(void *data, const struct event_row *row);
 MUST_USE enum status view_events(struct view *view, const struct session_row *session,
                                  uint64_t after_seq, uint64_t before_seq, enum list_order order,
                                  struct buffer *position, event_row_cb cb, void *data);
-/* The data of an event that view_events() has shown before, read with txn_get_unchecked(). The event
- * may have been rewound or trimmed since. STATUS_NOT_FOUND. */
+/* The data of an event that view_events() has shown before, read with txn_get_unchecked(). The
+ * event may have been rewound or trimmed since. STATUS_NOT_FOUND. */
 MUST_USE enum status view_event_data_unchecked(struct view *view, const struct session_row *session,
                                                uint64_t seq, struct slice *data);
 

@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "base/core/limits.h"
 #include "storage/archive/backup/repository_open.h"
 #include "storage/archive/repository/repository.h"
 #include "tests/lib/base/patience.h"
@@ -87,6 +88,44 @@ static void a_lost_cluster_comes_back_from_its_archive(void **state)
     (void)snprintf(text, sizeof text, "--cluster %s", cluster_id);
     assert_true(archived_cluster_verify(f, f->place.url, text) >=
                 atomic_load(&f->writers.revision));
+    f->passed = true;
+}
+
+/* Write a file with @size letters, and return whether the command line appends it as an event. */
+static bool append_letters(struct archived_cluster *f, unsigned size)
+{
+    const char *directory = f->cluster.directory;
+
+    assert_true(process_run("/dev/null", "head -c %u /dev/zero | tr '\\0' a >%s/letters", size,
+                            directory));
+    return command_line_run(&f->cli,
+                            "-e 127.0.0.1:%u session append s --create --type t --string @%s/letters",
+                            f->cluster.nodes[0].api_port, directory);
+}
+
+static void the_largest_event_is_in_the_archive_and_in_snapshots(void **state)
+{
+    static const char envelope[] = "{\"create\":{},\"events\":[{\"type\":\"t\",\"data\":\"\"}]}";
+    const unsigned most = LIMIT_BODY_BYTES - (sizeof envelope - 1);
+    struct archived_cluster *f = *state;
+    const char *directory = f->cluster.directory;
+    char cluster_id[40];
+
+    archived_cluster_need(f);
+    assert_false(append_letters(f, most + 1));
+    assert_true(append_letters(f, most));
+    assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u snapshot save %s/image -o json",
+                                 f->cluster.nodes[1].api_port, directory));
+    archived_cluster_await(f, (uint64_t)command_line_integer(&f->cli, "revision"));
+    assert_true(command_line_run(&f->cli, "snapshot inspect %s/image -o json", directory));
+    assert_int_equal(command_line_integer(&f->cli, "events"), 1);
+
+    archived_cluster_lose_all(f, cluster_id);
+
+    /* Node 0 has joined, so it got the event by a state transfer. */
+    assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u session events s -o json",
+                                 f->cluster.nodes[0].api_port));
+    assert_int_equal(json_string_length(value_at(f->cli.told, "items[0].data")), most);
     f->passed = true;
 }
 
@@ -177,6 +216,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_lost_cluster_comes_back_from_its_archive),
+        TEST(the_largest_event_is_in_the_archive_and_in_snapshots),
         TEST(nothing_is_restored_over_data_or_without_being_asked_for),
         TEST(a_repository_that_is_away_holds_up_nobody),
     };

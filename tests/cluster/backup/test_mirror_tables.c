@@ -97,6 +97,33 @@ static void what_jsonb_cannot_hold_is_there_as_text(void **state)
                      1);
 }
 
+static void the_largest_events_are_mirrored(void **state)
+{
+    struct mirror_fixture *f = *state;
+    char *data = malloc(LIMIT_EVENT_DATA_BYTES);
+    struct new_event event = {.type = slice_of_string("t")};
+    const struct operation append = {.kind = OPERATION_EVENTS_APPEND,
+                                     .append = {.session_id = slice_of_string("large"),
+                                                .n_events = 1,
+                                                .events = &event,
+                                                .has_create = true}};
+
+    assert_non_null(data);
+    memset(data, 'x', LIMIT_EVENT_DATA_BYTES);
+    data[0] = data[LIMIT_EVENT_DATA_BYTES - 1] = '"';
+    event.data = slice_of(data, LIMIT_EVENT_DATA_BYTES);
+    for (unsigned i = 0; i < 6; i++) { /* Half of them are copied, and half are followed. */
+        if (i == 3) {
+            mirror_fixture_begin(f);
+            mirror_fixture_await(f);
+        }
+        state_operate(f->state, &append);
+    }
+    free(data);
+    mirror_fixture_check(f);
+    assert_int_equal(postgres_fixture_count(f->pg, "FROM events WHERE session_id = 'large'"), 6);
+}
+
 static void two_that_mirror_at_once_do_no_harm(void **state)
 {
     struct mirror_fixture *f = *state;
@@ -355,6 +382,7 @@ int main(void)
         TEST(the_tables_are_what_the_state_is),
         TEST(a_state_that_is_there_is_copied),
         TEST(what_jsonb_cannot_hold_is_there_as_text),
+        TEST(the_largest_events_are_mirrored),
         TEST(two_that_mirror_at_once_do_no_harm),
         TEST(who_is_not_chosen_stands_by),
         TEST(who_is_not_chosen_stands_in),

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "base/core/limits.h"
 #include "tests/lib/api/cli_fixture.h"
 #include "tests/lib/base/scratch.h"
 #include "tests/lib/tools/stopped_clock.h"
@@ -85,6 +86,29 @@ static void another_node_goes_on_behind_the_last_event(void **state)
     assert_null(strstr(stub_server_request(servers[0], 0), "Last-Event-ID"));
     cli_header_of(stub_server_request(servers[1], 0), "Last-Event-ID", value);
     assert_string_equal(value, "2");
+}
+
+static void a_frame_may_come_in_many_pieces(void **state)
+{
+    struct cli_fixture *f = *state;
+    struct buffer frames = BUFFER_EMPTY;
+    struct stub_step steps[] = {{STUB_ANSWER, 200, STREAM, NULL}, GONE, STUB_LAST};
+    struct capture capture;
+    enum cli_exit code;
+
+    memset(buffer_extend(&frames, LIMIT_EVENT_DATA_BYTES), ':', LIMIT_EVENT_DATA_BYTES);
+    buffer_append_string(&frames, "\n" EVENT("1", "1") EVENT("2", "2"));
+    buffer_append_byte(&frames, 0);
+    steps[0].body = (const char *)frames.data;
+    (void)cli_serve(f, steps);
+
+    begin_capture(&capture, stdout);
+    code = cli_call(f, "session", "events", "s1", "--follow", "--after", "0", "-t", CLI_PATIENCE,
+                    NULL);
+    end_capture(&capture);
+    assert_int_equal(code, CLI_NOT_FOUND);
+    assert_string_equal(capture.text, "1  t  now  1\n2  t  now  2\n");
+    buffer_close(&frames);
 }
 
 static void json_comes_a_line_for_each_event(void **state)
@@ -164,6 +188,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, cli_setup, cli_teardown)
     const struct CMUnitTest tests[] = {
         TEST(another_node_goes_on_behind_the_last_event),
+        TEST(a_frame_may_come_in_many_pieces),
         TEST(json_comes_a_line_for_each_event),
         TEST(watch_prints_a_line_for_each_change),
         TEST(it_says_why_no_node_answers),
