@@ -110,6 +110,12 @@ export function isAbsence(error: unknown): boolean {
   return error instanceof NotFound && error.type !== undefined && error.type !== 'namespace-not-found'
 }
 
+/** A 4xx that trying again cannot help. */
+export function isRefusal(error: unknown): boolean {
+  const status = error instanceof HoldfastError ? (error.status ?? 0) : 0
+  return status >= 400 && status < 500 && status !== 408 && status !== 429
+}
+
 /** Turns the absence of the resource into undefined. */
 export async function unlessAbsent<T>(call: Promise<T>): Promise<T | undefined> {
   try {

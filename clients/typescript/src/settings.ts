@@ -10,13 +10,13 @@ export type TokenSource = (context: { refresh: boolean }) => string | undefined 
 
 export interface HoldfastOptions {
   /** URLs of nodes or balancers, as a list or separated by commas. In Node, HOLDFAST_ENDPOINTS by default. */
-  endpoints?: string | readonly string[]
+  endpoints?: string | readonly string[] | undefined
   /** In Node, HOLDFAST_NAMESPACE by default; otherwise `default`. */
-  namespace?: string
+  namespace?: string | undefined
   /** In Node, HOLDFAST_TOKEN by default. */
-  token?: string | TokenSource
+  token?: string | TokenSource | undefined
   /** Only in Node: the certificates to trust instead of the system's, as PEM or as a file's name. HOLDFAST_CA by default. */
-  ca?: string | Uint8Array
+  ca?: string | Uint8Array | undefined
   /** Sends the token over `http://` to other machines, too, as a service mesh needs it. */
   allow_plain_http?: boolean
   /** Of reads; `linearizable` by default. */
@@ -31,7 +31,7 @@ export interface HoldfastOptions {
 
 export interface Platform {
   transport(options: HoldfastOptions): Transport
-  fillRandom(bytes: Uint8Array<ArrayBuffer>): unknown
+  fillRandom(bytes: Uint8Array): unknown
   hostname(): string
   /** Adds what the environment says. */
   withDefaults(options: HoldfastOptions): HoldfastOptions

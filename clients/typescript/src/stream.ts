@@ -2,7 +2,7 @@
 import { Attempts, isFailure, type Failure, type Success } from './attempts.js'
 import { errorOf, targetOf } from './call.js'
 import type { Cluster } from './cluster.js'
-import { InvalidArgument, messageOf } from './errors.js'
+import { InvalidArgument, isRefusal, messageOf } from './errors.js'
 import { FrameParser } from './frames.js'
 import { ABORTED, TIMED_OUT, now, within } from './time.js'
 
@@ -54,9 +54,6 @@ async function* readFrames({ response, exchange }: Success, stream: Stream): Asy
   }
 }
 
-const isFinal = ({ problem: { status = 0 } }: Failure): boolean =>
-  status >= 400 && status < 500 && status !== 408 && status !== 429
-
 /** Ends when the signal aborts. Throws after a 4xx that a retry cannot help. */
 export async function* follow(
   cluster: Cluster,
@@ -84,7 +81,8 @@ export async function* follow(
     }
     if (failure.cause instanceof InvalidArgument) throw failure.cause
     const shouldRefresh = attempts.shouldRefreshToken(failure)
-    if (isFinal(failure) && !shouldRefresh) throw errorOf(failure, facts)
+    const error = errorOf(failure, facts)
+    if (isRefusal(error) && !shouldRefresh) throw error
     cluster.report(errorOf({ ...failure, reason: `${failure.reason}; reconnecting` }, facts))
     if (!shouldRefresh) await attempts.moveOn(hasLasted ? undefined : failure)
     if (hasLasted) attempts = new Attempts(cluster, signal)

@@ -1,6 +1,6 @@
 import * as is from './arguments.js'
 import type { Cluster } from './cluster.js'
-import { NotFound, OutcomeUnknown, Unavailable, isAbsence } from './errors.js'
+import { HoldfastError, isAbsence, isRefusal } from './errors.js'
 import { sessionNews, toSessionFrame, type SessionFrame } from './follow.js'
 import { List } from './list.js'
 import { Backoff, sleep } from './time.js'
@@ -89,10 +89,10 @@ export class View<Data = unknown, Part = unknown> {
     if (isAbsence(error)) {
       this.#last = undefined
       this.#clear()
-      if ((error as NotFound).status === 404) return true // It may be created yet.
+      if ((error as HoldfastError).status === 404) return true // It may be created yet.
     }
     this.#cluster.report(error)
-    if (error instanceof Unavailable || error instanceof OutcomeUnknown) return true
+    if (error instanceof HoldfastError && !isRefusal(error)) return true
     this.#publish({ connected: false, error: error as Error })
     return false
   }

@@ -3,7 +3,7 @@ import * as is from './arguments.js'
 import { bodyOf, call } from './call.js'
 import type { Client } from './client.js'
 import type { Cluster, Scope } from './cluster.js'
-import { HoldfastError, KnownError, isAbsence } from './errors.js'
+import { KnownError, isAbsence, isRefusal } from './errors.js'
 import { repeatable, withQuery, write, type Operation } from './operation.js'
 import { Run, type Handler, type RunContext, type StopReason } from './run.js'
 import { Backoff, after, now, sleep, within } from './time.js'
@@ -54,9 +54,6 @@ const checkOptions = is.object({
   metadata: is.metadata,
   describeError: is.callback,
 })
-
-const isRefusal = (error: unknown): boolean =>
-  error instanceof HoldfastError && error.status !== undefined && error.status >= 400 && error.status < 500
 
 export class Worker {
   /** The name of the instance. */
@@ -128,8 +125,8 @@ export class Worker {
           if (signal.aborted) break
           if (this.#epoch !== undefined && isAbsence(error)) this.#epoch = undefined
           else if (isRefusal(error)) throw error
+          else this.#noteFailure(began)
           this.#cluster.report(error)
-          this.#noteFailure(began)
           await sleep(backoff.next(), signal)
         }
       }

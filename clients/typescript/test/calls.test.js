@@ -19,7 +19,10 @@ const UNAUTHENTICATED = problem(401, 'unauthenticated')
 async function serve(t, listener) {
   const server = createServer(listener).listen(0, '127.0.0.1')
   server.keepAliveTimeout = 0 // No limit.
-  t.after(() => server.close().closeAllConnections())
+  t.after(() => {
+    server.close()
+    server.closeAllConnections()
+  })
   await once(server, 'listening')
   return `http://127.0.0.1:${server.address().port}`
 }

@@ -307,6 +307,16 @@ test('rule 26: a process that was blocked polls first, keeps its task, and repor
   assert.equal(blocked().length, 2)
 })
 
+test('rule 26: a process that wakes without its registration still names its task', async (t) => {
+  const { fake, poll, task } = await startWithTask(t, { ttl_ms: 1000 })
+  fake.clock.jump(2000)
+  await poll()
+  await fake.answer(POLL, problem(404, 'not-found'))
+  await fake.tick(10)
+  await fake.answer(REGISTER, { status: 201, json: { epoch: 6 } })
+  assert.deepEqual([(await poll()).holding, task.signal.aborted], [{ t: 7 }, false])
+})
+
 test('rule 27: closing releases what still comes, waits for the handlers, and unregisters', async (t) => {
   const { fake, worker, poll, runs } = await startWithTask(t, { concurrency: 2 })
   const closing = watch(worker.close())
