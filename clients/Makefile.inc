@@ -11,6 +11,7 @@ client_tests = \
 
 # The suite "clients".
 clients_tests = \
+	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/failover.test.js \
 	clients/typescript/test/full/methods.test.js \
 	clients/typescript/test/full/package.test.js

@@ -1,0 +1,79 @@
+// One answer as a page sees it: the chunks of its draft, and then those that the draft has not brought.
+import type { UIMessage, UIMessageChunk } from 'ai'
+
+import { hasEnded } from '../tasks.js'
+import type { ChatState, TaskState } from './log.js'
+import { assemble, missingChunks } from './messages.js'
+import type { Frame, Route } from './route.js'
+
+export interface Turn {
+  task_id: string
+  /** Where the log ended before the answer. */
+  after_seq: number
+  /** The assistant's message that the answer continues. */
+  base: UIMessage | undefined
+}
+
+export type Ending =
+  | { type: 'answered' | 'cancelled'; state: ChatState }
+  | { type: 'failed'; state: ChatState; message: string }
+  /** The chunks were those of an attempt that has not succeeded. */
+  | { type: 'obsolete' }
+
+/** `hasBase`: the chat's stream begins with the message that is continued. Ends with nothing if the frames end. */
+export async function* chunksOf(
+  { task_id, after_seq, base }: Turn,
+  hasBase: boolean,
+  frames: AsyncIterable<Frame>,
+  route: Route,
+): AsyncGenerator<UIMessageChunk, Ending | undefined> {
+  const delivered: UIMessageChunk[] = []
+  let draft_id: string | undefined
+
+  function* deliver(chunks: UIMessageChunk[]): Generator<UIMessageChunk> {
+    for (const chunk of chunks) {
+      yield structuredClone(chunk) // The chat keeps data chunks, and changes them.
+      if (delivered.push(chunk) > 1 || hasBase || base === undefined) continue
+      yield { type: 'message-metadata', messageMetadata: base.metadata }
+      yield* missingChunks(base, { isQuiet: true })
+    }
+  }
+
+  async function* finish(task: TaskState | null): AsyncGenerator<UIMessageChunk, Ending> {
+    const state = await route.load()
+    if (task?.status === 'failed')
+      return { type: 'failed', state, message: task.error?.message ?? `${task.error?.type}` }
+    const answer = state.entries.find(({ seq, message }) => seq > after_seq && message.id === (base?.id ?? task_id))
+    if (answer === undefined || task?.status === 'cancelled') return { type: 'cancelled', state }
+    if (draft_id !== undefined && draft_id !== answer.event_id) return { type: 'obsolete' }
+
+    const { message, finish_reason } = answer
+    if (draft_id === undefined) yield* deliver([{ type: 'start', messageId: message.id }])
+    const { parts } = (await assemble(base, delivered)).message
+    const ids = delivered.flatMap((chunk) =>
+      chunk.type === 'text-start' || chunk.type === 'reasoning-start' ? chunk.id : [],
+    )
+    yield* missingChunks(structuredClone(message), { parts, ids })
+    yield { type: 'finish', finishReason: finish_reason, messageMetadata: message.metadata }
+    return { type: 'answered', state }
+  }
+
+  for await (const frame of frames) {
+    if (frame.type === 'draft') {
+      const [first] = frame.parts
+      if (frame.id !== draft_id) {
+        if (frame.from > 0 || first?.type !== 'start' || first.messageId !== (base?.id ?? task_id)) continue
+        if (draft_id !== undefined) return { type: 'obsolete' }
+        draft_id = frame.id
+      }
+      if (frame.from <= delivered.length) yield* deliver(frame.parts.slice(delivered.length - frame.from))
+    } else if (frame.type === 'task' && frame.task.id === task_id) {
+      if (hasEnded(frame.task)) return yield* finish(frame.task)
+    } else if (frame.type === 'open') {
+      // A stream does not tell of a task that has ended before it, unless that is the newest.
+      const task = await route.task(task_id)
+      if (task === null || hasEnded(task)) return yield* finish(task)
+    }
+  }
+  return undefined
+}
