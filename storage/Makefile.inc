@@ -273,6 +273,7 @@ tests_unit_storage_kv_test_flush_faults_LDFLAGS = \
 	$(AM_LDFLAGS) -Wl,--wrap=mdb_env_create,--wrap=mdb_env_open,--wrap=mdb_txn_begin,--wrap=mdb_txn_renew \
 	-Wl,--wrap=mdb_txn_commit,--wrap=mdb_dbi_open,--wrap=mdb_get,--wrap=mdb_put \
 	-Wl,--wrap=mdb_cursor_open,--wrap=mdb_cursor_get,--wrap=mdb_cursor_put,--wrap=mdb_cursor_del
+tests_unit_storage_kv_test_front_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=memtable_next
 tests_unit_storage_machine_test_journal_LDFLAGS = $(FAULTS)
 tests_unit_storage_machine_test_journal_hold_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=files_space
 tests_unit_storage_machine_test_replay_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit

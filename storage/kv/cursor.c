@@ -29,6 +29,7 @@ struct cursor {
     struct layer layers[LAYERS];
     enum direction direction;
     struct slice current; /* The key that was found last; borrows from a layer. */
+    struct slice prefix;  /* Of cursor_limit(); empty: there is no limit. */
 };
 
 enum status cursor_open(struct txn *txn, struct cursor **cursor)
@@ -54,6 +55,11 @@ void cursor_close(struct cursor *cursor)
         mdb_cursor_close(cursor->mdb);
         free(cursor);
     }
+}
+
+void cursor_limit(struct cursor *cursor, struct slice prefix)
+{
+    cursor->prefix = prefix;
 }
 
 /* --- One memtable --- */
@@ -185,6 +191,14 @@ static enum status advance(struct cursor *cursor, struct slice key)
     return status;
 }
 
+static bool is_past_limit(const struct cursor *cursor, struct slice key)
+{
+    if (cursor->prefix.size == 0 || slice_starts_with(key, cursor->prefix)) {
+        return false;
+    }
+    return (slice_compare(key, cursor->prefix) > 0) == (cursor->direction == FORWARD);
+}
+
 /* The layer that stands nearest, the youngest of several; NULL at the end. */
 static struct layer *nearest(struct cursor *cursor)
 {
@@ -202,7 +216,7 @@ static struct layer *nearest(struct cursor *cursor)
             best = layer;
         }
     }
-    return best;
+    return best == NULL || is_past_limit(cursor, best->key) ? NULL : best;
 }
 
 static enum status take(struct cursor *cursor, struct slice *found, struct slice *payload)

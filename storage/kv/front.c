@@ -73,6 +73,7 @@ enum status txn_seek(struct txn *txn, struct slice from, struct slice prefix, st
     if (status != STATUS_OK) {
         return status;
     }
+    cursor_limit(cursor, prefix);
     status = cursor_seek(cursor, from, key, payload);
     cursor_close(cursor);
     return status == STATUS_OK && !slice_starts_with(*key, prefix) ? STATUS_END : status;

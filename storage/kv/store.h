@@ -129,6 +129,9 @@ MUST_USE enum status txn_first(struct txn *txn, struct slice prefix, struct slic
 struct cursor;
 MUST_USE enum status cursor_open(struct txn *txn, struct cursor **cursor);
 void cursor_close(struct cursor *cursor);
+/* End each walk with STATUS_END where it leaves the keys that begin with @prefix, which is borrowed.
+ * Without this, looking for the next record passes all deletions of the neighboring keys. */
+void cursor_limit(struct cursor *cursor, struct slice prefix);
 /* The first record at or after @key. STATUS_END behind the last. */
 MUST_USE enum status cursor_seek(struct cursor *cursor, struct slice key, struct slice *found,
                                  struct slice *payload);

@@ -199,6 +199,7 @@ enum status view_walk_page(struct view *view, const struct view_walk *walk, stru
     if (status != STATUS_OK) {
         return status;
     }
+    cursor_limit(cursor, key_slice(&walk->prefix));
     if (position->size > 0) {
         buffer_append_slice(&last, slice_from(buffer_slice(position), 1));
     }

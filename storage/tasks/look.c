@@ -322,6 +322,7 @@ enum status look_ready(struct view *view, uint64_t namespace_id, struct slice ag
     if (status != STATUS_OK) {
         return status;
     }
+    cursor_limit(cursor, key_slice(&prefix));
     status = cursor_seek(cursor, key_slice(&first), &found, &payload);
     if (status == STATUS_OK && slice_starts_with(found, key_slice(&prefix)) &&
         !key_parse_task_ready(found, &id, &place, &ready->first)) {

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "storage/kv/memtable.h"
 #include "storage/kv/store.h"
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/storage/state.h"
@@ -184,6 +185,46 @@ static void a_reader_sees_the_first_record_of_its_moment(void **state)
     txn_reader_close(reader);
 }
 
+static unsigned n_steps;
+
+struct memtable_node *__real_memtable_next(struct memtable_node *node);
+struct memtable_node *__wrap_memtable_next(struct memtable_node *node);
+
+struct memtable_node *__wrap_memtable_next(struct memtable_node *node)
+{
+    n_steps++;
+    return __real_memtable_next(node);
+}
+
+/* Each task that ended looked for its parts, and so passed all tasks that had left the queue. */
+static void a_seek_does_not_pass_the_deletions_after_its_prefix(void **state)
+{
+    struct random_keys r = {.state = *state};
+    uint8_t key[] = {KIND, 2, 0};
+    const uint8_t empty[] = {KIND, 1};
+    struct slice prefix = slice_of(empty, sizeof empty);
+    struct slice payload;
+    struct slice found;
+
+    begin(&r);
+    for (key[2] = 0; key[2] < 200; key[2]++) {
+        assert_int_equal(txn_put(r.txn, slice_of(key, sizeof key), prefix), STATUS_OK);
+    }
+    txn_commit(r.txn);
+    store_freeze(r.state->store);
+    assert_int_equal(store_flush(r.state->store, &r.state->error), STATUS_OK);
+    begin(&r);
+    for (key[2] = 0; key[2] < 200; key[2]++) {
+        assert_int_equal(txn_delete(r.txn, slice_of(key, sizeof key)), STATUS_OK);
+    }
+    n_steps = 0;
+
+    assert_int_equal(txn_seek(r.txn, prefix, prefix, &found, &payload), STATUS_END);
+
+    assert_int_equal(n_steps, 0);
+    txn_commit(r.txn);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -191,6 +232,8 @@ int main(void)
                                         state_setup, state_teardown),
         cmocka_unit_test_setup_teardown(a_reader_sees_the_first_record_of_its_moment, state_setup,
                                         state_teardown),
+        cmocka_unit_test_setup_teardown(a_seek_does_not_pass_the_deletions_after_its_prefix,
+                                        state_setup, state_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
