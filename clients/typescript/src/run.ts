@@ -4,6 +4,7 @@ import { pathOf } from './builders.js'
 import { call } from './call.js'
 import type { Client } from './client.js'
 import type { Cluster, Scope } from './cluster.js'
+import type { Completions } from './completions.js'
 import { Draft, type DraftOptions } from './draft.js'
 import { HoldfastError, InvalidArgument, KnownError, messageOf } from './errors.js'
 import { write, type Operation } from './operation.js'
@@ -80,9 +81,15 @@ export interface RunContext {
   cluster: Cluster
   handler: Handler<never>
   clientOf(scope: Scope): Client
+  completions: Completions
   describeError?: (error: unknown, task: Task) => ErrorFields
   /** Aborts when the worker sends nothing more. */
   silenced: AbortSignal
+}
+
+/** Repeats the request until it is answered, or the worker sends nothing more. */
+export async function sendEnd({ cluster, silenced }: RunContext, operation: Operation): Promise<void> {
+  await call({ cluster }, operation, { deadline_ms: Infinity, signal: silenced })
 }
 
 const statusOf = (error: unknown): number => (error instanceof HoldfastError ? (error.status ?? 0) : 0)
@@ -188,15 +195,16 @@ export class Run {
     return write('POST', `${pathOf('tasks', this.row.id)}/${name}`, { epoch: this.row.epoch, ...fields })
   }
 
-  async #send(operation: Operation): Promise<void> {
-    await call({ cluster: this.#context.cluster }, operation, { deadline_ms: Infinity, signal: this.#context.silenced })
+  #send(operation: Operation): Promise<void> {
+    return sendEnd(this.#context, operation)
   }
 
   async #succeed(result: unknown): Promise<void> {
     const isCancelled = this.stop_reason === 'cancelled'
     if (result !== undefined && !isCancelled) is.json(result, 'result')
     const end = isCancelled ? this.#step('release', {}) : this.#step('complete', { result })
-    await this.#send(this.#effects.length === 0 ? end : transactionOf([...this.#effects, end]))
+    if (this.#effects.length > 0) await this.#send(transactionOf([...this.#effects, end]))
+    else await (isCancelled ? this.#send(end) : this.#context.completions.send(end))
   }
 
   #endAfter(error: unknown): Promise<void> {

@@ -3,9 +3,10 @@ import * as is from './arguments.js'
 import { bodyOf, call } from './call.js'
 import type { Client } from './client.js'
 import type { Cluster, Scope } from './cluster.js'
+import { Completions } from './completions.js'
 import { KnownError, isAbsence, isRefusal } from './errors.js'
 import { repeatable, withQuery, write, type Operation } from './operation.js'
-import { Run, type Handler, type RunContext, type StopReason } from './run.js'
+import { Run, sendEnd, type Handler, type RunContext, type StopReason } from './run.js'
 import { Backoff, after, now, sleep, within } from './time.js'
 import type { ErrorFields, PollResult, Task } from './types.js'
 
@@ -94,7 +95,14 @@ export class Worker {
       .replace(/[^\w.-]/g, '-')
       .slice(0, 100)}-${cluster.uuid().slice(-12)}`
     this.#cluster = cluster
-    this.#context = { cluster, handler, clientOf, describeError: options.describeError, silenced: this.#ending.signal }
+    this.#context = {
+      cluster,
+      handler,
+      clientOf,
+      completions: new Completions((operation) => sendEnd(this.#context, operation)),
+      describeError: options.describeError,
+      silenced: this.#ending.signal,
+    }
     this.#path = `agents/${agent_id}/instances/${this.name}`
     this.#options = { ...options }
     this.#ttl_ms = options.ttl_ms ?? 15_000

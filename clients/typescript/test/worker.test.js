@@ -151,6 +151,51 @@ test('rule 21: ids that are names of Object.prototype are ids like any other', a
   assert.deepEqual(Object.keys((await poll()).holding), ['__proto__', 'constructor'])
 })
 
+/** The handlers of `count` tasks return together. */
+async function finishTogether(t, count, resultOf = (i) => i) {
+  const started = await start(t, { concurrency: count })
+  await started.poll(Array.from({ length: count }, (_, i) => row(`t${i}`)))
+  started.runs.forEach((run, i) => run.finish(resultOf(i, run.task)))
+  return started
+}
+
+test('rule 23: tasks without effects that end together share a transaction, and are held until it is answered', async (t) => {
+  const { fake, poll } = await finishTogether(t, 2)
+  const first = await fake.answer(/transactions/, 'cut')
+  assert.deepEqual(first.body.ops, [
+    { method: 'POST', path: 'tasks/t0/complete', body: { epoch: 7, result: 0 } },
+    { method: 'POST', path: 'tasks/t1/complete', body: { epoch: 7, result: 1 } },
+  ])
+  await poll()
+  const second = await fake.answer(/transactions/)
+  assert.deepEqual([second.text, second.headers], [first.text, first.headers])
+  assert.deepEqual((await poll()).holding, { t0: 7, t1: 7 })
+  assert.deepEqual((await poll()).holding, {})
+  await fake.expectNo(OF_A_TASK)
+})
+
+test('rule 23: after a shared transaction was refused, only the task that is refused alone fails', async (t) => {
+  const { fake } = await finishTogether(t, 2)
+  await fake.answer(/transactions/, FENCED)
+  await fake.answer(/tasks\/t0\/complete/)
+  await fake.answer(/tasks\/t1\/complete/, FENCED)
+  await fake.answer(/tasks\/t1\/fail/, FENCED)
+  await fake.expectNo(OF_A_TASK)
+})
+
+test('rule 23: a task with effects or a large result shares no transaction', async (t) => {
+  const longest = 'x'.repeat(4096 - '{"epoch":7,"result":""}'.length)
+  const results = [() => longest, () => `${longest}x`, (task) => task.effects.items.put('k', 1), () => null]
+  const { fake } = await finishTogether(t, 4, (i, task) => results[i](task))
+  const pathsOf = async () => (await fake.answer(/transactions/)).body.ops.map(({ path }) => path)
+  assert.deepEqual([await pathsOf(), await pathsOf()].sort(), [
+    ['items/k', 'tasks/t2/complete'],
+    ['tasks/t0/complete', 'tasks/t3/complete'],
+  ])
+  await fake.answer(/tasks\/t1\/complete/)
+  await fake.expectNo(OF_A_TASK)
+})
+
 test("rule 22: the handler's client fences every write but the release of a lock", async (t) => {
   const { fake, task } = await startWithTask(t)
   const { client } = task
