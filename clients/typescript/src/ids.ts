@@ -1,10 +1,16 @@
-import { hex, utf8 } from './encoding.js'
+import { concat, hex, utf8 } from './encoding.js'
 import { InvalidArgument } from './errors.js'
 import { sha256 } from './sha256.js'
 
 const LONGEST_ID = 128
 
 export const isId = (text: string): boolean => /^[\w.:@-]{1,128}$/.test(text) && text !== '.' && text !== '..'
+
+/** UTF-8, in which half a surrogate pair has its own three bytes. TextEncoder would turn each into U+FFFD. */
+function bytesOf(text: string): Uint8Array {
+  const half = (code: number) => Uint8Array.of(0xed, 0x80 | ((code >> 6) & 0x3f), 0x80 | (code & 0x3f))
+  return concat(text.split(/(\p{Cs})/u).map((part, i) => (i % 2 === 0 ? utf8(part) : half(part.charCodeAt(0)))))
+}
 
 /**
  * Maps any string to an id that the API accepts, and different strings to different ids. A valid id stays as it is,
@@ -13,7 +19,7 @@ export const isId = (text: string): boolean => /^[\w.:@-]{1,128}$/.test(text) &&
 export function safeId(id: string): string {
   if (typeof id !== 'string') throw new InvalidArgument('id', 'must be a string')
   if (isId(id) && !id.startsWith('@')) return id
-  const bytes = utf8(id)
+  const bytes = bytesOf(id)
   let escaped = '@'
   for (const byte of bytes.subarray(0, LONGEST_ID)) {
     const character = String.fromCharCode(byte)
