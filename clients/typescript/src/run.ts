@@ -66,6 +66,8 @@ export interface RunningTask<Payload = unknown> extends Omit<Task, 'payload' | '
   readonly stop_reason: StopReason | undefined
   /** Operations that are executed together with the end of the task, or not at all. */
   readonly effects: Transaction
+  /** Takes back one of the effects, by the index that its method has returned. */
+  discardEffect(index: number): void
   /** A client whose writes are refused with `Fenced` once this attempt is over. */
   readonly client: Client
   /** A new draft in the task's session. It is stopped when the handler returns. */
@@ -99,6 +101,7 @@ export class Run {
   stop_reason: StopReason | undefined
   readonly #context: RunContext
   readonly #effects: Step[] = []
+  #discarded: Set<number> | undefined
   readonly #drafts: Draft<never>[] = []
   #stopper: AbortController | undefined
   /** Nothing is sent for the task. */
@@ -173,6 +176,12 @@ export class Run {
       get effects() {
         return getEffects()
       },
+      discardEffect: (index) => {
+        is.rule((value) => Number.isInteger(value) && index in this.#effects, 'that of an effect')(index, 'index')
+        if (this.state === 'ending') throw new InvalidArgument('the effects', 'were already sent')
+        this.#discarded ??= new Set()
+        this.#discarded.add(index)
+      },
       get client() {
         return (client ??= clientOf(scope))
       },
@@ -203,7 +212,8 @@ export class Run {
     const isCancelled = this.stop_reason === 'cancelled'
     if (result !== undefined && !isCancelled) is.json(result, 'result')
     const end = isCancelled ? this.#step('release', {}) : this.#step('complete', { result })
-    if (this.#effects.length > 0) await this.#send(transactionOf([...this.#effects, end]))
+    const effects = this.#effects.filter((_, index) => !this.#discarded?.has(index))
+    if (effects.length > 0) await this.#send(transactionOf([...effects, end]))
     else await (isCancelled ? this.#send(end) : this.#context.completions.send(end))
   }
 

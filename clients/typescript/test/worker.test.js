@@ -258,6 +258,20 @@ test('rule 23: effects and complete are one transaction, which has one key and n
   ])
 })
 
+test('rule 23: a discarded effect is not sent', async (t) => {
+  const { fake, run, task } = await startWithTask(t)
+  const [first, last] = ['a', 'b'].map((key) => task.effects.items.put(key, 1))
+  task.discardEffect(first)
+  assert.throws(() => task.discardEffect(last + 1), { argument: 'index' })
+  run.finish()
+  const { ops } = (await fake.take(/transactions/)).body
+  assert.deepEqual(
+    ops.map(({ path }) => path),
+    ['items/b', 'tasks/t/complete'],
+  )
+  assert.throws(() => task.discardEffect(last), /already sent/)
+})
+
 for (const refusal of [FENCED, problem(413, 'too-large'), problem(507, 'quota-exceeded')]) {
   test(`rule 23: after ${refusal.json.type}, the task is held until a fail gets 404 or 409`, async (t) => {
     const { fake, poll, run, task } = await startWithTask(t)
