@@ -12,8 +12,13 @@ client_tests = \
 # The suite "clients".
 clients_tests = \
 	clients/typescript/test/full/ai.test.js \
+	clients/typescript/test/full/express-session.test.js \
 	clients/typescript/test/full/failover.test.js \
+	clients/typescript/test/full/integration-types.test.js \
+	clients/typescript/test/full/langgraph-validation.test.js \
+	clients/typescript/test/full/langgraph.test.js \
 	clients/typescript/test/full/methods.test.js \
+	clients/typescript/test/full/openai-agents.test.js \
 	clients/typescript/test/full/package.test.js
 
 # Without what npm and the compiler have put there.

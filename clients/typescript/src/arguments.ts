@@ -33,6 +33,15 @@ export const limit_ms = rule(
   'a number of milliseconds, or Infinity',
 )
 export const signal = rule((value) => isObject(value) && 'aborted' in value, 'an AbortSignal')
+// Not instanceof: an application may load two copies of the package.
+export const client = rule(
+  (value) => isObject(value) && typeof value['transaction'] === 'function',
+  'a Holdfast client',
+)
+export const runningTask = rule(
+  (value) => isObject(value) && 'effects' in value,
+  "the task that a worker's handler got",
+)
 export const id = rule(
   (value) => isText(value) && isId(value),
   '1 to 128 letters, digits or . _ : @ -, and not "." or ".."; safeId() converts any other string',

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Holdfast } from 'holdfast-client'
 
 // The one limit for waiting, as in tests/lib/base/patience.h. It detects a hang, and says nothing about speed.
-const PATIENCE_MS = 120_000
+export const PATIENCE_MS = 120_000
 const DAEMON = process.env.HOLDFASTD ?? './holdfastd'
 
 /** How many rounds a test makes: few, or many in the full run. */

@@ -1,0 +1,219 @@
+// The checkpointer for LangGraph.
+import type { RunnableConfig } from '@langchain/core/runnables'
+import {
+  BaseCheckpointSaver,
+  INTERRUPT,
+  RESUME,
+  type ChannelVersions,
+  type Checkpoint,
+  type CheckpointListOptions,
+  type CheckpointMetadata,
+  type CheckpointTuple,
+  type DeltaChannelHistory,
+  type PendingWrite,
+  type SerializerProtocol,
+} from '@langchain/langgraph-checkpoint'
+
+import * as is from '../arguments.js'
+import type { Client } from '../client.js'
+import { InvalidArgument } from '../errors.js'
+import type { RunningTask } from '../run.js'
+import { ATTEMPT, attemptOf, hasThread, placeOf, threadOf, userOf, type Attempt } from './config.js'
+import { ThreadKeys, lastSegmentOf, threadPrefixesOf, type CheckpointRecord, type ThreadRecord } from './layout.js'
+import { Reader, type CheckpointRow, type WritesRow } from './reader.js'
+import { CURRENT, only, readRanges } from './requests.js'
+import { select } from './select.js'
+import { Writer } from './writer.js'
+
+/** `list` reads the values of this many checkpoints at a time. */
+const LOADED_TOGETHER = 6
+/** The task of the writes that come from a `Command`. */
+const NO_TASK = '00000000-0000-0000-0000-000000000000'
+
+export interface HoldfastSaverOptions {
+  /** Replaces LangGraph's serializer. */
+  serde?: SerializerProtocol
+  /** Of how many channels the saver remembers the last value's length and digest; 10 000 by default. */
+  cache_size?: number
+}
+
+export interface Thread {
+  thread_id: string
+  user_id: string | null
+  /** When its last checkpoint was written. */
+  updated_at: string
+}
+
+/** Naming LangGraph's lists here keeps them from being inferred as read-only. */
+export type RunConfig = RunnableConfig & {
+  [List in 'streamMode' | 'interruptBefore' | 'interruptAfter' | 'outputKeys']?: string | string[]
+}
+
+/** A `Command` gets the names of the graph's nodes only as a direct argument of `invoke`, so no graph would take it. */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any
+export type Prepared<Input> = Input extends { lg_name: 'Command' } ? any : Input | null
+
+const checkOptions = is.object({
+  serde: is.rule((value) => typeof Object(value).dumpsTyped === 'function', 'a serializer of LangGraph'),
+  cache_size: is.integer(1),
+})
+
+/** An earlier attempt of the task has already run up to an interrupt. */
+const hasInterrupted = (attempt: Attempt, writes: WritesRow[]): boolean =>
+  writes.some(({ value }) => value.writer === attempt.writer && value.writes[0]?.[1] === INTERRUPT)
+
+/** Keeps the threads of LangGraph as items below `lg-js/`: `graph.compile({ checkpointer: new HoldfastSaver(hf) })`. */
+export class HoldfastSaver extends BaseCheckpointSaver {
+  readonly #hf: Client
+  readonly #writer: Writer
+
+  constructor(hf: Client, options: HoldfastSaverOptions = {}) {
+    is.client(hf, 'hf')
+    checkOptions(options, 'options')
+    super(options.serde)
+    this.#hf = hf
+    this.#writer = new Writer(hf, this.serde, options.serde === undefined, options.cache_size ?? 10_000)
+  }
+
+  /**
+   * The arguments for `invoke` or `stream` in a task's handler. The run writes with the task's epoch, and a further
+   * attempt continues it instead of adding the input again.
+   */
+  async prepare<Input, const Config extends RunConfig>(
+    task: RunningTask<unknown>,
+    input: Input,
+    config: Config,
+  ): Promise<[Prepared<Input>, Config]> {
+    is.runningTask(task, 'task')
+    if (task.client.namespace !== this.#hf.namespace) {
+      throw new InvalidArgument('task', `must be in the saver's namespace, ${this.#hf.namespace}`)
+    }
+    const reader = this.#reader(placeOf(config ?? {}).keys)
+    const attempt: Attempt = { task_id: task.id, writer: `${task.id} ${task.created_at}`, client: task.client }
+    const [newest] = await reader.read<CheckpointRecord>(reader.rangeOf('', ''))
+    const hasBegun =
+      newest !== undefined &&
+      (newest.value.writer === attempt.writer ||
+        hasInterrupted(attempt, await reader.writesOf('', lastSegmentOf(newest.key))))
+    const user_id = userOf(config) ?? task.user_id
+    const configurable: Record<string, unknown> = { ...config.configurable, [ATTEMPT]: attempt }
+    if (user_id !== null) configurable['user_id'] ??= user_id
+    if (hasBegun) delete configurable['checkpoint_id']
+    return [
+      (hasBegun ? null : input) as Prepared<Input>,
+      { ...config, signal: config.signal ?? task.signal, configurable },
+    ]
+  }
+
+  async getTuple(config: RunnableConfig): Promise<CheckpointTuple | undefined> {
+    if (!hasThread(config)) return undefined
+    const { keys, ns, id } = placeOf(config)
+    const reader = this.#reader(keys)
+    const [rows, entries] = await readRanges(this.#hf, [reader.rangeOf(ns, id), only(keys.entry)])
+    this.#writer.rememberUser(keys, entries?.[0]?.user_id ?? null)
+
+    for await (const { tuple, writes, ends } of reader.load(rows as CheckpointRow[])) {
+      this.#writer.rememberEnds(keys, ns, ends)
+      // LangGraph would use the stored answer again, for the interrupt that followed it.
+      const attempt = attemptOf(config)
+      if (attempt !== undefined && hasInterrupted(attempt, writes)) {
+        tuple.pendingWrites = tuple.pendingWrites?.filter(([task, channel]) => task !== NO_TASK || channel !== RESUME)
+      }
+      return tuple
+    }
+    return undefined
+  }
+
+  /** Thread by thread and namespace by namespace, the newest checkpoint first. */
+  async *list(config: RunnableConfig, options: CheckpointListOptions = {}): AsyncGenerator<CheckpointTuple> {
+    let left = options.limit ?? Infinity
+    if (left <= 0) return
+    const threads = hasThread(config) ? [placeOf(config).keys] : this.threads()
+    for await (const { thread_id } of threads) {
+      const reader = this.#reader(new ThreadKeys(thread_id))
+      const rows = select(reader, config, options)
+      for (let isLast = false; !isLast;) {
+        const batch: CheckpointRow[] = []
+        while (!isLast && batch.length < Math.min(left, LOADED_TOGETHER)) {
+          const { done, value } = await rows.next()
+          if (done) isLast = true
+          else batch.push(value)
+        }
+        for await (const { tuple } of reader.load(batch)) {
+          yield tuple
+          if (--left <= 0) return
+        }
+      }
+    }
+  }
+
+  put(
+    config: RunnableConfig,
+    checkpoint: Checkpoint,
+    metadata: CheckpointMetadata,
+    newVersions: ChannelVersions,
+  ): Promise<RunnableConfig> {
+    return this.#writer.put(config, checkpoint, metadata, newVersions)
+  }
+
+  putWrites(config: RunnableConfig, writes: PendingWrite[], taskId: string, taskPath = ''): Promise<void> {
+    return this.#writer.putWrites(config, writes, taskId, taskPath)
+  }
+
+  override async getDeltaChannelHistory(options: {
+    config: RunnableConfig
+    channels: string[]
+  }): Promise<Record<string, DeltaChannelHistory>> {
+    const { keys, ns, id } = placeOf(options.config)
+    return this.#reader(keys).deltaHistory(ns, id, options.channels)
+  }
+
+  /** The random fraction keeps two branches of a thread from giving different values the same version. */
+  override getNextVersion(current: number | undefined): number {
+    if (current !== undefined && typeof current !== 'number') throw new InvalidArgument('version', 'must be a number')
+    return Math.floor(current ?? 0) + 1 + Math.random() / 2
+  }
+
+  /** It can be repeated if it fails. The thread must not run meanwhile. */
+  async deleteThread(threadId: string): Promise<void> {
+    const keys = threadOf(threadId, 'threadId')
+    await this.#hf.items.deletePrefix(keys.checkpoints())
+    await this.#hf.items.deletePrefix(keys.all)
+    await this.#hf.items.delete(keys.entry)
+    this.#writer.rememberUser(keys, null)
+  }
+
+  /** The threads whose ids begin with the prefix, read page by page. */
+  async *threads(prefix = ''): AsyncGenerator<Thread, void> {
+    is.anyText(prefix, 'prefix')
+    for (const start of threadPrefixesOf(prefix)) {
+      for await (const row of this.#hf.items.list({ prefix: start, values: true, limit: 500, ...CURRENT })) {
+        const { thread_id } = row.value as ThreadRecord
+        if (thread_id.startsWith(prefix)) yield { thread_id, user_id: row.user_id, updated_at: row.updated_at }
+      }
+    }
+  }
+
+  /** Deletes the threads that got no checkpoint in this time, and returns their number. */
+  async deleteIdle(idle_ms: number, options: { signal?: AbortSignal } = {}): Promise<number> {
+    is.limit_ms(idle_ms, 'idle_ms')
+    is.object({ signal: is.signal })(options, 'options')
+    const limit = Date.now() - idle_ms
+    let deleted = 0
+    for await (const { thread_id, updated_at } of this.threads()) {
+      options.signal?.throwIfAborted()
+      if (Date.parse(updated_at) > limit) continue
+      // The thread may have run since its page was read.
+      const keys = new ThreadKeys(thread_id)
+      const [entry] = await this.#reader(keys).read(only(keys.entry))
+      if (entry?.updated_at !== updated_at) continue
+      await this.deleteThread(thread_id)
+      deleted++
+    }
+    return deleted
+  }
+
+  #reader(keys: ThreadKeys): Reader {
+    return new Reader(this.#hf, this.serde, keys)
+  }
+}

@@ -1,0 +1,161 @@
+// Turns checkpoints and pending writes into items.
+import type { RunnableConfig } from '@langchain/core/runnables'
+import {
+  WRITES_IDX_MAP,
+  type ChannelVersions,
+  type Checkpoint,
+  type CheckpointMetadata,
+  type PendingWrite,
+  type SerializerProtocol,
+} from '@langchain/langgraph-checkpoint'
+
+import * as is from '../arguments.js'
+import type { Client } from '../client.js'
+import { concat } from '../encoding.js'
+import { InvalidArgument, PreconditionFailed } from '../errors.js'
+import { attemptOf, placeOf, userOf } from './config.js'
+import { segmentOf, type CheckpointRecord, type ThreadKeys, type Value, type WritesRecord } from './layout.js'
+import { withoutUndefinedInMessages } from './messages.js'
+import { SMALL_RECORD, SMALL_VALUE, cut, type ChainEnd } from './pieces.js'
+import { Recent } from './recent.js'
+import { only, readRanges, writeAll, type Write } from './requests.js'
+
+export class Writer {
+  /** By the prefix of a channel's values. */
+  readonly #ends: Recent<ChainEnd>
+  /** By a thread's entry. Null: the thread has no user. */
+  readonly #users: Recent<string | null>
+
+  constructor(
+    private readonly hf: Client,
+    private readonly serde: SerializerProtocol,
+    private readonly isJsonPlus: boolean,
+    cache_size: number,
+  ) {
+    this.#ends = new Recent(cache_size)
+    this.#users = new Recent(cache_size)
+  }
+
+  rememberUser(keys: ThreadKeys, user_id: string | null): void {
+    this.#users.set(keys.entry, user_id)
+  }
+
+  /** Of the values that were read, by channel. */
+  rememberEnds(keys: ThreadKeys, ns: string, ends: Map<string, ChainEnd>): void {
+    for (const [channel, end] of ends) {
+      // A run may be ahead of the read, and only the end of a chain can be continued.
+      const known = this.#ends.get(keys.values(ns, channel))
+      this.#ends.set(keys.values(ns, channel), known?.chain === end.chain && known.length > end.length ? known : end)
+    }
+  }
+
+  async put(
+    config: RunnableConfig,
+    checkpoint: Checkpoint,
+    metadata: CheckpointMetadata,
+    newVersions: ChannelVersions,
+  ): Promise<RunnableConfig> {
+    const { keys, ns, id: parent_id } = placeOf(config)
+    if (typeof checkpoint.id !== 'string' || segmentOf(checkpoint.id) !== checkpoint.id) {
+      throw new InvalidArgument('checkpoint.id', 'must be a short id, such as a UUID, because it orders the keys')
+    }
+    const { channel_values, ...rest } = checkpoint
+    const attempt = attemptOf(config)
+    const channels = Object.keys(channel_values)
+      .filter((channel) => Object.hasOwn(checkpoint.channel_versions, channel))
+      .map((channel): [string, string] => [channel, String(checkpoint.channel_versions[channel])])
+    // All is serialized before anything is awaited, because the graph goes on meanwhile.
+    const [body, meta, changed] = await Promise.all([
+      this.serde.dumpsTyped(rest),
+      this.serde.dumpsTyped(attempt === undefined ? metadata : { ...metadata, holdfast_task_id: attempt.task_id }),
+      Promise.all(
+        channels
+          .filter(([channel]) => Object.hasOwn(newVersions, channel))
+          .map(async ([channel, version]) => ({ channel, version, dump: await this.#dump(channel_values[channel]) })),
+      ),
+    ])
+
+    const write = async (mayContinue: boolean): Promise<void> => {
+      const writes: Write[] = [{ key: keys.entry, value: { thread_id: keys.thread_id } }]
+      const store = async ([type, data]: [string, Uint8Array], small: number, before?: ChainEnd) => {
+        const stored = await cut(this.hf, keys, data, small, before)
+        for (const piece of stored.writes) writes.push(piece)
+        return { value: { type, ...stored.bytes } as Value, end: stored.end }
+      }
+      const ends = new Map<string, ChainEnd | undefined>()
+      for (const { channel, version, dump } of changed) {
+        const values = keys.values(ns, channel)
+        const { value, end } = await store(dump, SMALL_VALUE, mayContinue ? this.#ends.get(values) : undefined)
+        writes.push({ key: keys.value(ns, channel, version), value })
+        ends.set(values, end)
+      }
+      const record: CheckpointRecord = {
+        checkpoint_ns: ns,
+        parent_id: parent_id === '' ? null : parent_id,
+        channels,
+        checkpoint: (await store(body, SMALL_RECORD)).value,
+        metadata: (await store(meta, SMALL_RECORD)).value,
+        writer: attempt?.writer,
+      }
+      await this.#write(config, keys, writes, [{ key: keys.checkpoint(ns, checkpoint.id), value: record }])
+      for (const [values, end] of ends) this.#ends.set(values, end)
+    }
+    await write(true).catch((error: unknown) => {
+      // A chain was deleted, or another branch of the thread has continued it.
+      if (error instanceof PreconditionFailed) return write(false)
+      throw error
+    })
+    return { configurable: { thread_id: keys.thread_id, checkpoint_ns: ns, checkpoint_id: checkpoint.id } }
+  }
+
+  async putWrites(config: RunnableConfig, writes: PendingWrite[], taskId: string, taskPath: string): Promise<void> {
+    const { keys, ns, id } = placeOf(config)
+    if (id === '') throw new InvalidArgument('config.configurable.checkpoint_id', 'is missing')
+    is.anyText(taskId, 'taskId')
+    if (writes.length === 0) return
+    const dumps = await Promise.all(
+      writes.map(async ([channel, value], i) => {
+        const index = Object.hasOwn(WRITES_IDX_MAP, channel) ? (WRITES_IDX_MAP[channel] as number) : i
+        const [type, data] = await this.serde.dumpsTyped(value)
+        return { index, channel, type, data }
+      }),
+    )
+    // LangGraph takes a task with any ordinary write for finished, so these are one item. An error, an interrupt and
+    // the other special writes each replace the one before.
+    const ordinary = dumps.filter(({ index }) => index >= 0)
+    const special = new Map(dumps.filter(({ index }) => index < 0).map((dump) => [dump.index, [dump]]))
+    const unlessThere = { if_none_match: '*', else: 'skip' } as const
+    const first: Write[] = [{ key: keys.entry, value: { thread_id: keys.thread_id }, conditions: unlessThere }]
+    const last: Write[] = []
+    for (const group of [ordinary, ...special.values()]) {
+      const [from, to] = [group[0], group.at(-1)]
+      if (from === undefined || to === undefined) continue
+      const stored = await cut(this.hf, keys, concat(group.map(({ data }) => data)), SMALL_RECORD)
+      const value: WritesRecord = {
+        task_id: taskId,
+        task_path: taskPath,
+        writes: group.map(({ index, channel, type, data }) => [index, channel, type, data.length]),
+        data: stored.bytes,
+        writer: attemptOf(config)?.writer,
+      }
+      for (const piece of stored.writes) first.push(piece)
+      const conditions = group === ordinary ? unlessThere : {}
+      last.push({ key: keys.write(ns, id, taskId, from.index, to.index), value, conditions })
+    }
+    await this.#write(config, keys, first, last)
+  }
+
+  async #dump(value: unknown): Promise<[string, Uint8Array]> {
+    const [type, data] = await this.serde.dumpsTyped(value)
+    if (data === value) return [type, new Uint8Array(data)] // The digest must be that of the bytes that are sent.
+    return [type, type === 'json' && this.isJsonPlus ? withoutUndefinedInMessages(data) : data]
+  }
+
+  /** A config without a user, such as that of a snapshot, writes for the user that the thread has. */
+  async #write(config: RunnableConfig, keys: ThreadKeys, first: Write[], last: Write[]): Promise<void> {
+    let user_id = userOf(config) ?? this.#users.get(keys.entry)
+    if (user_id === undefined) user_id = (await readRanges(this.hf, [only(keys.entry)]))[0]?.[0]?.user_id ?? null
+    this.#users.set(keys.entry, user_id)
+    await writeAll(attemptOf(config)?.client ?? this.hf, user_id ?? undefined, first, last)
+  }
+}

@@ -1,0 +1,93 @@
+// The session for the OpenAI Agents SDK.
+import type { AgentInputItem, Session } from '@openai/agents-core'
+
+import * as is from '../arguments.js'
+import type { Client } from '../client.js'
+import { InvalidArgument } from '../errors.js'
+import { safeId } from '../ids.js'
+import type { RunningTask } from '../run.js'
+import { Deferred } from './deferred.js'
+import { Log, type History } from './log.js'
+
+/** They apply when the first items create the session. */
+export interface HoldfastSessionOptions {
+  /** The user whose erasure deletes the session. */
+  user_id?: string | null
+  /** The session expires this long after its last change. */
+  ttl_ms?: number | null
+}
+
+const checkOptions = is.object({ user_id: is.orNull(is.label), ttl_ms: is.orNull(is.milliseconds) })
+const checkItems = is.listOf(is.jsonObject, Infinity, 0)
+const checkLimit = is.rule((value) => Number.isInteger(value) || value === Infinity, 'a whole number')
+
+const sessionsOfTasks = new WeakMap<RunningTask<unknown>, HoldfastSession>()
+
+/** Keeps a conversation as a session with one event for each item: `run(agent, text, { session })`. */
+export class HoldfastSession implements Session {
+  readonly #id: string
+  #session_id: string
+  #history: History
+
+  /** The id is any string. */
+  constructor(hf: Client, id: string, options: HoldfastSessionOptions = {}) {
+    is.client(hf, 'hf')
+    checkOptions(options, 'options')
+    this.#id = id
+    this.#session_id = safeId(id)
+    this.#history = new Log(hf, this.#session_id, { ...options })
+  }
+
+  /** The task's session. Changes are stored when the task completes, so a further attempt does not add them again. */
+  static of(task: RunningTask<unknown>, options: HoldfastSessionOptions = {}): HoldfastSession {
+    is.runningTask(task, 'task')
+    const { client, session_id, user_id } = task
+    if (session_id === null) throw new InvalidArgument('task.session_id', 'is null: create the task with a session_id')
+    let session = sessionsOfTasks.get(task)
+    if (session === undefined) {
+      session = new HoldfastSession(client, session_id, options)
+      session.#session_id = session_id // It has already passed safeId().
+      session.#history = new Deferred(
+        task,
+        new Log(client, session_id, { ...options, user_id: options.user_id ?? user_id }),
+      )
+      sessionsOfTasks.set(task, session)
+    }
+    return session
+  }
+
+  /** The id in Holdfast: for tasks, and to follow the session. */
+  get session_id(): string {
+    return this.#session_id
+  }
+
+  async getSessionId(): Promise<string> {
+    return this.#id
+  }
+
+  /** All items, or the last `limit`; the oldest first. */
+  async getItems(limit: number = Infinity): Promise<AgentInputItem[]> {
+    checkLimit(limit, 'limit')
+    return limit <= 0 ? [] : this.#history.read(limit)
+  }
+
+  /** Adds all items or none. */
+  async addItems(items: AgentInputItem[]): Promise<void> {
+    checkItems(items, 'items')
+    await this.#history.add(items)
+  }
+
+  async popItem(): Promise<AgentInputItem | undefined> {
+    return this.#history.pop()
+  }
+
+  async clearSession(): Promise<void> {
+    await this.#history.replace([])
+  }
+
+  /** Replaces all items in one step. */
+  async replaceHistoryWithCompaction(items: AgentInputItem[]): Promise<void> {
+    checkItems(items, 'items')
+    await this.#history.replace(items)
+  }
+}

@@ -1,0 +1,98 @@
+// The items of a conversation as the events of a session.
+import type { AgentInputItem } from '@openai/agents-core'
+
+import type { Client } from '../client.js'
+import { Conflict, isAbsence, unlessAbsent } from '../errors.js'
+import type { Transaction } from '../transaction.js'
+import type { SessionEvent, SessionFields } from '../types.js'
+
+const EVENT_TYPE = 'agent_item'
+const MOST_EVENTS = 256
+const MOST_ROWS = 500
+
+export type ItemEvent = SessionEvent<AgentInputItem>
+
+/** What a `HoldfastSession` does with its items: at once, or at the end of a task. */
+export interface History {
+  /** The last `limit` items, the oldest first. */
+  read(limit: number): Promise<AgentInputItem[]>
+  add(items: AgentInputItem[]): Promise<void>
+  pop(): Promise<AgentInputItem | undefined>
+  /** Removes all items and adds these, in one step. */
+  replace(items: AgentInputItem[]): Promise<void>
+}
+
+export class Log implements History {
+  constructor(
+    private readonly hf: Client,
+    private readonly id: string,
+    private readonly fields: SessionFields,
+  ) {}
+
+  async read(limit: number): Promise<AgentInputItem[]> {
+    return (await this.readEvents(limit)).events.map(({ data }) => data)
+  }
+
+  async add(items: AgentInputItem[]): Promise<void> {
+    await this.hf.transaction((tx) => this.addIn(tx, items))
+  }
+
+  async pop(): Promise<AgentInputItem | undefined> {
+    for (;;) {
+      const { events, last_seq } = await this.readEvents(1)
+      if (events[0] === undefined) return undefined
+      try {
+        await this.hf.sessions.rewind(this.id, events[0].seq - 1, { expected_seq: last_seq })
+        return events[0].data
+      } catch (error) {
+        // Somebody else has changed the log since it was read.
+        if (!isAbsence(error) && !(error instanceof Conflict && error.type === 'sequence-conflict')) throw error
+      }
+    }
+  }
+
+  async replace(items: AgentInputItem[]): Promise<void> {
+    await this.hf.transaction((tx) => {
+      this.clearIn(tx)
+      this.addIn(tx, items)
+    })
+  }
+
+  /** The last `limit` items before a number, the oldest first, and the end of the log when the reading began. */
+  async readEvents(limit: number, before_seq?: number): Promise<{ events: ItemEvent[]; last_seq: number }> {
+    const events: ItemEvent[] = []
+    let last_seq: number | undefined
+    // Pages grow, because events of other types may lie between the items.
+    for (let rows = limit, before = before_seq; events.length < limit; rows *= 2) {
+      const options = { order: 'desc', before_seq: before, limit: Math.min(rows, MOST_ROWS) } as const
+      const list = this.hf.sessions.events<AgentInputItem>(this.id, { ...options, consistency: 'linearizable' })
+      const page = await unlessAbsent(list.page())
+      if (page === undefined) return { events: [], last_seq: 0 }
+      last_seq ??= page.last_seq
+      events.push(...page.items.filter(({ type }) => type === EVENT_TYPE))
+      if (page.next_cursor === null) break
+      before = page.items.at(-1)?.seq
+    }
+    return { events: events.slice(0, limit).reverse(), last_seq: last_seq ?? 0 }
+  }
+
+  /** Returns the indexes of the operations. */
+  addIn(tx: Transaction, items: AgentInputItem[]): number[] {
+    const indexes = []
+    for (let i = 0; i < items.length; i += MOST_EVENTS) {
+      const events = items.slice(i, i + MOST_EVENTS).map((data) => ({ type: EVENT_TYPE, data }))
+      indexes.push(tx.sessions.append(this.id, events, { create: this.fields }))
+    }
+    return indexes
+  }
+
+  /** The session stays, because the id of a deleted one is refused for a day. */
+  clearIn(tx: Transaction): number {
+    return tx.sessions.rewind(this.id, 0, { else: 'skip' })
+  }
+
+  /** Removes this event and those after it, provided that the log still ends at `last_seq`. */
+  cutIn(tx: Transaction, seq: number, last_seq: number): number {
+    return tx.sessions.rewind(this.id, seq - 1, { expected_seq: last_seq })
+  }
+}

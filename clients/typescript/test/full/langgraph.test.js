@@ -1,0 +1,522 @@
+// The checkpointer with real graphs, and what it stores for them.
+import assert from 'node:assert/strict'
+import { createHash, randomBytes } from 'node:crypto'
+import { test as anyTest } from 'node:test'
+
+import { Fenced } from 'holdfast-client'
+
+import { Cluster, rounds, until } from '../lib/cluster.js'
+import { ODD_NAMES, emptyClient, erase, gate, needsNode, recordInto, runTask } from '../lib/integrations.js'
+import { runPage } from '../lib/page.js'
+
+// With these, LangChain sends traces to its makers.
+for (const name of Object.keys(process.env)) if (/^LANG(CHAIN|SMITH)_/.test(name)) delete process.env[name]
+
+const MiB = 2 ** 20
+const skip = needsNode(20)
+const test = (name, body) => anyTest(name, { skip }, body)
+const load = (name) => (skip ? {} : import(name))
+const { AIMessageChunk } = await load('@langchain/core/messages')
+const { Annotation, Command, DeltaChannel, END, MessagesAnnotation, START, Send, StateGraph, interrupt } =
+  await load('@langchain/langgraph')
+const { BaseCheckpointSaver, emptyCheckpoint } = await load('@langchain/langgraph-checkpoint')
+const { HoldfastSaver } = await load('holdfast-client/langgraph')
+const cluster = skip || (await Cluster.start())
+
+const threadOf = (thread_id, more) => ({ configurable: { thread_id, ...more }, recursionLimit: 10_000 })
+const texts = ({ messages }) => messages.map(({ content }) => content)
+const keysOf = async (hf, prefix) => (await hf.items.list({ prefix, limit: 500 }).toArray()).map(({ key }) => key)
+const chainsOf = async (hf) => new Set((await keysOf(hf)).flatMap((key) => /\/p\/([^/]+)/.exec(key)?.[1] ?? [])).size
+const bytesOf = (requests) => requests.reduce((sum, { bytes }) => sum + bytes, 0)
+
+async function all(iterable) {
+  const elements = []
+  for await (const element of iterable) elements.push(element)
+  return elements
+}
+
+/** Its nodes run one after the other, and each returns one message. */
+function chatGraph(checkpointer, ...nodes) {
+  const steps = nodes.map((node, i) => [`node${i}`, async (state) => ({ messages: [await node(state)] })])
+  return new StateGraph(MessagesAnnotation).addSequence(steps).addEdge(START, 'node0').compile({ checkpointer })
+}
+
+/** Its one node runs again and again, until the condition holds. */
+function loopGraph(checkpointer, state, node, isDone) {
+  return new StateGraph(state)
+    .addNode('step', node)
+    .addEdge(START, 'step')
+    .addConditionalEdges('step', (values) => (isDone(values) ? END : 'step'))
+    .compile({ checkpointer })
+}
+
+/** Writes a checkpoint with these values after the one of the config. */
+function put(saver, config, channel_values, metadata = { source: 'loop', step: 0, parents: {} }) {
+  const version = saver.getNextVersion(undefined)
+  const channel_versions = Object.fromEntries(Object.keys(channel_values).map((channel) => [channel, version]))
+  return saver.put(config, { ...emptyCheckpoint(), channel_values, channel_versions }, metadata, channel_versions)
+}
+
+const valuesOf = async (saver, config) => (await saver.get(config))?.channel_values
+
+/** Counts each request once, however often a busy machine makes the client repeat it. */
+async function measuredClient() {
+  const attempts = []
+  const hf = await emptyClient(cluster, recordInto(attempts))
+  const nameOf = ({ url, headers, body }) => headers['idempotency-key'] ?? url.replace(/^.*?\/v1/, '') + body
+  return { hf, takeRequests: () => [...new Map(attempts.splice(0).map((one) => [nameOf(one), one])).values()] }
+}
+
+test('the code of the page runs', async () => {
+  const [first, second, thread, ...more] = await runPage('langgraph', cluster)
+  assert.deepEqual([first, second, more], ['I have read 1.', 'I have read 3.', []])
+  assert.match(thread, /^chat-7 ada 2\d{3}-/)
+})
+
+test('another saver resumes a graph at its interrupt, also in a subgraph', async () => {
+  const hf = await emptyClient(cluster)
+  const child = chatGraph(undefined, () => `you said ${interrupt('may I?')}`)
+  const graph = () =>
+    new StateGraph(MessagesAnnotation)
+      .addNode('child', child)
+      .addEdge(START, 'child')
+      .compile({ checkpointer: new HoldfastSaver(hf) })
+  await graph().invoke({ messages: ['hello'] }, threadOf('t'))
+  const { tasks } = await graph().getState(threadOf('t'), { subgraphs: true })
+  assert.deepEqual([tasks[0].interrupts[0].value, texts(tasks[0].state.values)], ['may I?', ['hello']])
+  assert.deepEqual(texts(await graph().invoke(new Command({ resume: 'yes' }), threadOf('t'))), [
+    'hello',
+    'you said yes',
+  ])
+})
+
+for (const durability of ['async', 'sync', 'exit']) {
+  test(`a task that is tried again continues its run (durability ${durability})`, async () => {
+    const hf = await emptyClient(cluster)
+    const saver = new HoldfastSaver(hf)
+    const calls = []
+    const node = (name) => () => {
+      calls.push(name)
+      assert.notDeepEqual(calls, ['first', 'second'], 'the model fails')
+      return name
+    }
+    const graph = chatGraph(saver, node('first'), node('second'))
+    const handler = async (task) => {
+      const run = await saver.prepare(
+        task,
+        { messages: [task.payload] },
+        { ...threadOf('t', { user_id: 'ada' }), durability },
+      )
+      const result = await graph.invoke(...run)
+      assert.notEqual(task.attempt, 2, 'the handler fails after the run')
+      return texts(result)
+    }
+    const { result, attempt } = await runTask(hf, { id: 'turn', payload: 'hi', user_id: 'task-owner' }, handler)
+    assert.deepEqual([result, attempt, calls], [['hi', 'first', 'second'], 3, ['first', 'second', 'second']])
+    assert.equal((await graph.getState(threadOf('t'))).metadata.holdfast_task_id, 'turn')
+
+    // A new task with the id of the old one is another turn.
+    await erase(hf, 'task-owner')
+    assert.equal((await runTask(hf, { id: 'turn', payload: 'again' }, handler)).result[3], 'again')
+  })
+}
+
+test('a task that is tried again gives its answer to one interrupt only', async () => {
+  const hf = await emptyClient(cluster)
+  const saver = new HoldfastSaver(hf)
+  let calls = 0
+  const ask = () => {
+    assert.notEqual(++calls, 2, 'the node fails before it gets the answer')
+    return `${interrupt('read?')}, ${interrupt('delete?')}`
+  }
+  const graph = chatGraph(saver, ask)
+  await graph.invoke({ messages: ['hello'] }, threadOf('t'))
+  const answer = (resume) =>
+    runTask(hf, {}, async (task) => {
+      const result = await graph.invoke(...(await saver.prepare(task, new Command({ resume }), threadOf('t'))))
+      assert.equal(task.attempt, 3, 'the handler fails after the run')
+      return result.__interrupt__?.[0].value ?? texts(result)
+    })
+  assert.equal((await answer('yes')).result, 'delete?')
+  assert.deepEqual((await answer('no')).result, ['hello', 'yes, no'])
+})
+
+test('a run cannot write after its task was taken away', async () => {
+  const hf = await emptyClient(cluster)
+  const saver = new HoldfastSaver(hf)
+  const outcome = gate()
+  await runTask(hf, { user_id: 'ada' }, async (task) => {
+    const end = () => hf.request('POST', `tasks/${task.id}/complete`, { body: { epoch: task.epoch } })
+    const graph = chatGraph(saver, () => end().then(() => 'late'))
+    const config = { ...threadOf('t'), durability: 'sync', signal: new AbortController().signal }
+    const run = await saver.prepare(task, { messages: ['hello'] }, config)
+    await graph.invoke(...run).then(outcome.open, outcome.open)
+  })
+  assert.ok((await outcome) instanceof Fenced)
+  const { checkpoint, pendingWrites } = await saver.getTuple(threadOf('t'))
+  assert.deepEqual([texts(checkpoint.channel_values), pendingWrites], [['hello'], []])
+  assert.equal((await all(saver.threads()))[0].user_id, 'ada')
+})
+
+/** As a streaming model leaves it: with members that are undefined. */
+const streamed = () => new AIMessageChunk('a'.repeat(500)).concat(new AIMessageChunk('b'.repeat(500)))
+
+test('step 290 sends at most 10 % more than step 10, in 2 requests', async (t) => {
+  const { hf, takeRequests } = await measuredClient()
+  const steps = []
+  const step = () => (steps.push(takeRequests()), { messages: [streamed()] })
+  const graph = loopGraph(new HoldfastSaver(hf), MessagesAnnotation, step, ({ messages }) => messages.length > 291)
+  await graph.invoke({ messages: ['hello'] }, { ...threadOf('t'), durability: 'sync' })
+  t.diagnostic(`step 10: ${bytesOf(steps[10])} bytes, step 290: ${bytesOf(steps[290])} bytes`)
+  assert.deepEqual([steps[10].length, steps[290].length], [2, 2])
+  assert.ok(bytesOf(steps[290]) <= 1.1 * bytesOf(steps[10]))
+  assert.equal((await valuesOf(new HoldfastSaver(hf), threadOf('t'))).messages.length, 292)
+})
+
+test('turn 30 sends at most 10 % more than turn 3, with a new saver for each turn', async (t) => {
+  const { hf, takeRequests } = await measuredClient()
+  const turns = [[]]
+  for (let turn = 1; turn <= 30; turn++) {
+    const result = await chatGraph(new HoldfastSaver(hf), streamed).invoke(
+      { messages: ['q'.repeat(1000)] },
+      threadOf('t'),
+    )
+    assert.equal(result.messages.length, 2 * turn)
+    turns.push(takeRequests())
+  }
+  t.diagnostic(`turn 3: ${bytesOf(turns[3])} bytes, turn 30: ${bytesOf(turns[30])} bytes, ${turns[30].length} requests`)
+  assert.equal(turns[30].length, turns[3].length)
+  assert.ok(bytesOf(turns[30]) <= 1.1 * bytesOf(turns[3]))
+})
+
+test('the history of a delta channel is read by the page', async (t) => {
+  const { hf, takeRequests } = await measuredClient()
+  const saver = new HoldfastSaver(hf)
+  const append = (list, writes) => [...list, ...writes.flat()]
+  const state = Annotation.Root({
+    log: () => new DeltaChannel(append, { snapshotFrequency: 1000 }),
+    short: () => new DeltaChannel(append, { snapshotFrequency: 70 }),
+  })
+  const step = ({ log }) => ({ log: [String(log.length).padEnd(1000)], short: [log.length] })
+  const graph = loopGraph(saver, state, step, ({ log }) => log.length >= 300)
+  const values = await graph.invoke({ log: [] }, threadOf('t'))
+  const wanted = { config: threadOf('t'), channels: ['log', 'short', 'unused'] }
+  takeRequests()
+  await saver.getDeltaChannelHistory({ ...wanted, channels: ['log'] })
+  const { length } = takeRequests()
+  t.diagnostic(`${length} requests`)
+  assert.ok(length <= 8)
+  const history = await saver.getDeltaChannelHistory(wanted)
+  assert.ok(history.log.writes.length >= 300 && 'seed' in history.short)
+  assert.deepEqual(history, await BaseCheckpointSaver.prototype.getDeltaChannelHistory.call(saver, wanted))
+  assert.deepEqual((await graph.getState(threadOf('t'))).values, values)
+})
+
+test('a state above 4 MiB is stored and grows', async () => {
+  const { hf, takeRequests } = await measuredClient()
+  const large = randomBytes(5 * MiB).toString('hex')
+  await chatGraph(new HoldfastSaver(hf), () => large).invoke({ messages: ['hello'] }, threadOf('t'))
+  takeRequests()
+  const result = await chatGraph(new HoldfastSaver(hf), () => 'short').invoke({ messages: ['more'] }, threadOf('t'))
+  assert.ok(bytesOf(takeRequests()) < 50_000)
+  assert.deepEqual(
+    texts(result).map((text) => text === large || text),
+    ['hello', true, 'more', 'short'],
+  )
+})
+
+test('a checkpoint or the writes of a task are not seen before their last transaction', async () => {
+  let allowed = Infinity
+  const refuseLater = (url, init) =>
+    init.headers['idempotency-key'] && allowed-- <= 0 ? Response.json({}, { status: 400 }) : fetch(url, init)
+  const hf = await emptyClient(cluster, { fetch: refuseLater })
+  const saver = new HoldfastSaver(hf)
+  const manyChannels = Object.fromEntries(Array.from({ length: 300 }, (_, i) => [`c${i}`, i]))
+  const config = await put(saver, threadOf('t'), manyChannels)
+  const bytes = new Uint8Array(randomBytes(5 * MiB))
+  const writes = [...Object.entries(manyChannels), ['bytes', bytes]]
+  for (const fails of [() => put(saver, config, { bytes }), () => saver.putWrites(config, writes, 'task')]) {
+    allowed = 1
+    await assert.rejects(fails, { status: 400 })
+    const { checkpoint, pendingWrites } = await saver.getTuple(threadOf('t'))
+    assert.deepEqual([checkpoint.channel_values, pendingWrites], [manyChannels, []])
+  }
+  allowed = Infinity
+  await saver.putWrites(config, writes, 'task')
+  assert.deepEqual(
+    (await saver.getTuple(config)).pendingWrites,
+    writes.map((write) => ['task', ...write]),
+  )
+})
+
+test('the first ordinary write of an index stays, and the last special one', async () => {
+  const saver = new HoldfastSaver(await emptyClient(cluster))
+  const config = await put(saver, threadOf('t'), {})
+  await saver.putWrites(
+    config,
+    [
+      ['a', 1],
+      ['__error__', 'old'],
+    ],
+    'task',
+    'z',
+  )
+  await saver.putWrites(config, [['a', 2]], 'task', 'z')
+  await saver.putWrites(
+    config,
+    [
+      ['a', 3],
+      ['constructor', 4],
+      ['__error__', 'new'],
+    ],
+    'task',
+    'z',
+  )
+  await saver.putWrites(config, [['a', 5]], 'zzz', 'a')
+  const written = (await saver.getTuple(config)).pendingWrites.map(([, , value]) => value)
+  assert.deepEqual(written, [5, 'new', 1, 4])
+})
+
+test('a graph sends to 600 nodes at once', async () => {
+  const saver = new HoldfastSaver(await emptyClient(cluster))
+  const numbers = Array.from({ length: 600 }, (_, i) => i)
+  const state = Annotation.Root({ done: Annotation({ reducer: (a, b) => a.concat(b), default: () => [] }) })
+  const graph = new StateGraph(state)
+    .addNode('work', ({ n }) => ({ done: [n] }))
+    .addConditionalEdges(START, () => numbers.map((n) => new Send('work', { n })))
+    .compile({ checkpointer: saver, interruptBefore: ['work'] })
+  await graph.invoke({ done: [] }, threadOf('t'))
+  await graph.invoke(null, { ...threadOf('t'), maxConcurrency: 8 })
+  const [last, before] = await all(saver.list(threadOf('t'), { limit: 2 }))
+  assert.deepEqual(last.checkpoint.channel_values.done, numbers)
+  assert.deepEqual(
+    before.pendingWrites.flatMap(([, , value]) => value),
+    numbers,
+  )
+})
+
+test('the branches of a fork keep their own values', async () => {
+  const hf = await emptyClient(cluster)
+  const graph = () => chatGraph(new HoldfastSaver(hf), ({ messages }) => `re ${messages.at(-1).content}`.padEnd(2000))
+  const shown = async (config) => texts((await graph().getState(config)).values).map((text) => text.trim())
+  const turn = async (text, config) => {
+    await graph().invoke({ messages: [text] }, config)
+    return (await graph().getState(threadOf('t'))).config
+  }
+  const trunk = await turn('1', threadOf('t'))
+  const [left, right] = [await turn('left', trunk), await turn('right', trunk)]
+  const longer = await turn('2', left)
+  assert.deepEqual(await shown(trunk), ['1', 're 1'])
+  assert.deepEqual(await shown(right), ['1', 're 1', 'right', 're right'])
+  assert.deepEqual(await shown(longer), ['1', 're 1', 'left', 're left', '2', 're 2'])
+  assert.equal((await all(graph().getStateHistory(threadOf('t')))).length, 12)
+})
+
+test('a value is written whole after an edit, a deletion, or when the cache has forgotten it', async () => {
+  const hf = await emptyClient(cluster)
+  const saver = new HoldfastSaver(hf, { cache_size: 2 })
+  const list = ['x'.repeat(2000)]
+  async function step(chains, change = () => list.push('more')) {
+    await change()
+    const config = await put(saver, threadOf('t'), { list })
+    assert.deepEqual(await valuesOf(new HoldfastSaver(hf), config), { list })
+    assert.equal(await chainsOf(hf), chains)
+    return config
+  }
+  const first = await step(1)
+  await step(1)
+  await step(1, () => saver.get(first)) // Neither this read nor a value that stays the same ends the chain.
+  await step(1)
+  await step(2, () => (list[1] = 'edit'))
+  await step(3, () => list.pop())
+  await step(1, () => new HoldfastSaver(hf).deleteThread('t'))
+  await step(2, () => put(saver, threadOf('a'), { list }))
+  await step(5, () => put(saver, threadOf('b'), { list, other: list }))
+})
+
+test('the items are as the page describes them', async () => {
+  const hf = await emptyClient(cluster)
+  const saver = new HoldfastSaver(hf)
+  const sha256 = (data) => createHash('sha256').update(data).digest('hex')
+  const [small, large] = [1024, 1025].map((length) => new Uint8Array(randomBytes(length)))
+  const [kept, hashed] = ['k'.repeat(66), 'h'.repeat(67)]
+  const checkpoint = {
+    ...emptyCheckpoint(),
+    id: 'c1',
+    channel_values: { [kept]: small, [hashed]: large, two: new Uint8Array(512 * 1024 + 7) },
+    channel_versions: { [kept]: 1, [hashed]: 1, two: 1, empty: 1 },
+  }
+  const config = await saver.put(threadOf('a|b', { user_id: 7 }), checkpoint, {}, checkpoint.channel_versions)
+  await saver.putWrites(
+    config,
+    [
+      ['x', new Uint8Array(65_536)],
+      ['__interrupt__', new Uint8Array(65_537)],
+    ],
+    'task',
+  )
+
+  const rows = await hf.items.list({ values: true }).toArray()
+  assert.ok(rows.every(({ user_id }) => user_id === '7'))
+  const items = Object.fromEntries(rows.map(({ key, value }) => [key.replace('lg-js/t/@a:7Cb/', ''), value]))
+  const base64 = (bytes) => Buffer.from(bytes).toString('base64')
+  const { chain, ...pieced } = items[`v/@/~${sha256(hashed)}/1`]
+  const middle = large.slice(5, -1)
+  const [head, tail] = [base64(large.slice(0, 5)), base64(large.slice(-1))]
+  assert.deepEqual(pieced, { type: 'bytes', head, tail, length: 1019, sha256: sha256(middle) })
+  assert.deepEqual(items[`p/${chain}/000000000000`], middle)
+  assert.equal(items[`p/${items['v/@/two/1'].chain}/000000524288`].length, 1)
+  assert.deepEqual(items[`v/@/${kept}/1`], { type: 'bytes', base64: base64(small) })
+  assert.deepEqual(items['lg-js/threads/@a:7Cb'], { thread_id: 'a|b' })
+  const { checkpoint: body, ...record } = items['c/@/c1']
+  const channels = [kept, hashed, 'two'].map((channel) => [channel, '1'])
+  assert.deepEqual(record, { checkpoint_ns: '', parent_id: null, channels, metadata: { type: 'json', base64: 'e30=' } })
+  assert.deepEqual(Object.keys(JSON.parse(atob(body.base64))), ['v', 'id', 'ts', 'channel_versions', 'versions_seen'])
+  const data = { base64: base64(new Uint8Array(65_536)) }
+  const writes = [[0, 'x', 'bytes', 65_536]]
+  assert.deepEqual(items['w/@/c1/task/0_0'], { task_id: 'task', task_path: '', writes, data })
+  assert.equal(items['w/@/c1/task/-3_-3'].data.length, 65_531)
+  assert.equal(rows.length, 11)
+})
+
+test('a piece that was changed or deleted is an error', async () => {
+  const hf = await emptyClient(cluster)
+  const saver = new HoldfastSaver(hf)
+  await put(saver, threadOf('t'), { text: 'x'.repeat(2000) })
+  const [key] = await keysOf(hf, 'lg-js/t/t/p/')
+  await hf.items.put(key, (await hf.items.get(key)).value.fill(0x79, 9, 10))
+  await assert.rejects(saver.get(threadOf('t')), /changed or deleted/)
+  await hf.items.delete(key)
+  await assert.rejects(saver.get(threadOf('t')), /changed or deleted/)
+})
+
+test('a thread that is deleted while it is read is absent', async () => {
+  for (const readsBefore of [1, 2]) {
+    const hf = await emptyClient(cluster)
+    await put(new HoldfastSaver(hf), threadOf('t'), { small: 1, large: 'x'.repeat(2000) })
+    let reads = 0
+    async function deleteFirst(url, init) {
+      if (reads++ === readsBefore) await new HoldfastSaver(hf).deleteThread('t')
+      return fetch(url, init)
+    }
+    const reader = new HoldfastSaver(cluster.client({ namespace: hf.namespace, fetch: deleteFirst }))
+    assert.equal(await reader.getTuple(threadOf('t')), undefined)
+  }
+})
+
+test('any string is a thread, a namespace, a channel or a task', async () => {
+  const hf = await emptyClient(cluster)
+  const saver = new HoldfastSaver(hf)
+  const places = ODD_NAMES.flatMap((name) => [
+    [name, name],
+    ['shared', name],
+  ])
+  for (const [thread_id, name] of places) {
+    const config = await put(saver, threadOf(thread_id, { checkpoint_ns: name }), { [name]: name.padEnd(2000) })
+    await saver.putWrites(config, [[name, thread_id]], name, name)
+  }
+  for (const [thread_id, name] of places) {
+    const [tuple, ...more] = await all(saver.list(threadOf(thread_id, { checkpoint_ns: name })))
+    assert.deepEqual(await saver.getTuple(threadOf(thread_id, { checkpoint_ns: name })), tuple)
+    assert.deepEqual(tuple.checkpoint.channel_values, { [name]: name.padEnd(2000) })
+    assert.deepEqual([tuple.pendingWrites, more], [[[name, name, thread_id]], []])
+  }
+  const listed = (await all(saver.list({}))).map(({ config: { configurable: c } }) => [c.thread_id, c.checkpoint_ns])
+  assert.deepEqual(new Set(listed), new Set(places))
+
+  const ids = [...ODD_NAMES, 'shared']
+  for (const prefix of [...ids, 'auth0', 'x', 'x'.repeat(124), 'x'.repeat(125)]) {
+    const found = (await all(saver.threads(prefix))).map(({ thread_id }) => thread_id)
+    assert.deepEqual(found.sort(), ids.filter((id) => id.startsWith(prefix)).sort(), JSON.stringify(prefix))
+  }
+  await saver.deleteThread('a')
+  assert.equal((await all(saver.threads())).length, ids.length - 1)
+  assert.ok(await saver.getTuple(threadOf('a/b', { checkpoint_ns: 'a/b' })))
+})
+
+test('list filters by nested and by large metadata, and by id', async () => {
+  const saver = new HoldfastSaver(await emptyClient(cluster))
+  const first = await put(saver, threadOf(7), {}, { tags: { a: [1], b: 2 }, note: 'x'.repeat(70_000) })
+  await put(saver, first, {}, { tags: { a: [1] } })
+  for (const listed of [saver.list(threadOf('7'), { filter: { tags: { b: 2, a: [1] } } }), saver.list(first)]) {
+    assert.deepEqual(
+      (await all(listed)).map(({ config }) => config),
+      [first],
+    )
+  }
+  assert.deepEqual(await all(saver.list(threadOf(7), { limit: 0 })), [])
+})
+
+test('erasing a user leaves nothing of the thread, also of runs that named no user', async () => {
+  const hf = await emptyClient(cluster)
+  const graph = () => chatGraph(new HoldfastSaver(hf), () => 'x'.repeat(100_000))
+  await graph().invoke({ messages: ['hello'] }, threadOf('other', { user_id: 'bob' }))
+  const others = await keysOf(hf)
+  await graph().invoke({ messages: ['hello'] }, threadOf('t', { user_id: 'auth0|1' }))
+  const edited = await graph().updateState((await graph().getState(threadOf('t'))).config, { messages: ['edit'] })
+  await graph().invoke({ messages: ['more'] }, edited)
+  await put(new HoldfastSaver(hf), threadOf('t'), {})
+  await erase(hf, 'auth0|1')
+  assert.deepEqual(await keysOf(hf), others)
+})
+
+test('deleteIdle deletes the old threads, and can be repeated after a failure', async () => {
+  let deletions = 0
+  const failSecond = (url, init) =>
+    init.method === 'DELETE' && ++deletions === 2 ? Response.json({}, { status: 400 }) : fetch(url, init)
+  const hf = await emptyClient(cluster, { fetch: failSecond })
+  const saver = new HoldfastSaver(hf)
+  await put(saver, threadOf('old'), { text: 'x'.repeat(2000) })
+  await saver.putWrites(threadOf('old|only writes', { checkpoint_id: 'lost' }), [['a', 1]], 'task')
+  await put(saver, threadOf('used'), {})
+  assert.equal(await saver.deleteIdle(3_600_000), 0)
+  await assert.rejects(saver.deleteIdle(0, { signal: AbortSignal.abort() }), { name: 'AbortError' })
+
+  const written = Math.max(...(await all(saver.threads())).map(({ updated_at }) => Date.parse(updated_at)))
+  await until(() => Date.now() > written + 2000)
+  await put(saver, threadOf('used'), {})
+  const sinceThen = () => Date.now() - written - 1000
+  await assert.rejects(saver.deleteIdle(sinceThen()), { status: 400 })
+  assert.equal(await saver.deleteIdle(sinceThen()), 2)
+  assert.ok((await keysOf(hf)).every((key) => key.includes('/used')))
+  assert.equal((await all(saver.list({}))).length, 2)
+})
+
+test('bad arguments are refused with their names', async () => {
+  const hf = await emptyClient(cluster)
+  const saver = new HoldfastSaver(hf)
+  assert.throws(() => new HoldfastSaver(), { argument: 'hf' })
+  assert.throws(() => new HoldfastSaver(hf, { cache_size: 0 }), { argument: 'options.cache_size' })
+  const graph = chatGraph(saver, () => 'answer')
+  const refusals = [
+    [() => graph.invoke({ messages: ['hello'] }), 'config.configurable.thread_id'],
+    [() => graph.invoke({ messages: ['hello'] }, threadOf({})), 'config.configurable.thread_id'],
+    [() => graph.invoke({ messages: ['hello'] }, threadOf('t', { user_id: '' })), 'config.configurable.user_id'],
+    [() => saver.put(threadOf('t'), { ...emptyCheckpoint(), id: 'a/b' }, {}, {}), 'checkpoint.id'],
+    [() => saver.prepare({ id: 'task' }, null, threadOf('t')), 'task'],
+    [() => saver.deleteThread(), 'threadId'],
+    [() => saver.deleteIdle(), 'idle_ms'],
+  ]
+  for (const [call, argument] of refusals) await assert.rejects(call, { argument })
+  const { error } = await runTask(cluster.client(), { max_attempts: 1 }, (task) => saver.prepare(task, null, {}))
+  assert.match(error.message, /^task must be in the saver's namespace/)
+  assert.deepEqual(await keysOf(hf), [])
+})
+
+test('no message is lost or doubled while the leader is killed', async () => {
+  const hf = await emptyClient(cluster)
+  const expected = []
+  await cluster.whileKillingLeaders(1500, async (kills) => {
+    while (kills() < rounds(2, 10)) {
+      const saver = new HoldfastSaver(hf)
+      const payload = `question ${expected.length}`.padEnd(500)
+      const { result } = await runTask(hf, { payload, max_attempts: 10 }, async (task) => {
+        const answer = () => (assert.notEqual(task.attempt, 1, 'the model fails'), 'answer')
+        const run = await saver.prepare(task, { messages: [task.payload] }, threadOf('t'))
+        return texts(await chatGraph(saver, answer).invoke(...run))
+      })
+      expected.push(payload, 'answer')
+      assert.deepEqual(result, expected)
+    }
+  })
+})
