@@ -18,8 +18,9 @@ import * as is from '../arguments.js'
 import type { Client } from '../client.js'
 import { InvalidArgument } from '../errors.js'
 import type { RunningTask } from '../run.js'
-import { ATTEMPT, attemptOf, hasThread, placeOf, threadOf, userOf, type Attempt } from './config.js'
+import { ATTEMPT, attemptOf, hasThread, placeOf, threadOf, userOf, type Attempt, type Place } from './config.js'
 import { ThreadKeys, lastSegmentOf, threadPrefixesOf, type CheckpointRecord, type ThreadRecord } from './layout.js'
+import { Limiter } from './limiter.js'
 import { Reader, type CheckpointRow, type WritesRow } from './reader.js'
 import { CURRENT, only, readRanges } from './requests.js'
 import { select } from './select.js'
@@ -27,6 +28,8 @@ import { Writer } from './writer.js'
 
 /** `list` reads the values of this many checkpoints at a time. */
 const LOADED_TOGETHER = 6
+/** For one thread. A step with thousands of nodes would otherwise open as many connections, and miss its deadlines. */
+const MOST_REQUESTS = 16
 /** The task of the writes that come from a `Command`. */
 const NO_TASK = '00000000-0000-0000-0000-000000000000'
 
@@ -65,6 +68,7 @@ const hasInterrupted = (attempt: Attempt, writes: WritesRow[]): boolean =>
 /** Keeps the threads of LangGraph as items below `lg-js/`: `graph.compile({ checkpointer: new HoldfastSaver(hf) })`. */
 export class HoldfastSaver extends BaseCheckpointSaver {
   readonly #hf: Client
+  readonly #limiter = new Limiter(MOST_REQUESTS)
   readonly #writer: Writer
 
   constructor(hf: Client, options: HoldfastSaverOptions = {}) {
@@ -72,7 +76,7 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     checkOptions(options, 'options')
     super(options.serde)
     this.#hf = hf
-    this.#writer = new Writer(hf, this.serde, options.serde === undefined, options.cache_size ?? 10_000)
+    this.#writer = new Writer(hf, this.#limiter, this.serde, options.serde === undefined, options.cache_size ?? 10_000)
   }
 
   /**
@@ -107,21 +111,8 @@ export class HoldfastSaver extends BaseCheckpointSaver {
 
   async getTuple(config: RunnableConfig): Promise<CheckpointTuple | undefined> {
     if (!hasThread(config)) return undefined
-    const { keys, ns, id } = placeOf(config)
-    const reader = this.#reader(keys)
-    const [rows, entries] = await readRanges(this.#hf, [reader.rangeOf(ns, id), only(keys.entry)])
-    this.#writer.rememberUser(keys, entries?.[0]?.user_id ?? null)
-
-    for await (const { tuple, writes, ends } of reader.load(rows as CheckpointRow[])) {
-      this.#writer.rememberEnds(keys, ns, ends)
-      // LangGraph would use the stored answer again, for the interrupt that followed it.
-      const attempt = attemptOf(config)
-      if (attempt !== undefined && hasInterrupted(attempt, writes)) {
-        tuple.pendingWrites = tuple.pendingWrites?.filter(([task, channel]) => task !== NO_TASK || channel !== RESUME)
-      }
-      return tuple
-    }
-    return undefined
+    const place = placeOf(config)
+    return this.#limiter.run(place.keys.entry, () => this.#load(place, attemptOf(config)))
   }
 
   /** Thread by thread and namespace by namespace, the newest checkpoint first. */
@@ -165,7 +156,7 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     channels: string[]
   }): Promise<Record<string, DeltaChannelHistory>> {
     const { keys, ns, id } = placeOf(options.config)
-    return this.#reader(keys).deltaHistory(ns, id, options.channels)
+    return this.#limiter.run(keys.entry, () => this.#reader(keys).deltaHistory(ns, id, options.channels))
   }
 
   /** The random fraction keeps two branches of a thread from giving different values the same version. */
@@ -211,6 +202,22 @@ export class HoldfastSaver extends BaseCheckpointSaver {
       deleted++
     }
     return deleted
+  }
+
+  async #load({ keys, ns, id }: Place, attempt: Attempt | undefined): Promise<CheckpointTuple | undefined> {
+    const reader = this.#reader(keys)
+    const [rows, entries] = await readRanges(this.#hf, [reader.rangeOf(ns, id), only(keys.entry)])
+    this.#writer.rememberUser(keys, entries?.[0]?.user_id ?? null)
+
+    for await (const { tuple, writes, ends } of reader.load(rows as CheckpointRow[])) {
+      this.#writer.rememberEnds(keys, ns, ends)
+      // LangGraph would use the stored answer again, for the interrupt that followed it.
+      if (attempt !== undefined && hasInterrupted(attempt, writes)) {
+        tuple.pendingWrites = tuple.pendingWrites?.filter(([task, channel]) => task !== NO_TASK || channel !== RESUME)
+      }
+      return tuple
+    }
+    return undefined
   }
 
   #reader(keys: ThreadKeys): Reader {

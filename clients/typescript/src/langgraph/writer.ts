@@ -15,6 +15,7 @@ import { concat } from '../encoding.js'
 import { InvalidArgument, PreconditionFailed } from '../errors.js'
 import { attemptOf, placeOf, userOf } from './config.js'
 import { segmentOf, type CheckpointRecord, type ThreadKeys, type Value, type WritesRecord } from './layout.js'
+import type { Limiter } from './limiter.js'
 import { withoutUndefinedInMessages } from './messages.js'
 import { SMALL_RECORD, SMALL_VALUE, cut, type ChainEnd } from './pieces.js'
 import { Recent } from './recent.js'
@@ -28,6 +29,7 @@ export class Writer {
 
   constructor(
     private readonly hf: Client,
+    private readonly limiter: Limiter,
     private readonly serde: SerializerProtocol,
     private readonly isJsonPlus: boolean,
     cache_size: number,
@@ -153,9 +155,11 @@ export class Writer {
 
   /** A config without a user, such as that of a snapshot, writes for the user that the thread has. */
   async #write(config: RunnableConfig, keys: ThreadKeys, first: Write[], last: Write[]): Promise<void> {
-    let user_id = userOf(config) ?? this.#users.get(keys.entry)
-    if (user_id === undefined) user_id = (await readRanges(this.hf, [only(keys.entry)]))[0]?.[0]?.user_id ?? null
-    this.#users.set(keys.entry, user_id)
-    await writeAll(attemptOf(config)?.client ?? this.hf, user_id ?? undefined, first, last)
+    await this.limiter.run(keys.entry, async () => {
+      let user_id = userOf(config) ?? this.#users.get(keys.entry)
+      if (user_id === undefined) user_id = (await readRanges(this.hf, [only(keys.entry)]))[0]?.[0]?.user_id ?? null
+      this.#users.set(keys.entry, user_id)
+      await writeAll(attemptOf(config)?.client ?? this.hf, user_id ?? undefined, first, last)
+    })
   }
 }

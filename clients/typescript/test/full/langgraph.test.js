@@ -295,6 +295,28 @@ test('a graph sends to 600 nodes at once', async () => {
   )
 })
 
+test('a thread has 16 requests under way, and holds up no other thread', async () => {
+  const answers = gate()
+  const started = new Set()
+  async function holdBack(url, init) {
+    if (init.body?.includes('wide')) await (started.add(init.headers['idempotency-key'] ?? init.body), answers)
+    return fetch(url, init)
+  }
+  const saver = new HoldfastSaver(
+    await emptyClient(cluster).then(({ namespace }) => cluster.client({ namespace, fetch: holdBack })),
+  )
+  const calls = Array.from({ length: 100 }, (_, i) => {
+    const config = threadOf('wide', { checkpoint_ns: `child${i}`, user_id: 'ada' })
+    return i % 2 === 0 ? put(saver, config, { i }) : saver.getTuple(config)
+  })
+  await put(saver, threadOf('other'), {})
+  await until(() => started.size >= 16)
+  assert.equal(started.size, 16)
+  answers.open()
+  await Promise.all(calls)
+  assert.equal((await all(saver.list(threadOf('wide')))).length, 50)
+})
+
 test('the branches of a fork keep their own values', async () => {
   const hf = await emptyClient(cluster)
   const graph = () => chatGraph(new HoldfastSaver(hf), ({ messages }) => `re ${messages.at(-1).content}`.padEnd(2000))
