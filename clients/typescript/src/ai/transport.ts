@@ -7,7 +7,7 @@ import { InvalidArgument } from '../errors.js'
 import { safeId } from '../ids.js'
 import { ABORTED, onAbort, sleep, within } from '../time.js'
 import type { ChatState } from './log.js'
-import { withToolResults } from './messages.js'
+import { isSame, withToolResults } from './messages.js'
 import { Route, type RouteOptions } from './route.js'
 import { chunksOf, type Ending, type Turn } from './turn.js'
 
@@ -188,7 +188,11 @@ export class HoldfastChatTransport<Message extends UIMessage = UIMessage> implem
   /** Keeps the outputs and approvals that the page has added to tool calls, but not sent yet. */
   #show({ entries }: ChatState): void {
     const shown = new Map(this.#chat.messages.map((message) => [message.id, message]))
-    this.#chat.messages = entries.map(({ message }) => withToolResults(message, shown.get(message.id)) as Message)
+    this.#chat.messages = entries.map(({ message }) => {
+      const old = shown.get(message.id)
+      const current = withToolResults(message, old)
+      return (isSame(current, old) ? old : current) as Message // The same object need not be rendered again.
+    })
   }
 
   #inBackground(work: Promise<unknown>): void {

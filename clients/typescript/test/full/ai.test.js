@@ -1,11 +1,11 @@
 // The AI SDK's own chat with holdfast-client/ai, on three real nodes.
 import assert from 'node:assert/strict'
 import { generateKeyPairSync, randomUUID, sign } from 'node:crypto'
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { pathToFileURL } from 'node:url'
 
 import {
   lastAssistantMessageIsCompleteWithApprovalResponses as hasApprovals,
@@ -16,6 +16,7 @@ import { ChatRequestFailed, HoldfastChatTransport, answerWith, chatHandler } fro
 
 import { Page, plain, say, serve, textOf } from '../lib/ai-chat.js'
 import { Cluster, until } from '../lib/cluster.js'
+import { PACKAGE, Project, TOP, codeOf } from '../lib/project.js'
 
 const cluster = await Cluster.start({ secure: true })
 const hf = cluster.client()
@@ -377,14 +378,12 @@ test('bad arguments are refused with their names', async () => {
 })
 
 test('the code of docs/ai.md runs', async (t) => {
-  const here = (path) => fileURLToPath(new URL(path, import.meta.url))
   const inApp = (name) => join(cluster.directory, 'app', name)
   mkdirSync(inApp('node_modules/@ai-sdk'), { recursive: true })
-  symlinkSync(here('../..'), inApp('node_modules/holdfast-client'))
-  symlinkSync(here('../../node_modules/ai'), inApp('node_modules/ai'))
-  symlinkSync(here('../../../../node_modules/@ai-sdk/react'), inApp('node_modules/@ai-sdk/react'))
-  const manual = readFileSync(here('../../docs/ai.md'), 'utf8')
-  for (const [, name, code] of manual.matchAll(/```js\n\/\/ (\S+)\n(.*?)```/gs)) writeFileSync(inApp(name), code)
+  symlinkSync(PACKAGE, inApp('node_modules/holdfast-client'))
+  symlinkSync(join(PACKAGE, 'node_modules/ai'), inApp('node_modules/ai'))
+  symlinkSync(join(TOP, 'node_modules/@ai-sdk/react'), inApp('node_modules/@ai-sdk/react'))
+  for (const code of codeOf(join(PACKAGE, 'docs/ai.md'))) writeFileSync(inApp(code.match(/\w+\.js/)[0]), code)
   writeFileSync(inApp('package.json'), '{ "type": "module" }')
   writeFileSync(inApp('login.js'), "export const userOf = () => 'ann'")
   const parts = [
@@ -421,4 +420,18 @@ test('the code of docs/ai.md runs', async (t) => {
   await second.resumeStream()
   assert.deepEqual(second.messages.map(textOf), ['Hi', 'Hello', 'Again', 'Hello'])
   assert.deepEqual(plain(first.messages), plain(second.messages))
+})
+
+test('the types check in a strict project, and the entry loads as ESM, as CommonJS and in a browser', async () => {
+  const project = new Project()
+  const modules = join(project.application, 'node_modules')
+  for (const name of ['dist', 'package.json']) {
+    cpSync(join(PACKAGE, name), join(modules, 'holdfast-client', name), { recursive: true })
+  }
+  symlinkSync(join(PACKAGE, 'node_modules/ai'), join(modules, 'ai'))
+  for (const name of ['usage.mts', 'usage.cts'])
+    project.write(name, readFileSync(join(PACKAGE, 'test/full/ai-usage.ts')))
+  await project.run('tsc --strict --skipLibCheck --target es2022 --module nodenext usage.mts usage.cts')
+  assert.equal(await project.run('node usage.mjs && node usage.cjs'), '401\n401\n')
+  await project.run('esbuild usage.mjs --bundle --platform=browser --outfile=page.js')
 })
