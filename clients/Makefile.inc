@@ -12,6 +12,7 @@ client_tests = \
 # The suite "clients".
 clients_tests = \
 	clients/typescript/test/full/ai.test.js \
+	clients/typescript/test/full/example.test.js \
 	clients/typescript/test/full/express-session.test.js \
 	clients/typescript/test/full/failover.test.js \
 	clients/typescript/test/full/integration-types.test.js \

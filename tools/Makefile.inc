@@ -18,6 +18,7 @@ EXTRA_DIST += \
 	tools/free-ports.sh \
 	tools/lint \
 	tools/run-compose \
+	tools/run-example \
 	tools/run-nodes \
 	tools/run-tests \
 	tools/compare/bench-compare \

@@ -1,0 +1,307 @@
+// examples/chat in Chromium. The tests share one running example, and follow each other.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { existsSync, readFileSync, readdirSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+
+import { Holdfast } from 'holdfast-client'
+import { chromium } from 'playwright-core'
+
+import { takePort, until } from '../lib/cluster.js'
+import { Example, inCheckout, startModel } from '../lib/example.js'
+
+const executablePath = process.env.PATH.split(':')
+  .map((folder) => join(folder, 'chromium'))
+  .find(existsSync)
+assert.ok(
+  executablePath && existsSync(inCheckout('examples/chat/node_modules')),
+  'run "tools/dev setup --full=clients"',
+)
+const browser = await chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] })
+const example = new Example()
+const model = await startModel()
+const PORT = await takePort()
+let ann
+
+after(() => Promise.all([browser.close(), example.stop()]))
+
+async function signIn(name) {
+  const page = await browser.newPage()
+  page.setDefaultTimeout(120_000)
+  await page.goto(example.url)
+  await page.getByLabel('Name').fill(name)
+  await page.getByLabel('Password').fill(`password of ${name}`)
+  await page.keyboard.press('Enter')
+  await page.getByText('What can I help with?').waitFor()
+  return page
+}
+
+const chatOf = (page) => new URL(page.url()).hash.slice(1)
+const logOf = (page) => example.hf.sessions.events(chatOf(page)).toArray()
+const click = (page, name) => page.getByRole('button', { name }).click()
+const showsDraft = (page, text = /You wrote|Answer \d/) => page.locator('.draft', { hasText: text }).waitFor()
+const showsAlert = (page, text) => page.getByRole('alert').getByText(text).waitFor()
+const newestTask = async (page) =>
+  (await example.hf.tasks.list({ session_id: chatOf(page), order: 'desc' }).toArray(1))[0]
+
+async function ask(page, text) {
+  await page.getByRole('textbox').fill(text)
+  await page.keyboard.press('Enter')
+  await page.locator('.question', { hasText: text }).waitFor()
+}
+
+async function newChat(page, text) {
+  await page.getByRole('link', { name: 'New chat' }).click()
+  await page.getByText('What can I help with?').waitFor()
+  await ask(page, text)
+}
+
+/** Waits until the page has these events and no draft, and checks that they are the log. Returns their data. */
+async function endsWith(page, ...types) {
+  const shown = () =>
+    page.locator('article').evaluateAll((all) => all.map((it) => [it.className, it.firstChild.textContent]))
+  await until(async () => (await shown()).map(([type]) => type).join() === types.join())
+  const log = await logOf(page)
+  assert.deepEqual(
+    await shown(),
+    log.map(({ type, data }) => [type, data.text]),
+  )
+  const stream = example.hf.sessions.follow(chatOf(page))
+  for await (const frame of stream) {
+    assert.notEqual(frame.type, 'draft')
+    if (frame.type === 'task') break
+  }
+  return log.map(({ data }) => data)
+}
+
+/** `finish` lets the model end its answers, and `whole` matches one that has ended. */
+function testFaults(name, finish, whole) {
+  let earlier // Requests to the model.
+
+  async function beginAnswer(question) {
+    earlier = model.requests.length
+    await newChat(ann, question)
+    await showsDraft(ann)
+  }
+
+  async function endsWithOneAnswer(attempt) {
+    await until(async () => (await newestTask(ann)).attempt === attempt)
+    await showsDraft(ann, new RegExp(`You wrote|Answer ${earlier + attempt}:`))
+    finish()
+    const [, answer] = await endsWith(ann, 'question', 'answer')
+    assert.match(answer.text, whole)
+    const task = await newestTask(ann)
+    assert.deepEqual([task.status, task.attempt, answer.stopped], ['succeeded', attempt, false])
+  }
+
+  test(`${name}: the leader is killed in the middle of an answer`, async () => {
+    await beginAnswer('Kill the leader')
+    await Promise.all([example.kill('leader'), endsWithOneAnswer(1)])
+    await ann.getByRole('status').getByText('Live').waitFor()
+  })
+
+  test(`${name}: the worker is killed in the middle of an answer`, async () => {
+    await beginAnswer('Kill the worker')
+    await example.kill('worker')
+    await endsWithOneAnswer(2)
+  })
+
+  test(`${name}: a worker is frozen beyond its lease in the middle of an answer`, async () => {
+    await beginAnswer('Freeze the worker')
+    process.kill(example.pidOf('worker'), 'SIGSTOP')
+    finish() // The frozen worker will find a complete answer.
+    const other = example.startWorker()
+    await until(async () => (await newestTask(ann)).attempt === 2)
+    process.kill(example.pidOf('worker'), 'SIGCONT')
+    await endsWithOneAnswer(2)
+    other.kill()
+    await once(other, 'exit')
+    await endsWith(ann, 'question', 'answer')
+  })
+}
+
+test('the example has at most 500 lines', () => {
+  const files = ['', 'public/'].flatMap((folder) =>
+    readdirSync(inCheckout(`examples/chat/${folder}`)).map((name) => folder + name),
+  )
+  const sources = files.filter((name) => /\.(js|html|css)$|^package\.json$/.test(name))
+  const text = sources.map((name) => readFileSync(inCheckout(`examples/chat/${name}`), 'utf8')).join('')
+  assert.ok(text.split('\n').length - 1 <= 500)
+})
+
+test('bad settings are refused', async () => {
+  const cases = [
+    [{ PORT: '65536' }, /PORT must be/],
+    [{ MODEL_URL: 'x' }, /must be a URL/],
+    [{ MODEL_URL: model.url }, /MODEL must/],
+  ]
+  for (const [variables, message] of cases) {
+    const child = example.launch(variables)
+    assert.equal((await child.ended)[0], 1)
+    assert.match(child.output, message)
+  }
+})
+
+test('it starts on another port if one is busy, and only once', async () => {
+  const squatter = createServer().listen(PORT, '127.0.0.1').unref()
+  await example.start({ PORT })
+  assert.notEqual(Number(new URL(example.url).port), PORT)
+  squatter.close()
+  const second = example.launch({})
+  assert.equal((await second.ended)[0], 1)
+  assert.match(second.output, /already running/)
+  ann = await signIn('ann')
+})
+
+testFaults('the fake', () => {}, /^You wrote: “[^”]*”\n\nI am [^“]* real model\.$/)
+
+test('Ctrl-C stops everything, and the next start has the chats and the login', async () => {
+  const [chat, pids] = [chatOf(ann), [example.pidOf('leader'), example.pidOf('worker')]]
+  assert.equal(await example.stop(), 0)
+  for (const pid of pids) assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' })
+  await ann.getByRole('status').getByText('Connecting').waitFor()
+  await ann.getByRole('textbox').fill('Anybody there?')
+  await click(ann, 'Send')
+  await showsAlert(ann, 'offline')
+  assert.equal(await ann.getByRole('textbox').inputValue(), 'Anybody there?')
+
+  await example.start({ PORT, MODEL_URL: model.url, MODEL: 'stand-in', MODEL_KEY: 'key' })
+  await ann.goto(`${example.url}/#${chat}`)
+  await endsWith(ann, 'question', 'answer')
+  assert.deepEqual(await ann.getByRole('navigation').getByRole('link').allTextContents(), [
+    'Freeze the worker',
+    'Kill the worker',
+    'Kill the leader',
+  ])
+})
+
+testFaults('a model at MODEL_URL', model.finish, /^Answer \d+: <b>grüße<\/b> 🙂 end$/)
+
+test('stop keeps the half answer, and regenerate replaces it', async () => {
+  await newChat(ann, '<img src=x onerror=alert(1)>')
+  await showsDraft(ann)
+  await ann.reload()
+  await showsDraft(ann)
+  await ann.getByRole('textbox').press('Escape')
+  const [, half] = await endsWith(ann, 'question', 'answer')
+  assert.deepEqual(half, { text: `Answer ${model.requests.length}: <b>grüße</b>`, stopped: true })
+  assert.equal(await ann.locator('img, b').count(), 0)
+
+  await click(ann, 'Regenerate')
+  await showsDraft(ann)
+  await ask(ann, 'Never mind') // It stops the answer.
+  await showsDraft(ann)
+  model.finish()
+  const [question, stopped, , whole] = await endsWith(ann, 'question', 'answer', 'question', 'answer')
+  assert.notEqual(stopped.text, half.text)
+  assert.deepEqual([stopped.stopped, whole.stopped], [true, false])
+  const { messages, ...request } = model.requests.at(-1)
+  assert.deepEqual(request, {
+    url: '/v1/chat/completions',
+    authorization: 'Bearer key',
+    model: 'stand-in',
+    stream: true,
+  })
+  assert.deepEqual(messages.slice(1), [
+    { role: 'user', content: question.text },
+    { role: 'assistant', content: stopped.text },
+    { role: 'user', content: 'Never mind' },
+  ])
+})
+
+test("a model's error is shown, and an answer that is cut off is written again", async () => {
+  model.status = 401
+  await newChat(ann, 'Hello')
+  await ann.getByText("No answer: the model's server has answered with status 401").waitFor()
+  model.status = 200
+  await click(ann, 'Regenerate')
+  await showsDraft(ann)
+  const next = model.requests.length + 1
+  model.hangUp()
+  await showsDraft(ann, `Answer ${next}:`)
+  model.finish()
+  assert.match((await endsWith(ann, 'question', 'answer'))[1].text, /end$/)
+})
+
+test('a note is saved only if it is approved, and the chat continues meanwhile', async () => {
+  const buttons = (note) => ann.locator('.answer', { hasText: note }).getByRole('button')
+  await newChat(ann, 'Remember tea')
+  for (const [note, next] of [
+    ['tea', 'coffee'],
+    ['coffee', 'milk'],
+  ]) {
+    await buttons(note).first().waitFor()
+    await ask(ann, `Remember ${next}`)
+  }
+  await buttons('milk').first().waitFor()
+  await ann.reload()
+  await buttons('tea').getByText('Approve').click()
+  await ann.getByText('Saved: tea').waitFor()
+  await buttons('coffee').getByText('Decline').click()
+  await ann.getByText('Not saved: coffee').waitFor()
+  await example.hf.tasks.cancel((await logOf(ann))[5].data.approval)
+  await ann.getByText('Not saved: milk').waitFor()
+  assert.equal(await buttons('').count(), 0)
+
+  await newChat(ann, 'What do I like?')
+  await showsDraft(ann)
+  assert.deepEqual(model.requests.at(-1).messages[0].content.split('\n').slice(1), ['Note: tea'])
+  await click(ann, 'Stop')
+  await endsWith(ann, 'question', 'answer')
+})
+
+test('a schedule writes the digest', async () => {
+  await ann.getByLabel('Digest').selectOption('Digest daily at 9:00')
+  await ann.getByRole('heading', { name: 'Digest' }).waitFor()
+  await example.hf.schedules.patch('digest-ann', { cron: '@every 1s' })
+  const [digest] = await endsWith(ann, 'digest')
+  assert.match(digest.text, /• What do I like\? \(2 messages\)/)
+  await ann.getByLabel('Digest').selectOption('No digest')
+  await until(async () => (await example.hf.schedules.get('digest-ann')) === undefined)
+})
+
+test("a user cannot reach another's chats, and bad input is refused", async () => {
+  await newChat(ann, 'Remember my secret')
+  const [, { approval }] = await endsWith(ann, 'question', 'answer')
+  const chat = `chats/${chatOf(ann)}`
+  const bob = await signIn('bob')
+  const answers = async (page, path, data, status, message = /./, method = 'POST') => {
+    const headers = { 'content-type': 'application/json' }
+    const response = await page.request.fetch(`${example.url}/api/${path}`, { method, headers, data })
+    const body = await response.json()
+    assert.equal(response.status(), status, `${path}: ${body.message}`)
+    if (status !== 200) assert.match(body.message, message)
+    return body
+  }
+  for (const action of ['ask', 'regenerate', 'stop', 'decide']) {
+    await answers(bob, `${chat}/${action}`, { text: 'x', approval, approved: true }, 404)
+  }
+  const own = await answers(bob, 'chats', { text: 'x'.repeat(8000) }, 200)
+  await answers(bob, `chats/${own.id}/decide`, { approval, approved: true }, 404)
+  await bob.goto(ann.url())
+  await bob.getByText('not one of yours').waitFor()
+  const { endpoints, namespace, token } = await answers(bob, 'me', undefined, 200, /./, 'GET')
+  const asBob = new Holdfast({ endpoints, namespace, token })
+  await assert.rejects(asBob.sessions.events(chatOf(ann)).toArray(), { status: 404 })
+  await assert.rejects(asBob.sessions.list({ user_id: 'ann' }).toArray(), { status: 403 })
+  await assert.rejects(asBob.items.get('accounts/ann'), { status: 403 })
+  await assert.rejects(asBob.sessions.append(own.id, [{ type: 'answer', data: {} }]), { status: 403 })
+
+  for (const text of [' ', 7, 'x'.repeat(8001)]) await answers(ann, `${chat}/ask`, { text }, 400, /1 to 8000/)
+  await answers(ann, `${chat}/ask`, Buffer.from('{'), 400, /JSON/)
+  await answers(ann, 'chats/a%20b/ask', { text: 'x' }, 400, /id must be/)
+  await answers(ann, `${chat}/regenerate`, {}, 409, /nothing to regenerate/)
+  await answers(ann, `${chat}/decide`, { approval, approved: 'yes' }, 400, /true or false/)
+  await answers(ann, `${chat}/decide`, { approval, approved: false }, 200)
+  await answers(ann, `${chat}/decide`, { approval, approved: true }, 409, /cannot be decided/)
+  await answers(ann, 'digest', { cron: '@every 1s' }, 400, /every minute/, 'PUT')
+  await answers(ann, 'digest', { cron: '0 9 * * *', time_zone: 'Mars' }, 400, /zone/, 'PUT')
+  await answers(bob, 'login', { name: 'Ann', password: 'password of bob' }, 403, /wrong/)
+  await answers(bob, 'login', { name: 'x'.repeat(33), password: '12345678' }, 400, /1 to 32/)
+  await answers(bob, 'login', { name: 'eve', password: '1234567' }, 400, /at least 8/)
+  await click(bob, 'Sign out')
+  await bob.getByLabel('Password').waitFor()
+  await answers(bob, 'chats', { text: 'x' }, 401, /sign in/)
+})

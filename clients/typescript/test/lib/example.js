@@ -1,0 +1,105 @@
+// examples/chat as "tools/dev example" starts it, and a stand-in for a model's server.
+import assert from 'node:assert/strict'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { json } from 'node:stream/consumers'
+
+import { Holdfast } from 'holdfast-client'
+
+import { until } from './cluster.js'
+import { TOP } from './project.js'
+
+export const inCheckout = (path) => join(TOP, path)
+
+export class Example {
+  directory = mkdtempSync(join(tmpdir(), 'holdfast-example.'))
+
+  constructor() {
+    process.once('exit', (status) => {
+      if (status === 0 && !process.exitCode) rmSync(this.directory, { recursive: true })
+      else console.error(`the logs and the data are in ${this.directory}`)
+    })
+  }
+
+  /** Returns the process, which collects its `output`. setpriv ends it when the test dies. */
+  launch(variables) {
+    const words = [
+      '--pdeathsig',
+      'TERM',
+      inCheckout('tools/run-example'),
+      dirname(process.env.HOLDFASTD),
+      this.directory,
+    ]
+    const env = { ...process.env, MODEL_URL: '', MODEL: '', MODEL_KEY: '', ...variables }
+    const child = Object.assign(spawn('setpriv', words, { env }), { output: '' })
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => (child.output += bytes))
+    return Object.assign(child, { ended: once(child, 'close') })
+  }
+
+  async start(variables) {
+    const child = (this.process = this.launch(variables))
+    await until(() => child.output.includes('Ctrl-C') || child.exitCode !== null)
+    assert.equal(child.exitCode, null, child.output)
+    this.url = child.output.match(/http:\/\/[\d.:]+/)[0]
+    const script = '. "$0" && "$1" -p "JSON.stringify(process.env)"'
+    const env = JSON.parse(execFileSync('bash', ['-c', script, join(this.directory, 'env'), process.execPath]))
+    this.env = { ...env, MODEL_URL: '', ...variables }
+    this.hf = new Holdfast({
+      endpoints: env.HOLDFAST_ENDPOINTS,
+      namespace: 'chat',
+      token: env.HOLDFAST_TOKEN,
+      ca: env.HOLDFAST_CA,
+    })
+  }
+
+  /** As Ctrl-C does. Returns the exit status. */
+  async stop() {
+    this.process.kill('SIGINT')
+    return (await this.process.ended)[0]
+  }
+
+  /** Of "leader" or "worker", from the last command that was printed. */
+  pidOf(name) {
+    return Number([...this.process.output.matchAll(new RegExp(`kill -9 (\\d+) +# the ${name}`, 'g'))].at(-1)[1])
+  }
+
+  /** Returns when it was started again. */
+  async kill(name) {
+    const { length } = this.process.output
+    process.kill(this.pidOf(name), 'SIGKILL')
+    await until(() => this.process.output.includes('# the worker', length))
+  }
+
+  startWorker() {
+    const words = ['--pdeathsig', 'KILL', process.execPath, inCheckout('examples/chat/worker.js')]
+    return spawn('setpriv', words, { env: this.env, stdio: 'ignore' })
+  }
+}
+
+/** An OpenAI-compatible server. It sends the first half of each answer, and the rest when `finish()` is called. */
+export async function startModel() {
+  const waiting = []
+  const chunk = (delta, finish_reason = null) =>
+    `data: ${JSON.stringify({ choices: [{ delta, finish_reason }] })}\r\n\r\n`
+  const server = createServer(async (req, res) => {
+    const number = model.requests.push({ url: req.url, authorization: req.headers.authorization, ...(await json(req)) })
+    if (model.status !== 200) return res.writeHead(model.status).end('{"error":{"message":"a secret detail"}}')
+    res.writeHead(200, { 'content-type': 'text/event-stream' })
+    res.write(`: waiting\n\n${chunk({ role: 'assistant' })}${chunk({ content: `Answer ${number}: <b>grüße</b>` })}`)
+    waiting.push(res)
+  })
+  await once(server.listen(0, '127.0.0.1').unref(), 'listening')
+  const model = {
+    url: `http://127.0.0.1:${server.address().port}/v1`,
+    requests: [],
+    status: 200,
+    finish: () =>
+      waiting.splice(0).forEach((res) => res.end(`${chunk({ content: ' 🙂 end' }, 'stop')}data: [DONE]\n\n`)),
+    hangUp: () => waiting.splice(0).forEach((res) => res.end()),
+  }
+  return model
+}

@@ -1,0 +1,52 @@
+// Accounts, the login, and the short JWTs with which a page may read its user's chats on the nodes.
+import { createPrivateKey, randomUUID, scrypt, timingSafeEqual } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { promisify } from 'node:util'
+import { Router } from 'express'
+import session from 'express-session'
+import { HoldfastStore } from 'holdfast-client/express-session'
+import { SignJWT } from 'jose'
+
+const { JWT_KEY, COOKIE_SECRET, PAGE_ENDPOINTS } = process.env
+const key = createPrivateKey(readFileSync(JWT_KEY))
+
+export function refuse(status, message) {
+  throw Object.assign(new Error(message), { status })
+}
+
+export function login(hf) {
+  const router = Router()
+  const cookie = { sameSite: 'strict', secure: 'auto', maxAge: 7 * 24 * 3600_000 }
+  const store = new HoldfastStore(hf, { userIdOf: ({ user }) => user })
+  router.use(session({ store, cookie, secret: COOKIE_SECRET, resave: false, saveUninitialized: false }))
+
+  // The first login with a name creates the account.
+  router.post('/login', async (req, res) => {
+    const { name, password } = req.body ?? {}
+    if (typeof name !== 'string' || !/^\w{1,32}$/.test(name)) refuse(400, 'A name has 1 to 32 of a-z, 0-9 and _.')
+    if (typeof password !== 'string' || password.length < 8) refuse(400, 'A password has at least 8 characters.')
+    const user = name.toLowerCase()
+    const account = (await hf.items.get(`accounts/${user}`))?.value
+    const salt = account?.salt ?? randomUUID()
+    const hash = await promisify(scrypt)(password, salt, 32)
+    if (!account) await hf.items.put(`accounts/${user}`, { salt, hash: hash.toString('hex') }, { if_none_match: '*' })
+    else if (!timingSafeEqual(hash, Buffer.from(account.hash, 'hex'))) refuse(403, 'The password is wrong.')
+    await promisify(req.session.regenerate).call(req.session)
+    req.session.user = user
+    res.json({})
+  })
+
+  router.post('/logout', (req, res, next) => req.session.destroy((error) => (error ? next(error) : res.json({}))))
+
+  router.use((req, res, next) => {
+    req.user = req.session.user ?? refuse(401, 'Please sign in.')
+    next()
+  })
+
+  router.get('/me', async ({ user }, res) => {
+    const jwt = new SignJWT({ iss: 'chat', aud: 'chat', sub: user }).setProtectedHeader({ alg: 'EdDSA' })
+    const token = await jwt.setExpirationTime('5m').sign(key)
+    res.set('Cache-Control', 'no-store').json({ user, token, endpoints: PAGE_ENDPOINTS, namespace: hf.namespace })
+  })
+  return router
+}

@@ -1,0 +1,153 @@
+// The page. It writes through the server, and shows what it reads from the nodes.
+import { Holdfast } from '/holdfast/index.js'
+import { html, render, useEffect, useMemo, useState } from '/preact/standalone.module.js'
+
+let me, hf
+const notice = document.querySelector('[role=alert]')
+const chatId = () => location.hash.match(/^#([\w-]{1,128})$/)?.[1]
+
+// Whatever fails is shown until the next click.
+addEventListener('unhandledrejection', ({ reason }) => (notice.textContent = reason.message))
+addEventListener('click', () => (notice.textContent = ''))
+
+async function api(method, path, fields) {
+  const request = { method, headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(fields) }
+  const response = await fetch(`/api/${path}`, request).catch(() => Promise.reject(new Error('The server is offline.')))
+  if (response.status === 401) return me && location.reload()
+  if (!response.ok) throw new Error((await response.json()).message)
+  return response.json()
+}
+
+function Login() {
+  async function submit(event) {
+    event.preventDefault()
+    await api('POST', 'login', Object.fromEntries(new FormData(event.target)))
+    location.reload()
+  }
+  return html`<form class="login" onSubmit=${submit}>
+    <h1>Holdfast Chat</h1>
+    <label>Name <input name="name" autocomplete="username" required autofocus /></label>
+    <label>Password <input name="password" type="password" minlength="8" required /></label>
+    <button class="primary">Sign in</button>
+    <small>A new name creates an account.</small>
+  </form>`
+}
+
+function App() {
+  const [id, setId] = useState(chatId)
+  const [chats, setChats] = useState([])
+  const [cron, setCron] = useState('')
+  const [, redraw] = useState()
+
+  // The view has the chat's events, drafts and tasks. It follows them on any node that is alive.
+  const view = useMemo(() => id && hf.sessions.view(id), [id])
+  const snapshot = view?.snapshot() ?? { events: [], drafts: [], tasks: [] }
+  useEffect(() => view?.subscribe(() => redraw({})), [view])
+  useEffect(() => addEventListener('hashchange', () => setId(chatId())), [])
+  useEffect(() => void api('GET', 'digest').then((digest) => setCron(digest.cron)), [])
+  const listChats = () => hf.sessions.list({ user_id: me.user, sort: 'updated', limit: 500 }).toArray()
+  useEffect(() => void listChats().then(setChats), [id, view?.snapshot().tasks])
+
+  async function schedule({ target: { value } }) {
+    const time_zone = Intl.DateTimeFormat().resolvedOptions().timeZone
+    const digest = await api('PUT', 'digest', { cron: value, time_zone })
+    setCron(value)
+    if (value) location.hash = digest.id
+  }
+  const close = (event) => event.target.closest('a') && event.currentTarget.hidePopover()
+  const link = (chat) => html`<a href="#${chat.id}" aria-current=${chat.id === id}>${chat.metadata.title}</a>`
+  return html`<aside id="menu" popover="auto" onClick=${close}>
+      <strong>Holdfast Chat</strong>
+      <a class="button" href="#">+ New chat</a>
+      <nav aria-label="Chats">${chats.map(link)}</nav>
+      <select aria-label="Digest" value=${cron} onChange=${schedule}>
+        <option value="">No digest</option>
+        <option value="* * * * *">Digest every minute</option>
+        <option value="0 9 * * *">Digest daily at 9:00</option>
+      </select>
+      <button onClick=${() => api('POST', 'logout').then(() => location.assign('/'))}>Sign out ${me.user}</button>
+    </aside>
+    <${Chat} key=${id} id=${id} title=${chats.find((chat) => chat.id === id)?.metadata.title} ...${snapshot} />`
+}
+
+function Chat({ id, title, events, drafts, tasks, connected, error }) {
+  const act = (action, fields) => () => api('POST', `chats/${id}/${action}`, fields)
+  const task = tasks.findLast(({ type }) => type === 'answer')
+  const isBusy = task?.status === 'queued' || task?.status === 'running'
+  const last = events.at(-1)
+  const failure = last?.type === 'question' && task?.status === 'failed' && task.error
+  const canRegenerate = !isBusy && ['question', 'answer'].includes(last?.type) && !last.data.approval
+  const waiting = tasks.filter((task) => task.type === 'approval' && task.status === 'queued').map((task) => task.id)
+
+  const message = ({ seq, type, data: { text, stopped, approval } }) =>
+    html`<article key=${seq} class=${type}>
+      <p>${text}</p>
+      ${stopped && html`<small>Stopped</small>`}
+      ${
+        waiting.includes(approval) &&
+        html`<button class="primary" onClick=${act('decide', { approval, approved: true })}>Approve</button>
+          <button onClick=${act('decide', { approval, approved: false })}>Decline</button>`
+      }
+    </article>`
+  const messages = useMemo(() => html`<div>${events.map(message)}</div>`, [events, tasks]) // Not for each draft frame.
+  const progress = task?.status === 'queued' ? 'Waiting for a worker…' : 'Thinking…'
+  const empty = id
+    ? html`<small>${title ? 'No messages yet.' : 'This chat is loading, or is not one of yours.'}</small>`
+    : html`<h2>What can I help with?</h2>
+        <small>Ask anything, or try “Remember that I like tea”.</small>`
+
+  return html`<main>
+    <header>
+      <button popovertarget="menu" aria-label="Chats">☰</button>
+      <h1>${title ?? 'New chat'}</h1>
+      ${id && html`<small role="status" class=${connected && 'live'}>${connected ? 'Live' : 'Connecting…'}</small>`}
+    </header>
+    <section tabindex="0" aria-label="Messages">
+      <div role="log" aria-busy=${isBusy} class=${!last && 'empty'}>
+        ${last ? messages : empty}
+        ${isBusy && html`<article class="draft"><p>${drafts.at(-1)?.parts.join('') ?? progress}</p></article>`}
+        ${failure && html`<p class="error">No answer: ${failure.message ?? failure.type}</p>`}
+        ${error && html`<p class="error">${error.detail ?? error.message}</p>`}
+        ${canRegenerate && html`<button onClick=${act('regenerate')}>↻ Regenerate</button>`}
+      </div>
+    </section>
+    <${Composer} id=${id} onStop=${isBusy && act('stop')} />
+  </main>`
+}
+
+function Composer({ id, onStop }) {
+  const [isSending, setSending] = useState(false)
+  useEffect(() => document.querySelector('textarea').focus(), [isSending])
+  async function submit(event) {
+    event.preventDefault()
+    const text = event.target.elements.text.value
+    if (isSending || !text.trim()) return
+    setSending(true)
+    try {
+      const chat = id ?? (await api('POST', 'chats', { text })).id
+      await api('POST', `chats/${chat}/ask`, { text })
+      event.target.reset() // After an error, the text stays.
+      if (!id) location.hash = chat
+      document.querySelector('section').scrollTo(0, 0)
+    } finally {
+      setSending(false)
+    }
+  }
+  function press(event) {
+    if (event.key === 'Escape' && onStop) onStop()
+    if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return
+    event.preventDefault()
+    event.target.form.lastChild.click()
+  }
+  return html`<form onSubmit=${submit}>
+    <textarea name="text" aria-label="Message" placeholder="Message" readonly=${isSending} onKeyDown=${press} />
+    ${onStop && html`<button type="button" title="Esc" onClick=${onStop}>Stop</button>`}
+    <button class="primary" title="Enter" disabled=${isSending}>Send</button>
+  </form>`
+}
+
+me = await api('GET', 'me')
+// A JWT lasts five minutes. When a node refuses it, the client asks for the next.
+const token = async ({ refresh }) => (refresh ? (me = await api('GET', 'me')) : me).token
+if (me) hf = new Holdfast({ endpoints: me.endpoints, namespace: me.namespace, token })
+render(html`<${me ? App : Login} />`, document.querySelector('#app'))

@@ -1,0 +1,64 @@
+// The assistant. What a handler adds to task.effects is written together with the end of its task, so exactly once.
+import { Holdfast } from 'holdfast-client'
+import { model } from './model.js'
+
+const hf = new Holdfast({ onError: (error) => console.error(error.message) })
+const newest = (id, limit) => hf.sessions.events(id, { order: 'desc', limit }).toArray(limit)
+
+async function answer(task) {
+  const events = (await newest(task.session_id, 40)).reverse()
+  const note = events.findLast(({ type }) => type === 'question')?.data.text.match(/^remember\s+(?:that\s+)?(.+)/is)
+  if (note) return askForApproval(task, note[1])
+
+  const notes = await hf.items.list({ prefix: `notes/${task.user_id}/`, values: true, order: 'desc' }).toArray(20)
+  const messages = events
+    .filter(({ type, data }) => type !== 'decision' && data.text)
+    .map(({ type, data }) => ({ role: type === 'question' ? 'user' : 'assistant', content: data.text }))
+  const system = ['You are a helpful assistant. Answer in plain text.', ...notes.map(({ value }) => `Note: ${value}`)]
+  const draft = task.draft()
+  try {
+    for await (const text of model([{ role: 'system', content: system.join('\n') }, ...messages], task.signal)) {
+      draft.add(text)
+    }
+  } catch (error) {
+    if (!task.signal.aborted) throw error // After a stop, the half answer is kept.
+  }
+  const data = { text: draft.parts.join(''), stopped: task.signal.aborted }
+  task.effects.sessions.append(task.session_id, [{ id: draft.id, type: 'answer', data }])
+}
+
+// No worker takes the tasks of "person". Neither task has a lane, so the chat can continue while they wait.
+function askForApproval({ id, session_id, user_id, effects }, note) {
+  const [approval, step] = [`${id}.approval`, `${id}.save`]
+  const common = { session_id, user_id, lane: null }
+  effects.tasks.create([
+    { ...common, id: step, agent_id: 'assistant', type: 'save', payload: { approval, note } },
+    { ...common, id: approval, agent_id: 'person', type: 'approval', blocks: step },
+  ])
+  const text = `May I remember this in all your chats?\n“${note}”`
+  effects.sessions.append(session_id, [{ type: 'answer', data: { text, approval } }])
+}
+
+// This step also runs if the approval was cancelled.
+async function save({ id, session_id, user_id, payload: { approval, note }, effects }) {
+  const { status, result } = await hf.tasks.get(approval)
+  const approved = status === 'succeeded' && result?.approved === true
+  if (approved) effects.items.put(`notes/${user_id}/${id}`, note, { user_id })
+  const text = `${approved ? 'Saved' : 'Not saved'}: ${note}`
+  effects.sessions.append(session_id, [{ type: 'decision', data: { text, approval, approved } }])
+}
+
+async function digest({ session_id, user_id, effects }) {
+  const chats = await hf.sessions.list({ user_id, sort: 'updated' }).toArray(20)
+  const lines = chats
+    .filter((chat) => chat.id !== session_id && Date.parse(chat.updated_at) > Date.now() - 24 * 3600_000)
+    .map((chat) => `• ${chat.metadata.title} (${chat.event_count} messages)`)
+  const text = ['Your chats of the last 24 hours:', ...(lines.length > 0 ? lines : ['None.'])].join('\n')
+  const [last] = await newest(session_id, 1)
+  if (text !== last?.data.text) effects.sessions.append(session_id, [{ type: 'digest', data: { text } }])
+}
+
+const handlers = { answer, save, digest }
+const worker = hf.worker('assistant', (task) => handlers[task.type](task), { concurrency: 32, ttl_ms: 5000 })
+process.once('SIGTERM', () => worker.close())
+await worker.done
