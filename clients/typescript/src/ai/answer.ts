@@ -10,7 +10,7 @@ import { eventOf, readLog, type AnswerPayload } from './log.js'
 import { assemble, isSame } from './messages.js'
 
 const FIRST_WINDOW_MS = 50
-// A draft has at most 256 KiB, and a chunk adds up to 100 bytes to its text. So deltas are merged for longer as it grows.
+// A draft has at most 256 KiB, and a chunk costs up to 100 bytes besides its text. So the window grows with the draft.
 const WINDOW_MS_PER_CHUNK = 0.5
 
 export interface AnswerContext<Message extends UIMessage = UIMessage> {

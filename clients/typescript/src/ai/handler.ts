@@ -99,6 +99,7 @@ function responseTo(error: unknown, hf: Client): Response {
 
 /** Serves GET, POST and DELETE of one path for `HoldfastChatTransport`. */
 export function chatHandler(hf: Client, options: ChatHandlerOptions): (request: Request) => Promise<Response> {
+  is.client(hf, 'hf')
   is.object({ agent_id: is.id, user: is.callback }, ['agent_id', 'user'])(options, 'options')
 
   async function serve(request: Request, user_id: string): Promise<Response> {

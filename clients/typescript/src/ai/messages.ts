@@ -31,7 +31,7 @@ export async function assemble(
   return result
 }
 
-/** The stored message, with the page's outputs and approvals for the tool calls that wait for them. Nothing else is taken. */
+/** The stored message, with the page's outputs and approvals for the tool calls that wait for them. */
 export function withToolResults(stored: UIMessage, page: UIMessage | undefined): UIMessage {
   const parts = stored.parts.map((part) => {
     if (!isToolUIPart(part) || !['input-available', 'approval-requested'].includes(part.state)) return part

@@ -44,7 +44,7 @@ const checkOptions = is.object({
   headers: is.rule((value) => typeof value === 'function' || typeof value === 'object', 'headers, or a function'),
   credentials: is.oneOf('omit', 'same-origin', 'include'),
   fetch: is.callback,
-  client: is.rule((value) => 'sessions' in Object(value), 'a Holdfast client'),
+  client: is.client,
   onError: is.callback,
 })
 

@@ -372,6 +372,7 @@ test('the route refuses other users and bad input, and takes no words for the as
 test('bad arguments are refused with their names', async () => {
   const refused = (argument) => (error) => error instanceof InvalidArgument && error.argument === argument
   assert.throws(() => chatHandler(hf, { agent_id: 'a' }), refused('options.user'))
+  assert.throws(() => chatHandler({ agent_id: 'a' }), refused('hf'))
   assert.throws(() => answerWith(), refused('generate'))
   assert.throws(() => new HoldfastChatTransport({ url: '/' }), refused('options.url'))
   await assert.rejects(new HoldfastChatTransport().reconnectToStream({ chatId: 'c' }), refused('chat'))
