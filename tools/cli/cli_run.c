@@ -202,6 +202,16 @@ static struct client_request copy_request(const struct client_request *request)
     return copy;
 }
 
+/* How many rows --last still needs after @page, which may be NULL. Large rows end a page early. */
+static size_t count_missing(const struct cli *cli, const json_t *page)
+{
+    const char *last = cli->options->values[CLI_LAST];
+    size_t wanted = last == NULL ? 0 : strtoul(last, NULL, 10);
+    size_t n = json_array_size(json_object_get(page, "items"));
+
+    return wanted > n ? wanted - n : 0;
+}
+
 enum cli_exit cli_fetch_list(struct cli *cli, struct client_request *request, json_t **page)
 {
     const char *cursor = cli->options->values[CLI_CURSOR];
@@ -214,6 +224,12 @@ enum cli_exit cli_fetch_list(struct cli *cli, struct client_request *request, js
         struct client_request next = copy_request(&base);
         json_t *part;
 
+        if (cli_given(cli->options, CLI_LAST)) {
+            char limit[24];
+
+            (void)snprintf(limit, sizeof limit, "%zu", count_missing(cli, whole)); /* Fits. */
+            cli_add_query(&next, "limit", limit);
+        }
         if (cursor != NULL) {
             cli_add_query(&next, "cursor", cursor);
         }
@@ -235,7 +251,8 @@ enum cli_exit cli_fetch_list(struct cli *cli, struct client_request *request, js
                          "the response is not a list: is there a Holdfast node at this endpoint?");
             break;
         }
-        if (!cli_given(cli->options, CLI_ALL) || cursor == NULL) {
+        if (cursor == NULL ||
+            (!cli_given(cli->options, CLI_ALL) && count_missing(cli, whole) == 0)) {
             break;
         }
         if (i == MAX_PAGES) {

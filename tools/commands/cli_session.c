@@ -396,7 +396,6 @@ static enum cli_exit run_session_events(struct cli *cli)
     }
     if (values[CLI_LAST] != NULL) {
         cli_add_query(&request, "order", "desc");
-        cli_add_query(&request, "limit", values[CLI_LAST]);
     }
     return cli_given(cli->options, CLI_FOLLOW)
                ? cli_follow(cli, &request, CLI_STREAM_EVENTS)

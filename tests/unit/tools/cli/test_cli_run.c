@@ -312,6 +312,21 @@ static void the_last_events_come_in_their_order(void **state)
     assert_string_equal(cli_output(f), "SEQ\n1\n2\n");
 }
 
+static void the_last_events_may_take_several_pages(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, JSON, "{\"items\":[{\"seq\":4}],\"next_cursor\":\"x\"}"},
+        {STUB_ANSWER, 200, JSON, "{\"items\":[{\"seq\":3},{\"seq\":2}],\"next_cursor\":\"y\"}"},
+        STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, "session", "events", "s", "--last", "3", NULL), CLI_OK);
+
+    assert_non_null(strstr(stub_server_request(server, 1), "order=desc&limit=2&cursor=x HTTP"));
+    assert_string_equal(cli_output(f), "SEQ\n2\n3\n4\n");
+}
+
 static void sessions_are_a_table_whether_made_or_listed(void **state)
 {
     static const struct stub_step script[] = {
@@ -581,6 +596,7 @@ int main(void)
         TEST(an_append_carries_its_conditions),
         TEST(all_pages_become_one_list),
         TEST(the_last_events_come_in_their_order),
+        TEST(the_last_events_may_take_several_pages),
         TEST(sessions_are_a_table_whether_made_or_listed),
         TEST(a_delete_says_what_was_deleted),
         TEST(an_answer_that_is_not_json_is_a_failure),
