@@ -51,7 +51,10 @@ async function start(t, { hf, options, ...settings } = {}) {
   })
   const server = app.listen(0, '127.0.0.1')
   await once(server, 'listening')
-  t.after(() => server.close().closeAllConnections())
+  t.after(() => {
+    server.close()
+    server.closeAllConnections()
+  })
   const call = (method, ...values) => promisify(store[method]).apply(store, values)
   const rows = () => hf.items.list({ values: true }).toArray()
   return { hf, store, call, rows, slow, newBrowser: () => browserFor(server.address().port) }
