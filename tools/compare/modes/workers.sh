@@ -6,13 +6,14 @@ client=$top/clients/typescript
 queues=(holdfast graphile graphile-batched bullmq)
 
 install_queues() {
-    local program
+    local program package
     for program in npm redis-server psql; do
         command -v "$program" >/dev/null || die "$program is missing (apt-get install npm redis-server postgresql)"
     done
-    [ -d "$client/node_modules" ] || (cd "$client" && npm ci --ignore-scripts >&2)
-    [ "$client/bench/node_modules/.package-lock.json" -nt "$client/bench/package-lock.json" ] ||
-        (cd "$client/bench" && npm ci --ignore-scripts >&2)
+    for package in "$client" "$client/bench"; do
+        [ "$package/node_modules/.package-lock.json" -nt "$package/package-lock.json" ] ||
+            (cd "$package" && npm ci --ignore-scripts >&2)
+    done
     "$top/tools/build-client"
 }
 
