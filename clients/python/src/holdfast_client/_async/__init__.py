@@ -1,0 +1,1 @@
+"""The code that waits for the network, in one of its two forms."""

@@ -1,0 +1,48 @@
+from collections.abc import AsyncIterator
+from typing import Generic
+
+from .. import _checks as check
+from .._cluster import Scope
+from .._operation import Options, read
+from .._rows import Page, Row, load
+from .call import call
+
+
+class AsyncRows(Generic[Row]):
+    """All rows that match, read page by page while they are used. `limit` is a page's size."""
+
+    def __init__(
+        self, scope: Scope, path: str, kind: type[Row], options: Options, filters: check.Shape
+    ) -> None:
+        check.keywords(options, filters, check.LIST)
+        self._scope = scope
+        self._path = path
+        self._kind = kind
+        self._options = options
+
+    async def page(self, cursor: str | None = None) -> Page[Row]:
+        """The first page, or the one for the `next_cursor` of another."""
+        check.keywords({"cursor": cursor}, {"cursor": check.text})
+        query = {name: value for name, value in self._options.items() if name not in check.READ}
+        reply = await call(self._scope, read(self._path, **query, cursor=cursor), self._options)
+        rows = [load(self._kind, row) for row in reply.body["items"]]
+        return Page(rows, reply.body["next_cursor"], reply.body.get("last_seq"))
+
+    async def __aiter__(self) -> AsyncIterator[Row]:
+        cursor = None
+        while True:
+            page = await self.page(cursor)
+            for row in page.items:
+                yield row
+            if (cursor := page.next_cursor) is None:
+                return
+
+    async def to_list(self, most: int | None = None) -> list[Row]:
+        """All rows, or the first `most`."""
+        check.keywords({"most": most}, {"most": check.integer()})
+        page = await self.page()
+        rows = page.items
+        while page.next_cursor is not None and (most is None or len(rows) < most):
+            page = await self.page(page.next_cursor)
+            rows += page.items
+        return rows[:most]

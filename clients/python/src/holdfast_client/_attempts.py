@@ -1,0 +1,240 @@
+"""Decides about the attempts of a call or a stream: where, for how long, and whether again."""
+
+import json
+import math
+import re
+import time
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from email.utils import mktime_tz, parsedate_tz
+from typing import Any
+
+from ._cluster import Cluster, Scope
+from ._errors import HoldfastError, InvalidArgument, OutcomeUnknown, Unavailable, class_of, logger
+from ._http import TIMEOUTS, Request, describe, is_untrusted
+from ._ids import new_id
+from ._operation import Operation, Options, given, with_query
+from ._rows import Reply
+from ._settings import Endpoint
+from ._time import Backoff, has_passed, now
+
+FIRST_LIMIT_MS = 2000
+LONGEST_LIMIT_MS = 16_000
+RETRIED = (408, 429, 502, 503, 504)
+
+
+@dataclass(frozen=True)
+class Failure:
+    reason: str
+    """For people: what has happened at which endpoint."""
+    problem: Mapping[str, Any] = field(default_factory=dict)
+    """Empty if there was no response."""
+    retry_after_ms: float | None = None
+    cause: BaseException | None = None
+
+
+def _parse_problem(status: int, headers: Mapping[str, str], body: bytes) -> dict[str, Any]:
+    """Balancers answer with pages of their own, so the body may be anything."""
+    try:
+        problem = json.loads(body)
+        return {**problem, "status": status, "type": problem["type"].rpartition("/")[2]}
+    except (ValueError, LookupError, TypeError, AttributeError):
+        text = re.sub(r"[\s\0-\x1f\x7f-\x9f]+", " ", body[:200].decode(errors="replace")).strip()
+        return {"status": status, "type": headers.get("holdfast-problem"), "detail": text}
+
+
+def _parse_retry_after(text: str) -> float | None:
+    if text.isdecimal():
+        return 1000 * int(text)
+    date = parsedate_tz(text)
+    return None if date is None else 1000 * (mktime_tz(date) - time.time())
+
+
+class Attempts:
+    def __init__(self, cluster: Cluster, operation: Operation, key: str | None = None) -> None:
+        self.cluster = cluster
+        self.method = operation.method
+        self.path = target_of(cluster, operation.path).partition("?")[0]
+        self.is_write = operation.kind != "read"
+        self.key = key
+        self.may_be_executed = False
+        self._index = cluster.current
+        self._limit_ms = FIRST_LIMIT_MS
+        self._backoff = Backoff()
+        self._failures = 0
+        self._untrusted: set[int] = set()
+        self._token = "usual"
+
+    @property
+    def endpoint(self) -> Endpoint:
+        return self.cluster.endpoints[self._index]
+
+    def end_of_attempt(self, wait_ms: float = 0) -> float:
+        return now() + self._limit_ms + wait_ms
+
+    def authorize(self) -> str | Failure | None:
+        try:
+            authorization = self.cluster.authorize(self._token == "refresh")
+        except Exception as error:
+            return Failure(f"the token function has failed: {describe(error)}", cause=error)
+        if self._token == "refresh":
+            self._token = "refreshed"
+        return authorization
+
+    def note_response(self, status: int, headers: Mapping[str, str], body: bytes) -> Failure | None:
+        cluster = self.cluster
+        if (revision := headers.get("holdfast-revision", "")).isdecimal():
+            cluster.revision = max(cluster.revision, int(revision))
+        if 200 <= status < 300:
+            self._token = "usual"
+            if self._failures > 0:
+                cluster.current = self._index
+            return None
+        self.may_be_executed |= self.is_write and status in (502, 504)
+        problem = _parse_problem(status, headers, body)
+        reason = f"{status} {problem['type'] or ''}".strip()
+        reason += f" from {self.endpoint}" if problem["type"] is None or status >= 500 else ""
+        reason += f": {problem['detail']}" if problem.get("detail") else ""
+        reason += f" ({problem['field']})" if problem.get("field") else ""
+        pause_ms = problem.get("retry_after_ms")
+        if not isinstance(pause_ms, int | float):
+            pause_ms = _parse_retry_after(headers.get("retry-after", ""))
+        return Failure(reason, problem, pause_ms)
+
+    def note_error(self, error: BaseException, may_be_sent: bool) -> Failure:
+        self.may_be_executed |= self.is_write and may_be_sent
+        if is_untrusted(error):
+            self._untrusted.add(self._index)
+        if not isinstance(error, TIMEOUTS):
+            return Failure(f"{self.endpoint}: {describe(error)}", cause=error)
+        self._limit_ms = min(2 * self._limit_ms, LONGEST_LIMIT_MS)
+        return Failure(f"{self.endpoint}: no response in time")
+
+    def should_refresh_token(self, failure: Failure) -> bool:
+        """True once after a 401, if the next attempt can have a fresh token."""
+        is_expired = failure.problem.get("status") == 401 and self.cluster.has_token_function
+        if is_expired and self._token == "usual":
+            self._token = "refresh"
+            return True
+        return False
+
+    def move_on(self, failure: Failure | None) -> float:
+        """Returns when the next attempt begins: after a pause if all were tried, or after 429."""
+        count = len(self.cluster.endpoints)
+        if self.cluster.current == self._index:
+            self.cluster.current = (self._index + 1) % count
+        self._index = (self._index + 1) % count
+        if failure is None:
+            return now()
+        self._failures += 1
+        if self._failures % count != 0 and failure.problem.get("status") != 429:
+            return now()
+        pause_ms = failure.retry_after_ms
+        return now() + (self._backoff.next() if pause_ms is None else pause_ms)
+
+    @property
+    def outcome(self) -> str:
+        key = f" (idempotency key {self.key})" if self.key else ""
+        return f"; the write may have been executed{key}" if self.may_be_executed else ""
+
+    def error_of(
+        self, failure: Failure, kind: type[HoldfastError] | None = None, lead: str = ""
+    ) -> HoldfastError:
+        reason = f"{lead} ({failure.reason})" if lead else failure.reason
+        sure = "; the write was not executed" if kind is Unavailable and self.is_write else ""
+        error = (kind or class_of(failure.problem))(
+            f"{self.method} {self.path}: {reason}{self.outcome}{sure}",
+            method=self.method,
+            path=self.path,
+            problem=failure.problem,
+            may_be_executed=self.may_be_executed,
+            idempotency_key=self.key,
+        )
+        error.__cause__ = failure.cause
+        return error
+
+
+def target_of(cluster: Cluster, path: str) -> str:
+    return path if path.startswith("/") else cluster.base + path
+
+
+def _decode(content_type: str, body: bytes) -> Any:
+    if content_type.startswith("application/octet-stream"):
+        return body
+    if not body:
+        return None
+    is_json = re.match(r"application/([\w.-]+\+)?json", content_type)
+    return json.loads(body) if is_json else body.decode()
+
+
+class Call(Attempts):
+    """Attempts with a deadline."""
+
+    def __init__(self, scope: Scope, operation: Operation, options: Options) -> None:
+        key = (given(options, "idempotency_key") or new_id()) if operation.kind == "write" else None
+        super().__init__(scope.cluster, operation, key)
+        self._fence = scope.fence
+        self._options = options
+        self._deadline_ms: float = given(options, "deadline_ms", scope.cluster.deadline_ms)
+        self.end = now() + self._deadline_ms + operation.wait_ms
+
+    def _with_consistency(self, target: str) -> str:
+        consistency = given(self._options, "consistency", self.cluster.consistency)
+        min_revision = given(self._options, "min_revision")
+        if not re.match(
+            r"/v1/(namespaces|tokens|issuers|snapshot)(?!.*[?&](consistency|min_revision)=)", target
+        ):
+            return target
+        if min_revision is None and consistency == "own-writes":
+            min_revision = self.cluster.revision
+        if min_revision is None and consistency == "stale":
+            return with_query(target, {"consistency": "stale"})
+        return with_query(target, {"min_revision": min_revision})
+
+    def request_of(self, operation: Operation) -> Request:
+        target = target_of(self.cluster, operation.path)
+        headers = {}
+        if operation.body is not None:
+            headers["content-type"] = (
+                f"application/{'json' if operation.is_json else 'octet-stream'}"
+            )
+        if self.key is not None:
+            headers["idempotency-key"] = self.key
+        if self._fence is not None and self.is_write:
+            headers["task-epoch"] = self._fence
+        headers |= {name.lower(): value.strip() for name, value in operation.headers.items()}
+        target = target if self.is_write else self._with_consistency(target)
+        return Request(operation.method, target, headers, operation.body, operation.wait_ms > 0)
+
+    def reply_of(self, status: int, headers: Mapping[str, str], body: bytes) -> Reply:
+        content_type = headers.get("content-type", "")
+        try:
+            # A web server in the wrong place answers every path with its start page.
+            if content_type.startswith("text/html") and self.path.startswith("/v1/"):
+                raise ValueError("it is HTML")
+            return Reply(status, headers, _decode(content_type, body))
+        except ValueError as error:
+            self.may_be_executed = self.is_write
+            reason = f"the response of {self.endpoint} is not that of a node"
+            raise self.error_of(Failure(reason, {"status": status})) from error
+
+    def _give_up(self, failure: Failure, lead: str) -> HoldfastError:
+        return self.error_of(failure, OutcomeUnknown if self.may_be_executed else Unavailable, lead)
+
+    def plan_retry(self, failure: Failure) -> float:
+        """Returns when the next attempt begins, or raises the error of the call."""
+        if self.should_refresh_token(failure):
+            return now()
+        if failure.problem and failure.problem["status"] not in RETRIED:
+            raise self.error_of(failure)
+        if isinstance(failure.cause, InvalidArgument):
+            raise self._give_up(failure, "there is no token")
+        if len(self._untrusted) == len(self.cluster.endpoints):
+            raise self._give_up(failure, "no certificate can be verified, so check the option ca")
+        if not has_passed(self.end):
+            logger.info("%s %s: %s; trying again", self.method, self.path, failure.reason)
+        return min(self.move_on(failure), self.end)
+
+    def check_deadline(self, failure: Failure) -> None:
+        if self.end != math.inf and has_passed(self.end):
+            raise self._give_up(failure, f"no success within {self._deadline_ms:.0f} ms")

@@ -1,0 +1,1 @@
+"""What runs in the background thread: polls, drafts and renewals of locks."""

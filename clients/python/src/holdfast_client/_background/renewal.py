@@ -1,0 +1,42 @@
+"""Renews a lock while it is held."""
+
+from .. import _builders as build
+from .._async.call import call
+from .._cluster import Scope
+from .._collector import Lock
+from .._errors import HoldfastError, logger
+from .._io_async import sleep_until, until
+from .._operation import Operation
+from .._time import Backoff, now
+
+
+def renewal_of(lock: Lock, ttl_ms: float) -> Operation:
+    return build.touch_item(lock.key, {"ttl_ms": ttl_ms, "if_match": lock.token}, {})
+
+
+async def _renew(scope: Scope, operation: Operation) -> float | None:
+    """Returns when the successful call began, or None if the lock is gone."""
+    backoff = Backoff()
+    while True:
+        began = now()
+        try:
+            await call(scope, operation, {})
+            return began
+        except HoldfastError as error:
+            if error.status in (404, 412):
+                return None
+            logger.warning("a lock was not renewed: %s", error)
+        await sleep_until(now() + backoff.next())
+
+
+async def keep(scope: Scope, lock: Lock, ttl_ms: float, since: float | None) -> None:
+    """Runs until it is cancelled, or the lock can no longer be relied on."""
+    while since is not None:
+        try:
+            async with until(since + ttl_ms):
+                await sleep_until(since + ttl_ms / 3)
+                since = await _renew(scope, renewal_of(lock, ttl_ms))
+        except TimeoutError:
+            since = None
+    logger.warning("the lock %r is lost", lock.key)
+    lock.lost.set()

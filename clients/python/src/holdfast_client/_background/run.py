@@ -1,0 +1,158 @@
+"""One attempt of a task: what its handler shares with the worker, and the request that ends it."""
+
+import math
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from .. import _checks as check
+from .._async.call import call
+from .._cluster import Cluster, Scope
+from .._collector import Operations
+from .._errors import HoldfastError, InvalidArgument, logger
+from .._io_async import sleep_until
+from .._operation import Operation, transaction_of, write
+from .._rows import TaskError, TaskRow
+from .._time import Backoff, now
+from .draft import DraftWriter
+
+LONGEST_MESSAGE = 2048  # The nodes keep so many bytes.
+
+StopReason = Literal["cancelled", "lost", "shutdown"]
+DescribeError = Callable[[BaseException, TaskRow], TaskError]
+
+
+class Fail(Exception):
+    """Raised by a handler to fail its task without a further attempt, or with a delay."""
+
+    def __init__(
+        self, message: str = "", *, retry: bool = True, delay_ms: float | None = None
+    ) -> None:
+        self.choices = {"retry": retry, "delay_ms": delay_ms}
+        check.keywords(self.choices, {"retry": check.boolean, "delay_ms": check.milliseconds})
+        super().__init__(message)
+
+
+class Release(Exception):
+    """Raised by a handler to return its task to the queue. The attempt does not count."""
+
+    def __init__(self, delay_ms: float | None = None) -> None:
+        check.keywords({"delay_ms": delay_ms}, {"delay_ms": check.milliseconds})
+        super().__init__(delay_ms)
+        self.delay_ms = delay_ms
+
+
+@dataclass(frozen=True)
+class Outcome:
+    result: Any = None
+    error: BaseException | None = None
+
+
+class Run:
+    def __init__(
+        self, cluster: Cluster, row: TaskRow, describe_error: DescribeError | None
+    ) -> None:
+        self.row = row
+        self.scope = Scope(cluster, f"{row.id}={row.epoch}")
+        self.effects = Operations()
+        self.stopping = threading.Event()
+        self.stop_reason: StopReason | None = None
+        self.interrupt: Callable[[], object] | None = None
+        """Cancels an async handler."""
+        self.has_returned = False
+        self._describe_error = describe_error
+        self._drafts: list[DraftWriter] = []
+        self._is_abandoned = False  # Nothing is sent for the task.
+
+    def draft(self, session_epoch: int | None) -> DraftWriter:
+        if self.row.session_id is None:
+            raise InvalidArgument("task.session_id", "is None, but a draft belongs to a session")
+        draft = DraftWriter(self.scope, f"sessions/{self.row.session_id}", session_epoch)
+        self._drafts.append(draft)
+        if self._is_abandoned or self.has_returned:
+            draft.stop()
+        return draft
+
+    def step(self, name: str, **fields: Any) -> Operation:
+        given = {field: value for field, value in fields.items() if value is not None}
+        return write("POST", f"tasks/{self.row.id}/{name}", {"epoch": self.row.epoch, **given})
+
+    def stop(self, reason: StopReason) -> None:
+        """Does nothing after the handler has returned."""
+        if self.has_returned:
+            return
+        if reason != "cancelled":
+            self._is_abandoned = True
+            self._stop_drafts()
+        if self.stop_reason is None:
+            self.stop_reason = reason
+            self.stopping.set()
+            if self.interrupt is not None:
+                self.interrupt()
+
+    def _stop_drafts(self) -> None:
+        for draft in [*self._drafts]:
+            draft.stop()
+
+    async def end(self, outcome: Outcome) -> None:
+        """Returns when the end was answered. A task that was merely dropped would come again."""
+        self._stop_drafts()
+        effects = self.effects._seal()
+        error = outcome.error
+        is_cancelled = self.stop_reason == "cancelled"
+        if self._is_abandoned:
+            return
+        if error is not None and not is_cancelled and not isinstance(error, Release):
+            logger.error("the handler of the task %s has failed", self.row.id, exc_info=error)
+            await self._fail(error)
+            return
+        try:
+            if is_cancelled or isinstance(error, Release):
+                end = self.step(
+                    "release", delay_ms=error.delay_ms if isinstance(error, Release) else None
+                )
+            else:
+                check.json(outcome.result, "result")
+                end = self.step("complete", result=outcome.result)
+            await self._send(transaction_of([*effects, end]) if effects and error is None else end)
+        except Exception as refusal:
+            logger.warning("the end of the task %s was refused: %s", self.row.id, refusal)
+            await self._fail(refusal)
+
+    async def _send(self, operation: Operation) -> None:
+        await call(Scope(self.scope.cluster), operation, {"deadline_ms": math.inf})
+
+    def _describe(self, error: BaseException) -> dict[str, str | None] | None:
+        try:
+            if self._describe_error is None:
+                described = TaskError(type(error).__name__, str(error))
+            else:
+                described = self._describe_error(error, self.row)
+            texts = {"type": described.type, "message": described.message}
+            return {name: text and str(text)[:LONGEST_MESSAGE] for name, text in texts.items()}
+        except Exception:
+            logger.exception("the error of the task %s cannot be described", self.row.id)
+            return None
+
+    async def _fail(self, error: BaseException) -> None:
+        choices = error.choices if isinstance(error, Fail) else {}
+        # After each 400 or 413, the next request says less.
+        forms: list[dict[str, Any]] = [
+            {"error": self._describe(error), **choices},
+            choices,
+            {"retry": choices.get("retry")},
+        ]
+        backoff = Backoff()
+        while True:
+            try:
+                await self._send(self.step("fail", **forms[0]))
+                return
+            except HoldfastError as refusal:
+                if refusal.status in (404, 409):
+                    return
+                logger.warning("the task %s has not failed yet: %s", self.row.id, refusal)
+                if refusal.status in (400, 413) and len(forms) > 1:
+                    del forms[0]
+                    continue
+            await sleep_until(now() + backoff.next())

@@ -1,0 +1,186 @@
+"""The two clients, and what their handlers get."""
+
+import inspect
+import threading
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Self, TypedDict, Unpack, overload
+
+from . import _checks as check
+from ._async.call import call as async_call
+from ._async.client import AsyncClient
+from ._background.draft import DraftWriter
+from ._background.poller import WorkerSettings
+from ._background.run import DescribeError, Run, StopReason
+from ._cluster import Cluster, Scope
+from ._collector import Operations
+from ._operation import given
+from ._options import Consistency, TokenSource
+from ._rows import TaskRow
+from ._settings import Certificates
+from ._sync.call import call
+from ._sync.client import Client
+from ._worker import Worker
+
+
+class WorkerOptions(TypedDict, total=False):
+    concurrency: int
+    """How many handlers run at a time: 1 (the default) to 256."""
+    ttl_ms: int
+    """The lease: how long after its last poll the worker counts as lost; 15 000 by default."""
+    grace_ms: float
+    """How long closing waits for handlers; 25 000 by default."""
+    address: str | None
+    metadata: dict[str, str] | None
+    describe_error: DescribeError | None
+    """What is stored of an exception. By default its class and text, which followers see."""
+
+
+WORKER: check.Shape = {
+    "concurrency": check.integer(1, 256),
+    "ttl_ms": check.integer(1000, 300_000),
+    "grace_ms": check.limit_ms,
+    "address": check.text,
+    "metadata": check.metadata,
+    "describe_error": check.function,
+}
+
+
+class _Base:
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] | None = None,
+        *,
+        namespace: str | None = None,
+        token: str | TokenSource | None = None,
+        ca: Certificates | None = None,
+        allow_plain_http: bool = False,
+        consistency: Consistency = "linearizable",
+        deadline_ms: float = 30_000,
+    ) -> None:
+        """Sends nothing. What is None comes from HOLDFAST_ENDPOINTS, _NAMESPACE, _TOKEN or _CA."""
+        self._scope = Scope(
+            Cluster(endpoints, namespace, token, ca, allow_plain_http, consistency, deadline_ms)
+        )
+
+    @classmethod
+    def _of(cls, scope: Scope) -> Self:
+        client = cls.__new__(cls)
+        client._scope = scope
+        return client
+
+    @property
+    def namespace(self) -> str:
+        return self._scope.cluster.namespace
+
+    def as_sync(self) -> "Holdfast":
+        """A blocking client with the same settings."""
+        return Holdfast._of(self._scope)
+
+    def as_async(self) -> "AsyncHoldfast":
+        """A client for asyncio with the same settings."""
+        return AsyncHoldfast._of(self._scope)
+
+    @overload
+    def worker(
+        self,
+        agent_id: str,
+        handler: Callable[["AsyncTask"], Awaitable[object]],
+        **options: Unpack[WorkerOptions],
+    ) -> Worker: ...
+
+    @overload
+    def worker(
+        self, agent_id: str, handler: Callable[["Task"], object], **options: Unpack[WorkerOptions]
+    ) -> Worker: ...
+
+    def worker(
+        self, agent_id: str, handler: Callable[[Any], object], **options: Unpack[WorkerOptions]
+    ) -> Worker:
+        """A worker for this agent's tasks. The handler's return value is the task's result.
+
+        An `async def` runs in the loop that calls `serve()`, and a `def` in a pool of threads.
+        """
+        check.id(agent_id, "agent_id")
+        check.function(handler, "handler")
+        check.keywords(options, WORKER)
+        settings = WorkerSettings(
+            agent_id,
+            given(options, "concurrency", 1),
+            given(options, "ttl_ms", 15_000),
+            given(options, "grace_ms", 25_000),
+            given(options, "address"),
+            given(options, "metadata"),
+            given(options, "describe_error"),
+        )
+        is_async = any(map(inspect.iscoroutinefunction, (handler, type(handler).__call__)))
+        kind = AsyncTask if is_async else Task
+        return Worker(
+            self._scope.cluster,
+            settings,
+            lambda run: handler(kind(**vars(run.row), _run=run)),
+            is_async,
+        )
+
+
+class Holdfast(_Base, Client):
+    """A blocking client for one namespace. Threads can share it, and it needs no closing."""
+
+
+class AsyncHoldfast(_Base, AsyncClient):
+    """A client for asyncio, for one namespace. Any loop can use it, and it needs no closing."""
+
+
+@dataclass(frozen=True)
+class _RunningTask(TaskRow):
+    _run: Run = field(repr=False)
+
+    @property
+    def effects(self) -> Operations:
+        """Operations that are executed together with the end of the task, or not at all."""
+        return self._run.effects
+
+    @property
+    def stopping(self) -> threading.Event:
+        """Set when the handler should stop."""
+        return self._run.stopping
+
+    @property
+    def stop_reason(self) -> StopReason | None:
+        return self._run.stop_reason
+
+    def discard_effect(self, index: int) -> None:
+        """Takes back one of the effects, by the index that its method has returned."""
+        self._run.effects._discard(index)
+
+    def draft(self, *, session_epoch: int | None = None) -> DraftWriter:
+        """A new draft in the task's session. It is stopped when the handler returns."""
+        return self._run.draft(session_epoch)
+
+
+class Task(_RunningTask):
+    """What a `def` handler gets: the task's row, and the means to work on it."""
+
+    @property
+    def client(self) -> Holdfast:
+        """Its writes raise Fenced once this attempt is over."""
+        return Holdfast._of(self._run.scope)
+
+    def save_progress(self, progress: Any) -> None:
+        """Stores up to 16 KiB of JSON, which the next attempt finds in `progress`."""
+        check.json(progress, "progress")
+        call(self._run.scope, self._run.step("progress", progress=progress), {})
+
+
+class AsyncTask(_RunningTask):
+    """What an `async def` handler gets: the task's row, and the means to work on it."""
+
+    @property
+    def client(self) -> AsyncHoldfast:
+        """Its writes raise Fenced once this attempt is over."""
+        return AsyncHoldfast._of(self._run.scope)
+
+    async def save_progress(self, progress: Any) -> None:
+        """Stores up to 16 KiB of JSON, which the next attempt finds in `progress`."""
+        check.json(progress, "progress")
+        await async_call(self._run.scope, self._run.step("progress", progress=progress), {})

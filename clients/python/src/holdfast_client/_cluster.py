@@ -1,0 +1,71 @@
+"""What all calls of one client share."""
+
+import functools
+import ssl
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from . import _checks as check
+from . import _settings as settings
+from ._errors import InvalidArgument
+from ._io_async import AsyncPools
+from ._io_sync import Pools
+from ._options import Consistency, TokenSource
+from ._time import pick
+
+_system_trust = functools.cache(ssl.create_default_context)
+
+
+class Cluster:
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] | None,
+        namespace: str | None,
+        token: str | TokenSource | None,
+        ca: settings.Certificates | None,
+        allow_plain_http: bool,
+        consistency: Consistency,
+        deadline_ms: float,
+    ) -> None:
+        check.boolean(allow_plain_http, "allow_plain_http")
+        check.consistency(consistency, "consistency")
+        check.limit_ms(deadline_ms, "deadline_ms")
+        ca = settings.variable("HOLDFAST_CA") if ca is None else ca
+        token = settings.variable("HOLDFAST_TOKEN") if token is None else token
+        self.endpoints = settings.endpoints_of(endpoints, ca is not None)
+        self.namespace = settings.namespace_of(namespace)
+        self.base = f"/v1/namespaces/{self.namespace}/"
+        self.authorize = settings.authorizer_of(token)
+        self.has_token_function = callable(token)
+        self.consistency = consistency
+        self.deadline_ms = deadline_ms
+        self.current = pick(len(self.endpoints))
+        """The index of the endpoint at which calls begin."""
+        self.revision = 0
+        """The highest that a response has shown."""
+
+        for endpoint in self.endpoints:
+            if (
+                token
+                and endpoint.scheme == "http"
+                and not (endpoint.is_loopback or allow_plain_http)
+            ):
+                raise InvalidArgument(
+                    "endpoints",
+                    f"has {endpoint}, to which the token would go unencrypted: "
+                    "use https://, or set allow_plain_http",
+                )
+        trust = None if ca is None else settings.trust_of(ca)
+        if trust is None and any(endpoint.scheme == "https" for endpoint in self.endpoints):
+            trust = _system_trust()
+        self.sync_pools = Pools(trust)
+        self.async_pools = AsyncPools(trust)
+
+
+@dataclass(frozen=True)
+class Scope:
+    """A client's access to the cluster. That of a handler fences its writes."""
+
+    cluster: Cluster
+    fence: str | None = None
+    """The value of Task-Epoch."""

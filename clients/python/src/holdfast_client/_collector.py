@@ -1,0 +1,144 @@
+"""Collects the operations of a transaction, and sends nothing."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from threading import Event
+from threading import Lock as Mutex
+from typing import Any, Unpack
+
+from . import _builders as build
+from . import _checks as check
+from . import _options as opt
+from ._errors import InvalidArgument
+from ._operation import Operation, read
+
+STEP: check.Shape = {"or_skip": check.boolean}
+Add = Callable[[Operation], int]
+
+
+@dataclass(frozen=True)
+class Lock:
+    key: str
+    token: int
+    """The fencing token: each later holder has a higher one."""
+    lost: Event = field(default_factory=Event)
+    """Set when the lock may be lost. That can be late: only `tx.check(lock)` is a guarantee."""
+
+
+class SessionOperations:
+    def __init__(self, add: Add) -> None:
+        self._add = add
+
+    def get(self, id: str | None) -> int:
+        return self._add(read(build.path_of("sessions", id)))
+
+    def put(self, id: str | None, **fields: Unpack[opt.SessionStep]) -> int:
+        path = build.path_of("sessions", id)
+        return self._add(build.write_session("PUT", path, fields, check.SESSION_CONDITIONS, STEP))
+
+    def patch(self, id: str | None, **fields: Unpack[opt.SessionStep]) -> int:
+        path = build.path_of("sessions", id)
+        return self._add(build.write_session("PATCH", path, fields, check.SESSION_CONDITIONS, STEP))
+
+    def delete(self, id: str | None, **options: Unpack[opt.SessionDeleteStep]) -> int:
+        path = build.path_of("sessions", id)
+        return self._add(build.plain("DELETE", path, options, check.SESSION_CONDITIONS, STEP))
+
+    def append(
+        self, id: str | None, events: Sequence[opt.NewEvent], **options: Unpack[opt.AppendStep]
+    ) -> int:
+        return self._add(build.append(id, events, options, STEP))
+
+    def rewind(self, id: str | None, after_seq: int, **options: Unpack[opt.CutStep]) -> int:
+        return self._add(build.cut(id, "after_seq", after_seq, options, STEP))
+
+    def trim(self, id: str | None, before_seq: int, **options: Unpack[opt.CutStep]) -> int:
+        return self._add(build.cut(id, "before_seq", before_seq, options, STEP))
+
+    def check(self, id: str | None, **conditions: Unpack[opt.SessionConditions]) -> int:
+        path = build.path_of("sessions", id)
+        return self._add(build.plain("CHECK", path, conditions, check.SESSION_CONDITIONS))
+
+
+class ItemOperations:
+    def __init__(self, add: Add) -> None:
+        self._add = add
+
+    def get(self, key: str) -> int:
+        return self._add(read(build.item_path(key)))
+
+    def put(self, key: str, value: Any, **options: Unpack[opt.ItemStep]) -> int:
+        return self._add(build.write_item("PUT", key, value, options, STEP))
+
+    def patch(self, key: str, patch: Any, **options: Unpack[opt.ItemStep]) -> int:
+        return self._add(build.write_item("PATCH", key, patch, options, STEP))
+
+    def delete(self, key: str, **options: Unpack[opt.ConditionsStep]) -> int:
+        return self._add(
+            build.plain("DELETE", build.item_path(key), options, check.CONDITIONS, STEP)
+        )
+
+    def touch(self, key: str, **options: Unpack[opt.ExpiryStep]) -> int:
+        return self._add(build.touch_item(key, options, STEP))
+
+    def add(self, key: str, amount: int, **options: Unpack[opt.ItemStep]) -> int:
+        return self._add(build.add_to_item(key, amount, options, STEP))
+
+    def check(self, key: str, **conditions: Unpack[opt.Conditions]) -> int:
+        return self._add(build.plain("CHECK", build.item_path(key), conditions, check.CONDITIONS))
+
+
+class TaskOperations:
+    def __init__(self, add: Add) -> None:
+        self._add = add
+
+    def create(self, agent_id: str, **fields: Unpack[opt.TaskStep]) -> int:
+        return self._add(build.create_task(agent_id, fields, STEP))
+
+    def create_many(self, tasks: Sequence[opt.NewTask], **options: Unpack[opt.Skippable]) -> int:
+        return self._add(build.create_tasks(tasks, options, STEP))
+
+    def cancel(self, id: str, **options: Unpack[opt.ConditionsStep]) -> int:
+        path = f"{build.path_of('tasks', id)}/cancel"
+        return self._add(build.plain("POST", path, options, check.CONDITIONS, STEP))
+
+
+class Operations:
+    """Each method returns the index of its operation in the results.
+
+    With `or_skip=True`, an operation whose conditions do not hold is left out.
+    """
+
+    def __init__(self) -> None:
+        self._steps: list[Operation | None] = []
+        self._mutex = Mutex()  # A handler may add its effects from several threads.
+        self._is_sealed = False
+        self.sessions = SessionOperations(self._add)
+        self.items = ItemOperations(self._add)
+        self.tasks = TaskOperations(self._add)
+
+    def check(self, lock: Lock) -> int:
+        """Fails the transaction with PreconditionFailed unless the lock is still held."""
+        check.rule(lambda value: isinstance(value, Lock), "what hf.lock() gives")(lock, "lock")
+        return self.items.check(lock.key, if_match=lock.token)
+
+    def _require_open(self) -> None:
+        if self._is_sealed:
+            raise InvalidArgument("the transaction", "was already sent")
+
+    def _add(self, operation: Operation) -> int:
+        with self._mutex:
+            self._require_open()
+            self._steps.append(operation)
+            return len(self._steps) - 1
+
+    def _discard(self, index: int) -> None:
+        with self._mutex:
+            self._require_open()
+            check.integer(0, len(self._steps) - 1)(index, "index")
+            self._steps[index] = None
+
+    def _seal(self) -> list[Operation]:
+        with self._mutex:
+            self._is_sealed = True
+            return [step for step in self._steps if step is not None]

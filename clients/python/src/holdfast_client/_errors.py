@@ -1,0 +1,93 @@
+"""The exceptions of the package."""
+
+import logging
+from collections.abc import Mapping
+from typing import Any
+
+logger = logging.getLogger("holdfast_client")
+logger.addHandler(logging.NullHandler())  # Otherwise Python prints warnings itself.
+
+
+class InvalidArgument(ValueError):
+    """An argument was refused before anything was sent. `argument` is its name."""
+
+    def __init__(self, argument: str, reason: str) -> None:
+        super().__init__(argument, reason)
+        self.argument = argument
+
+    def __str__(self) -> str:
+        return " ".join(self.args)
+
+
+class HoldfastError(Exception):
+    """A call has failed. The fields of the node's problem are attributes too, such as `epoch`."""
+
+    def __init__(
+        self,
+        message: str,
+        *,
+        method: str = "",
+        path: str = "",
+        problem: Mapping[str, Any] | None = None,
+        may_be_executed: bool = False,
+        idempotency_key: str | None = None,
+    ) -> None:
+        super().__init__(message)
+        self.method = method
+        self.path = path
+        self.problem = dict(problem or {})
+        self.status: int | None = self.problem.get("status")
+        self.type: str | None = self.problem.get("type")
+        """The name of the problem, such as `sequence-conflict`. None if no node has sent one."""
+        self.may_be_executed = may_be_executed
+        """An attempt of this write may have been executed, or may still be."""
+        self.idempotency_key = idempotency_key
+
+    def __getattr__(self, name: str) -> Any:
+        try:
+            return self.__dict__["problem"][name]
+        except KeyError:
+            raise AttributeError(name) from None
+
+
+class NotFound(HoldfastError):
+    """404 or 410."""
+
+
+class Conflict(HoldfastError):
+    """409."""
+
+
+class Fenced(Conflict):
+    """409 `fenced`: the task has ended, or somebody else has it or the session."""
+
+
+class PreconditionFailed(HoldfastError):
+    """412."""
+
+
+class Unavailable(HoldfastError):
+    """No node has served the call. A write was not executed."""
+
+
+class OutcomeUnknown(HoldfastError):
+    """No node has confirmed the write before the deadline. It may have been executed."""
+
+
+def class_of(problem: Mapping[str, Any]) -> type[HoldfastError]:
+    status = problem.get("status")
+    if status in (404, 410):
+        return NotFound
+    if status == 409:
+        return Fenced if problem.get("type") == "fenced" else Conflict
+    return PreconditionFailed if status == 412 else HoldfastError
+
+
+def is_absence(error: BaseException) -> bool:
+    """A node has said that the resource does not exist, in a namespace that does."""
+    return isinstance(error, NotFound) and error.type not in (None, "namespace-not-found")
+
+
+def is_refusal(error: HoldfastError) -> bool:
+    """A 4xx that trying again cannot help."""
+    return 400 <= (error.status or 0) < 500 and error.status not in (408, 429)

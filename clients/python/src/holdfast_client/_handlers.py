@@ -1,0 +1,90 @@
+"""Where handlers run: in threads, or in the application's event loop."""
+
+import asyncio
+import contextvars
+import inspect
+import queue
+import threading
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+
+from ._background import thread
+from ._background.run import Outcome, Release, Run
+from ._errors import InvalidArgument
+
+OnReturn = Callable[[Outcome], None]
+
+
+class ThreadHandlers:
+    """A pool of threads that, unlike ThreadPoolExecutor's, do not keep the process alive."""
+
+    def __init__(self, handler: Callable[[Run], object], concurrency: int) -> None:
+        self._handler = handler
+        self._context = contextvars.copy_context()
+        self._work: queue.SimpleQueue[tuple[Run, OnReturn] | None] = queue.SimpleQueue()
+        self._concurrency = concurrency
+        for _ in range(concurrency):
+            threading.Thread(target=self._serve, name="holdfast-handler", daemon=True).start()
+
+    def launch(self, run: Run, on_return: OnReturn) -> None:
+        self._work.put((run, on_return))
+
+    def close(self) -> None:
+        for _ in range(self._concurrency):
+            self._work.put(None)
+
+    def _serve(self) -> None:
+        while (work := self._work.get()) is not None:
+            work[1](self._call(work[0]))
+            del work  # An idle thread keeps no payload.
+
+    def _call(self, run: Run) -> Outcome:
+        try:
+            result = self._context.copy().run(self._handler, run)
+            if inspect.iscoroutine(result):
+                result.close()
+                raise InvalidArgument("handler", "returns a coroutine, so it must be an async def")
+            return Outcome(result)
+        except BaseException as error:
+            return Outcome(error=error)
+
+
+class LoopHandlers:
+    def __init__(self, handler: Callable[[Run], Awaitable[object]]) -> None:
+        self._handler = handler
+        self._context = contextvars.copy_context()
+        self._loop = asyncio.get_running_loop()
+        self.is_closing = False
+
+    def launch(self, run: Run, on_return: OnReturn) -> None:
+        def begin() -> None:
+            thread.spawn(self._call(run, on_return))
+
+        try:
+            self._loop.call_soon_threadsafe(begin, context=self._context.copy())
+        except RuntimeError:  # The application has closed its loop.
+            on_return(Outcome(error=Release()))
+
+    def close(self) -> None:
+        """The application's loop ends what is left."""
+
+    def _cancel(self, task: asyncio.Task[None]) -> None:
+        with suppress(RuntimeError):  # The loop is closed, and its tasks have ended.
+            self._loop.call_soon_threadsafe(task.cancel)
+
+    async def _call(self, run: Run, on_return: OnReturn) -> None:
+        task = asyncio.current_task()
+        assert task is not None
+        run.interrupt = lambda: self._cancel(task)
+        try:
+            if run.stopping.is_set():
+                raise Release
+            on_return(Outcome(await self._handler(run)))
+        except asyncio.CancelledError as error:
+            # A loop that ends cancels all its tasks. That is no fault of this one.
+            on_return(Outcome(error=Release() if self.is_closing else error))
+        except KeyboardInterrupt:
+            on_return(Outcome(error=Release()))
+            raise
+        except BaseException as error:
+            on_return(Outcome(error=error))

@@ -1,0 +1,107 @@
+"""An operation is a request before it is sent, by itself or in a transaction."""
+
+import base64
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from typing import Any, Literal
+from urllib.parse import quote
+
+from ._checks import BYTES
+from ._options import UNSET
+
+Options = Mapping[str, Any]
+
+
+@dataclass(frozen=True)
+class Operation:
+    method: str
+    path: str
+    """Relative to the namespace, unless it begins with a slash. Percent-encoded, with the query."""
+    kind: Literal["read", "write", "repeatable"]
+    """A read changes nothing. A repeatable write needs no idempotency key."""
+    headers: Mapping[str, str] = field(default_factory=dict)
+    body: bytes | None = None
+    is_json: bool = True
+    wait_ms: float = 0
+    """How long the node may wait before it answers."""
+    or_skip: bool = False
+
+
+def given(options: Options, name: str, default: Any = None) -> Any:
+    value = options.get(name)
+    return default if value is None or value is UNSET else value
+
+
+def _convert(value: Any) -> Any:
+    return value.astimezone(UTC).isoformat() if isinstance(value, datetime) else dict(value)
+
+
+def encode(value: Any) -> bytes:
+    """Half a surrogate pair becomes an escape."""
+    text = json.dumps(
+        value, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert
+    )
+    return text.encode("utf-8", "backslashreplace")
+
+
+def with_query(path: str, query: Options) -> str:
+    def text_of(value: Any) -> str:
+        text = value if isinstance(value, str) else json.dumps(value)
+        return quote(text.encode(), safe="")
+
+    pairs = [
+        f"{text_of(name)}={text_of(value)}"
+        for name, value in query.items()
+        if value is not None and value is not UNSET
+    ]
+    return path + ("&" if "?" in path else "?") + "&".join(pairs) if pairs else path
+
+
+def read(path: str, **query: Any) -> Operation:
+    return Operation("GET", with_query(path, query), "read")
+
+
+def write(method: str, path: str, body: Any = UNSET, options: Options | None = None) -> Operation:
+    """The body is encoded now, so later changes of the caller's objects do not reach it."""
+    options = options or {}
+    headers = {}
+    if isinstance(tags := given(options, "if_match"), str):
+        headers["If-Match"] = tags
+    elif tags is not None:
+        listed = [tags] if isinstance(tags, int) else tags
+        headers["If-Match"] = ", ".join(f'"{tag}"' for tag in listed)
+    if given(options, "if_none_match"):
+        headers["If-None-Match"] = "*"
+    if given(options, "session_epoch") is not None:
+        headers["Session-Epoch"] = str(options["session_epoch"])
+    is_json = not isinstance(body, BYTES)
+    data = None if body is UNSET else encode(body) if is_json else bytes(body)
+    or_skip = given(options, "or_skip", False)
+    return Operation(method, path, "write", headers, data, is_json, or_skip=or_skip)
+
+
+def _encode_step(step: Operation, fence: str | None) -> bytes:
+    head: dict[str, Any] = {"method": step.method, "path": step.path}
+    if step.headers or fence:
+        head["headers"] = {**step.headers, **({"Task-Epoch": fence} if fence else {})}
+    if step.or_skip:
+        head["else"] = "skip"
+    if step.body is None:
+        return encode(head)
+    if step.is_json:
+        return b'%s,"body":%s}' % (encode(head)[:-1], step.body)
+    return b'%s,"body_base64":"%s"}' % (encode(head)[:-1], base64.b64encode(step.body))
+
+
+def transaction_of(steps: Sequence[Operation], fence: str | None = None) -> Operation:
+    """The fence goes with the first operation that writes."""
+    first = next((i for i, step in enumerate(steps) if step.method not in ("GET", "CHECK")), None)
+    ops = b",".join(
+        _encode_step(step, fence if i == first else None) for i, step in enumerate(steps)
+    )
+    is_read = all(step.method == "GET" for step in steps)
+    return Operation(
+        "POST", "transactions", "read" if is_read else "write", body=b'{"ops":[%s]}' % ops
+    )

@@ -1,0 +1,256 @@
+"""What the nodes return. docs/api.md describes the fields. Times are aware datetimes."""
+
+import base64
+import dataclasses
+import functools
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Generic, Literal, TypeVar
+
+from ._options import SessionStatus, TaskStatus
+
+Row = TypeVar("Row")
+
+
+@dataclass(frozen=True)
+class Reply:
+    status: int
+    headers: Mapping[str, str]
+    """With names in lower case."""
+    body: Any
+    """Parsed JSON, text, bytes, or None."""
+
+
+@dataclass(frozen=True)
+class Page(Generic[Row]):
+    items: list[Row]
+    next_cursor: str | None
+    """None on the last page. Any other page may be short, or empty."""
+    last_seq: int | None = None
+    """Of events: the end of the log."""
+
+
+@dataclass(frozen=True)
+class Item:
+    key: str
+    value: Any
+    """JSON, or bytes."""
+    revision: int
+    expires_at: datetime | None
+
+
+@dataclass(frozen=True)
+class ItemRow(Item):
+    """`value` is None unless it was asked for."""
+
+    content_type: str
+    size_bytes: int
+    user_id: str | None
+    ttl_ms: int | None
+    created_at: datetime
+    updated_at: datetime
+
+
+@dataclass(frozen=True)
+class SessionOwner:
+    holder: str
+    address: str | None
+
+
+@dataclass(frozen=True)
+class SessionRow:
+    id: str
+    agent_id: str | None
+    user_id: str | None
+    status: SessionStatus
+    metadata: dict[str, str]
+    ttl_ms: int | None
+    sliding: bool
+    write_policy: Literal["any", "owner"]
+    revision: int
+    first_seq: int | None
+    last_seq: int
+    event_count: int
+    event_bytes: int
+    epoch: int
+    owner: SessionOwner | None
+    created_at: datetime
+    updated_at: datetime
+    expires_at: datetime | None
+
+
+@dataclass(frozen=True)
+class Session(SessionRow):
+    state: dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Event:
+    seq: int
+    id: str | None
+    type: str
+    data: Any
+    created_at: datetime
+
+
+@dataclass(frozen=True)
+class Append:
+    first_seq: int
+    last_seq: int
+    duplicate: bool
+    session_created: bool
+
+
+@dataclass(frozen=True)
+class Trim:
+    deleted: int
+    first_seq: int | None
+    last_seq: int
+
+
+@dataclass(frozen=True)
+class TaskError:
+    type: str | None
+    message: str | None
+
+
+@dataclass(frozen=True)
+class TaskChange:
+    """A task as the followers of its session see it."""
+
+    id: str
+    agent_id: str
+    type: str | None
+    status: TaskStatus
+    attempt: int
+    cancelling: bool
+    error: TaskError | None
+
+
+@dataclass(frozen=True)
+class TaskRow(TaskChange):
+    """Writes do not return `payload`, `progress` and `result`, and lists only with `values`."""
+
+    session_id: str | None
+    user_id: str | None
+    lane: str | None
+    parallel: int
+    blocks: str | None
+    blocked_by: int
+    priority: int
+    max_attempts: int
+    epoch: int
+    holder: str | None
+    run_at: datetime
+    created_at: datetime
+    started_at: datetime | None
+    ended_at: datetime | None
+    revision: int
+    duplicate: bool | None
+    payload: Any
+    progress: Any
+    result: Any
+
+
+@dataclass(frozen=True)
+class Schedule:
+    id: str
+    cron: str
+    time_zone: str
+    task: dict[str, Any]
+    paused: bool
+    next_at: datetime | None
+    last_at: datetime | None
+    warnings: list[str]
+    revision: int
+    created_at: datetime
+
+
+@dataclass(frozen=True)
+class OperationResult:
+    status: int
+    body: Any
+    """Parsed JSON, or bytes."""
+    etag: str | None
+    skipped: bool | None
+    revision: int | None
+    last_seq: int | None
+
+
+@dataclass(frozen=True)
+class Open:
+    """A connection has begun. Forget all drafts and tasks: they are sent again."""
+
+
+@dataclass(frozen=True)
+class Rewind:
+    """Drop all events after this number."""
+
+    after_seq: int
+
+
+@dataclass(frozen=True)
+class Draft:
+    """Keep the first `from_` parts of the draft, and add these. Without any, it has ended."""
+
+    id: str
+    from_: int
+    parts: list[Any]
+
+
+@dataclass(frozen=True)
+class Change:
+    resource: str
+    action: Literal["put", "delete", "touch", "append", "trim"]
+
+
+@dataclass(frozen=True)
+class Changes:
+    revision: int
+    time: datetime
+    changes: list[Change]
+
+
+@dataclass(frozen=True)
+class Mark:
+    """Nothing that matches has changed up to this revision."""
+
+    revision: int
+
+
+@dataclass(frozen=True)
+class Reset:
+    """Changes were missed: list again. The feed continues after this revision."""
+
+    revision: int
+
+
+SessionFrame = Open | Event | Rewind | Draft | TaskChange
+ChangeFrame = Open | Changes | Mark | Reset
+
+
+@functools.cache
+def _names_of(kind: Any) -> tuple[str, ...]:
+    return tuple(field.name for field in dataclasses.fields(kind))
+
+
+def _member(data: Mapping[str, Any], name: str) -> Any:
+    if f"{name}_base64" in data:
+        return base64.b64decode(data[f"{name}_base64"])
+    value = data.get(name.removesuffix("_"))
+    if value is None:
+        return None
+    if name.endswith("_at") or name == "time":
+        return datetime.fromisoformat(value)
+    if name == "changes":
+        return [load(Change, change) for change in value]
+    if name in ("error", "owner"):
+        return load(TaskError if name == "error" else SessionOwner, value)
+    return value
+
+
+def load(kind: type[Row], data: Mapping[str, Any]) -> Row:
+    """Ignores unknown fields."""
+    key: Any = kind
+    return kind(**{name: _member(data, name) for name in _names_of(key)})

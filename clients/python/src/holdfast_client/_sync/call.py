@@ -1,0 +1,70 @@
+# Generated from ../_async by scripts/make_sync.py. Do not edit.
+"""One call: its attempts until one is answered, or its deadline."""
+
+from collections.abc import Callable
+from contextlib import closing
+
+from .._attempts import Call, Failure
+from .._cluster import Scope
+from .._errors import NotFound, is_absence
+from .._http import FAILURES
+from .._io_sync import Exchange, sleep_until, turn
+from .._operation import Operation, Options
+from .._rows import Reply
+from .._time import now
+
+
+def read_body(exchange: Exchange, end: float) -> bytes:
+    pieces = []
+    while (piece := exchange.read(end)) is not None:
+        pieces.append(piece)
+    return b"".join(pieces)
+
+
+def _attempt(state: Call, operation: Operation) -> Reply | Failure:
+    request = state.request_of(operation)
+    exchange = Exchange(state.cluster)
+    try:
+        with turn(state.cluster, request, state.end), closing(exchange):
+            if isinstance(authorization := state.authorize(), Failure):
+                return authorization
+            end = min(state.end_of_attempt(operation.wait_ms), state.end)
+            status, headers = exchange.send(request, state.endpoint, authorization, end)
+            body = read_body(exchange, end)
+    except BaseException as error:
+        failure = state.note_error(error, exchange.may_be_sent)
+        if isinstance(error, FAILURES):
+            return failure
+        raise
+    return state.note_response(status, headers, body) or state.reply_of(status, headers, body)
+
+
+def call(
+    scope: Scope,
+    operation: Operation,
+    options: Options,
+    renew: Callable[[float], Operation] | None = None,
+) -> Reply:
+    """`renew` gives the operation for the next attempt, after the one that began at this time."""
+    state = Call(scope, operation, options)
+    try:
+        while True:
+            began = now()
+            if isinstance(outcome := _attempt(state, operation), Reply):
+                return outcome
+            sleep_until(state.plan_retry(outcome))
+            state.check_deadline(outcome)
+            operation = renew(began) if renew else operation
+    except BaseException as error:
+        if state.may_be_executed and not isinstance(error, Exception):  # The caller has cancelled.
+            error.add_note(f"{state.method} {state.path}{state.outcome}")
+        raise
+
+
+def call_unless_absent(scope: Scope, operation: Operation, options: Options) -> Reply | None:
+    try:
+        return call(scope, operation, options)
+    except NotFound as error:
+        if is_absence(error):
+            return None
+        raise

@@ -1,0 +1,96 @@
+# Generated from ../_async by scripts/make_sync.py. Do not edit.
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any, Unpack
+
+from .. import _builders as build
+from .. import _checks as check
+from .. import _options as opt
+from .._cluster import Scope
+from .._operation import with_query, write
+from .._rows import Item, ItemRow, load
+from .call import call, call_unless_absent
+from .rows import Rows
+
+MOST_KEYS = 500
+FILTERS = {"prefix": check.text, "after": check.text, "before": check.text, "values": check.boolean}
+
+
+class Items:
+    """Keys with values. A value is JSON, or bytes."""
+
+    def __init__(self, scope: Scope) -> None:
+        self._scope = scope
+
+    def get(self, key: str, **options: Unpack[opt.ReadOptions]) -> Item | None:
+        operation = build.get(build.item_path(key), options)
+        if (reply := call_unless_absent(self._scope, operation, options)) is None:
+            return None
+        tag = re.search(r"\d+", reply.headers.get("etag", ""))  # Proxies make it W/"8" or "8-gzip".
+        value = reply.body if "content-type" in reply.headers else b""  # No bytes have no type.
+        expires_at = reply.headers.get("holdfast-expires-at")
+        revision = int(tag[0]) if tag else 0
+        row = {"key": key, "value": value, "revision": revision, "expires_at": expires_at}
+        return load(Item, row)
+
+    def get_many(
+        self, keys: Sequence[str], **options: Unpack[opt.ReadOptions]
+    ) -> dict[str, ItemRow]:
+        """The items that exist. They are of one moment if they are at most 500, and 16 MiB."""
+        check.list_of(check.key, least=0)(keys, "keys")
+        check.keywords(options, check.READ)
+        distinct = [*dict.fromkeys(keys)]
+        found: dict[str, ItemRow] = {}
+        for start in range(0, len(distinct), MOST_KEYS):
+            wanted = distinct[start : start + MOST_KEYS]
+            while wanted:
+                operation = replace(write("POST", "items", {"keys": wanted}), kind="read")
+                reply = call(self._scope, operation, options)
+                found |= {row["key"]: load(ItemRow, row) for row in reply.body["items"]}
+                wanted = reply.body["remaining"]
+        return found
+
+    def put(self, key: str, value: Any, **options: Unpack[opt.ItemWrite]) -> ItemRow:
+        """Without `ttl_ms`, the item does not expire."""
+        operation = build.write_item("PUT", key, value, options, check.WRITE)
+        return load(ItemRow, (call(self._scope, operation, options)).body)
+
+    def patch(self, key: str, patch: Any, **options: Unpack[opt.ItemWrite]) -> ItemRow:
+        """Applies a JSON merge patch to an item that exists."""
+        operation = build.write_item("PATCH", key, patch, options, check.WRITE)
+        return load(ItemRow, (call(self._scope, operation, options)).body)
+
+    def delete(self, key: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
+        """False if there was no such item."""
+        operation = build.plain(
+            "DELETE", build.item_path(key), options, check.CONDITIONS, check.WRITE
+        )
+        return call_unless_absent(self._scope, operation, options) is not None
+
+    def delete_prefix(self, prefix: str, **options: Unpack[opt.CallOptions]) -> int:
+        """Deletes all items with this prefix, a thousand at a time, and returns their number."""
+        check.text(prefix, "prefix")
+        check.rule(bool, "at least one character")(prefix, "prefix")
+        operation = build.plain(
+            "DELETE", with_query("items", {"prefix": prefix}), options, check.CALL
+        )
+        total = 0
+        while True:
+            reply = call(self._scope, operation, options)
+            total += int(reply.body["deleted"])
+            if not reply.body["more"]:
+                return total
+
+    def touch(self, key: str, **options: Unpack[opt.ExpiryCall]) -> None:
+        """Restarts the time until the item expires."""
+        call(self._scope, build.touch_item(key, options, check.CALL), options)
+
+    def add(self, key: str, amount: int, **options: Unpack[opt.ItemWrite]) -> int:
+        """Adds to a counter, which begins at 0, and returns its new value."""
+        operation = build.add_to_item(key, amount, options, check.WRITE)
+        return int((call(self._scope, operation, options)).body["value"])
+
+    def list(self, **filters: Unpack[opt.ItemFilters]) -> Rows[ItemRow]:
+        """In the byte order of the keys."""
+        return Rows(self._scope, "items", ItemRow, filters, FILTERS)

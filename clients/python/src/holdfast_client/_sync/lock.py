@@ -1,0 +1,72 @@
+# Generated from ../_async by scripts/make_sync.py. Do not edit.
+"""Takes and releases a lock. The background thread renews it."""
+
+import socket
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from .. import _builders as build
+from .. import _checks as check
+from .._background import thread
+from .._background.renewal import keep, renewal_of
+from .._cluster import Scope
+from .._collector import Lock
+from .._errors import (
+    HoldfastError,
+    OutcomeUnknown,
+    PreconditionFailed,
+    Unavailable,
+    is_absence,
+    logger,
+)
+from .._io_sync import sleep_until
+from .._time import Backoff, has_passed, now
+from .call import call
+
+RELEASE_MS = 5000
+
+
+def _take(scope: Scope, key: str, ttl_ms: float, end: float) -> tuple[Lock, float]:
+    """Also returns when the last call began: a replayed response may be that old."""
+    options = {"ttl_ms": ttl_ms, "if_none_match": "*"}
+    operation = build.write_item("PUT", key, socket.gethostname(), options, {})
+    backoff = Backoff()
+    while True:
+        try:
+            since = now()
+            lock = Lock(key, (call(scope, operation, {})).body["revision"])
+            if now() - since > ttl_ms / 3:
+                since = now()
+                call(scope, renewal_of(lock, ttl_ms), {})
+            return lock, since
+        except HoldfastError as error:
+            may_pass = isinstance(error, PreconditionFailed | Unavailable | OutcomeUnknown)
+            if has_passed(end) or not (may_pass or is_absence(error)):
+                raise
+        sleep_until(min(now() + backoff.next(), end))
+
+
+def _release(scope: Scope, lock: Lock) -> None:
+    path = build.item_path(lock.key)
+    operation = build.plain("DELETE", path, {"if_match": lock.token}, check.CONDITIONS)
+    options = {"deadline_ms": min(RELEASE_MS, scope.cluster.deadline_ms)}
+    try:
+        # Without the task's fence: a handler that has lost its task still gives the lock back.
+        call(Scope(scope.cluster), operation, options)
+    except HoldfastError as error:
+        if error.status not in (404, 412):
+            logger.warning("a lock stays until it expires: %s", error)
+
+
+@contextmanager
+def hold(scope: Scope, key: str, ttl_ms: float, wait_ms: float) -> Iterator[Lock]:
+    check.milliseconds(ttl_ms, "ttl_ms")
+    check.rule(lambda value: value >= 1, "at least 1")(ttl_ms, "ttl_ms")
+    check.limit_ms(wait_ms, "wait_ms")
+    lock, since = _take(scope, key, ttl_ms, now() + wait_ms)
+    renewals = thread.start(keep, scope, lock, ttl_ms, since)
+    try:
+        yield lock
+    finally:
+        renewals.cancel()
+        _release(scope, lock)

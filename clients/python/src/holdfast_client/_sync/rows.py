@@ -1,0 +1,49 @@
+# Generated from ../_async by scripts/make_sync.py. Do not edit.
+from collections.abc import Iterator
+from typing import Generic
+
+from .. import _checks as check
+from .._cluster import Scope
+from .._operation import Options, read
+from .._rows import Page, Row, load
+from .call import call
+
+
+class Rows(Generic[Row]):
+    """All rows that match, read page by page while they are used. `limit` is a page's size."""
+
+    def __init__(
+        self, scope: Scope, path: str, kind: type[Row], options: Options, filters: check.Shape
+    ) -> None:
+        check.keywords(options, filters, check.LIST)
+        self._scope = scope
+        self._path = path
+        self._kind = kind
+        self._options = options
+
+    def page(self, cursor: str | None = None) -> Page[Row]:
+        """The first page, or the one for the `next_cursor` of another."""
+        check.keywords({"cursor": cursor}, {"cursor": check.text})
+        query = {name: value for name, value in self._options.items() if name not in check.READ}
+        reply = call(self._scope, read(self._path, **query, cursor=cursor), self._options)
+        rows = [load(self._kind, row) for row in reply.body["items"]]
+        return Page(rows, reply.body["next_cursor"], reply.body.get("last_seq"))
+
+    def __iter__(self) -> Iterator[Row]:
+        cursor = None
+        while True:
+            page = self.page(cursor)
+            for row in page.items:
+                yield row
+            if (cursor := page.next_cursor) is None:
+                return
+
+    def to_list(self, most: int | None = None) -> list[Row]:
+        """All rows, or the first `most`."""
+        check.keywords({"most": most}, {"most": check.integer()})
+        page = self.page()
+        rows = page.items
+        while page.next_cursor is not None and (most is None or len(rows) < most):
+            page = self.page(page.next_cursor)
+            rows += page.items
+        return rows[:most]

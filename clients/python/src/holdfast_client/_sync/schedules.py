@@ -1,0 +1,40 @@
+# Generated from ../_async by scripts/make_sync.py. Do not edit.
+from typing import Unpack
+
+from .. import _builders as build
+from .. import _checks as check
+from .. import _options as opt
+from .._cluster import Scope
+from .._rows import Schedule, load
+from .call import call, call_unless_absent
+from .rows import Rows
+
+
+class Schedules:
+    """Each schedule creates a task whenever its time has come."""
+
+    def __init__(self, scope: Scope) -> None:
+        self._scope = scope
+
+    def put(self, id: str, **fields: Unpack[opt.SchedulePut]) -> Schedule:
+        """Can be called at each start of a program: the next time and an operator's pause stay."""
+        reply = call(self._scope, build.write_schedule("PUT", id, fields), fields)
+        return load(Schedule, reply.body)
+
+    def get(self, id: str, **options: Unpack[opt.ReadOptions]) -> Schedule | None:
+        operation = build.get(build.path_of("schedules", id), options)
+        reply = call_unless_absent(self._scope, operation, options)
+        return None if reply is None else load(Schedule, reply.body)
+
+    def patch(self, id: str, **fields: Unpack[opt.SchedulePatch]) -> Schedule:
+        reply = call(self._scope, build.write_schedule("PATCH", id, fields), fields)
+        return load(Schedule, reply.body)
+
+    def delete(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
+        """False if there was no such schedule. Its tasks stay."""
+        path = build.path_of("schedules", id)
+        operation = build.plain("DELETE", path, options, check.CONDITIONS, check.WRITE)
+        return call_unless_absent(self._scope, operation, options) is not None
+
+    def list(self, **options: Unpack[opt.ListOptions]) -> Rows[Schedule]:
+        return Rows(self._scope, "schedules", Schedule, options, {})

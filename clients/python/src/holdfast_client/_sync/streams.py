@@ -1,0 +1,114 @@
+# Generated from ../_async by scripts/make_sync.py. Do not edit.
+"""Streams, which continue at the next endpoint whenever they end."""
+
+from collections.abc import Generator, Mapping
+from contextlib import closing
+from dataclasses import replace
+from typing import Any
+
+from .._attempts import Attempts, Failure, target_of
+from .._cluster import Cluster, Scope
+from .._errors import HoldfastError, InvalidArgument, is_absence, is_refusal, logger
+from .._frames import SESSION_FRAMES, FrameParser, Snapshot
+from .._http import FAILURES, Request, describe
+from .._io_sync import Exchange, sleep_until
+from .._operation import read, with_query
+from .._rows import Event, Open
+from .._time import Backoff, has_passed, now
+from .call import read_body
+from .rows import Rows
+
+SILENCE_MS = 35_000  # Nodes send something at least every 15 s.
+SHORTEST_MS = 5000  # A stream that ends sooner is a failed attempt, so that reconnecting pauses.
+
+
+def _open(attempts: Attempts, exchange: Exchange, request: Request) -> Failure | None:
+    if isinstance(authorization := attempts.authorize(), Failure):
+        return authorization
+    end = attempts.end_of_attempt()
+    try:
+        status, headers = exchange.send(request, attempts.endpoint, authorization, end)
+        body = b"" if status == 200 else read_body(exchange, end)
+    except FAILURES as error:
+        return attempts.note_error(error, False)
+    failure = attempts.note_response(status, headers, body)
+    if failure is None and not headers.get("content-type", "").startswith("text/event-stream"):
+        return Failure(f"{attempts.endpoint}: the response is not a stream")
+    return failure
+
+
+def _read(exchange: Exchange, parser: FrameParser) -> list[Any] | str:
+    """The next frames, or why the stream has ended."""
+    try:
+        piece = exchange.read(now() + SILENCE_MS)
+        return "the stream has ended" if piece is None else parser.push(piece)
+    except (*FAILURES, ValueError) as error:
+        return describe(error)
+
+
+def batches(cluster: Cluster, path: str, kinds: Mapping[str, type]) -> Generator[list[Any] | None]:
+    """Yields the frames that have arrived together, and None when a connection has ended."""
+    attempts = Attempts(cluster, read(path))
+    last_id = None
+    while True:
+        headers = {"accept": "text/event-stream"} | ({"last-event-id": last_id} if last_id else {})
+        request = Request("GET", target_of(cluster, path), headers, waits=True)
+        has_lasted = False
+        with closing(Exchange(cluster)) as exchange:
+            if (failure := _open(attempts, exchange, request)) is None:
+                parser = FrameParser(kinds, last_id)
+                opened = now()
+                yield [Open()]
+                while not isinstance(frames := _read(exchange, parser), str):
+                    if frames:
+                        yield frames
+                last_id, has_lasted = parser.last_id, has_passed(opened + SHORTEST_MS)
+                failure = Failure(f"{attempts.endpoint}: {frames}")
+                yield None
+
+        if isinstance(failure.cause, InvalidArgument):
+            raise failure.cause
+        if attempts.should_refresh_token(failure):
+            continue
+        if is_refusal(error := attempts.error_of(failure)):
+            raise error
+        logger.info("%s; reconnecting", error)
+        sleep_until(attempts.move_on(None if has_lasted else failure))
+        attempts = Attempts(cluster, read(path)) if has_lasted else attempts
+
+
+def follow(cluster: Cluster, path: str, kinds: Mapping[str, type]) -> Generator[Any]:
+    with closing(batches(cluster, path, kinds)) as stream:
+        for frames in stream:
+            for frame in frames or ():
+                yield frame
+
+
+def view(cluster: Cluster, path: str, last: int | None) -> Generator[Snapshot]:
+    snapshot = Snapshot()
+    backoff = Backoff()
+    while True:
+        try:
+            after_seq = 0
+            if last is not None:
+                most = max(last, 1)  # The newest event says where to follow from.
+                options = {"order": "desc", "limit": min(most, 500)}
+                newest = Rows(Scope(cluster), path, Event, options, {}).to_list(most)
+                after_seq = newest[0].seq if newest else 0
+                snapshot = Snapshot(events=tuple(reversed(newest[:last])))
+            target = with_query(path, {"after_seq": after_seq, "tasks": "unfinished"})
+            with closing(batches(cluster, target, SESSION_FRAMES)) as stream:
+                for frames in stream:
+                    backoff = Backoff()
+                    snapshot = (
+                        snapshot.after(frames) if frames else replace(snapshot, connected=False)
+                    )
+                    yield snapshot
+        except HoldfastError as error:
+            if is_absence(error):
+                if snapshot != Snapshot():
+                    yield Snapshot()
+                snapshot, last = Snapshot(), None
+            if is_refusal(error) and not (is_absence(error) and error.status == 404):
+                raise
+            sleep_until(now() + backoff.next())  # The session may be created yet.

@@ -1,0 +1,111 @@
+# Generated from ../_async by scripts/make_sync.py. Do not edit.
+import builtins
+import math
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from typing import Any, Unpack
+
+from .. import _builders as build
+from .. import _checks as check
+from .. import _options as opt
+from .._cluster import Scope
+from .._collector import Operations
+from .._errors import Fenced
+from .._operation import Options, read, write
+from .._rows import TaskRow, load
+from .._time import has_passed, now
+from .call import call, call_unless_absent
+from .rows import Rows
+from .transaction import Transaction
+
+LONGEST_WAIT_MS = 30_000
+FILTERS = {
+    "agent_id": check.id,
+    "session_id": check.id,
+    "user_id": check.label,
+    "blocks": check.id,
+    "status": check.one_of("queued", "running", "succeeded", "failed", "cancelled"),
+    "values": check.boolean,
+}
+
+
+class Tasks:
+    """Work for agents."""
+
+    def __init__(self, scope: Scope) -> None:
+        self._scope = scope
+
+    def create(self, agent_id: str, **fields: Unpack[opt.TaskWrite]) -> TaskRow:
+        reply = call(self._scope, build.create_task(agent_id, fields, check.WRITE), fields)
+        return load(TaskRow, reply.body["items"][0])
+
+    def create_many(
+        self, tasks: Sequence[opt.NewTask], **options: Unpack[opt.WriteOptions]
+    ) -> builtins.list[TaskRow]:
+        """Up to 256 tasks: all or none."""
+        reply = call(self._scope, build.create_tasks(tasks, options, check.WRITE), options)
+        return [load(TaskRow, row) for row in reply.body["items"]]
+
+    def get(self, id: str, **options: Unpack[opt.ReadOptions]) -> TaskRow | None:
+        operation = build.get(build.path_of("tasks", id), options)
+        reply = call_unless_absent(self._scope, operation, options)
+        return None if reply is None else load(TaskRow, reply.body)
+
+    def list(self, **filters: Unpack[opt.TaskFilters]) -> Rows[TaskRow]:
+        return Rows(self._scope, "tasks", TaskRow, filters, FILTERS)
+
+    def wait(
+        self, id: str, *, wait_ms: float = math.inf, **options: Unpack[opt.CallOptions]
+    ) -> TaskRow:
+        """Returns the task when it has ended, whatever its status, or as it is after `wait_ms`."""
+        path = build.path_of("tasks", id)
+        check.limit_ms(wait_ms, "wait_ms")
+        check.keywords(options, check.CALL)
+        end = now() + wait_ms
+        while True:
+            part_ms = math.ceil(min(max(end - now(), 0), LONGEST_WAIT_MS))
+            operation = replace(read(path, wait_ms=part_ms), wait_ms=part_ms)
+            task = load(TaskRow, (call(self._scope, operation, options)).body)
+            if task.status not in ("queued", "running") or has_passed(end):
+                return task
+
+    def _change(self, id: str, step: str, options: Options) -> TaskRow:
+        path = f"{build.path_of('tasks', id)}/{step}"
+        operation = build.plain("POST", path, options, check.CONDITIONS, check.WRITE)
+        return load(TaskRow, (call(self._scope, operation, options)).body)
+
+    def cancel(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> TaskRow:
+        """A queued task ends at once. The handler of a running one is told to stop."""
+        return self._change(id, "cancel", options)
+
+    def retry(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> TaskRow:
+        """Queues a failed or cancelled task again."""
+        return self._change(id, "retry", options)
+
+    def decide(
+        self,
+        id: str,
+        result: Any,
+        *,
+        effects: Callable[[Operations], object] | None = None,
+        **options: Unpack[opt.CallOptions],
+    ) -> TaskRow:
+        """Completes a queued task for a person. Of two who decide, the second gets Fenced.
+
+        `effects` collects operations that are executed with the decision, or not at all.
+        """
+        path = build.path_of("tasks", id)
+        check.json(result, "result")
+        check.keywords({**options, "effects": effects}, check.CALL, {"effects": check.function})
+        reply = call(self._scope, read(path), {**options, "consistency": "linearizable"})
+        task = load(TaskRow, reply.body)
+        if task.status != "queued":
+            detail = f"the task is {task.status}, so it cannot be decided"
+            problem = {"status": 409, "type": "fenced", "detail": detail, "epoch": task.epoch}
+            target = f"{self._scope.cluster.base}{path}/complete"
+            raise Fenced(f"POST {target}: {detail}", method="POST", path=target, problem=problem)
+        with Transaction(self._scope, options) as tx:
+            if effects is not None:
+                effects(tx)
+            tx._add(write("POST", f"{path}/complete", {"epoch": task.epoch, "result": result}))
+        return load(TaskRow, tx.results[-1].body)

@@ -1,0 +1,37 @@
+"""The monotonic clock, in milliseconds, and random pauses."""
+
+from random import SystemRandom
+from time import monotonic
+
+FIRST_PAUSE_MS = 50
+LONGEST_PAUSE_MS = 2000
+
+random = SystemRandom().random  # Programs seed the usual generator.
+
+
+def now() -> float:
+    return round(monotonic() * 1000, 3)
+
+
+def has_passed(time: float) -> bool:
+    return now() > time - 0.5  # Timers may fire a little early.
+
+
+def seconds_until(time: float) -> float:
+    return max(time - now(), 0) / 1000
+
+
+def pick(count: int) -> int:
+    return int(random() * count)
+
+
+class Backoff:
+    """Random pauses below a limit that doubles."""
+
+    def __init__(self) -> None:
+        self._limit_ms = FIRST_PAUSE_MS
+
+    def next(self) -> float:
+        pause_ms = random() * self._limit_ms
+        self._limit_ms = min(2 * self._limit_ms, LONGEST_PAUSE_MS)
+        return pause_ms
