@@ -1,0 +1,6 @@
+"""The checkpointer for LangGraph."""
+
+from ._saver import HoldfastSaver
+from ._threads import Thread
+
+__all__ = ["HoldfastSaver", "Thread"]

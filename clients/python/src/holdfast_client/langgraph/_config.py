@@ -1,0 +1,80 @@
+"""What the checkpointer reads from the config of a run."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+from uuid import UUID
+
+from langchain_core.runnables import RunnableConfig
+
+from .. import AsyncHoldfast, Holdfast, InvalidArgument
+from .. import _checks as check
+from ._layout import ThreadKeys
+
+# The member of `configurable` that `prepare` sets. LangGraph keeps names with two underscores out
+# of traces and metadata.
+ATTEMPT = "__holdfast_attempt"
+
+
+@dataclass(frozen=True)
+class Attempt:
+    task_id: str
+    writer: str  # Tells the task from an earlier one with the same id.
+    client: Holdfast | AsyncHoldfast = field(repr=False)
+
+
+@dataclass(frozen=True)
+class Place:
+    keys: ThreadKeys
+    ns: str
+    checkpoint_id: str  # Empty if the config names no checkpoint.
+
+    def config(self) -> RunnableConfig:
+        return {
+            "configurable": {
+                "thread_id": self.keys.thread_id,
+                "checkpoint_ns": self.ns,
+                "checkpoint_id": self.checkpoint_id,
+            }
+        }
+
+
+def text_of(value: object, name: str) -> str:
+    """Ids often come from a database as numbers or UUIDs."""
+    if isinstance(value, str):
+        return value
+    if isinstance(value, int | UUID) and not isinstance(value, bool):
+        return str(value)
+    raise InvalidArgument(name, "must be a string, an integer or a UUID")
+
+
+def configurable_of(config: RunnableConfig | None) -> Mapping[str, Any]:
+    if config is not None and not isinstance(config, Mapping):
+        raise InvalidArgument("config", "must be a dict")
+    return (config or {}).get("configurable") or {}
+
+
+def member_of(config: RunnableConfig | None, name: str) -> str | None:
+    value = configurable_of(config).get(name)
+    return None if value is None else text_of(value, f"config.configurable.{name}")
+
+
+def place_of(config: RunnableConfig) -> Place:
+    thread_id = member_of(config, "thread_id")
+    if thread_id is None:
+        problem = "is missing: a graph with a checkpointer needs it"
+        raise InvalidArgument("config.configurable.thread_id", problem)
+    ns, checkpoint_id = member_of(config, "checkpoint_ns"), member_of(config, "checkpoint_id")
+    return Place(ThreadKeys(thread_id), ns or "", checkpoint_id or "")
+
+
+def user_of(config: RunnableConfig) -> str | None:
+    user_id = member_of(config, "user_id")
+    if user_id is not None:
+        check.label(user_id, "config.configurable.user_id")
+    return user_id
+
+
+def attempt_of(config: RunnableConfig) -> Attempt | None:
+    attempt: Attempt | None = configurable_of(config).get(ATTEMPT)
+    return attempt

@@ -1,0 +1,29 @@
+"""Limits the requests of one LangGraph thread.
+
+A step with thousands of nodes would otherwise start as many requests, which miss their deadlines
+while they wait for a connection.
+"""
+
+import asyncio
+import threading
+from weakref import WeakValueDictionary
+
+MOST_REQUESTS = 16
+
+
+class Limiter:
+    """A semaphore lives as long as a call holds it or waits for it."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._blocking = WeakValueDictionary[str, threading.Semaphore]()
+        self._awaited = WeakValueDictionary[tuple[object, str], asyncio.Semaphore]()
+
+    def slot(self, thread_id: str) -> threading.Semaphore:
+        with self._lock:
+            return self._blocking.setdefault(thread_id, threading.Semaphore(MOST_REQUESTS))
+
+    def aslot(self, thread_id: str) -> asyncio.Semaphore:
+        key = asyncio.get_running_loop(), thread_id
+        with self._lock:
+            return self._awaited.setdefault(key, asyncio.Semaphore(MOST_REQUESTS))

@@ -1,0 +1,109 @@
+"""Large values are kept in chains of pieces.
+
+A value that has grown at its end continues the chain of the one before.
+"""
+
+import hashlib
+from base64 import b64decode, b64encode
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from .. import HoldfastError, new_id
+from ._layout import Bytes, ThreadKeys, last_segment_of
+from ._plans import Plan, Write
+from ._requests import MOST_ROWS, Range, Row, read_ranges
+
+PIECE_BYTES = 512 * 1024
+# These change when a list grows: its length in MessagePack, and its bracket in JSON.
+HEAD_BYTES = 5
+TAIL_BYTES = 1
+
+# The largest value of a channel that is kept without pieces, and the same for what never grows.
+SMALL_VALUE = 1024
+SMALL_RECORD = 64 * 1024
+
+
+@dataclass(frozen=True)
+class ChainEnd:
+    """Where a value ends in its chain."""
+
+    chain: str
+    length: int
+    sha256: str
+    last_offset: int  # Of the value's last piece.
+
+
+class MissingPieces(HoldfastError):
+    """The pieces of a value do not have its digest."""
+
+
+def _base64(data: bytes) -> str:
+    return b64encode(data).decode()
+
+
+def _digest_of(data: bytes | memoryview) -> str:
+    return hashlib.sha256(data).hexdigest()
+
+
+def cut(
+    keys: ThreadKeys, data: bytes, small: int, writes: list[Write], before: ChainEnd | None = None
+) -> tuple[Bytes, ChainEnd | None]:
+    """Decides how to store the data, and adds its pieces to `writes`.
+
+    Writes that continue the chain at `before` fail unless it still ends there.
+    """
+    if len(data) <= small:
+        return {"base64": _base64(data)}, None
+    middle = memoryview(data)[HEAD_BYTES:-TAIL_BYTES]
+    if before is not None and before.sha256 == _digest_of(middle[: before.length]):
+        chain, start, last_offset = before.chain, before.length, before.last_offset
+        writes.append(Write(keys.piece(chain, last_offset)))
+    else:
+        chain, start, last_offset = new_id(), 0, 0
+    for offset in range(start, len(middle), PIECE_BYTES):
+        piece = bytes(middle[offset : offset + PIECE_BYTES])
+        writes.append(Write(keys.piece(chain, offset), piece, must_be_new=True))
+        last_offset = offset
+    end = ChainEnd(chain, len(middle), _digest_of(middle), last_offset)
+    head, tail = _base64(data[:HEAD_BYTES]), _base64(data[-TAIL_BYTES:])
+    return Bytes(head=head, tail=tail, chain=chain, length=end.length, sha256=end.sha256), end
+
+
+@dataclass(frozen=True)
+class Pieces:
+    """The pieces of some values of one thread."""
+
+    keys: ThreadKeys
+    chains: dict[str, list[Row[bytes]]]
+
+    def join(self, stored: Bytes) -> tuple[bytes, ChainEnd | None]:
+        """Raises `MissingPieces` unless the digest is right."""
+        if "chain" not in stored:
+            return b64decode(stored["base64"]), None
+        chain, length, digest = stored["chain"], stored["length"], stored["sha256"]
+        limit = self.keys.piece(chain, length)
+        rows = [row for row in self.chains[chain] if row.key < limit]
+        middle = [row.value for row in rows]
+        data = b"".join([b64decode(stored["head"]), *middle, b64decode(stored["tail"])])
+        if _digest_of(memoryview(data)[HEAD_BYTES:-TAIL_BYTES]) != digest:
+            prefix = self.keys.pieces(chain)
+            raise MissingPieces(
+                f"the items below {prefix} were changed or deleted; delete the thread"
+            )
+        return data, ChainEnd(chain, length, digest, int(last_segment_of(rows[-1].key)))
+
+
+def read_pieces(keys: ThreadKeys, wanted: Iterable[Bytes]) -> Plan[Pieces]:
+    """Reads each chain once, as far as the longest of its values needs."""
+    lengths: dict[str, int] = {}
+    for stored in wanted:
+        if "chain" in stored:
+            lengths[stored["chain"]] = max(stored["length"], lengths.get(stored["chain"], 0))
+    overhead = MOST_ROWS * 1024  # A page may consist of tiny pieces with their rows.
+    ranges = [
+        Range(
+            keys.pieces(chain), before=keys.piece(chain, length), most_bytes=2 * length + overhead
+        )
+        for chain, length in lengths.items()
+    ]
+    return Pieces(keys, dict(zip(lengths, (yield from read_ranges(ranges)), strict=True)))

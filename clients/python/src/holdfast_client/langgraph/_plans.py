@@ -1,0 +1,146 @@
+"""Plans, and the only code of the checkpointer that does I/O.
+
+A plan is a generator that yields requests and receives their answers or errors. So one plan serves
+both kinds of clients.
+"""
+
+from collections.abc import AsyncIterator, Generator, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Any, Generic, TypeAlias, TypeVar
+
+from .. import AsyncHoldfast, Holdfast, HoldfastError, Operations
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class Write:
+    key: str
+    value: object = None  # None only checks that the item exists.
+    must_be_new: bool = False
+    or_skip: bool = False
+
+
+@dataclass(frozen=True)
+class Commit:
+    writes: Sequence[Write]
+    user_id: str | None
+
+    def add_to(self, tx: Operations) -> None:
+        for write in self.writes:
+            if write.value is None:
+                tx.items.check(write.key, if_match="*")
+            else:
+                tx.items.put(
+                    write.key,
+                    write.value,
+                    user_id=self.user_id,
+                    if_none_match="*" if write.must_be_new else None,
+                    or_skip=write.or_skip,
+                )
+
+
+@dataclass(frozen=True)
+class Read:
+    """Its answer is the body of each path."""
+
+    paths: Sequence[str]
+
+    def body(self) -> object:
+        return {"ops": [{"method": "GET", "path": path} for path in self.paths]}
+
+
+@dataclass(frozen=True)
+class Delete:
+    key: str  # A prefix if it ends in a slash.
+
+
+@dataclass(frozen=True)
+class Found(Generic[T]):
+    """An element of a listing."""
+
+    value: T
+
+
+Request: TypeAlias = Read | Commit | Delete
+Plan: TypeAlias = Generator[Request, Any, T]
+Listing: TypeAlias = Generator[Request | Found[T], Any, None]
+
+
+def _send(hf: Holdfast, request: Request) -> object:
+    if isinstance(request, Read):
+        # What one read finds must be there for the next, whatever the client's default is.
+        reply = hf.request("POST", "transactions", body=request.body(), consistency="linearizable")
+        return [result["body"] for result in reply.body["results"]]
+    if isinstance(request, Commit):
+        with hf.transaction() as tx:
+            request.add_to(tx)
+    elif request.key.endswith("/"):
+        hf.items.delete_prefix(request.key)
+    else:
+        hf.items.delete(request.key)
+    return None
+
+
+async def _asend(hf: AsyncHoldfast, request: Request) -> object:
+    if isinstance(request, Read):
+        body = request.body()
+        reply = await hf.request("POST", "transactions", body=body, consistency="linearizable")
+        return [result["body"] for result in reply.body["results"]]
+    if isinstance(request, Commit):
+        async with hf.transaction() as tx:
+            request.add_to(tx)
+    elif request.key.endswith("/"):
+        await hf.items.delete_prefix(request.key)
+    else:
+        await hf.items.delete(request.key)
+    return None
+
+
+def _advance(listing: Listing[T], outcome: object) -> Request | Found[T] | None:
+    try:
+        if isinstance(outcome, HoldfastError):
+            return listing.throw(outcome)
+        return listing.send(outcome)
+    except StopIteration:
+        return None
+
+
+def iterate(hf: Holdfast, listing: Listing[T]) -> Iterator[T]:
+    outcome: object = None
+    while (step := _advance(listing, outcome)) is not None:
+        if isinstance(step, Found):
+            outcome = None
+            yield step.value
+            continue
+        try:
+            outcome = _send(hf, step)
+        except HoldfastError as error:
+            outcome = error
+
+
+async def aiterate(hf: AsyncHoldfast, listing: Listing[T]) -> AsyncIterator[T]:
+    outcome: object = None
+    while (step := _advance(listing, outcome)) is not None:
+        if isinstance(step, Found):
+            outcome = None
+            yield step.value
+            continue
+        try:
+            outcome = await _asend(hf, step)
+        except HoldfastError as error:
+            outcome = error
+
+
+def _result_of(plan: Plan[T]) -> Listing[T]:
+    yield Found((yield from plan))
+
+
+def run(hf: Holdfast, plan: Plan[T]) -> T:
+    [result] = iterate(hf, _result_of(plan))
+    return result
+
+
+async def arun(hf: AsyncHoldfast, plan: Plan[T]) -> T:
+    [result] = [found async for found in aiterate(hf, _result_of(plan))]
+    return result

@@ -1,0 +1,133 @@
+"""Puts any number of reads or writes into as few transactions as their limits allow."""
+
+from base64 import b64decode
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Any, Generic, TypeVar
+
+from .._operation import encode, with_query
+from ._layout import just_after
+from ._plans import Commit, Plan, Read, Write
+
+T = TypeVar("T")
+
+MIB = 1 << 20
+MOST_OPERATIONS = 256
+MOST_ROWS = 500
+MOST_BYTES_SENT = 4 * MIB
+MOST_BYTES_READ = 12 * MIB  # Of 16 MiB: the sizes are estimates.
+PAGE_BYTES = 3 * MIB // 2
+# More than an operation needs besides its body, with the longest key, user and epoch.
+OPERATION_BYTES = 2048
+
+
+def _batches_of(
+    elements: Iterable[T], most_bytes: int, size_of: Callable[[T], tuple[int, int]]
+) -> Iterator[list[T]]:
+    """`size_of` returns the operations and the bytes of an element."""
+    batch: list[T] = []
+    count = size = 0
+    for element in elements:
+        operations, length = size_of(element)
+        if batch and (count + operations > MOST_OPERATIONS or size + length > most_bytes):
+            yield batch
+            batch, count, size = [], 0, 0
+        batch.append(element)
+        count += operations
+        size += length
+    if batch:
+        yield batch
+
+
+@dataclass(frozen=True)
+class Row(Generic[T]):
+    key: str
+    value: T
+    revision: int
+    user_id: str | None
+    updated_at: str
+
+
+@dataclass
+class Range:
+    """Some items, and how far they have been read."""
+
+    prefix: str
+    after: str | None = None
+    before: str | None = None
+    order: str | None = None
+    page_rows: int = MOST_ROWS
+    is_one_page: bool = False
+    most_bytes: int = PAGE_BYTES  # What the range holds at most, if that is known.
+    cursor: str | None = None
+    is_read: bool = False
+
+    def next_page(self) -> Plan[list[Row[Any]]]:
+        [page] = yield Read([self.path()])
+        return self.accept(page)
+
+    def path(self) -> str:
+        query = {
+            "prefix": self.prefix,
+            "after": self.after,
+            "before": self.before,
+            "order": self.order,
+            "limit": self.page_rows,
+            "cursor": self.cursor,
+            "values": "true",
+        }
+        return with_query("items", query)
+
+    def accept(self, page: Any) -> list[Row[Any]]:
+        rows = [
+            Row(
+                item["key"],
+                b64decode(item["value_base64"]) if "value_base64" in item else item["value"],
+                item["revision"],
+                item["user_id"],
+                item["updated_at"],
+            )
+            for item in page["items"]
+        ]
+        self.cursor = page["next_cursor"]
+        self.is_read = self.cursor is None or (self.is_one_page and bool(rows))
+        return rows
+
+
+def only(key: str, most_bytes: int = 4096) -> Range:
+    """The range of one item. Unlike a GET, it also tells the item's user."""
+    return Range(key, before=just_after(key), page_rows=1, is_one_page=True, most_bytes=most_bytes)
+
+
+def read_ranges(ranges: Sequence[Range]) -> Plan[list[list[Row[Any]]]]:
+    """The rows of each range, with their values."""
+    found: list[list[Row[Any]]] = [[] for _ in ranges]
+
+    def size_of(i: int) -> tuple[int, int]:
+        return 1, min(ranges[i].most_bytes, PAGE_BYTES)
+
+    while unread := [i for i, one in enumerate(ranges) if not one.is_read]:
+        for batch in _batches_of(unread, MOST_BYTES_READ, size_of):
+            pages = yield Read([ranges[i].path() for i in batch])
+            for i, page in zip(batch, pages, strict=True):
+                found[i] += ranges[i].accept(page)
+    return found
+
+
+def read_range(one: Range) -> Plan[list[Row[Any]]]:
+    return (yield from read_ranges([one]))[0]
+
+
+def _size_of(group: Sequence[Write]) -> tuple[int, int]:
+    bodies = sum(
+        len(write.value) * 4 // 3 if isinstance(write.value, bytes) else len(encode(write.value))
+        for write in group
+    )
+    return len(group), len(group) * OPERATION_BYTES + bodies
+
+
+def write_all(user_id: str | None, first: Sequence[Write], last: Sequence[Write]) -> Plan[None]:
+    """Executes the writes in order. The `last` ones are in one transaction."""
+    groups = [*([write] for write in first), last]
+    for batch in _batches_of(groups, MOST_BYTES_SENT, _size_of):
+        yield Commit([write for group in batch for write in group], user_id)

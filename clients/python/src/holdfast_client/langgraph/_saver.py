@@ -1,0 +1,214 @@
+"""LangGraph's interface. Each pair of methods runs one plan, with the sync or the async client."""
+
+import os
+from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from typing import Any, TypeVar
+
+from langchain_core.runnables import RunnableConfig
+from langgraph.checkpoint.base import (
+    BaseCheckpointSaver,
+    ChannelVersions,
+    Checkpoint,
+    CheckpointMetadata,
+    CheckpointTuple,
+    DeltaChannelHistory,
+)
+from langgraph.checkpoint.serde.base import SerializerProtocol
+
+from .. import AsyncHoldfast, AsyncTask, Holdfast, InvalidArgument, Task
+from .. import _checks as check
+from ._attempts import prepare, without_used_answer
+from ._cache import Cache
+from ._config import attempt_of, place_of, text_of
+from ._history import read_history
+from ._layout import ThreadKeys
+from ._limiter import Limiter
+from ._plans import Plan, aiterate, arun, iterate, run
+from ._reader import Reader, range_of
+from ._requests import only, read_ranges
+from ._select import Selection
+from ._threads import Thread, delete_idle, delete_thread, list_threads
+from ._writer import Writer
+
+T = TypeVar("T")
+
+
+class HoldfastSaver(BaseCheckpointSaver[str]):
+    """Keeps the threads of LangGraph as items below `lg-py/`.
+
+    `graph.compile(checkpointer=HoldfastSaver(hf))` serves `invoke` and `ainvoke`, with either kind
+    of client. The saver remembers the last value's length and digest for `cache_size` channels.
+    """
+
+    def __init__(
+        self,
+        hf: Holdfast | AsyncHoldfast,
+        *,
+        serde: SerializerProtocol | None = None,
+        cache_size: int = 10_000,
+    ) -> None:
+        if not isinstance(hf, Holdfast | AsyncHoldfast):
+            raise InvalidArgument("hf", "must be a Holdfast or an AsyncHoldfast")
+        if serde is not None and not hasattr(serde, "dumps_typed"):
+            raise InvalidArgument("serde", "must be a serializer of LangGraph")
+        check.integer(1)(cache_size, "cache_size")
+        # LangGraph replaces `serde` in copies of the saver, so nothing else may keep it.
+        super().__init__(serde=serde)
+        self._hf, self._async_hf = hf.as_sync(), hf.as_async()
+        self._cache = Cache(cache_size)
+        self._limiter = Limiter()
+
+    def prepare(
+        self,
+        task: Task | AsyncTask,
+        input: T,
+        config: RunnableConfig,
+    ) -> tuple[T | None, RunnableConfig]:
+        """The arguments for `invoke` or `stream` in a task's handler.
+
+        The run writes with the task's epoch, and a further attempt continues it instead of adding
+        the input again.
+        """
+        return run(self._hf, prepare(self._hf.namespace, task, input, config))
+
+    async def aprepare(
+        self,
+        task: Task | AsyncTask,
+        input: T,
+        config: RunnableConfig,
+    ) -> tuple[T | None, RunnableConfig]:
+        """Like `prepare`, for `ainvoke` or `astream`."""
+        return await arun(self._async_hf, prepare(self._hf.namespace, task, input, config))
+
+    def get_tuple(self, config: RunnableConfig) -> CheckpointTuple | None:
+        return self._run(config, self._load(config))
+
+    async def aget_tuple(self, config: RunnableConfig) -> CheckpointTuple | None:
+        return await self._arun(config, self._load(config))
+
+    def list(
+        self,
+        config: RunnableConfig | None,
+        *,
+        filter: dict[str, Any] | None = None,
+        before: RunnableConfig | None = None,
+        limit: int | None = None,
+    ) -> Iterator[CheckpointTuple]:
+        """Thread by thread and namespace by namespace, the newest checkpoint first."""
+        return iterate(self._hf, Selection(self.serde, config, filter, before, limit).listing())
+
+    def alist(
+        self,
+        config: RunnableConfig | None,
+        *,
+        filter: dict[str, Any] | None = None,
+        before: RunnableConfig | None = None,
+        limit: int | None = None,
+    ) -> AsyncIterator[CheckpointTuple]:
+        selection = Selection(self.serde, config, filter, before, limit)
+        return aiterate(self._async_hf, selection.listing())
+
+    def put(
+        self,
+        config: RunnableConfig,
+        checkpoint: Checkpoint,
+        metadata: CheckpointMetadata,
+        new_versions: ChannelVersions,
+    ) -> RunnableConfig:
+        return self._run(config, self._writer(config).put(checkpoint, metadata, new_versions))
+
+    async def aput(
+        self,
+        config: RunnableConfig,
+        checkpoint: Checkpoint,
+        metadata: CheckpointMetadata,
+        new_versions: ChannelVersions,
+    ) -> RunnableConfig:
+        plan = self._writer(config).put(checkpoint, metadata, new_versions)
+        return await self._arun(config, plan)
+
+    def put_writes(
+        self,
+        config: RunnableConfig,
+        writes: Sequence[tuple[str, Any]],
+        task_id: str,
+        task_path: str = "",
+    ) -> None:
+        self._run(config, self._writer(config).put_writes(writes, task_id, task_path))
+
+    async def aput_writes(
+        self,
+        config: RunnableConfig,
+        writes: Sequence[tuple[str, Any]],
+        task_id: str,
+        task_path: str = "",
+    ) -> None:
+        await self._arun(config, self._writer(config).put_writes(writes, task_id, task_path))
+
+    def get_delta_channel_history(
+        self, *, config: RunnableConfig, channels: Sequence[str]
+    ) -> Mapping[str, DeltaChannelHistory]:
+        return self._run(config, self._history(config, channels))
+
+    async def aget_delta_channel_history(
+        self, *, config: RunnableConfig, channels: Sequence[str]
+    ) -> Mapping[str, DeltaChannelHistory]:
+        return await self._arun(config, self._history(config, channels))
+
+    def get_next_version(self, current: str | None, channel: None = None) -> str:
+        """The random part keeps two branches from giving different values the same version."""
+        count = 0 if current is None else int(str(current).partition(".")[0])
+        return f"{count + 1:012}.{os.urandom(8).hex()}"
+
+    def threads(self, prefix: str = "") -> Iterator[Thread]:
+        """The threads whose ids begin with the prefix, read page by page."""
+        return iterate(self._hf, list_threads(prefix))
+
+    def athreads(self, prefix: str = "") -> AsyncIterator[Thread]:
+        return aiterate(self._async_hf, list_threads(prefix))
+
+    def delete_thread(self, thread_id: str) -> None:
+        """It can be repeated if it fails. The thread must not run meanwhile."""
+        run(self._hf, delete_thread(self._cache, ThreadKeys(text_of(thread_id, "thread_id"))))
+
+    async def adelete_thread(self, thread_id: str) -> None:
+        keys = ThreadKeys(text_of(thread_id, "thread_id"))
+        await arun(self._async_hf, delete_thread(self._cache, keys))
+
+    def delete_idle(self, idle_ms: float) -> int:
+        """Deletes the threads that got no checkpoint in this time, and returns their number."""
+        return run(self._hf, delete_idle(self._cache, idle_ms))
+
+    async def adelete_idle(self, idle_ms: float) -> int:
+        return await arun(self._async_hf, delete_idle(self._cache, idle_ms))
+
+    def _run(self, config: RunnableConfig, plan: Plan[T]) -> T:
+        attempt = attempt_of(config)
+        with self._limiter.slot(place_of(config).keys.thread_id):
+            return run(self._hf if attempt is None else attempt.client.as_sync(), plan)
+
+    async def _arun(self, config: RunnableConfig, plan: Plan[T]) -> T:
+        attempt = attempt_of(config)
+        async with self._limiter.aslot(place_of(config).keys.thread_id):
+            hf = self._async_hf if attempt is None else attempt.client.as_async()
+            return await arun(hf, plan)
+
+    def _writer(self, config: RunnableConfig) -> Writer:
+        return Writer(self.serde, self._cache, config)
+
+    def _history(
+        self, config: RunnableConfig, channels: Sequence[str]
+    ) -> Plan[dict[str, DeltaChannelHistory]]:
+        place = place_of(config)
+        return read_history(Reader(self.serde, place.keys), place, channels)
+
+    def _load(self, config: RunnableConfig) -> Plan[CheckpointTuple | None]:
+        place, attempt = place_of(config), attempt_of(config)
+        keys = place.keys
+        rows, entries = yield from read_ranges([range_of(place), only(keys.entry)])
+        self._cache.users.set(keys.entry, (entries[0].user_id if entries else None) or "")
+        for loaded in (yield from Reader(self.serde, keys).load(rows)):
+            for channel, end in loaded.ends.items():
+                self._cache.note_read(keys.values(place.ns, channel), end)
+            return loaded.saved if attempt is None else without_used_answer(attempt, loaded)
+        return None

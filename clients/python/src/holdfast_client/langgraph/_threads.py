@@ -1,0 +1,56 @@
+"""Lists and deletes threads."""
+
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Any
+
+from .. import _checks as check
+from ._cache import Cache
+from ._layout import THREADS, ThreadKeys, thread_prefixes_of
+from ._plans import Delete, Found, Listing, Plan
+from ._requests import Range, Row, only, read_range
+
+
+@dataclass(frozen=True)
+class Thread:
+    thread_id: str
+    user_id: str | None
+    updated_at: datetime
+    """When its last checkpoint was written."""
+
+
+def _thread_of(entry: Row[Any]) -> Thread:
+    return Thread(entry.value["thread_id"], entry.user_id, datetime.fromisoformat(entry.updated_at))
+
+
+def list_threads(prefix: str) -> Listing[Thread]:
+    check.text(prefix, "prefix")
+    for entries in map(Range, thread_prefixes_of(prefix)):
+        while not entries.is_read:
+            for thread in map(_thread_of, (yield from entries.next_page())):
+                if thread.thread_id.startswith(prefix):
+                    yield Found(thread)
+
+
+def delete_thread(cache: Cache, keys: ThreadKeys) -> Plan[None]:
+    yield Delete(keys.checkpoints())
+    yield Delete(keys.all)
+    yield Delete(keys.entry)
+    cache.users.set(keys.entry, None)
+
+
+def delete_idle(cache: Cache, idle_ms: float) -> Plan[int]:
+    check.limit_ms(idle_ms, "idle_ms")
+    now = datetime.now(UTC)
+    deleted = 0
+    entries = Range(THREADS)
+    while not entries.is_read:
+        for entry in (yield from entries.next_page()):
+            thread = _thread_of(entry)
+            if (now - thread.updated_at).total_seconds() * 1000 < idle_ms:
+                continue
+            # The thread may have run since its page was read.
+            if (yield from read_range(only(entry.key))) == [entry]:
+                yield from delete_thread(cache, ThreadKeys(thread.thread_id))
+                deleted += 1
+    return deleted

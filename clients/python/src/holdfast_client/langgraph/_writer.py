@@ -1,0 +1,154 @@
+"""Turns checkpoints and pending writes into items."""
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+from langchain_core.runnables import RunnableConfig
+from langgraph.checkpoint.base import (
+    WRITES_IDX_MAP,
+    ChannelVersions,
+    Checkpoint,
+    CheckpointMetadata,
+    get_checkpoint_metadata,
+)
+from langgraph.checkpoint.serde.base import SerializerProtocol
+from langgraph.checkpoint.serde.types import ERROR, RESUME
+
+from .. import InvalidArgument, PreconditionFailed
+from ._cache import Cache
+from ._config import Place, attempt_of, place_of, text_of, user_of
+from ._layout import CheckpointRecord, Value, WritesRecord, segment_of
+from ._pieces import SMALL_RECORD, SMALL_VALUE, ChainEnd, cut
+from ._plans import Plan, Write
+from ._requests import only, read_range, write_all
+
+Dump = tuple[str, bytes]
+
+
+class DumpedWrite(NamedTuple):
+    position: int
+    channel: str
+    type: str
+    data: bytes
+
+
+class Writer:
+    """Its methods serialize at once, because the graph continues while their plans wait."""
+
+    def __init__(self, serde: SerializerProtocol, cache: Cache, config: RunnableConfig) -> None:
+        self._serde = serde
+        self._cache = cache
+        self._config = config
+        self._place = place_of(config)
+        self._keys = self._place.keys
+        self._user_id = user_of(config)
+        self._attempt = attempt_of(config)
+
+    def put(
+        self, checkpoint: Checkpoint, metadata: CheckpointMetadata, new_versions: ChannelVersions
+    ) -> Plan[RunnableConfig]:
+        checkpoint_id = checkpoint["id"]
+        if not isinstance(checkpoint_id, str) or segment_of(checkpoint_id) != checkpoint_id:
+            problem = "must be a short id, such as a UUID, because it orders the keys"
+            raise InvalidArgument("checkpoint.id", problem)
+        values, versions = checkpoint["channel_values"], checkpoint["channel_versions"]
+        channels = {channel: str(versions[channel]) for channel in values if channel in versions}
+        changed = {name: self._dump(values[name]) for name in channels if name in new_versions}
+        body = {name: member for name, member in checkpoint.items() if name != "channel_values"}
+        meta: dict[str, Any] = {**get_checkpoint_metadata(self._config, metadata)}
+        if self._attempt is not None:
+            meta["holdfast_task_id"] = self._attempt.task_id
+        parts = checkpoint_id, channels, changed, self._dump(body), self._dump(meta)
+
+        def plan() -> Plan[RunnableConfig]:
+            try:
+                yield from self._write_checkpoint(*parts, may_continue=True)
+            except PreconditionFailed:
+                # A chain was deleted, or another branch of the thread has continued it.
+                yield from self._write_checkpoint(*parts, may_continue=False)
+            return Place(self._keys, self._place.ns, checkpoint_id).config()
+
+        return plan()
+
+    def put_writes(self, writes: Sequence[tuple[str, Any]], task_id: str, path: str) -> Plan[None]:
+        keys, ns, checkpoint_id = self._keys, self._place.ns, self._place.checkpoint_id
+        if not checkpoint_id:
+            raise InvalidArgument("config.configurable.checkpoint_id", "is missing")
+        task_id = text_of(task_id, "task_id")
+        dumps = [
+            DumpedWrite(WRITES_IDX_MAP.get(channel, i), channel, *self._dump(value))
+            for i, (channel, value) in enumerate(writes)
+        ]
+        # LangGraph takes a task with any ordinary write for finished, so these are one item. An
+        # error, an interrupt and the other special writes each replace the one before.
+        ordinary = [dump for dump in dumps if dump.position >= 0]
+        special = {dump.channel: [dump] for dump in dumps if dump.position < 0}
+        if self._attempt is not None and ERROR in special and not ordinary:
+            # The next attempt brings the answer again. With a stored one, it would count twice.
+            special.pop(RESUME, None)
+
+        first = [Write(keys.entry, {"thread_id": keys.thread_id}, must_be_new=True, or_skip=True)]
+        last = []
+        for group in filter(None, [ordinary, *special.values()]):
+            data, _ = cut(keys, b"".join(dump.data for dump in group), SMALL_RECORD, first)
+            index = [(dump.position, dump.channel, dump.type, len(dump.data)) for dump in group]
+            record = WritesRecord(task_id=task_id, task_path=path, writes=index, data=data)
+            if self._attempt is not None:
+                record["writer"] = self._attempt.writer
+            key = keys.write(ns, checkpoint_id, task_id, group[0].position, group[-1].position)
+            is_ordinary = group is ordinary
+            last.append(Write(key, record, must_be_new=is_ordinary, or_skip=is_ordinary))
+        return self._write(first, last)
+
+    def _dump(self, value: object) -> Dump:
+        kind, data = self._serde.dumps_typed(value)
+        return kind, bytes(data)  # A bytearray of the state could change after its digest is made.
+
+    def _write_checkpoint(
+        self,
+        checkpoint_id: str,
+        channels: dict[str, str],
+        changed: dict[str, Dump],
+        body: Dump,
+        meta: Dump,
+        *,
+        may_continue: bool,
+    ) -> Plan[None]:
+        keys, ns = self._keys, self._place.ns
+        writes = [Write(keys.entry, {"thread_id": keys.thread_id})]
+        ends: dict[str, ChainEnd | None] = {}
+        for channel, (kind, data) in changed.items():
+            prefix = keys.values(ns, channel)
+            before = self._cache.ends.get(prefix) if may_continue else None
+            stored, ends[prefix] = cut(keys, data, SMALL_VALUE, writes, before)
+            writes.append(
+                Write(keys.value(ns, channel, channels[channel]), {"type": kind, **stored})
+            )
+
+        def store(dump: Dump) -> Value:
+            return {"type": dump[0], **cut(keys, dump[1], SMALL_RECORD, writes)[0]}
+
+        record = CheckpointRecord(
+            checkpoint_ns=ns,
+            parent_id=self._place.checkpoint_id or None,
+            channels=list(channels.items()),
+            checkpoint=store(body),
+            metadata=store(meta),
+        )
+        if self._attempt is not None:
+            record["writer"] = self._attempt.writer
+        yield from self._write(writes, [Write(keys.checkpoint(ns, checkpoint_id), record)])
+        for prefix, end in ends.items():
+            self._cache.ends.set(prefix, end)
+
+    def _write(self, first: list[Write], last: list[Write]) -> Plan[None]:
+        """A config without a user, such as that of a snapshot, writes for the thread's user."""
+        if not last:
+            return
+        entry = self._keys.entry
+        user_id = self._user_id or self._cache.users.get(entry)
+        if user_id is None:
+            rows = yield from read_range(only(entry))
+            user_id = rows[0].user_id if rows else None
+        self._cache.users.set(entry, user_id or "")
+        yield from write_all(user_id or None, first, last)
