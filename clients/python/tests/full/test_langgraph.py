@@ -213,7 +213,7 @@ def test_step_290_sends_at_most_10_percent_more_than_step_10_in_2_requests(hf, r
 
     def step(_):
         # LangGraph waits for the checkpoint of a step, but not for its writes.
-        until(lambda: not steps or len(relay.requests) >= 2)
+        until(lambda: not steps or len(set(relay.requests)) >= 2)
         steps.append(relay.take_requests())
         return {"messages": [streamed()]}
 

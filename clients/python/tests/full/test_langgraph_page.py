@@ -1,0 +1,49 @@
+"""The code of docs/langgraph.md, as it is printed."""
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from cluster import PATIENCE_S, Cluster, until
+
+PACKAGE = Path(__file__).parents[2]
+
+
+@pytest.fixture
+def program(tmp_path):
+    blocks = re.findall(r"```python\n(.*?)```", (PACKAGE / "docs/langgraph.md").read_text(), re.S)
+    path = tmp_path / "page.py"
+    path.write_text("\n".join(blocks))
+    return path
+
+
+def test_the_code_runs(program):
+    # Without LangChain's variables, with which it sends traces to its makers.
+    env = {name: value for name, value in os.environ.items() if not name.startswith("LANG")}
+    with Cluster(size=1) as cluster:
+        hf = cluster.client()
+        env |= {"HOLDFAST_ENDPOINTS": cluster.endpoints[0], "PYTHONPATH": str(PACKAGE / "src")}
+        hf.tasks.create("janitor", id="cleaning")
+        page = subprocess.Popen([sys.executable, program], env=env, stdout=subprocess.PIPE)
+        try:
+            # Each of the page's two workers runs until it gets SIGTERM.
+            for task_id, result in [("turn-2", "I have read 3."), ("cleaning", 0)]:
+                until(lambda task_id=task_id: hf.tasks.get(task_id) or page.poll())
+                assert hf.tasks.wait(task_id, wait_ms=PATIENCE_S * 1000).result == result
+                page.terminate()
+            output, _ = page.communicate(timeout=PATIENCE_S)
+        finally:
+            page.kill()
+        assert page.returncode == 0
+        assert re.fullmatch(r"I have read 1\.\nchat-7 ada 2\d{3}-.*\n", output.decode())
+        assert hf.schedules.get("idle-threads")
+
+
+def test_the_code_passes_mypy(program):
+    env = {**os.environ, "MYPYPATH": str(PACKAGE / "src")}
+    command = [sys.executable, "-m", "mypy", "--strict", program]
+    subprocess.run(command, cwd=program.parent, env=env, check=True)
