@@ -1,0 +1,5 @@
+"""The session for the OpenAI Agents SDK."""
+
+from ._session import HoldfastSession
+
+__all__ = ["HoldfastSession"]

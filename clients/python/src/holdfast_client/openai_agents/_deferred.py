@@ -1,0 +1,106 @@
+"""The history that a handler sees: the stored items, with the changes that wait in its effects."""
+
+import asyncio
+import json
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+from weakref import WeakKeyDictionary
+
+from .. import AsyncTask, Event, Operations, Task
+from .._operation import encode
+from ._log import Log
+
+
+class Addition(NamedTuple):
+    items: list[bytes]
+    """Encoded, so that no caller can change them."""
+    effects: list[int]
+
+
+class Cut(NamedTuple):
+    """The effect that removes the stored items from `seq` on."""
+
+    seq: int
+    last_seq: int
+    effect: int
+
+
+@dataclass
+class Changes:
+    additions: list[Addition] = field(default_factory=list)
+    cut: Cut | None = None
+    # A `def` handler may run one loop after another, and a lock belongs to one loop.
+    locks: defaultdict[asyncio.AbstractEventLoop, asyncio.Lock] = field(
+        default_factory=lambda: defaultdict(asyncio.Lock)
+    )
+
+
+# All sessions of one attempt share its changes. These must not refer to the task, or it would stay.
+_changes: WeakKeyDictionary[Operations, Changes] = WeakKeyDictionary()
+
+
+class Deferred:
+    def __init__(self, task: Task | AsyncTask, log: Log) -> None:
+        self._task = task
+        self._log = log
+        self._changes = _changes.setdefault(task.effects, Changes())
+
+    async def read(self, limit: float) -> list[Any]:
+        async with self._turn():
+            added = [item for addition in self._changes.additions for item in addition.items]
+            added = added[int(max(0, len(added) - limit)) :]
+            events, _ = await self._read_stored(limit - len(added))
+            return [*(event.data for event in events), *map(json.loads, added)]
+
+    async def add(self, items: Sequence[Any]) -> None:
+        encoded = [encode(item) for item in items]
+        async with self._turn():
+            self._add(encoded)
+
+    async def pop(self) -> Any:
+        async with self._turn():
+            if self._changes.additions:
+                *kept, newest = self._take_back()
+                self._add(kept)
+                return json.loads(newest)
+            events, last_seq = await self._read_stored(1)
+            if not events:
+                return None
+            if (earlier := self._changes.cut) is not None:
+                last_seq = earlier.last_seq
+            seq = events[0].seq
+            self._set_cut(Cut(seq, last_seq, self._log.cut_in(self._task.effects, seq, last_seq)))
+            return events[0].data
+
+    async def clear(self) -> None:
+        async with self._turn():
+            while self._changes.additions:
+                self._take_back()
+            self._set_cut(Cut(0, 0, self._log.clear_in(self._task.effects)))
+
+    def _turn(self) -> asyncio.Lock:
+        """Calls that overlap take effect in the order in which they were made."""
+        return self._changes.locks[asyncio.get_running_loop()]
+
+    def _add(self, items: list[bytes]) -> None:
+        if items:
+            effects = self._log.add_in(self._task.effects, [json.loads(item) for item in items])
+            self._changes.additions.append(Addition(items, effects))
+
+    def _take_back(self) -> list[bytes]:
+        """Removes the newest addition, and returns its items."""
+        for effect in self._changes.additions[-1].effects:
+            self._task.discard_effect(effect)
+        return self._changes.additions.pop().items
+
+    def _set_cut(self, cut: Cut) -> None:
+        if self._changes.cut is not None:
+            self._task.discard_effect(self._changes.cut.effect)
+        self._changes.cut = cut
+
+    async def _read_stored(self, limit: float) -> tuple[list[Event], int]:
+        if (cut := self._changes.cut) is None:
+            return await self._log.read_events(limit)
+        return await self._log.read_events(limit if cut.seq > 0 else 0, cut.seq)

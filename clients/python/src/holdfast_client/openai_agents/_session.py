@@ -1,0 +1,96 @@
+"""The SDK's interface."""
+
+import math
+from typing import Any, Self, cast
+
+from agents import SessionSettings, TResponseInputItem
+
+from .. import AsyncHoldfast, AsyncTask, Holdfast, InvalidArgument, SessionFields, Task, safe_id
+from .. import _checks as check
+from .._builders import SESSION
+from ._deferred import Deferred
+from ._log import Log
+
+LIMIT: check.Shape = {"limit": check.integer(-(2**63))}
+
+
+def _fields_of(user_id: str | None, ttl_ms: float | None) -> SessionFields:
+    fields: SessionFields = {"user_id": user_id, "ttl_ms": ttl_ms}
+    check.keywords(fields, SESSION)
+    return fields
+
+
+def _settings_of(given: SessionSettings | dict[str, Any] | None) -> SessionSettings:
+    if isinstance(given, SessionSettings):
+        return given
+    if given is not None:
+        check.fields(LIMIT)(given, "session_settings")
+    return SessionSettings(**given or {})
+
+
+class HoldfastSession:
+    """Keeps a conversation as a session with one event for each item.
+
+    Use it as `Runner.run(agent, text, session=HoldfastSession(hf, "chat-7"))`, with either kind of
+    client. The id is any string. `user_id` and `ttl_ms` apply when the first items create it.
+    """
+
+    session_id: str
+    """The id in Holdfast: for tasks, and to follow the session."""
+    session_settings: SessionSettings | None
+
+    def __init__(
+        self,
+        hf: Holdfast | AsyncHoldfast,
+        id: str,
+        *,
+        user_id: str | None = None,
+        ttl_ms: float | None = None,
+        session_settings: SessionSettings | dict[str, Any] | None = None,
+    ) -> None:
+        if not isinstance(hf, Holdfast | AsyncHoldfast):
+            raise InvalidArgument("hf", "must be a Holdfast or an AsyncHoldfast")
+        self.session_id = safe_id(id)
+        self.session_settings = _settings_of(session_settings)
+        self._history: Log | Deferred = Log(
+            hf.as_async(), self.session_id, _fields_of(user_id, ttl_ms)
+        )
+
+    @classmethod
+    def of(
+        cls,
+        task: Task | AsyncTask,
+        *,
+        user_id: str | None = None,
+        ttl_ms: float | None = None,
+        session_settings: SessionSettings | dict[str, Any] | None = None,
+    ) -> Self:
+        """The task's session. Changes are stored when the task completes, so exactly once."""
+        if not isinstance(task, Task | AsyncTask):
+            raise InvalidArgument("task", "must be the task that a worker's handler got")
+        if task.session_id is None:
+            raise InvalidArgument("task.session_id", "is None: create the task with a session_id")
+        fields = _fields_of(task.user_id if user_id is None else user_id, ttl_ms)
+        session = cls(task.client, task.session_id, session_settings=session_settings)
+        session.session_id = task.session_id  # It has already passed safe_id().
+        session._history = Deferred(task, Log(task.client.as_async(), task.session_id, fields))
+        return session
+
+    async def get_items(self, limit: int | None = None) -> list[TResponseInputItem]:
+        """All items, or the last `limit`, which defaults to that of the settings; oldest first."""
+        if limit is None and self.session_settings is not None:
+            limit = self.session_settings.limit
+        check.keywords({"limit": limit}, LIMIT)
+        return await self._history.read(math.inf if limit is None else max(0, limit))
+
+    async def add_items(self, items: list[TResponseInputItem]) -> None:
+        """Adds all items or none."""
+        check.list_of(check.json_object, least=0)(items, "items")
+        await self._history.add(items)
+
+    async def pop_item(self) -> TResponseInputItem | None:
+        """Removes the newest item, and returns it."""
+        return cast("TResponseInputItem | None", await self._history.pop())
+
+    async def clear_session(self) -> None:
+        await self._history.clear()
