@@ -2,6 +2,14 @@
 
 # The default tier.
 client_tests = \
+	clients/python/tests/_async/test_calls.py \
+	clients/python/tests/_async/test_conformance.py \
+	clients/python/tests/_sync/test_calls.py \
+	clients/python/tests/_sync/test_conformance.py \
+	clients/python/tests/test_chat_turn.py \
+	clients/python/tests/test_contract.py \
+	clients/python/tests/test_traps.py \
+	clients/python/tests/test_worker.py \
 	clients/typescript/test/arguments.test.js \
 	clients/typescript/test/calls.test.js \
 	clients/typescript/test/chat-turn.test.js \
@@ -11,6 +19,10 @@ client_tests = \
 
 # The suite "clients".
 clients_tests = \
+	clients/python/tests/full/_async/test_methods.py \
+	clients/python/tests/full/_sync/test_methods.py \
+	clients/python/tests/full/test_failover.py \
+	clients/python/tests/full/test_package.py \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/example.test.js \
 	clients/typescript/test/full/express-session.test.js \
@@ -24,5 +36,5 @@ clients_tests = \
 
 # Without what npm and the compiler have put there.
 dist-hook:
-	cd $(top_srcdir) && find clients examples \( -name node_modules -o -name dist \) -prune -o \
+	cd $(top_srcdir) && find clients examples \( -name node_modules -o -name dist -o -name __pycache__ \) -prune -o \
 		-type f ! -name '*.tgz' -print | tar -cf - -T - | tar -xf - --skip-old-files -C '$(abs_builddir)/$(distdir)'

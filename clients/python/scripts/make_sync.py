@@ -13,6 +13,7 @@ WORDS = [
     (r"\b(Abstract)?Async(?=[A-Z])", r"\1"),
     (r"\b__a(enter|exit|iter|next)__\b", r"__\1__"),
     (r"\ba(close|closing|next|iter)\b", r"\1"),
+    (r"\benter_async_context\b", "enter_context"),
     (r"\basynccontextmanager\b", "contextmanager"),
     (r"(\.|\b_io|\bas)_async\b", r"\1_sync"),
 ]

@@ -1,11 +1,12 @@
 """The one background thread of a process, so that a blocked application keeps its leases."""
 
 import asyncio
+import atexit
 import contextvars
 import os
 import threading
 from collections.abc import Callable, Coroutine
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from typing import Any, TypeVar
 
 from .._errors import logger
@@ -68,3 +69,10 @@ def start(work: Callable[..., Coroutine[Any, Any, Result]], *values: object) -> 
 
     soon(begin)
     return future
+
+
+@atexit.register
+def _close_connections() -> None:
+    """Each pool of connections closes with a generator of its loop."""
+    if os.getpid() in _loops:
+        wait([start(get_loop().shutdown_asyncgens)], timeout=1)

@@ -1,0 +1,29 @@
+import asyncio
+import inspect
+import os
+
+import pytest
+
+from fake import Fake
+
+for name in ("ENDPOINT", "ENDPOINTS", "NAMESPACE", "TOKEN", "CA"):
+    os.environ.pop(f"HOLDFAST_{name}", None)
+
+
+@pytest.fixture
+def fake(monkeypatch):
+    fake = Fake(monkeypatch)
+    yield fake
+    fake.close()
+
+
+def pytest_pyfunc_call(pyfuncitem):
+    """Runs a test that is an async def, in the fake's loop if it has one."""
+    if not inspect.iscoroutinefunction(pyfuncitem.obj):
+        return None
+    values = {
+        name: pyfuncitem.funcargs[name] for name in inspect.signature(pyfuncitem.obj).parameters
+    }
+    run = values["fake"].loop.run_until_complete if "fake" in values else asyncio.run
+    run(pyfuncitem.obj(**values))
+    return True

@@ -1,0 +1,217 @@
+"""Fake nodes behind fake sockets, on a fake clock. A test looks at each request, and answers it."""
+
+import asyncio
+import json
+import re
+import selectors
+from contextlib import contextmanager
+from dataclasses import dataclass
+
+import httpcore2
+
+from holdfast_client import Holdfast, _io_sync, _time
+from holdfast_client._background import thread
+
+
+def problem(status, type, **fields):
+    return {"status": status, "json": {"type": f"/problems/{type}", "detail": "d", **fields}}
+
+
+def ok(body=None, status=200):
+    return {"status": status} if status == 204 else {"status": status, "json": body or {}}
+
+
+class Loop(asyncio.SelectorEventLoop):
+    """Jumps to its next timer instead of waiting for it."""
+
+    def __init__(self):
+        loop = self
+        self.seconds = 0.0
+
+        class Selector(selectors.DefaultSelector):
+            def select(self, timeout=None):
+                assert timeout is not None and loop.seconds < 1000, "the test hangs"
+                loop.seconds += timeout
+                return super().select(0)
+
+        super().__init__(Selector())
+
+    def time(self):
+        return self.seconds
+
+
+@dataclass
+class Request:
+    at_ms: int
+    node: int
+    line: str | None = None
+    headers: dict | None = None
+    text: bytes = b""
+    answered: asyncio.Future | None = None
+    is_closed: bool = False
+
+    @property
+    def body(self):
+        return json.loads(self.text)
+
+    def answer(self, answer):
+        """As in conformance.json."""
+        self.answered.set_result(answer)
+
+
+async def respond(request):
+    answer = await asyncio.shield(request.answered)
+    if answer not in ("cut", "stall"):
+        await asyncio.sleep(answer.get("wait_ms", 0) / 1000)
+        is_json = "json" in answer
+        headers = {"content-type": "application/json" if is_json else "text/plain"}
+        headers |= answer.get("headers", {}) | {
+            "connection": "close",
+            "transfer-encoding": "chunked",
+        }
+        lines = [f"HTTP/1.1 {answer['status']} X", *(f"{k}: {v}" for k, v in headers.items())]
+        yield "\r\n".join([*lines, "", ""]).encode()
+        for piece in answer.get(
+            "pieces", [json.dumps(answer["json"]) if is_json else answer.get("text", "")]
+        ):
+            if isinstance(piece, dict):
+                await asyncio.sleep(piece["wait_ms"] / 1000)
+            elif data := piece.encode():
+                for part in [bytes([byte]) for byte in data] if answer.get("bytewise") else [data]:
+                    yield b"%x\r\n%s\r\n" % (len(part), part)
+        answer = answer.get("finally", "end")
+    if answer == "stall":
+        await asyncio.Future()
+    yield b"" if answer == "cut" else b"0\r\n\r\n"
+
+
+class Socket(httpcore2.AsyncNetworkStream):
+    def __init__(self, fake, request):
+        self._fake = fake
+        self._request = request
+        self._received = b""
+        self._pieces = respond(request)
+
+    async def write(self, buffer, timeout=None):
+        self._received += buffer
+        head, _, body = self._received.partition(b"\r\n\r\n")
+        line, *fields = head.decode().split("\r\n")
+        headers = dict(field.split(": ", 1) for field in fields)
+        if len(body) == int(headers.get("content-length", 0)) and self._request.line is None:
+            self._request.line = line.removesuffix(" HTTP/1.1").replace(
+                "/v1/namespaces/default/", ""
+            )
+            self._request.headers, self._request.text = headers, body
+            self._fake.on_request(self._request)
+
+    async def read(self, max_bytes, timeout=None):
+        return await anext(self._pieces)
+
+    async def aclose(self):
+        self._request.is_closed = True
+
+
+class BlockingSocket(httpcore2.NetworkStream):
+    def __init__(self, fake, inner):
+        self._fake = fake
+        self._inner = inner
+
+    def write(self, buffer, timeout=None):
+        self._fake.block(self._inner.write(buffer))
+
+    def read(self, max_bytes, timeout=None):
+        return self._fake.block(asyncio.wait_for(self._inner.read(max_bytes), timeout))
+
+    def close(self):
+        self._inner._request.is_closed = True
+
+
+class Fake:
+    """Node i has the port 7000 + i. The background thread's work runs in the one fake loop."""
+
+    def __init__(self, monkeypatch):
+        fake = self
+        self.loop = Loop()
+        self.random = 0.2
+        self.requests = []  # Those that the test has not taken yet.
+        self.on_request = self.requests.append
+        self.refuses = lambda request: False
+        self._blocked = None
+
+        class Backend:
+            async def connect_tcp(self, host, port, **options):
+                request = Request(fake.now, port - 7000, answered=fake.loop.create_future())
+                if fake.refuses(request):
+                    raise httpcore2.ConnectError("refused")
+                return Socket(fake, request)
+
+        class BlockingBackend:
+            def connect_tcp(self, host, port, timeout):
+                return BlockingSocket(fake, fake.block(Backend().connect_tcp(host, port)))
+
+        monkeypatch.setattr(httpcore2, "AnyIOBackend", Backend)
+        monkeypatch.setattr(httpcore2, "SyncBackend", BlockingBackend)
+        monkeypatch.setattr(_time, "monotonic", self.loop.time)
+        monkeypatch.setattr(_time, "random", lambda: self.random)
+        monkeypatch.setattr(_io_sync, "sleep", lambda seconds: self.block(asyncio.sleep(seconds)))
+        monkeypatch.setattr(thread, "get_loop", lambda: self.loop)
+
+    def close(self):
+        async def end_all():
+            while tasks := asyncio.all_tasks() - {asyncio.current_task()}:
+                for task in tasks:
+                    task.cancel()
+                await asyncio.sleep(10)
+            await self.loop.shutdown_asyncgens()
+
+        self.loop.run_until_complete(end_all())
+        self.loop.close()
+
+    @property
+    def now(self):
+        return round(self.loop.time() * 1000)
+
+    def client(self, endpoints=3, random=0.2, **options):
+        self.random = random
+        return Holdfast([f"127.0.0.1:{7000 + i}" for i in range(endpoints)], **options)
+
+    def block(self, work):
+        self._blocked = self.loop.create_task(work)
+        try:
+            return self.loop.run_until_complete(self._blocked)
+        except asyncio.CancelledError:
+            raise KeyboardInterrupt from None
+
+    @contextmanager
+    def cancelling_at(self, time_ms):
+        """Cancels the running task, or interrupts the blocking call."""
+        task = asyncio.current_task(self.loop)
+        timer = self.loop.call_at((time_ms or 1e9) / 1000, lambda: (task or self._blocked).cancel())
+        try:
+            yield
+        finally:
+            timer.cancel()
+
+    async def tick(self, ms=0):
+        """Also lets all run that is due by then."""
+        await asyncio.sleep(ms / 1000 + 1e-6)
+
+    async def take(self, pattern):
+        """The oldest request whose method and path match."""
+        await self.tick()
+        found = [request for request in self.requests if re.search(pattern, request.line)]
+        assert found, f"no request matches {pattern}: {[each.line for each in self.requests]}"
+        self.requests.remove(found[0])
+        return found[0]
+
+    async def answer(self, pattern, answer=None):
+        """Takes a request, answers it, and lets the client react."""
+        request = await self.take(pattern)
+        request.answer(answer or ok())
+        await self.tick()
+        return request
+
+    async def expect_no(self, pattern="."):
+        await self.tick()
+        lines = [request.line for request in self.requests if not request.is_closed]
+        assert [line for line in lines if re.search(pattern, line)] == []

@@ -1,0 +1,76 @@
+"""A user installs the package in each way that its README gives, and runs the README's code."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from cluster import Cluster
+
+PACKAGE = Path(__file__).parents[2]
+README = (PACKAGE / "README.md").read_text()
+FIRST, *OTHERS = re.findall(r"(?ms)^```python\n(.*?)^```", README)
+HEAD = "from holdfast_client import Holdfast\n\nhf = Holdfast()\n"
+PROGRAMS = [FIRST, *(HEAD + code for code in OTHERS)]
+# None: it is a worker, which runs until it gets a signal.
+OUTPUTS = [
+    "question: Ada\nanswer: Hello, Ada\n",
+    "carts/ada {'apples': 4}\n",
+    "1\n",
+    None,
+    "hello 0 0\n",
+    "",
+]
+
+
+def run(command, **options):
+    result = subprocess.run(command, shell=True, capture_output=True, text=True, **options)
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout + result.stderr
+
+
+@pytest.mark.parametrize("install", re.findall(r"(?m)^ {4}(pip .*)", README))
+def test_the_code_of_the_readme_runs_in_a_new_environment(install, tmp_path):
+    clone = tmp_path / "clone"  # It has nothing but the package's folder.
+    shutil.copytree(PACKAGE, clone / "clients/python")
+    run(
+        "git init -q && git add . && git -c user.name=test -c user.email=test@invalid commit -qm all",
+        cwd=clone,
+    )
+    run(f"{sys.executable} -m venv venv", cwd=tmp_path)
+    env = os.environ | {"PATH": f"{tmp_path}/venv/bin:{os.environ['PATH']}", "PYTHONPATH": ""}
+    run(install.replace("PATH", str(clone)), cwd=tmp_path, env=env)
+    shutil.rmtree(clone)
+    assert len([*tmp_path.glob("venv/lib/*/site-packages/holdfast_client/py.typed")]) == 1
+
+    with Cluster() as cluster:
+        hf = cluster.client()
+        env["HOLDFAST_ENDPOINTS"] = ",".join(cluster.endpoints)
+        for code, output in zip(PROGRAMS, OUTPUTS, strict=True):
+            code = re.sub(
+                r"127\.0\.0\.1:7(\d)80", lambda found: cluster.endpoints[int(found[1])], code
+            )
+            (tmp_path / "readme.py").write_text(code)
+            if output is not None:
+                assert run("python readme.py", cwd=tmp_path, env=env) == output
+                continue
+            with subprocess.Popen(["python", "readme.py"], cwd=tmp_path, env=env) as worker:
+                try:
+                    good, bad = (
+                        hf.tasks.create("mailer", payload=each).id for each in ({"to": "a"}, {})
+                    )
+                    assert (hf.tasks.wait(good).result, hf.tasks.wait(bad).attempt) == ("sent", 1)
+                finally:
+                    worker.terminate()
+            assert worker.returncode == 0
+
+
+def test_the_code_of_the_readme_passes_mypy(tmp_path):
+    for i, code in enumerate(PROGRAMS):
+        (tmp_path / f"readme{i}.py").write_text(code)
+    env = os.environ | {"MYPYPATH": str(PACKAGE / "src")}
+    assert "Success" in run(f"{sys.executable} -m mypy --strict .", cwd=tmp_path, env=env)

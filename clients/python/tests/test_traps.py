@@ -1,0 +1,147 @@
+"""Forks, event loops, cancellation, threads and signals, in real processes."""
+
+import asyncio
+import signal
+import subprocess
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from cluster import PATIENCE_S, Cluster, until
+from holdfast_client import AsyncHoldfast, Holdfast
+from servers import serving
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(size=1) as cluster:
+        yield cluster
+
+
+@contextmanager
+def running(cluster, code):
+    """The program has to exit by itself with status 0, and print no warning."""
+    head = "import asyncio, os, time\nfrom holdfast_client import *\nhf = Holdfast()\n"
+    env = {
+        "HOLDFAST_ENDPOINTS": cluster.endpoints[0],
+        "PYTHONPATH": Path(__file__).parents[1] / "src",
+    }
+    command = [sys.executable, "-B", "-Walways::ResourceWarning", "-c", head + code]
+    with subprocess.Popen(command, env=env, stderr=subprocess.PIPE, text=True) as process:
+        try:
+            yield process
+            assert (process.communicate(timeout=PATIENCE_S)[1], process.returncode) == ("", 0)
+        finally:
+            process.kill()
+
+
+def test_after_a_fork_each_process_has_its_own_connections_and_background_thread(cluster):
+    program = """
+def work(name):
+    hf.sessions.put(name)
+    hf.sessions.draft(name).add(name)
+    assert any(snapshot.drafts for snapshot in hf.sessions.view(name))
+    for i in range(50):
+        hf.items.put(name, [name, i])
+        assert hf.items.get(name).value == [name, i]
+    assert asyncio.run(hf.as_async().items.get(name)).value == [name, 49]
+
+work("before")
+children = []
+for i in range(3):
+    if (child := os.fork()) == 0:
+        work(f"child{i}")
+        os._exit(0)
+    children.append(child)
+work("after")
+assert [os.waitpid(child, 0)[1] for child in children] == [0, 0, 0]
+os._exit(0)
+"""
+    with running(cluster, program):
+        pass
+
+
+def test_rule_14_each_loop_has_its_own_connections_and_closes_them(cluster):
+    program = """
+client = hf.as_async()
+for i in range(1, 4):
+    assert asyncio.run(client.items.add("loops", 1)) == i
+assert asyncio.run(AsyncHoldfast().items.get("loops")).value == hf.items.get("loops").value
+"""
+    with running(cluster, program):
+        pass
+
+
+async def test_a_cancelled_call_returns_at_once_and_its_connection_is_not_used_again():
+    has_arrived, may_answer = threading.Event(), threading.Event()
+
+    def echo(request):
+        if request.path == "/slow":
+            has_arrived.set()
+            may_answer.wait()
+        yield f"{request.path} {request.client_address[1]}"
+
+    with serving(echo) as url:
+        hf = AsyncHoldfast(url)
+        first, second = [(await hf.request("GET", "/fast")).body for _ in range(2)]
+        slow = asyncio.create_task(hf.request("PUT", "/slow", idempotency_key="order-7"))
+        await asyncio.to_thread(has_arrived.wait)
+        slow.cancel()
+        with pytest.raises(asyncio.CancelledError, match=r"may have been executed \(.* order-7"):
+            await slow
+        may_answer.set()
+        third = (await hf.request("GET", "/fast")).body
+    assert first == second != third and third.startswith("/fast")
+
+
+async def test_many_calls_at_once_wait_for_their_turn(cluster):
+    hf = cluster.client()
+    await asyncio.gather(*(hf.as_async().items.add("many", 1) for _ in range(500)))
+    with ThreadPoolExecutor(150) as threads:
+        assert max(threads.map(lambda _: hf.items.add("many", 1), range(500))) == 1000
+
+
+def test_a_blocking_request_runs_no_event_loop(cluster, monkeypatch):
+    monkeypatch.delattr(asyncio.BaseEventLoop, "run_forever")
+    assert Holdfast(cluster.endpoints).items.add("blocking", 1) == 1
+
+
+def test_a_handler_that_blocks_its_loop_keeps_its_lease_its_lock_and_its_draft(cluster):
+    program = """
+async def block(task):
+    async with task.client.lock("kept", ttl_ms=2000) as lock:
+        task.draft().add("word")
+        time.sleep(4.5)
+        assert any(snapshot.drafts for snapshot in hf.sessions.view("blocked"))
+        async with task.client.transaction() as tx:
+            tx.check(lock)
+
+hf.worker("blocker", block, ttl_ms=2000).run()
+"""
+    hf = cluster.client()
+    hf.sessions.put("blocked")
+    with running(cluster, program) as process:
+        task = hf.tasks.wait(hf.tasks.create("blocker", session_id="blocked", max_attempts=1).id)
+        assert (task.status, task.error) == ("succeeded", None)
+        process.terminate()
+
+
+@pytest.mark.parametrize(
+    "handler",
+    ["def stay(task): time.sleep(1000)", "async def stay(task): await asyncio.sleep(1000)"],
+)
+def test_a_second_signal_ends_the_grace_period_and_no_handler_keeps_the_process_alive(
+    cluster, handler
+):
+    hf = cluster.client()
+    with running(cluster, f"{handler}\nhf.worker('stayer', stay, grace_ms=1e9).run()") as process:
+        id = hf.tasks.create("stayer").id
+        until(lambda: hf.tasks.get(id).status == "running")
+        process.send_signal(signal.SIGINT)
+        process.send_signal(signal.SIGTERM)
+    task = hf.tasks.cancel(id)
+    assert (task.status, task.attempt, task.error) == ("cancelled", 0, None)
