@@ -22,6 +22,8 @@ clients_tests = \
 	clients/python/tests/full/_async/test_methods.py \
 	clients/python/tests/full/_sync/test_methods.py \
 	clients/python/tests/full/test_failover.py \
+	clients/python/tests/full/test_langgraph.py \
+	clients/python/tests/full/test_langgraph_page.py \
 	clients/python/tests/full/test_package.py \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/example.test.js \
