@@ -21,9 +21,11 @@ client_tests = \
 clients_tests = \
 	clients/python/tests/full/_async/test_methods.py \
 	clients/python/tests/full/_sync/test_methods.py \
+	clients/python/tests/full/test_example.py \
 	clients/python/tests/full/test_failover.py \
 	clients/python/tests/full/test_langgraph.py \
 	clients/python/tests/full/test_langgraph_page.py \
+	clients/python/tests/full/test_openai_agents.py \
 	clients/python/tests/full/test_package.py \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/example.test.js \

@@ -28,7 +28,8 @@ async function stop(chat) {
 
 function requestAnswer(tx, { id, user_id }) {
   const limits = { when_busy: 'reject', timeout_ms: 600_000, retention_ms: 60_000 }
-  tx.tasks.create({ agent_id: 'assistant', type: 'answer', session_id: id, user_id, ...limits })
+  const agent_id = process.env.ANSWER_AGENT ?? 'assistant'
+  tx.tasks.create({ agent_id, type: 'answer', session_id: id, user_id, ...limits })
 }
 
 app.param('chat', async (req, res, next, id) => {

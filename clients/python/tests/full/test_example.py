@@ -1,0 +1,240 @@
+"""examples/langgraph-agent in the chat application, used through the application's routes."""
+
+import json
+import os
+import random
+import re
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import urllib.request
+from contextlib import closing, contextmanager, suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+import pytest
+
+from cluster import DAEMON, PATIENCE_S, take_port, until
+from holdfast_client import Holdfast
+from holdfast_client.langgraph import HoldfastSaver
+
+TOP = Path(__file__).parents[4]
+
+
+class Model(BaseHTTPRequestHandler):
+    """An OpenAI-compatible server. It sends the second half of an answer after `finish()`."""
+
+    def do_POST(self):
+        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        self.server.requests.append([message["content"] for message in body["messages"]])
+        self.server.finish = (finished := threading.Event()).set
+        self.send_response(self.server.status)
+        is_ok = self.server.status == 200
+        self.send_header("Content-Type", "text/event-stream" if is_ok else "application/json")
+        self.end_headers()
+        if not is_ok:
+            self.wfile.write(b'{"error": {"message": "a secret detail"}}')
+            return
+        self.send_text(f"Answer {len(self.server.requests)}", None)
+        finished.wait()
+        self.send_text(" ends", "stop")
+
+    def send_text(self, text, reason):
+        choice = {"delta": {"role": "assistant", "content": text}, "finish_reason": reason}
+        self.wfile.write(f"data: {json.dumps({'choices': [choice]})}\n\n".encode())
+
+
+def free_base():
+    """For the six ports of tools/run-nodes, above those of other examples and below take_port()."""
+    while True:
+        base = random.SystemRandom().randrange(8200, 10000)
+        with suppress(OSError):
+            for offset in (0, 1, 100, 101, 200, 201):
+                socket.create_server(("127.0.0.1", base + offset)).close()
+            return base
+
+
+class Example:
+    def __init__(self, directory):
+        self.directory = directory
+        self.output = directory / "output"
+        self.browser = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor()
+        )
+        (directory / "ports").write_text(f"{free_base()}\n")
+
+    @contextmanager
+    def running(self, model_url=""):
+        command = ["setpriv", "--pdeathsig=TERM", TOP / "tools/run-example", DAEMON.parent]
+        command += [self.directory, sys.executable]
+        settings = {"PORT": str(take_port()), "MODEL_URL": model_url, "MODEL": "m", "MODEL_KEY": ""}
+        with self.output.open("w") as output:
+            process = subprocess.Popen(
+                command, env=os.environ | settings, stdout=output, stderr=output
+            )
+        try:
+            until(lambda: "Ctrl-C" in self.output.read_text() or process.poll() is not None)
+            assert process.poll() is None, self.output.read_text()
+            self.url = re.search(r"http://[\d.:]+", self.output.read_text())[0]
+            self.send("login", name="ann", password="password of ann")
+            self.hf = Holdfast(
+                re.findall(r"https://[\d.:]+", (self.directory / "env").read_text()),
+                namespace="chat",
+                token=(self.directory / "chat.token").read_text().strip(),
+                ca=str(self.directory / "ca.pem"),
+            )
+            yield self
+        finally:
+            process.terminate()
+            process.wait()
+
+    def send(self, path, method="POST", **body):
+        headers = {"Content-Type": "application/json"}
+        request = urllib.request.Request(
+            f"{self.url}/api/{path}", json.dumps(body).encode(), headers, method=method
+        )
+        with self.browser.open(request, timeout=PATIENCE_S) as response:
+            return json.load(response)
+
+    def kill(self, name):
+        pids = re.findall(rf"kill -9 (\d+) +# the {name}", self.output.read_text())
+        os.kill(int(pids[-1]), signal.SIGKILL)
+
+
+class Chat:
+    def __init__(self, example, question):
+        self.example, self.hf = example, example.hf
+        self.id = example.send("chats", text=question)["id"]
+        self.do("ask", text=question)
+
+    def do(self, action, **body):
+        self.example.send(f"chats/{self.id}/{action}", **body)
+
+    def await_draft(self, start):
+        def watch():
+            with closing(self.hf.sessions.view(self.id)) as view:
+                for snapshot in view:
+                    if any("".join(parts).startswith(start) for parts in snapshot.drafts.values()):
+                        shown.set()
+                        return
+
+        shown = threading.Event()
+        threading.Thread(target=watch, daemon=True).start()
+        until(shown.is_set)
+
+    def await_end(self):
+        """Returns the newest task that answers."""
+        tasks = self.hf.tasks.list(session_id=self.id, agent_id="langgraph", order="desc")
+        return self.hf.tasks.wait(tasks.to_list(1)[0].id)
+
+    def log(self):
+        return [event.data for event in self.hf.sessions.events(self.id)]
+
+    def texts(self):
+        return [data["text"] for data in self.log()]
+
+    def checkpoints(self):
+        return list(HoldfastSaver(self.hf).list({"configurable": {"thread_id": self.id}}))
+
+    def thread(self):
+        return [
+            each.text for each in self.checkpoints()[0].checkpoint["channel_values"]["messages"]
+        ]
+
+
+def test_the_fake_model_needs_no_key_and_the_other_features_work(tmp_path):
+    with Example(tmp_path).running() as example:
+        chat = Chat(example, "Remember that I like tea")
+        chat.await_end()
+        chat.do("decide", approval=chat.log()[1]["approval"], approved=True)
+        until(lambda: chat.texts()[-1] == "Saved: I like tea")
+
+        chat.do("ask", text="Grüße")
+        assert chat.await_end().status == "succeeded"
+        assert chat.texts()[-1].startswith("You wrote: “Grüße”\n\nNote: I like tea\n\nI am a Lang")
+
+        example.send("digest", "PUT", cron="0 9 * * *")
+        example.hf.schedules.patch("digest-ann", cron="@every 1s")
+        [digest] = until(example.hf.sessions.events("digest-ann").to_list)
+        assert "Remember that I like tea (5 messages)" in digest.data["text"]
+
+
+@pytest.fixture(scope="module")
+def model():
+    with ThreadingHTTPServer(("127.0.0.1", 0), Model) as server:
+        server.requests, server.status = [], 200
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+@pytest.fixture(scope="module")
+def example(model, tmp_path_factory):
+    example = Example(tmp_path_factory.mktemp("example"))
+    with example.running(f"http://127.0.0.1:{model.server_port}/v1"):
+        yield example
+
+
+@pytest.fixture(autouse=True)
+def fresh_model(model):
+    model.requests, model.status = [], 200
+
+
+def finish(chat, model, number):
+    chat.await_draft(f"Answer {number}")
+    model.finish()
+    return chat.await_end()
+
+
+def test_stop_keeps_the_half_answer_and_regenerate_replaces_an_answer(example, model):
+    chat = Chat(example, "One")
+    chat.await_draft("Answer 1")
+    chat.do("stop")
+    assert chat.log() == [{"text": "One"}, {"text": "Answer 1", "stopped": True}]
+
+    chat.do("regenerate")
+    chat.await_draft("Answer 2")
+    chat.do("ask", text="Two")  # It stops the answer.
+    finish(chat, model, 3)
+    assert chat.log()[-1] == {"text": "Answer 3 ends", "stopped": False}
+
+    chat.do("regenerate")
+    finish(chat, model, 4)
+    assert chat.texts() == chat.thread() == ["One", "Answer 2", "Two", "Answer 4 ends"]
+    inputs = [request[1:] for request in model.requests]
+    assert inputs == [["One"]] * 2 + [["One", "Answer 2", "Two"]] * 2
+
+
+def test_a_task_that_is_tried_again_adds_no_input_twice(example, model):
+    chat = Chat(example, "One")
+    chat.await_draft("Answer 1")
+    until(lambda: len(chat.checkpoints()) == 2)
+    example.kill("worker")
+    task = finish(chat, model, 2)
+    assert (task.status, task.attempt) == ("succeeded", 2)
+    assert chat.texts() == chat.thread() == ["One", "Answer 2 ends"]
+    assert [each.metadata["source"] for each in chat.checkpoints()] == ["loop", "loop", "input"]
+
+
+def test_the_details_of_a_models_error_stay_in_the_log(example, model):
+    model.status = 401
+    chat = Chat(example, "One")
+    task = chat.await_end()
+    assert (task.status, task.attempt) == ("failed", 1)
+    assert task.error.message == "the model's server has answered with status 401"
+    assert "a secret detail" in (example.directory / "agent.log").read_text()
+
+    model.status = 200
+    chat.do("regenerate")
+    finish(chat, model, 2)
+    assert chat.texts() == chat.thread() == ["One", "Answer 2 ends"]
+
+
+def test_an_answer_survives_the_death_of_the_leader(example, model):
+    chat = Chat(example, "One")
+    chat.await_draft("Answer 1")
+    example.kill("leader")
+    assert finish(chat, model, 1).status == "succeeded"
+    assert chat.texts() == chat.thread() == ["One", "Answer 1 ends"]

@@ -1,0 +1,108 @@
+"""A LangGraph agent that writes the answers of examples/chat."""
+
+import asyncio
+import logging
+import os
+import re
+from typing import Any
+
+from langchain_core.language_models import BaseChatModel, FakeListChatModel
+from langchain_core.messages import AIMessageChunk, RemoveMessage, SystemMessage
+from langchain_core.runnables import RunnableConfig
+from langchain_openai import ChatOpenAI
+from langgraph.graph import START, MessagesState, StateGraph
+from openai import APIStatusError
+from pydantic import SecretStr
+
+from holdfast_client import AsyncHoldfast, AsyncTask, DraftWriter, Fail
+from holdfast_client.langgraph import HoldfastSaver
+
+ROLES = {"question": "human", "answer": "ai", "digest": "ai"}
+FAKE = (
+    "I am a LangGraph agent in Python, with a fake model that writes slowly. Stop me, or kill the "
+    "leader or the worker: the chat gets exactly one answer. Set MODEL_URL for a real model."
+)
+
+hf = AsyncHoldfast()  # HOLDFAST_ENDPOINTS, _NAMESPACE, _TOKEN and _CA configure it.
+saver = HoldfastSaver(hf)
+
+
+def model_for(question: str, notes: list[str]) -> BaseChatModel:
+    if url := os.environ.get("MODEL_URL"):
+        key = SecretStr(os.environ.get("MODEL_KEY") or "none")
+        url = url.rstrip("/").removesuffix("/chat/completions")
+        return ChatOpenAI(base_url=url, model=os.environ["MODEL"], api_key=key, max_retries=0)
+    text = "\n\n".join([f"You wrote: “{question[:200]}”", *notes, FAKE])
+    return FakeListChatModel(responses=[text], sleep=0.02)
+
+
+async def call_model(state: MessagesState, config: RunnableConfig) -> dict[str, Any]:
+    prefix = f"notes/{config['configurable']['user_id']}/"
+    rows = await hf.items.list(prefix=prefix, values=True, order="desc").to_list(20)
+    notes = [f"Note: {row.value}" for row in rows]
+    system = SystemMessage(
+        "\n".join(["You are a helpful assistant. Answer in plain text.", *notes])
+    )
+    model = model_for(state["messages"][-1].text, notes)
+    try:
+        return {"messages": [await model.ainvoke([system, *state["messages"][-40:]])]}
+    except APIStatusError as error:  # The user sees the message; the details go only to the log.
+        status = error.status_code
+        message = f"the model's server has answered with status {status}"
+        raise Fail(message, retry=status == 429 or status >= 500) from error
+
+
+builder = StateGraph(MessagesState).add_node(call_model).add_edge(START, "call_model")
+graph = builder.compile(checkpointer=saver)
+
+
+async def run_graph(task: AsyncTask, chat: list[tuple[str, str]], draft: DraftWriter) -> str:
+    # The chat is the graph's thread. They differ by the new question, and after a stop or a
+    # regenerate also by the last answer. The input is that difference.
+    config: RunnableConfig = {"configurable": {"thread_id": task.session_id}}
+    checkpoint = await saver.aget(config)
+    known = checkpoint["channel_values"].get("messages", []) if checkpoint else []
+    same = 0
+    while same < min(len(known), len(chat)) and (known[same].type, known[same].text) == chat[same]:
+        same += 1
+    changes: Any = {"messages": [*(RemoveMessage(each.id) for each in known[same:]), *chat[same:]]}
+
+    # A further attempt of the task continues the run, and does not add the input again.
+    changes, config = await saver.aprepare(task, changes, config)
+    async for message, _ in graph.astream(changes, config, stream_mode="messages"):
+        if isinstance(message, AIMessageChunk) and message.text:
+            draft.add(message.text)
+    return str((await graph.aget_state(config)).values["messages"][-1].text)
+
+
+async def answer(task: AsyncTask) -> None:
+    events = await hf.sessions.events(task.session_id, limit=500).to_list()
+    chat = [(ROLES[e.type], e.data["text"]) for e in events if e.type in ROLES and e.data["text"]]
+    question = next(text for role, text in reversed(chat) if role == "human")
+    if note := re.match(r"(?is)remember\s+(?:that\s+)?(.+)", question):
+        ask_for_approval(task, note[1])
+        return
+    draft = task.draft()
+    try:
+        data = {"text": await run_graph(task, chat, draft), "stopped": False}
+    except asyncio.CancelledError:  # After a stop, the half answer is kept.
+        data = {"text": "".join(draft.parts), "stopped": True}
+    task.effects.sessions.append(
+        task.session_id, [{"id": draft.id, "type": "answer", "data": data}]
+    )
+
+
+def ask_for_approval(task: AsyncTask, note: str) -> None:
+    """The user decides, and then the JavaScript worker saves the note."""
+    approval, save = f"{task.id}.approval", f"{task.id}.save"
+    common: Any = {"session_id": task.session_id, "user_id": task.user_id, "lane": None}
+    payload = {"approval": approval, "note": note}
+    step = {"id": save, "agent_id": "assistant", "type": "save", "payload": payload}
+    decision = {"id": approval, "agent_id": "person", "type": "approval", "blocks": save}
+    task.effects.tasks.create_many([common | step, common | decision])
+    data = {"text": f"May I remember this in all your chats?\n“{note}”", "approval": approval}
+    task.effects.sessions.append(task.session_id, [{"type": "answer", "data": data}])
+
+
+logging.basicConfig()
+hf.worker("langgraph", answer, concurrency=32, ttl_ms=5000).run()
