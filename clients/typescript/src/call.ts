@@ -15,6 +15,8 @@ import { now } from './time.js'
 import type { HttpRequest } from './transport.js'
 import type { ReadOptions, WriteOptions } from './types.js'
 
+// A node reads so much of a body that it refuses. Then it closes the connection, and its 413 may be lost.
+const LONGEST_BODY = 16 << 20
 const RETRIED = [408, 429, 502, 503, 504]
 
 export interface Reply<Body = unknown> {
@@ -79,6 +81,11 @@ export async function call<Body = unknown>(
   const attempts = new Attempts(cluster, signal)
   const end = now() + deadline_ms + (first.wait_ms ?? 0)
   let failure: Failure | undefined
+
+  if ((first.body?.length ?? 0) > LONGEST_BODY) {
+    const problem = { status: 413, type: 'too-large', detail: 'the body is larger than 4 MiB' }
+    throw new HoldfastError(`413 too-large: ${problem.detail}`, facts, problem)
+  }
 
   const giveUp = (reason: string): HoldfastError => {
     const sure = first.kind === 'read' || facts.may_be_executed ? '' : '; the write was not executed'

@@ -26,10 +26,11 @@ async function repeat(loops, step) {
 
 test('rule 3: each call is executed once', async () => {
   const retries = []
-  const client = cluster.client({ onError: (error) => retries.push(error) })
-  const count = await repeat(16, () => client.items.add('counter', 1))
+  const clients = Array.from({ length: 16 }, () => cluster.client({ onError: (error) => retries.push(error) }))
+  let count = 0
+  // Only the clients of the node that dies have to retry.
+  while (retries.length === 0) count += await repeat(16, (_, loop) => clients[loop].items.add('counter', 1))
   assert.equal((await hf.items.get('counter')).value, count)
-  assert(retries.length > 0)
 })
 
 test('rule 10: a client reads its own writes on any node', async () => {

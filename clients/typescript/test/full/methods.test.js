@@ -36,7 +36,9 @@ testBoth('items hold any JSON and bytes under any key', async (hf) => {
   )
   assert.equal((await hf.items.list({ values: true, limit: 2 }).toArray()).length, keys.length)
   await assert.rejects(hf.items.put('large', bytesOf((4 << 20) + 1)), { status: 413, may_be_executed: false })
-  await assert.rejects(hf.items.put('large', bytesOf(64 << 20)), { status: 413 })
+  for (const size of [16 << 20, (16 << 20) + 1]) {
+    await assert.rejects(hf.items.put('large', new Uint8Array(size)), { status: 413, type: 'too-large' })
+  }
 })
 
 testBoth('items are changed under conditions, counted, touched and deleted', async (hf) => {
