@@ -20,6 +20,8 @@ from ._time import Backoff, has_passed, now
 
 FIRST_LIMIT_MS = 2000
 LONGEST_LIMIT_MS = 16_000
+# A node reads so much of a body that it refuses. Then it disconnects, and its 413 may be lost.
+LONGEST_BODY = 16 << 20
 RETRIED = (408, 429, 502, 503, 504)
 
 
@@ -177,6 +179,10 @@ class Call(Attempts):
         self._options = options
         self._deadline_ms: float = given(options, "deadline_ms", scope.cluster.deadline_ms)
         self.end = now() + self._deadline_ms + operation.wait_ms
+        if len(operation.body or b"") > LONGEST_BODY:
+            detail = "the body is larger than 4 MiB"
+            problem = {"status": 413, "type": "too-large", "detail": detail}
+            raise self.error_of(Failure(f"413 too-large: {detail}", problem))
 
     def _with_consistency(self, target: str) -> str:
         consistency = given(self._options, "consistency", self.cluster.consistency)

@@ -45,16 +45,18 @@ def serving(worker):
 
 def test_rule_3_each_call_is_executed_once(cluster, caplog):
     caplog.set_level("INFO", "holdfast_client")
-    hf = cluster.client()
+    hf, *clients = [cluster.client() for _ in range(7)]
 
     async def add_five():
         await asyncio.gather(*(hf.as_async().items.add("counter", 1) for _ in range(5)))
 
-    count = repeat(
-        cluster, 6, lambda _, loop: hf.items.add("counter", 5) if loop else asyncio.run(add_five())
-    )
+    def step(_, loop):
+        clients[loop].items.add("counter", 5) if loop else asyncio.run(add_five())
+
+    count = 0
+    while "items/counter" not in caplog.text:  # Only the clients of the node that dies retry.
+        count += repeat(cluster, 6, step)
     assert hf.items.get("counter").value == 5 * count
-    assert "items/counter" in caplog.text
 
 
 def test_rule_10_a_client_reads_its_own_writes_on_any_node(cluster):

@@ -38,7 +38,7 @@ def test_the_code_of_the_readme_runs_in_a_new_environment(install, tmp_path):
     clone = tmp_path / "clone"  # It has nothing but the package's folder.
     shutil.copytree(PACKAGE, clone / "clients/python")
     run(
-        "git init -q && git add . && git -c user.name=test -c user.email=test@invalid commit -qm all",
+        "git init && git add . && git -c user.name=test -c user.email=t@invalid commit -m all",
         cwd=clone,
     )
     run(f"{sys.executable} -m venv venv", cwd=tmp_path)

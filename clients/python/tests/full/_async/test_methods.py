@@ -46,7 +46,7 @@ async def test_items_hold_any_json_and_bytes_under_any_key(hf):
     found = await hf.items.get_many([*items, "none"])
     assert {key: row.value for key, row in found.items()} == items
     assert [row.value async for row in hf.items.list(values=True, limit=2)] == values
-    for size in ((4 << 20) + 1, 64 << 20):
+    for size in ((4 << 20) + 1, 16 << 20, (16 << 20) + 1):
         with pytest.raises(HoldfastError, match="413 too-large"):
             await hf.items.put("large", bytes(size))
 
