@@ -41,6 +41,9 @@ def running(cluster, code):
 
 def test_after_a_fork_each_process_has_its_own_connections_and_background_thread(cluster):
     program = """
+import warnings
+warnings.filterwarnings("ignore", ".* is multi-threaded")  # Python 3.12 says so at each such fork.
+
 def work(name):
     hf.sessions.put(name)
     hf.sessions.draft(name).add(name)
