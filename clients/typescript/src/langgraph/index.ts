@@ -65,6 +65,27 @@ const checkOptions = is.object({
 const hasInterrupted = (attempt: Attempt, writes: WritesRow[]): boolean =>
   writes.some(({ value }) => value.writer === attempt.writer && value.writes[0]?.[1] === INTERRUPT)
 
+/**
+ * A `Command` with those answers by id whose interrupts no attempt of the task has replaced, or null. Their nodes may
+ * have failed while another node interrupted.
+ */
+async function unusedAnswers(attempt: Attempt, input: unknown, reader: Reader, row: CheckpointRow): Promise<unknown> {
+  const command = Object(input) as { lg_name?: string; resume?: unknown }
+  if (command.lg_name !== 'Command' || typeof command.resume !== 'object' || command.resume === null) return null
+  const open = new Set<string | undefined>()
+  for await (const { tuple, writes } of reader.load([row])) {
+    const replaced = new Set(writes.filter((one) => hasInterrupted(attempt, [one])).map(({ value }) => value.task_id))
+    for (const [task_id, channel, value] of tuple.pendingWrites ?? []) {
+      if (channel !== INTERRUPT || replaced.has(task_id)) continue
+      for (const { id } of [value].flat() as { id?: string }[]) open.add(id)
+    }
+  }
+  const answers = Object.entries(command.resume).filter(([id]) => open.has(id))
+  // This module does not import the package that has the class.
+  const Command = command.constructor as new (fields: object) => unknown
+  return answers.length === 0 ? null : new Command({ resume: Object.fromEntries(answers) })
+}
+
 /** Keeps the threads of LangGraph as items below `lg-js/`: `graph.compile({ checkpointer: new HoldfastSaver(hf) })`. */
 export class HoldfastSaver extends BaseCheckpointSaver {
   readonly #hf: Client
@@ -95,16 +116,18 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     const reader = this.#reader(placeOf(config ?? {}).keys)
     const attempt: Attempt = { task_id: task.id, writer: `${task.id} ${task.created_at}`, client: task.client }
     const [newest] = await reader.read<CheckpointRecord>(reader.rangeOf('', ''))
-    const hasBegun =
-      newest !== undefined &&
-      (newest.value.writer === attempt.writer ||
-        hasInterrupted(attempt, await reader.writesOf('', lastSegmentOf(newest.key))))
+    let hasBegun = newest?.value.writer === attempt.writer
+    let rest: unknown = null
+    if (newest !== undefined && !hasBegun) {
+      hasBegun = hasInterrupted(attempt, await reader.writesOf('', lastSegmentOf(newest.key)))
+      if (hasBegun) rest = await unusedAnswers(attempt, input, reader, newest)
+    }
     const user_id = userOf(config) ?? task.user_id
     const configurable: Record<string, unknown> = { ...config.configurable, [ATTEMPT]: attempt }
     if (user_id !== null) configurable['user_id'] ??= user_id
     if (hasBegun) delete configurable['checkpoint_id']
     return [
-      (hasBegun ? null : input) as Prepared<Input>,
+      (hasBegun ? rest : input) as Prepared<Input>,
       { ...config, signal: config.signal ?? task.signal, configurable },
     ]
   }

@@ -1,6 +1,8 @@
 // Turns checkpoints and pending writes into items.
 import type { RunnableConfig } from '@langchain/core/runnables'
 import {
+  ERROR,
+  RESUME,
   WRITES_IDX_MAP,
   type ChannelVersions,
   type Checkpoint,
@@ -125,7 +127,10 @@ export class Writer {
     // LangGraph takes a task with any ordinary write for finished, so these are one item. An error, an interrupt and
     // the other special writes each replace the one before.
     const ordinary = dumps.filter(({ index }) => index >= 0)
-    const special = new Map(dumps.filter(({ index }) => index < 0).map((dump) => [dump.index, [dump]]))
+    const special = new Map(dumps.filter(({ index }) => index < 0).map((dump) => [dump.channel, [dump]]))
+    const attempt = attemptOf(config)
+    // The next attempt brings the answer again. With a stored one, it would count twice.
+    if (attempt !== undefined && special.has(ERROR) && ordinary.length === 0) special.delete(RESUME)
     const unlessThere = { if_none_match: '*', else: 'skip' } as const
     const first: Write[] = [{ key: keys.entry, value: { thread_id: keys.thread_id }, conditions: unlessThere }]
     const last: Write[] = []
@@ -138,7 +143,7 @@ export class Writer {
         task_path: taskPath,
         writes: group.map(({ index, channel, type, data }) => [index, channel, type, data.length]),
         data: stored.bytes,
-        writer: attemptOf(config)?.writer,
+        writer: attempt?.writer,
       }
       for (const piece of stored.writes) first.push(piece)
       const conditions = group === ordinary ? unlessThere : {}

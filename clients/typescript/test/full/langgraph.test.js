@@ -141,6 +141,77 @@ test('a task that is tried again gives its answer to one interrupt only', async 
   assert.deepEqual((await answer('no')).result, ['hello', 'yes, no'])
 })
 
+for (const moment of ['before', 'after']) {
+  for (const place of ['graph', 'subgraph']) {
+    test(`a task that is tried again applies its command once (a ${place} fails ${moment} the answer)`, async () => {
+      const hf = await emptyClient(cluster)
+      const saver = new HoldfastSaver(hf)
+      let fails = false
+      function ask() {
+        assert.ok(!fails || moment === 'after', 'the node fails before it gets the answer')
+        const first = interrupt('read?')
+        assert.ok(!fails, 'the node fails after it got the answer')
+        return `${first}, ${interrupt('delete?')}`
+      }
+      const notes = Annotation({ reducer: (a, b) => a.concat(b), default: () => [] })
+      const graph = new StateGraph(Annotation.Root({ ...MessagesAnnotation.spec, notes }))
+        .addNode('ask', place === 'subgraph' ? chatGraph(undefined, ask) : () => ({ messages: [ask()] }))
+        .addEdge(START, 'ask')
+        .compile({ checkpointer: saver })
+      async function handler(task) {
+        fails = task.attempt === 1
+        const command = new Command({ resume: task.payload, update: { notes: [task.payload] } })
+        const state = await graph.invoke(...(await saver.prepare(task, command, threadOf('t'))))
+        assert.equal(task.attempt, 3, 'the handler fails after the run')
+        return [state.notes, texts(state), state.__interrupt__?.map(({ value }) => value) ?? []]
+      }
+
+      await graph.invoke({ messages: ['hello'] }, threadOf('t'))
+      const answer = async (payload) => (await runTask(hf, { payload }, handler)).result
+      assert.deepEqual(await answer('yes'), [['yes'], ['hello'], ['delete?']])
+      // With any checkpointer, LangGraph.js replaces the update of an earlier command in the same step.
+      assert.deepEqual(await answer('no'), [['no'], ['hello', 'yes, no'], []])
+    })
+  }
+}
+
+for (const durability of ['async', 'exit']) {
+  test(`a task that is tried again keeps its answer while another node waits (durability ${durability})`, async () => {
+    const hf = await emptyClient(cluster)
+    const saver = new HoldfastSaver(hf)
+    const config = { ...threadOf('t'), durability }
+    const received = []
+    let fails = false
+    async function ask() {
+      received.push(interrupt('read?'))
+      if (fails) {
+        // The other node has interrupted by then.
+        await new Promise(setImmediate)
+        assert.fail('the node fails after it got the answer')
+      }
+      return { messages: [interrupt('delete?')] }
+    }
+    const notes = Annotation({ reducer: (a, b) => a.concat(b), default: () => [] })
+    const graph = new StateGraph(Annotation.Root({ ...MessagesAnnotation.spec, notes }))
+      .addNode('other', () => ({ messages: [interrupt('send?')] }))
+      .addNode('ask', ask)
+      .addEdge(START, 'other')
+      .addEdge(START, 'ask')
+      .compile({ checkpointer: saver })
+    const { __interrupt__ } = await graph.invoke({ messages: ['hello'] }, config)
+    const { id } = __interrupt__.find(({ value }) => value === 'read?')
+    const { result } = await runTask(hf, {}, async (task) => {
+      fails = task.attempt === 1
+      const command = new Command({ resume: { [id]: 'yes' }, update: { notes: ['once'] } })
+      const state = await graph.invoke(...(await saver.prepare(task, command, config)))
+      assert.equal(task.attempt, 3, 'the handler fails after the run')
+      return [state.notes, state.__interrupt__.map(({ value }) => value).sort()]
+    })
+    assert.deepEqual(result, [['once'], ['delete?', 'send?']])
+    assert.deepEqual(received, ['yes', 'yes', 'yes'])
+  })
+}
+
 test('a run cannot write after its task was taken away', async () => {
   const hf = await emptyClient(cluster)
   const saver = new HoldfastSaver(hf)
