@@ -184,6 +184,36 @@ def test_a_task_that_is_tried_again_applies_its_command_once(
     assert run_task(hf, answer, payload="no").result == [["yes", "no"], ["hello", "yes, no"], []]
 
 
+def test_a_task_that_is_tried_again_keeps_its_answer_while_another_node_waits(hf, saver):
+    received = []
+
+    def ask(_):
+        received.append(interrupt("read?"))
+        if len(received) == 1:
+            until(lambda: len(asked) == 2)
+            raise OSError("the node fails after it got the answer")
+        return {"messages": [interrupt("delete?")]}
+
+    def other(_):
+        try:
+            return {"messages": [interrupt("send?")]}
+        finally:
+            asked.append("send?")
+
+    asked = []
+    builder = StateGraph(MessagesState).add_node("other", other).add_node("ask", ask)
+    graph = builder.add_edge(START, "other").add_edge(START, "ask").compile(saver)
+    (id,) = (one.id for one in graph.invoke(HELLO, T)["__interrupt__"] if one.value == "read?")
+
+    def answer(task):
+        state = graph.invoke(*saver.prepare(task, Command(resume={id: "yes"}), T))
+        assert task.attempt == 3, "the handler fails after the run"
+        return sorted(one.value for one in state["__interrupt__"])
+
+    assert run_task(hf, answer).result == ["delete?", "send?"]
+    assert received == ["yes"] * 3
+
+
 def test_a_run_cannot_write_after_its_task_was_taken_away(hf, saver, invoke):
     errors = []
 

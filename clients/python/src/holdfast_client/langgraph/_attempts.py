@@ -4,6 +4,7 @@ from typing import Any
 
 from langchain_core.runnables import RunnableConfig
 from langgraph.checkpoint.base import CheckpointTuple
+from langgraph.checkpoint.serde.base import SerializerProtocol
 from langgraph.checkpoint.serde.types import INTERRUPT, RESUME
 from langgraph.types import Command
 
@@ -11,7 +12,7 @@ from .. import AsyncTask, InvalidArgument, Task
 from ._config import ATTEMPT, Attempt, Place, configurable_of, place_of, user_of
 from ._layout import last_segment_of
 from ._plans import Plan
-from ._reader import Loaded, WritesRow, range_of
+from ._reader import CheckpointRow, Loaded, Reader, WritesRow, range_of
 from ._requests import Range, read_range
 
 # The task of the writes that come from a `Command`.
@@ -32,8 +33,29 @@ def _has_interrupted(written: list[tuple[str, str]]) -> bool:
     return any(channel == INTERRUPT for _, channel in written)
 
 
+def _unused_answers(
+    reader: Reader, row: CheckpointRow, given: Any, written: list[tuple[str, str]]
+) -> Plan[Any]:
+    """Answers by id whose nodes may have failed while another node interrupted, or None."""
+    if not isinstance(given, Command) or not isinstance(given.resume, dict):
+        return None
+    open_ids = {
+        one.id
+        for loaded in (yield from reader.load([row]))
+        for task_id, channel, value in loaded.saved.pending_writes or []
+        if channel == INTERRUPT and (task_id, INTERRUPT) not in written
+        for one in (value if isinstance(value, list | tuple) else [value])
+    }
+    answers = {id: answer for id, answer in given.resume.items() if id in open_ids}
+    return Command(resume=answers) if answers else None
+
+
 def prepare(
-    namespace: str, task: Task | AsyncTask, given: Any, config: RunnableConfig
+    namespace: str,
+    serde: SerializerProtocol,
+    task: Task | AsyncTask,
+    given: Any,
+    config: RunnableConfig,
 ) -> Plan[tuple[Any, RunnableConfig]]:
     if not isinstance(task, Task | AsyncTask):
         raise InvalidArgument("task", "must be the task that a worker's handler got")
@@ -52,7 +74,10 @@ def prepare(
             rows = yield from read_range(Range(keys.writes("", last_segment_of(newest.key))))
             written = _written_by(attempt, rows)
         if has_begun or _has_interrupted(written):
-            given = None
+            reader = Reader(serde, keys)
+            given = (
+                None if has_begun else (yield from _unused_answers(reader, newest, given, written))
+            )
             configurable.pop("checkpoint_id", None)
         elif isinstance(given, Command) and any(t == NO_TASK and c != RESUME for t, c in written):
             # Its `update` and `goto` are stored, and LangGraph would add them to the stored ones.

@@ -69,7 +69,7 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         The run writes with the task's epoch, and a further attempt continues it instead of adding
         the input again.
         """
-        return run(self._hf, prepare(self._hf.namespace, task, input, config))
+        return run(self._hf, prepare(self._hf.namespace, self.serde, task, input, config))
 
     async def aprepare(
         self,
@@ -78,7 +78,9 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         config: RunnableConfig,
     ) -> tuple[T | None, RunnableConfig]:
         """Like `prepare`, for `ainvoke` or `astream`."""
-        return await arun(self._async_hf, prepare(self._hf.namespace, task, input, config))
+        return await arun(
+            self._async_hf, prepare(self._hf.namespace, self.serde, task, input, config)
+        )
 
     def get_tuple(self, config: RunnableConfig) -> CheckpointTuple | None:
         return self._run(config, self._load(config))
