@@ -12,7 +12,6 @@ import stat
 import struct
 import sys
 import time
-from collections.abc import Callable
 from contextlib import suppress
 from importlib.metadata import version
 from pathlib import Path
@@ -60,7 +59,7 @@ class Traffic:
         return sum(self._by_socket.values())
 
 
-def measure(saver: BaseCheckpointSaver[str], read_sizes: Callable[[], Figures]) -> Figures:
+def measure(saver: BaseCheckpointSaver[str]) -> Figures:
     texts, traffic = make_texts(), Traffic()
     entered, sent, left = [], [], []
 
@@ -76,9 +75,8 @@ def measure(saver: BaseCheckpointSaver[str], read_sizes: Callable[[], Figures]) 
     )
     graph = builder.compile(checkpointer=saver)
     config: RunnableConfig = {"configurable": {"thread_id": new_id()}, "recursion_limit": STEPS + 1}
-    before = read_sizes()
     graph.invoke({"messages": []}, config, durability="sync")
-    figures = {name: (size - before[name]) / 1e6 for name, size in read_sizes().items()}
+    figures = {}
     if [message.text for message in graph.get_state(config).values["messages"]] != texts:
         sys.exit(f"{type(saver).__name__} has returned other messages than it got")
     for mark in MARKS:
@@ -124,9 +122,15 @@ def main(endpoints: str, state_file: str, postgres_url: str, rounds: str) -> Non
     ours, theirs = [], []
     with PostgresSaver.from_conn_string(postgres_url) as postgres:
         postgres.setup()
+        before = holdfast_sizes(hf, state_file), postgres_sizes(postgres)
         for _ in range(int(rounds)):
-            ours.append(measure(HoldfastSaver(hf), lambda: holdfast_sizes(hf, state_file)))
-            theirs.append(measure(postgres, lambda: postgres_sizes(postgres)))
+            ours.append(measure(HoldfastSaver(hf)))
+            theirs.append(measure(postgres))
+        time.sleep(10)  # A node writes its state file up to 8 s after a change.
+        after = holdfast_sizes(hf, state_file), postgres_sizes(postgres)
+    for all_figures, old, new in zip((ours, theirs), before, after, strict=True):
+        for figures in all_figures:
+            figures |= {name: (new[name] - old[name]) / int(rounds) / 1e6 for name in new}
     rival = f"langgraph-checkpoint-postgres {version('langgraph-checkpoint-postgres')}"
     print(f"\n| LangGraph {version('langgraph')}, medians of {rounds} rounds ", end="")
     print(f"| Holdfast | {rival} | ratio |\n| --- | --- | --- | --- |")

@@ -38,12 +38,14 @@ def _convert(value: Any) -> Any:
     return value.astimezone(UTC).isoformat() if isinstance(value, datetime) else dict(value)
 
 
+_ENCODER = json.JSONEncoder(
+    ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert
+)
+
+
 def encode(value: Any) -> bytes:
     """Half a surrogate pair becomes an escape."""
-    text = json.dumps(
-        value, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert
-    )
-    return text.encode("utf-8", "backslashreplace")
+    return _ENCODER.encode(value).encode("utf-8", "backslashreplace")
 
 
 def with_query(path: str, query: Options) -> str:

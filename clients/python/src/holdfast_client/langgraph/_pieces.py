@@ -55,7 +55,9 @@ def cut(
     if len(data) <= small:
         return {"base64": _base64(data)}, None
     middle = memoryview(data)[HEAD_BYTES:-TAIL_BYTES]
-    if before is not None and before.sha256 == _digest_of(middle[: before.length]):
+    known = 0 if before is None else before.length
+    digest = hashlib.sha256(middle[:known])
+    if before is not None and before.sha256 == digest.hexdigest():
         chain, start, last_offset = before.chain, before.length, before.last_offset
         writes.append(Write(keys.piece(chain, last_offset)))
     else:
@@ -64,7 +66,8 @@ def cut(
         piece = bytes(middle[offset : offset + PIECE_BYTES])
         writes.append(Write(keys.piece(chain, offset), piece, must_be_new=True))
         last_offset = offset
-    end = ChainEnd(chain, len(middle), _digest_of(middle), last_offset)
+    digest.update(middle[known:])
+    end = ChainEnd(chain, len(middle), digest.hexdigest(), last_offset)
     head, tail = _base64(data[:HEAD_BYTES]), _base64(data[-TAIL_BYTES:])
     return Bytes(head=head, tail=tail, chain=chain, length=end.length, sha256=end.sha256), end
 
