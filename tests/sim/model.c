@@ -162,7 +162,9 @@ void model_draw(struct model *model, struct sim *sim, struct request *request)
     }
 }
 
-static void encode(struct command *command, const struct request *request, struct buffer *buffer)
+/* Returns the feature level that the command needs. */
+static unsigned encode(struct command *command, const struct request *request,
+                       struct buffer *buffer)
 {
     char key[32];
 
@@ -173,6 +175,7 @@ static void encode(struct command *command, const struct request *request, struc
         command->request_hash[0] = request->number;
     }
     command_encode(command, buffer);
+    return operation_feature_level(&command->operations[0]);
 }
 
 /* A string of JSON that begins with a number. */
@@ -187,14 +190,15 @@ static char *new_data(size_t size, uint64_t event)
     return data;
 }
 
-static void encode_append(struct command *command, const struct request *request, const char *label,
-                          struct buffer *buffer)
+static unsigned encode_append(struct command *command, const struct request *request,
+                              const char *label, struct buffer *buffer)
 {
     struct append_operation *append = &command->operations[0].append;
     struct new_event events[MAX_EVENTS] = {0};
     char ids[MAX_EVENTS][48];
     char session[24];
     char *data[MAX_EVENTS] = {NULL};
+    unsigned level;
 
     model_session_id(request->target, session);
     for (unsigned i = 0; i < request->n_events; i++) {
@@ -214,14 +218,15 @@ static void encode_append(struct command *command, const struct request *request
         (struct text_field){.kind = FIELD_SET, .value = slice_of_string("agent")};
     append->create.user_id =
         (struct text_field){.kind = FIELD_SET, .value = slice_of_string(label)};
-    encode(command, request, buffer);
+    level = encode(command, request, buffer);
     for (unsigned i = 0; i < request->n_events; i++) {
         free(data[i]);
     }
+    return level;
 }
 
-static void encode_item(struct command *command, const struct request *request, const char *label,
-                        struct buffer *buffer)
+static unsigned encode_item(struct command *command, const struct request *request,
+                            const char *label, struct buffer *buffer)
 {
     static const enum operation_kind kinds[] = {
         [REQUEST_PUT] = OPERATION_ITEM_PUT,
@@ -233,6 +238,7 @@ static void encode_item(struct command *command, const struct request *request, 
     char key[16];
     uint8_t *value = memory_new_zeroed(request->size, 1);
     uint64_t number = model_value(request);
+    unsigned level;
 
     memcpy(value, &number, sizeof number);
     model_item_key(request->target, key);
@@ -256,12 +262,13 @@ static void encode_item(struct command *command, const struct request *request, 
         operation->preconditions.if_match =
             (struct condition){.kind = CONDITION_TAGS, .n_tags = 1, .tags = {request->tag}};
     }
-    encode(command, request, buffer);
+    level = encode(command, request, buffer);
     free(value);
+    return level;
 }
 
-static void encode_gift(struct command *command, const struct request *request, const char *label,
-                        struct buffer *buffer)
+static unsigned encode_gift(struct command *command, const struct request *request,
+                            const char *label, struct buffer *buffer)
 {
     struct operation *operation = &command->operations[0];
     char session[24];
@@ -271,7 +278,7 @@ static void encode_gift(struct command *command, const struct request *request, 
     operation->session.id = slice_of_string(session);
     operation->session.fields.user_id =
         (struct text_field){.kind = FIELD_SET, .value = slice_of_string(label)};
-    encode(command, request, buffer);
+    return encode(command, request, buffer);
 }
 
 /* As the API does it for users who may only touch their own sessions. */
@@ -299,13 +306,10 @@ unsigned model_encode(const struct request *request, uint64_t op_number, struct 
         demand_user(request, session, user, &operation.preconditions);
     }
     if (request->kind == REQUEST_APPEND) {
-        encode_append(&command, request, label, buffer);
-    } else if (request->kind == REQUEST_GIVE) {
-        encode_gift(&command, request, label, buffer);
-    } else {
-        encode_item(&command, request, label, buffer);
+        return encode_append(&command, request, label, buffer);
     }
-    return operation_feature_level(&operation);
+    return request->kind == REQUEST_GIVE ? encode_gift(&command, request, label, buffer)
+                                         : encode_item(&command, request, label, buffer);
 }
 
 bool model_is_of_members(const struct operation *operation)
