@@ -321,7 +321,17 @@ async def test_rule_27_serve_can_be_cancelled_while_it_starts(fake, turns):
     w.serving.cancel()
     await fake.tick(60_000)
     await fake.expect_no()
-    assert w.serving.cancelled() and len(fake.requests) <= 1
+    assert w.serving.cancelled()
+
+
+async def test_rule_27_a_worker_that_is_closed_while_it_registers_deletes_its_instance(fake):
+    w = Started(fake)
+    await fake.tick()
+    w.worker.close()
+    await fake.answer(REGISTER, ok({"epoch": 5}))
+    await fake.answer(LEAVE)
+    await fake.expect_no()
+    assert w.serving.result() is None
 
 
 async def test_rule_28_a_decision_completes_a_queued_task_with_its_epoch(fake):

@@ -75,6 +75,7 @@ export class Worker {
   readonly #waiting = new Set<Run>()
   readonly #running = new Set<Run>()
   #epoch: number | undefined
+  #isRegistering = false
   /** When the last poll that was answered was sent. */
   #renewed_at = 0
   #closing: Promise<void> | undefined
@@ -156,7 +157,13 @@ export class Worker {
   async #register(): Promise<void> {
     const { address, metadata } = this.#options
     const operation = write('PUT', this.#path, { ttl_ms: this.#ttl_ms, address, metadata })
-    this.#epoch = (await bodyOf<{ epoch: number }>({ cluster: this.#cluster }, operation, this.#persistently())).epoch
+    this.#isRegistering = true
+    try {
+      this.#epoch = (await bodyOf<{ epoch: number }>({ cluster: this.#cluster }, operation, this.#persistently())).epoch
+    } finally {
+      this.#isRegistering = false
+      this.#onIdle?.()
+    }
   }
 
   /** Only an attempt that began after the lease counts: a process that was blocked first asks what it still has. */
@@ -254,8 +261,8 @@ export class Worker {
     await within(new Promise<void>((resolve) => (this.#onIdle = () => isOver() && resolve())), limit_ms)
   }
 
-  async #finishEnds(): Promise<void> {
-    await this.#until(() => [...this.#runs].every((run) => run.state !== 'ending'), LAST_ENDS_MS)
+  async #finishEnds(limit_ms = LAST_ENDS_MS): Promise<void> {
+    await this.#until(() => [...this.#runs].every((run) => run.state !== 'ending'), limit_ms)
     this.#ending.abort()
   }
 
@@ -263,13 +270,14 @@ export class Worker {
     await Promise.resolve() // Until #closing is set.
     this.#startWaiting()
     await this.#until(() => this.#runs.size === 0, this.#options.grace_ms ?? 25_000)
-    const end = now() + LEAVE_MS
+    const began = now()
     this.#stopAll('shutdown')
+    await this.#until(() => !this.#isRegistering, LAST_ENDS_MS) // Deleting the instance needs its epoch.
     this.#polling.abort()
-    await this.#finishEnds()
+    await this.#finishEnds(began + LAST_ENDS_MS - now())
     if (this.#epoch === undefined) return
     const leave = write('DELETE', withQuery(this.#path, { epoch: this.#epoch }))
-    await call({ cluster: this.#cluster }, leave, { deadline_ms: end - now() }).catch((error: unknown) => {
+    await call({ cluster: this.#cluster }, leave, { deadline_ms: began + LEAVE_MS - now() }).catch((error: unknown) => {
       if (!isAbsence(error)) this.#cluster.report(error)
     })
   }

@@ -407,12 +407,18 @@ test('rule 27: without a cluster, closing returns 5 s after the grace period', a
   assert(!fake.requests.some(({ line }) => line.includes('tasks/slow')))
 })
 
-test('rule 27: a worker can be closed while it registers', async (t) => {
+test('rule 27: a worker that is closed while it registers deletes its instance, or gives up', async (t) => {
   const fake = new Fake(t)
-  const worker = fake.hf.worker('a', () => {})
-  const closing = watch(worker.close())
+  const closing = watch(fake.hf.worker('a', () => {}).close())
+  await fake.answer(REGISTER, { status: 201, json: { epoch: 5 } })
+  await fake.answer(LEAVE, { status: 204 })
   await fake.expectNo()
-  assert.deepEqual([closing.isOver, await worker.done, fake.clock.countTimers()], [true, undefined, 0])
+  assert(closing.isOver)
+
+  const unanswered = watch(fake.hf.worker('a', () => {}).close())
+  await fake.tick(5000)
+  await fake.expectNo()
+  assert.deepEqual([unanswered.isOver, fake.clock.countTimers()], [true, 0])
 })
 
 test('rule 28: a decision completes a queued task with its epoch, in a transaction', async (t) => {

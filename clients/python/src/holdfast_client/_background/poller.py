@@ -82,12 +82,14 @@ class Poller:
             lambda: self._is_grace_over or polling.done() or not (self._running or self._ending),
             self._settings.grace_ms,
         )
-        end = now() + LEAVE_MS
+        began = now()
         is_refused = polling.done()
         self._stop_all("lost" if is_refused else "shutdown")
+        # Deleting the instance needs the epoch of a registration that is under way.
+        await self._wait(lambda: self._epoch is not None or polling.done(), LAST_ENDS_MS)
         polling.cancel()
         watching.cancel()
-        await self._wait(lambda: not self._ending, LAST_ENDS_MS)
+        await self._wait(lambda: not self._ending, began + LAST_ENDS_MS - now())
         for ending in self._ending:
             ending.cancel()
         if is_refused:
@@ -95,7 +97,9 @@ class Poller:
         elif self._epoch is not None:
             leave = write("DELETE", with_query(self._path, {"epoch": self._epoch}))
             try:
-                await call_unless_absent(self._scope, leave, {"deadline_ms": end - now()})
+                await call_unless_absent(
+                    self._scope, leave, {"deadline_ms": began + LEAVE_MS - now()}
+                )
             except HoldfastError as error:
                 logger.warning("the worker stays registered until its lease ends: %s", error)
 
@@ -127,7 +131,9 @@ class Poller:
         while True:
             began = now()
             try:
-                self._epoch = await self._register() if self._epoch is None else self._epoch
+                if self._epoch is None:
+                    self._epoch = await self._register()
+                    self._changed.set()
                 await self._poll()
                 backoff = Backoff()
             except HoldfastError as error:
