@@ -223,6 +223,7 @@ unit_tests += \
 	tests/unit/storage/nouns/test_namespace \
 	tests/unit/storage/nouns/test_quotas \
 	tests/unit/storage/nouns/test_session \
+	tests/unit/storage/nouns/test_session_index \
 	tests/unit/storage/nouns/test_session_user \
 	tests/unit/storage/nouns/test_statistics \
 	tests/unit/storage/nouns/test_token \

@@ -331,6 +331,21 @@ static enum status write_row(struct execution *execution, const struct session_r
     return txn_put(execution->txn, key_slice(&key), buffer_slice(&execution->row));
 }
 
+static enum status write_indexes(struct execution *execution, struct session_object *object)
+{
+    const struct session_row *was = object->presence == SESSION_PRESENT ? &object->was : NULL;
+
+    if (was != NULL && execution->feature_level >= FEATURE_LEVEL_STABLE_USER_INDEX) {
+        enum status status =
+            session_index_place(execution->txn, execution->ns.id, was, &object->row);
+
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+    return session_index_move(execution->txn, execution->ns.id, was, &object->row);
+}
+
 /* Before the first write of a session that is made. */
 static enum status found(struct execution *execution, struct session_object *object)
 {
@@ -370,8 +385,7 @@ enum status session_save(struct execution *execution, struct session_object *obj
             return status;
         }
     }
-    status = session_index_move(execution->txn, execution->ns.id,
-                                object->presence == SESSION_PRESENT ? was : NULL, row);
+    status = write_indexes(execution, object);
     if (status != STATUS_OK) {
         return status;
     }

@@ -31,6 +31,17 @@ static struct slice status_value(enum session_status status)
     return slice_of(&letters[status], 1);
 }
 
+static uint64_t revision_in(const struct slot *slot, const struct session_row *row)
+{
+    if (slot->sort == INDEX_CREATED) {
+        return 0; /* Object ids rise with creation: they are an order by themselves. */
+    }
+    if (slot->attribute == INDEX_USER && row->user_index_revision != 0) {
+        return row->user_index_revision;
+    }
+    return row->updated_revision;
+}
+
 /* Where @row stands in the index of @slot; false if it does not. */
 static bool make_index(const struct slot *slot, uint64_t namespace_id,
                        const struct session_row *row, struct session_index *index)
@@ -59,8 +70,7 @@ static bool make_index(const struct slot *slot, uint64_t namespace_id,
         .attribute = slot->attribute,
         .sort = slot->sort,
         .value = value,
-        /* Object ids rise with creation: they are an order by themselves. */
-        .revision = slot->sort == INDEX_UPDATED ? row->updated_revision : 0,
+        .revision = revision_in(slot, row),
         .object_id = row->object_id,
     };
     return slot->attribute == INDEX_NONE || value.size > 0;
@@ -70,6 +80,43 @@ static bool same_index(const struct session_index *a, const struct session_index
 {
     return a->revision == b->revision && a->object_id == b->object_id &&
            slice_equals(a->value, b->value);
+}
+
+/* STATUS_END if no entry with the same value follows @index. */
+static enum status find_later(struct txn *txn, const struct session_index *index)
+{
+    struct key prefix =
+        key_session_index_prefix(index->namespace_id, index->attribute, index->sort, index->value);
+    struct key own = key_session_index(index);
+    struct key after = key_behind_prefix(&own);
+    struct slice key;
+    struct slice id;
+
+    return txn_seek(txn, key_slice(&after), key_slice(&prefix), &key, &id);
+}
+
+enum status session_index_place(struct txn *txn, uint64_t namespace_id,
+                                const struct session_row *was, struct session_row *now)
+{
+    static const struct slot by_user = {INDEX_USER, INDEX_UPDATED};
+    struct session_index index;
+    enum status status;
+
+    if (!slice_equals(was->user_id, now->user_id) ||
+        !make_index(&by_user, namespace_id, was, &index)) {
+        now->user_index_revision = 0;
+        return STATUS_OK;
+    }
+    if (was->updated_revision == now->updated_revision) {
+        now->user_index_revision = was->user_index_revision;
+        return STATUS_OK;
+    }
+    status = find_later(txn, &index);
+    if (status != STATUS_OK && status != STATUS_END) {
+        return status;
+    }
+    now->user_index_revision = status == STATUS_END ? index.revision : 0;
+    return STATUS_OK;
 }
 
 enum status session_index_move(struct txn *txn, uint64_t namespace_id,

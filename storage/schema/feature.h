@@ -48,6 +48,7 @@
  * - users cannot tell the sessions of others, also deleted ones, from missing ones (session_user.h)
  * - idempotency keys without a token cannot collide with those of a token (api/access/own_key.h)
  * - issuers with several audiences, or with another claim for them (issuer.h)
+ * - a user's newest session keeps its entry in the index by user and update (session_index.h)
  * - the right read-own (rights.h)
  * - events of more than 256 KiB
  * - nodes catch up from the journals of others after a state transfer (catch_up.h) */
@@ -120,6 +121,9 @@
 
 /* The first at which a node catches up from the journals of others after a state transfer. */
 #define FEATURE_LEVEL_CATCH_UP 3
+
+/* The first at which the index by user and update changes only if its order does. */
+#define FEATURE_LEVEL_STABLE_USER_INDEX 3
 
 /* The first that knows the right read-own. */
 #define FEATURE_LEVEL_READ_OWN 3

@@ -78,6 +78,7 @@ static const struct row_field session_row_fields[] = {
     ROW_FIELD_SINCE(2, session_row, owner),
     ROW_FIELD_SINCE(2, session_row, owner_epoch),
     ROW_FIELD_SINCE(2, session_row, owner_address),
+    ROW_FIELD_SINCE(3, session_row, user_index_revision),
 };
 
 static const struct row_field event_row_fields[] = {

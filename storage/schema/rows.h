@@ -74,6 +74,8 @@ struct session_row {
     struct slice owner;
     uint64_t owner_epoch; /* Its registration. */
     struct slice owner_address;
+    /* Of its entry in the index by user and update (session_index.h); 0: updated_revision. */
+    uint64_t user_index_revision;
 };
 
 struct event_row {

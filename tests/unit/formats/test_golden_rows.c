@@ -125,6 +125,14 @@ static struct session_row make_owned_session(void)
     return row;
 }
 
+static struct session_row make_newest_session(void)
+{
+    struct session_row row = make_owned_session();
+
+    row.user_index_revision = 18;
+    return row;
+}
+
 static void rows_are_as_they_were(void **state)
 {
     (void)state;
@@ -146,6 +154,7 @@ static void rows_are_as_they_were(void **state)
                                                  TEXT("user"), 3, 4, 5, 6, TEXT("value")});
     check_session_row("session_row", make_session());
     check_session_row("session_row-owned", make_owned_session());
+    check_session_row("session_row-user-index", make_newest_session());
     check_event_row("event_row",
                     (struct event_row){1, TEXT("id"), TEXT("type"), TEXT("{\"n\":1}"), 2, 3, 4, 5});
     check_append_row("append_row", (struct append_row){1, 2, true, false});
