@@ -37,6 +37,8 @@ libtools_a_SOURCES = \
 	tools/backup/cli_snapshot_save.c \
 	tools/backup/cli_snapshot_stream.c \
 	tools/backup/data_owner.c tools/backup/data_owner.h \
+	tools/bench/bench_answer.c tools/bench/bench_answer.h \
+	tools/bench/bench_chat.c tools/bench/bench_chat.h \
 	tools/bench/bench_connection.c tools/bench/bench_connection.h \
 	tools/bench/bench_failover.c tools/bench/bench_failover.h \
 	tools/bench/bench_load.c tools/bench/bench_load.h \
@@ -45,6 +47,7 @@ libtools_a_SOURCES = \
 	tools/bench/bench_request.c tools/bench/bench_request.h \
 	tools/bench/bench_tasks.c tools/bench/bench_tasks.h \
 	tools/bench/bench_ticker.c tools/bench/bench_ticker.h \
+	tools/bench/bench_turns.c tools/bench/bench_turns.h \
 	tools/bench/bench_work.c tools/bench/bench_work.h \
 	tools/bench/histogram.c tools/bench/histogram.h \
 	tools/cli/cli_command.c tools/cli/cli_command.h \
@@ -100,6 +103,7 @@ unit_tests += \
 	tests/unit/tools/backup/test_cli_archive \
 	tests/unit/tools/backup/test_data_owner \
 	tests/unit/tools/bench/test_bench_load \
+	tests/unit/tools/bench/test_bench_turns \
 	tests/unit/tools/bench/test_bench_work \
 	tests/unit/tools/bench/test_histogram \
 	tests/unit/tools/cli/test_cli \

@@ -4,6 +4,7 @@
 
 #include <stdint.h>
 
+#define UUID_RAW_BYTES  16
 #define UUID_TEXT_BYTES 36
 
 /* Version 4: random. */
@@ -11,5 +12,8 @@ void uuid_make(char text[UUID_TEXT_BYTES + 1]);
 
 /* Version 7: those made later sort behind. */
 void uuid_make_ordered(uint64_t now_ms, char text[UUID_TEXT_BYTES + 1]);
+
+/* Set the bits of @version and of the variant in @bytes, and write them as text. */
+void uuid_format(uint8_t bytes[UUID_RAW_BYTES], unsigned version, char text[UUID_TEXT_BYTES + 1]);
 
 #endif

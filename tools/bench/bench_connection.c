@@ -314,6 +314,19 @@ enum status bench_connections_trust(struct bench_connections *all,
     return STATUS_OK;
 }
 
+enum status bench_connections_prepare(struct bench_connections *all,
+                                      const struct endpoints *endpoints,
+                                      struct sockaddr_storage addresses[ENDPOINTS_MAX],
+                                      struct error *error)
+{
+    enum status status = bench_connections_trust(all, endpoints, error);
+
+    for (size_t i = 0; i < endpoints->count && status == STATUS_OK; i++) {
+        status = address_resolve_blocking(&endpoints->list[i], &addresses[i], error);
+    }
+    return status;
+}
+
 void bench_connections_free(struct bench_connections *all)
 {
     tls_trust_close(all->trust);

@@ -76,6 +76,11 @@ void bench_connections_init(struct bench_connections *all);
 MUST_USE enum status bench_connections_trust(struct bench_connections *all,
                                              const struct endpoints *endpoints,
                                              struct error *error);
+/* The same, and look up the address of each endpoint. */
+MUST_USE enum status bench_connections_prepare(struct bench_connections *all,
+                                               const struct endpoints *endpoints,
+                                               struct sockaddr_storage addresses[ENDPOINTS_MAX],
+                                               struct error *error);
 void bench_connections_free(struct bench_connections *all);
 
 /* @connection is zeroed; the others are borrowed. @address is that of @endpoint. */

@@ -21,6 +21,7 @@ static const struct {
     {"stale-get", {[BENCH_STALE_GET] = 100}},
     {"mixed", {[BENCH_APPEND] = 15, [BENCH_PUT] = 15, [BENCH_GET] = 50, [BENCH_STALE_GET] = 20}},
     {BENCH_TASKS, {0}},
+    {BENCH_TURNS, {0}},
 };
 
 #define N_WORKLOADS (sizeof workloads / sizeof workloads[0])
@@ -52,6 +53,7 @@ static const struct number numbers[] = {
     {"rate", FIELD(rate), 0, 1, 10000000, KIND_COUNT},
     {"gap", FIELD(gap_ms), 100, 1, 60000, KIND_MS},
     {"attempt-timeout", FIELD(attempt_ms), 1000, 10, 60000, KIND_MS},
+    {"task-retention", FIELD(retention_ms), 60000, 0, 86400000, KIND_SECONDS},
 };
 
 #define N_NUMBERS (sizeof numbers / sizeof numbers[0])
@@ -63,6 +65,11 @@ enum flag {
     FLAG_OUTPUT,
     FLAG_NAMESPACE,
     FLAG_CA,
+    FLAG_TOKEN_FILE,
+    FLAG_RANDOM_KEYS,
+    FLAG_RANDOM_IDS,
+    FLAG_NO_EVENT_IDS,
+    FLAG_PRINT_TEXT,
     FLAG_FILL,
     FLAG_FAILOVER,
     FLAG_HELP,
@@ -80,11 +87,17 @@ static const struct option flags[] = {
     {"rate", required_argument, NULL, FLAG_NUMBER + 7},
     {"gap", required_argument, NULL, FLAG_NUMBER + 8},
     {"attempt-timeout", required_argument, NULL, FLAG_NUMBER + 9},
+    {"task-retention", required_argument, NULL, FLAG_NUMBER + 10},
     {"endpoint", required_argument, NULL, FLAG_ENDPOINT},
     {"workload", required_argument, NULL, FLAG_WORKLOAD},
     {"output", required_argument, NULL, FLAG_OUTPUT},
     {"namespace", required_argument, NULL, FLAG_NAMESPACE},
     {"ca", required_argument, NULL, FLAG_CA},
+    {"token-file", required_argument, NULL, FLAG_TOKEN_FILE},
+    {"random-keys", no_argument, NULL, FLAG_RANDOM_KEYS},
+    {"random-ids", no_argument, NULL, FLAG_RANDOM_IDS},
+    {"no-event-ids", no_argument, NULL, FLAG_NO_EVENT_IDS},
+    {"print-text", no_argument, NULL, FLAG_PRINT_TEXT},
     {"fill", no_argument, NULL, FLAG_FILL},
     {"failover", no_argument, NULL, FLAG_FAILOVER},
     {"help", no_argument, NULL, FLAG_HELP},
@@ -152,7 +165,8 @@ static enum status set_workload(struct bench_options *options, const char *name,
         }
     }
     return error_set(error, STATUS_INVALID,
-                     "--workload: \"%s\" is not one of append, put, get, stale-get, mixed, tasks",
+                     "--workload: \"%s\" is not one of append, put, get, stale-get, mixed, tasks, "
+                     "turns",
                      name);
 }
 
@@ -197,6 +211,21 @@ static enum status apply(struct bench_options *options, int flag, enum bench_act
     case FLAG_CA:
         options->ca_file = optarg;
         return STATUS_OK;
+    case FLAG_TOKEN_FILE:
+        options->token_file = optarg;
+        return STATUS_OK;
+    case FLAG_RANDOM_KEYS:
+        options->has_random_keys = true;
+        return STATUS_OK;
+    case FLAG_RANDOM_IDS:
+        options->has_random_ids = true;
+        return STATUS_OK;
+    case FLAG_NO_EVENT_IDS:
+        options->omits_event_ids = true;
+        return STATUS_OK;
+    case FLAG_PRINT_TEXT:
+        *action = BENCH_PRINT_TEXT;
+        return STATUS_OK;
     case FLAG_FILL:
         options->fill = true;
         return STATUS_OK;
@@ -238,6 +267,31 @@ static enum status check_schemes(const struct bench_options *options, enum bench
     return STATUS_OK;
 }
 
+static enum status read_token(struct bench_options *options, struct error *error)
+{
+    enum status status = authorization_read(options->token_file, options->authorization, error);
+
+    if (status == STATUS_OK) {
+        status = authorization_check_private(&options->endpoints, error);
+    }
+    if (status != STATUS_OK) {
+        (void)error_prefix(error, "--token-file"); /* The status stays. */
+    }
+    return status;
+}
+
+static enum status check_turns(const struct bench_options *options, struct error *error)
+{
+    if (options->rate > 0 || options->pipeline > 1) {
+        return error_set(error, STATUS_INVALID, "the workload turns takes no --rate or --pipeline");
+    }
+    if (options->duration_ms == 0 && !options->fill) {
+        return error_set(error, STATUS_INVALID,
+                         "the workload turns needs --fill, or a --duration above 0");
+    }
+    return STATUS_OK;
+}
+
 enum status bench_options_parse(int argc, char **argv, struct bench_options *options,
                                 enum bench_action *action, struct error *error)
 {
@@ -269,7 +323,24 @@ enum status bench_options_parse(int argc, char **argv, struct bench_options *opt
     if (status == STATUS_OK) {
         status = endpoints_trust(&options->endpoints, options->ca_file, error);
     }
+    if (status == STATUS_OK && options->token_file != NULL) {
+        status = read_token(options, error);
+    }
+    if (status == STATUS_OK && strcmp(options->workload, BENCH_TURNS) == 0) {
+        status = check_turns(options, error);
+    }
     return status == STATUS_OK ? check_schemes(options, *action, error) : status;
+}
+
+void bench_options_append_fields(const struct bench_options *options, struct buffer *request)
+{
+    char host[LIMIT_ADDRESS_BYTES + 1];
+
+    buffer_append_format(request, " HTTP/1.1\r\nHost: %s\r\n",
+                         address_format(&options->endpoints.list[0], host));
+    if (options->authorization[0] != '\0') {
+        buffer_append_format(request, "Authorization: %s\r\n", options->authorization);
+    }
 }
 
 const char *bench_options_help(void)
@@ -284,6 +355,7 @@ const char *bench_options_help(void)
            "                        [HOLDFAST_ENDPOINTS, else " ENDPOINT_DEFAULT "]\n"
            "  --ca FILE             for https://: certificates to trust instead of the\n"
            "                        system's (the cluster's ca.pem)\n"
+           "  --token-file FILE     file with the token to send\n"
            "  --workload NAME       append: append an event to a session, which is created\n"
            "                        if necessary\n"
            "                        put: write an item\n"
@@ -292,6 +364,8 @@ const char *bench_options_help(void)
            "                        mixed: 15 % append, 15 % put, 50 % get, 20 % stale-get\n"
            "                        tasks: workers that take and complete tasks, and as many\n"
            "                        producers\n"
+           "                        turns: chat turns of four requests: ask, poll, read the\n"
+           "                        session, answer\n"
            "                        [put]\n"
            "  --connections N       number of connections or workers, spread over all\n"
            "                        endpoints [64]\n"
@@ -308,9 +382,17 @@ const char *bench_options_help(void)
            "  --keys N              number of items to read and write, at random [1000000]\n"
            "  --sessions N          number of sessions to append to, at random [10000]\n"
            "  --fill                first write all items (put, get), all sessions (append),\n"
-           "                        or both (mixed)\n"
+           "                        or both (mixed); turns: add sessions with 8 events until\n"
+           "                        the namespace has --sessions\n"
            "  --namespace NAME      namespace to use; it must exist [default]\n"
            "  --output text|json    format of the result [text]\n"
+           "\n"
+           "  --task-retention TIME\n"
+           "                        turns: how long a task is kept after its end [60s]\n"
+           "  --random-keys         turns: idempotency keys are UUIDs of version 4, not 7\n"
+           "  --random-ids          turns: the same for session ids; use it for --fill, too\n"
+           "  --no-event-ids        turns: answers have no event id\n"
+           "  --print-text          print the text from which turns take messages, and exit\n"
            "\n"
            "  --failover            instead of a workload: write with one client while you\n"
            "                        stop nodes, and print each pause between acknowledged\n"

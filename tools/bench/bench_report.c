@@ -28,11 +28,9 @@ static struct histogram *sum_up(const struct bench_result *result)
     return total;
 }
 
-static double rate_of(const struct bench_options *options, const struct bench_result *result)
+static double rate_of(const struct bench_options *options, uint64_t completed)
 {
-    return options->duration_ms == 0
-               ? 0
-               : (double)result->completed * 1000 / (double)options->duration_ms;
+    return options->duration_ms == 0 ? 0 : (double)completed * 1000 / (double)options->duration_ms;
 }
 
 static void print_latency(const char *name, const struct histogram *histogram)
@@ -83,7 +81,7 @@ static void print_text(const struct bench_options *options, const struct bench_r
             (void)printf("closed loop, ");
         }
         (void)printf("%.3g s\n", (double)options->duration_ms / 1000);
-        (void)printf("%-10s %.0f/s\n", "rate", rate_of(options, result));
+        (void)printf("%-10s %.0f/s\n", "rate", rate_of(options, result->completed));
         print_latency("latency", total);
         for (int op = 0; op < BENCH_N_OPS; op++) {
             if (options->percent[op] > 0 && options->percent[op] < 100) {
@@ -130,6 +128,14 @@ static json_t *errors_json(const struct bench_result *result)
                      (json_int_t)result->bad_responses);
 }
 
+/* Takes @json. */
+static void print_line(json_t *json)
+{
+    (void)json_dumpf(json, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
+    (void)printf("\n");
+    json_decref(json);
+}
+
 static void print_json(const struct bench_options *options, const struct bench_result *result)
 {
     struct histogram *total = sum_up(result);
@@ -147,13 +153,11 @@ static void print_json(const struct bench_options *options, const struct bench_r
         options->workload, "endpoints", (json_int_t)options->endpoints.count, "connections",
         (json_int_t)options->connections, "pipeline", (json_int_t)options->pipeline, "target_rate",
         (json_int_t)options->rate, "duration_ms", (json_int_t)options->duration_ms, "rate_per_s",
-        rate_of(options, result), "latency_ms", latency_json(total), "latency_ms_by_op", by_op,
+        rate_of(options, result->completed), "latency_ms", latency_json(total), "latency_ms_by_op", by_op,
         "misses", (json_int_t)result->misses, "errors", errors_json(result), "reconnects",
         (json_int_t)result->reconnects, "filled", (json_int_t)result->filled, "fill_ms",
         (json_int_t)result->fill_ms);
-    (void)json_dumpf(json, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
-    (void)printf("\n");
-    json_decref(json);
+    print_line(json);
     free(total);
 }
 
@@ -189,7 +193,42 @@ void bench_report_tasks(const struct bench_options *options,
                      "duration_ms", (json_int_t)options->duration_ms, "rate_per_s", rate,
                      "taken_ms", latency_json(&result->taken_ns), "made_ms",
                      latency_json(&result->made_ns), "errors", (json_int_t)result->errors);
-    (void)json_dumpf(json, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
-    (void)printf("\n");
-    json_decref(json);
+    print_line(json);
+}
+
+static void print_turns(const struct bench_options *options,
+                        const struct bench_turns_result *result)
+{
+    if (options->fill) {
+        (void)printf("%-10s %" PRIu64 " sessions in %.1f s\n", "filled", result->filled,
+                     (double)result->fill_ms / 1000);
+    }
+    if (options->duration_ms > 0) {
+        (void)printf("%-10s %s, %" PRIu64 " clients at %zu nodes, %.3g s\n", "workload",
+                     options->workload, options->connections, options->endpoints.count,
+                     (double)options->duration_ms / 1000);
+        (void)printf("%-10s %.0f turns/s\n", "rate", rate_of(options, result->completed));
+        print_latency("latency", &result->latency_ns);
+    }
+    (void)printf("%-10s %" PRIu64 " requests\n", "repeated", result->repeated);
+}
+
+void bench_report_turns(const struct bench_options *options,
+                        const struct bench_turns_result *result)
+{
+    json_t *json;
+
+    if (!options->as_json) {
+        print_turns(options, result);
+        return;
+    }
+    json = json_pack("{s:s, s:I, s:I, s:I, s:f, s:o, s:I, s:I, s:I, s:I}", "workload",
+                     options->workload, "endpoints", (json_int_t)options->endpoints.count,
+                     "connections", (json_int_t)options->connections, "duration_ms",
+                     (json_int_t)options->duration_ms, "rate_per_s",
+                     rate_of(options, result->completed), "latency_ms",
+                     latency_json(&result->latency_ns), "turns", (json_int_t)result->turns,
+                     "repeated", (json_int_t)result->repeated, "filled", (json_int_t)result->filled,
+                     "fill_ms", (json_int_t)result->fill_ms);
+    print_line(json);
 }

@@ -51,15 +51,6 @@ static void add_head(struct buffer *text, const struct bench_options *options, c
     buffer_append_format(text, "%s /v1/namespaces/%s/%s", method, options->ns, path);
 }
 
-/* The request line's end and the fields that each request has. */
-static void add_fields(struct buffer *text, const struct bench_options *options)
-{
-    char host[LIMIT_ADDRESS_BYTES + 1];
-
-    buffer_append_format(text, " HTTP/1.1\r\nHost: %s\r\n",
-                         address_format(&options->endpoints.list[0], host));
-}
-
 /* Put the length of @body and @body behind @request->bytes, and move the places along. */
 static void add_body(struct bench_request *request, struct buffer *body, size_t first_place)
 {
@@ -87,7 +78,7 @@ static struct bench_request make_append(const struct bench_options *options)
     add_head(&request.bytes, options, "POST", "sessions/bench-");
     add_place(&request, &request.bytes);
     buffer_append_string(&request.bytes, "/events");
-    add_fields(&request.bytes, options);
+    bench_options_append_fields(options, &request.bytes);
     buffer_append_string(&body, "{\"create\":{},\"events\":[{\"type\":\"message\",\"data\":");
     add_value(&request, &body, options->value_size);
     buffer_append_string(&body, "}]}");
@@ -102,7 +93,7 @@ static struct bench_request make_put(const struct bench_options *options)
 
     add_head(&request.bytes, options, "PUT", "items/k");
     add_place(&request, &request.bytes);
-    add_fields(&request.bytes, options);
+    bench_options_append_fields(options, &request.bytes);
     add_value(&request, &body, options->value_size);
     add_body(&request, &body, request.n_places);
     return request;
@@ -115,7 +106,7 @@ static struct bench_request make_get(const struct bench_options *options, const 
     add_head(&request.bytes, options, "GET", "items/k");
     add_place(&request, &request.bytes);
     buffer_append_string(&request.bytes, query);
-    add_fields(&request.bytes, options);
+    bench_options_append_fields(options, &request.bytes);
     buffer_append_string(&request.bytes, "\r\n");
     return request;
 }
@@ -144,7 +135,7 @@ struct bench_request bench_request_fill(const struct bench_options *options, enu
     struct buffer body = BUFFER_EMPTY;
 
     add_head(&request.bytes, options, "POST", "transactions");
-    add_fields(&request.bytes, options);
+    bench_options_append_fields(options, &request.bytes);
     buffer_append_string(&body, "{\"ops\":[");
     for (size_t i = 0; i < n; i++) {
         buffer_append_string(&body, i == 0 ? "" : ",");
@@ -172,7 +163,7 @@ struct bench_request bench_request_keyed_put(const struct bench_options *options
 
     add_head(&request.bytes, options, "PUT", "items/k");
     add_place(&request, &request.bytes);
-    add_fields(&request.bytes, options);
+    bench_options_append_fields(options, &request.bytes);
     buffer_append_string(&request.bytes, "Idempotency-Key: bench-");
     stamp = request.bytes.size;
     memset(buffer_extend(&request.bytes, STAMP_DIGITS), '0', STAMP_DIGITS);

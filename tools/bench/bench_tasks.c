@@ -17,6 +17,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "base/core/queue.h"
+#include "tools/bench/bench_answer.h"
 #include "tools/bench/bench_connection.h"
 #include "tools/bench/bench_ticker.h"
 
@@ -73,14 +74,11 @@ static bool is_measured(const struct run *run, uint64_t time_ns)
 /* The beginning of a request, up to the length of its body. */
 static struct buffer make_head(const struct run *run, const char *method, const char *path)
 {
-    char host[LIMIT_ADDRESS_BYTES + 1];
     struct buffer head = BUFFER_EMPTY;
 
-    buffer_append_format(&head,
-                         "%s /v1/namespaces/%s/%s HTTP/1.1\r\nHost: %s\r\n"
-                         "Content-Type: application/json\r\nContent-Length: ",
-                         method, run->options->ns, path,
-                         address_format(&run->options->endpoints.list[0], host));
+    buffer_append_format(&head, "%s /v1/namespaces/%s/%s", method, run->options->ns, path);
+    bench_options_append_fields(run->options, &head);
+    buffer_append_string(&head, "Content-Type: application/json\r\nContent-Length: ");
     return head;
 }
 
@@ -198,46 +196,21 @@ static void on_ready(struct bench_connection *wire)
 
 /* --- Answers --- */
 
-/* What stands behind @name in @text, which is as this server writes it; empty: nothing. */
-static struct slice behind(struct slice text, const char *name)
-{
-    const uint8_t *found = memmem(text.data, text.size, name, strlen(name));
-
-    return found == NULL ? slice_of(NULL, 0)
-                         : slice_from(text, (size_t)(found - text.data) + strlen(name));
-}
-
-static uint64_t number_behind(struct slice text, const char *name)
-{
-    struct slice digits = behind(text, name);
-    uint64_t number = 0;
-
-    for (size_t i = 0; i < digits.size && digits.data[i] >= '0' && digits.data[i] <= '9'; i++) {
-        number = 10 * number + (uint64_t)(digits.data[i] - '0');
-    }
-    return number;
-}
-
 /* What it completed is complete. Keep the next task, if one came. */
 static void take_task(struct actor *actor, struct slice answer)
 {
     struct run *run = actor->run;
     uint64_t now_ns = uv_hrtime();
-    struct slice id = behind(answer, "{\"id\":\"");
-    uint64_t made_ns = number_behind(answer, "\"payload\":\"");
-    const uint8_t *end;
+    uint64_t made_ns = bench_answer_number(answer, "\"payload\":\"");
 
     if (actor->task_id[0] != '\0') {
         run->result->completed += is_measured(run, now_ns) ? 1 : 0;
         actor->task_id[0] = '\0';
     }
-    end = id.size == 0 ? NULL : memchr(id.data, '"', id.size);
-    if (end == NULL || (size_t)(end - id.data) >= sizeof actor->task_id) {
+    if (!bench_answer_id(answer, "{\"id\":\"", actor->task_id)) {
         return; /* The answer has no valid task. */
     }
-    memcpy(actor->task_id, id.data, (size_t)(end - id.data));
-    actor->task_id[end - id.data] = '\0';
-    actor->task_epoch = number_behind(answer, "\"epoch\":");
+    actor->task_epoch = bench_answer_number(answer, "\"epoch\":");
     run->n_waiting -= run->n_waiting > 0 ? 1 : 0; /* A lost answer may have been counted. */
     if (is_measured(run, made_ns)) {
         histogram_record(&run->result->taken_ns, now_ns - made_ns);
@@ -253,7 +226,7 @@ static void take_answer(struct actor *actor, struct slice body)
             histogram_record(&run->result->made_ns, uv_hrtime() - actor->since_ns);
         }
     } else if (actor->epoch == 0) {
-        actor->epoch = number_behind(body, "\"epoch\":");
+        actor->epoch = bench_answer_number(body, "\"epoch\":");
         run->n_registered++;
     } else {
         take_task(actor, body);
@@ -398,14 +371,12 @@ enum status bench_tasks_run(const struct bench_options *options, struct bench_ta
                             struct error *error)
 {
     struct run *run = memory_new_zeroed(1, sizeof *run);
-    enum status status = bench_connections_trust(&run->wires, &options->endpoints, error);
+    enum status status =
+        bench_connections_prepare(&run->wires, &options->endpoints, run->addresses, error);
 
     *result = (struct bench_tasks_result){0};
     run->options = options;
     run->result = result;
-    for (size_t i = 0; i < options->endpoints.count && status == STATUS_OK; i++) {
-        status = address_resolve_blocking(&options->endpoints.list[i], &run->addresses[i], error);
-    }
     if (status == STATUS_OK) {
         start(run);
         (void)uv_run(&run->loop, UV_RUN_DEFAULT); /* Ends when all handles are closed. */

@@ -6,6 +6,7 @@
 
 #include "base/os/files.h"
 #include "base/core/memory.h"
+#include "tools/bench/bench_chat.h"
 #include "tools/bench/bench_failover.h"
 #include "tools/bench/bench_load.h"
 #include "tools/bench/bench_options.h"
@@ -59,6 +60,37 @@ static int run_tasks(const struct bench_options *options)
     return exit_code;
 }
 
+static int run_turns(const struct bench_options *options)
+{
+    struct bench_turns_result *result = memory_new(sizeof *result);
+    struct error error = {0};
+    int exit_code = EXIT_WELL;
+
+    if (bench_turns_run(options, result, &error) != STATUS_OK) {
+        exit_code = complain(&error, EXIT_ERRORS);
+    } else {
+        bench_report_turns(options, result);
+    }
+    free(result);
+    return exit_code;
+}
+
+static int print_text(const struct bench_options *options)
+{
+    struct bench_chat chat;
+    struct slice text;
+    bool is_written;
+
+    bench_chat_init(&chat, options, 0);
+    text = bench_chat_text(&chat);
+    is_written = fwrite(text.data, 1, text.size, stdout) == text.size && fflush(stdout) == 0;
+    if (!is_written) {
+        perror("holdfast-bench: could not print the text");
+    }
+    bench_chat_close(&chat);
+    return is_written ? EXIT_WELL : EXIT_ERRORS;
+}
+
 static int run(const struct bench_options *options, enum bench_action action)
 {
     struct error error = {0};
@@ -75,8 +107,13 @@ static int run(const struct bench_options *options, enum bench_action action)
             return complain(&error, EXIT_ERRORS);
         }
         return EXIT_WELL;
+    case BENCH_PRINT_TEXT:
+        return print_text(options);
     case BENCH_RUN:
         break;
+    }
+    if (strcmp(options->workload, BENCH_TURNS) == 0) {
+        return run_turns(options);
     }
     return strcmp(options->workload, BENCH_TASKS) == 0 ? run_tasks(options) : run_load(options);
 }

@@ -486,15 +486,8 @@ static enum status set_authorization(struct cli_options *options, struct error *
     }
     options->endpoints.authorization =
         options->authorization[0] == '\0' ? NULL : options->authorization;
-    for (size_t i = 0; path != NULL && i < options->endpoints.count; i++) {
-        char url[ADDRESS_URL_BYTES];
-
-        if (authorization_for(&options->endpoints, &options->endpoints.list[i]) == NULL) {
-            return error_set(error, STATUS_INVALID,
-                             "--token-file: others could read the token on its way to %s, as the "
-                             "connection is not encrypted: write https://",
-                             address_format_url(&options->endpoints.list[i], url));
-        }
+    if (path != NULL && authorization_check_private(&options->endpoints, error) != STATUS_OK) {
+        return error_prefix(error, "--token-file");
     }
     return STATUS_OK;
 }

@@ -108,3 +108,18 @@ const char *authorization_for(const struct endpoints *endpoints, const struct ad
 {
     return endpoints->authorization != NULL && is_private(node) ? endpoints->authorization : NULL;
 }
+
+enum status authorization_check_private(const struct endpoints *endpoints, struct error *error)
+{
+    for (size_t i = 0; i < endpoints->count; i++) {
+        char url[ADDRESS_URL_BYTES];
+
+        if (!is_private(&endpoints->list[i])) {
+            return error_set(error, STATUS_INVALID,
+                             "others could read the token on its way to %s, as the connection is "
+                             "not encrypted: write https://",
+                             address_format_url(&endpoints->list[i], url));
+        }
+    }
+    return STATUS_OK;
+}

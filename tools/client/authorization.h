@@ -17,4 +17,8 @@ MUST_USE enum status authorization_read(const char *path, char value[AUTHORIZATI
 /* The field's value for requests to @node; NULL: there is none, or others could read it. */
 const char *authorization_for(const struct endpoints *endpoints, const struct address *node);
 
+/* STATUS_INVALID if others could read a token on its way to one of @endpoints. */
+MUST_USE enum status authorization_check_private(const struct endpoints *endpoints,
+                                                 struct error *error);
+
 #endif

@@ -270,7 +270,7 @@ static void wrong_flags_are_told(void **state)
         {"--value-size", "1G", "--value-size: 1G is out of range (0 to 262142)"},
         {"--keys", "-1", "--keys: \"-1\" is not a whole number"},
         {"--workload", "x",
-         "--workload: \"x\" is not one of append, put, get, stale-get, mixed, tasks"},
+         "--workload: \"x\" is not one of append, put, get, stale-get, mixed, tasks, turns"},
         {"--output", "xml", "--output: \"xml\" is not one of text, json"},
         {"--namespace", "A b",
          "--namespace: \"A b\" is not a valid namespace: use lower-case letters, digits and -"},

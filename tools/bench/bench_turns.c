@@ -1,0 +1,401 @@
+/* A run has phases, and each begins when all clients have finished the one before:
+ *
+ *   COUNTING  one client reads the statistics of the namespace
+ *   FILLING   with --fill, all clients store sessions until there are enough
+ *   TURNING   each client registers as a worker and repeats ASK, POLL, READ, ANSWER. After the end
+ *             of the time it finishes its turn, so every question gets an answer
+ *   CHECKING  one client reads the statistics again
+ *
+ * A request whose connection breaks, or that gets 429, 503 or 504, is sent again unchanged. Any
+ * other refusal ends the run. */
+#include "tools/bench/bench_turns.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "base/core/queue.h"
+#include "base/os/clock.h"
+#include "tools/bench/bench_answer.h"
+#include "tools/bench/bench_chat.h"
+#include "tools/bench/bench_connection.h"
+
+#define FILL_SESSIONS 50 /* In one transaction. */
+#define STALL_S       30
+#define NS_PER_MS     UINT64_C(1000000)
+
+enum phase { COUNTING, FILLING, TURNING, CHECKING, ENDED };
+enum step { IDLE, STATS, FILL, REGISTER, ASK, POLL, READ, ANSWER };
+
+struct client {
+    struct run *run;
+    struct bench_connection wire;
+    uint64_t number;
+    enum step step;
+    struct buffer request; /* Of the step; kept until it is answered. */
+    bool is_sent;
+    uint64_t epoch; /* Of its instance. */
+    uint64_t began_ns;
+    struct bench_chat_task task;
+};
+
+struct counts {
+    uint64_t events;
+    uint64_t unfinished_tasks;
+};
+
+struct run {
+    const struct bench_options *options;
+    struct bench_turns_result *result;
+    enum status status;
+    struct error *error;
+    uv_loop_t loop;
+    uv_timer_t watchdog;
+    struct sockaddr_storage addresses[ENDPOINTS_MAX];
+    struct bench_connections wires;
+    struct bench_chat chat;
+    struct client *clients;
+    enum phase phase;
+    uint64_t n_busy; /* Clients that have not finished the phase. */
+    uint64_t n_sessions;
+    struct counts before;
+    uint64_t phase_ns; /* When the phase began. */
+    uint64_t measure_ns;
+    uint64_t end_ns;
+    uint64_t progress_ns;
+};
+
+/* The reason is in run->error, unless @status is STATUS_OK. */
+static void end_run(struct run *run, enum status status)
+{
+    run->phase = ENDED;
+    run->status = status;
+    uv_close((uv_handle_t *)&run->watchdog, NULL);
+    for (uint64_t i = 0; i < run->options->connections; i++) {
+        bench_connection_close(&run->clients[i].wire);
+    }
+}
+
+/* --- Requests --- */
+
+static void on_ready(struct bench_connection *wire)
+{
+    struct client *client = CONTAINER_OF(wire, struct client, wire);
+
+    if (client->step == IDLE || client->is_sent || !bench_connection_is_ready(wire)) {
+        return;
+    }
+    client->is_sent = true;
+    buffer_append_slice(&wire->out, buffer_slice(&client->request));
+    (void)bench_connection_send(wire); /* on_broken() reports a failure. */
+}
+
+/* Gives the buffer for the request of @step, which on_ready() sends. */
+static struct buffer *begin_step(struct client *client, enum step step)
+{
+    client->step = step;
+    buffer_clear(&client->request);
+    return &client->request;
+}
+
+static void finish_phase(struct client *client)
+{
+    client->step = IDLE;
+    client->run->n_busy--;
+}
+
+static void fill_next(struct client *client)
+{
+    struct run *run = client->run;
+    uint64_t missing = run->options->sessions - run->n_sessions;
+    uint64_t n = missing < FILL_SESSIONS ? missing : FILL_SESSIONS;
+
+    if (n == 0) {
+        finish_phase(client);
+        return;
+    }
+    bench_chat_fill(&run->chat, run->n_sessions, n, begin_step(client, FILL));
+    run->n_sessions += n;
+    run->result->filled += n;
+}
+
+static void ask_next(struct client *client, uint64_t now_ns)
+{
+    struct run *run = client->run;
+
+    if (now_ns >= run->end_ns) {
+        finish_phase(client);
+        return;
+    }
+    client->began_ns = now_ns;
+    bench_chat_ask(&run->chat, bench_chat_choose_session(&run->chat, &run->n_sessions),
+                   clock_wall_ms(), begin_step(client, ASK));
+}
+
+static enum phase next_phase(const struct run *run)
+{
+    if (run->phase == COUNTING && run->options->fill && run->n_sessions < run->options->sessions) {
+        return FILLING;
+    }
+    return run->phase < TURNING && run->options->duration_ms > 0 ? TURNING : CHECKING;
+}
+
+static void begin_phase(struct run *run, enum phase phase, uint64_t now_ns)
+{
+    uint64_t n_clients = phase == FILLING || phase == TURNING ? run->options->connections : 1;
+
+    run->phase = phase;
+    run->phase_ns = now_ns;
+    run->n_busy = n_clients;
+    if (phase == TURNING) {
+        run->measure_ns = now_ns + run->options->warmup_ms * NS_PER_MS;
+        run->end_ns = run->measure_ns + run->options->duration_ms * NS_PER_MS;
+    }
+    for (uint64_t i = 0; i < n_clients; i++) {
+        struct client *client = &run->clients[i];
+
+        if (phase == FILLING) {
+            fill_next(client);
+        } else if (phase == TURNING) {
+            bench_chat_register(&run->chat, i, begin_step(client, REGISTER));
+        } else {
+            bench_chat_stats(&run->chat, begin_step(client, STATS));
+        }
+    }
+}
+
+/* --- Answers --- */
+
+static enum status refuse_answer(const struct client *client, const char *problem,
+                                 struct slice answer)
+{
+    const char *request = (const char *)client->request.data;
+    const char *end = memmem(request, client->request.size, " HTTP/", strlen(" HTTP/"));
+    char shown[200] = "";
+
+    for (size_t i = 0; i < answer.size && i < sizeof shown - 1; i++) {
+        shown[i] = (char)(answer.data[i] >= ' ' && answer.data[i] <= '~' ? answer.data[i] : '?');
+    }
+    return error_set(client->run->error, STATUS_INVALID, "%.*s %s: %s", (int)(end - request),
+                     request, problem, shown);
+}
+
+static enum status check_counts(const struct run *run, struct counts after)
+{
+    uint64_t events =
+        run->before.events + run->result->filled * BENCH_CHAT_FILL_EVENTS + 2 * run->result->turns;
+
+    if (after.events != events || after.unfinished_tasks > run->before.unfinished_tasks) {
+        return error_set(run->error, STATUS_INVALID,
+                         "the namespace has %" PRIu64 " events and %" PRIu64
+                         " unfinished tasks, but should have %" PRIu64 " and %" PRIu64
+                         ": does another program write to it?",
+                         after.events, after.unfinished_tasks, events,
+                         run->before.unfinished_tasks);
+    }
+    return STATUS_OK;
+}
+
+static enum status take_stats(struct client *client, struct slice answer)
+{
+    struct run *run = client->run;
+    struct counts counts = {
+        .events = bench_answer_number(answer, "\"events\":"),
+        .unfinished_tasks = bench_answer_number(answer, "\"queued\":") +
+                            bench_answer_number(answer, "\"running\":"),
+    };
+
+    finish_phase(client);
+    if (run->phase == CHECKING) {
+        return check_counts(run, counts);
+    }
+    run->before = counts;
+    run->n_sessions = bench_answer_number(answer, "\"active\":") +
+                      bench_answer_number(answer, "\"paused\":") +
+                      bench_answer_number(answer, "\"closed\":");
+    return STATUS_OK;
+}
+
+static enum status take_task(struct client *client, struct slice answer)
+{
+    struct bench_chat *chat = &client->run->chat;
+    struct slice tasks = bench_answer_after(answer, "\"tasks\":[");
+
+    if (slice_starts_with(tasks, slice_of_string("]"))) {
+        return STATUS_OK; /* The same poll is sent again. */
+    }
+    if (!bench_answer_id(tasks, "\"id\":\"", client->task.id) ||
+        !bench_answer_id(tasks, "\"session_id\":\"", client->task.session_id)) {
+        return refuse_answer(client, "returned no task of a session", answer);
+    }
+    client->task.epoch = bench_answer_number(tasks, "\"epoch\":");
+    bench_chat_read(chat, &client->task, begin_step(client, READ));
+    return STATUS_OK;
+}
+
+static void count_turn(const struct client *client, uint64_t now_ns)
+{
+    const struct run *run = client->run;
+
+    run->result->turns++;
+    run->result->completed += now_ns >= run->measure_ns && now_ns < run->end_ns ? 1 : 0;
+    if (client->began_ns >= run->measure_ns) {
+        histogram_record(&run->result->latency_ns, now_ns - client->began_ns);
+    }
+}
+
+static enum status take_answer(struct client *client, struct slice answer, uint64_t now_ns)
+{
+    struct run *run = client->run;
+
+    if (client->step != POLL) { /* A poll also succeeds if tasks never come. */
+        run->progress_ns = now_ns;
+    }
+    switch (client->step) {
+    case STATS:
+        return take_stats(client, answer);
+    case FILL:
+        run->result->fill_ms = (now_ns - run->phase_ns) / NS_PER_MS;
+        fill_next(client);
+        break;
+    case REGISTER:
+        client->epoch = bench_answer_number(answer, "\"epoch\":");
+        ask_next(client, now_ns);
+        break;
+    case ASK:
+        bench_chat_poll(&run->chat, client->number, client->epoch, begin_step(client, POLL));
+        break;
+    case POLL:
+        return take_task(client, answer);
+    case READ:
+        if (bench_answer_after(answer, "\"type\":\"question\"").size == 0) {
+            return refuse_answer(client, "returned no question", answer);
+        }
+        bench_chat_answer(&run->chat, &client->task, clock_wall_ms(), begin_step(client, ANSWER));
+        break;
+    case ANSWER:
+        count_turn(client, now_ns);
+        ask_next(client, now_ns);
+        break;
+    case IDLE:
+        break;
+    }
+    return STATUS_OK;
+}
+
+static bool on_answer(struct bench_connection *wire, unsigned http_status, struct slice body)
+{
+    struct client *client = CONTAINER_OF(wire, struct client, wire);
+    struct run *run = client->run;
+    uint64_t now_ns = uv_hrtime();
+    enum status status;
+
+    if (!client->is_sent) {
+        return false;
+    }
+    client->is_sent = false;
+    if (http_status == 429 || http_status == 503 || http_status == 504) {
+        run->result->repeated++;
+        bench_connection_pause(wire);
+        return true;
+    }
+    status = http_status / 100 == 2 ? take_answer(client, body, now_ns)
+                                    : refuse_answer(client, "was refused", body);
+    if (status != STATUS_OK || (run->n_busy == 0 && run->phase == CHECKING)) {
+        end_run(run, status);
+    } else if (run->n_busy == 0) {
+        begin_phase(run, next_phase(run), now_ns);
+        for (uint64_t i = 0; i < run->options->connections; i++) {
+            if (i != client->number) { /* This one sends after its parser has returned. */
+                on_ready(&run->clients[i].wire);
+            }
+        }
+    }
+    return true;
+}
+
+static void on_broken(struct bench_connection *wire, enum bench_breach breach)
+{
+    struct client *client = CONTAINER_OF(wire, struct client, wire);
+
+    (void)breach;
+    client->run->result->repeated += client->is_sent ? 1 : 0;
+    client->is_sent = false;
+}
+
+static void on_watchdog(uv_timer_t *watchdog)
+{
+    struct run *run = watchdog->data;
+    const char *why = run->wires.why;
+
+    if (uv_hrtime() - run->progress_ns > NS_PER_MS * 1000 * STALL_S) {
+        end_run(run,
+                error_set(run->error, STATUS_TIMEOUT, "no progress for %d s: %s", STALL_S,
+                          why[0] != '\0' ? why : "do all endpoints work, and is there a leader?"));
+    }
+}
+
+/* --- The run --- */
+
+static void start(struct run *run)
+{
+    const struct bench_options *options = run->options;
+
+    bench_chat_init(&run->chat, options, clock_wall_ms() << 24 ^ uv_hrtime());
+    CHECK(uv_loop_init(&run->loop) == 0);
+    run->wires.loop = &run->loop;
+    run->wires.with_bodies = true;
+    run->wires.on_ready = on_ready;
+    run->wires.on_answer = on_answer;
+    run->wires.on_broken = on_broken;
+    bench_connections_init(&run->wires);
+    CHECK(uv_timer_init(&run->loop, &run->watchdog) == 0);
+    run->watchdog.data = run;
+    CHECK(uv_timer_start(&run->watchdog, on_watchdog, 1000, 1000) == 0);
+    run->clients = memory_new_zeroed(options->connections, sizeof *run->clients);
+    for (uint64_t i = 0; i < options->connections; i++) {
+        size_t node = i % options->endpoints.count;
+
+        run->clients[i].run = run;
+        run->clients[i].number = i;
+        bench_connection_open(&run->clients[i].wire, &run->wires,
+                              (const struct sockaddr *)&run->addresses[node],
+                              &options->endpoints.list[node]);
+    }
+    run->progress_ns = uv_hrtime();
+    begin_phase(run, COUNTING, run->progress_ns);
+}
+
+static void release(struct run *run)
+{
+    for (uint64_t i = 0; i < run->options->connections; i++) {
+        bench_connection_free(&run->clients[i].wire);
+        buffer_close(&run->clients[i].request);
+    }
+    free(run->clients);
+    bench_chat_close(&run->chat);
+}
+
+enum status bench_turns_run(const struct bench_options *options, struct bench_turns_result *result,
+                            struct error *error)
+{
+    struct run *run = memory_new_zeroed(1, sizeof *run);
+    enum status status =
+        bench_connections_prepare(&run->wires, &options->endpoints, run->addresses, error);
+
+    *result = (struct bench_turns_result){0};
+    run->options = options;
+    run->result = result;
+    run->error = error;
+    if (status == STATUS_OK) {
+        start(run);
+        (void)uv_run(&run->loop, UV_RUN_DEFAULT); /* Ends when all handles are closed. */
+        CHECK(uv_loop_close(&run->loop) == 0);
+        status = run->status;
+        release(run);
+    }
+    bench_connections_free(&run->wires);
+    free(run);
+    return status;
+}
