@@ -219,6 +219,7 @@ interop_programs = \
 	tests/interop/test_s3 \
 	tests/interop/test_user_pages
 interop_scripts = \
+	tests/interop/test_bench_compare \
 	tests/interop/test_generated_clients \
 	tests/interop/test_schemathesis \
 	tests/interop/test_stream_libraries \

@@ -24,7 +24,8 @@ EXTRA_DIST += \
 	tools/compare/bench-compare \
 	tools/compare/bench-recovery \
 	tools/compare/lib \
-	tools/compare/modes
+	tools/compare/modes \
+	tools/compare/turns
 
 libtools_a_SOURCES = \
 	tools/backup/cli_archive.c tools/backup/cli_archive.h \

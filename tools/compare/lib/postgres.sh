@@ -20,16 +20,21 @@ run_postgres() {
     postgres_pid=$!
     await 'PostgreSQL did not start' "$work/postgres.log" ask_postgres 'SELECT 1'
 }
-start_postgres() {
+
+# Its files, with the flags $@ of initdb.
+create_postgres() {
     command -v psql >/dev/null || die 'psql is not installed (apt-get install postgresql)'
     mkdir "$work/postgres"
     if [ "$(id -u)" = 0 ]; then
         chmod 711 "$work"
         chown postgres "$work/postgres"
     fi
-    take_port postgres_port
-    (postgres_program initdb -D "$work/postgres/data" -U bench -A trust -E UTF8 --locale=C.UTF-8 \
+    [ -n "${postgres_port:-}" ] || take_port postgres_port
+    (postgres_program initdb -D "$work/postgres/data" -U bench -A trust -E UTF8 --locale=C.UTF-8 "$@" \
         >>"$work/postgres.log" 2>&1) || die "initdb failed: $(tail -n 3 "$work/postgres.log")"
+}
+start_postgres() {
+    create_postgres
     run_postgres
 }
 
@@ -37,14 +42,18 @@ psql_bench() { psql -h 127.0.0.1 -p "$postgres_port" -U bench -d postgres -XAtq 
 ask_postgres() { psql_bench -c "$1"; }
 postgres_version() { ask_postgres 'SHOW server_version' | cut -d' ' -f1; }
 
+run_standby() {
+    (postgres_program postgres -D "$work/postgres/standby" -p "$standby_port" -k "$work/postgres" \
+        -c listen_addresses=127.0.0.1 >>"$work/standby.log" 2>&1) &
+    standby_pid=$!
+}
+
 # A copy of the server, without which it commits nothing.
 start_standby() {
     (postgres_program pg_basebackup -D "$work/postgres/standby" -h 127.0.0.1 -p "$postgres_port" -U bench -R \
         -X stream -c fast >>"$work/postgres.log" 2>&1) || die "pg_basebackup failed: $(tail -n 3 "$work/postgres.log")"
     take_port standby_port
-    (postgres_program postgres -D "$work/postgres/standby" -p "$standby_port" -k "$work/postgres" \
-        -c listen_addresses=127.0.0.1 >>"$work/standby.log" 2>&1) &
-    standby_pid=$!
+    run_standby
     ask_postgres "ALTER SYSTEM SET synchronous_standby_names = '*'"
     ask_postgres 'SELECT pg_reload_conf()' >/dev/null
     await 'the standby did not follow' "$work/standby.log" has_standby

@@ -1,0 +1,234 @@
+#!/usr/bin/env bash
+# tools/bench-compare turns
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+# Each row of the table has data of its own, which is filled once. Its servers run only during its own rounds, so that nothing
+# disturbs another row, and so that a round is charged for all that they write until they have stopped.
+row_titles=() row_systems=() row_builds=() row_sessions=() row_flags=()
+turn_files=$top/tools/compare/turns
+turn_clients=64
+turn_texts=1024
+declare -A copies=([holdfast]=3 [postgres]=2)
+
+# add_row TITLE SYSTEM BUILD SESSIONS FLAGS
+add_row() {
+    row_titles+=("$1") row_systems+=("$2") row_builds+=("$3") row_sessions+=("$4") row_flags+=("$5")
+}
+
+choose_rows() {
+    local count directory flags
+    for count in "${session_counts[@]}"; do
+        for flags in "${load_flags[@]:-}"; do
+            add_row "Holdfast, 3 nodes${flags:+, \`$flags\`}" holdfast "$build" "$count" "$flags"
+            for directory in "${earlier_builds[@]}"; do
+                add_row "Holdfast in $directory${flags:+, \`$flags\`}" holdfast "$directory" "$count" "$flags"
+            done
+        done
+        ! $with_postgres || add_row PostgreSQL postgres '' "$count" ''
+    done
+}
+
+# --- Holdfast -------------------------------------------------------------------------------------
+
+start_turns_holdfast() { build=${row_builds[row]} start_nodes holdfast; }
+stop_turns_holdfast() { end_nodes TERM; }
+
+bench_turns() {
+    local -a flags
+    read -ra flags <<<"${row_flags[row]}"
+    "$build/holdfast-bench" --endpoint "${holdfast_endpoints//http:/https:}" --ca "$work/ca.pem" --token-file "$work/holdfast/token" \
+        --workload turns --connections $turn_clients --warmup 0 --output json "${flags[@]}" "$@"
+}
+
+node_ticks() { for pid in "${pids[@]}"; do cat "/proc/$pid/stat"; done | awk '{n += $14 + $15} END {print n}'; }
+
+# Until the three nodes together use less than a tenth of a processor: a fill is followed by backups and test restores.
+wait_until_idle() {
+    local before begin=$SECONDS
+    while :; do
+        before=$(node_ticks)
+        sleep 2
+        [ $((5 * ($(node_ticks) - before))) -ge "$(getconf CLK_TCK)" ] || return 0
+        [ $((SECONDS - begin)) -lt 1800 ] || die 'the nodes are still busy half an hour after the fill'
+    done
+}
+
+fill_holdfast() {
+    start_turns_holdfast
+    (umask 077 && "$build/holdfast" -e "$work/holdfast/n1" token create bench write:default >"$work/holdfast/token" 2>"$work/token.log") ||
+        die "could not create a token: $(cat "$work/token.log")"
+    bench_turns --fill --sessions "${row_sessions[row]}" --duration 0 >/dev/null
+    wait_until_idle
+    stop_turns_holdfast
+}
+
+# load_turns_SYSTEM prints "TURNS RATE P50 P99".
+load_turns_holdfast() {
+    local line
+    line=$(bench_turns --duration "$seconds") || die 'the turns failed'
+    [[ $line =~ \"rate_per_s\":([^,]*).*\"p50\":([^,]*).*\"p99\":([^,]*).*\"turns\":([0-9]*) ]] || die "not understood: $line"
+    echo "${BASH_REMATCH[4]} ${BASH_REMATCH[*]:1:3}"
+}
+
+directory_bytes() { du -scb "$@" | awk 'END {print $1}'; }
+
+# sizes_of_SYSTEM prints the bytes of one copy, while the servers are stopped: "IN_USE FILES ARCHIVE".
+sizes_of_holdfast() {
+    local files archives=0
+    files=$(stat -c %s "$work/holdfast/n1/state/data.mdb")
+    [ ! -d "$work/holdfast/n1/archive" ] || archives=$(directory_bytes "$work/holdfast"/n?/archive)
+    start_turns_holdfast
+    curl -sf --unix-socket "$work/holdfast/n1/api.sock" http://localhost/metrics >"$work/metrics" || die 'could not read the metrics'
+    stop_turns_holdfast
+    echo "$(sed -n 's/^holdfast_store_used_bytes //p' "$work/metrics") $files $((archives / 3))"
+}
+
+# --- PostgreSQL -----------------------------------------------------------------------------------
+
+start_turns_postgres() {
+    run_postgres
+    run_standby
+    await 'the standby did not follow' "$work/standby.log" has_standby
+}
+stop_turns_postgres() { end_postgres; }
+
+# Clients and the standby verify the server's certificate, and log in with a password.
+secure_postgres() {
+    local data=$work/postgres/data
+    export PGSSLMODE=verify-full PGSSLROOTCERT=$work/postgres/root.crt PGSSLCERT=$work/postgres/none.crt
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=127.0.0.1 -keyout "$data/server.key" \
+        -out "$data/server.crt" 2>"$work/openssl.log" || die "openssl failed: $(cat "$work/openssl.log")"
+    install -m 644 "$data/server.crt" "$PGSSLROOTCERT"
+    chown --reference="$data" "$data"/server.{key,crt}
+    printf 'hostssl %s bench 127.0.0.1/32 scram-sha-256\n' all replication >"$data/pg_hba.conf"
+}
+
+fill_postgres() {
+    export PGPASSWORD=${PGPASSWORD:-$(openssl rand -hex 16)}
+    create_postgres --data-checksums
+    (postgres_program postgres --single -D "$work/postgres/data" postgres <<<"ALTER ROLE bench PASSWORD '$PGPASSWORD'" >>"$work/postgres.log" 2>&1)
+    secure_postgres
+    cat "$turn_files/postgresql.conf" >>"$work/postgres/data/postgresql.conf"
+    install -m 644 "$turn_files"/{turn,expire}.sql "$work/postgres" # Where the user postgres can read them.
+    run_postgres
+    psql_bench -v ON_ERROR_STOP=1 -f "$turn_files/tables.sql"
+    "$build/holdfast-bench" --print-text | fold -w 2248 | sed -n "1,${turn_texts}p" | ask_postgres 'COPY texts (words) FROM STDIN'
+    psql_bench -v ON_ERROR_STOP=1 -v sessions="${row_sessions[row]}" -v texts=$turn_texts -f "$turn_files/fill.sql"
+    start_standby
+    row_titles[row]="PostgreSQL $(postgres_version), synchronous standby"
+    echo 0 >"$work/postgres/turns"
+    stop_turns_postgres
+}
+
+pgbench_turns() {
+    (postgres_program pgbench -h 127.0.0.1 -p "$postgres_port" -U bench -n -M prepared -T "$seconds" "$@" postgres \
+        >>"$work/pgbench.log" 2>&1) || die "pgbench failed: $(tail -n 5 "$work/pgbench.log")"
+}
+
+# A turn counts if its answer is stored.
+load_turns_postgres() {
+    local before after expiry
+    before=$(<"$work/postgres/turns")
+    pgbench_turns -f "$work/postgres/expire.sql" &
+    expiry=$!
+    pgbench_turns -f "$work/postgres/turn.sql" -c $turn_clients -l --log-prefix "$work/postgres/latency" -D n=0 \
+        -D clients=$turn_clients -D texts=$turn_texts -D sessions=$((row_sessions[row] + before / 10))
+    wait $expiry
+    after=$(ask_postgres 'SELECT count(*) FROM events WHERE id IS NOT NULL')
+    [ "$after" -gt "$before" ] || die 'PostgreSQL completed no turn'
+    echo "$after" >"$work/postgres/turns"
+    # The fields are: client, transaction, microseconds, script, and seconds and microseconds of the end.
+    sort -k 3,3n "$work/postgres"/latency.* | awk -v turns=$((after - before)) '
+        {us[NR] = $3; end = $5 + $6 / 1e6; if (end > last) last = end; if (NR == 1 || end - $3 / 1e6 < first) first = end - $3 / 1e6}
+        END {print turns, turns / (last - first), us[int(NR * 0.5) + 1] / 1000, us[int(NR * 0.99) + 1] / 1000}'
+    rm "$work/postgres"/latency.*
+}
+
+sizes_of_postgres() {
+    local tables
+    tables=$(directory_bytes "$work/postgres/data/base")
+    echo "$tables $tables 0"
+}
+
+# --- Rounds ---------------------------------------------------------------------------------------
+
+# with_data COMMAND: for $row, whose data is meanwhile where lib/ expects that of its system.
+with_data() {
+    local place=$work/${row_systems[row]}
+    [ ! -d "$work/row$row" ] || mv "$work/row$row" "$place"
+    "$@"
+    mv "$place" "$work/row$row"
+}
+
+fill_row() {
+    local begin=$SECONDS
+    "fill_${row_systems[row]}"
+    "sizes_of_${row_systems[row]}" >"$work/row$row.sizes"
+    say "${row_titles[row]}: $((8 * row_sessions[row])) events stored in $((SECONDS - begin)) s"
+}
+
+# The processor time of the children that have ended, in microseconds.
+children_us() { awk -v hertz="$(getconf CLK_TCK)" '{printf "%.0f\n", ($16 + $17) * 1e6 / hertz}' "/proc/$$/stat"; }
+
+# Append "RATE P50 P99", then for each turn "SERVERS_US GENERATOR_US", then for each turn and copy "WRITTEN IN_USE FILES ARCHIVE".
+measure_row() {
+    local name=${row_systems[row]} sectors began_us generator_us servers_us sizes
+    sync -f "$work"
+    sectors=$(sectors_written)
+    "start_turns_$name"
+    began_us=$(children_us)
+    "load_turns_$name" >"$work/result"
+    generator_us=$(($(children_us) - began_us))
+    "stop_turns_$name"
+    servers_us=$(($(children_us) - began_us - generator_us))
+    sync -f "$work"
+    sectors=$(($(sectors_written) - sectors))
+    sizes=$(<"$work/row$row.sizes")
+    "sizes_of_$name" >"$work/row$row.sizes"
+    echo "$(<"$work/result") $servers_us $generator_us $((512 * sectors / copies[$name])) $sizes $(<"$work/row$row.sizes")" | awk '{
+        kb = 1000 * $1
+        printf "%.0f %.1f %.1f %.0f %.0f %.1f %.2f %.2f %.2f\n", $2, $3, $4, $5 / $1, $6 / $1, $7 / kb, ($11 - $8) / kb, ($12 - $9) / kb, ($13 - $10) / kb
+    }' >>"$work/row$row.figures"
+    say "${row_titles[row]}, $((8 * row_sessions[row])) events: $(tail -n 1 "$work/row$row.figures")"
+}
+
+# Column $1 of $row with the format $2, and its ratio to the first row.
+turn_cell() {
+    awk -v own="$(figure "$work/row$row.figures" "$1")" -v first="$(figure "$work/row0.figures" "$1")" -v format="$2" -v row="$row" \
+        'BEGIN {printf " " format, own; if (row > 0 && first > 0) printf ": %.2fx", own / first; printf " |"}'
+}
+
+print_turns() {
+    local row column
+    local -a formats=('' %.0f '%.1f ms' '%.1f ms' '%.0f us' '%.0f us' '%.1f KB' '%.2f KB' '%.2f KB' '%.2f KB')
+    describe_machine
+    printf '\n| system | events before | turns/s | p50 | p99 | processor time of the servers | of the load generator | written | kept '
+    printf '| file growth | local archive |\n|%s\n' "$(printf ' --- |%.0s' {1..11})"
+    for row in "${!row_titles[@]}"; do
+        printf '| %s | %s |' "${row_titles[row]}" $((8 * row_sessions[row]))
+        for column in {1..9}; do turn_cell "$column" "${formats[column]}"; done
+        echo
+    done
+    cat <<END
+
+Medians of $rounds alternating rounds of $seconds s, $turn_clients clients, TLS and authentication; ratios are to the first row. Processor time is per
+turn, and bytes are per turn and copy. The servers are started and stopped for each round, and its costs include that: for PostgreSQL, one
+checkpoint. Tasks are removed a minute after their end, so some in the next round. "Written" is what the disk wrote. "Kept" is the growth
+of the pages in use in the state file, or of PostgreSQL's tables and indexes; both include the idempotency records, and neither the log.
+END
+}
+
+run_turns() {
+    local round row
+    authority=$work/authority.pem
+    "$build/holdfast" tls new "$authority" >/dev/null
+    "$build/holdfast" tls ca "$authority" >"$work/ca.pem"
+    choose_ports
+    choose_rows
+    for row in "${!row_titles[@]}"; do with_data fill_row; done
+    for round in $(seq "$rounds"); do
+        say "round $round of $rounds, with the columns of the table"
+        for row in "${!row_titles[@]}"; do with_data measure_row; done
+    done
+    print_turns
+}
