@@ -147,6 +147,7 @@ unit_tests += \
 	tests/unit/api/access/test_cors \
 	tests/unit/api/access/test_foreign_pages \
 	tests/unit/api/access/test_host \
+	tests/unit/api/access/test_own_key \
 	tests/unit/api/access/test_own_sessions \
 	tests/unit/api/access/test_proxies_setting \
 	tests/unit/api/access/test_scope \
@@ -218,6 +219,7 @@ tests_unit_api_access_test_foreign_pages_SOURCES = tests/unit/api/access/test_fo
 tests_unit_api_access_test_token_causes_SOURCES = tests/unit/api/access/test_token_causes.c $(FAKE_NODE)
 tests_unit_api_access_test_token_causes_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=log_write
 tests_unit_api_access_test_host_SOURCES = tests/unit/api/access/test_host.c $(FAKE_NODE)
+tests_unit_api_access_test_own_key_SOURCES = tests/unit/api/access/test_own_key.c $(FAKE_NODE)
 tests_unit_api_access_test_own_sessions_SOURCES = tests/unit/api/access/test_own_sessions.c $(FAKE_NODE)
 tests_unit_api_access_test_scope_SOURCES = tests/unit/api/access/test_scope.c $(FAKE_NODE)
 tests_unit_api_admin_test_archives_api_SOURCES = tests/unit/api/admin/test_archives_api.c $(FAKE_NODE)

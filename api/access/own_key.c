@@ -3,22 +3,13 @@
 #include <openssl/sha.h>
 
 #include "api/thread/context.h"
+#include "api/thread/node_status.h"
 #include "api/thread/reads.h"
+#include "base/text/grammar.h"
 #include "base/text/hex.h"
+#include "base/text/uuid.h"
 #include "storage/nouns/idempotency.h"
 #include "storage/schema/feature.h"
-
-#define HASH_DIGITS (2 * (size_t)SHA256_DIGEST_LENGTH)
-
-static bool looks_like_hash(struct slice key)
-{
-    for (size_t i = 0; i < key.size; i++) {
-        if (key.data[i] == 0 || strchr("0123456789abcdef", key.data[i]) == NULL) {
-            return false;
-        }
-    }
-    return key.size == HASH_DIGITS;
-}
 
 /* Nodes of earlier feature levels store all keys without a token as they are. A request that is
  * repeated during or after an upgrade must still find its answer. */
@@ -45,7 +36,7 @@ static bool stays_as_sent(const struct request *request, struct slice key)
     if (key.size == 0 || request->caller_size > 0) {
         return key.size == 0;
     }
-    if (!looks_like_hash(key) || request->right == RIGHT_ADMIN) {
+    if (!grammar_is_hashed_key(key) || request->right == RIGHT_ADMIN) {
         return true; /* Nothing is hidden from an admin. */
     }
     view = reads_view_begin(request->thread->reads);
@@ -57,15 +48,13 @@ static bool stays_as_sent(const struct request *request, struct slice key)
     return stays;
 }
 
-struct slice own_key_make(const struct request *request, struct slice key, struct arena *arena)
+static struct slice hash_with_caller(const struct request *request, struct slice key,
+                                     struct arena *arena)
 {
     struct buffer owned = BUFFER_EMPTY;
     uint8_t hash[SHA256_DIGEST_LENGTH];
-    char text[HASH_DIGITS + 1];
+    char text[GRAMMAR_HASHED_KEY_BYTES + 1];
 
-    if (stays_as_sent(request, key)) {
-        return key;
-    }
     buffer_append(&owned, request->caller, request->caller_size);
     buffer_append_byte(&owned, 0);
     buffer_append_slice(&owned, key);
@@ -73,4 +62,35 @@ struct slice own_key_make(const struct request *request, struct slice key, struc
     buffer_close(&owned);
     hex_text(hash, sizeof hash, text);
     return arena_copy(arena, slice_of_string(text));
+}
+
+/* The thread's status can be 100 ms old. Asking the state, too, means that only the commands that
+ * are under way when the level rises are refused as outdated. */
+static bool orders_keys(struct api_thread *thread)
+{
+    unsigned level = api_feature_level(thread);
+    struct view *view;
+
+    if (level >= FEATURE_LEVEL_ORDERED_KEYS) {
+        return true;
+    }
+    view = reads_view_begin(thread->reads);
+    if (view == NULL) {
+        return false; /* It is logged, and execution refuses the command if that is wrong. */
+    }
+    if (feature_level_read(view->txn, &level) != STATUS_OK) {
+        level = FEATURE_LEVEL_FIRST; /* Likewise. */
+    }
+    reads_view_end(thread->reads);
+    return level >= FEATURE_LEVEL_ORDERED_KEYS;
+}
+
+void own_key_set(const struct request *request, struct slice key, struct arena *arena,
+                 struct command *command)
+{
+    command->idempotency_key =
+        stays_as_sent(request, key) ? key : hash_with_caller(request, key, arena);
+    command->has_key_time =
+        grammar_is_hashed_key(command->idempotency_key) && orders_keys(request->thread);
+    command->key_time_ms = command->has_key_time ? uuid_time_ms(key) : 0;
 }

@@ -213,7 +213,7 @@ void write_command(struct input *input, struct command *command, enum write_answ
         input_answer_refusal(input);
         return;
     }
-    command->idempotency_key = own_key_make(request, command->idempotency_key, &input->arena);
+    own_key_set(request, command->idempotency_key, &input->arena, command);
     if (command->idempotency_key.size > 0) {
         hash_request(request, command->request_hash);
     }

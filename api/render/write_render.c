@@ -110,6 +110,9 @@ static const char *detail_of(const struct request *request,
                "Session-Epoch";
     case OUTCOME_DEFERRED:
         return "too many writes of large values are waiting; this request was not executed";
+    case OUTCOME_OUTDATED:
+        return "the feature level of the cluster rose during this request, which was not executed; "
+               "send it again";
     default:
         return "could not execute the operation; see the log of this node";
     }
@@ -230,7 +233,7 @@ static bool is_of_operation(enum outcome outcome)
 {
     return outcome != OUTCOME_IDEMPOTENCY_KEY_REUSED && outcome != OUTCOME_NAMESPACE_NOT_FOUND &&
            outcome != OUTCOME_STORAGE_FULL && outcome != OUTCOME_QUOTA_EXCEEDED &&
-           outcome != OUTCOME_DEFERRED;
+           outcome != OUTCOME_DEFERRED && outcome != OUTCOME_OUTDATED;
 }
 
 static void render_failure(const struct request *request, enum write_answer answer,

@@ -85,6 +85,21 @@ bool grammar_is_idempotency_key(struct slice key)
     return key.size > 0 && key.size <= LIMIT_IDEMPOTENCY_KEY_BYTES;
 }
 
+bool grammar_is_hashed_key(struct slice key)
+{
+    if (key.size != GRAMMAR_HASHED_KEY_BYTES) {
+        return false;
+    }
+    for (size_t i = 0; i < key.size; i++) {
+        uint8_t c = key.data[i];
+
+        if ((c < '0' || c > '9') && (c < 'a' || c > 'f')) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool grammar_is_name(struct slice name)
 {
     return is_word(name, LIMIT_NAME_BYTES, "-_.");

@@ -30,6 +30,10 @@ bool grammar_is_item_key(struct slice key);
 /* 1 to 128 printable ASCII characters. */
 bool grammar_is_idempotency_key(struct slice key);
 
+/* An idempotency key in the form that those of tokens are stored in: lower-case hex digits. */
+#define GRAMMAR_HASHED_KEY_BYTES 64u
+bool grammar_is_hashed_key(struct slice key);
+
 /* Of a node, its zone, or a master key of archives: 1 to 63 of A-Z, a-z, 0-9 and "-_.". */
 bool grammar_is_name(struct slice name);
 /* A name that begins with a letter or digit, as names of running nodes do. */

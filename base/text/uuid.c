@@ -3,6 +3,7 @@
 #include <sys/random.h>
 
 #include "base/core/check.h"
+#include "base/text/hex.h"
 
 static void draw(uint8_t bytes[UUID_RAW_BYTES])
 {
@@ -44,4 +45,25 @@ void uuid_make_ordered(uint64_t now_ms, char text[UUID_TEXT_BYTES + 1])
         bytes[i] = (uint8_t)(now_ms >> (40 - 8 * i));
     }
     uuid_format(bytes, 7, text);
+}
+
+uint64_t uuid_time_ms(struct slice text)
+{
+    static const char form[] = "tttttttt-tttt-7xxx-xxxx-xxxxxxxxxxxx";
+    uint64_t time_ms = 0;
+
+    if (text.size != UUID_TEXT_BYTES) {
+        return 0;
+    }
+    for (size_t i = 0; i < UUID_TEXT_BYTES; i++) {
+        int digit = hex_digit(text.data[i]);
+
+        if (form[i] == 't' || form[i] == 'x' ? digit < 0 : text.data[i] != form[i]) {
+            return 0;
+        }
+        if (form[i] == 't') {
+            time_ms = time_ms << 4 | (unsigned)digit;
+        }
+    }
+    return time_ms;
 }

@@ -1,8 +1,10 @@
-/* New UUIDs (RFC 9562), as text. */
+/* UUIDs (RFC 9562), as text. */
 #ifndef HOLDFAST_BASE_UUID_H
 #define HOLDFAST_BASE_UUID_H
 
 #include <stdint.h>
+
+#include "base/core/slice.h"
 
 #define UUID_RAW_BYTES  16
 #define UUID_TEXT_BYTES 36
@@ -15,5 +17,8 @@ void uuid_make_ordered(uint64_t now_ms, char text[UUID_TEXT_BYTES + 1]);
 
 /* Set the bits of @version and of the variant in @bytes, and write them as text. */
 void uuid_format(uint8_t bytes[UUID_RAW_BYTES], unsigned version, char text[UUID_TEXT_BYTES + 1]);
+
+/* The time in a UUID of version 7, with digits in any case; 0 if @text is something else. */
+uint64_t uuid_time_ms(struct slice text);
 
 #endif

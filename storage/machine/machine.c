@@ -53,6 +53,7 @@ struct machine {
     struct state state; /* As of the last execution. */
     struct execution execution;
     struct buffer result;
+    struct idempotency_slot slot; /* For the answer to the command that is being executed. */
     struct executed history[HISTORY]; /* The entry at an index is in slot index % HISTORY. */
     uint64_t stored;
     unsigned known_level;   /* That the program knows. */
@@ -385,7 +386,7 @@ static enum status conclude(struct machine *machine, const struct command *comma
         result_set_revision(&machine->result, state->revision);
     }
     if (status == STATUS_OK && command->idempotency_key.size > 0) {
-        status = idempotency_keep(execution, command, buffer_slice(&machine->result));
+        status = idempotency_keep(execution, command, &machine->slot, buffer_slice(&machine->result));
     }
     return status;
 }
@@ -421,8 +422,11 @@ static enum status find_answer(struct machine *machine, const struct command *co
     if (command->idempotency_key.size == 0) {
         return STATUS_OK;
     }
-    status = idempotency_find(execution->txn, execution->ns.id, command->idempotency_key,
-                              execution->now_ms, &record);
+    status = idempotency_look(execution, command, &machine->slot, &record);
+    if (status == STATUS_NOT_FOUND && idempotency_is_outdated(execution, command)) {
+        *answered = true;
+        answer_refusal(machine, OUTCOME_OUTDATED);
+    }
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }

@@ -2,10 +2,16 @@
 
 #include "base/core/limits.h"
 #include "base/core/mutation.h"
+#include "base/text/grammar.h"
+#include "base/text/hex.h"
 #include "storage/kv/row_format.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/state/expiry.h"
 #include "storage/state/quota_check.h"
+
+#define ORDERED_MARK       1
+#define ORDERED_HASH_BYTES 16u
 
 static const struct row_field fields[] = {
     ROW_FIELD(idempotency_record, request_hash[0]),
@@ -26,6 +32,11 @@ static enum status read_record(struct txn *txn, const struct key *key,
     return status == STATUS_OK ? row_decode(&format, payload, record) : status;
 }
 
+static bool is_valid(const struct idempotency_record *record, uint64_t now_ms)
+{
+    return !expiry_has_passed(record->expires_at_ms, now_ms) && !MUTATION(keys_forgotten);
+}
+
 enum status idempotency_find(struct txn *txn, uint64_t namespace_id, struct slice key,
                              uint64_t now_ms, struct idempotency_record *record)
 {
@@ -33,10 +44,7 @@ enum status idempotency_find(struct txn *txn, uint64_t namespace_id, struct slic
     struct idempotency_record found;
     enum status status = read_record(txn, &place, &found);
 
-    if (status == STATUS_OK && expiry_has_passed(found.expires_at_ms, now_ms)) {
-        return STATUS_NOT_FOUND;
-    }
-    if (MUTATION(keys_forgotten)) {
+    if (status == STATUS_OK && !is_valid(&found, now_ms)) {
         return STATUS_NOT_FOUND;
     }
     if (status == STATUS_OK) {
@@ -50,10 +58,64 @@ static uint64_t counted_bytes(struct slice key, const struct idempotency_record 
     return record->is_counted ? quota_answer_bytes(key, record->result.size) : 0;
 }
 
-enum status idempotency_keep(struct execution *execution, const struct command *command,
-                             struct slice result)
+static struct slice name_of(const struct idempotency_slot *slot)
 {
-    struct slice name = command->idempotency_key;
+    return slice_of(slot->name, slot->name_size);
+}
+
+static void name_slot(const struct command *command, struct idempotency_slot *slot)
+{
+    struct slice key = command->idempotency_key;
+    uint8_t *at = slot->name;
+
+    if (command->key_time_ms == 0) {
+        memcpy(at, key.data, key.size);
+        slot->name_size = key.size;
+        return;
+    }
+    *at++ = ORDERED_MARK;
+    for (unsigned i = COMMAND_KEY_TIME_BYTES; i > 0; i--) {
+        *at++ = (uint8_t)(command->key_time_ms >> 8 * (i - 1));
+    }
+    for (size_t i = 0; i < ORDERED_HASH_BYTES; i++) { /* command_decode() has checked the digits. */
+        *at++ = (uint8_t)(hex_digit(key.data[2 * i]) * 16 + hex_digit(key.data[2 * i + 1]));
+    }
+    slot->name_size = (size_t)(at - slot->name);
+}
+
+enum status idempotency_look(struct execution *execution, const struct command *command,
+                             struct idempotency_slot *slot, struct idempotency_record *record)
+{
+    struct key place;
+    enum status status;
+
+    name_slot(command, slot);
+    place = key_idempotency(execution->ns.id, name_of(slot));
+    status = read_record(execution->txn, &place, record);
+    if (status == STATUS_NOT_FOUND) {
+        *record = (struct idempotency_record){0};
+    } else if (status != STATUS_OK || is_valid(record, execution->now_ms)) {
+        return status;
+    }
+    slot->old_expires_at_ms = record->expires_at_ms;
+    slot->old_counted_bytes = counted_bytes(name_of(slot), record);
+    if (command->key_time_ms == 0) {
+        return STATUS_NOT_FOUND;
+    }
+    return idempotency_find(execution->txn, execution->ns.id, command->idempotency_key,
+                            execution->now_ms, record);
+}
+
+bool idempotency_is_outdated(const struct execution *execution, const struct command *command)
+{
+    return execution->feature_level >= FEATURE_LEVEL_ORDERED_KEYS && !command->has_key_time &&
+           grammar_is_hashed_key(command->idempotency_key);
+}
+
+enum status idempotency_keep(struct execution *execution, const struct command *command,
+                             const struct idempotency_slot *slot, struct slice result)
+{
+    struct slice name = name_of(slot);
     struct key place = key_idempotency(execution->ns.id, name);
     struct idempotency_record record = {
         .request_hash = {command->request_hash[0], command->request_hash[1]},
@@ -62,26 +124,25 @@ enum status idempotency_keep(struct execution *execution, const struct command *
         .is_counted = execution->ns.id != 0 && execution->feature_level >= QUOTA_ANSWERS_LEVEL,
     };
     struct buffer *payload = &execution->scratch;
-    struct idempotency_record old;
-    enum status status = read_record(execution->txn, &place, &old);
+    struct key due;
+    enum status status;
 
     if (MUTATION(record_depends_on_node)) {
         record.expires_at_ms += (uintptr_t)execution >> 12 & 7;
     }
-    if (status == STATUS_NOT_FOUND) {
-        old = (struct idempotency_record){0};
-    } else if (status != STATUS_OK) {
-        return status;
-    }
-    status = expiry_set(execution->txn, DUE_IDEMPOTENCY, execution->ns.id, name, old.expires_at_ms,
-                        record.expires_at_ms);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    execution->counters.answer_bytes += counted_bytes(name, &record) - counted_bytes(name, &old);
+    execution->counters.answer_bytes += counted_bytes(name, &record) - slot->old_counted_bytes;
     buffer_clear(payload);
     row_encode(&format, &record, payload);
-    return txn_put(execution->txn, key_slice(&place), buffer_slice(payload));
+    if (slot->old_expires_at_ms == 0) {
+        due = key_due(record.expires_at_ms, DUE_IDEMPOTENCY, execution->ns.id, name);
+        txn_add(execution->txn, key_slice(&due), slice_of(NULL, 0));
+        txn_add(execution->txn, key_slice(&place), buffer_slice(payload));
+        return STATUS_OK;
+    }
+    status = expiry_set(execution->txn, DUE_IDEMPOTENCY, execution->ns.id, name,
+                        slot->old_expires_at_ms, record.expires_at_ms);
+    return status == STATUS_OK ? txn_put(execution->txn, key_slice(&place), buffer_slice(payload))
+                               : status;
 }
 
 /* A namespace that was deleted has no counters any more. */

@@ -2,7 +2,17 @@
  *
  * Written in the same entry as the effect, so a repetition finds both or neither. The scope of a
  * key is its namespace (id 0 for requests to namespaces themselves). Statuses are those of store.h.
- */
+ *
+ * A record is stored under its key. Keys that begin with the time are neighbors, so that a flush
+ * writes few pages for them, and again when they expire. The hashed key of a token would lose that
+ * order. So from FEATURE_LEVEL_ORDERED_KEYS on, a command says the time of the UUID that was
+ * hashed, and the record is stored under
+ *
+ *   u8 1, which begins no key; the time, big-endian; the first 128 bits of the hash
+ *
+ * A record under the hash alone, from before that level, is still found. A command with a hashed
+ * key that does not say a time, not even 0, was made before its node saw that level. It cannot find
+ * a new record, so it is refused unless it finds an old one. */
 #ifndef HOLDFAST_STORAGE_IDEMPOTENCY_H
 #define HOLDFAST_STORAGE_IDEMPOTENCY_H
 
@@ -19,9 +29,27 @@ struct idempotency_record {
 MUST_USE enum status idempotency_find(struct txn *txn, uint64_t namespace_id, struct slice key,
                                       uint64_t now_ms, struct idempotency_record *record);
 
-/* Keep @result, encoded, under the key of @command. */
+/* Where the answer to a command is, or will be. */
+struct idempotency_slot {
+    uint8_t name[LIMIT_IDEMPOTENCY_KEY_BYTES];
+    size_t name_size;
+    /* Of a record that is still there though it has expired; else 0. */
+    uint64_t old_expires_at_ms;
+    uint64_t old_counted_bytes;
+};
+
+/* Find the answer to @command, which has a key. STATUS_NOT_FOUND: there is none, and @slot is set.
+ */
+MUST_USE enum status idempotency_look(struct execution *execution, const struct command *command,
+                                      struct idempotency_slot *slot,
+                                      struct idempotency_record *record);
+
+/* Might @command have an answer that idempotency_look() cannot find? */
+bool idempotency_is_outdated(const struct execution *execution, const struct command *command);
+
+/* Keep @result, encoded, as the answer to @command. */
 MUST_USE enum status idempotency_keep(struct execution *execution, const struct command *command,
-                                      struct slice result);
+                                      const struct idempotency_slot *slot, struct slice result);
 
 /* The record has served its day. *@budget as in noun.h. */
 MUST_USE enum status idempotency_expire(struct execution *execution, uint64_t namespace_id,

@@ -1,5 +1,6 @@
 /*   command     u8 version, u8 flags, bytes namespace,
- *               [bytes idempotency key, u64 and u64 request hash], u32 operations
+ *               [bytes idempotency key, u64 and u64 request hash], [varint time of the key],
+ *               u32 operations
  *   operation   u8 kind [| 128: optional], preconditions, what the kind has: see operation_codec.c
  *
  * What is in brackets is there only if a flag before it says so. One command has one encoding:
@@ -16,7 +17,8 @@
 
 #define FLAG_TRANSACTION 1u
 #define FLAG_KEY         2u
-#define FLAGS_KNOWN      3u
+#define FLAG_KEY_TIME    4u
+#define FLAGS_KNOWN      7u
 #define IS_OPTIONAL      128u /* Added to the kind of an operation. */
 
 /* --- Encoding --------------------------------------------------------------------------------- */
@@ -34,7 +36,8 @@ static void put_operation(struct buffer *buffer, const struct operation *operati
 void command_encode(const struct command *command, struct buffer *buffer)
 {
     bool has_key = command->idempotency_key.size > 0;
-    unsigned flags = (command->is_transaction ? FLAG_TRANSACTION : 0) | (has_key ? FLAG_KEY : 0);
+    unsigned flags = (command->is_transaction ? FLAG_TRANSACTION : 0) | (has_key ? FLAG_KEY : 0) |
+                     (command->has_key_time ? FLAG_KEY_TIME : 0);
 
     CHECK(command->n_operations > 0 && command->n_operations <= LIMIT_TRANSACTION_OPS);
 
@@ -45,6 +48,9 @@ void command_encode(const struct command *command, struct buffer *buffer)
         wire_put_bytes(buffer, command->idempotency_key);
         wire_put_u64(buffer, command->request_hash[0]);
         wire_put_u64(buffer, command->request_hash[1]);
+    }
+    if (command->has_key_time) {
+        wire_put_varint(buffer, command->key_time_ms);
     }
     wire_put_u32(buffer, command->n_operations);
     for (uint32_t i = 0; i < command->n_operations; i++) {
@@ -104,6 +110,14 @@ static void get_command(struct decoder *decoder, struct command *command)
                         "invalid idempotency key");
         command->request_hash[0] = wire_get_u64(&decoder->reader);
         command->request_hash[1] = wire_get_u64(&decoder->reader);
+    }
+    if ((flags & FLAG_KEY_TIME) != 0) {
+        command->has_key_time = true;
+        command->key_time_ms = wire_get_varint(&decoder->reader);
+        decoder_require(decoder,
+                        grammar_is_hashed_key(command->idempotency_key) &&
+                            command->key_time_ms >> 8 * COMMAND_KEY_TIME_BYTES == 0,
+                        "invalid time of an idempotency key");
     }
     get_operations(decoder, command);
 }
@@ -169,6 +183,9 @@ unsigned command_feature_level(const struct command *command)
     unsigned level = command->n_operations > FEATURE_FIRST_OPERATIONS ? FEATURE_LARGE_LEVEL
                                                                       : FEATURE_LEVEL_FIRST;
 
+    if (command->has_key_time) {
+        level = FEATURE_LEVEL_ORDERED_KEYS;
+    }
     for (uint32_t i = 0; i < command->n_operations; i++) {
         unsigned needed = operation_feature_level(&command->operations[i]);
 

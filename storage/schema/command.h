@@ -17,6 +17,8 @@
 
 #define COMMAND_VERSION 1
 
+#define COMMAND_KEY_TIME_BYTES 6u /* As in a UUID. */
+
 struct command {
     struct slice ns;              /* Name; empty for the cluster's own and namespace operations. */
     struct slice idempotency_key; /* Empty: none. */
@@ -24,6 +26,9 @@ struct command {
     bool is_transaction;          /* Its result has one row per operation. */
     uint32_t n_operations;
     struct operation *operations;
+    /* With a hashed key, from FEATURE_LEVEL_ORDERED_KEYS on (nouns/idempotency.h): */
+    bool has_key_time;
+    uint64_t key_time_ms; /* Of the UUID of version 7 that was hashed; 0: it was no such UUID. */
 };
 
 /* Append the encoded form to @buffer. @command must be within limits.h. */

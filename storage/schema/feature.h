@@ -51,6 +51,7 @@
  * - a user's newest session keeps its entry in the index by user and update (session_index.h)
  * - the right read-own (rights.h)
  * - events of more than 256 KiB
+ * - answers for idempotency keys of tokens are stored in the order of time (nouns/idempotency.h)
  * - nodes catch up from the journals of others after a state transfer (catch_up.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
@@ -124,6 +125,9 @@
 
 /* The first at which the index by user and update changes only if its order does. */
 #define FEATURE_LEVEL_STABLE_USER_INDEX 3
+
+/* The first at which a command with a hashed idempotency key carries the time of that key. */
+#define FEATURE_LEVEL_ORDERED_KEYS 3
 
 /* The first that knows the right read-own. */
 #define FEATURE_LEVEL_READ_OWN 3

@@ -36,7 +36,8 @@
     X(23, PRECONDITION_REQUIRED, 428, "precondition-required")                                     \
     X(24, ACCEPTED, 202, NULL) /* The rest is done later. */                                       \
     X(25, FORBIDDEN, 403, "forbidden")                                                             \
-    X(26, DEFERRED, 503, "overloaded") /* Not executed; to be sent again (execution.h). */
+    X(26, DEFERRED, 503, "overloaded") /* Not executed; to be sent again (execution.h). */         \
+    X(27, OUTDATED, 503, "not-ready")  /* Made for an earlier feature level (idempotency.h). */
 
 enum outcome {
 #define OUTCOME_ENUM(number, name, status, problem) OUTCOME_##name = (number),
