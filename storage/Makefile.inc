@@ -123,6 +123,7 @@ libstorage_a_SOURCES = \
 	storage/schema/operation.c storage/schema/operation.h \
 	storage/schema/operation_codec.c storage/schema/operation_codec.h \
 	storage/schema/origin.c storage/schema/origin.h \
+	storage/schema/packing.c storage/schema/packing.h \
 	storage/schema/preconditions.c storage/schema/preconditions.h \
 	storage/schema/quota.c storage/schema/quota.h \
 	storage/schema/result.c storage/schema/result.h \
@@ -230,6 +231,7 @@ unit_tests += \
 	tests/unit/storage/schema/test_command \
 	tests/unit/storage/schema/test_entry \
 	tests/unit/storage/schema/test_keys \
+	tests/unit/storage/schema/test_packing \
 	tests/unit/storage/schema/test_preconditions \
 	tests/unit/storage/schema/test_result \
 	tests/unit/storage/schema/test_rights \

@@ -345,6 +345,7 @@ fuzz_targets = \
 	tests/fuzz/fuzz_merge \
 	tests/fuzz/fuzz_messages \
 	tests/fuzz/fuzz_options \
+	tests/fuzz/fuzz_packing \
 	tests/fuzz/fuzz_pointers \
 	tests/fuzz/fuzz_postgres_url \
 	tests/fuzz/fuzz_s3 \

@@ -179,6 +179,7 @@ void machine_close(struct machine *machine)
     txn_reader_close(machine->reader);
     execution_close(&machine->execution);
     buffer_close(&machine->result);
+    buffer_close(&machine->slot.result);
     free(machine);
 }
 
@@ -334,6 +335,22 @@ static enum status execute_operations(struct machine *machine, const struct comm
     return STATUS_OK;
 }
 
+/* What the answer to @command counts for the quota, as far as it is known. */
+static uint64_t answer_bytes(const struct machine *machine, const struct command *command)
+{
+    return command->idempotency_key.size > 0 ? idempotency_slot_bytes(&machine->slot) : 0;
+}
+
+static void finish_answer(struct machine *machine, const struct command *command)
+{
+    if (!machine->execution.took_revision) {
+        result_set_revision(&machine->result, txn_state(machine->txn)->revision);
+    }
+    if (command->idempotency_key.size > 0) {
+        idempotency_fill(&machine->execution, &machine->slot, buffer_slice(&machine->result));
+    }
+}
+
 /* What was written before a refusal is undone. */
 static enum status execute_whole(struct machine *machine, const struct command *command,
                                  bool *refused)
@@ -347,14 +364,18 @@ static enum status execute_whole(struct machine *machine, const struct command *
 
     memcpy(tasks_ended, execution->tasks_ended, sizeof tasks_ended);
     execution->has_no_room_for_answer =
-        command->ns.size > 0 && quota_has_no_room_for_answer(execution, command);
+        command->ns.size > 0 &&
+        !quota_has_room_for_answer(execution, answer_bytes(machine, command));
     txn_mark(machine->txn);
     status = execute_operations(machine, command, refused);
     if (status != STATUS_OK) {
         return status; /* The whole transaction is given up. */
     }
+    if (!*refused) {
+        finish_answer(machine, command);
+    }
     if (!*refused && command->ns.size > 0 &&
-        quota_refuses(execution, command, &counters, machine->result.size, &refusal)) {
+        quota_refuses(execution, command, &counters, answer_bytes(machine, command), &refusal)) {
         answer_failure(machine, 0, &refusal);
         *refused = true;
     }
@@ -382,11 +403,9 @@ static enum status conclude(struct machine *machine, const struct command *comma
     if (execution->took_revision) {
         status = change_append(execution);
         state->revision = execution->revision;
-    } else {
-        result_set_revision(&machine->result, state->revision);
     }
     if (status == STATUS_OK && command->idempotency_key.size > 0) {
-        status = idempotency_keep(execution, command, &machine->slot, buffer_slice(&machine->result));
+        status = idempotency_keep(execution, command, &machine->slot);
     }
     return status;
 }
@@ -436,10 +455,12 @@ static enum status find_answer(struct machine *machine, const struct command *co
         return STATUS_OK;
     }
     buffer_clear(&machine->result);
-    buffer_append_slice(&machine->result, record.result);
-    result_set_replayed(&machine->result);
-    execution->work_bytes += record.result.size;
-    return STATUS_OK;
+    status = idempotency_result(&record, &machine->result);
+    if (status == STATUS_OK) {
+        result_set_replayed(&machine->result);
+        execution->work_bytes += machine->result.size;
+    }
+    return status;
 }
 
 /* Commands outside of namespaces are small, or the cluster's own, which nobody sends again. */

@@ -7,6 +7,7 @@
 #include "storage/kv/row_format.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/packing.h"
 #include "storage/state/expiry.h"
 #include "storage/state/quota_check.h"
 
@@ -19,6 +20,7 @@ static const struct row_field fields[] = {
     ROW_FIELD(idempotency_record, expires_at_ms),
     ROW_FIELD(idempotency_record, result),
     ROW_FIELD_SINCE(2, idempotency_record, is_counted),
+    ROW_FIELD_SINCE(3, idempotency_record, is_packed),
 };
 static const struct row_format format = ROW_FORMAT(fields);
 
@@ -51,6 +53,15 @@ enum status idempotency_find(struct txn *txn, uint64_t namespace_id, struct slic
         *record = found;
     }
     return status;
+}
+
+enum status idempotency_result(const struct idempotency_record *record, struct buffer *result)
+{
+    if (record->is_packed) {
+        return packing_unpack(record->result, result);
+    }
+    buffer_append_slice(result, record->result);
+    return STATUS_OK;
 }
 
 static uint64_t counted_bytes(struct slice key, const struct idempotency_record *record)
@@ -90,6 +101,7 @@ enum status idempotency_look(struct execution *execution, const struct command *
     enum status status;
 
     name_slot(command, slot);
+    buffer_clear(&slot->result);
     place = key_idempotency(execution->ns.id, name_of(slot));
     status = read_record(execution->txn, &place, record);
     if (status == STATUS_NOT_FOUND) {
@@ -112,16 +124,37 @@ bool idempotency_is_outdated(const struct execution *execution, const struct com
            grammar_is_hashed_key(command->idempotency_key);
 }
 
+static bool packs(const struct execution *execution)
+{
+    return execution->feature_level >= FEATURE_LEVEL_PACKED_ANSWERS;
+}
+
+void idempotency_fill(const struct execution *execution, struct idempotency_slot *slot,
+                      struct slice result)
+{
+    if (packs(execution)) {
+        packing_pack(result, &slot->result);
+    } else {
+        buffer_append_slice(&slot->result, result);
+    }
+}
+
+uint64_t idempotency_slot_bytes(const struct idempotency_slot *slot)
+{
+    return quota_answer_bytes(name_of(slot), slot->result.size);
+}
+
 enum status idempotency_keep(struct execution *execution, const struct command *command,
-                             const struct idempotency_slot *slot, struct slice result)
+                             const struct idempotency_slot *slot)
 {
     struct slice name = name_of(slot);
     struct key place = key_idempotency(execution->ns.id, name);
     struct idempotency_record record = {
         .request_hash = {command->request_hash[0], command->request_hash[1]},
         .expires_at_ms = execution->now_ms + LIMIT_IDEMPOTENCY_MS,
-        .result = result,
+        .result = buffer_slice(&slot->result),
         .is_counted = execution->ns.id != 0 && execution->feature_level >= QUOTA_ANSWERS_LEVEL,
+        .is_packed = packs(execution),
     };
     struct buffer *payload = &execution->scratch;
     struct key due;

@@ -21,21 +21,28 @@
 struct idempotency_record {
     uint64_t request_hash[2];
     uint64_t expires_at_ms;
-    struct slice result; /* Encoded, as it was given; borrowed from the transaction. */
+    struct slice result; /* As it is stored; borrowed from the transaction. */
     bool is_counted; /* In answer_bytes of its namespace: kept from QUOTA_ANSWERS_LEVEL on. */
+    bool is_packed;  /* The result is (packing.h): from FEATURE_LEVEL_PACKED_ANSWERS on. */
 };
 
 /* STATUS_NOT_FOUND: none, or it has expired at @now_ms. */
 MUST_USE enum status idempotency_find(struct txn *txn, uint64_t namespace_id, struct slice key,
                                       uint64_t now_ms, struct idempotency_record *record);
 
-/* Where the answer to a command is, or will be. */
+/* Append the encoded result of @record to @result. STATUS_CORRUPT. */
+MUST_USE enum status idempotency_result(const struct idempotency_record *record,
+                                        struct buffer *result);
+
+/* Where the answer to a command will be. Zeroed at first, and used for one command after another.
+ */
 struct idempotency_slot {
     uint8_t name[LIMIT_IDEMPOTENCY_KEY_BYTES];
     size_t name_size;
     /* Of a record that is still there though it has expired; else 0. */
     uint64_t old_expires_at_ms;
     uint64_t old_counted_bytes;
+    struct buffer result; /* As it will be stored. The owner closes it. */
 };
 
 /* Find the answer to @command, which has a key. STATUS_NOT_FOUND: there is none, and @slot is set.
@@ -47,9 +54,16 @@ MUST_USE enum status idempotency_look(struct execution *execution, const struct 
 /* Might @command have an answer that idempotency_look() cannot find? */
 bool idempotency_is_outdated(const struct execution *execution, const struct command *command);
 
-/* Keep @result, encoded, as the answer to @command. */
+/* Put @result, encoded, into @slot. */
+void idempotency_fill(const struct execution *execution, struct idempotency_slot *slot,
+                      struct slice result);
+
+/* What @slot will count in answer_bytes; before it is filled, the least that it can. */
+uint64_t idempotency_slot_bytes(const struct idempotency_slot *slot);
+
+/* Store the filled @slot as the answer to @command. */
 MUST_USE enum status idempotency_keep(struct execution *execution, const struct command *command,
-                                      const struct idempotency_slot *slot, struct slice result);
+                                      const struct idempotency_slot *slot);
 
 /* The record has served its day. *@budget as in noun.h. */
 MUST_USE enum status idempotency_expire(struct execution *execution, uint64_t namespace_id,

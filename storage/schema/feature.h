@@ -52,6 +52,7 @@
  * - the right read-own (rights.h)
  * - events of more than 256 KiB
  * - answers for idempotency keys of tokens are stored in the order of time (nouns/idempotency.h)
+ * - stored answers are packed (packing.h)
  * - nodes catch up from the journals of others after a state transfer (catch_up.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
@@ -128,6 +129,9 @@
 
 /* The first at which a command with a hashed idempotency key carries the time of that key. */
 #define FEATURE_LEVEL_ORDERED_KEYS 3
+
+/* The first that packs the answers for idempotency keys. */
+#define FEATURE_LEVEL_PACKED_ANSWERS 3
 
 /* The first that knows the right read-own. */
 #define FEATURE_LEVEL_READ_OWN 3

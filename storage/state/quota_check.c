@@ -39,20 +39,12 @@ static bool adds_or_reads(const struct command *command)
     return command_adds(command) || (first->kind == OPERATION_POLL && first->poll.n_done == 0);
 }
 
-static bool has_room_for_answer(const struct execution *execution, const struct command *command,
-                                size_t result_bytes)
+bool quota_has_room_for_answer(const struct execution *execution, uint64_t answer_bytes)
 {
     uint64_t limit = execution->ns.quotas[QUOTA_ANSWER_BYTES];
 
-    return limit == 0 || command->idempotency_key.size == 0 ||
-           execution->counters.answer_bytes +
-                   quota_answer_bytes(command->idempotency_key, result_bytes) <=
-               limit;
-}
-
-bool quota_has_no_room_for_answer(const struct execution *execution, const struct command *command)
-{
-    return !has_room_for_answer(execution, command, 0);
+    return limit == 0 || answer_bytes == 0 ||
+           execution->counters.answer_bytes + answer_bytes <= limit;
 }
 
 static void refuse(struct execution *execution, enum quota quota,
@@ -67,7 +59,7 @@ static void refuse(struct execution *execution, enum quota quota,
 }
 
 bool quota_refuses(struct execution *execution, const struct command *command,
-                   const struct namespace_counters *before, size_t result_bytes,
+                   const struct namespace_counters *before, uint64_t answer_bytes,
                    struct operation_result *result)
 {
     if (is_exceeded(QUOTA_TASKS, execution, before)) {
@@ -78,7 +70,7 @@ bool quota_refuses(struct execution *execution, const struct command *command,
         refuse(execution, QUOTA_BYTES, before, result);
         return true;
     }
-    if (!has_room_for_answer(execution, command, result_bytes) && adds_or_reads(command)) {
+    if (!quota_has_room_for_answer(execution, answer_bytes) && adds_or_reads(command)) {
         refuse(execution, QUOTA_ANSWER_BYTES, before, result);
         return true;
     }

@@ -17,15 +17,15 @@ static inline uint64_t quota_answer_bytes(struct slice key, size_t result_bytes)
 /* How many more tasks may be unfinished in the namespace. */
 uint64_t quota_room_for_tasks(const struct execution *execution);
 
-/* Before @command is executed: its answer would exceed QUOTA_ANSWER_BYTES, however small it is. */
-bool quota_has_no_room_for_answer(const struct execution *execution, const struct command *command);
+/* Does an answer that counts @answer_bytes fit into QUOTA_ANSWER_BYTES? 0: none is stored. */
+bool quota_has_room_for_answer(const struct execution *execution, uint64_t answer_bytes);
 
-/* @command was executed in a namespace that had @before, and its encoded result has @result_bytes.
+/* @command was executed in a namespace that had @before, and its answer counts @answer_bytes.
  * True if it has to be undone, for the reason in @result: the namespace has more than it may, and
  * more than before, or has no room to keep the answer. What ends tasks is not refused for its
  * bytes. @result borrows from execution->row. */
 bool quota_refuses(struct execution *execution, const struct command *command,
-                   const struct namespace_counters *before, size_t result_bytes,
+                   const struct namespace_counters *before, uint64_t answer_bytes,
                    struct operation_result *result);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "storage/nouns/idempotency.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/packing.h"
 #include "storage/state/quota_check.h"
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/storage/state_work.h"
@@ -251,11 +252,14 @@ static enum outcome with_key(struct state_fixture *f, const char *key, struct op
 static void the_last_answer_fits_and_no_more(void **state)
 {
     struct state_fixture *f = *state;
+    struct buffer packed = BUFFER_EMPTY;
     uint64_t one;
 
     raise_level(f, QUOTA_ANSWERS_LEVEL);
     assert_int_equal(with_key(f, "k1", item_put("a", "1")), OUTCOME_CREATED);
-    one = quota_answer_bytes(slice_of_string("k1"), f->results[0].size);
+    packing_pack(buffer_slice(&f->results[0]), &packed);
+    one = quota_answer_bytes(slice_of_string("k1"), packed.size);
+    buffer_close(&packed);
     assert_int_equal(state_counters(f).answer_bytes, one);
 
     limit_answers(f, 2 * one - 1);

@@ -1,0 +1,159 @@
+#include "storage/schema/packing.h"
+
+#include "base/core/wire.h"
+#include "base/text/hex.h"
+
+#define MOST_IN_RUN 15u
+#define UUID_MARK   0
+#define UUID_BYTES  16u
+
+static const char uuid_form[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+#define UUID_LENGTH (sizeof uuid_form - 1)
+
+struct known_uuids {
+    unsigned n;
+    uint8_t bytes[PACKING_KNOWN_UUIDS][UUID_BYTES];
+};
+
+static void remember(struct known_uuids *known, const uint8_t *uuid)
+{
+    if (known->n < PACKING_KNOWN_UUIDS) {
+        memcpy(known->bytes[known->n++], uuid, UUID_BYTES);
+    }
+}
+
+/* --- Packing --- */
+
+/* False: @text does not begin with a UUID in lower case. */
+static bool read_uuid(struct slice text, uint8_t uuid[UUID_BYTES])
+{
+    unsigned n_digits = 0;
+
+    if (text.size < UUID_LENGTH) {
+        return false;
+    }
+    memset(uuid, 0, UUID_BYTES);
+    for (size_t i = 0; i < UUID_LENGTH; i++) {
+        uint8_t c = text.data[i];
+
+        if (uuid_form[i] == '-') {
+            if (c != '-') {
+                return false;
+            }
+            continue;
+        }
+        if ((c < '0' || c > '9') && (c < 'a' || c > 'f')) {
+            return false;
+        }
+        uuid[n_digits / 2] = (uint8_t)(uuid[n_digits / 2] * 16 + hex_digit(c));
+        n_digits++;
+    }
+    return true;
+}
+
+static void put_uuid(struct known_uuids *known, const uint8_t *uuid, struct buffer *packed)
+{
+    wire_put_u8(packed, UUID_MARK);
+    for (unsigned i = 0; i < known->n; i++) {
+        if (memcmp(known->bytes[i], uuid, UUID_BYTES) == 0) {
+            wire_put_u8(packed, (uint8_t)(i + 1));
+            return;
+        }
+    }
+    wire_put_u8(packed, 0);
+    buffer_append(packed, uuid, UUID_BYTES);
+    remember(known, uuid);
+}
+
+/* Returns how many of @bytes the run stands for. */
+static size_t put_run(struct slice bytes, struct buffer *packed)
+{
+    const uint8_t *zero = memchr(bytes.data, 0, bytes.size);
+    size_t literals = zero == NULL ? bytes.size : (size_t)(zero - bytes.data);
+    size_t zeros = 0;
+
+    while (zeros < MOST_IN_RUN && literals + zeros < bytes.size &&
+           bytes.data[literals + zeros] == 0) {
+        zeros++;
+    }
+    wire_put_u8(packed, (uint8_t)((literals < MOST_IN_RUN ? literals : MOST_IN_RUN) * 16 + zeros));
+    if (literals >= MOST_IN_RUN) {
+        wire_put_varint(packed, literals - MOST_IN_RUN);
+    }
+    buffer_append(packed, bytes.data, literals);
+    return literals + zeros;
+}
+
+/* A text follows its length, which ends with zeros. So an id begins where a run ends. */
+void packing_pack(struct slice bytes, struct buffer *packed)
+{
+    struct known_uuids known = {0};
+    uint8_t uuid[UUID_BYTES];
+
+    while (bytes.size > 0) {
+        if (read_uuid(bytes, uuid)) {
+            put_uuid(&known, uuid, packed);
+            bytes = slice_from(bytes, UUID_LENGTH);
+        } else {
+            bytes = slice_from(bytes, put_run(bytes, packed));
+        }
+    }
+}
+
+/* --- Unpacking --- */
+
+static void write_uuid(const uint8_t *uuid, struct buffer *bytes)
+{
+    char digits[2 * UUID_BYTES + 1];
+    const char *digit = digits;
+
+    hex_text(uuid, UUID_BYTES, digits);
+    for (size_t i = 0; i < UUID_LENGTH; i++) {
+        buffer_append_byte(bytes, (uint8_t)(uuid_form[i] == '-' ? '-' : *digit++));
+    }
+}
+
+static void get_uuid(struct wire_reader *reader, struct known_uuids *known, struct buffer *bytes)
+{
+    unsigned nth = wire_get_u8(reader);
+    struct slice uuid = wire_get_raw(reader, nth == 0 ? UUID_BYTES : 0);
+
+    if (reader->failed || nth > known->n) {
+        reader->failed = true;
+    } else if (nth > 0) {
+        write_uuid(known->bytes[nth - 1], bytes);
+    } else {
+        write_uuid(uuid.data, bytes);
+        remember(known, uuid.data);
+    }
+}
+
+static void get_run(struct wire_reader *reader, unsigned counts, struct buffer *bytes)
+{
+    static const uint8_t zeros[MOST_IN_RUN] = {0};
+    uint64_t more = counts / 16 == MOST_IN_RUN ? wire_get_varint(reader) : 0;
+
+    if (more > reader->rest.size) {
+        reader->failed = true;
+        return;
+    }
+    buffer_append_slice(bytes, wire_get_raw(reader, counts / 16 + (size_t)more));
+    buffer_append(bytes, zeros, counts % 16);
+}
+
+enum status packing_unpack(struct slice packed, struct buffer *bytes)
+{
+    struct wire_reader reader = wire_reader_of(packed);
+    struct known_uuids known = {0};
+
+    while (!reader.failed && reader.rest.size > 0) {
+        unsigned first = wire_get_u8(&reader);
+
+        if (first == UUID_MARK) {
+            get_uuid(&reader, &known, bytes);
+        } else {
+            get_run(&reader, first, bytes);
+        }
+    }
+    return wire_done(&reader);
+}
