@@ -280,7 +280,7 @@ enum cli_exit client_send(struct client *client, const struct client_request *re
     size_t n_untrusted = 0;
 
     retry_init(&retry, client->endpoints->count, client->last_ms);
-    uuid_make(key);
+    uuid_make_ordered(clock_wall_ms(), key); /* Nodes store such keys next to each other. */
     client->n_sent = 0;
     client->refusal_reason[0] = '\0';
     for (;;) {

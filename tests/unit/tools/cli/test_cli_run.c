@@ -64,6 +64,7 @@ static void a_write_keeps_its_idempotency_key_over_all_attempts(void **state)
     cli_header_of(stub_server_request(late, 0), "Idempotency-Key", keys[1]);
     cli_header_of(stub_server_request(late, 1), "Idempotency-Key", keys[2]);
     assert_int_equal(strlen(keys[0]), 36);
+    assert_int_equal(keys[0][14], '7'); /* The version of the UUID. */
     assert_string_equal(keys[0], keys[1]);
     assert_string_equal(keys[0], keys[2]);
     assert_int_equal(cli_call(f, "put", "k", "1", NULL), CLI_OK);
