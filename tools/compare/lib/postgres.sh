@@ -30,11 +30,11 @@ create_postgres() {
         chown postgres "$work/postgres"
     fi
     [ -n "${postgres_port:-}" ] || take_port postgres_port
-    (postgres_program initdb -D "$work/postgres/data" -U bench -A trust -E UTF8 --locale=C.UTF-8 "$@" \
+    (postgres_program initdb -D "$work/postgres/data" -U bench -A trust -E UTF8 "$@" \
         >>"$work/postgres.log" 2>&1) || die "initdb failed: $(tail -n 3 "$work/postgres.log")"
 }
 start_postgres() {
-    create_postgres
+    create_postgres --locale=C.UTF-8
     run_postgres
 }
 

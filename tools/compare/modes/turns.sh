@@ -40,25 +40,16 @@ bench_turns() {
         --workload turns --connections $turn_clients --warmup 0 --output json "${flags[@]}" "$@"
 }
 
-node_ticks() { for pid in "${pids[@]}"; do cat "/proc/$pid/stat"; done | awk '{n += $14 + $15} END {print n}'; }
-
-# Until the three nodes together use less than a tenth of a processor: a fill is followed by backups and test restores.
-wait_until_idle() {
-    local before begin=$SECONDS
-    while :; do
-        before=$(node_ticks)
-        sleep 2
-        [ $((5 * ($(node_ticks) - before))) -ge "$(getconf CLK_TCK)" ] || return 0
-        [ $((SECONDS - begin)) -lt 1800 ] || die 'the nodes are still busy half an hour after the fill'
-    done
-}
-
+# It ends with full backups, so that those of the fill do not fall into a round.
 fill_holdfast() {
+    local node
     start_turns_holdfast
     (umask 077 && "$build/holdfast" -e "$work/holdfast/n1" token create bench write:default >"$work/holdfast/token" 2>"$work/token.log") ||
         die "could not create a token: $(cat "$work/token.log")"
     bench_turns --fill --sessions "${row_sessions[row]}" --duration 0 >/dev/null
-    wait_until_idle
+    for node in 1 2 3; do
+        [ "$archive" = none ] || "$build/holdfast" -e "$work/holdfast/n$node" archive now --timeout 1h >/dev/null
+    done
     stop_turns_holdfast
 }
 
@@ -69,6 +60,8 @@ load_turns_holdfast() {
     [[ $line =~ \"rate_per_s\":([^,]*).*\"p50\":([^,]*).*\"p99\":([^,]*).*\"turns\":([0-9]*) ]] || die "not understood: $line"
     echo "${BASH_REMATCH[4]} ${BASH_REMATCH[*]:1:3}"
 }
+
+state_files_of_holdfast() { printf '%s\0' "$work/holdfast"/n?/state/data.mdb; }
 
 directory_bytes() { du -scb "$@" | awk 'END {print $1}'; }
 
@@ -90,7 +83,14 @@ start_turns_postgres() {
     run_standby
     await 'the standby did not follow' "$work/standby.log" has_standby
 }
-stop_turns_postgres() { end_postgres; }
+
+# A standby that is stopped deletes its old WAL segments. With a checkpoint it keeps them for reuse, as it would all day.
+stop_turns_postgres() {
+    ask_postgres 'CHECKPOINT'
+    psql_bench -c 'SET synchronous_commit = remote_apply' -c "SELECT pg_logical_emit_message(true, 'bench', '')" >/dev/null
+    postgres_port=$standby_port ask_postgres 'CHECKPOINT'
+    end_postgres
+}
 
 # Clients and the standby verify the server's certificate, and log in with a password.
 secure_postgres() {
@@ -105,16 +105,16 @@ secure_postgres() {
 
 fill_postgres() {
     export PGPASSWORD=${PGPASSWORD:-$(openssl rand -hex 16)}
-    create_postgres --data-checksums
+    create_postgres --locale=C --data-checksums
     (postgres_program postgres --single -D "$work/postgres/data" postgres <<<"ALTER ROLE bench PASSWORD '$PGPASSWORD'" >>"$work/postgres.log" 2>&1)
     secure_postgres
     cat "$turn_files/postgresql.conf" >>"$work/postgres/data/postgresql.conf"
     install -m 644 "$turn_files"/{turn,expire}.sql "$work/postgres" # Where the user postgres can read them.
     run_postgres
+    start_standby
     psql_bench -v ON_ERROR_STOP=1 -f "$turn_files/tables.sql"
     "$build/holdfast-bench" --print-text | fold -w 2248 | sed -n "1,${turn_texts}p" | ask_postgres 'COPY texts (words) FROM STDIN'
     psql_bench -v ON_ERROR_STOP=1 -v sessions="${row_sessions[row]}" -v texts=$turn_texts -f "$turn_files/fill.sql"
-    start_standby
     row_titles[row]="PostgreSQL $(postgres_version), synchronous standby"
     echo 0 >"$work/postgres/turns"
     stop_turns_postgres
@@ -144,6 +144,8 @@ load_turns_postgres() {
     rm "$work/postgres"/latency.*
 }
 
+state_files_of_postgres() { find "$work/postgres"/{data,standby}/base -type f -print0; }
+
 sizes_of_postgres() {
     local tables
     tables=$(directory_bytes "$work/postgres/data/base")
@@ -167,25 +169,32 @@ fill_row() {
     say "${row_titles[row]}: $((8 * row_sessions[row])) events stored in $((SECONDS - begin)) s"
 }
 
-# The processor time of the children that have ended, in microseconds.
-children_us() { awk -v hertz="$(getconf CLK_TCK)" '{printf "%.0f\n", ($16 + $17) * 1e6 / hertz}' "/proc/$$/stat"; }
+# ticks_us FIELD PID...: the sum of that field and the next one of /proc/PID/stat, in microseconds. Field 14 is the processor time
+# of a process, and 16 that of its children that have ended.
+ticks_us() {
+    local pid
+    for pid in "${@:2}"; do cat "/proc/$pid/stat"; done |
+        awk -v field="$1" -v hertz="$(getconf CLK_TCK)" '{n += $field + $(field + 1)} END {printf "%.0f\n", n * 1e6 / hertz}'
+}
 
 # Append "RATE P50 P99", then for each turn "SERVERS_US GENERATOR_US", then for each turn and copy "WRITTEN IN_USE FILES ARCHIVE".
 measure_row() {
-    local name=${row_systems[row]} sectors began_us generator_us servers_us sizes
+    local name=${row_systems[row]} sectors start_us began_us loaded_us effort sizes
+    "state_files_of_$name" | xargs -0 cat >/dev/null # A server that runs all day has them in memory.
+    "start_turns_$name"
     sync -f "$work"
     sectors=$(sectors_written)
-    "start_turns_$name"
-    began_us=$(children_us)
+    start_us=$(ticks_us 14 "${pids[@]}" ${postgres_pid:+"$postgres_pid" "$standby_pid"})
+    began_us=$(ticks_us 16 $$)
     "load_turns_$name" >"$work/result"
-    generator_us=$(($(children_us) - began_us))
+    loaded_us=$(ticks_us 16 $$)
     "stop_turns_$name"
-    servers_us=$(($(children_us) - began_us - generator_us))
+    effort="$(($(ticks_us 16 $$) - loaded_us - start_us)) $((loaded_us - began_us))"
     sync -f "$work"
-    sectors=$(($(sectors_written) - sectors))
+    effort+=" $((512 * ($(sectors_written) - sectors) / copies[$name]))"
     sizes=$(<"$work/row$row.sizes")
     "sizes_of_$name" >"$work/row$row.sizes"
-    echo "$(<"$work/result") $servers_us $generator_us $((512 * sectors / copies[$name])) $sizes $(<"$work/row$row.sizes")" | awk '{
+    echo "$(<"$work/result") $effort $sizes $(<"$work/row$row.sizes")" | awk '{
         kb = 1000 * $1
         printf "%.0f %.1f %.1f %.0f %.0f %.1f %.2f %.2f %.2f\n", $2, $3, $4, $5 / $1, $6 / $1, $7 / kb, ($11 - $8) / kb, ($12 - $9) / kb, ($13 - $10) / kb
     }' >>"$work/row$row.figures"
@@ -212,9 +221,10 @@ print_turns() {
     cat <<END
 
 Medians of $rounds alternating rounds of $seconds s, $turn_clients clients, TLS and authentication; ratios are to the first row. Processor time is per
-turn, and bytes are per turn and copy. The servers are started and stopped for each round, and its costs include that: for PostgreSQL, one
-checkpoint. Tasks are removed a minute after their end, so some in the next round. "Written" is what the disk wrote. "Kept" is the growth
-of the pages in use in the state file, or of PostgreSQL's tables and indexes; both include the idempotency records, and neither the log.
+turn, and bytes are per turn and copy. The servers are stopped after each round, and its costs include that: for PostgreSQL, one
+checkpoint. Tasks are removed a minute after their end, so partly in the next round. "Written" is all that the disk wrote, for any program.
+"Kept" is the growth of the pages in use in the state file, or of PostgreSQL's tables and indexes. Both include the idempotency records,
+and neither the log.
 END
 }
 

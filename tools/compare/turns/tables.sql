@@ -31,7 +31,7 @@ CREATE UNIQUE INDEX ON events (session, id) WHERE id IS NOT NULL;
 CREATE TABLE tasks (
     id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     ns int NOT NULL,
-    agent_id text COLLATE "C" NOT NULL,
+    agent_id text NOT NULL,
     session_id uuid,
     user_id uuid,
     status smallint NOT NULL DEFAULT 0, -- 0: queued, 1: running, 2: succeeded
