@@ -31,6 +31,7 @@ libapi_a_SOURCES = \
 	api/data/sessions.c \
 	api/data/transaction_reads.c api/data/transaction_reads.h \
 	api/data/transactions.c \
+	api/dispatch/event_compressor.c api/dispatch/event_compressor.h \
 	api/dispatch/router.c api/dispatch/router.h \
 	api/dispatch/write.c api/dispatch/write.h \
 	api/http/accept.c api/http/accept.h \
@@ -164,6 +165,7 @@ unit_tests += \
 	tests/unit/api/data/test_restored_twice \
 	tests/unit/api/data/test_sessions_api \
 	tests/unit/api/data/test_transactions_api \
+	tests/unit/api/dispatch/test_compressed_events \
 	tests/unit/api/dispatch/test_large_writes \
 	tests/unit/api/dispatch/test_random_requests \
 	tests/unit/api/dispatch/test_router \
@@ -235,6 +237,9 @@ tests_unit_api_data_test_namespaces_api_SOURCES = tests/unit/api/data/test_names
 tests_unit_api_data_test_restored_twice_SOURCES = tests/unit/api/data/test_restored_twice.c $(FAKE_NODE)
 tests_unit_api_data_test_sessions_api_SOURCES = tests/unit/api/data/test_sessions_api.c $(FAKE_NODE)
 tests_unit_api_data_test_transactions_api_SOURCES = tests/unit/api/data/test_transactions_api.c $(FAKE_NODE)
+tests_unit_api_dispatch_test_compressed_events_SOURCES = \
+	tests/unit/api/dispatch/test_compressed_events.c $(FAKE_NODE)
+tests_unit_api_dispatch_test_compressed_events_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=ZSTD_decompressDCtx
 tests_unit_api_dispatch_test_large_writes_SOURCES = tests/unit/api/dispatch/test_large_writes.c $(FAKE_NODE)
 tests_unit_api_dispatch_test_random_requests_SOURCES = \
 	tests/unit/api/dispatch/test_random_requests.c tests/lib/api/random_requests.c \

@@ -335,6 +335,7 @@ fuzz_targets = \
 	tests/fuzz/fuzz_cron \
 	tests/fuzz/fuzz_cursor \
 	tests/fuzz/fuzz_entry \
+	tests/fuzz/fuzz_event_record \
 	tests/fuzz/fuzz_frame \
 	tests/fuzz/fuzz_http \
 	tests/fuzz/fuzz_image \

@@ -19,6 +19,7 @@
 
 #include "api/access/own_key.h"
 #include "api/access/scope.h"
+#include "api/dispatch/event_compressor.h"
 #include "api/input/conditions.h"
 #include "api/input/params.h"
 #include "api/render/render.h"
@@ -34,6 +35,7 @@
 struct writes {
     struct api_thread *thread;
     bool has_enqueued; /* Since the last writes_flush(). */
+    struct event_compressor compressor;
 };
 
 struct write {
@@ -67,6 +69,7 @@ void writes_flush(struct writes *writes)
 
 void writes_free(struct writes *writes)
 {
+    event_compressor_close(&writes->compressor);
     free(writes);
 }
 
@@ -201,6 +204,19 @@ static bool is_in_rate(struct request *request, const struct command *command,
     return wait_ms == 0;
 }
 
+/* Only a command that is acceptable with plain data is compressed, so that no limit depends on how
+ * well its data compresses. */
+static void compress_events(struct input *input, struct command *command, struct buffer *encoded)
+{
+    struct api_thread *thread = input->request->thread;
+
+    if (api_feature_level(thread) >= FEATURE_LEVEL_COMPRESSED_EVENTS &&
+        event_compressor_run(&thread->writes->compressor, command, &input->arena)) {
+        buffer_close(encoded); /* The limit on waiting commands counts only their size. */
+        command_encode(command, encoded);
+    }
+}
+
 void write_command(struct input *input, struct command *command, enum write_answer answer)
 {
     struct request *request = input->request;
@@ -226,6 +242,7 @@ void write_command(struct input *input, struct command *command, enum write_answ
     }
     command_encode(command, &encoded);
     if (is_acceptable(request, buffer_slice(&encoded)) && is_in_rate(request, command, &ticket)) {
+        compress_events(input, command, &encoded);
         submit(input, command, &encoded, answer, &ticket);
     }
     buffer_close(&encoded);

@@ -74,11 +74,11 @@ static void begin_event(struct event_stream *stream, const struct event_row *row
     stream->begun_bytes = 0;
 }
 
-/* Continue with the data of the begun event. It is compact JSON, so it has no line ends. */
-static void write_data(struct event_stream *stream, struct slice data)
+/* Continue with the data of the begun event, of which @rest was not sent yet. It is compact JSON,
+ * so it has no line ends. */
+static void write_data(struct event_stream *stream, struct slice rest)
 {
-    stream->begun_bytes +=
-        live_body_write_some(&stream->body, slice_from(data, stream->begun_bytes));
+    stream->begun_bytes += live_body_write_some(&stream->body, rest);
 }
 
 static void end_event(struct event_stream *stream, const struct event_row *row)
@@ -100,7 +100,7 @@ static bool write_event(struct event_stream *stream, const struct event_row *row
     if (stream->begun == 0) {
         begin_event(stream, row);
     }
-    write_data(stream, row->data);
+    write_data(stream, slice_from(row->data, stream->begun_bytes));
     if (stream->begun_bytes < row->data.size) {
         return false;
     }
@@ -113,17 +113,15 @@ static bool write_event(struct event_stream *stream, const struct event_row *row
 static enum status continue_event(struct event_stream *stream, struct view *view,
                                   const struct session_row *session)
 {
-    struct slice data;
-    enum status status = view_event_data_unchecked(view, session, stream->begun, &data);
+    struct slice rest;
+    enum status status =
+        view_event_data_unchecked(view, session, stream->begun, stream->begun_bytes,
+                                  live_body_wanted_bytes(&stream->body), &rest);
 
-    if (status != STATUS_OK) {
-        return status;
+    if (status == STATUS_OK) {
+        write_data(stream, rest);
     }
-    if (data.size < stream->begun_bytes) {
-        return STATUS_CORRUPT;
-    }
-    write_data(stream, data);
-    return STATUS_OK;
+    return status;
 }
 
 static bool take_event(void *data, const struct event_row *row)

@@ -107,6 +107,11 @@ size_t live_body_write_some(struct live_body *body, struct slice text)
     return size;
 }
 
+size_t live_body_wanted_bytes(const struct live_body *body)
+{
+    return body->end - body->bytes->size + 4; /* The rest of a character, and one more. */
+}
+
 bool live_body_write_large(struct live_body *body, struct slice frame)
 {
     struct buffer copy = BUFFER_EMPTY;

@@ -57,6 +57,9 @@ void live_body_write(struct live_body *body, struct slice frame);
  * bytes were taken. The time does not depend on how many are left. */
 size_t live_body_write_some(struct live_body *body, struct slice text);
 
+/* In write(): live_body_write_some() looks at no more than this many bytes of its text. */
+size_t live_body_wanted_bytes(const struct live_body *body);
+
 /* In write(): append a frame of any size. False if it did not fit: the next frame that is written
  * has to be the same one again, or live_body_has_begun() tells that it cannot be. */
 bool live_body_write_large(struct live_body *body, struct slice frame);

@@ -54,6 +54,13 @@ static inline void wire_put_varint(struct buffer *buffer, uint64_t value)
     wire_put_u8(buffer, (uint8_t)value);
 }
 
+/* As wire_put_bytes(), with the length as a varint. */
+static inline void wire_put_short_bytes(struct buffer *buffer, struct slice bytes)
+{
+    wire_put_varint(buffer, bytes.size);
+    buffer_append_slice(buffer, bytes);
+}
+
 /* Overwrite four or eight bytes that were appended before, at @offset. */
 void wire_set_u32(struct buffer *buffer, size_t offset, uint32_t value);
 void wire_set_u64(struct buffer *buffer, size_t offset, uint64_t value);
@@ -149,6 +156,15 @@ static inline struct slice wire_get_raw(struct wire_reader *reader, size_t size)
 static inline struct slice wire_get_bytes(struct wire_reader *reader)
 {
     return wire_get_raw(reader, wire_get_u32(reader));
+}
+
+/* What wire_put_short_bytes() has written. */
+static inline struct slice wire_get_short_bytes(struct wire_reader *reader)
+{
+    uint64_t size = wire_get_varint(reader);
+
+    reader->failed = reader->failed || size > reader->rest.size;
+    return wire_get_raw(reader, (size_t)size);
 }
 
 /* STATUS_OK if all reads were inside and nothing is left, else STATUS_CORRUPT. */

@@ -5,6 +5,7 @@
 #include "base/core/check.h"
 #include "base/core/limits.h"
 #include "base/core/mutation.h"
+#include "base/core/wire.h"
 #include "storage/json/document.h"
 #include "storage/kv/row_format.h"
 #include "storage/nouns/event_log.h"
@@ -12,6 +13,7 @@
 #include "storage/nouns/session.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/state/event_frames.h"
 #include "storage/state/expiry.h"
 
 /* --- Ids -------------------------------------------------------------------------------------- */
@@ -33,36 +35,61 @@ static const struct row_field event_id_fields[] = {
 };
 static const struct row_format event_id_format = ROW_FORMAT(event_id_fields);
 
-static void hash_event(const struct new_event *event, uint64_t hash[2])
-{
-    XXH64_hash_t type = XXH3_64bits(event->type.data, event->type.size);
-    XXH128_hash_t both = XXH3_128bits_withSeed(event->data.data, event->data.size, type);
+/* From FEATURE_LEVEL_COMPRESSED_EVENTS on, an id is stored as this byte, seq and its distances to
+ * first_seq and last_seq as varints, u8 session_created and the hash. Version 1 is the row. */
+#define EVENT_ID_SHORT 2
 
-    hash[0] = both.low64;
-    hash[1] = both.high64;
+/* Parsing and writing a document counts as this many times its size in work_bytes. */
+#define REWRITE_WEIGHT 8u
+
+static void encode_event_id(const struct event_id *known, unsigned feature_level,
+                            struct buffer *payload)
+{
+    if (feature_level < FEATURE_LEVEL_COMPRESSED_EVENTS) {
+        row_encode(&event_id_format, known, payload);
+        return;
+    }
+    wire_put_u8(payload, EVENT_ID_SHORT);
+    wire_put_varint(payload, known->seq);
+    wire_put_varint(payload, known->seq - known->first_seq);
+    wire_put_varint(payload, known->last_seq - known->seq);
+    wire_put_u8(payload, known->session_created ? 1 : 0);
+    wire_put_u64(payload, known->hash[0]);
+    wire_put_u64(payload, known->hash[1]);
+}
+
+static enum status decode_event_id(struct slice payload, struct event_id *known)
+{
+    struct wire_reader reader = wire_reader_of(payload);
+
+    if (wire_get_u8(&reader) != EVENT_ID_SHORT) {
+        return row_decode(&event_id_format, payload, known);
+    }
+    known->seq = wire_get_varint(&reader);
+    known->first_seq = known->seq - wire_get_varint(&reader);
+    known->last_seq = known->seq + wire_get_varint(&reader);
+    known->session_created = wire_get_u8(&reader) != 0;
+    known->hash[0] = wire_get_u64(&reader);
+    known->hash[1] = wire_get_u64(&reader);
+    return wire_done(&reader);
 }
 
 static bool has_hash(const struct new_event *event, const struct event_id *known)
 {
     uint64_t hash[2];
 
-    hash_event(event, hash);
+    new_event_hash(event, hash);
     return hash[0] == known->hash[0] && hash[1] == known->hash[1];
 }
 
-/* Are these the contents of the event that is @known? One that was stored below JSONTEXT_LEVEL has
- * its numbers as document_write() writes them, and a client repeats it with its own digits. No
- * large event is that old, and parsing one would take much time and memory. */
-static bool has_contents(const struct new_event *event, const struct event_id *known)
+/* Is the plain @event the one that is @known, once document_write() has written its data? */
+static bool has_hash_if_rewritten(const struct new_event *event, const struct event_id *known)
 {
     struct new_event rewritten = *event;
     struct buffer text = BUFFER_EMPTY;
     json_t *data;
     bool is_same;
 
-    if (has_hash(event, known)) {
-        return true;
-    }
     if (event->data.size > FEATURE_SMALL_EVENT_BYTES ||
         document_parse(event->data, &data, NULL) != STATUS_OK) {
         return false;
@@ -75,6 +102,39 @@ static bool has_contents(const struct new_event *event, const struct event_id *k
     return is_same;
 }
 
+/* The same for a compressed @event. An entry can hold thousands, so they count as its work. Frames
+ * that cannot be read match nothing: an error would stop every node at this entry. */
+static bool has_hash_if_decompressed(struct execution *execution, const struct new_event *event,
+                                     const struct event_id *known)
+{
+    struct event_frames frames = {.bytes = event->data, .plain_bytes = event->plain_bytes};
+    struct event_decompressor decompressor = {.zstd = NULL};
+    struct new_event plain = {.type = event->type};
+    bool is_same;
+
+    if (event->plain_bytes > FEATURE_SMALL_EVENT_BYTES) {
+        return false;
+    }
+    execution->work_bytes += (uint64_t)event->plain_bytes * REWRITE_WEIGHT;
+    is_same = event_decompress(&decompressor, frames, 0, SIZE_MAX, &plain.data) == STATUS_OK &&
+              has_hash_if_rewritten(&plain, known);
+    event_decompressor_close(&decompressor);
+    return is_same;
+}
+
+/* Are these the contents of the event that is @known? One that was stored below JSONTEXT_LEVEL has
+ * its numbers as document_write() writes them, and a client repeats it with its own digits. No
+ * large event is that old, and parsing one would take much time and memory. */
+static bool has_contents(struct execution *execution, const struct new_event *event,
+                         const struct event_id *known)
+{
+    if (has_hash(event, known)) {
+        return true;
+    }
+    return event->plain_bytes > 0 ? has_hash_if_decompressed(execution, event, known)
+                                  : has_hash_if_rewritten(event, known);
+}
+
 static enum status get_event_id(struct txn *txn, uint64_t object_id, struct slice id,
                                 struct event_id *known)
 {
@@ -82,7 +142,7 @@ static enum status get_event_id(struct txn *txn, uint64_t object_id, struct slic
     struct slice payload;
     enum status status = txn_get(txn, key_slice(&key), &payload);
 
-    return status == STATUS_OK ? row_decode(&event_id_format, payload, known) : status;
+    return status == STATUS_OK ? decode_event_id(payload, known) : status;
 }
 
 static enum status put_event_id(struct execution *execution, uint64_t object_id, struct slice id,
@@ -92,7 +152,7 @@ static enum status put_event_id(struct execution *execution, uint64_t object_id,
     struct buffer *payload = &execution->row;
 
     buffer_clear(payload);
-    row_encode(&event_id_format, known, payload);
+    encode_event_id(known, execution->feature_level, payload);
     return txn_put(execution->txn, key_slice(&key), buffer_slice(payload));
 }
 
@@ -124,11 +184,11 @@ enum replay {
 };
 
 /* Is @event the one at @place of the append that @first opened? */
-static bool is_same(const struct new_event *event, const struct event_id *known,
-                    const struct event_id *first, uint32_t place)
+static bool is_same(struct execution *execution, const struct new_event *event,
+                    const struct event_id *known, const struct event_id *first, uint32_t place)
 {
     return known->first_seq == first->seq && known->last_seq == first->last_seq &&
-           known->seq == first->seq + place && has_contents(event, known);
+           known->seq == first->seq + place && has_contents(execution, event, known);
 }
 
 static enum status find_replay(struct execution *execution, uint64_t object_id,
@@ -156,7 +216,7 @@ static enum status find_replay(struct execution *execution, uint64_t object_id,
             *first = known;
         }
         n_known++;
-        if (n_known == i + 1 && is_same(event, &known, first, i)) {
+        if (n_known == i + 1 && is_same(execution, event, &known, first, i)) {
             n_same++;
         }
     }
@@ -253,13 +313,14 @@ static bool refuse_by_preconditions(struct append *append)
     return false;
 }
 
-static struct event_row row_of(const struct append *append, const struct new_event *event)
+static struct event_record record_of(const struct append *append, const struct new_event *event)
 {
-    return (struct event_row){
-        .id = event->id,
-        .type = event->type,
-        .data = event->data,
-        .created_at_ms = append->execution->now_ms,
+    return (struct event_record){
+        .row.id = event->id,
+        .row.type = event->type,
+        .row.data = event->data,
+        .row.created_at_ms = append->execution->now_ms,
+        .plain_bytes = event->plain_bytes,
     };
 }
 
@@ -269,7 +330,7 @@ static bool refuse_by_size(struct append *append)
     struct session_row *row = &append->object.row;
 
     for (uint32_t i = 0; i < append->wanted->n_events; i++) {
-        struct event_row event = row_of(append, &append->wanted->events[i]);
+        struct event_record event = record_of(append, &append->wanted->events[i]);
 
         log_advance(row, &event);
     }
@@ -309,18 +370,18 @@ static enum status write_events(struct append *append, struct session_row *log)
 
     for (uint32_t i = 0; i < append->wanted->n_events; i++) {
         const struct new_event *wanted = &append->wanted->events[i];
-        struct event_row event = row_of(append, wanted);
+        struct event_record event = record_of(append, wanted);
         struct key key;
         enum status status;
 
         log_advance(log, &event);
         buffer_clear(&execution->row);
-        event_row_encode(&event, &execution->row);
-        key = key_event(object_id, event.seq);
+        event_record_encode(&event, execution->feature_level, &execution->row);
+        key = key_event(object_id, event.row.seq);
         status = txn_put(execution->txn, key_slice(&key), buffer_slice(&execution->row));
         if (status == STATUS_OK && wanted->id.size > 0) {
-            id.seq = event.seq;
-            hash_event(wanted, id.hash);
+            id.seq = event.row.seq;
+            new_event_hash(wanted, id.hash);
             status = put_event_id(execution, object_id, wanted->id, &id);
         }
         if (status != STATUS_OK) {

@@ -156,10 +156,10 @@ static enum status walk_on(struct walk *walk, enum list_order order)
     return ascending ? walk_up(walk, walk->seq) : walk_down(walk, walk->seq);
 }
 
-/* Read the live event at or before (behind) @seq, which must exist. What @event borrows is valid
+/* Read the live event at or before (behind) @seq, which must exist. What @record borrows is valid
  * until the next write. */
 static enum status find_event(struct txn *txn, uint64_t object_id, uint64_t seq,
-                              enum list_order order, struct event_row *event)
+                              enum list_order order, struct event_record *record)
 {
     struct walk walk;
     enum status status = walk_open(&walk, txn, object_id);
@@ -169,7 +169,7 @@ static enum status find_event(struct txn *txn, uint64_t object_id, uint64_t seq,
     }
     status = order == ORDER_ASC ? walk_up(&walk, seq) : walk_down(&walk, seq);
     if (status == STATUS_OK) {
-        status = event_row_decode(walk.payload, event);
+        status = event_record_decode(walk.seq, walk.payload, record);
     }
     cursor_close(walk.cursor);
     return status == STATUS_END ? STATUS_CORRUPT : status;
@@ -177,15 +177,16 @@ static enum status find_event(struct txn *txn, uint64_t object_id, uint64_t seq,
 
 /* --- Changing --------------------------------------------------------------------------------- */
 
-/* What an event counts: its id, type and data. */
-static uint64_t bytes_of(const struct event_row *event)
+/* What an event counts: its id, type and plain data. */
+static uint64_t bytes_of(const struct event_record *record)
 {
-    return event->id.size + event->type.size + event->data.size;
+    return record->row.id.size + record->row.type.size + event_record_data_bytes(record);
 }
 
-void log_advance(struct session_row *row, struct event_row *event)
+void log_advance(struct session_row *row, struct event_record *record)
 {
-    uint64_t bytes = bytes_of(event);
+    struct event_row *event = &record->row;
+    uint64_t bytes = bytes_of(record);
 
     event->seq = row->next_seq;
     if (MUTATION(numbers_used_again)) {
@@ -213,35 +214,35 @@ static void empty(struct session_row *row)
 
 static enum status rewind_to_trimmed(struct txn *txn, struct session_row *row, uint64_t after_seq)
 {
-    struct event_row first;
+    struct event_record first;
     enum status status = find_event(txn, row->object_id, row->first_seq, ORDER_ASC, &first);
 
     if (status != STATUS_OK) {
         return status;
     }
     empty(row);
-    row->last_seq = after_seq < first.prev_seq ? after_seq : first.prev_seq;
+    row->last_seq = after_seq < first.row.prev_seq ? after_seq : first.row.prev_seq;
     return STATUS_OK;
 }
 
 static enum status rewind_to_live(struct txn *txn, struct session_row *row, uint64_t after_seq,
                                   struct log_cut *cut)
 {
-    struct event_row tip;
+    struct event_record tip;
     enum status status = find_event(txn, row->object_id, after_seq, ORDER_DESC, &tip);
 
     if (status != STATUS_OK) {
         return status;
     }
-    if (tip.seq < row->first_seq || tip.log_count > row->log_count) {
+    if (tip.row.seq < row->first_seq || tip.row.log_count > row->log_count) {
         return STATUS_CORRUPT;
     }
-    row->event_count -= row->log_count - tip.log_count;
-    row->event_bytes -= row->log_bytes - tip.log_bytes;
-    row->log_count = tip.log_count;
-    row->log_bytes = tip.log_bytes;
-    row->last_seq = tip.seq;
-    cut->from_seq = tip.seq + 1;
+    row->event_count -= row->log_count - tip.row.log_count;
+    row->event_bytes -= row->log_bytes - tip.row.log_bytes;
+    row->log_count = tip.row.log_count;
+    row->log_bytes = tip.row.log_bytes;
+    row->last_seq = tip.row.seq;
+    cut->from_seq = tip.row.seq + 1;
     return STATUS_OK;
 }
 
@@ -274,7 +275,7 @@ enum status log_trim(struct txn *txn, struct session_row *row, uint64_t before_s
                      struct log_cut *cut)
 {
     uint64_t count = row->event_count;
-    struct event_row first;
+    struct event_record first;
     enum status status;
 
     *cut = (struct log_cut){.from_seq = 1, .below_seq = row->next_seq};
@@ -290,13 +291,13 @@ enum status log_trim(struct txn *txn, struct session_row *row, uint64_t before_s
     if (status != STATUS_OK) {
         return status;
     }
-    if (first.seq > row->last_seq || first.log_count > row->log_count) {
+    if (first.row.seq > row->last_seq || first.row.log_count > row->log_count) {
         return STATUS_CORRUPT;
     }
-    row->first_seq = first.seq;
-    row->event_count = row->log_count - first.log_count + 1;
-    row->event_bytes = row->log_bytes - first.log_bytes + bytes_of(&first);
-    cut->below_seq = first.seq;
+    row->first_seq = first.row.seq;
+    row->event_count = row->log_count - first.row.log_count + 1;
+    row->event_bytes = row->log_bytes - first.row.log_bytes + bytes_of(&first);
+    cut->below_seq = first.row.seq;
     cut->deleted = count - row->event_count;
     return STATUS_OK;
 }
@@ -398,21 +399,41 @@ static void bounds(const struct session_row *session, uint64_t after_seq, uint64
     }
 }
 
-static enum status read_page(struct walk *walk, enum list_order order, uint64_t from, uint64_t to,
-                             struct buffer *position, event_row_cb cb, void *data)
+/* The plain data of @record, as view_event_data_unchecked() gives it. */
+static enum status plain_data(struct view *view, const struct event_record *record, size_t offset,
+                              size_t size, struct slice *data)
+{
+    struct event_frames frames = {.bytes = record->row.data, .plain_bytes = record->plain_bytes};
+
+    if (record->plain_bytes > 0) {
+        return event_decompress(&view->decompressor, frames, offset, size, data);
+    }
+    if (offset > record->row.data.size) {
+        return STATUS_CORRUPT;
+    }
+    *data = slice_from(record->row.data, offset);
+    return STATUS_OK;
+}
+
+static enum status read_page(struct view *view, struct walk *walk, enum list_order order,
+                             uint64_t from, uint64_t to, struct buffer *position, event_row_cb cb,
+                             void *data)
 {
     enum status status = order == ORDER_ASC ? walk_up(walk, from) : walk_down(walk, to);
 
     buffer_clear(position);
     while (status == STATUS_OK && walk->seq >= from && walk->seq <= to) {
-        struct event_row event;
+        struct event_record record;
 
-        status = event_row_decode(walk->payload, &event);
+        status = event_record_decode(walk->seq, walk->payload, &record);
+        if (status == STATUS_OK) {
+            status = plain_data(view, &record, 0, SIZE_MAX, &record.row.data);
+        }
         if (status != STATUS_OK) {
             return status;
         }
-        if (!cb(data, &event)) {
-            set_position(position, event.seq);
+        if (!cb(data, &record.row)) {
+            set_position(position, record.row.seq);
             return STATUS_OK;
         }
         status = walk_on(walk, order);
@@ -451,24 +472,21 @@ enum status view_events(struct view *view, const struct session_row *session, ui
     if (status != STATUS_OK) {
         return status;
     }
-    status = read_page(&walk, order, from, to, position, cb, data);
+    status = read_page(view, &walk, order, from, to, position, cb, data);
     cursor_close(walk.cursor);
     return status;
 }
 
 enum status view_event_data_unchecked(struct view *view, const struct session_row *session,
-                                      uint64_t seq, struct slice *data)
+                                      uint64_t seq, size_t offset, size_t size, struct slice *data)
 {
     struct key key = key_event(session->object_id, seq);
-    struct event_row event;
+    struct event_record record;
     struct slice payload;
     enum status status = txn_get_unchecked(view->txn, key_slice(&key), &payload);
 
     if (status == STATUS_OK) {
-        status = event_row_decode(payload, &event);
+        status = event_record_decode(seq, payload, &record);
     }
-    if (status == STATUS_OK) {
-        *data = event.data;
-    }
-    return status;
+    return status == STATUS_OK ? plain_data(view, &record, offset, size, data) : status;
 }

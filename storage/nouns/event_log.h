@@ -14,6 +14,7 @@
 
 #include "storage/schema/rows.h"
 #include "storage/kv/store.h"
+#include "storage/state/event_record.h"
 
 /* Events up to this number are deleted by the entry that rewinds or trims. */
 #define EVENT_LOG_DELETE_NOW 256
@@ -42,8 +43,8 @@ MUST_USE enum status log_trim(struct txn *txn, struct session_row *row, uint64_t
 /* Write what they left. */
 MUST_USE enum status log_write_cut(struct txn *txn, uint64_t object_id, const struct log_cut *cut);
 
-/* Give @event the next place in the log of @row, and change the row; writes nothing. */
-void log_advance(struct session_row *row, struct event_row *event);
+/* Give @record the next place in the log of @row, and change the row; writes nothing. */
+void log_advance(struct session_row *row, struct event_record *record);
 
 /* Delete up to *@budget events with @from_seq <= seq < @below_seq and lower the budget by them. */
 MUST_USE enum status log_delete(struct txn *txn, uint64_t object_id, uint64_t from_seq,

@@ -53,6 +53,7 @@
  * - events of more than 256 KiB
  * - answers for idempotency keys of tokens are stored in the order of time (nouns/idempotency.h)
  * - stored answers are packed (packing.h)
+ * - compressed events, and shorter records of events and their ids (event_record.h)
  * - nodes catch up from the journals of others after a state transfer (catch_up.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
@@ -139,6 +140,9 @@
 /* The first that takes events whose data has more than FEATURE_SMALL_EVENT_BYTES. */
 #define FEATURE_LEVEL_LARGE_EVENTS 3
 #define FEATURE_SMALL_EVENT_BYTES  (256u << 10)
+
+/* The first that knows compressed events, and the short records of events and their ids. */
+#define FEATURE_LEVEL_COMPRESSED_EVENTS 3
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

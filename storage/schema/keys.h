@@ -21,7 +21,7 @@ enum key_kind {
     KEY_SESSION = 5,         /* namespace id, session id -> session_row */
     KEY_SESSION_INDEX = 6,   /* see key_session_index() */
     KEY_TOMBSTONE = 7,       /* namespace id, session id: deleted less than a day ago */
-    KEY_EVENT = 8,           /* object id of the session, seq -> event_row */
+    KEY_EVENT = 8,           /* object id of the session, seq -> event_record.h */
     KEY_EVENT_ID = 9,        /* object id of the session, event id */
     KEY_ITEM = 10,           /* namespace id, key -> see item_record.h */
     KEY_IDEMPOTENCY = 11,    /* namespace id, key -> see idempotency.h */

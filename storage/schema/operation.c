@@ -1,5 +1,7 @@
 #include "storage/schema/operation.h"
 
+#include <xxhash.h>
+
 #include "storage/schema/feature.h"
 #include "storage/schema/operation_codec.h"
 #include "storage/schema/rights.h"
@@ -45,14 +47,32 @@ static unsigned issuer_level(const struct issuer_operation *issuer)
     return level;
 }
 
-static bool has_large_event(const struct append_operation *append)
+void new_event_hash(const struct new_event *event, uint64_t hash[2])
 {
+    XXH128_hash_t both = {.low64 = event->plain_hash[0], .high64 = event->plain_hash[1]};
+
+    if (event->plain_bytes == 0) {
+        XXH64_hash_t type = XXH3_64bits(event->type.data, event->type.size);
+
+        both = XXH3_128bits_withSeed(event->data.data, event->data.size, type);
+    }
+    hash[0] = both.low64;
+    hash[1] = both.high64;
+}
+
+static unsigned append_level(const struct append_operation *append)
+{
+    unsigned level = FEATURE_LEVEL_FIRST;
+
     for (uint32_t i = 0; i < append->n_events; i++) {
         if (append->events[i].data.size > FEATURE_SMALL_EVENT_BYTES) {
-            return true;
+            level = highest(level, FEATURE_LEVEL_LARGE_EVENTS);
+        }
+        if (append->events[i].plain_bytes > 0) {
+            level = highest(level, FEATURE_LEVEL_COMPRESSED_EVENTS);
         }
     }
-    return false;
+    return level;
 }
 
 unsigned operation_feature_level(const struct operation *operation)
@@ -77,8 +97,8 @@ unsigned operation_feature_level(const struct operation *operation)
         operation->item.value.size > FEATURE_FIRST_ITEM_BYTES) {
         level = highest(level, FEATURE_LARGE_LEVEL);
     }
-    if (operation->kind == OPERATION_EVENTS_APPEND && has_large_event(&operation->append)) {
-        level = highest(level, FEATURE_LEVEL_LARGE_EVENTS);
+    if (operation->kind == OPERATION_EVENTS_APPEND) {
+        level = highest(level, append_level(&operation->append));
     }
     if (operation->kind == OPERATION_ISSUER_PUT || operation->kind == OPERATION_ISSUER_PATCH) {
         level = highest(level, issuer_level(&operation->issuer));

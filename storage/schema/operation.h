@@ -156,8 +156,14 @@ struct session_fields {
 struct new_event {
     struct slice id; /* Empty: none. All events of an append have one, or none has. */
     struct slice type;
-    struct slice data; /* JSON. */
+    struct slice data; /* JSON, or its frames (storage/state/event_frames.h). */
+    /* If the data is compressed: its size and new_event_hash() before that. Else 0. */
+    uint32_t plain_bytes;
+    uint64_t plain_hash[2];
 };
+
+/* The hash of the type and the plain data, by which a repeated event is recognized. */
+void new_event_hash(const struct new_event *event, uint64_t hash[2]);
 
 struct item_operation {
     struct slice key; /* With DELETE_PREFIX: the prefix. */

@@ -3,6 +3,8 @@
  *                  [bytes session, bytes user, 32]
  *   ttl            u8 kind, [u64 ms]
  *   text field     u8 kind, [bytes]
+ *   event          bytes id, bytes type, u32 size of the data [| 1 << 31: it is compressed],
+ *                  the data, [u32 plain size, u64 and u64 plain hash]
  *
  * What is in brackets is there only if a flag or kind before it says so. */
 #include "storage/schema/operation_codec.h"
@@ -25,6 +27,9 @@
 
 /* Added to the kind of an issuer's origins. */
 #define CLAIM_FOLLOWS 128u
+
+/* Added to the size of an event's data. */
+#define IS_COMPRESSED (1u << 31)
 
 /* Flags of an append and of a deletion of events. */
 #define FLAG_EXPECTED 1u
@@ -375,6 +380,21 @@ const struct operation_body operation_body_session_patch = {put_session, get_ses
 
 /* --- Events ----------------------------------------------------------------------------------- */
 
+static void put_event(struct buffer *buffer, const struct new_event *event)
+{
+    wire_put_bytes(buffer, event->id);
+    wire_put_bytes(buffer, event->type);
+    if (event->plain_bytes == 0) {
+        wire_put_bytes(buffer, event->data);
+        return;
+    }
+    wire_put_u32(buffer, (uint32_t)event->data.size | IS_COMPRESSED);
+    buffer_append_slice(buffer, event->data);
+    wire_put_u32(buffer, event->plain_bytes);
+    wire_put_u64(buffer, event->plain_hash[0]);
+    wire_put_u64(buffer, event->plain_hash[1]);
+}
+
 static void put_append(struct buffer *buffer, const struct operation *operation)
 {
     const struct append_operation *append = &operation->append;
@@ -399,10 +419,26 @@ static void put_append(struct buffer *buffer, const struct operation *operation)
     }
     wire_put_u32(buffer, append->n_events);
     for (uint32_t i = 0; i < append->n_events; i++) {
-        wire_put_bytes(buffer, append->events[i].id);
-        wire_put_bytes(buffer, append->events[i].type);
-        wire_put_bytes(buffer, append->events[i].data);
+        put_event(buffer, &append->events[i]);
     }
+}
+
+static void get_event_data(struct decoder *decoder, struct new_event *event)
+{
+    uint32_t size = wire_get_u32(&decoder->reader);
+
+    event->data = wire_get_raw(&decoder->reader, size & ~IS_COMPRESSED);
+    decoder_require(decoder, event->data.size <= LIMIT_EVENT_DATA_BYTES, "event too large");
+    decoder_require(decoder, event->data.size > 0, "event without data");
+    if ((size & IS_COMPRESSED) == 0) {
+        return;
+    }
+    event->plain_bytes = wire_get_u32(&decoder->reader);
+    event->plain_hash[0] = wire_get_u64(&decoder->reader);
+    event->plain_hash[1] = wire_get_u64(&decoder->reader);
+    decoder_require(decoder, event->plain_bytes <= LIMIT_EVENT_DATA_BYTES, "event too large");
+    decoder_require(decoder, event->plain_bytes > event->data.size,
+                    "a compressed event that is not smaller than its data");
 }
 
 static void get_event(struct decoder *decoder, struct new_event *event)
@@ -411,13 +447,13 @@ static void get_event(struct decoder *decoder, struct new_event *event)
     decoder_require(decoder, event->id.size == 0 || grammar_is_id(event->id), "invalid event id");
     event->type = wire_get_bytes(&decoder->reader);
     decoder_require(decoder, grammar_is_event_type(event->type), "invalid event type");
-    event->data = get_limited(decoder, LIMIT_EVENT_DATA_BYTES, "event too large");
-    decoder_require(decoder, event->data.size > 0, "event without data");
+    get_event_data(decoder, event);
 }
 
 static void get_events(struct decoder *decoder, struct append_operation *append)
 {
     uint32_t n_events = wire_get_u32(&decoder->reader);
+    uint64_t plain_bytes = 0;
 
     decoder_require(decoder, n_events > 0 && n_events <= LIMIT_APPEND_EVENTS,
                     "number of events out of range");
@@ -430,7 +466,10 @@ static void get_events(struct decoder *decoder, struct append_operation *append)
         get_event(decoder, &append->events[i]);
         decoder_require(decoder, (append->events[i].id.size > 0) == (append->events[0].id.size > 0),
                         "some events have an id, others have none");
+        plain_bytes += append->events[i].plain_bytes;
     }
+    decoder_require(decoder, plain_bytes <= LIMIT_COMMAND_BYTES,
+                    "compressed events that would not fit into a command");
 }
 
 static void get_append(struct decoder *decoder, struct operation *operation)

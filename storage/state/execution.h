@@ -42,10 +42,10 @@ struct agent_tally {
 
 /* Small commands can read and write large values, and all that an entry writes stays in memory
  * until its end. So execution counts the work of an entry: the items that it reads and writes, the
- * states of sessions that it merges, its results, and a fixed amount for each change. Beyond
- * EXECUTION_WORK_BYTES, the remaining commands of clients are not executed but get
- * OUTCOME_DEFERRED, and their nodes send them again. All nodes must count alike: a change to what
- * is counted needs a feature level. */
+ * states of sessions that it merges, the events that it decompresses, its results, and a fixed
+ * amount for each change. Beyond EXECUTION_WORK_BYTES, the remaining commands of clients are not
+ * executed but get OUTCOME_DEFERRED, and their nodes send them again. All nodes must count alike: a
+ * change to what is counted needs a feature level. */
 #define EXECUTION_WORK_LEVEL   3
 #define EXECUTION_WORK_BYTES   (32u << 20)
 #define EXECUTION_CHANGE_BYTES 1024u

@@ -30,12 +30,6 @@ static uint8_t flags_of(const struct item_row *row)
     return flags;
 }
 
-static void put_text(struct buffer *payload, struct slice text)
-{
-    wire_put_varint(payload, text.size);
-    buffer_append_slice(payload, text);
-}
-
 void item_record_encode(const struct item_row *row, unsigned feature_level, struct buffer *payload)
 {
     uint8_t flags = flags_of(row);
@@ -50,24 +44,16 @@ void item_record_encode(const struct item_row *row, unsigned feature_level, stru
     wire_put_varint(payload, row->created_at_ms);
     wire_put_varint(payload, row->updated_at_ms - row->created_at_ms);
     if ((flags & FLAG_TYPE) != 0) {
-        put_text(payload, row->content_type);
+        wire_put_short_bytes(payload, row->content_type);
     }
     if ((flags & FLAG_USER) != 0) {
-        put_text(payload, row->user_id);
+        wire_put_short_bytes(payload, row->user_id);
     }
     if ((flags & FLAG_EXPIRES) != 0) {
         wire_put_varint(payload, row->ttl_ms);
         wire_put_varint(payload, row->expires_at_ms);
     }
     buffer_append_slice(payload, row->value);
-}
-
-static struct slice get_text(struct wire_reader *reader)
-{
-    uint64_t size = wire_get_varint(reader);
-
-    reader->failed = reader->failed || size > reader->rest.size;
-    return wire_get_raw(reader, (size_t)size);
 }
 
 static enum status decode_short(struct wire_reader *reader, struct item_row *row)
@@ -81,9 +67,10 @@ static enum status decode_short(struct wire_reader *reader, struct item_row *row
     row->revision = wire_get_varint(reader);
     row->created_at_ms = wire_get_varint(reader);
     row->updated_at_ms = row->created_at_ms + wire_get_varint(reader);
-    row->content_type = (flags & FLAG_TYPE) != 0 ? get_text(reader) : usual_type(row->content);
+    row->content_type =
+        (flags & FLAG_TYPE) != 0 ? wire_get_short_bytes(reader) : usual_type(row->content);
     if ((flags & FLAG_USER) != 0) {
-        row->user_id = get_text(reader);
+        row->user_id = wire_get_short_bytes(reader);
     }
     if ((flags & FLAG_EXPIRES) != 0) {
         row->ttl_ms = wire_get_varint(reader);

@@ -23,12 +23,14 @@ enum status view_begin(struct store *store, struct view *view, struct error *err
 void view_end(struct view *view)
 {
     txn_end_read(view->txn);
+    event_decompressor_shrink(&view->decompressor);
     view->state = NULL;
 }
 
 void view_close(struct view *view)
 {
     txn_reader_close(view->txn);
+    event_decompressor_close(&view->decompressor);
     view->txn = NULL;
     view->state = NULL;
 }

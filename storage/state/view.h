@@ -8,6 +8,7 @@
 
 #include "storage/schema/rows.h"
 #include "storage/kv/store.h"
+#include "storage/state/event_frames.h"
 
 struct view {
     struct txn *txn; /* NULL before the first view_begin() of the thread. */
@@ -18,6 +19,7 @@ struct view {
     uint64_t now_ms;
     uint64_t awaited_ms;    /* 0: there was none. */
     uint64_t scanned_bytes; /* Of the records that lists have read since view_begin(). */
+    struct event_decompressor decompressor; /* For view_events(); view_close() closes it. */
 };
 
 MUST_USE enum status view_begin(struct store *store, struct view *view, struct error *error);
@@ -67,14 +69,18 @@ MUST_USE enum status view_items_between(struct view *view, uint64_t namespace_id
                                         struct buffer *position, item_row_cb cb, void *data);
 
 typedef bool (*event_row_cb)(void *data, const struct event_row *row);
-/* Events of @session with after_seq < seq < before_seq (0 and UINT64_MAX: no bound). */
+/* Events of @session with after_seq < seq < before_seq (0 and UINT64_MAX: no bound). The data of
+ * a row is plain, and valid only until @cb returns. */
 MUST_USE enum status view_events(struct view *view, const struct session_row *session,
                                  uint64_t after_seq, uint64_t before_seq, enum list_order order,
                                  struct buffer *position, event_row_cb cb, void *data);
-/* The data of an event that view_events() has shown before, read with txn_get_unchecked(). The
- * event may have been rewound or trimmed since. STATUS_NOT_FOUND. */
+/* A part of the data of an event that view_events() has shown before, read with
+ * txn_get_unchecked(): from @offset on, at least @size bytes or all that are left. It is valid
+ * until the next event is read. The event may have been rewound or trimmed since.
+ * STATUS_NOT_FOUND. */
 MUST_USE enum status view_event_data_unchecked(struct view *view, const struct session_row *session,
-                                               uint64_t seq, struct slice *data);
+                                               uint64_t seq, size_t offset, size_t size,
+                                               struct slice *data);
 
 enum session_sort { SESSION_SORT_CREATED, SESSION_SORT_UPDATED };
 

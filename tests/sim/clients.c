@@ -5,6 +5,7 @@
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
+#include "storage/schema/feature.h"
 #include "tests/sim/cluster_private.h"
 
 #define CLIENT_LIMIT 400u /* Requests of one node that are under way. */
@@ -84,6 +85,9 @@ static void send_try(struct node *node, struct request *request)
         cluster->ops = memory_resize(cluster->ops, (cluster->n_ops + GROWTH) * sizeof(struct op *));
     }
     request->tries++;
+    /* Every other try is plain, as from a node whose view of the level is old. */
+    request->compresses = cluster->options.has_upgrades && cluster->n_ops % 2 == 0 &&
+                          cluster->last_level >= FEATURE_LEVEL_COMPRESSED_EVENTS;
     op->cluster = cluster;
     op->request = request;
     op->number = cluster->n_ops;

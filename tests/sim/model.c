@@ -6,6 +6,7 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "api/dispatch/event_compressor.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "storage/schema/command.h"
@@ -198,6 +199,8 @@ static unsigned encode_append(struct command *command, const struct request *req
     char ids[MAX_EVENTS][48];
     char session[24];
     char *data[MAX_EVENTS] = {NULL};
+    struct event_compressor compressor = {.zstd = NULL};
+    struct arena frames = {.chunks = NULL};
     unsigned level;
 
     model_session_id(request->target, session);
@@ -218,7 +221,12 @@ static unsigned encode_append(struct command *command, const struct request *req
         (struct text_field){.kind = FIELD_SET, .value = slice_of_string("agent")};
     append->create.user_id =
         (struct text_field){.kind = FIELD_SET, .value = slice_of_string(label)};
+    if (request->compresses) {
+        (void)event_compressor_run(&compressor, command, &frames); /* Small events stay plain. */
+    }
     level = encode(command, request, buffer);
+    event_compressor_close(&compressor);
+    arena_close(&frames);
     for (unsigned i = 0; i < request->n_events; i++) {
         free(data[i]);
     }

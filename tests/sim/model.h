@@ -34,6 +34,7 @@ struct request {
     bool has_ids;      /* Event ids. */
     bool has_epoch;    /* APPEND: needs the feature level that brought it. So does the next one. */
     bool has_user;     /* APPEND: the session has to be the user's, or new. */
+    bool compresses;   /* APPEND: in this try, as its node has seen the feature level for that. */
     uint64_t user;     /* The number of the try that made him, or gave him the session. */
     uint64_t ttl_ms;   /* 0: none. */
     uint64_t tag;      /* REQUEST_PUT_IF_MATCH. */

@@ -12,7 +12,9 @@
 #include <cmocka.h>
 #include <jansson.h>
 
+#include "api/dispatch/event_compressor.h"
 #include "base/core/limits.h"
+#include "storage/schema/feature.h"
 #include "tests/lib/archive/mirror_fixture.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/base/process.h"
@@ -122,6 +124,41 @@ static void the_largest_events_are_mirrored(void **state)
     free(data);
     mirror_fixture_check(f);
     assert_int_equal(postgres_fixture_count(f->pg, "FROM events WHERE session_id = 'large'"), 6);
+}
+
+static void compressed_events_are_mirrored_as_they_were_sent(void **state)
+{
+    struct mirror_fixture *f = *state;
+    struct event_compressor compressor = {.zstd = NULL};
+    struct arena frames = {.chunks = NULL};
+    struct buffer data = BUFFER_EMPTY;
+    struct new_event events[2] = {{.type = slice_of_string("t")}, {.type = slice_of_string("t")}};
+    struct operation append = {.kind = OPERATION_EVENTS_APPEND,
+                               .append = {.session_id = slice_of_string("z"),
+                                          .n_events = 2,
+                                          .events = events,
+                                          .has_create = true}};
+    struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = FEATURE_LEVEL};
+    struct command command = {.n_operations = 1, .operations = &append};
+
+    buffer_append_format(&data, "\"%1000s\"\"%100000s\"", "first", "second");
+    events[0].data = slice_of(data.data, 1002);
+    events[1].data = slice_from(buffer_slice(&data), 1002);
+    assert_true(event_compressor_run(&compressor, &command, &frames));
+    state_operate(f->state, &raise);
+    state_operate(f->state, &append); /* These are copied, and the next are followed. */
+    mirror_fixture_begin(f);
+    mirror_fixture_await(f);
+    state_operate(f->state, &append);
+
+    mirror_fixture_check(f);
+    assert_int_equal(postgres_fixture_count(f->pg, "FROM events WHERE data #>> '{}' = CASE seq % 2 "
+                                                   "WHEN 1 THEN lpad('first', 1000) "
+                                                   "ELSE lpad('second', 100000) END"),
+                     4);
+    buffer_close(&data);
+    arena_close(&frames);
+    event_compressor_close(&compressor);
 }
 
 static void two_that_mirror_at_once_do_no_harm(void **state)
@@ -383,6 +420,7 @@ int main(void)
         TEST(a_state_that_is_there_is_copied),
         TEST(what_jsonb_cannot_hold_is_there_as_text),
         TEST(the_largest_events_are_mirrored),
+        TEST(compressed_events_are_mirrored_as_they_were_sent),
         TEST(two_that_mirror_at_once_do_no_harm),
         TEST(who_is_not_chosen_stands_by),
         TEST(who_is_not_chosen_stands_in),

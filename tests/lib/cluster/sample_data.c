@@ -230,8 +230,9 @@ static void write_much(struct http_client *client, const char *ns)
                                            .has_body = true});
     buffer_clear(&body);
     buffer_append_string(&body, "{\"create\":{},\"events\":[");
-    for (unsigned i = 0; i < MANY_EVENTS; i++) {
-        buffer_append_format(&body, "%s{\"type\":\"t\",\"data\":%u}", i == 0 ? "" : ",", i);
+    buffer_append_format(&body, "{\"type\":\"t\",\"data\":\"%2000s\"}", "compressible");
+    for (unsigned i = 1; i < MANY_EVENTS; i++) {
+        buffer_append_format(&body, ",{\"type\":\"t\",\"data\":%u}", i);
     }
     buffer_append_string(&body, "]}");
     buffer_append_byte(&body, '\0');

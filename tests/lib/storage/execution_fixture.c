@@ -62,6 +62,7 @@ int execution_fixture_teardown(void **state)
     struct execution_fixture *f = *state;
 
     execution_close(&f->execution);
+    event_decompressor_close(&f->view.decompressor);
     txn_abort(f->execution.txn);
     store_close(f->store);
     scratch_remove(f->directory);

@@ -95,6 +95,7 @@ static void on_session(struct walk *walk, struct slice payload)
         row.id.size + row.metadata.size + (state_bytes > 0 ? state_bytes : strlen("{}"));
     CHECK(view_events(&view, &row, 0, UINT64_MAX, ORDER_ASC, &position, on_event, walk) ==
           STATUS_OK);
+    event_decompressor_close(&view.decompressor);
     buffer_close(&position);
 }
 

@@ -143,8 +143,10 @@ static void operations_on_sessions(void **state)
 static void operations_on_events(void **state)
 {
     struct new_event event = {.type = TEXT("type"), .data = TEXT("{}")};
-    struct new_event events[] = {{TEXT("e1"), TEXT("type"), TEXT("{\"n\":1}")},
-                                 {TEXT("e2"), TEXT("other"), TEXT("[2]")}};
+    struct new_event events[] = {
+        {.id = TEXT("e1"), .type = TEXT("type"), .data = TEXT("{\"n\":1}")},
+        {.id = TEXT("e2"), .type = TEXT("other"), .data = TEXT("[2]")}};
+    struct new_event mixed[] = {{TEXT("e0"), TEXT("type"), TEXT("frames"), 600, {7, 8}}, events[0]};
     struct append_operation append = {.session_id = TEXT("s1"), .n_events = 1, .events = &event};
     struct append_operation all = {.session_id = TEXT("s1"),
                                    .n_events = 2,
@@ -164,6 +166,10 @@ static void operations_on_events(void **state)
                     (struct operation){OPERATION_EVENTS_APPEND, .append = append});
     check_operation("events_append-all", "ns",
                     (struct operation){OPERATION_EVENTS_APPEND, .append = all});
+    append.n_events = 2;
+    append.events = mixed;
+    check_operation("events_append-compressed", "ns",
+                    (struct operation){OPERATION_EVENTS_APPEND, .append = append});
     check_operation("events_delete", "ns",
                     (struct operation){OPERATION_EVENTS_DELETE, .trim = trim});
     check_operation("events_delete-all", "ns",

@@ -57,8 +57,10 @@ static struct operation append_two(void)
 {
     static struct new_event events[2];
 
-    events[0] = (struct new_event){TEXT("e1"), TEXT("type"), TEXT("{\"n\":1}")};
-    events[1] = (struct new_event){TEXT("e2"), TEXT("type"), TEXT("{\"n\":2}")};
+    events[0] =
+        (struct new_event){.id = TEXT("e1"), .type = TEXT("type"), .data = TEXT("{\"n\":1}")};
+    events[1] =
+        (struct new_event){.id = TEXT("e2"), .type = TEXT("type"), .data = TEXT("{\"n\":2}")};
     return (struct operation){
         OPERATION_EVENTS_APPEND,
         .append = {.session_id = TEXT("s1"), .n_events = 2, .events = events}};

@@ -265,21 +265,35 @@ static void a_frame_does_not_end_if_its_record_fails_the_second_check(void **sta
     is_large_damaged = false;
 }
 
+/* The api thread has not seen the feature level rise, so it stores large records. */
+static int setup_without_compression(void **state)
+{
+    int result = api_setup(state);
+    struct api_fixture *f = *state;
+
+    f->thread.status = f->node->status;
+    f->thread.status.feature_level = FEATURE_LEVEL_COMPRESSED_EVENTS - 1;
+    f->thread.status_expires_ms = UINT64_MAX;
+    return result;
+}
+
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
+#define TEST(name)  cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
+#define PLAIN(name) cmocka_unit_test_setup_teardown(name, setup_without_compression, api_teardown)
+#define BOTH(name)  TEST(name), PLAIN(name)
     const struct CMUnitTest tests[] = {
-        TEST(an_event_can_fill_a_request_and_a_page),
+        BOTH(an_event_can_fill_a_request_and_a_page),
         TEST(a_large_event_needs_its_feature_level),
-        TEST(a_large_event_is_recognized_by_its_id),
-        TEST(a_transaction_appends_and_reads_large_events),
-        TEST(a_large_event_counts_for_the_quota),
-        TEST(a_stream_checks_a_large_event_twice_and_not_for_each_piece),
-        TEST(line_ends_are_escaped_wherever_a_piece_ends),
-        TEST(a_frame_does_not_end_if_its_event_is_rewound),
-        TEST(a_frame_does_not_end_if_its_session_is_deleted),
-        TEST(a_frame_does_not_end_if_another_session_gets_the_id),
-        TEST(a_frame_does_not_end_if_its_record_fails_the_second_check),
+        BOTH(a_large_event_is_recognized_by_its_id),
+        BOTH(a_transaction_appends_and_reads_large_events),
+        BOTH(a_large_event_counts_for_the_quota),
+        PLAIN(a_stream_checks_a_large_event_twice_and_not_for_each_piece),
+        BOTH(line_ends_are_escaped_wherever_a_piece_ends),
+        BOTH(a_frame_does_not_end_if_its_event_is_rewound),
+        BOTH(a_frame_does_not_end_if_its_session_is_deleted),
+        BOTH(a_frame_does_not_end_if_another_session_gets_the_id),
+        PLAIN(a_frame_does_not_end_if_its_record_fails_the_second_check),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

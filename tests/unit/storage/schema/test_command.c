@@ -136,8 +136,10 @@ static struct operation make_operation(enum operation_kind kind)
         operation.session.fields = make_fields();
         break;
     case OPERATION_EVENTS_APPEND:
-        events[0] = (struct new_event){TEXT("e1"), TEXT("message"), TEXT("{}")};
-        events[1] = (struct new_event){TEXT("e2"), TEXT("message"), TEXT("[1]")};
+        events[0] =
+            (struct new_event){.id = TEXT("e1"), .type = TEXT("message"), .data = TEXT("{}")};
+        events[1] =
+            (struct new_event){.id = TEXT("e2"), .type = TEXT("message"), .data = TEXT("[1]")};
         operation.append = (struct append_operation){.session_id = TEXT("s1"),
                                                      .n_events = 2,
                                                      .events = events,
@@ -349,6 +351,28 @@ static void items_out_of_limits_are_refused(void **state)
     bad = good;
     bad.preconditions.if_match.kind = CONDITION_TAGS + 1;
     assert_int_equal(try_operation(bad), STATUS_UNSUPPORTED);
+}
+
+static void compressed_events_count_with_their_plain_size(void **state)
+{
+    struct new_event two[] = {{.type = TEXT("t"), .data = TEXT("frames"), .plain_bytes = 7},
+                              {.type = TEXT("t"), .data = TEXT("1")}};
+    struct operation operation = make_operation(OPERATION_EVENTS_APPEND);
+
+    (void)state;
+    operation.append.events = two;
+    operation.append.n_events = 2;
+    assert_int_equal(operation_feature_level(&operation), FEATURE_LEVEL_COMPRESSED_EVENTS);
+    assert_int_equal(try_operation(operation), STATUS_OK);
+    two[0].plain_bytes--;
+    assert_int_equal(try_operation(operation), STATUS_CORRUPT);
+    two[0].plain_bytes = LIMIT_EVENT_DATA_BYTES + 1;
+    assert_int_equal(try_operation(operation), STATUS_CORRUPT);
+    two[0].plain_bytes--;
+    two[1].plain_bytes = LIMIT_COMMAND_BYTES - LIMIT_EVENT_DATA_BYTES;
+    assert_int_equal(try_operation(operation), STATUS_OK);
+    two[1].plain_bytes++;
+    assert_int_equal(try_operation(operation), STATUS_CORRUPT);
 }
 
 static void events_out_of_limits_are_refused(void **state)
@@ -570,6 +594,7 @@ int main(void)
         cmocka_unit_test(append_keeps_every_field),
         cmocka_unit_test(sessions_out_of_limits_are_refused),
         cmocka_unit_test(items_out_of_limits_are_refused),
+        cmocka_unit_test(compressed_events_count_with_their_plain_size),
         cmocka_unit_test(events_out_of_limits_are_refused),
         cmocka_unit_test(operations_stay_in_their_kind_of_namespace),
         cmocka_unit_test(maintenance_is_bounded),
