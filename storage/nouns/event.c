@@ -372,14 +372,15 @@ static enum status write_events(struct append *append, struct session_row *log)
         const struct new_event *wanted = &append->wanted->events[i];
         struct event_record event = record_of(append, wanted);
         struct key key;
-        enum status status;
+        enum status status = STATUS_OK;
 
         log_advance(log, &event);
         buffer_clear(&execution->row);
         event_record_encode(&event, execution->feature_level, &execution->row);
         key = key_event(object_id, event.row.seq);
-        status = txn_put(execution->txn, key_slice(&key), buffer_slice(&execution->row));
-        if (status == STATUS_OK && wanted->id.size > 0) {
+        /* Neither object ids nor the numbers of a log are used again. */
+        txn_add(execution->txn, key_slice(&key), buffer_slice(&execution->row));
+        if (wanted->id.size > 0) {
             id.seq = event.row.seq;
             new_event_hash(wanted, id.hash);
             status = put_event_id(execution, object_id, wanted->id, &id);
