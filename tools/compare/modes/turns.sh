@@ -53,9 +53,10 @@ fill_holdfast() {
     stop_turns_holdfast
 }
 
-# load_turns_SYSTEM prints "TURNS RATE P50 P99".
+# load_turns_SYSTEM prints "TURNS RATE P50 P99", and sets start_us to the processor time that the servers have used before the first turn.
 load_turns_holdfast() {
     local line
+    start_us=$(ticks_us 14 "${pids[@]}")
     line=$(bench_turns --duration "$seconds") || die 'the turns failed'
     [[ $line =~ \"rate_per_s\":([^,]*).*\"p50\":([^,]*).*\"p99\":([^,]*).*\"turns\":([0-9]*) ]] || die "not understood: $line"
     echo "${BASH_REMATCH[4]} ${BASH_REMATCH[*]:1:3}"
@@ -120,20 +121,35 @@ fill_postgres() {
     stop_turns_postgres
 }
 
+# It replaces the shell, so call it in the background.
 pgbench_turns() {
-    (postgres_program pgbench -h 127.0.0.1 -p "$postgres_port" -U bench -n -M prepared -T "$seconds" "$@" postgres \
-        >>"$work/pgbench.log" 2>&1) || die "pgbench failed: $(tail -n 5 "$work/pgbench.log")"
+    postgres_program pgbench -h 127.0.0.1 -p "$postgres_port" -U bench -n -M prepared "$@" postgres >>"$work/pgbench.log" 2>&1
 }
 
-# A turn counts if its answer is stored.
+# Prints the processes of the primary once pgbench has made all its connections, after which it sends its first statement.
+postgres_processes() {
+    ask_postgres "SELECT pid FROM pg_stat_activity WHERE application_name <> 'psql' AND backend_type <> 'autovacuum worker'
+        AND EXISTS (SELECT FROM pg_stat_activity WHERE application_name = 'pgbench' AND query <> '')" | grep . >"$work/processes"
+}
+
+# Making the connections takes seconds, so the round begins after that. SIGALRM ends pgbench as the end of its time does. A turn
+# counts if its answer is stored.
 load_turns_postgres() {
-    local before after expiry
+    local before after clients expiry
+    local -a processes
     before=$(<"$work/postgres/turns")
-    pgbench_turns -f "$work/postgres/expire.sql" &
+    pgbench_turns -f "$work/postgres/turn.sql" -T $((seconds + 600)) -c $turn_clients -l --log-prefix "$work/postgres/latency" -D n=0 \
+        -D clients=$turn_clients -D texts=$turn_texts -D sessions=$((row_sessions[row] + before / 10)) &
+    clients=$!
+    await 'pgbench did not connect' "$work/pgbench.log" postgres_processes
+    mapfile -t processes <"$work/processes"
+    start_us=$(($(ticks_us 14 "$postgres_pid" "$standby_pid" "${processes[@]}") + $(ticks_us 16 "$postgres_pid")))
+    pgbench_turns -f "$work/postgres/expire.sql" -T "$seconds" &
     expiry=$!
-    pgbench_turns -f "$work/postgres/turn.sql" -c $turn_clients -l --log-prefix "$work/postgres/latency" -D n=0 \
-        -D clients=$turn_clients -D texts=$turn_texts -D sessions=$((row_sessions[row] + before / 10))
-    wait $expiry
+    sleep "$seconds"
+    kill -ALRM $clients || true # If it has failed, "wait" reports that.
+    wait $clients || die "pgbench failed: $(tail -n 5 "$work/pgbench.log")"
+    wait $expiry || die "pgbench failed: $(tail -n 5 "$work/pgbench.log")"
     after=$(ask_postgres 'SELECT count(*) FROM events WHERE id IS NOT NULL')
     [ "$after" -gt "$before" ] || die 'PostgreSQL completed no turn'
     echo "$after" >"$work/postgres/turns"
@@ -184,7 +200,6 @@ measure_row() {
     "start_turns_$name"
     sync -f "$work"
     sectors=$(sectors_written)
-    start_us=$(ticks_us 14 "${pids[@]}" ${postgres_pid:+"$postgres_pid" "$standby_pid"})
     began_us=$(ticks_us 16 $$)
     "load_turns_$name" >"$work/result"
     loaded_us=$(ticks_us 16 $$)
