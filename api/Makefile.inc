@@ -166,6 +166,7 @@ unit_tests += \
 	tests/unit/api/data/test_sessions_api \
 	tests/unit/api/data/test_transactions_api \
 	tests/unit/api/dispatch/test_compressed_events \
+	tests/unit/api/data/test_turn_costs \
 	tests/unit/api/dispatch/test_large_writes \
 	tests/unit/api/dispatch/test_random_requests \
 	tests/unit/api/dispatch/test_router \
@@ -240,6 +241,7 @@ tests_unit_api_data_test_transactions_api_SOURCES = tests/unit/api/data/test_tra
 tests_unit_api_dispatch_test_compressed_events_SOURCES = \
 	tests/unit/api/dispatch/test_compressed_events.c $(FAKE_NODE)
 tests_unit_api_dispatch_test_compressed_events_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=ZSTD_decompressDCtx
+tests_unit_api_data_test_turn_costs_SOURCES = tests/unit/api/data/test_turn_costs.c $(FAKE_NODE)
 tests_unit_api_dispatch_test_large_writes_SOURCES = tests/unit/api/dispatch/test_large_writes.c $(FAKE_NODE)
 tests_unit_api_dispatch_test_random_requests_SOURCES = \
 	tests/unit/api/dispatch/test_random_requests.c tests/lib/api/random_requests.c \
