@@ -140,7 +140,7 @@ enum status session_index_move(struct txn *txn, uint64_t namespace_id,
         if (status == STATUS_OK && stands) {
             struct key key = key_session_index(&to);
 
-            status = txn_put(txn, key_slice(&key), now->id);
+            txn_add(txn, key_slice(&key), now->id); /* A session has one entry in each index. */
         }
         if (status != STATUS_OK) {
             return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
