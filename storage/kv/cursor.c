@@ -92,7 +92,10 @@ static void place_table(struct cursor *cursor, struct layer *layer, struct slice
     struct memtable_node *node;
 
     if (cursor->txn->is_write) {
-        memtable_sort(cursor->txn->layers.active);
+        /* A walk that starts within its limit sees no other keys. */
+        memtable_sort_for(cursor->txn->layers.active, slice_starts_with(key, cursor->prefix)
+                                                          ? cursor->prefix
+                                                          : slice_of(NULL, 0));
     }
     if (cursor->direction == BACKWARD) {
         node = memtable_seek_before(layer->table, key);

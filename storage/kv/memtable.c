@@ -499,6 +499,16 @@ void memtable_sort(struct memtable *table)
     table->n_unsorted = 0;
 }
 
+void memtable_sort_for(struct memtable *table, struct slice prefix)
+{
+    for (unsigned i = 0; i < table->n_unsorted; i++) {
+        if (slice_starts_with(memtable_key(table->unsorted[i].node), prefix)) {
+            memtable_sort(table);
+            return;
+        }
+    }
+}
+
 static struct memtable_node *find_or_add(struct memtable *table, struct slice key, bool is_deletion)
 {
     uint64_t hash = hash_of(key);

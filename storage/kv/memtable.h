@@ -44,6 +44,8 @@ void memtable_revert(const struct memtable_step *step);
 /* Walks may miss new keys until this is called, as many find their places faster together. The
  * writer calls it before it publishes a sequence, and before it walks itself. */
 void memtable_sort(struct memtable *table);
+/* The same, but only if a walk would miss a key that begins with @prefix. */
+void memtable_sort_for(struct memtable *table, struct slice prefix);
 
 /* The memory in use, and the number of keys: of the writer, or when nobody writes any more. */
 size_t memtable_bytes(const struct memtable *table);

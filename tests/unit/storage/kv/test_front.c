@@ -225,6 +225,27 @@ static void a_seek_does_not_pass_the_deletions_after_its_prefix(void **state)
     txn_commit(r.txn);
 }
 
+/* Keys that come out of order are put into the memtable's list later, several at a time. */
+static void a_seek_finds_the_newest_writes_after_a_seek_elsewhere(void **state)
+{
+    struct random_keys r = {.state = *state};
+    uint8_t key[] = {KIND, 2, 0};
+    const uint8_t empty[] = {KIND, 1};
+    struct slice elsewhere = slice_of(empty, sizeof empty);
+    struct slice prefix = slice_of(key, sizeof key - 1);
+    struct slice payload;
+    struct slice found;
+
+    begin(&r);
+    for (key[2] = 100; key[2] > 0; key[2]--) {
+        assert_int_equal(txn_put(r.txn, slice_of(key, sizeof key), prefix), STATUS_OK);
+        assert_int_equal(txn_seek(r.txn, elsewhere, elsewhere, &found, &payload), STATUS_END);
+        assert_int_equal(txn_seek(r.txn, prefix, prefix, &found, &payload), STATUS_OK);
+        assert_true(slice_equals(found, slice_of(key, sizeof key)));
+    }
+    txn_commit(r.txn);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -233,6 +254,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_reader_sees_the_first_record_of_its_moment, state_setup,
                                         state_teardown),
         cmocka_unit_test_setup_teardown(a_seek_does_not_pass_the_deletions_after_its_prefix,
+                                        state_setup, state_teardown),
+        cmocka_unit_test_setup_teardown(a_seek_finds_the_newest_writes_after_a_seek_elsewhere,
                                         state_setup, state_teardown),
     };
 
