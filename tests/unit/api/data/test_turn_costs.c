@@ -184,23 +184,21 @@ static void take_turns(struct chats *chats, uint64_t n)
 }
 
 /* The pages that hold records, however full they are. */
-static uint64_t stored_bytes(struct state_fixture *state)
+static uint64_t stored_bytes(const struct state_fixture *state)
 {
     MDB_env *env;
     MDB_txn *txn;
     MDB_dbi tree;
     MDB_stat stat;
 
-    state_close(state);
     assert_int_equal(mdb_env_create(&env), 0);
     assert_int_equal(mdb_env_set_maxdbs(env, 2), 0);
-    assert_int_equal(mdb_env_open(env, state->directory, MDB_RDONLY, 0), 0);
+    assert_int_equal(mdb_env_open(env, state->directory, MDB_RDONLY | MDB_NOLOCK, 0), 0);
     assert_int_equal(mdb_txn_begin(env, NULL, MDB_RDONLY, &txn), 0);
     assert_int_equal(mdb_dbi_open(txn, "state", 0, &tree), 0);
     assert_int_equal(mdb_stat(txn, tree, &stat), 0);
     mdb_txn_abort(txn);
     mdb_env_close(env);
-    state_open(state);
     return (stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages) * stat.ms_psize;
 }
 
