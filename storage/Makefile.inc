@@ -142,6 +142,7 @@ libstorage_a_SOURCES = \
 	storage/snapshot/image_spool_private.h \
 	storage/state/change.c storage/state/change.h \
 	storage/state/event_frames.c storage/state/event_frames.h \
+	storage/state/event_id.c storage/state/event_id.h \
 	storage/state/event_record.c storage/state/event_record.h \
 	storage/state/execution.c storage/state/execution.h \
 	storage/state/expiry.c storage/state/expiry.h \
@@ -242,6 +243,7 @@ unit_tests += \
 	tests/unit/storage/snapshot/test_image_import \
 	tests/unit/storage/snapshot/test_image_spool \
 	tests/unit/storage/state/test_change \
+	tests/unit/storage/state/test_event_id \
 	tests/unit/storage/state/test_event_record \
 	tests/unit/storage/state/test_expiry \
 	tests/unit/storage/state/test_item_record \

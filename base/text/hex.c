@@ -42,3 +42,41 @@ bool hex_read(const char *text, uint8_t *bytes, size_t size)
     }
     return text[2 * size] == '\0';
 }
+
+static bool follows_hyphen(size_t byte)
+{
+    return byte == 4 || byte == 6 || byte == 8 || byte == 10;
+}
+
+void hex_uuid(const uint8_t bytes[UUID_RAW_BYTES], char text[UUID_TEXT_BYTES + 1])
+{
+    for (size_t i = 0; i < UUID_RAW_BYTES; i++) {
+        if (follows_hyphen(i)) {
+            *text++ = '-';
+        }
+        hex_text(&bytes[i], 1, text);
+        text += 2;
+    }
+}
+
+static int lower_digit(uint8_t c)
+{
+    return c >= 'A' && c <= 'F' ? -1 : hex_digit(c);
+}
+
+bool hex_read_uuid(struct slice text, uint8_t bytes[UUID_RAW_BYTES])
+{
+    const uint8_t *at = text.data;
+
+    if (text.size < UUID_TEXT_BYTES) {
+        return false;
+    }
+    for (size_t i = 0; i < UUID_RAW_BYTES; i++, at += 2) {
+        if ((follows_hyphen(i) && *at++ != '-') || lower_digit(at[0]) < 0 ||
+            lower_digit(at[1]) < 0) {
+            return false;
+        }
+        bytes[i] = (uint8_t)(hex_digit(at[0]) * 16 + hex_digit(at[1]));
+    }
+    return true;
+}

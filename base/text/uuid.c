@@ -13,19 +13,9 @@ static void draw(uint8_t bytes[UUID_RAW_BYTES])
 
 void uuid_format(uint8_t bytes[UUID_RAW_BYTES], unsigned version, char text[UUID_TEXT_BYTES + 1])
 {
-    static const char digits[] = "0123456789abcdef";
-    char *at = text;
-
     bytes[6] = (uint8_t)((bytes[6] & 0x0f) | version << 4);
     bytes[8] = (uint8_t)((bytes[8] & 0x3f) | 0x80);
-    for (unsigned i = 0; i < UUID_RAW_BYTES; i++) {
-        if (i == 4 || i == 6 || i == 8 || i == 10) {
-            *at++ = '-';
-        }
-        *at++ = digits[bytes[i] >> 4];
-        *at++ = digits[bytes[i] & 15];
-    }
-    *at = '\0';
+    hex_uuid(bytes, text);
 }
 
 void uuid_make(char text[UUID_TEXT_BYTES + 1])

@@ -1,17 +1,16 @@
 #include "storage/nouns/draft.h"
 
-#include "storage/schema/keys.h"
 #include "storage/schema/origin.h"
+#include "storage/state/event_id.h"
 #include "storage/tasks/epoch.h"
 #include "storage/tasks/task.h"
 
 enum status draft_was_appended(struct view *view, const struct session_row *session,
                                struct slice event_id)
 {
-    struct key key = key_event_id(session->object_id, event_id);
-    struct slice payload;
+    struct event_id known;
 
-    return txn_get(view->txn, key_slice(&key), &payload);
+    return event_id_read(view->txn, session->object_id, event_id, &known);
 }
 
 enum status draft_attempt_is_over(struct view *view, uint64_t namespace_id, struct slice task_id,

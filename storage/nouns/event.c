@@ -5,74 +5,20 @@
 #include "base/core/check.h"
 #include "base/core/limits.h"
 #include "base/core/mutation.h"
-#include "base/core/wire.h"
 #include "storage/json/document.h"
-#include "storage/kv/row_format.h"
 #include "storage/nouns/event_log.h"
 #include "storage/nouns/operations.h"
 #include "storage/nouns/session.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/state/event_frames.h"
+#include "storage/state/event_id.h"
 #include "storage/state/expiry.h"
 
 /* --- Ids -------------------------------------------------------------------------------------- */
 
-/* What is remembered of an event id. */
-struct event_id {
-    uint64_t seq;
-    /* Of its append: */
-    uint64_t first_seq;
-    uint64_t last_seq;
-    bool session_created;
-    uint64_t hash[2]; /* Of type and data. */
-};
-
-static const struct row_field event_id_fields[] = {
-    ROW_FIELD(event_id, seq),      ROW_FIELD(event_id, first_seq),
-    ROW_FIELD(event_id, last_seq), ROW_FIELD(event_id, session_created),
-    ROW_FIELD(event_id, hash[0]),  ROW_FIELD(event_id, hash[1]),
-};
-static const struct row_format event_id_format = ROW_FORMAT(event_id_fields);
-
-/* From FEATURE_LEVEL_COMPRESSED_EVENTS on, an id is stored as this byte, seq and its distances to
- * first_seq and last_seq as varints, u8 session_created and the hash. Version 1 is the row. */
-#define EVENT_ID_SHORT 2
-
 /* Parsing and writing a document counts as this many times its size in work_bytes. */
 #define REWRITE_WEIGHT 8u
-
-static void encode_event_id(const struct event_id *known, unsigned feature_level,
-                            struct buffer *payload)
-{
-    if (feature_level < FEATURE_LEVEL_COMPRESSED_EVENTS) {
-        row_encode(&event_id_format, known, payload);
-        return;
-    }
-    wire_put_u8(payload, EVENT_ID_SHORT);
-    wire_put_varint(payload, known->seq);
-    wire_put_varint(payload, known->seq - known->first_seq);
-    wire_put_varint(payload, known->last_seq - known->seq);
-    wire_put_u8(payload, known->session_created ? 1 : 0);
-    wire_put_u64(payload, known->hash[0]);
-    wire_put_u64(payload, known->hash[1]);
-}
-
-static enum status decode_event_id(struct slice payload, struct event_id *known)
-{
-    struct wire_reader reader = wire_reader_of(payload);
-
-    if (wire_get_u8(&reader) != EVENT_ID_SHORT) {
-        return row_decode(&event_id_format, payload, known);
-    }
-    known->seq = wire_get_varint(&reader);
-    known->first_seq = known->seq - wire_get_varint(&reader);
-    known->last_seq = known->seq + wire_get_varint(&reader);
-    known->session_created = wire_get_u8(&reader) != 0;
-    known->hash[0] = wire_get_u64(&reader);
-    known->hash[1] = wire_get_u64(&reader);
-    return wire_done(&reader);
-}
 
 static bool has_hash(const struct new_event *event, const struct event_id *known)
 {
@@ -135,27 +81,6 @@ static bool has_contents(struct execution *execution, const struct new_event *ev
                                   : has_hash_if_rewritten(event, known);
 }
 
-static enum status get_event_id(struct txn *txn, uint64_t object_id, struct slice id,
-                                struct event_id *known)
-{
-    struct key key = key_event_id(object_id, id);
-    struct slice payload;
-    enum status status = txn_get(txn, key_slice(&key), &payload);
-
-    return status == STATUS_OK ? decode_event_id(payload, known) : status;
-}
-
-static enum status put_event_id(struct execution *execution, uint64_t object_id, struct slice id,
-                                const struct event_id *known)
-{
-    struct key key = key_event_id(object_id, id);
-    struct buffer *payload = &execution->row;
-
-    buffer_clear(payload);
-    encode_event_id(known, execution->feature_level, payload);
-    return txn_put(execution->txn, key_slice(&key), buffer_slice(payload));
-}
-
 /* Does one append give an id twice? */
 static bool has_twins(const struct append_operation *append)
 {
@@ -201,7 +126,7 @@ static enum status find_replay(struct execution *execution, uint64_t object_id,
     for (uint32_t i = 0; i < append->n_events; i++) {
         const struct new_event *event = &append->events[i];
         struct event_id known;
-        enum status status = get_event_id(execution->txn, object_id, event->id, &known);
+        enum status status = event_id_read(execution->txn, object_id, event->id, &known);
 
         if (MUTATION(event_ids_forgotten)) {
             status = STATUS_NOT_FOUND;
@@ -383,7 +308,7 @@ static enum status write_events(struct append *append, struct session_row *log)
         if (wanted->id.size > 0) {
             id.seq = event.row.seq;
             new_event_hash(wanted, id.hash);
-            status = put_event_id(execution, object_id, wanted->id, &id);
+            status = event_id_add(execution, object_id, wanted->id, &id);
         }
         if (status != STATUS_OK) {
             return status;
@@ -583,41 +508,15 @@ enum status event_abandon(struct txn *txn, const struct session_row *row)
     return purge_add_events(txn, row->object_id, 0, UINT64_MAX);
 }
 
-/* Delete up to *@budget ids of the session. */
-static enum status delete_ids(struct txn *txn, uint64_t object_id, uint32_t *budget)
-{
-    struct key prefix = key_prefix_of_id(KEY_EVENT_ID, object_id);
-    enum status status = STATUS_OK;
-
-    while (*budget > 0 && status == STATUS_OK) {
-        struct slice found;
-        struct slice payload;
-        struct key key;
-
-        status = txn_first(txn, key_slice(&prefix), &found, &payload);
-        if (status != STATUS_OK) {
-            break;
-        }
-        CHECK(found.size <= sizeof key.data);     /* LMDB holds none that is longer. */
-        memcpy(key.data, found.data, found.size); /* It lies in the map, which changes. */
-        key.size = found.size;
-        status = txn_delete(txn, key_slice(&key));
-        if (status == STATUS_OK) {
-            --*budget;
-        }
-    }
-    return status == STATUS_END ? STATUS_OK : status;
-}
-
 enum status event_purge(struct execution *execution, const struct purge *purge, uint32_t *budget,
                         bool *done)
 {
     bool session_is_gone = purge->from_seq == 0 && purge->below_seq == UINT64_MAX;
-    enum status status =
-        log_delete(execution->txn, purge->id, purge->from_seq, purge->below_seq, budget);
+    enum status status = log_delete(execution->txn, purge->id, purge->from_seq, purge->below_seq,
+                                    session_is_gone, budget);
 
     if (status == STATUS_OK && session_is_gone) {
-        status = delete_ids(execution->txn, purge->id, budget);
+        status = event_id_purge(execution->txn, purge->id, budget);
     }
     if (status == STATUS_OK) {
         *done = *budget > 0; /* With nothing left of it, the next step will tell. */

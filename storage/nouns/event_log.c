@@ -2,6 +2,7 @@
 
 #include "base/core/mutation.h"
 #include "base/core/wire.h"
+#include "storage/state/event_id.h"
 #include "storage/state/expiry.h"
 #include "storage/schema/keys.h"
 #include "storage/state/view.h"
@@ -339,13 +340,13 @@ enum status log_write_cut(struct txn *txn, uint64_t object_id, const struct log_
         return status;
     }
     if ((cut->deleted <= EVENT_LOG_DELETE_NOW && !absorbed) || others >= EVENT_LOG_RANGES) {
-        return log_delete(txn, object_id, cut->from_seq, cut->below_seq, &unlimited);
+        return log_delete(txn, object_id, cut->from_seq, cut->below_seq, false, &unlimited);
     }
     return purge_add_events(txn, object_id, cut->from_seq, cut->below_seq);
 }
 
 enum status log_delete(struct txn *txn, uint64_t object_id, uint64_t from_seq, uint64_t below_seq,
-                       uint32_t *budget)
+                       bool session_is_gone, uint32_t *budget)
 {
     struct key key = key_event(object_id, from_seq);
     struct cursor *cursor;
@@ -355,6 +356,7 @@ enum status log_delete(struct txn *txn, uint64_t object_id, uint64_t from_seq, u
         return status;
     }
     while (*budget > 0) {
+        struct event_record record;
         struct slice found;
         struct slice payload;
         uint64_t found_id;
@@ -366,7 +368,13 @@ enum status log_delete(struct txn *txn, uint64_t object_id, uint64_t from_seq, u
             break;
         }
         key = key_event(object_id, seq);
-        status = txn_delete(txn, key_slice(&key));
+        status = event_record_decode(seq, payload, &record);
+        if (status == STATUS_OK) {
+            status = event_id_detach(txn, object_id, record.row.id, session_is_gone);
+        }
+        if (status == STATUS_OK) {
+            status = txn_delete(txn, key_slice(&key));
+        }
         if (status != STATUS_OK) {
             break;
         }

@@ -48,6 +48,6 @@ void log_advance(struct session_row *row, struct event_record *record);
 
 /* Delete up to *@budget events with @from_seq <= seq < @below_seq and lower the budget by them. */
 MUST_USE enum status log_delete(struct txn *txn, uint64_t object_id, uint64_t from_seq,
-                                uint64_t below_seq, uint32_t *budget);
+                                uint64_t below_seq, bool session_is_gone, uint32_t *budget);
 
 #endif

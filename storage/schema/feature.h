@@ -53,6 +53,7 @@
  * - events of more than 256 KiB
  * - answers for idempotency keys of tokens are stored in the order of time (nouns/idempotency.h)
  * - stored answers are packed (packing.h)
+ * - event ids that are UUIDs of version 7 are stored in the order of time (event_id.h)
  * - compressed events, and shorter records of events and their ids (event_record.h)
  * - nodes catch up from the journals of others after a state transfer (catch_up.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
@@ -133,6 +134,9 @@
 
 /* The first that packs the answers for idempotency keys. */
 #define FEATURE_LEVEL_PACKED_ANSWERS 3
+
+/* The first that stores event ids in the order of time. */
+#define FEATURE_LEVEL_ORDERED_EVENT_IDS 3
 
 /* The first that knows the right read-own. */
 #define FEATURE_LEVEL_READ_OWN 3

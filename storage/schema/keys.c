@@ -149,6 +149,15 @@ struct key key_event_id(uint64_t object_id, struct slice event_id)
     return key_of_id_name(KEY_EVENT_ID, object_id, event_id);
 }
 
+struct key key_ordered_event_id(struct slice uuid, uint64_t object_id)
+{
+    struct key key = key_prefix(KEY_ORDERED_EVENT_ID);
+
+    put_bytes(&key, uuid);
+    put_u64(&key, object_id);
+    return key;
+}
+
 struct key key_item(uint64_t namespace_id, struct slice item_key)
 {
     return key_of_id_name(KEY_ITEM, namespace_id, item_key);

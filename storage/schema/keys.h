@@ -51,6 +51,7 @@ enum key_kind {
     KEY_TOKEN_HASH = 34,   /* SHA-256 of a secret -> name of the token */
     KEY_ISSUER = 35,       /* name -> issuer_row */
     KEY_ISSUERS = 36,      /* -> issuers_row */
+    KEY_ORDERED_EVENT_ID = 37, /* 16 bytes of a UUID, object id of the session: see event_id.h */
 };
 
 struct key {
@@ -108,6 +109,7 @@ struct key key_tombstone(uint64_t namespace_id, struct slice session_id);
 struct key key_session_state(uint64_t object_id);
 struct key key_event(uint64_t object_id, uint64_t seq);
 struct key key_event_id(uint64_t object_id, struct slice event_id);
+struct key key_ordered_event_id(struct slice uuid, uint64_t object_id);
 struct key key_item(uint64_t namespace_id, struct slice item_key);
 struct key key_idempotency(uint64_t namespace_id, struct slice idempotency_key);
 struct key key_change(uint64_t revision);

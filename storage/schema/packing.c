@@ -5,63 +5,32 @@
 
 #define MOST_IN_RUN 15u
 #define UUID_MARK   0
-#define UUID_BYTES  16u
-
-static const char uuid_form[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
-#define UUID_LENGTH (sizeof uuid_form - 1)
 
 struct known_uuids {
     unsigned n;
-    uint8_t bytes[PACKING_KNOWN_UUIDS][UUID_BYTES];
+    uint8_t bytes[PACKING_KNOWN_UUIDS][UUID_RAW_BYTES];
 };
 
 static void remember(struct known_uuids *known, const uint8_t *uuid)
 {
     if (known->n < PACKING_KNOWN_UUIDS) {
-        memcpy(known->bytes[known->n++], uuid, UUID_BYTES);
+        memcpy(known->bytes[known->n++], uuid, UUID_RAW_BYTES);
     }
 }
 
 /* --- Packing --- */
 
-/* False: @text does not begin with a UUID in lower case. */
-static bool read_uuid(struct slice text, uint8_t uuid[UUID_BYTES])
-{
-    unsigned n_digits = 0;
-
-    if (text.size < UUID_LENGTH) {
-        return false;
-    }
-    memset(uuid, 0, UUID_BYTES);
-    for (size_t i = 0; i < UUID_LENGTH; i++) {
-        uint8_t c = text.data[i];
-
-        if (uuid_form[i] == '-') {
-            if (c != '-') {
-                return false;
-            }
-            continue;
-        }
-        if ((c < '0' || c > '9') && (c < 'a' || c > 'f')) {
-            return false;
-        }
-        uuid[n_digits / 2] = (uint8_t)(uuid[n_digits / 2] * 16 + hex_digit(c));
-        n_digits++;
-    }
-    return true;
-}
-
 static void put_uuid(struct known_uuids *known, const uint8_t *uuid, struct buffer *packed)
 {
     wire_put_u8(packed, UUID_MARK);
     for (unsigned i = 0; i < known->n; i++) {
-        if (memcmp(known->bytes[i], uuid, UUID_BYTES) == 0) {
+        if (memcmp(known->bytes[i], uuid, UUID_RAW_BYTES) == 0) {
             wire_put_u8(packed, (uint8_t)(i + 1));
             return;
         }
     }
     wire_put_u8(packed, 0);
-    buffer_append(packed, uuid, UUID_BYTES);
+    buffer_append(packed, uuid, UUID_RAW_BYTES);
     remember(known, uuid);
 }
 
@@ -88,12 +57,12 @@ static size_t put_run(struct slice bytes, struct buffer *packed)
 void packing_pack(struct slice bytes, struct buffer *packed)
 {
     struct known_uuids known = {0};
-    uint8_t uuid[UUID_BYTES];
+    uint8_t uuid[UUID_RAW_BYTES];
 
     while (bytes.size > 0) {
-        if (read_uuid(bytes, uuid)) {
+        if (hex_read_uuid(bytes, uuid)) {
             put_uuid(&known, uuid, packed);
-            bytes = slice_from(bytes, UUID_LENGTH);
+            bytes = slice_from(bytes, UUID_TEXT_BYTES);
         } else {
             bytes = slice_from(bytes, put_run(bytes, packed));
         }
@@ -104,19 +73,16 @@ void packing_pack(struct slice bytes, struct buffer *packed)
 
 static void write_uuid(const uint8_t *uuid, struct buffer *bytes)
 {
-    char digits[2 * UUID_BYTES + 1];
-    const char *digit = digits;
+    char text[UUID_TEXT_BYTES + 1];
 
-    hex_text(uuid, UUID_BYTES, digits);
-    for (size_t i = 0; i < UUID_LENGTH; i++) {
-        buffer_append_byte(bytes, (uint8_t)(uuid_form[i] == '-' ? '-' : *digit++));
-    }
+    hex_uuid(uuid, text);
+    buffer_append(bytes, text, UUID_TEXT_BYTES);
 }
 
 static void get_uuid(struct wire_reader *reader, struct known_uuids *known, struct buffer *bytes)
 {
     unsigned nth = wire_get_u8(reader);
-    struct slice uuid = wire_get_raw(reader, nth == 0 ? UUID_BYTES : 0);
+    struct slice uuid = wire_get_raw(reader, nth == 0 ? UUID_RAW_BYTES : 0);
 
     if (reader->failed || nth > known->n) {
         reader->failed = true;

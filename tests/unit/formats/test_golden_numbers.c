@@ -105,6 +105,7 @@ static const struct number key_kinds[] = {
     NUMBER(KEY_LANE_TASK),     NUMBER(KEY_HELD_TASKS),     NUMBER(KEY_SCHEDULE),
     NUMBER(KEY_SCHEDULE_DUE),  NUMBER(KEY_ERASURE),        NUMBER(KEY_TOKEN),
     NUMBER(KEY_TOKEN_HASH),    NUMBER(KEY_ISSUER),         NUMBER(KEY_ISSUERS),
+    NUMBER(KEY_ORDERED_EVENT_ID),
 };
 
 static const struct number task_attributes[] = {
