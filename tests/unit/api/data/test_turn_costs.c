@@ -224,21 +224,21 @@ static void begin(struct chats *chats)
 static void a_turn_flushes_few_pages_and_keeps_few_bytes(void **state)
 {
     const uint64_t turns_per_day = test_rounds(15000, 50000);
-    struct chats *chats = calloc(1, sizeof *chats);
+    struct chats *chats;
     struct state_fixture *stored;
     double flushed_pages;
     uint64_t first_day_bytes;
     uint64_t second_day_bytes;
     uint64_t kept_bytes;
 
+    if (sysconf(_SC_PAGESIZE) != PAGE_BYTES) {
+        skip(); /* LMDB has the pages of the system. */
+    }
+    chats = calloc(1, sizeof *chats);
     assert_non_null(chats);
     chats->f = *state;
     chats->n_open = turns_per_day / TURNS_PER_CHAT;
     stored = chats->f->node->state;
-    if (sysconf(_SC_PAGESIZE) != PAGE_BYTES) {
-        free(chats);
-        skip(); /* LMDB has the pages of the system. */
-    }
     begin(chats);
     take_turns(chats, turns_per_day);
     first_day_bytes = stored_bytes(stored);
