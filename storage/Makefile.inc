@@ -286,6 +286,7 @@ tests_unit_storage_machine_test_journal_LDFLAGS = $(FAULTS)
 tests_unit_storage_machine_test_journal_hold_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=files_space
 tests_unit_storage_machine_test_replay_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit
 tests_unit_storage_machine_test_totals_SOURCES = tests/unit/storage/machine/test_totals.c $(FAKE_NODE)
+tests_unit_storage_nouns_test_session_index_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=memtable_look
 tests_unit_storage_snapshot_test_image_import_LDFLAGS = \
 	$(AM_LDFLAGS) -Wl,--wrap=mdb_env_open,--wrap=mdb_txn_begin,--wrap=mdb_txn_commit,--wrap=mdb_dbi_open \
 	-Wl,--wrap=mdb_put,--wrap=mdb_cursor_open,--wrap=mdb_cursor_put

@@ -82,17 +82,40 @@ static bool same_index(const struct session_index *a, const struct session_index
            slice_equals(a->value, b->value);
 }
 
-/* STATUS_END if no entry with the same value follows @index. */
-static enum status find_later(struct txn *txn, const struct session_index *index)
+/* Is the entry @index the last one with its value? The search goes backwards: the deletions that
+ * moved entries leave in memory lie before the last entry, and are not passed. */
+static enum status check_last(struct txn *txn, const struct session_index *index, bool *is_last)
 {
     struct key prefix =
         key_session_index_prefix(index->namespace_id, index->attribute, index->sort, index->value);
     struct key own = key_session_index(index);
-    struct key after = key_behind_prefix(&own);
-    struct slice key;
+    struct session_index highest = *index;
+    struct cursor *cursor;
+    struct slice last;
     struct slice id;
+    struct key end;
+    enum status status = cursor_open(txn, &cursor);
 
-    return txn_seek(txn, key_slice(&after), key_slice(&prefix), &key, &id);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    highest.revision = UINT64_MAX;
+    end = key_session_index(&highest);
+    cursor_limit(cursor, key_slice(&prefix));
+    status = cursor_seek_before(cursor, key_slice(&end), &last, &id);
+    if (status == STATUS_OK) {
+        *is_last = slice_equals(last, key_slice(&own));
+    }
+    cursor_close(cursor);
+    return status == STATUS_END ? STATUS_CORRUPT : status;
+}
+
+/* Deleted sessions leave deletions after the last entry, which each check_last() passes. So one
+ * update in 64 moves the entry in any case. A multiplicative hash chooses these, as the revisions
+ * of a session's updates may have any period. Part of execution: a change needs a feature level. */
+static bool always_moves(uint64_t revision)
+{
+    return (revision * 0x9e3779b97f4a7c15u) >> 58 == 0;
 }
 
 enum status session_index_place(struct txn *txn, uint64_t namespace_id,
@@ -100,7 +123,7 @@ enum status session_index_place(struct txn *txn, uint64_t namespace_id,
 {
     static const struct slot by_user = {INDEX_USER, INDEX_UPDATED};
     struct session_index index;
-    enum status status;
+    bool stays = false;
 
     if (!slice_equals(was->user_id, now->user_id) ||
         !make_index(&by_user, namespace_id, was, &index)) {
@@ -111,11 +134,14 @@ enum status session_index_place(struct txn *txn, uint64_t namespace_id,
         now->user_index_revision = was->user_index_revision;
         return STATUS_OK;
     }
-    status = find_later(txn, &index);
-    if (status != STATUS_OK && status != STATUS_END) {
-        return status;
+    if (!always_moves(now->updated_revision)) {
+        enum status status = check_last(txn, &index, &stays);
+
+        if (status != STATUS_OK) {
+            return status;
+        }
     }
-    now->user_index_revision = status == STATUS_END ? index.revision : 0;
+    now->user_index_revision = stays ? index.revision : 0;
     return STATUS_OK;
 }
 

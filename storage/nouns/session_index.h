@@ -5,8 +5,8 @@
  * status is applied to the rows instead. An entry holds the session's id.
  *
  * The entries of a user lie at a random place in the tree, so moving one costs pages of its own.
- * Most updates are of the user's newest session and do not change the order. Its entry then keeps
- * its revision, which the row records. Only the apply thread. */
+ * Most updates are of the user's newest session and do not change the order. Its entry then nearly
+ * always keeps its revision, which the row records. Only the apply thread. */
 #ifndef HOLDFAST_STORAGE_SESSION_INDEX_H
 #define HOLDFAST_STORAGE_SESSION_INDEX_H
 

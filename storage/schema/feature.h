@@ -126,7 +126,7 @@
 /* The first at which a node catches up from the journals of others after a state transfer. */
 #define FEATURE_LEVEL_CATCH_UP 3
 
-/* The first at which the index by user and update changes only if its order does. */
+/* The first at which a user's newest session can keep its entry in the index by update. */
 #define FEATURE_LEVEL_STABLE_USER_INDEX 3
 
 /* The first at which a command with a hashed idempotency key carries the time of that key. */

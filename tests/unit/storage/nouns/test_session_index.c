@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "storage/kv/memtable.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "tests/lib/base/deadline.h"
@@ -18,6 +19,7 @@
 #define NO_USER          USERS
 #define TTL_MS           1000u
 #define STEPS            3000u
+#define MANY             2000u
 #define MOST_OPERATIONS  4u
 #define ENTRIES          3u /* Of a session without an agent and a user. */
 #define ENTRIES_OF_USERS 2u
@@ -131,6 +133,65 @@ static void every_update_moves_the_entry_at_an_earlier_level(void **state)
     run(f, append("newest"));
 
     assert_int_equal(entry_revision(f, "newest"), revision + 1);
+}
+
+/* --- Work --- */
+
+static unsigned n_looks; /* At records and deletions in memory, by cursors. */
+
+enum memtable_found __real_memtable_look(const struct memtable_node *node, uint64_t sequence,
+                                         struct slice *bytes);
+enum memtable_found __wrap_memtable_look(const struct memtable_node *node, uint64_t sequence,
+                                         struct slice *bytes);
+
+enum memtable_found __wrap_memtable_look(const struct memtable_node *node, uint64_t sequence,
+                                         struct slice *bytes)
+{
+    n_looks++;
+    return __real_memtable_look(node, sequence, bytes);
+}
+
+/* Valid until the next call. */
+static const char *numbered(unsigned number)
+{
+    static char id[16];
+
+    (void)snprintf(id, sizeof id, "s%u", number); /* It fits. */
+    return id;
+}
+
+static void updating_all_sessions_of_a_user_takes_linear_work(void **state)
+{
+    struct state_fixture *f = *state;
+
+    raise_level(f, FEATURE_LEVEL_STABLE_USER_INDEX);
+    for (unsigned i = 0; i < MANY; i++) {
+        run(f, with_user(OPERATION_SESSION_PUT, numbered(i), 0));
+    }
+    n_looks = 0;
+
+    for (unsigned i = MANY; i > 0; i--) {
+        run(f, append(numbered(i - 1)));
+    }
+
+    assert_in_range(n_looks, 1, 10 * MANY);
+}
+
+static void updates_between_temporary_sessions_take_linear_work(void **state)
+{
+    struct state_fixture *f = *state;
+
+    raise_level(f, FEATURE_LEVEL_STABLE_USER_INDEX);
+    run(f, with_user(OPERATION_SESSION_PUT, "main", 0));
+    n_looks = 0;
+
+    for (unsigned i = 0; i < MANY; i++) {
+        run(f, with_user(OPERATION_SESSION_PUT, numbered(i), 0));
+        run(f, on_session(OPERATION_SESSION_DELETE, numbered(i)));
+        run(f, append("main"));
+    }
+
+    assert_in_range(n_looks, 1, 100 * MANY);
 }
 
 /* --- Random changes --- */
@@ -339,6 +400,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_entry_of_the_newest_session_stays, state_setup,
                                         state_teardown),
         cmocka_unit_test_setup_teardown(every_update_moves_the_entry_at_an_earlier_level,
+                                        state_setup, state_teardown),
+        cmocka_unit_test_setup_teardown(updating_all_sessions_of_a_user_takes_linear_work,
+                                        state_setup, state_teardown),
+        cmocka_unit_test_setup_teardown(updates_between_temporary_sessions_take_linear_work,
                                         state_setup, state_teardown),
         cmocka_unit_test_setup_teardown(lists_have_the_order_of_a_model_while_the_level_rises,
                                         state_setup, state_teardown),
