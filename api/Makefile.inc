@@ -106,6 +106,7 @@ libapi_a_SOURCES = \
 	api/thread/reads.c api/thread/reads.h \
 	api/thread/subscription.c api/thread/subscription.h \
 	api/thread/watches.c api/thread/watches.h \
+	api/workers/agent_reads.c \
 	api/workers/agents.c \
 	api/workers/claims.c \
 	api/workers/handlers.h \
@@ -117,6 +118,7 @@ libapi_a_SOURCES = \
 	api/workers/schedule_fields.c api/workers/schedule_fields.h \
 	api/workers/schedules.c \
 	api/workers/task_fields.c api/workers/task_fields.h \
+	api/workers/task_reads.c \
 	api/workers/tasks.c \
 	api/workers/worker_fields.c api/workers/worker_fields.h
 

@@ -8,15 +8,17 @@
 #include "api/input/input.h"
 #include "storage/schema/command.h"
 
-/* agents.c */
+/* agent_reads.c */
 void agents_list(struct request *request);
 void agent_get(struct request *request);
+void instances_list(struct request *request);
+void instance_get(struct request *request);
+
+/* agents.c */
 void agent_put(struct request *request);
 void agent_patch(struct request *request);
 void agent_delete(struct request *request);
 void agent_retry(struct request *request);
-void instances_list(struct request *request);
-void instance_get(struct request *request);
 void instance_put(struct request *request);
 void instance_delete(struct request *request);
 
@@ -34,10 +36,12 @@ void schedule_patch(struct request *request);
 void schedule_delete(struct request *request);
 void schedules_list(struct request *request);
 
-/* tasks.c */
+/* task_reads.c */
 void tasks_list(struct request *request);
-void tasks_create(struct request *request);
 void task_get(struct request *request);
+
+/* tasks.c */
+void tasks_create(struct request *request);
 void task_progress(struct request *request);
 void task_complete(struct request *request);
 void task_fail(struct request *request);

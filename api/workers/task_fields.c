@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/input/params.h"
 #include "base/os/clock.h"
 #include "base/text/grammar.h"
 #include "base/text/timestamp.h"
@@ -345,4 +346,11 @@ enum status task_fields_step(struct input *input, const json_t *object, enum ope
         status = take_retry(&place, task);
     }
     return status == STATUS_OK ? take_delay(&place, task) : status;
+}
+
+enum status task_fields_path_id(struct input *input, struct slice *id)
+{
+    static const struct id_kind task = {"task", "a task id", LIMIT_ID_BYTES};
+
+    return param_id(input, 0, &task, id);
 }

@@ -18,4 +18,7 @@ MUST_USE enum status task_fields_one(const struct place *place, const char *cons
 MUST_USE enum status task_fields_step(struct input *input, const json_t *object,
                                       enum operation_kind kind, struct task_operation *task);
 
+/* The id of the task in the path. */
+MUST_USE enum status task_fields_path_id(struct input *input, struct slice *id);
+
 #endif

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/input/params.h"
 #include "api/input/place.h"
 #include "base/text/grammar.h"
 
@@ -221,4 +222,12 @@ enum status worker_fields_unclaim(struct input *input, const json_t *object,
     }
     return status == STATUS_OK ? place_number(&place, "epoch", 0, INT64_MAX, &claim->epoch)
                                : status;
+}
+
+enum status worker_fields_path_id(struct input *input, unsigned nth, struct slice *id)
+{
+    static const struct id_kind kinds[] = {{"agent", "an id", LIMIT_ID_BYTES},
+                                           {"instance", "an id", LIMIT_ID_BYTES}};
+
+    return param_id(input, nth, &kinds[nth], id);
 }

@@ -20,4 +20,7 @@ MUST_USE enum status worker_fields_claim(struct input *input, const json_t *obje
 MUST_USE enum status worker_fields_unclaim(struct input *input, const json_t *object,
                                            struct claim_operation *claim);
 
+/* The id in the path of the agent (@nth 0) or of its instance (1). */
+MUST_USE enum status worker_fields_path_id(struct input *input, unsigned nth, struct slice *id);
+
 #endif
