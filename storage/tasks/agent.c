@@ -68,15 +68,64 @@ enum status agent_correct_counts(struct txn *txn, uint64_t namespace_id, struct 
     return status;
 }
 
+/* --- Limits --- */
+
+#define US_PER_MS          1000u
+#define US_PER_MINUTE      60000000u
+#define SECONDS_PER_MINUTE 60u
+
+/* Rounded up, so that the rate is never exceeded. */
+static uint64_t start_interval_us(const struct agent_row *row)
+{
+    return (US_PER_MINUTE + row->max_starts_per_minute - 1) / row->max_starts_per_minute;
+}
+
+/* Each start uses a time slot, one interval after that of the start before. A slot can be used once
+ * its time has come, and only the unused slots of one second are saved. As the last slot is stored
+ * instead of the next, a new limit applies at once. */
+static uint64_t next_slot_us(const struct agent_row *row, const struct agent_counts *counts,
+                             uint64_t now_ms)
+{
+    uint64_t interval_us = start_interval_us(row);
+    uint64_t per_second = row->max_starts_per_minute / SECONDS_PER_MINUTE;
+    uint64_t saved_us = per_second > 1 ? (per_second - 1) * interval_us : 0;
+    uint64_t slot_us = counts->start_slot_us == 0 ? 0 : counts->start_slot_us + interval_us;
+    uint64_t now_us = now_ms * US_PER_MS;
+
+    return slot_us + saved_us < now_us ? now_us - saved_us : slot_us;
+}
+
+static uint64_t room_by_rate(const struct agent_row *row, const struct agent_counts *counts,
+                             uint64_t now_ms)
+{
+    uint64_t now_us = now_ms * US_PER_MS;
+    uint64_t slot_us;
+
+    if (row->max_starts_per_minute == 0) {
+        return UINT64_MAX;
+    }
+    slot_us = next_slot_us(row, counts, now_ms);
+    return slot_us > now_us ? 0 : 1 + (now_us - slot_us) / start_interval_us(row);
+}
+
+uint64_t agent_next_start_ms(const struct agent_row *row, const struct agent_counts *counts,
+                             uint64_t now_ms)
+{
+    if (room_by_rate(row, counts, now_ms) > 0) {
+        return 0;
+    }
+    return (next_slot_us(row, counts, now_ms) + US_PER_MS - 1) / US_PER_MS;
+}
+
 uint64_t agent_room(const struct agent_row *row, const struct agent_counts *counts, uint64_t now_ms)
 {
+    uint64_t room = room_by_rate(row, counts, now_ms);
+    uint64_t left = row->max_running > counts->running ? row->max_running - counts->running : 0;
+
     if (row->paused_until_ms > now_ms) {
         return 0;
     }
-    if (row->max_running == 0) {
-        return UINT64_MAX;
-    }
-    return row->max_running > counts->running ? row->max_running - counts->running : 0;
+    return row->max_running != 0 && left < room ? left : room;
 }
 
 /* --- Writing --- */

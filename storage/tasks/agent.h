@@ -41,7 +41,10 @@ struct key agent_first_ready(uint64_t agent, const struct agent_counts *counts);
 MUST_USE enum status agent_count_instance(struct execution *execution, uint64_t agent,
                                           bool is_alive);
 
-/* How many more of its tasks may start now. */
+/* When max_starts_per_minute allows the next start; 0: at @now_ms. Any thread. */
+uint64_t agent_next_start_ms(const struct agent_row *row, const struct agent_counts *counts,
+                             uint64_t now_ms);
+/* How many more of its tasks may start now, by its pause and both of its limits. */
 uint64_t agent_room(const struct agent_row *row, const struct agent_counts *counts,
                     uint64_t now_ms);
 

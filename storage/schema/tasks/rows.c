@@ -11,6 +11,8 @@ static const struct row_field agent_row_fields[] = {
     ROW_FIELD(agent_row, revision),
     ROW_FIELD(agent_row, created_at_ms),
     ROW_FIELD(agent_row, paused_until_ms),
+    ROW_FIELD_SINCE(2, agent_row, max_starts_per_minute),
+    ROW_FIELD_SINCE(2, agent_row, is_manual),
 };
 
 static const struct row_field agent_counts_fields[] = {
@@ -23,6 +25,8 @@ static const struct row_field agent_counts_fields[] = {
     ROW_FIELD(agent_counts, cancelled),
     ROW_FIELD_SINCE(2, agent_counts, ready_from),
     ROW_FIELD_SINCE(3, agent_counts, left_at_ms),
+    ROW_FIELD_SINCE(4, agent_counts, last_failed_at_ms),
+    ROW_FIELD_SINCE(4, agent_counts, start_slot_us),
 };
 
 static const struct row_field instance_row_fields[] = {

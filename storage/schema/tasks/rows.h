@@ -12,6 +12,8 @@ struct agent_row {
     uint64_t paused_until_ms; /* 0: null. */
     uint64_t revision;
     uint64_t created_at_ms;
+    uint64_t max_starts_per_minute; /* 0: null. */
+    bool is_manual;                 /* Its tasks are for people, so long waits are normal. */
 };
 
 /* Apart from the row, as each step of a task changes them. */
@@ -28,6 +30,9 @@ struct agent_counts {
      * by all that were taken, which leave marks until the state is flushed. */
     uint64_t ready_from;
     uint64_t left_at_ms; /* When the last instance that was alive ended; 0: none has. */
+    uint64_t last_failed_at_ms; /* When a task last got the status "failed"; 0: null. */
+    /* The time slot that the last start under max_starts_per_minute used (agent.c); 0: none. */
+    uint64_t start_slot_us;
 };
 
 struct instance_row {
