@@ -214,10 +214,11 @@ static struct task_row make_task(void)
 static void rows(void **state)
 {
     (void)state;
-    check_agent_row("agent_row", (struct agent_row){TEXT("a"), 1, TEXT("{}"), 2, 3, 4, 5});
-    check_agent_counts("agent_counts", (struct agent_counts){1, 2, 3, 4, 5, 6, 7, 0, 0});
-    check_agent_counts("agent_counts-taken", (struct agent_counts){1, 2, 3, 4, 5, 6, 7, 8, 0});
-    check_agent_counts("agent_counts-left", (struct agent_counts){1, 2, 3, 4, 5, 6, 7, 8, 9});
+    check_agent_row("agent_row", (struct agent_row){TEXT("a"), 1, TEXT("{}"), 2, 3, 4, 5, 0, false});
+    check_agent_counts("agent_counts", (struct agent_counts){1, 2, 3, 4, 5, 6, 7, 0, 0, 0, 0});
+    check_agent_counts("agent_counts-taken",
+                       (struct agent_counts){1, 2, 3, 4, 5, 6, 7, 8, 0, 0, 0});
+    check_agent_counts("agent_counts-left", (struct agent_counts){1, 2, 3, 4, 5, 6, 7, 8, 9, 0, 0});
     check_instance_row("instance_row", (struct instance_row){TEXT("i"), TEXT("a"), 1, 2,
                                                              TEXT("ws:h"), TEXT("{}"), 3, 4});
     check_lease_row("lease_row", (struct lease_row){1, TEXT("a"), TEXT("i"), 2});
