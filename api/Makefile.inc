@@ -73,11 +73,13 @@ libapi_a_SOURCES = \
 	api/metrics/metrics_state.c \
 	api/metrics/mirrors.h \
 	api/render/page.c api/render/page.h \
+	api/render/ranked_list.c api/render/ranked_list.h \
 	api/render/render.c api/render/render.h \
 	api/render/render_issuers.c api/render/render_issuers.h \
 	api/render/render_schedule_times.c api/render/render_schedule_times.h \
 	api/render/render_tasks.c api/render/render_tasks.h \
 	api/render/render_tokens.c api/render/render_tokens.h \
+	api/render/render_waiting.c api/render/render_waiting.h \
 	api/render/write_render.c api/render/write_render.h \
 	api/server/client_socket.c api/server/client_socket.h \
 	api/server/connection.c api/server/connection.h \
@@ -214,7 +216,9 @@ unit_tests += \
 	tests/unit/api/workers/test_owners_api \
 	tests/unit/api/workers/test_poll_turns \
 	tests/unit/api/workers/test_polls_api \
+	tests/unit/api/workers/test_rankings_api \
 	tests/unit/api/workers/test_schedules_api \
+	tests/unit/api/workers/test_waiting_api \
 	tests/unit/api/workers/test_task_patterns_api \
 	tests/unit/api/workers/test_tasks_api
 
@@ -299,6 +303,8 @@ tests_unit_api_data_test_conditions_api_SOURCES = \
 tests_unit_api_workers_test_owners_api_SOURCES = tests/unit/api/workers/test_owners_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_poll_turns_SOURCES = tests/unit/api/workers/test_poll_turns.c $(FAKE_NODE)
 tests_unit_api_workers_test_polls_api_SOURCES = tests/unit/api/workers/test_polls_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_rankings_api_SOURCES = tests/unit/api/workers/test_rankings_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_waiting_api_SOURCES = tests/unit/api/workers/test_waiting_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_schedules_api_SOURCES = tests/unit/api/workers/test_schedules_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_task_patterns_api_SOURCES = \
 	tests/unit/api/workers/test_task_patterns_api.c $(FAKE_NODE)

@@ -92,6 +92,7 @@ libstorage_a_SOURCES = \
 	storage/machine/journal_files.c storage/machine/journal_files.h \
 	storage/machine/machine.c storage/machine/machine.h \
 	storage/machine/operation_table.c storage/machine/operation_table.h \
+	storage/machine/ranking.c storage/machine/ranking.h \
 	storage/machine/rates.c storage/machine/rates.h \
 	storage/machine/rebase.c storage/machine/rebase.h \
 	storage/machine/replay.c storage/machine/replay.h \
@@ -165,6 +166,8 @@ libstorage_a_SOURCES = \
 	storage/tasks/poll.c \
 	storage/tasks/schedule.c storage/tasks/schedule.h \
 	storage/tasks/steps.c \
+	storage/tasks/summary.c storage/tasks/summary.h \
+	storage/tasks/waiting.c storage/tasks/waiting.h \
 	storage/tasks/task.c storage/tasks/task.h
 
 # --- tests ------------------------------------------------------------------------------------------

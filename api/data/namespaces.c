@@ -4,6 +4,7 @@
 #include "api/input/fields.h"
 #include "api/input/params.h"
 #include "api/render/page.h"
+#include "api/render/ranked_list.h"
 #include "api/render/render.h"
 #include "api/thread/reads.h"
 
@@ -113,33 +114,145 @@ void stats_get(struct request *request)
 
 /* --- list --- */
 
-static bool add_row(void *data, const struct namespace_row *row)
+static enum status render_with_stats(struct view *view, const struct namespace_row *row,
+                                     struct buffer *text)
 {
-    struct page *page = data;
+    struct namespace_counters counters;
+    enum status status = view_counters(view, row->id, &counters);
 
-    if (!page_begin_row(page)) {
-        return false;
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
     }
-    render_namespace(&page->response.body, row);
-    return page_end_row(page);
+    render_namespace(text, row);
+    render_reopen(text);
+    buffer_append_string(text, ",\"stats\":");
+    render_stats(text, &counters);
+    buffer_append_byte(text, '}');
+    return STATUS_OK;
 }
 
-static enum status walk(struct view *view, uint64_t namespace_id, struct page_query *query,
-                        struct page *page)
+struct namespace_list {
+    struct page_query query;
+    struct slice prefix;
+    bool with_stats;
+    struct page page;
+    struct view *view;
+    enum status status; /* Of add_row(). */
+};
+
+static enum status read_list(struct input *input, void *data)
 {
-    (void)namespace_id; /* They are in none. */
-    return view_namespaces(view, query->order, &query->position, add_row, page);
+    static const char *const names[] = {"prefix", "stats",       "order",        "limit",
+                                        "cursor", "consistency", "min_revision", NULL};
+    struct namespace_list *list = data;
+    struct cursor_filters filters = {0};
+    enum status status = input_allow(input, names);
+
+    if (status == STATUS_OK) {
+        status = page_query_read(input, ORDER_DESC, &list->query);
+    }
+    if (status == STATUS_OK) {
+        status = param_flag(input, "stats", &list->with_stats);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (input_parameter(input, "prefix", &list->prefix) &&
+        list->prefix.size > LIMIT_NAMESPACE_BYTES) {
+        return input_refuse(input, PROBLEM_INVALID_FIELD, "prefix",
+                            "prefix is longer than the name of a namespace can be (%u bytes)",
+                            LIMIT_NAMESPACE_BYTES);
+    }
+    cursor_filters_add(&filters, slice_of_string("namespaces"));
+    cursor_filters_add_number(&filters, list->query.order);
+    if (list->prefix.size > 0) {
+        cursor_filters_add(&filters, list->prefix);
+    }
+    list->query.filters_hash = cursor_filters_hash(&filters);
+    return page_query_cursor(input, &list->query);
+}
+
+static bool add_row(void *data, const struct namespace_row *row)
+{
+    struct namespace_list *list = data;
+
+    if (!page_begin_row(&list->page)) {
+        return false;
+    }
+    if (list->with_stats) {
+        list->status = render_with_stats(list->view, row, &list->page.response.body);
+    } else {
+        render_namespace(&list->page.response.body, row);
+    }
+    return list->status == STATUS_OK && page_end_row(&list->page);
+}
+
+static void answer_list(struct request *request, struct view *view, void *data)
+{
+    struct namespace_list *list = data;
+    struct page_query *query = &list->query;
+    enum status status;
+
+    list->view = view;
+    page_begin(&list->page, query);
+    status = view_namespaces(view, list->prefix, query->order, &query->position, add_row, list);
+    if (page_end(&list->page, query, request, view, status == STATUS_OK ? list->status : status)) {
+        page_respond(&list->page, request, view);
+    }
 }
 
 static void run_list(struct request *request, struct view *view)
 {
-    static const struct plain_list list = {
-        .run = run_list, .name = "namespaces", .order = ORDER_DESC, .walk = walk};
+    struct namespace_list list = {0};
+    const struct page_list page_list = {.run = run_list,
+                                        .read = read_list,
+                                        .answer = answer_list,
+                                        .query = &list.query,
+                                        .list = &list};
 
-    page_run_plain(request, view, &list);
+    page_run_list(request, view, &page_list);
+}
+
+static enum status render_ranked(struct request *request, struct view *view,
+                                 const struct namespace_row *ns, const struct ranked *place,
+                                 struct buffer *text)
+{
+    (void)request;
+    (void)place;
+    return render_with_stats(view, ns, text);
+}
+
+static void run_ranked(struct request *request, struct view *view)
+{
+    static const char *const names[] = {"sort",        "stats",        "limit",
+                                        "consistency", "min_revision", NULL};
+    static const struct ranked_list list = {
+        .run = run_ranked,
+        .parameters = names,
+        .sorts = {{"bytes", RANKING_BYTES}, {"quota", RANKING_QUOTA}},
+        .render = render_ranked};
+
+    ranked_list_run(request, view, &list);
 }
 
 void namespaces_list(struct request *request)
 {
-    run_list(request, NULL);
+    struct input input;
+    struct slice value;
+
+    input_init(&input, request);
+    if (!input_parameter(&input, "sort", &value)) {
+        run_list(request, NULL);
+    } else if (input_parameter(&input, "prefix", &value) ||
+               input_parameter(&input, "order", &value) ||
+               input_parameter(&input, "cursor", &value)) {
+        (void)input_refuse(&input, PROBLEM_INVALID_FIELD, "sort",
+                           "sort gives the first %u of all namespaces, so it cannot be combined "
+                           "with prefix, order or cursor",
+                           RANKING_PLACES);
+        input_answer_refusal(&input);
+    } else {
+        run_ranked(request, NULL);
+    }
+    input_close(&input);
 }

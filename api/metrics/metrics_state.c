@@ -55,7 +55,7 @@ void metrics_write_totals(struct totals *totals, struct buffer *text)
                   sums.tasks_by_status);
     metric_begin(text, "holdfast_tasks_oldest_wait_seconds", "gauge",
                  "For how long a task has been ready without a worker that takes it; 0 if none "
-                 "is. Agents that are paused are left out.");
+                 "is. Agents that are paused or manual are left out.");
     buffer_append_format(text, "holdfast_tasks_oldest_wait_seconds %.3f\n",
                          (double)sums.longest_wait_ms / 1000);
     metric_number(text, "holdfast_answer_bytes", "gauge",

@@ -4,6 +4,7 @@
 #include "api/input/cursor.h"
 #include "api/input/params.h"
 #include "api/render/render.h"
+#include "api/thread/node_status.h"
 
 enum status page_query_read(struct input *input, enum list_order order, struct page_query *query)
 {
@@ -240,6 +241,13 @@ void page_get(struct request *request, reads_serve_cb serve)
     if (request_allows_parameters(request, names)) {
         consistency_read(request, serve);
     }
+}
+
+uint64_t page_now_ms(struct request *request, const struct view *view)
+{
+    uint64_t now_ms = view->now_ms != 0 ? view->now_ms : api_node_status(request->thread)->time_ms;
+
+    return now_ms > view->state->time_ms ? now_ms : view->state->time_ms;
 }
 
 bool page_namespace(struct request *request, struct view *view, struct namespace_row *row)

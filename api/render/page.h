@@ -75,6 +75,9 @@ void page_run_plain(struct request *request, struct view *view, const struct pla
 /* GET of one thing, which takes the parameters of all reads and no others. */
 void page_get(struct request *request, reads_serve_cb serve);
 
+/* The cluster's time, for a read that is served from @view. */
+uint64_t page_now_ms(struct request *request, const struct view *view);
+
 /* The request's namespace; false if that is answered with 404. */
 bool page_namespace(struct request *request, struct view *view, struct namespace_row *row);
 

@@ -20,6 +20,12 @@ void render_member_number_or_null(struct buffer *text, const char *lead, uint64_
 void render_member_text_or_null(struct buffer *text, const char *lead, struct slice value);
 void render_member_time_or_null(struct buffer *text, const char *lead, uint64_t time_ms);
 
+/* Take back the closing brace of the object that was just rendered, so that members can follow. */
+static inline void render_reopen(struct buffer *text)
+{
+    text->size--;
+}
+
 void render_namespace(struct buffer *text, const struct namespace_row *row);
 void render_stats(struct buffer *text, const struct namespace_counters *counters);
 /* Lists and answers of writes have no state. */

@@ -3,53 +3,95 @@
 #include "api/input/cursor.h"
 #include "api/input/params.h"
 #include "api/render/page.h"
+#include "api/render/ranked_list.h"
 #include "api/render/render.h"
-#include "api/render/render_tasks.h"
+#include "api/render/render_waiting.h"
 #include "api/workers/handlers.h"
 #include "api/workers/worker_fields.h"
 #include "base/text/grammar.h"
 
-static void look_up_agent(struct request *request, struct view *view)
+/* False: the namespace does not exist, and the request is answered. */
+static bool open_scene(struct request *request, struct view *view, struct render_scene *scene)
 {
-    struct response response = {.status = 200};
-    struct agent_counts counts;
     struct namespace_row ns;
-    struct agent_row row;
-    enum status status;
 
     if (!page_namespace(request, view, &ns)) {
-        return;
+        return false;
     }
-    status = look_agent(view, ns.id, request->captures[0], &row, &counts);
-    if (status == STATUS_OK) {
-        status = look_exact_counts(view, ns.id, &row, &counts);
-    }
+    *scene = (struct render_scene){view, ns.id, page_now_ms(request, view)};
+    return true;
+}
+
+/* Answer with @response, which is taken, or with what @status says. */
+static void respond(struct request *request, struct view *view, enum status status,
+                    struct response *response)
+{
     if (status != STATUS_OK) {
+        response_close(response);
         page_fail(request, view, status);
         return;
     }
-    render_agent(&response.body, &row, &counts);
-    page_respond_row(request, view, row.revision, &response);
+    render_revision(response, view->state->revision);
+    request_respond(request, response);
+}
+
+/* --- One --- */
+
+static void look_up_agent(struct request *request, struct view *view)
+{
+    struct response response = {.status = 200};
+    struct render_scene scene;
+    struct agent_counts counts;
+    struct agent_row row;
+    enum status status;
+
+    if (!open_scene(request, view, &scene)) {
+        return;
+    }
+    status = look_agent(view, scene.namespace_id, request->captures[0], &row, &counts);
+    if (status == STATUS_OK) {
+        status = render_read_agent(&response.body, &scene, &row, &counts);
+    }
+    if (status == STATUS_OK) {
+        page_respond_row(request, view, row.revision, &response);
+    } else {
+        respond(request, view, status, &response);
+    }
+}
+
+static void look_up_summary(struct request *request, struct view *view)
+{
+    struct response response = {.status = 200};
+    struct render_scene scene;
+    struct summary summary;
+    enum status status;
+
+    if (!open_scene(request, view, &scene)) {
+        return;
+    }
+    status = summary_make(view, scene.namespace_id, request->captures[0], scene.now_ms, &summary);
+    if (status == STATUS_OK) {
+        render_summary(&response.body, &scene, &summary);
+    }
+    respond(request, view, status, &response);
 }
 
 static void look_up_instance(struct request *request, struct view *view)
 {
     struct response response = {.status = 200};
-    struct namespace_row ns;
+    struct render_scene scene;
     struct instance_row row;
     enum status status;
 
-    if (!page_namespace(request, view, &ns)) {
+    if (!open_scene(request, view, &scene)) {
         return;
     }
-    status = look_instance(view, ns.id, request->captures[0], request->captures[1], &row);
-    if (status != STATUS_OK) {
-        page_fail(request, view, status);
-        return;
+    status =
+        look_instance(view, scene.namespace_id, request->captures[0], request->captures[1], &row);
+    if (status == STATUS_OK) {
+        status = render_read_instance(&response.body, &scene, &row);
     }
-    render_revision(&response, view->state->revision);
-    render_instance(&response.body, &row);
-    request_respond(request, &response);
+    respond(request, view, status, &response);
 }
 
 static void get_one(struct request *request, reads_serve_cb serve)
@@ -77,6 +119,11 @@ void agent_get(struct request *request)
     get_one(request, look_up_agent);
 }
 
+void agent_summary_get(struct request *request)
+{
+    get_one(request, look_up_summary);
+}
+
 void instance_get(struct request *request)
 {
     get_one(request, look_up_instance);
@@ -87,9 +134,8 @@ void instance_get(struct request *request)
 struct agent_list {
     struct page_query query;
     struct page page;
-    struct view *view;
-    uint64_t namespace_id;
-    enum status status; /* Of add_agent(). */
+    struct render_scene scene;
+    enum status status; /* Of the last row. */
 };
 
 static enum status read_list(struct input *input, void *data)
@@ -107,14 +153,12 @@ static enum status read_list(struct input *input, void *data)
 static bool add_agent(void *data, const struct agent_row *row, const struct agent_counts *counts)
 {
     struct agent_list *list = data;
-    struct agent_counts exact = *counts;
 
-    list->status = look_exact_counts(list->view, list->namespace_id, row, &exact);
-    if (list->status != STATUS_OK || !page_begin_row(&list->page)) {
+    if (!page_begin_row(&list->page)) {
         return false;
     }
-    render_agent(&list->page.response.body, row, &exact);
-    return page_end_row(&list->page);
+    list->status = render_read_agent(&list->page.response.body, &list->scene, row, counts);
+    return list->status == STATUS_OK && page_end_row(&list->page);
 }
 
 static bool add_instance(void *data, const struct instance_row *row)
@@ -124,31 +168,29 @@ static bool add_instance(void *data, const struct instance_row *row)
     if (!page_begin_row(&list->page)) {
         return false;
     }
-    render_instance(&list->page.response.body, row);
-    return page_end_row(&list->page);
+    list->status = render_read_instance(&list->page.response.body, &list->scene, row);
+    return list->status == STATUS_OK && page_end_row(&list->page);
 }
 
 static void answer_list(struct request *request, struct view *view, void *data)
 {
     struct agent_list *list = data;
     struct page_query *query = &list->query;
-    struct namespace_row ns;
     enum status status;
 
-    if (!page_namespace(request, view, &ns)) {
+    if (!open_scene(request, view, &list->scene)) {
         return;
     }
     if (request->n_captures > 0 && !grammar_is_id(request->captures[0])) {
         page_fail(request, view, STATUS_NOT_FOUND); /* No agent has such an id. */
         return;
     }
-    list->view = view;
-    list->namespace_id = ns.id;
     page_begin(&list->page, query);
     status = request->n_captures == 0
-                 ? look_agents(view, ns.id, query->order, &query->position, add_agent, list)
-                 : look_instances(view, ns.id, request->captures[0], query->order, &query->position,
-                                  add_instance, list);
+                 ? look_agents(view, list->scene.namespace_id, query->order, &query->position,
+                               add_agent, list)
+                 : look_instances(view, list->scene.namespace_id, request->captures[0],
+                                  query->order, &query->position, add_instance, list);
     status = status == STATUS_OK ? list->status : status;
     if (page_end(&list->page, query, request, view, status)) {
         page_respond(&list->page, request, view);
@@ -175,4 +217,46 @@ void agents_list(struct request *request)
 void instances_list(struct request *request)
 {
     run_list(request, NULL);
+}
+
+/* --- The agents of all namespaces --- */
+
+/* Without metadata, which belongs to the namespace: the right monitor may not read that. */
+static enum status render_ranked(struct request *request, struct view *view,
+                                 const struct namespace_row *ns, const struct ranked *place,
+                                 struct buffer *text)
+{
+    const struct render_scene scene = {view, ns->id, page_now_ms(request, view)};
+    struct agent_counts counts;
+    struct agent_row row;
+    enum status status =
+        look_agent(view, ns->id, slice_of(place->agent_id, place->agent_id_size), &row, &counts);
+
+    if (status == STATUS_OK) {
+        row.metadata = slice_of_string("{}");
+        status = render_read_agent(text, &scene, &row, &counts);
+    }
+    if (status == STATUS_OK) {
+        render_reopen(text);
+        render_member_text_or_null(text, ",\"namespace\":", ns->name);
+        buffer_append_byte(text, '}');
+    }
+    return status;
+}
+
+static void run_ranked(struct request *request, struct view *view)
+{
+    static const char *const names[] = {"sort", "limit", "consistency", "min_revision", NULL};
+    static const struct ranked_list list = {
+        .run = run_ranked,
+        .parameters = names,
+        .sorts = {{"wait", RANKING_WAIT}, {"failure", RANKING_FAILURE}},
+        .render = render_ranked};
+
+    ranked_list_run(request, view, &list);
+}
+
+void all_agents_list(struct request *request)
+{
+    run_ranked(request, NULL);
 }

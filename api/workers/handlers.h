@@ -10,7 +10,9 @@
 
 /* agent_reads.c */
 void agents_list(struct request *request);
+void all_agents_list(struct request *request);
 void agent_get(struct request *request);
+void agent_summary_get(struct request *request);
 void instances_list(struct request *request);
 void instance_get(struct request *request);
 

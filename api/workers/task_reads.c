@@ -8,6 +8,7 @@
 #include "api/render/page.h"
 #include "api/render/render.h"
 #include "api/render/render_tasks.h"
+#include "api/render/render_waiting.h"
 #include "api/thread/context.h"
 #include "api/thread/watches.h"
 #include "api/workers/handlers.h"
@@ -127,11 +128,16 @@ static void look_up_task(struct request *request, struct view *view, struct slic
     if (status == STATUS_OK) {
         status = look_task_values(view, &row, &values);
     }
+    if (status == STATUS_OK) {
+        const struct render_scene scene = {view, ns.id, page_now_ms(request, view)};
+
+        status = render_read_task(&response.body, &scene, &row, &values);
+    }
     if (status != STATUS_OK) {
+        response_close(&response);
         page_fail(request, view, status);
         return;
     }
-    render_task(&response.body, &row, &values);
     page_respond_row(request, view, row.revision, &response);
 }
 
@@ -176,7 +182,7 @@ struct task_list {
     struct task_filter filter;
     bool with_values;
     struct page page;
-    struct view *view;
+    struct render_scene scene;
     enum status status;
 };
 
@@ -260,7 +266,7 @@ static bool add_row(void *data, const struct task_row *row)
     struct task_values values;
 
     if (list->with_values) {
-        list->status = look_task_values(list->view, row, &values);
+        list->status = look_task_values(list->scene.view, row, &values);
         if (list->status != STATUS_OK) {
             return false;
         }
@@ -268,8 +274,9 @@ static bool add_row(void *data, const struct task_row *row)
     if (!page_begin_row(&list->page)) {
         return false;
     }
-    render_task(&list->page.response.body, row, list->with_values ? &values : NULL);
-    return page_end_row(&list->page);
+    list->status = render_read_task(&list->page.response.body, &list->scene, row,
+                                    list->with_values ? &values : NULL);
+    return list->status == STATUS_OK && page_end_row(&list->page);
 }
 
 static void answer_list(struct request *request, struct view *view, void *data)
@@ -281,7 +288,7 @@ static void answer_list(struct request *request, struct view *view, void *data)
     if (!page_namespace(request, view, &ns)) {
         return;
     }
-    list->view = view;
+    list->scene = (struct render_scene){view, ns.id, page_now_ms(request, view)};
     page_begin(&list->page, &list->query);
     status = look_tasks(view, ns.id, &list->filter, &list->query.position, add_row, list);
     status = status == STATUS_OK ? list->status : status;

@@ -8,18 +8,13 @@
 #include "base/os/clock.h"
 #include "base/os/log.h"
 #include "base/os/thread.h"
-#include "storage/schema/quota.h"
 #include "storage/state/view_walk.h"
 #include "storage/tasks/agent.h"
-#include "storage/tasks/life.h"
-#include "storage/tasks/task.h"
+#include "storage/tasks/waiting.h"
 
 #define PERIOD_MS 5000u
 #define REST_PERIODS                                                                               \
     20 /* Of the time that adding up took: more agents do not take more of a core. */
-/* Tasks of one agent that are looked at. One that waits behind so many others that are more urgent
- * is not found. */
-#define LOOKED_AT 64
 
 struct totals {
     struct store *store;
@@ -35,9 +30,8 @@ struct sum {
     struct view *view;
     struct totals_sums *sums;
     uint64_t now_ms;
-    uint64_t ready_since_ms; /* Of the task that waits for longest. */
-    uint64_t namespace_id;   /* The last one that was looked up, and ... */
-    bool exists;             /* ... whether it is there. */
+    uint64_t namespace_id; /* The last one that was looked up, and ... */
+    struct slice ns;       /* ... its name; empty: it is deleted. */
     enum status status;
 };
 
@@ -60,78 +54,54 @@ static bool add_namespace(void *data, const struct namespace_row *row)
         sums->tasks_by_status[i] += counters.tasks_by_status[i];
     }
     sums->answer_bytes += counters.answer_bytes;
-    for (enum quota quota = 0; quota < QUOTAS; quota++) {
-        double used = row->quotas[quota] == 0
-                          ? 0
-                          : (double)quota_used(quota, &counters) / (double)row->quotas[quota];
-
-        sums->quota_used = used > sums->quota_used ? used : sums->quota_used;
-    }
+    ranking_offer_namespace(&sums->rankings[RANKING_BYTES], row, &counters);
+    ranking_offer_namespace(&sums->rankings[RANKING_QUOTA], row, &counters);
     return true;
 }
 
 static enum status walk_namespaces(struct sum *sum, struct buffer *position)
 {
-    enum status status = view_namespaces(sum->view, ORDER_ASC, position, add_namespace, sum);
+    enum status status =
+        view_namespaces(sum->view, slice_of(NULL, 0), ORDER_ASC, position, add_namespace, sum);
 
     return sum->status != STATUS_OK ? sum->status : status;
 }
 
 /* --- Agents --- */
 
-/* Urgent tasks are the first ones, but others may have waited for longer. None has that stands
- * behind the time since which another one waits. */
-static enum status find_longest_wait(struct sum *sum, uint64_t namespace_id, uint64_t agent,
-                                     const struct agent_counts *counts)
-{
-    struct key queue = key_prefix_of_id(KEY_TASK_READY, agent);
-    struct key first = agent_first_ready(agent, counts);
-    struct cursor *cursor;
-    struct task_row row;
-    struct slice found;
-    struct slice id;
-    uint64_t place;
-    uint64_t number;
-    enum status status = cursor_open(sum->view->txn, &cursor);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    status = cursor_seek(cursor, key_slice(&first), &found, &id);
-    for (unsigned i = 0;
-         i < LOOKED_AT && status == STATUS_OK && slice_starts_with(found, key_slice(&queue)); i++) {
-        if (!key_parse_task_ready(found, &agent, &place, &number)) {
-            status = STATUS_CORRUPT;
-            break;
-        }
-        if (place >= sum->ready_since_ms) {
-            break;
-        }
-        status = task_read(sum->view->txn, namespace_id, id, &row);
-        if (status == STATUS_OK) {
-            uint64_t since_ms = life_ready_since_ms(&row);
-
-            sum->ready_since_ms = since_ms < sum->ready_since_ms ? since_ms : sum->ready_since_ms;
-            status = cursor_next(cursor, &found, &id);
-        }
-    }
-    cursor_close(cursor);
-    return status == STATUS_END ? STATUS_OK : status;
-}
-
 /* What a deleted namespace had is removed later. */
 static enum status look_up_namespace(struct sum *sum, uint64_t id)
 {
-    struct slice name;
     enum status status;
 
     if (id == sum->namespace_id) {
         return STATUS_OK;
     }
-    status = view_namespace_name(sum->view, id, &name);
+    status = view_namespace_name(sum->view, id, &sum->ns);
     sum->namespace_id = id;
-    sum->exists = status == STATUS_OK;
+    if (status != STATUS_OK) {
+        sum->ns = slice_of(NULL, 0);
+    }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+static enum status rank_agent(struct sum *sum, const struct agent_row *row,
+                              const struct agent_counts *counts)
+{
+    struct totals_sums *sums = sum->sums;
+    uint64_t wait_ms = 0;
+    enum status status =
+        waiting_longest(sum->view, sum->namespace_id, row, counts, sum->now_ms, &wait_ms);
+
+    ranking_offer_agent(&sums->rankings[RANKING_FAILURE], sum->ns, row, counts, NULL);
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    ranking_offer_agent(&sums->rankings[RANKING_WAIT], sum->ns, row, counts, &wait_ms);
+    if (!row->is_manual && row->paused_until_ms <= sum->now_ms && wait_ms > sums->longest_wait_ms) {
+        sums->longest_wait_ms = wait_ms;
+    }
+    return STATUS_OK;
 }
 
 static enum status add_agent(void *data, struct slice key, struct slice payload, bool *taken)
@@ -150,14 +120,11 @@ static enum status add_agent(void *data, struct slice key, struct slice payload,
     if (status == STATUS_OK) {
         status = look_up_namespace(sum, namespace_id);
     }
-    if (status != STATUS_OK || !sum->exists) {
+    if (status != STATUS_OK || sum->ns.size == 0) {
         return status;
     }
     status = agent_read_counts(sum->view->txn, row.object_id, &counts);
-    if (status != STATUS_OK || counts.queued == 0 || row.paused_until_ms > sum->now_ms) {
-        return status;
-    }
-    return find_longest_wait(sum, namespace_id, row.object_id, &counts);
+    return status == STATUS_OK ? rank_agent(sum, &row, &counts) : status;
 }
 
 static enum status walk_agents(struct sum *sum, struct buffer *position)
@@ -201,18 +168,16 @@ enum status totals_add_up(struct store *store, struct view *view, uint64_t now_m
                           const atomic_bool *is_stopping, struct totals_sums *sums,
                           struct error *error)
 {
-    struct totals_sums added = {.longest_wait_ms = 0};
-    struct sum sum = {.view = view, .sums = &added, .now_ms = now_ms, .ready_since_ms = now_ms};
-    enum status status = walk_all(store, &sum, is_stopping, walk_namespaces, error);
+    struct sum sum = {.view = view, .sums = sums, .now_ms = now_ms};
+    enum status status;
 
-    if (status == STATUS_OK) {
-        status = walk_all(store, &sum, is_stopping, walk_agents, error);
+    memset(sums, 0, sizeof *sums);
+    for (enum ranking_kind kind = 0; kind < RANKING_KINDS; kind++) {
+        sums->rankings[kind].kind = kind;
     }
-    if (status == STATUS_OK) {
-        added.longest_wait_ms = now_ms - sum.ready_since_ms;
-        *sums = added;
-    }
-    return status;
+    status = walk_all(store, &sum, is_stopping, walk_namespaces, error);
+    sums->quota_used = sums->rankings[RANKING_QUOTA].places[0].score;
+    return status == STATUS_OK ? walk_all(store, &sum, is_stopping, walk_agents, error) : status;
 }
 
 /* --- The thread --- */
@@ -322,6 +287,19 @@ bool totals_get(struct totals *totals, struct totals_sums *sums)
     if (sums->longest_wait_ms > 0) {
         sums->longest_wait_ms += clock_ms() - added_up_ms;
     }
+    return added_up_ms != 0;
+}
+
+bool totals_get_ranking(struct totals *totals, enum ranking_kind kind, struct ranking *ranking,
+                        uint64_t *age_ms)
+{
+    uint64_t added_up_ms;
+
+    CHECK(pthread_mutex_lock(&totals->mutex) == 0);
+    *ranking = totals->sums.rankings[kind];
+    added_up_ms = totals->added_up_ms;
+    CHECK(pthread_mutex_unlock(&totals->mutex) == 0);
+    *age_ms = clock_ms() - added_up_ms;
     return added_up_ms != 0;
 }
 

@@ -1,4 +1,4 @@
-/* What all namespaces hold together, for the metrics.
+/* What all namespaces hold together, for the metrics, and their rankings.
  *
  * Each namespace and each agent has counts of its own, kept at write time. A thread adds them up
  * every few seconds: its work grows with the number of namespaces and agents, not with that of
@@ -8,7 +8,7 @@
 
 #include <stdatomic.h>
 
-#include "storage/state/view.h"
+#include "storage/machine/ranking.h"
 
 struct totals;
 
@@ -17,9 +17,10 @@ struct totals_sums {
     uint64_t tasks_by_status[TASK_STATUSES];
     uint64_t answer_bytes;
     /* For how long a task has been ready and no worker took it; 0: none is. Agents that are paused
-     * are left out. */
+     * or manual are left out. */
     uint64_t longest_wait_ms;
     double quota_used; /* The used part of the quota that is the fullest; 0: there is none. */
+    struct ranking rankings[RANKING_KINDS];
 };
 
 /* Add up @store at @now_ms of the cluster's time. It is read in several views, between which it may
@@ -33,6 +34,8 @@ MUST_USE enum status totals_open(struct store *store, struct totals **totals, st
 
 /* Any thread: the sums of a few seconds ago. False: there are none yet. */
 bool totals_get(struct totals *totals, struct totals_sums *sums);
+bool totals_get_ranking(struct totals *totals, enum ranking_kind kind, struct ranking *ranking,
+                        uint64_t *age_ms);
 
 void totals_close(struct totals *totals); /* Accepts NULL. */
 

@@ -274,12 +274,12 @@ static enum status take_namespace(void *data, struct slice key, struct slice pay
     return status;
 }
 
-enum status view_namespaces(struct view *view, enum list_order order, struct buffer *position,
-                            namespace_row_cb cb, void *data)
+enum status view_namespaces(struct view *view, struct slice prefix, enum list_order order,
+                            struct buffer *position, namespace_row_cb cb, void *data)
 {
     struct namespace_walk namespaces = {.cb = cb, .data = data};
     struct view_walk walk = {
-        .prefix = key_prefix(KEY_NAMESPACE),
+        .prefix = key_namespace(prefix),
         .order = order,
         .take = take_namespace,
         .data = &namespaces,

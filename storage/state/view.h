@@ -99,7 +99,8 @@ MUST_USE enum status view_sessions(struct view *view, uint64_t namespace_id,
                                    session_row_cb cb, void *data);
 
 typedef bool (*namespace_row_cb)(void *data, const struct namespace_row *row);
-MUST_USE enum status view_namespaces(struct view *view, enum list_order order,
+/* @prefix of their names has at most LIMIT_NAMESPACE_BYTES. */
+MUST_USE enum status view_namespaces(struct view *view, struct slice prefix, enum list_order order,
                                      struct buffer *position, namespace_row_cb cb, void *data);
 
 /* The cluster's feature level (feature.h); the first one while nothing was executed yet. */

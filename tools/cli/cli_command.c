@@ -42,8 +42,9 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
     [CLI_STATUS] = {"status", 0, VALUE_REQUIRED, "STATUS", SCOPE_LISTED,
                     "of a session: active, paused or closed; of a task: queued, running, "
                     "succeeded, failed or cancelled"},
-    [CLI_SORT] = {"sort", 0, VALUE_REQUIRED, "created|updated", SCOPE_LISTED,
-                  "sort by time of creation or of the last change [created]"},
+    [CLI_SORT] = {"sort", 0, VALUE_REQUIRED, "KEY", SCOPE_LISTED,
+                  "sort sessions by created [default] or updated, namespaces by bytes or quota, "
+                  "and the agents of all namespaces by wait or failure"},
     [CLI_ORDER] = {"order", 0, VALUE_REQUIRED, "asc|desc", SCOPE_LISTED,
                    "ascending or descending order"},
     [CLI_LIMIT] = {"limit", 0, VALUE_REQUIRED, "N", SCOPE_LISTED,

@@ -74,7 +74,7 @@ static const struct {
 } choices[] = {
     {CLI_OUTPUT, {"table", "json"}},
     {CLI_ORDER, {"asc", "desc"}},
-    {CLI_SORT, {"created", "updated"}},
+    {CLI_SORT, {"created", "updated", "bytes", "quota", "wait", "failure"}},
     {CLI_STATUS,
      {"active", "paused", "closed", "queued", "running", "succeeded", "failed", "cancelled"}},
     {CLI_IF_NONE_MATCH, {"", "*"}},

@@ -1,5 +1,6 @@
 /* holdfast namespace create, get, list, patch, delete. */
 #include "tools/cli/cli_run.h"
+#include "tools/client/cli_progress.h"
 #include "tools/commands/cli_catalog.h"
 #include "tools/commands/cli_resource.h"
 
@@ -137,9 +138,67 @@ static void print_namespaces(struct cli *cli, const json_t *page)
     cli_resource_print_page(cli, page, names, add_row);
 }
 
+static json_int_t number_of(const json_t *object, const char *name)
+{
+    return json_integer_value(json_object_get(object, name));
+}
+
+/* "1.5 MiB", or "1.5 MiB of 2.0 MiB (75 %)". @quota 0: there is none. */
+static void add_use(struct table *table, json_int_t used, json_int_t quota,
+                    void (*append)(struct buffer *, uint64_t))
+{
+    struct buffer text = BUFFER_EMPTY;
+
+    append(&text, (uint64_t)used);
+    if (quota > 0) {
+        buffer_append_string(&text, " of ");
+        append(&text, (uint64_t)quota);
+        buffer_append_format(&text, " (%.0f %%)", 100.0 * (double)used / (double)quota);
+    }
+    table_add(table, buffer_slice(&text));
+    buffer_close(&text);
+}
+
+static void add_sized_row(struct table *table, const json_t *row)
+{
+    const json_t *quotas = json_object_get(row, "quotas");
+    const json_t *stats = json_object_get(row, "stats");
+    const json_t *tasks = json_object_get(stats, "tasks");
+
+    cli_add_cell(table, row, "name");
+    add_use(table, number_of(stats, "bytes"), number_of(quotas, "max_bytes"),
+            progress_append_bytes);
+    add_use(table, number_of(stats, "answer_bytes"), number_of(quotas, "max_answer_bytes"),
+            progress_append_bytes);
+    add_use(table, number_of(tasks, "queued") + number_of(tasks, "running"),
+            number_of(quotas, "max_tasks"), buffer_append_number);
+    cli_add_cell(table, stats, "events");
+    cli_add_cell(table, stats, "items");
+}
+
+static void print_sizes(struct cli *cli, const json_t *page)
+{
+    static const char *const names[] = {"NAME",   "SIZE",  "ANSWERS", "UNFINISHED TASKS",
+                                        "EVENTS", "ITEMS", NULL};
+    const size_t n_shown = json_array_size(json_object_get(page, "items"));
+
+    cli_resource_print_page(cli, page, names, add_sized_row);
+    if (number_of(page, "total") > (json_int_t)n_shown) {
+        buffer_append_format(&cli->out, "the first %zu of %" JSON_INTEGER_FORMAT "\n", n_shown,
+                             number_of(page, "total"));
+    }
+}
+
 static enum cli_exit run_namespace_list(struct cli *cli)
 {
-    return cli_resource_list(cli, "asc", print_namespaces);
+    struct client_request request = {.method = "GET"};
+
+    if (!cli_given(cli->options, CLI_SORT)) {
+        return cli_resource_list(cli, "asc", print_namespaces);
+    }
+    buffer_append_string(&request.path, "/v1/namespaces");
+    cli_add_query(&request, "sort", cli->options->values[CLI_SORT]);
+    return cli_show_list(cli, &request, NULL, print_sizes);
 }
 
 /* --- The commands --- */
@@ -185,10 +244,14 @@ const struct cli_command cli_namespace_commands[] = {
         .group = "namespace",
         .name = "list",
         .operands = "",
-        .summary = "list namespaces in the order of their names",
-        .text = "Examples:\n"
-                "  holdfast namespace list\n",
-        .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS,
+        .summary = "list namespaces by name, size or use of their quotas",
+        .text = "With --sort, the list shows what the first 100 namespaces hold. \"quota\" leaves "
+                "out those that have none.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast namespace list\n"
+                "  holdfast namespace list --sort bytes --limit 10\n",
+        .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS | CLI_FLAG(SORT),
         .run = run_namespace_list,
     },
     {

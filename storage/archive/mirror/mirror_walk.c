@@ -189,7 +189,7 @@ static enum status read_sessions(struct mirror_walk *walk)
 static enum status read_namespaces(struct mirror_walk *walk)
 {
     enum status status =
-        view_namespaces(walk->reader->view, ORDER_ASC, &walk->position, on_namespace, walk);
+        view_namespaces(walk->reader->view, slice_of(NULL, 0), ORDER_ASC, &walk->position, on_namespace, walk);
 
     walk->is_at_end = walk->position.size == 0;
     return status;

@@ -303,8 +303,7 @@ struct mirror *node_mirror(struct node *node)
 
 struct totals *node_totals(struct node *node)
 {
-    (void)node;
-    return NULL;
+    return node->totals;
 }
 
 struct authority_file *node_authority(struct node *node)

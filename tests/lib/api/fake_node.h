@@ -17,6 +17,7 @@ struct node {
     struct archive *archive;                    /* The test's; NULL: there is none. */
     struct rates *rates;
     struct mirror *mirror;                      /* Likewise. */
+    struct totals *totals;                      /* Likewise. */
     struct authority_file *authority;           /* Likewise. */
     struct node_status status;                  /* What node_status() says. */
     /* Writes. */

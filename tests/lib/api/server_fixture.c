@@ -149,6 +149,14 @@ bool totals_get(struct totals *totals, struct totals_sums *sums)
     return false;
 }
 
+bool totals_get_ranking(struct totals *totals, enum ranking_kind kind, struct ranking *ranking,
+                        uint64_t *age_ms)
+{
+    *age_ms = 0;
+    fail_msg("%p of %p, by %d", (void *)ranking, (void *)totals, (int)kind);
+    return false;
+}
+
 struct image_spools *node_spools(struct node *node)
 {
     (void)node;

@@ -277,7 +277,7 @@ json_t *mirror_rows_of_state(struct view *view)
     struct buffer position = BUFFER_EMPTY;
 
     do {
-        assert_int_equal(view_namespaces(view, ORDER_ASC, &position, take_namespace, &taking),
+        assert_int_equal(view_namespaces(view, slice_of(NULL, 0), ORDER_ASC, &position, take_namespace, &taking),
                          STATUS_OK);
     } while (position.size > 0);
     buffer_close(&position);

@@ -201,8 +201,8 @@ bool counters_are_exact(struct txn *txn, char *difference, size_t size)
     struct buffer position = BUFFER_EMPTY;
 
     difference[0] = '\0';
-    CHECK(view_namespaces(&comparison.view, ORDER_ASC, &position, compare, &comparison) ==
-          STATUS_OK);
+    CHECK(view_namespaces(&comparison.view, slice_of(NULL, 0), ORDER_ASC, &position, compare,
+                          &comparison) == STATUS_OK);
     buffer_close(&position);
     return difference[0] == '\0';
 }

@@ -267,7 +267,7 @@ static void namespaces_are_listed_by_name(void **state)
     put(f, "zoo", NULL);
     put(f, "a", NULL);
 
-    assert_int_equal(view_namespaces(state_view(f), ORDER_ASC, &position, collect, names),
+    assert_int_equal(view_namespaces(state_view(f), slice_of(NULL, 0), ORDER_ASC, &position, collect, names),
                      STATUS_OK);
     state_view_end(f);
     assert_string_equal(names, "a default zoo ");
