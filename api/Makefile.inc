@@ -108,6 +108,7 @@ libapi_a_SOURCES = \
 	api/thread/reads.c api/thread/reads.h \
 	api/thread/subscription.c api/thread/subscription.h \
 	api/thread/watches.c api/thread/watches.h \
+	api/workers/agent_bulk.c \
 	api/workers/agent_reads.c \
 	api/workers/agents.c \
 	api/workers/claims.c \

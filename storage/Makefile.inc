@@ -154,6 +154,8 @@ libstorage_a_SOURCES = \
 	storage/state/view.c storage/state/view.h \
 	storage/state/view_walk.h \
 	storage/tasks/agent.c storage/tasks/agent.h \
+	storage/tasks/attempts.c storage/tasks/attempts.h \
+	storage/tasks/bulk.c \
 	storage/tasks/create.c \
 	storage/tasks/epoch.c storage/tasks/epoch.h \
 	storage/tasks/held.c storage/tasks/held.h \

@@ -61,6 +61,22 @@ enum status place_duration(const struct place *place, const char *name, struct d
     return place_refuse(place, name, detail);
 }
 
+enum status place_bool(const struct place *place, const char *name, bool *value)
+{
+    const json_t *given = place_get(place, name);
+    char detail[128];
+
+    if (given == NULL) {
+        return STATUS_OK;
+    }
+    if (!json_is_boolean(given)) {
+        (void)snprintf(detail, sizeof detail, "%s must be true or false", name);
+        return place_refuse(place, name, detail);
+    }
+    *value = json_is_true(given);
+    return STATUS_OK;
+}
+
 enum status place_id(const struct place *place, const char *name, struct slice *id)
 {
     const json_t *value = place_get(place, name);

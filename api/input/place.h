@@ -27,6 +27,7 @@ MUST_USE enum status place_number(const struct place *place, const char *name, u
                                   uint64_t most, uint64_t *number);
 MUST_USE enum status place_duration(const struct place *place, const char *name,
                                     struct duration_range range, uint64_t *ms);
+MUST_USE enum status place_bool(const struct place *place, const char *name, bool *value);
 MUST_USE enum status place_id(const struct place *place, const char *name, struct slice *id);
 MUST_USE enum status place_label(const struct place *place, const char *name, struct slice *label);
 /* Null is an object without members. */

@@ -344,6 +344,8 @@ bool render_row(struct buffer *text, const struct operation_result *operation)
         return render_created(text, operation->row);
     case ROW_RETRIED:
         RENDER_DECODED(retried_row, render_retried(text, &row));
+    case ROW_BULK:
+        RENDER_DECODED(bulk_row, render_bulk(text, &row));
     case ROW_SCHEDULE:
         RENDER_DECODED(schedule_row, render_schedule(text, &row));
     case ROW_CLAIMED:

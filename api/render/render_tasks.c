@@ -1,8 +1,11 @@
 #include "api/render/render_tasks.h"
 
+#include "api/input/cursor.h"
 #include "api/render/render.h"
 #include "api/render/render_schedule_times.h"
+#include "base/core/wire.h"
 #include "storage/schema/tasks/result.h"
+#include "storage/tasks/attempts.h"
 
 static void member_json_or_null(struct buffer *text, const char *lead, struct slice json)
 {
@@ -29,8 +32,11 @@ void render_agent(struct buffer *text, const struct agent_row *row,
         render_member_number(text, ",\"succeeded\":", counts->succeeded);
         render_member_number(text, ",\"failed\":", counts->failed);
         render_member_number(text, ",\"cancelled\":", counts->cancelled);
+        render_member_time_or_null(text, ",\"last_failed_at\":", counts->last_failed_at_ms);
     }
     render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
+    render_member_number_or_null(text, ",\"max_starts_per_minute\":", row->max_starts_per_minute);
+    render_member_bool(text, ",\"manual\":", row->is_manual);
     buffer_append_byte(text, '}');
 }
 
@@ -46,28 +52,46 @@ void render_instance(struct buffer *text, const struct instance_row *row)
     buffer_append_byte(text, '}');
 }
 
-static void render_error(struct buffer *text, const struct task_row *row)
+static void render_error(struct buffer *text, struct slice type, struct slice message)
 {
-    if (row->error_type.size == 0 && row->error_message.size == 0) {
+    if (type.size == 0 && message.size == 0) {
         buffer_append_string(text, ",\"error\":null");
         return;
     }
-    render_member_text_or_null(text, ",\"error\":{\"type\":", row->error_type);
-    render_member_text_or_null(text, ",\"message\":", row->error_message);
+    render_member_text_or_null(text, ",\"error\":{\"type\":", type);
+    render_member_text_or_null(text, ",\"message\":", message);
     buffer_append_byte(text, '}');
 }
 
-static void render_holder(struct buffer *text, const struct task_row *row)
+static void render_holder(struct buffer *text, struct slice agent_id, struct slice instance_id)
 {
     struct buffer holder = BUFFER_EMPTY;
 
-    if (row->holder.size > 0) {
-        buffer_append_slice(&holder, row->agent_id);
+    if (instance_id.size > 0) {
+        buffer_append_slice(&holder, agent_id);
         buffer_append_byte(&holder, '/');
-        buffer_append_slice(&holder, row->holder);
+        buffer_append_slice(&holder, instance_id);
     }
     render_member_text_or_null(text, ",\"holder\":", buffer_slice(&holder));
     buffer_close(&holder);
+}
+
+static void render_attempts(struct buffer *text, struct slice agent_id, struct slice attempts)
+{
+    const char *lead = "{\"attempt\":";
+    struct attempt_row attempt;
+
+    buffer_append_string(text, ",\"attempts\":[");
+    while (attempts_next(&attempts, &attempt)) {
+        render_member_number(text, lead, attempt.attempt);
+        render_holder(text, agent_id, attempt.holder);
+        render_member_time_or_null(text, ",\"started_at\":", attempt.started_at_ms);
+        render_member_time_or_null(text, ",\"ended_at\":", attempt.ended_at_ms);
+        render_error(text, attempt.error_type, attempt.error_message);
+        buffer_append_byte(text, '}');
+        lead = ",{\"attempt\":";
+    }
+    buffer_append_byte(text, ']');
 }
 
 const char *const task_statuses[TASK_STATUSES] = {"queued", "running", "succeeded", "failed",
@@ -82,7 +106,7 @@ void render_task_status(struct buffer *text, const struct task_row *row)
 {
     render_member_text_or_null(text, "{\"id\":", row->id);
     render_status(text, row);
-    render_error(text, row);
+    render_error(text, row->error_type, row->error_message);
     render_member_text_or_null(text, ",\"type\":", row->type);
     render_member_text_or_null(text, ",\"agent_id\":", row->agent_id);
     render_member_number(text, ",\"attempt\":", row->attempt);
@@ -107,9 +131,9 @@ static void begin_task(struct buffer *text, const struct task_row *row)
     render_member_number(text, ",\"attempt\":", row->attempt);
     render_member_number(text, ",\"max_attempts\":", row->max_attempts);
     render_member_number(text, ",\"epoch\":", row->epoch);
-    render_holder(text, row);
+    render_holder(text, row->agent_id, row->holder);
     render_member_bool(text, ",\"cancelling\":", row->cancelled_at_ms != 0);
-    render_error(text, row);
+    render_error(text, row->error_type, row->error_message);
     render_member_time_or_null(text, ",\"run_at\":", row->run_at_ms);
     render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
     render_member_time_or_null(text, ",\"started_at\":", row->started_at_ms);
@@ -121,6 +145,7 @@ void render_task(struct buffer *text, const struct task_row *row, const struct t
 {
     begin_task(text, row);
     if (values != NULL) {
+        render_attempts(text, row->agent_id, values->attempts);
         member_json_or_null(text, ",\"payload\":", values->payload);
         member_json_or_null(text, ",\"progress\":", values->progress);
         member_json_or_null(text, ",\"result\":", values->result);
@@ -173,6 +198,36 @@ void render_schedule(struct buffer *text, const struct schedule_row *row)
 }
 
 /* --- Results --- */
+
+uint64_t render_bulk_hash(struct slice agent_id, enum bulk_action action, enum task_status status)
+{
+    struct cursor_filters filters = {0};
+
+    cursor_filters_add(&filters, agent_id);
+    cursor_filters_add_number(&filters, action);
+    cursor_filters_add_number(&filters, status);
+    return cursor_filters_hash(&filters);
+}
+
+void render_bulk(struct buffer *text, const struct bulk_row *row)
+{
+    static const char *const leads[BULK_ACTIONS] = {
+        "{\"retried\":", "{\"cancelled\":", "{\"purged\":"};
+    struct buffer position = BUFFER_EMPTY;
+    struct buffer cursor = BUFFER_EMPTY;
+
+    if (row->next != 0) {
+        wire_put_u64(&position, row->next);
+        cursor_encode(buffer_slice(&position),
+                      render_bulk_hash(row->agent_id, row->action, row->status), &cursor);
+    }
+    render_member_number(text, leads[row->action], row->changed);
+    render_member_bool(text, ",\"more\":", row->next != 0);
+    render_member_text_or_null(text, ",\"next_cursor\":", buffer_slice(&cursor));
+    buffer_append_byte(text, '}');
+    buffer_close(&cursor);
+    buffer_close(&position);
+}
 
 bool render_polled(struct buffer *text, struct slice list)
 {

@@ -19,6 +19,10 @@ void render_task_status(struct buffer *text, const struct task_row *row);
 /* If the leader has not told the next time yet, it is computed here. */
 void render_schedule(struct buffer *text, const struct schedule_row *row);
 
+/* The answer to an action on many tasks, and the hash of its request that its cursor carries. */
+void render_bulk(struct buffer *text, const struct bulk_row *row);
+uint64_t render_bulk_hash(struct slice agent_id, enum bulk_action action, enum task_status status);
+
 /* The lists of tasks/result.h. False if one is damaged. */
 bool render_polled(struct buffer *text, struct slice list);
 bool render_created(struct buffer *text, struct slice list);

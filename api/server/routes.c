@@ -67,6 +67,8 @@ const struct route routes[] = {
      .delete = {agent_delete, RIGHT_WRITE}},
     {.pattern = NS "/agents/{a}/retry", .post = {agent_retry, RIGHT_WRITE}},
     {.pattern = NS "/agents/{a}/summary", .get = {agent_summary_get, RIGHT_READ}},
+    {.pattern = NS "/agents/{a}/cancel", .post = {agent_cancel, RIGHT_WRITE}},
+    {.pattern = NS "/agents/{a}/purge", .post = {agent_purge, RIGHT_WRITE}},
     {.pattern = NS "/agents/{a}/instances", .get = {instances_list, RIGHT_READ}},
     {.pattern = NS "/agents/{a}/instances/{i}",
      .get = {instance_get, RIGHT_READ},

@@ -47,11 +47,6 @@ static enum status delete_operation(struct input *input, struct operation *opera
     return begin_agent(input, OPERATION_AGENT_DELETE, operation);
 }
 
-static enum status retry_operation(struct input *input, struct operation *operation)
-{
-    return begin_agent(input, OPERATION_AGENT_RETRY, operation);
-}
-
 void agent_put(struct request *request)
 {
     write_request(request, put_operation, WRITE_ANSWER_ROW);
@@ -65,11 +60,6 @@ void agent_patch(struct request *request)
 void agent_delete(struct request *request)
 {
     write_request(request, delete_operation, WRITE_ANSWER_ROW);
-}
-
-void agent_retry(struct request *request)
-{
-    write_request(request, retry_operation, WRITE_ANSWER_ROW);
 }
 
 /* --- Instances --- */

@@ -8,6 +8,11 @@
 #include "api/input/input.h"
 #include "storage/schema/command.h"
 
+/* agent_bulk.c */
+void agent_retry(struct request *request);
+void agent_cancel(struct request *request);
+void agent_purge(struct request *request);
+
 /* agent_reads.c */
 void agents_list(struct request *request);
 void all_agents_list(struct request *request);
@@ -20,7 +25,6 @@ void instance_get(struct request *request);
 void agent_put(struct request *request);
 void agent_patch(struct request *request);
 void agent_delete(struct request *request);
-void agent_retry(struct request *request);
 void instance_put(struct request *request);
 void instance_delete(struct request *request);
 

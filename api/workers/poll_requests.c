@@ -141,7 +141,7 @@ static void wait_or_answer(struct poll *poll, const struct poll_operation *given
         poll_answer_nothing(request);
         return;
     }
-    polls_wait(poll, given, view, namespace_id, found->paused_until_ms);
+    polls_wait(poll, given, view, namespace_id, found->next_start_ms);
 }
 
 static void look(struct input *input, struct view *view, struct operation *operation,

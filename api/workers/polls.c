@@ -1,6 +1,7 @@
-/* When the state changes, or a pause is over, on_change() finds the agents that have tasks to
- * start, and lets as many polls go as there are tasks for, in the order in which they came. Nodes
- * share the tasks (poll_shares.h), and threads of a node take turns at that (poll_turns.h).
+/* When the state changes, or a pause or a rate allows the next start, on_change() finds the agents
+ * that have tasks to start, and lets as many polls go as there are tasks for, in the order in which
+ * they came. Nodes share the tasks (poll_shares.h), and threads of a node take turns at that
+ * (poll_turns.h).
  *
  * What can go wrong: the node or thread whose task it is has no poll that waits, or its poll fails.
  * So the others look again after a moment, and go for what is left. If nobody else went for it, a
@@ -46,9 +47,9 @@ struct polled_agent {
     uint64_t again_ms;     /* ... by the loop's clock; 0: it is not armed. */
     uint64_t left_at;      /* The revision as it was then. */
     bool is_overdue;       /* That time has come. */
-    struct deadline pause;
-    uint64_t paused_until_ms; /* By the cluster's time: the end of the last pause that was seen, */
-    uint64_t resumed_ms;      /* ... and of the last one that is over. */
+    struct deadline start;
+    uint64_t next_start_ms; /* By the cluster's time: what @start was last armed for, ... */
+    uint64_t resumed_ms;    /* ... and the last such time that has come. */
     uint8_t id_size;
     uint8_t id[LIMIT_ID_BYTES];
 };
@@ -63,7 +64,7 @@ struct polls {
 
 static void on_change(struct subscriber *subscriber);
 static void on_again(struct deadline *deadline);
-static void on_pause_over(struct deadline *deadline);
+static void on_start_due(struct deadline *deadline);
 
 struct polls *polls_new(struct api_thread *thread)
 {
@@ -123,7 +124,7 @@ static struct polled_agent *ensure_agent(struct polls *polls, uint64_t namespace
         memcpy(agent->id, id.data, id.size);
         agent->id_size = (uint8_t)id.size;
         agent->polls = polls;
-        agent->pause.on_due = on_pause_over;
+        agent->start.on_due = on_start_due;
         agent->again.on_due = on_again;
         queue_init(&agent->waiting);
         queue_push(&polls->agents, &agent->link);
@@ -145,7 +146,7 @@ static void stop_waiting(struct poll *poll)
     queue_remove(&poll->link);
     if (queue_is_empty(&agent->waiting)) {
         queue_remove(&agent->link);
-        deadline_disarm(&agent->pause);
+        deadline_disarm(&agent->start);
         deadline_disarm(&agent->again);
         free(agent);
     }
@@ -204,17 +205,18 @@ static void withdraw_earlier(struct polled_agent *agent, const struct poll *poll
     }
 }
 
-/* Look at the agent again when its pause is over, at @until_ms of the cluster's time. */
-static void await_end_of_pause(struct polled_agent *agent, const struct view *view,
+/* Look at the agent again when it may start a task, at @until_ms of the cluster's time. Both clocks
+ * count whole milliseconds; one more keeps the poll from reaching the log too early. */
+static void await_next_start(struct polled_agent *agent, const struct view *view,
                                uint64_t until_ms)
 {
     uint64_t state_ms = view->state->time_ms;
     uint64_t now_ms = view->now_ms > state_ms ? view->now_ms : state_ms;
 
-    if (until_ms > now_ms && until_ms != agent->paused_until_ms) {
-        agent->paused_until_ms = until_ms;
-        deadline_disarm(&agent->pause);
-        deadlines_arm(&agent->polls->thread->deadlines, &agent->pause, until_ms - now_ms);
+    if (until_ms > now_ms && until_ms != agent->next_start_ms) {
+        agent->next_start_ms = until_ms;
+        deadline_disarm(&agent->start);
+        deadlines_arm(&agent->polls->thread->deadlines, &agent->start, until_ms - now_ms + 1);
     }
 }
 
@@ -264,18 +266,22 @@ static void begin_waiting(struct poll *poll, const struct poll_operation *given,
 }
 
 void polls_wait(struct poll *poll, const struct poll_operation *given, struct view *view,
-                uint64_t namespace_id, uint64_t paused_until_ms)
+                uint64_t namespace_id, uint64_t next_start_ms)
 {
     begin_waiting(poll, given, view, namespace_id, false);
-    await_end_of_pause(poll->agent, view, paused_until_ms);
+    await_next_start(poll->agent, view, next_start_ms);
 }
 
 void polls_wait_again(struct poll *poll, const struct poll_operation *given, struct view *view,
                       uint64_t namespace_id)
 {
     struct poll_turn turn;
+    uint64_t next_start_ms;
 
     begin_waiting(poll, given, view, namespace_id, true);
+    if (look_next_start(view, namespace_id, given->agent_id, &next_start_ms) == STATUS_OK) {
+        await_next_start(poll->agent, view, next_start_ms); /* Else the store has told of damage. */
+    }
     if (poll->has_gone) { /* Somebody else got it. */
         poll->has_gone = false;
         turn = turn_of(poll->agent);
@@ -419,7 +425,7 @@ static void serve_agent(struct polls *polls, struct view *view, struct polled_ag
                    &ready) != STATUS_OK) {
         return; /* The store has told of the damage. */
     }
-    await_end_of_pause(agent, view, ready.paused_until_ms);
+    await_next_start(agent, view, ready.next_start_ms);
     n_own = count_own(agent, &turn, &ready);
     agent->is_overdue = false;
     n = poll_turn_take(&turn, n_own, wanted);
@@ -483,12 +489,12 @@ static void on_change(struct subscriber *subscriber)
     }
 }
 
-static void on_pause_over(struct deadline *deadline)
+static void on_start_due(struct deadline *deadline)
 {
-    struct polled_agent *agent = CONTAINER_OF(deadline, struct polled_agent, pause);
+    struct polled_agent *agent = CONTAINER_OF(deadline, struct polled_agent, start);
 
-    agent->resumed_ms = agent->paused_until_ms;
-    note_news(agent, agent->paused_until_ms); /* The same number for all threads. */
+    agent->resumed_ms = agent->next_start_ms;
+    note_news(agent, agent->next_start_ms); /* The same number for all threads. */
     on_change(&agent->polls->subscriber);
 }
 

@@ -36,9 +36,9 @@ struct poll {
 };
 
 /* Let it wait until there is something, or its time is over; @view has shown nothing. No task
- * starts until @paused_until_ms by the cluster's time; 0: there is no pause. */
+ * starts until @next_start_ms by the cluster's time; 0: no pause or rate delays it. */
 void polls_wait(struct poll *poll, const struct poll_operation *given, struct view *view,
-                uint64_t namespace_id, uint64_t paused_until_ms);
+                uint64_t namespace_id, uint64_t next_start_ms);
 /* The same for one that went through the log in vain: before the others. */
 void polls_wait_again(struct poll *poll, const struct poll_operation *given, struct view *view,
                       uint64_t namespace_id);

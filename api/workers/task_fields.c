@@ -288,13 +288,11 @@ static enum status take_delay(const struct place *place, struct task_operation *
 
 static enum status take_retry(const struct place *place, struct task_operation *task)
 {
-    const json_t *retry = place_get(place, "retry");
+    bool retry = true;
+    enum status status = place_bool(place, "retry", &retry);
 
-    if (retry != NULL && !json_is_boolean(retry)) {
-        return place_refuse(place, "retry", "retry must be true or false");
-    }
-    task->is_final = json_is_false(retry);
-    return STATUS_OK;
+    task->is_final = !retry;
+    return status;
 }
 
 static const char *const *names_of(enum operation_kind kind)
@@ -303,6 +301,7 @@ static const char *const *names_of(enum operation_kind kind)
     static const char *const complete[] = {"epoch", "result", NULL};
     static const char *const fail[] = {"epoch", "error", "retry", "delay_ms", NULL};
     static const char *const release[] = {"epoch", "delay_ms", NULL};
+    static const char *const retry[] = {"now", NULL};
     static const char *const none[] = {NULL};
 
     switch (kind) {
@@ -314,6 +313,8 @@ static const char *const *names_of(enum operation_kind kind)
         return fail;
     case OPERATION_TASK_RELEASE:
         return release;
+    case OPERATION_TASK_RETRY:
+        return retry;
     default:
         return none;
     }
@@ -328,6 +329,9 @@ enum status task_fields_step(struct input *input, const json_t *object, enum ope
 
     if (status != STATUS_OK || names[0] == NULL) {
         return status;
+    }
+    if (kind == OPERATION_TASK_RETRY) {
+        return place_bool(&place, "now", &task->is_now);
     }
     if (place_get(&place, "epoch") == NULL) {
         return place_refuse(&place, "epoch", "epoch is missing: it came with the task");

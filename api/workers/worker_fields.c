@@ -15,17 +15,27 @@ const struct outline worker_fields_outline[] = {OUTLINE_TEXT("metadata"), {0}};
 enum status worker_fields_agent(struct input *input, const json_t *object,
                                 struct agent_operation *agent)
 {
-    static const char *const names[] = {"metadata", "max_running", "pause_ms", NULL};
+    static const char *const names[] = {
+        "metadata", "max_running", "max_starts_per_minute", "manual", "pause_ms", NULL};
     const struct place place = {input, object, ""};
     enum status status = fields_allow(input, object, "", names);
 
     agent->has_max_running = json_object_get(object, "max_running") != NULL;
     agent->has_pause = json_object_get(object, "pause_ms") != NULL;
+    agent->has_max_starts = json_object_get(object, "max_starts_per_minute") != NULL;
+    agent->has_manual = json_object_get(object, "manual") != NULL;
     if (status == STATUS_OK) {
         status = place_metadata(&place, &agent->metadata);
     }
     if (status == STATUS_OK) {
         status = place_number(&place, "max_running", 1, UINT32_MAX, &agent->max_running);
+    }
+    if (status == STATUS_OK) {
+        status = place_number(&place, "max_starts_per_minute", 1, LIMIT_STARTS_PER_MINUTE,
+                              &agent->max_starts_per_minute);
+    }
+    if (status == STATUS_OK) {
+        status = place_bool(&place, "manual", &agent->is_manual);
     }
     return status == STATUS_OK
                ? place_duration(&place, "pause_ms", DURATION_DELAY, &agent->pause_ms)

@@ -48,6 +48,10 @@
 #define LIMIT_PROGRESS_BYTES         (16u << 10)
 #define LIMIT_TASK_ERROR_BYTES       2048u
 #define LIMIT_TASK_ATTEMPTS          1000u
+#define LIMIT_KEPT_ATTEMPTS          5u       /* Of a task, that did not succeed. */
+#define LIMIT_STARTS_PER_MINUTE      1000000u /* The highest max_starts_per_minute. */
+#define LIMIT_BULK_CHANGED_TASKS     1000u    /* By one retry, cancel or purge of an agent. */
+#define LIMIT_BULK_EXAMINED_TASKS    5000u
 #define LIMIT_TASK_PRIORITY          9u
 #define LIMIT_LANE_PARALLEL          100u
 #define LIMIT_LEASE_MS               300000u

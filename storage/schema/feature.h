@@ -40,6 +40,9 @@
  * - a part is kept for the task that it blocks, and blocks it again on retry (tasks/join.h)
  * - an agent's counts of ended tasks are those of its stored tasks (tasks/agent.c)
  * - the error of a task is that of its last attempt, also worker-lost (tasks/instance.c)
+ * - a task keeps its last attempts that did not succeed (tasks/attempts.h)
+ * - max_starts_per_minute, manual and last_failed_at of agents (tasks/agent.c)
+ * - retry, cancel and purge of selected tasks of an agent (tasks/bulk.c); retry with "now"
  * - a fence fails its transaction, and all conditions are checked (nouns/fence.h)
  * - drafts know the task that writes them, and end with its epoch (draft_table.h)
  * - tasks that a poll gets again count for LIMIT_POLL_BYTES (tasks/poll.c)
@@ -113,6 +116,15 @@
 
 /* The first that gives a task the error worker-lost, and keeps no error of an earlier attempt. */
 #define FEATURE_LEVEL_ATTEMPT_ERRORS 3
+
+/* The first at which a task keeps its last attempts, and an agent the time of its last failure. */
+#define FEATURE_LEVEL_ATTEMPT_HISTORY 3
+
+/* The first that knows max_starts_per_minute and manual of an agent. */
+#define FEATURE_LEVEL_START_RATE 3
+
+/* The first at which a retry can make a queued task due. */
+#define FEATURE_LEVEL_RETRY_NOW 3
 
 /* The first that never skips a fenced operation, and checks the conditions of all operations. */
 #define FEATURE_LEVEL_ALL_CONDITIONS 3

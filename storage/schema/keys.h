@@ -97,7 +97,13 @@ enum task_attribute {
 };
 
 /* Stored: never change or reuse a number. */
-enum task_text { TASK_PAYLOAD = 0, TASK_PROGRESS = 1, TASK_RESULT = 2, TASK_TEXTS };
+enum task_text {
+    TASK_PAYLOAD = 0,
+    TASK_PROGRESS = 1,
+    TASK_RESULT = 2,
+    TASK_ATTEMPTS = 3, /* storage/tasks/attempts.h */
+    TASK_TEXTS
+};
 
 struct key key_header(void);
 struct key key_namespace(struct slice name);

@@ -75,6 +75,18 @@ static unsigned append_level(const struct append_operation *append)
     return level;
 }
 
+static unsigned tasks_level(const struct operation *operation)
+{
+    const struct operation_body *body = operation_type(operation->kind)->body;
+
+    if (body == &operation_body_agent &&
+        (operation->agent.has_max_starts || operation->agent.has_manual)) {
+        return FEATURE_LEVEL_START_RATE;
+    }
+    return body == &operation_body_task && operation->task.is_now ? FEATURE_LEVEL_RETRY_NOW
+                                                                  : FEATURE_LEVEL_FIRST;
+}
+
 unsigned operation_feature_level(const struct operation *operation)
 {
     unsigned level = operation_type(operation->kind)->level;
@@ -103,7 +115,7 @@ unsigned operation_feature_level(const struct operation *operation)
     if (operation->kind == OPERATION_ISSUER_PUT || operation->kind == OPERATION_ISSUER_PATCH) {
         level = highest(level, issuer_level(&operation->issuer));
     }
-    return level;
+    return highest(level, tasks_level(operation));
 }
 
 bool operation_is_about_tasks(enum operation_kind kind)

@@ -76,6 +76,7 @@
     X(27, AGENT_PATCH, 2, IN_NAMESPACE, KEEPS, agent, execute_agent_patch)                         \
     X(28, AGENT_DELETE, 2, IN_NAMESPACE, KEEPS, agent, execute_agent_delete)                       \
     X(29, AGENT_RETRY, 2, IN_NAMESPACE, KEEPS, agent, execute_agent_retry)                         \
+    X(54, AGENT_BULK, 3, IN_NAMESPACE, KEEPS, bulk, execute_agent_bulk)                            \
     X(30, INSTANCE_REGISTER, 2, IN_NAMESPACE, KEEPS, instance, execute_instance_register)          \
     X(31, INSTANCE_LEAVE, 2, IN_NAMESPACE, KEEPS, instance, execute_instance_leave)                \
     X(32, POLL, 2, IN_NAMESPACE, KEEPS, poll, execute_poll)                                        \
@@ -282,6 +283,7 @@ struct operation {
         struct member_operation member;
         struct maintain_operation maintain;
         struct agent_operation agent;
+        struct bulk_operation bulk;
         struct instance_operation instance;
         struct leases_operation leases;
         struct poll_operation poll;

@@ -46,6 +46,7 @@ extern const struct operation_body operation_body_token;
 extern const struct operation_body operation_body_issuer;
 /* In tasks/codec.c: */
 extern const struct operation_body operation_body_agent;
+extern const struct operation_body operation_body_bulk;
 extern const struct operation_body operation_body_instance;
 extern const struct operation_body operation_body_leases;
 extern const struct operation_body operation_body_poll;

@@ -82,6 +82,7 @@ enum row_kind {
     ROW_ERASURE = 20,  /* erasure_row */
     ROW_TOKEN = 21,    /* token_row */
     ROW_ISSUER = 22,   /* issuer_row */
+    ROW_BULK = 23,     /* bulk_row */
     ROW_KINDS
 };
 

@@ -61,6 +61,7 @@ struct execution {
     uint64_t revision;      /* That this command makes if it takes one: the last plus one. */
     bool took_revision;
     bool in_transaction; /* The command is one; set by the machine. */
+    bool in_bulk;        /* An action on many tasks is being executed (storage/tasks/bulk.c). */
     bool has_no_room_for_answer; /* See quota_check.h; set by the machine. */
     /* Event numbers are above it: the cluster before a restore may have given out those up to it.
      */

@@ -257,8 +257,23 @@ enum status agent_count_task(struct execution *execution, const struct task_row 
             *end += 1;
             execution->tasks_ended[now->status]++;
         }
+        if (now->status == TASK_FAILED &&
+            execution->feature_level >= FEATURE_LEVEL_ATTEMPT_HISTORY) {
+            counts->last_failed_at_ms = execution->now_ms;
+        }
     }
     return STATUS_OK;
+}
+
+enum status agent_count_start(struct execution *execution, const struct agent_row *row)
+{
+    struct agent_counts *counts;
+    enum status status = agent_count(execution, row->object_id, &counts);
+
+    if (status == STATUS_OK && row->max_starts_per_minute != 0) {
+        counts->start_slot_us = next_slot_us(row, counts, execution->now_ms);
+    }
+    return status;
 }
 
 enum status agent_note_first(struct execution *execution, uint64_t agent, uint64_t place_number)
@@ -322,6 +337,12 @@ static enum status save_given(struct execution *execution, const struct agent_op
 
     if (given->has_max_running) {
         row->max_running = given->max_running;
+    }
+    if (given->has_max_starts) {
+        row->max_starts_per_minute = given->max_starts_per_minute;
+    }
+    if (given->has_manual) {
+        row->is_manual = given->is_manual;
     }
     if (given->has_pause) {
         row->paused_until_ms = given->pause_ms == 0 ? 0 : execution->now_ms + given->pause_ms;

@@ -32,6 +32,8 @@ MUST_USE enum status agent_ensure(struct execution *execution, struct slice id,
 /* One of its tasks goes from @was to @now; NULL: there is none yet, or none any more. */
 MUST_USE enum status agent_count_task(struct execution *execution, const struct task_row *was,
                                       const struct task_row *now);
+/* An attempt starts, which counts for max_starts_per_minute. */
+MUST_USE enum status agent_count_start(struct execution *execution, const struct agent_row *row);
 /* The first of its tasks that are ready has this place now. */
 MUST_USE enum status agent_note_first(struct execution *execution, uint64_t agent,
                                       uint64_t place_number);

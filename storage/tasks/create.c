@@ -135,6 +135,8 @@ static bool can_stand_in(const struct execution *execution, const struct task_ro
 static enum status take_description(struct execution *execution, const struct new_task *given,
                                     struct task_row *row)
 {
+    enum status status;
+
     row->session_id = given->session_id;
     row->user_id = given->user_id;
     row->max_attempts = given->max_attempts;
@@ -148,7 +150,10 @@ static enum status take_description(struct execution *execution, const struct ne
     if (row->holder.size > 0) { /* Its worker has left, and could still complete the old payload. */
         life_end_epoch(execution, row);
     }
-    return task_write_text(execution->txn, row, TASK_PROGRESS, slice_of(NULL, 0));
+    status = task_write_text(execution->txn, row, TASK_PROGRESS, slice_of(NULL, 0));
+    return status == STATUS_OK
+               ? task_write_text(execution->txn, row, TASK_ATTEMPTS, slice_of(NULL, 0))
+               : status;
 }
 
 /* If the newest task of the lane has not started, it gets the content of the new one. */

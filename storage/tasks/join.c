@@ -16,7 +16,7 @@ enum status join_read_blocked(struct execution *execution, const struct task_row
     return status == STATUS_OK && blocked->object_id > part->object_id ? STATUS_NOT_FOUND : status;
 }
 
-static enum status is_needed(struct execution *execution, const struct task_row *part, bool *needed)
+enum status join_is_needed(struct execution *execution, const struct task_row *part, bool *needed)
 {
     struct task_row blocked;
     enum status status = execution->feature_level >= FEATURE_LEVEL_KEPT_PARTS
@@ -31,7 +31,7 @@ enum status join_remove_or_keep(struct execution *execution, const struct task_r
 {
     struct task_row kept = *row;
     bool needed;
-    enum status status = is_needed(execution, row, &needed);
+    enum status status = join_is_needed(execution, row, &needed);
 
     kept.due_ms = 0;
     return status == STATUS_OK ? task_save(execution, row, needed ? &kept : NULL) : status;
@@ -72,7 +72,7 @@ static enum status remove_first(struct execution *execution, struct slice id)
         status = task_read(execution->txn, execution->ns.id, part_id, &part);
     }
     if (status == STATUS_OK) {
-        status = is_needed(execution, &part, &needed);
+        status = join_is_needed(execution, &part, &needed);
     }
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;

@@ -14,6 +14,10 @@
 MUST_USE enum status join_read_blocked(struct execution *execution, const struct task_row *part,
                                        struct task_row *blocked);
 
+/* Must the ended task @part be kept, because the task that it blocks is unfinished? */
+MUST_USE enum status join_is_needed(struct execution *execution, const struct task_row *part,
+                                    bool *needed);
+
 /* The retention of the ended task @row is over: remove it, or keep it as a part. */
 MUST_USE enum status join_remove_or_keep(struct execution *execution, const struct task_row *row);
 

@@ -4,6 +4,7 @@
 #include "base/core/mutation.h"
 #include "storage/schema/feature.h"
 #include "storage/state/expiry.h"
+#include "storage/tasks/attempts.h"
 #include "storage/tasks/join.h"
 
 #define PRIORITY_MS         3600000ull /* A step of priority counts like an hour of waiting. */
@@ -166,13 +167,15 @@ void life_end_epoch(const struct execution *execution, struct task_row *row)
     row->holder_epoch = 0;
 }
 
-void life_note_return(const struct execution *execution, struct task_row *row)
+enum status life_note_return(struct execution *execution, struct task_row *row)
 {
     if (execution->feature_level >= FEATURE_LEVEL_ATTEMPT_ERRORS && row->status == TASK_QUEUED &&
         row->holder.size > 0 && slice_equals_string(row->error_type, TASK_ERROR_WORKER_LOST)) {
         row->error_type = slice_of(NULL, 0);
         row->error_message = slice_of(NULL, 0);
+        return attempts_resume(execution, row);
     }
+    return STATUS_OK;
 }
 
 static void set_running(struct execution *execution, struct slice id, uint64_t epoch,
@@ -208,13 +211,14 @@ enum status life_hold(struct execution *execution, struct slice id, uint64_t epo
                       struct task_row *row)
 {
     struct task_row was = *row;
+    enum status status;
 
     if (row->status == TASK_RUNNING && row->holder_epoch == epoch) {
         return STATUS_OK;
     }
-    life_note_return(execution, row);
+    status = life_note_return(execution, row);
     set_running(execution, id, epoch, row);
-    return task_save(execution, &was, row);
+    return status == STATUS_OK ? task_save(execution, &was, row) : status;
 }
 
 /* --- The end --- */
@@ -295,14 +299,30 @@ static uint64_t backoff(const struct execution *execution, const struct task_row
     return earlier(ms, longest_ms);
 }
 
+/* An attempt that does not count is not kept, unless it ends because the task is cancelled. */
+static enum status keep_attempt(struct execution *execution, const struct life_return *how,
+                                struct task_row *row)
+{
+    if (how->is_counted) {
+        return attempts_add(execution, row, row->error_type, row->error_message);
+    }
+    return row->cancelled_at_ms != 0
+               ? attempts_add(execution, row, slice_of_string(TASK_ERROR_CANCELLED),
+                              slice_of(NULL, 0))
+               : STATUS_OK;
+}
+
 enum status life_return(struct execution *execution, const struct life_return *how,
                         const struct task_row *was, struct task_row *row)
 {
     uint64_t delay_ms = how->has_delay    ? how->delay_ms
                         : how->is_counted ? backoff(execution, row)
                                           : 0;
-    enum status status;
+    enum status status = keep_attempt(execution, how, row);
 
+    if (status != STATUS_OK) {
+        return status;
+    }
     if (row->cancelled_at_ms != 0) {
         return life_end(execution, TASK_CANCELLED, was, row);
     }
@@ -422,11 +442,25 @@ enum status life_retry(struct execution *execution, struct task_row *row)
     return status == STATUS_OK ? task_save(execution, &was, row) : status;
 }
 
+enum status life_make_due(struct execution *execution, struct task_row *row)
+{
+    struct task_row was = *row;
+    enum status status;
+
+    CHECK(row->status == TASK_QUEUED);
+    if (row->run_at_ms <= execution->now_ms) {
+        return STATUS_OK;
+    }
+    row->run_at_ms = execution->now_ms;
+    status = life_wait(execution, row);
+    return status == STATUS_OK ? task_save(execution, &was, row) : status;
+}
+
 /* --- When its time has come --- */
 
 static enum status on_due(struct execution *execution, struct task_row *row)
 {
-    const struct life_return timed_out = {.is_counted = true};
+    const struct life_return timed_out = {.is_counted = row->cancelled_at_ms == 0};
     struct task_row was = *row;
     enum status status;
 

@@ -31,9 +31,9 @@ MUST_USE enum status life_start(struct execution *execution, struct slice id, ui
 MUST_USE enum status life_hold(struct execution *execution, struct slice id, uint64_t epoch,
                                struct task_row *row);
 
-/* A worker continues or ends the attempt. If it was taken for lost, that error is removed. Saves
- * nothing. */
-void life_note_return(const struct execution *execution, struct task_row *row);
+/* A worker continues or ends the attempt. If it was taken for lost, that error is removed, also
+ * from the earlier attempts. task_save() has to follow. */
+MUST_USE enum status life_note_return(struct execution *execution, struct task_row *row);
 
 /* An attempt is over without a result. */
 struct life_return {
@@ -65,6 +65,9 @@ MUST_USE enum status life_erase(struct execution *execution, struct task_row *ro
 
 /* A failed or cancelled task starts over. */
 MUST_USE enum status life_retry(struct execution *execution, struct task_row *row);
+
+/* A queued task stops waiting for its back-off or its run_at. */
+MUST_USE enum status life_make_due(struct execution *execution, struct task_row *row);
 
 /* The time has come that row->due_ms told; see noun.h. */
 MUST_USE enum status life_on_due(struct execution *execution, uint64_t namespace_id,

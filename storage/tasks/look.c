@@ -56,6 +56,9 @@ enum status look_task_values(struct view *view, const struct task_row *row,
     if (status == STATUS_OK) {
         status = task_read_text(view->txn, row, TASK_PROGRESS, &values->progress);
     }
+    if (status == STATUS_OK) {
+        status = task_read_text(view->txn, row, TASK_ATTEMPTS, &values->attempts);
+    }
     return status == STATUS_OK ? task_read_text(view->txn, row, TASK_RESULT, &values->result)
                                : status;
 }
@@ -233,11 +236,39 @@ static enum status compare_held(struct view *view, uint64_t namespace_id,
     return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
 }
 
+static uint64_t present_ms(const struct view *view)
+{
+    return view->now_ms > view->state->time_ms ? view->now_ms : view->state->time_ms;
+}
+
+static uint64_t next_start_of(const struct agent_row *agent, const struct agent_counts *counts,
+                              uint64_t now_ms)
+{
+    uint64_t by_rate_ms = agent_next_start_ms(agent, counts, now_ms);
+
+    return agent->paused_until_ms > now_ms && agent->paused_until_ms > by_rate_ms
+               ? agent->paused_until_ms
+               : by_rate_ms;
+}
+
+enum status look_next_start(struct view *view, uint64_t namespace_id, struct slice agent_id,
+                            uint64_t *next_start_ms)
+{
+    struct agent_counts counts;
+    struct agent_row agent;
+    enum status status = look_agent(view, namespace_id, agent_id, &agent, &counts);
+
+    if (status == STATUS_OK) {
+        *next_start_ms = next_start_of(&agent, &counts, present_ms(view));
+    }
+    return status;
+}
+
 static enum status can_take(struct view *view, const struct agent_row *agent,
                             const struct poll_operation *poll, struct poll_view *found, bool *can)
 {
     struct key queue = key_prefix_of_id(KEY_TASK_READY, agent->object_id);
-    uint64_t now_ms = view->now_ms > view->state->time_ms ? view->now_ms : view->state->time_ms;
+    uint64_t now_ms = present_ms(view);
     struct agent_counts counts;
     struct slice payload;
     struct slice key;
@@ -253,9 +284,7 @@ static enum status can_take(struct view *view, const struct agent_row *agent,
     if (status != STATUS_OK) {
         return status == STATUS_END ? STATUS_OK : status;
     }
-    if (agent->paused_until_ms > now_ms) {
-        found->paused_until_ms = agent->paused_until_ms;
-    }
+    found->next_start_ms = next_start_of(agent, &counts, now_ms);
     *can = agent_room(agent, &counts, now_ms) > 0;
     return status;
 }
@@ -313,8 +342,8 @@ enum status look_ready(struct view *view, uint64_t namespace_id, struct slice ag
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
-    now_ms = now_ms > view->state->time_ms ? now_ms : view->state->time_ms;
-    ready->paused_until_ms = agent.paused_until_ms > now_ms ? agent.paused_until_ms : 0;
+    now_ms = now_ms > present_ms(view) ? now_ms : present_ms(view);
+    ready->next_start_ms = next_start_of(&agent, &counts, now_ms);
     room = agent_room(&agent, &counts, now_ms);
     prefix = key_prefix_of_id(KEY_TASK_READY, agent.object_id);
     first = agent_first_ready(agent.object_id, &counts);

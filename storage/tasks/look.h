@@ -23,6 +23,7 @@ struct task_values {
     struct slice payload;
     struct slice progress;
     struct slice result;
+    struct slice attempts; /* For attempts_next(). */
 };
 MUST_USE enum status look_task_values(struct view *view, const struct task_row *row,
                                       struct task_values *values);
@@ -67,7 +68,7 @@ struct poll_view {
     uint64_t agent;           /* Its object id; 0: unknown. */
     uint64_t epoch;           /* Of who is registered; 0: nobody. */
     uint64_t ttl_ms;          /* Of the lease. */
-    uint64_t paused_until_ms; /* Of the agent, if tasks wait for that; else 0. */
+    uint64_t next_start_ms;   /* As in look_next_start(), if tasks wait for that; else 0. */
 };
 MUST_USE enum status look_poll(struct view *view, uint64_t namespace_id,
                                const struct poll_operation *poll, struct poll_view *found);
@@ -92,11 +93,15 @@ typedef bool (*due_schedule_cb)(void *data, uint64_t namespace_id, const struct 
 MUST_USE enum status look_due_schedules(struct view *view, uint64_t now_ms, due_schedule_cb cb,
                                         void *data);
 
-/* What an agent's workers could start at @now_ms, or at the state's time if that is later. */
+/* When the agent's pause and its max_starts_per_minute allow the next start; 0: now. */
+MUST_USE enum status look_next_start(struct view *view, uint64_t namespace_id,
+                                     struct slice agent_id, uint64_t *next_start_ms);
+
+/* What an agent's workers could start at @now_ms, or at the view's time if that is later. */
 struct ready_view {
     uint32_t n_tasks;         /* @most at most. */
     uint64_t first;           /* The object id of the first one; 0: there is none. */
-    uint64_t paused_until_ms; /* 0: the agent is not paused. */
+    uint64_t next_start_ms;   /* As in look_next_start(). */
 };
 MUST_USE enum status look_ready(struct view *view, uint64_t namespace_id, struct slice agent_id,
                                 uint64_t now_ms, uint32_t most, struct ready_view *ready);

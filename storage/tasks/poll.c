@@ -205,6 +205,9 @@ static enum status take(struct poll *poll)
         place_number = row.place_number;
         status = life_start(execution, poll->instance.id, poll->instance.epoch, &row);
         if (status == STATUS_OK) {
+            status = agent_count_start(execution, &poll->agent);
+        }
+        if (status == STATUS_OK) {
             status = add_task(poll, &row);
         }
     }

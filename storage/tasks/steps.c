@@ -4,14 +4,9 @@
  * ended meanwhile and nobody has taken the task since. */
 #include "base/core/mutation.h"
 #include "storage/schema/feature.h"
-#include "storage/schema/keys.h"
-#include "storage/state/quota_check.h"
-#include "storage/tasks/agent.h"
 #include "storage/tasks/epoch.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
-
-#define RETRIES_AT_A_TIME 1000u
 
 /* False: nothing is to be done, as *@status or @result says. */
 static bool find_for(struct execution *execution, const struct operation *operation,
@@ -65,8 +60,10 @@ enum status life_complete(struct execution *execution, const struct task_operati
     if (is_repeated(execution, given, row) || !is_current(execution, given, row, result)) {
         return STATUS_OK;
     }
-    life_note_return(execution, row);
-    status = task_write_text(execution->txn, row, TASK_RESULT, given->value);
+    status = life_note_return(execution, row);
+    if (status == STATUS_OK) {
+        status = task_write_text(execution->txn, row, TASK_RESULT, given->value);
+    }
     return status == STATUS_OK ? life_end(execution, TASK_SUCCEEDED, &was, row) : status;
 }
 
@@ -99,7 +96,10 @@ static enum status give_back(struct execution *execution, const struct operation
         return status;
     }
     row = was;
-    life_note_return(execution, &row);
+    status = life_note_return(execution, &row);
+    if (status != STATUS_OK) {
+        return status;
+    }
     if (given->error_type.size > 0 || given->error_message.size > 0 ||
         (how->is_counted && execution->feature_level >= FEATURE_LEVEL_ATTEMPT_ERRORS)) {
         row.error_type = given->error_type;
@@ -177,68 +177,9 @@ enum status execute_task_retry(struct execution *execution, const struct operati
     }
     if (row.status == TASK_FAILED || row.status == TASK_CANCELLED) {
         status = life_retry(execution, &row);
+    } else if (row.status == TASK_QUEUED && operation->task.is_now) {
+        status = life_make_due(execution, &row);
     }
     answer(execution, &row, result);
-    return status;
-}
-
-/* --- All that failed --- */
-
-static enum status retry_first(struct execution *execution, const struct key *failed, bool *found)
-{
-    struct task_row row;
-    struct slice key;
-    struct slice id;
-    enum status status = txn_first(execution->txn, key_slice(failed), &key, &id);
-
-    *found = status == STATUS_OK;
-    if (status != STATUS_OK) {
-        return status == STATUS_END ? STATUS_OK : status;
-    }
-    status = task_read(execution->txn, execution->ns.id, id, &row);
-    if (status != STATUS_OK) {
-        return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
-    }
-    return life_retry(execution, &row);
-}
-
-enum status execute_agent_retry(struct execution *execution, const struct operation *operation,
-                                struct operation_result *result)
-{
-    struct key failed = key_task_index_prefix(execution->ns.id, TASK_BY_AGENT_STATUS + TASK_FAILED,
-                                              operation->agent.id);
-    uint64_t room = quota_room_for_tasks(execution);
-    struct retried_row retried = {0};
-    struct agent_row agent;
-    struct slice key;
-    struct slice id;
-    bool found = true;
-    enum status status = agent_read(execution->txn, execution->ns.id, operation->agent.id, &agent);
-
-    if (status == STATUS_NOT_FOUND) {
-        result->outcome = OUTCOME_NOT_FOUND;
-        return STATUS_OK;
-    }
-    if (status != STATUS_OK || !execution_matches(execution, operation, agent.revision, result)) {
-        return status;
-    }
-    room = room > 0 ? room : 1; /* Then the quota refuses the request. */
-    while (status == STATUS_OK && retried.retried < RETRIES_AT_A_TIME && retried.retried < room) {
-        status = retry_first(execution, &failed, &found);
-        if (!found) {
-            break;
-        }
-        retried.retried++;
-    }
-    if (status == STATUS_OK && found) {
-        status = txn_first(execution->txn, key_slice(&failed), &key, &id);
-        retried.more = status == STATUS_OK;
-        status = status == STATUS_END ? STATUS_OK : status;
-    }
-    buffer_clear(&execution->row);
-    retried_row_encode(&retried, &execution->row);
-    result->outcome = OUTCOME_OK;
-    result->row_kind = ROW_RETRIED;
-    result->row = buffer_slice(&execution->row);
     return status;
 }

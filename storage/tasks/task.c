@@ -23,6 +23,8 @@ static uint64_t *size_of(struct task_row *row, enum task_text which)
         return &row->payload_bytes;
     case TASK_PROGRESS:
         return &row->progress_bytes;
+    case TASK_ATTEMPTS:
+        return &row->attempts_bytes;
     case TASK_RESULT:
     case TASK_TEXTS:
         break;
@@ -293,7 +295,8 @@ enum status task_write_text(struct txn *txn, struct task_row *row, enum task_tex
 /* As clients count them. */
 static uint64_t bytes_of(const struct task_row *row)
 {
-    return row->id.size + row->payload_bytes + row->progress_bytes + row->result_bytes;
+    return row->id.size + row->payload_bytes + row->progress_bytes + row->result_bytes +
+           row->attempts_bytes;
 }
 
 /* Count @row in or out of the namespace. */
@@ -365,6 +368,9 @@ enum status task_save(struct execution *execution, const struct task_row *was, s
         count(&execution->counters, was, false);
     }
     if (now != NULL) {
+        bool is_side_effect = execution->in_bulk && was != NULL && was->status == now->status;
+
+        now->revision_before_bulk = is_side_effect ? task_own_revision(was) : 0;
         now->revision = execution->revision;
         count(&execution->counters, now, true);
     }

@@ -3,6 +3,7 @@
  *
  *   task row                   by namespace and id
  *   payload, progress, result  by object id, each if it is not null
+ *   earlier attempts           likewise, if one did not succeed (attempts.h)
  *   index entries              in the order of creation: of all, by agent, session, user, the task
  *                              that waits for it, and by agent and status (but for "succeeded")
  *   kept                       by the task that it is kept for, after its retention
@@ -22,6 +23,7 @@
 /* The types of the errors that the cluster gives a task. */
 #define TASK_ERROR_TIMEOUT     "timeout"
 #define TASK_ERROR_WORKER_LOST "worker-lost"
+#define TASK_ERROR_CANCELLED   "cancelled" /* Only of an attempt. */
 
 static inline bool task_is_unfinished(const struct task_row *row)
 {
@@ -32,6 +34,12 @@ static inline bool task_is_unfinished(const struct task_row *row)
 static inline bool task_is_kept_part(const struct task_row *row)
 {
     return !task_is_unfinished(row) && row->due_ms == 0 && row->blocks.size > 0;
+}
+
+/* Its revision, without the side effects of actions on many tasks. */
+static inline uint64_t task_own_revision(const struct task_row *row)
+{
+    return row->revision_before_bulk != 0 ? row->revision_before_bulk : row->revision;
 }
 
 /* STATUS_NOT_FOUND. */

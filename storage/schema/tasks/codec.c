@@ -7,11 +7,15 @@
 
 #define FLAG_MAX_RUNNING 1u
 #define FLAG_PAUSE       2u
-#define AGENT_FLAGS      4u /* More than all of them. */
+#define FLAG_MAX_STARTS  4u /* max_starts_per_minute follows the other fields. */
+#define FLAG_HAS_MANUAL  8u
+#define FLAG_IS_MANUAL   16u
+#define AGENT_FLAGS      32u /* More than all of them. */
 
 #define FLAG_FINAL 1u
 #define FLAG_DELAY 2u
-#define TASK_FLAGS 4u
+#define FLAG_NOW   4u
+#define TASK_FLAGS 8u
 
 /* Added to when_busy of a new task: max_backoff_ms follows its other fields. */
 #define HAS_MAX_BACKOFF 128u
@@ -67,9 +71,15 @@ static void put_agent(struct buffer *buffer, const struct operation *operation)
     wire_put_bytes(buffer, agent->id);
     wire_put_bytes(buffer, agent->metadata);
     wire_put_u8(buffer, (uint8_t)((agent->has_max_running ? FLAG_MAX_RUNNING : 0) |
-                                  (agent->has_pause ? FLAG_PAUSE : 0)));
+                                  (agent->has_pause ? FLAG_PAUSE : 0) |
+                                  (agent->has_max_starts ? FLAG_MAX_STARTS : 0) |
+                                  (agent->has_manual ? FLAG_HAS_MANUAL : 0) |
+                                  (agent->is_manual ? FLAG_IS_MANUAL : 0)));
     wire_put_u64(buffer, agent->max_running);
     wire_put_u64(buffer, agent->pause_ms);
+    if (agent->has_max_starts) {
+        wire_put_u64(buffer, agent->max_starts_per_minute);
+    }
 }
 
 static void get_agent(struct decoder *decoder, struct operation *operation)
@@ -84,9 +94,52 @@ static void get_agent(struct decoder *decoder, struct operation *operation)
     agent->has_pause = (flags & FLAG_PAUSE) != 0;
     agent->max_running = wire_get_u64(&decoder->reader);
     agent->pause_ms = get_number(decoder, 0, LIMIT_TTL_MS);
+    agent->has_max_starts = (flags & FLAG_MAX_STARTS) != 0;
+    agent->has_manual = (flags & FLAG_HAS_MANUAL) != 0;
+    agent->is_manual = (flags & FLAG_IS_MANUAL) != 0;
+    agent->max_starts_per_minute =
+        agent->has_max_starts ? get_number(decoder, 0, LIMIT_STARTS_PER_MINUTE) : 0;
 }
 
 const struct operation_body operation_body_agent = {put_agent, get_agent, NULL};
+
+static void put_bulk(struct buffer *buffer, const struct operation *operation)
+{
+    const struct bulk_operation *bulk = &operation->bulk;
+
+    wire_put_bytes(buffer, bulk->agent_id);
+    wire_put_u8(buffer, (uint8_t)bulk->action);
+    wire_put_u8(buffer, (uint8_t)bulk->status);
+    wire_put_u8(buffer, bulk->has_type ? 1 : 0);
+    wire_put_bytes(buffer, bulk->type);
+    wire_put_u64(buffer, bulk->max_revision);
+    wire_put_u64(buffer, bulk->from);
+}
+
+static bool applies_to(enum bulk_action action, enum task_status status)
+{
+    if (action == BULK_PURGE) {
+        return status != TASK_QUEUED && status != TASK_RUNNING;
+    }
+    return status == (action == BULK_RETRY ? TASK_FAILED : TASK_QUEUED);
+}
+
+static void get_bulk(struct decoder *decoder, struct operation *operation)
+{
+    struct bulk_operation *bulk = &operation->bulk;
+
+    bulk->agent_id = get_id(decoder);
+    bulk->action = (enum bulk_action)decoder_get_known(decoder, BULK_ACTIONS, "unknown action");
+    bulk->status = (enum task_status)decoder_get_known(decoder, TASK_STATUSES, "unknown status");
+    decoder_require(decoder, applies_to(bulk->action, bulk->status),
+                    "the action does not apply to tasks with this status");
+    bulk->has_type = decoder_get_known(decoder, 2, "unknown flag of an action") == 1;
+    bulk->type = get_optional_label(decoder);
+    bulk->max_revision = wire_get_u64(&decoder->reader);
+    bulk->from = wire_get_u64(&decoder->reader);
+}
+
+const struct operation_body operation_body_bulk = {put_bulk, get_bulk, NULL};
 
 /* --- Instances --- */
 
@@ -344,7 +397,8 @@ static void put_task(struct buffer *buffer, const struct operation *operation)
     wire_put_bytes(buffer, task->error_type);
     wire_put_bytes(buffer, task->error_message);
     wire_put_u8(buffer,
-                (uint8_t)((task->is_final ? FLAG_FINAL : 0) | (task->has_delay ? FLAG_DELAY : 0)));
+                (uint8_t)((task->is_final ? FLAG_FINAL : 0) | (task->has_delay ? FLAG_DELAY : 0) |
+                          (task->is_now ? FLAG_NOW : 0)));
     wire_put_u64(buffer, task->delay_ms);
 }
 
@@ -361,6 +415,7 @@ static void get_task(struct decoder *decoder, struct operation *operation)
     flags = decoder_get_known(decoder, TASK_FLAGS, "unknown flags of a task");
     task->is_final = (flags & FLAG_FINAL) != 0;
     task->has_delay = (flags & FLAG_DELAY) != 0;
+    task->is_now = (flags & FLAG_NOW) != 0;
     task->delay_ms = get_number(decoder, 0, LIMIT_TTL_MS);
 }
 

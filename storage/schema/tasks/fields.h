@@ -8,8 +8,8 @@
 #include "base/core/buffer.h"
 #include "base/core/error.h"
 
-/* PUT: what is not given gets its default, except a pause. PATCH: it stays, and metadata is a merge
- * patch. DELETE, and RETRY of its failed tasks: the id alone. */
+/* PUT: metadata and max_running get their defaults if they are not given. PATCH: what is not given
+ * stays, and metadata is a merge patch. DELETE, and RETRY of its failed tasks: the id alone. */
 struct agent_operation {
     struct slice id;
     struct slice metadata; /* JSON object; empty: not given. */
@@ -17,6 +17,11 @@ struct agent_operation {
     uint64_t max_running; /* 0: any number. */
     bool has_pause;
     uint64_t pause_ms; /* From now on; 0: none. */
+    /* These need FEATURE_LEVEL_START_RATE. */
+    bool has_max_starts;
+    bool has_manual;
+    bool is_manual;
+    uint64_t max_starts_per_minute; /* 0: any number. */
 };
 
 /* REGISTER: a process begins. LEAVE: it ends, and uses only the ids and its epoch. */
@@ -45,6 +50,7 @@ struct task_operation {
     bool is_final; /* FAIL: no further attempt. */
     bool has_delay;
     uint64_t delay_ms;
+    bool is_now; /* RETRY: a queued task becomes due. Needs FEATURE_LEVEL_RETRY_NOW. */
 };
 
 struct poll_operation {
@@ -75,6 +81,20 @@ enum task_status {
     TASK_FAILED = 3,
     TASK_CANCELLED = 4,
     TASK_STATUSES
+};
+
+/* Stored: never change or reuse a number. */
+enum bulk_action { BULK_RETRY = 0, BULK_CANCEL = 1, BULK_PURGE = 2, BULK_ACTIONS };
+
+/* One step of an action on the tasks of an agent that have one status. */
+struct bulk_operation {
+    struct slice agent_id;
+    enum bulk_action action;
+    enum task_status status; /* RETRY: failed. CANCEL: queued. PURGE: one of the three ends. */
+    bool has_type;
+    struct slice type;     /* CANCEL: of the task; else of its error. Empty: those without one. */
+    uint64_t max_revision; /* Tasks that changed later are left alone. */
+    uint64_t from;         /* The object id at which to continue. */
 };
 
 /* If the task's lane has an unfinished one. Stored in the log: never change or reuse a number. */

@@ -86,6 +86,14 @@ static const struct row_field task_row_fields[] = {
     ROW_FIELD(task_row, place_number),
     ROW_FIELD(task_row, due_ms),
     ROW_FIELD_SINCE(2, task_row, max_backoff_ms),
+    ROW_FIELD_SINCE(3, task_row, attempts_bytes),
+    ROW_FIELD_SINCE(3, task_row, revision_before_bulk),
+};
+
+static const struct row_field attempt_row_fields[] = {
+    ROW_FIELD(attempt_row, attempt),       ROW_FIELD(attempt_row, holder),
+    ROW_FIELD(attempt_row, started_at_ms), ROW_FIELD(attempt_row, ended_at_ms),
+    ROW_FIELD(attempt_row, error_type),    ROW_FIELD(attempt_row, error_message),
 };
 
 static const struct row_field lane_row_fields[] = {
@@ -111,6 +119,14 @@ static const struct row_field retried_row_fields[] = {
     ROW_FIELD(retried_row, more),
 };
 
+static const struct row_field bulk_row_fields[] = {
+    ROW_FIELD(bulk_row, agent_id),
+    ROW_ENUM(bulk_row, action, BULK_ACTIONS),
+    ROW_ENUM(bulk_row, status, TASK_STATUSES),
+    ROW_FIELD(bulk_row, changed),
+    ROW_FIELD(bulk_row, next),
+};
+
 DEFINE_ROW_CODEC(agent_row)
 DEFINE_ROW_CODEC(agent_counts)
 DEFINE_ROW_CODEC(instance_row)
@@ -119,3 +135,5 @@ DEFINE_ROW_CODEC(task_row)
 DEFINE_ROW_CODEC(lane_row)
 DEFINE_ROW_CODEC(schedule_row)
 DEFINE_ROW_CODEC(retried_row)
+DEFINE_ROW_CODEC(attempt_row)
+DEFINE_ROW_CODEC(bulk_row)

@@ -96,12 +96,26 @@ struct task_row {
     uint64_t payload_bytes; /* Of the documents that are stored apart; 0: null. */
     uint64_t progress_bytes;
     uint64_t result_bytes;
+    uint64_t attempts_bytes;
+    /* If its last changes were side effects of actions on many tasks, such as moving up in its
+     * lane: its revision before them. Else 0. */
+    uint64_t revision_before_bulk;
     /* Where it stands. All records by which it is found follow from these (task.c). */
     bool is_active; /* It has one of its lane's places, from its turn to its end. */
     bool was_ended; /* The task that it blocks was told. */
     enum task_place place;
     uint64_t place_number; /* What it is sorted by there. */
     uint64_t due_ms;       /* The next time at which something happens to it; 0: none. */
+};
+
+/* An attempt that did not succeed. */
+struct attempt_row {
+    uint64_t attempt;
+    struct slice holder;    /* The instance's id; empty: no worker had the task. */
+    uint64_t started_at_ms; /* 0: likewise. */
+    uint64_t ended_at_ms;
+    struct slice error_type; /* Empty: null. */
+    struct slice error_message;
 };
 
 /* Of the tasks of one agent that must not run side by side; there while one of them is unfinished.
@@ -132,6 +146,15 @@ struct retried_row {
     bool more;
 };
 
+/* The result of a bulk_operation. */
+struct bulk_row {
+    struct slice agent_id;
+    enum bulk_action action;
+    enum task_status status;
+    uint64_t changed;
+    uint64_t next; /* The object id at which to continue; 0: no task is left. */
+};
+
 ROW_CODEC(agent_row);
 ROW_CODEC(agent_counts);
 ROW_CODEC(instance_row);
@@ -140,5 +163,7 @@ ROW_CODEC(task_row);
 ROW_CODEC(lane_row);
 ROW_CODEC(schedule_row);
 ROW_CODEC(retried_row);
+ROW_CODEC(attempt_row);
+ROW_CODEC(bulk_row);
 
 #endif

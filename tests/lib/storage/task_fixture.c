@@ -249,7 +249,7 @@ static void expect_task(struct expected *expected, const struct task_row *row)
     expected->lane_tasks += count_if(row->is_active) + count_if(row->place == PLACE_LANE);
     expected->held += count_if(row->status == TASK_RUNNING);
     expected->texts += count_if(row->payload_bytes > 0) + count_if(row->progress_bytes > 0) +
-                       count_if(row->result_bytes > 0);
+                       count_if(row->result_bytes > 0) + count_if(row->attempts_bytes > 0);
     expected->queued += count_if(is_queued);
     expected->running += count_if(row->status == TASK_RUNNING);
     assert_true(is_queued || row->place == PLACE_NONE);

@@ -78,7 +78,7 @@ static const struct number row_kinds[] = {
     NUMBER(ROW_AGENT),     NUMBER(ROW_INSTANCE),   NUMBER(ROW_POLLED),
     NUMBER(ROW_TASKS),     NUMBER(ROW_TASK),       NUMBER(ROW_RETRIED),
     NUMBER(ROW_CLAIMED),   NUMBER(ROW_SCHEDULE),   NUMBER(ROW_ERASURE),
-    NUMBER(ROW_TOKEN),     NUMBER(ROW_ISSUER),
+    NUMBER(ROW_TOKEN),     NUMBER(ROW_ISSUER),     NUMBER(ROW_BULK),
 };
 
 static const struct number change_actions[] = {
@@ -118,6 +118,13 @@ static const struct number task_texts[] = {
     NUMBER(TASK_PAYLOAD),
     NUMBER(TASK_PROGRESS),
     NUMBER(TASK_RESULT),
+    NUMBER(TASK_ATTEMPTS),
+};
+
+static const struct number bulk_actions[] = {
+    NUMBER(BULK_RETRY),
+    NUMBER(BULK_CANCEL),
+    NUMBER(BULK_PURGE),
 };
 
 static const struct number task_statuses[] = {
@@ -314,6 +321,7 @@ static const struct {
     SOME(key_kinds),
     SOME(task_attributes),
     ALL(task_texts, TASK_TEXTS),
+    ALL(bulk_actions, BULK_ACTIONS),
     ALL(task_statuses, TASK_STATUSES),
     ALL(task_places, TASK_PLACES),
     ALL(when_busy, WHEN_BUSY_KINDS),

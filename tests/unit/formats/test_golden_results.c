@@ -75,6 +75,7 @@ static void result_with_each_kind_of_row(void **state)
     static const enum row_kind of_schedules = ROW_SCHEDULE;
     static const enum row_kind of_erasures = ROW_ERASURE;
     static const enum row_kind of_tokens = ROW_TOKEN;
+    static const enum row_kind of_issuers = ROW_ISSUER;
     struct operation_result operations[ROW_KINDS];
 
     (void)state;
@@ -90,7 +91,8 @@ static void result_with_each_kind_of_row(void **state)
     check("rows-schedules", &operations[of_owners + 1], of_schedules - of_owners, false);
     check("rows-erasures", &operations[of_schedules + 1], of_erasures - of_schedules, false);
     check("rows-tokens", &operations[of_erasures + 1], of_tokens - of_erasures, false);
-    check("rows-issuers", &operations[of_tokens + 1], ROW_KINDS - of_tokens - 1, false);
+    check("rows-issuers", &operations[of_tokens + 1], of_issuers - of_tokens, false);
+    check("rows-bulk", &operations[of_issuers + 1], ROW_KINDS - of_issuers - 1, false);
 }
 
 int main(void)

@@ -35,7 +35,14 @@ static void check_operation(const char *name, const char *ns, struct operation o
 
 static void operations_on_agents_and_instances(void **state)
 {
-    const struct agent_operation agent = {TEXT("a"), TEXT("{\"m\":\"1\"}"), true, 1, false, 2};
+    const struct agent_operation agent = {
+        TEXT("a"), TEXT("{\"m\":\"1\"}"), true, 1, false, 2, .has_max_starts = false};
+    const struct agent_operation limited = {.id = TEXT("a"),
+                                            .has_max_starts = true,
+                                            .max_starts_per_minute = 4,
+                                            .has_manual = true,
+                                            .is_manual = true};
+    const struct bulk_operation bulk = {TEXT("a"), BULK_PURGE, TASK_FAILED, true, TEXT("e"), 5, 6};
     const struct agent_operation paused = {.id = TEXT("a"), .has_pause = true, .pause_ms = 3};
     const struct instance_operation instance = {TEXT("a"), TEXT("i"),    1,
                                                 2000,      TEXT("ws:h"), TEXT("{\"m\":\"1\"}")};
@@ -52,6 +59,9 @@ static void operations_on_agents_and_instances(void **state)
                     (struct operation){OPERATION_AGENT_DELETE, .agent = {.id = TEXT("a")}});
     check_operation("agent_retry", "ns",
                     (struct operation){OPERATION_AGENT_RETRY, .agent = {.id = TEXT("a")}});
+    check_operation("agent_patch-limited", "ns",
+                    (struct operation){OPERATION_AGENT_PATCH, .agent = limited});
+    check_operation("agent_bulk", "ns", (struct operation){OPERATION_AGENT_BULK, .bulk = bulk});
     check_operation("instance_register", "ns",
                     (struct operation){OPERATION_INSTANCE_REGISTER, .instance = instance});
     check_operation("instance_leave", "ns",
@@ -69,8 +79,8 @@ static void operations_on_tasks(void **state)
         {TEXT("t1"), TEXT("a"), TEXT("type"), TEXT("s"), TEXT("user"), TEXT("lane"), TEXT("t0"),
          TEXT("{\"n\":1}"), WHEN_BUSY_INTERRUPT, 2, 3, 4, 5, 6, 7, 8, 9, 0},
         {.id = TEXT("t2"), .agent_id = TEXT("a"), .parallel = 1, .max_attempts = 1}};
-    const struct task_operation task = {TEXT("t1"), 1,    TEXT("[1]"), TEXT("type"),
-                                        TEXT("no"), true, false,       2};
+    const struct task_operation task = {TEXT("t1"), 1, TEXT("[1]"), TEXT("type"), TEXT("no"), true,
+                                        false,      2, false};
     const struct task_operation delayed = {.id = TEXT("t1"), .has_delay = true, .delay_ms = 3};
 
     (void)state;
@@ -86,6 +96,9 @@ static void operations_on_tasks(void **state)
     check_operation("task_cancel", "ns",
                     (struct operation){OPERATION_TASK_CANCEL, .task = delayed});
     check_operation("task_retry", "ns", (struct operation){OPERATION_TASK_RETRY, .task = delayed});
+    check_operation(
+        "task_retry-now", "ns",
+        (struct operation){OPERATION_TASK_RETRY, .task = {.id = TEXT("t1"), .is_now = true}});
 }
 
 static void a_task_with_a_longest_backoff(void **state)
@@ -165,6 +178,8 @@ DEFINE_CHECK(lease_row)
 DEFINE_CHECK(task_row)
 DEFINE_CHECK(lane_row)
 DEFINE_CHECK(retried_row)
+DEFINE_CHECK(attempt_row)
+DEFINE_CHECK(bulk_row)
 DEFINE_CHECK(claimed_row)
 DEFINE_CHECK(schedule_row)
 
@@ -219,6 +234,16 @@ static void rows(void **state)
     check_agent_counts("agent_counts-taken",
                        (struct agent_counts){1, 2, 3, 4, 5, 6, 7, 8, 0, 0, 0});
     check_agent_counts("agent_counts-left", (struct agent_counts){1, 2, 3, 4, 5, 6, 7, 8, 9, 0, 0});
+    check_agent_row("agent_row-limited",
+                    (struct agent_row){TEXT("a"), 1, TEXT("{}"), 2, 3, 4, 5, 6, true});
+    check_agent_counts("agent_counts-limited",
+                       (struct agent_counts){1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11});
+    check_task_row(
+        "task_row-attempts",
+        (struct task_row){.id = TEXT("t1"), .attempts_bytes = 1, .revision_before_bulk = 2});
+    check_attempt_row("attempt_row",
+                      (struct attempt_row){1, TEXT("i"), 2, 3, TEXT("error"), TEXT("message")});
+    check_bulk_row("bulk_row", (struct bulk_row){TEXT("a"), BULK_PURGE, TASK_FAILED, 4, 5});
     check_instance_row("instance_row", (struct instance_row){TEXT("i"), TEXT("a"), 1, 2,
                                                              TEXT("ws:h"), TEXT("{}"), 3, 4});
     check_lease_row("lease_row", (struct lease_row){1, TEXT("a"), TEXT("i"), 2});

@@ -70,7 +70,12 @@ static struct operation make_operation_on_tasks(enum operation_kind kind)
     case OPERATION_AGENT_PATCH:
     case OPERATION_AGENT_DELETE:
     case OPERATION_AGENT_RETRY:
-        operation.agent = (struct agent_operation){TEXT("a"), TEXT("{}"), true, 5, true, 1000};
+        operation.agent = (struct agent_operation){
+            TEXT("a"), TEXT("{}"), true, 5, true, 1000, .has_max_starts = false};
+        break;
+    case OPERATION_AGENT_BULK:
+        operation.bulk =
+            (struct bulk_operation){TEXT("a"), BULK_PURGE, TASK_FAILED, true, TEXT("e"), 1, 2};
         break;
     case OPERATION_SESSION_CLAIM:
     case OPERATION_SESSION_RELEASE:
@@ -119,7 +124,7 @@ static struct operation make_operation(enum operation_kind kind)
 {
     struct operation operation = {.kind = kind};
 
-    if (kind >= OPERATION_TOKEN_PUT) {
+    if (kind >= OPERATION_TOKEN_PUT && kind <= OPERATION_ISSUER_DELETE) {
         return make_operation_on_access(kind);
     }
     if (kind >= OPERATION_AGENT_PUT) {
