@@ -37,6 +37,10 @@ static void append_wrapped(struct buffer *out, const char *text, size_t column, 
 
 static void append_row(struct buffer *out, const char *left, const char *right)
 {
+    if (strlen(left) > LEFT) { /* It gets a line of its own. */
+        buffer_append_format(out, "  %s\n", left);
+        left = "";
+    }
     buffer_append_format(out, "  %-*s  ", LEFT, left);
     append_wrapped(out, right, LEFT + 4, LEFT + 4);
 }

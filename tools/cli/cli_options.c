@@ -40,7 +40,7 @@ static const struct {
     {CLI_MIN_REVISION, 0, INT64_MAX}, {CLI_LIMIT, 1, LIMIT_PAGE_ROWS},
     {CLI_EXPECTED_SEQ, 0, INT64_MAX}, {CLI_TRUNCATE_AFTER, 0, INT64_MAX},
     {CLI_AFTER, 0, INT64_MAX},        {CLI_BEFORE, 0, INT64_MAX},
-    {CLI_LAST, 1, LIMIT_PAGE_ROWS},
+    {CLI_LAST, 1, LIMIT_PAGE_ROWS},   {CLI_MAX_REVISION, 0, INT64_MAX},
 };
 
 static enum status check_count(enum cli_flag flag, const char *text, struct error *error)
@@ -78,6 +78,7 @@ static const struct {
     {CLI_STATUS,
      {"active", "paused", "closed", "queued", "running", "succeeded", "failed", "cancelled"}},
     {CLI_IF_NONE_MATCH, {"", "*"}},
+    {CLI_MANUAL, {"", "true", "false"}},
     {CLI_ROLE, {"voter", "standby", "spare"}},
     {CLI_CONTENT_TYPE, {"application/json", "application/octet-stream"}},
 };
@@ -217,6 +218,8 @@ static enum status apply(struct cli_options *options, enum cli_flag flag, const 
         return set_time(flag, text, MAX_TIMEOUT_MS, &options->timeout_ms, error);
     case CLI_TTL:
         return set_time(flag, text, LIMIT_TTL_MS, &options->ttl_ms, error);
+    case CLI_PAUSE:
+        return set_time(flag, text, LIMIT_TTL_MS, &options->pause_ms, error);
     case CLI_METADATA:
         return add_text(&options->metadata, flag, text, error);
     case CLI_EVENT_ID:
@@ -229,6 +232,8 @@ static enum status apply(struct cli_options *options, enum cli_flag flag, const 
         return check_revision(text, error);
     case CLI_MAX_BYTES:
     case CLI_MAX_TASKS:
+    case CLI_MAX_RUNNING:
+    case CLI_MAX_STARTS:
     case CLI_WRITES_PER_S:
     case CLI_MAX_ANSWER_BYTES:
         return check_quota(flag, text, error);

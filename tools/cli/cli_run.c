@@ -75,6 +75,15 @@ struct client_request cli_request(const struct cli *cli, const char *method, con
     return request;
 }
 
+struct client_request cli_request_for(const struct cli *cli, const char *method, const char *nouns,
+                                      const char *below)
+{
+    struct client_request request = cli_request(cli, method, nouns, cli->options->operands[0]);
+
+    buffer_append_string(&request.path, below);
+    return request;
+}
+
 void cli_add_query(struct client_request *request, const char *name, const char *value)
 {
     bool is_first = memchr(request->path.data, '?', request->path.size) == NULL;
@@ -302,6 +311,32 @@ enum cli_exit cli_show_list(struct cli *cli, struct client_request *request,
         print(cli, page);
     }
     json_decref(page);
+    return CLI_OK;
+}
+
+enum cli_exit cli_show_row(struct cli *cli, struct client_request *request,
+                           void (*print)(struct cli *cli, const json_t *rows))
+{
+    struct buffer bytes = BUFFER_EMPTY;
+    json_t *answer;
+    json_t *rows;
+    enum cli_exit code = cli_send_for_json(cli, request, &answer, &bytes);
+
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (cli->options->as_json) {
+        cli_print_bytes_of_json(cli, buffer_slice(&bytes));
+    } else {
+        rows = json_incref(json_object_get(answer, "items"));
+        if (rows == NULL) {
+            rows = json_pack("[O]", answer);
+        }
+        print(cli, rows);
+        json_decref(rows);
+    }
+    buffer_close(&bytes);
+    json_decref(answer);
     return CLI_OK;
 }
 

@@ -28,6 +28,10 @@ struct cli {
 struct client_request cli_request(const struct cli *cli, const char *method, const char *path,
                                   const char *name);
 
+/* The same for @nouns ("tasks/"), the first operand, and @below ("/retry" or ""). */
+struct client_request cli_request_for(const struct cli *cli, const char *method, const char *nouns,
+                                      const char *below);
+
 /* Append "?name=value", or "&name=value" behind another one. */
 void cli_add_query(struct client_request *request, const char *name, const char *value);
 
@@ -59,6 +63,10 @@ enum cli_exit cli_fetch_list(struct cli *cli, struct client_request *request, js
 enum cli_exit cli_show_list(struct cli *cli, struct client_request *request,
                             void (*arrange)(struct cli *cli, json_t *page),
                             void (*print)(struct cli *cli, const json_t *page));
+
+/* Send @request, and print the row that comes back, or its "items": as JSON, or by @print. */
+enum cli_exit cli_show_row(struct cli *cli, struct client_request *request,
+                           void (*print)(struct cli *cli, const json_t *rows));
 
 /* DELETE what the first operand names, and say so. */
 enum cli_exit cli_delete(struct cli *cli, struct client_request *request);

@@ -1,5 +1,6 @@
 #include "tools/commands/cli_catalog.h"
 
+#include "tools/agents/cli_agent_commands.h"
 #include "tools/backup/cli_backup_commands.h"
 #include "tools/cli/cli_completion.h"
 #include "tools/cli/cli_run.h"
@@ -29,6 +30,8 @@ const struct cli_command *const cli_catalog[] = {
     cli_item_commands,
     cli_watch_commands,
     cli_session_commands,
+    cli_agent_commands,
+    cli_agent_bulk_commands,
     cli_task_commands,
     cli_user_commands,
     cli_namespace_commands,

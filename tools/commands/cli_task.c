@@ -1,55 +1,16 @@
-/* holdfast agent, task and schedule: what operators and scripts need of them. */
+/* holdfast task and schedule: what operators and scripts need of them. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "tools/agents/cli_task_output.h"
 #include "tools/cli/cli_run.h"
 #include "tools/commands/cli_catalog.h"
 
 #define MOST_WAIT_MS 30000u
 #define ANSWER_MS    500u /* For the way of a request and its answer. */
 
-typedef void (*print_rows_cb)(struct cli *cli, const json_t *rows);
-
-/* A request about what the first operand names. */
-static struct client_request request_for(const struct cli *cli, const char *method,
-                                         const char *nouns, const char *what)
-{
-    struct client_request request = cli_request(cli, method, nouns, cli->options->operands[0]);
-
-    buffer_append_string(&request.path, what);
-    return request;
-}
-
 /* --- Tables --- */
-
-static void print_agents(struct cli *cli, const json_t *rows)
-{
-    static const struct cli_column columns[] = {
-        {"ID", "id", false},
-        {"INSTANCES", "instances", false},
-        {"QUEUED", "queued", false},
-        {"RUNNING", "running", false},
-        {"DONE", "succeeded", false},
-        {"FAILED", "failed", false},
-        {"MOST", "max_running", false},
-        {"PAUSED UNTIL", "paused_until", true},
-        {NULL, NULL, false},
-    };
-
-    cli_print_rows(cli, rows, columns);
-}
-
-static void print_tasks(struct cli *cli, const json_t *rows)
-{
-    static const struct cli_column columns[] = {
-        {"ID", "id", false},         {"AGENT", "agent_id", false},  {"TYPE", "type", false},
-        {"STATUS", "status", false}, {"ATTEMPT", "attempt", false}, {"HOLDER", "holder", false},
-        {"RUN AT", "run_at", true},  {"ENDED", "ended_at", true},   {NULL, NULL, false},
-    };
-
-    cli_print_rows(cli, rows, columns);
-}
 
 static void print_schedule_warnings(struct cli *cli, const json_t *row)
 {
@@ -95,15 +56,9 @@ static void print_schedules(struct cli *cli, const json_t *rows)
     }
 }
 
-static void print_agent_page(struct cli *cli, const json_t *page)
-{
-    print_agents(cli, json_object_get(page, "items"));
-    cli_print_cursor(cli, page);
-}
-
 static void print_task_page(struct cli *cli, const json_t *page)
 {
-    print_tasks(cli, json_object_get(page, "items"));
+    cli_print_tasks(cli, json_object_get(page, "items"));
     cli_print_cursor(cli, page);
 }
 
@@ -111,83 +66,6 @@ static void print_schedule_page(struct cli *cli, const json_t *page)
 {
     print_schedules(cli, json_object_get(page, "items"));
     cli_print_cursor(cli, page);
-}
-
-/* Send it, and print the row that comes back; a list of new tasks as well. */
-static enum cli_exit show_row(struct cli *cli, struct client_request *request, print_rows_cb print)
-{
-    struct buffer bytes = BUFFER_EMPTY;
-    json_t *answer;
-    json_t *rows;
-    enum cli_exit code = cli_send_for_json(cli, request, &answer, &bytes);
-
-    if (code != CLI_OK) {
-        return code;
-    }
-    if (cli->options->as_json) {
-        cli_print_bytes_of_json(cli, buffer_slice(&bytes));
-    } else {
-        rows = json_incref(json_object_get(answer, "items"));
-        if (rows == NULL) {
-            rows = json_pack("[O]", answer);
-        }
-        print(cli, rows);
-        json_decref(rows);
-    }
-    buffer_close(&bytes);
-    json_decref(answer);
-    return CLI_OK;
-}
-
-/* --- Agents --- */
-
-static enum cli_exit run_agent_list(struct cli *cli)
-{
-    struct client_request request = cli_request(cli, "GET", "agents", NULL);
-
-    return cli_show_list(cli, &request, NULL, print_agent_page);
-}
-
-static enum cli_exit run_agent_get(struct cli *cli)
-{
-    struct client_request request = request_for(cli, "GET", "agents/", "");
-
-    cli_add_flags(cli, &request);
-    return show_row(cli, &request, print_agents);
-}
-
-static enum cli_exit run_agent_delete(struct cli *cli)
-{
-    struct client_request request = request_for(cli, "DELETE", "agents/", "");
-
-    return cli_delete(cli, &request);
-}
-
-/* The API takes a part at a time. */
-static enum cli_exit run_agent_retry(struct cli *cli)
-{
-    json_int_t retried = 0;
-    bool has_more = true;
-
-    while (has_more) {
-        struct client_request request = request_for(cli, "POST", "agents/", "/retry");
-        json_t *answer;
-        enum cli_exit code = cli_send_for_json(cli, &request, &answer, NULL);
-
-        if (code != CLI_OK) {
-            return code;
-        }
-        retried += json_integer_value(json_object_get(answer, "retried"));
-        has_more = json_is_true(json_object_get(answer, "more"));
-        json_decref(answer);
-    }
-    if (cli->options->as_json) {
-        buffer_append_format(&cli->out, "{\"retried\":%" JSON_INTEGER_FORMAT "}\n", retried);
-    } else {
-        buffer_append_format(&cli->out, "%" JSON_INTEGER_FORMAT " failed tasks start over\n",
-                             retried);
-    }
-    return CLI_OK;
 }
 
 /* --- Tasks --- */
@@ -245,7 +123,7 @@ static enum cli_exit run_task_create(struct cli *cli)
     }
     request = cli_request(cli, "POST", "tasks", NULL);
     cli_set_json(&request, json_pack("{s:[o]}", "tasks", task));
-    return show_row(cli, &request, print_tasks);
+    return cli_show_row(cli, &request, cli_print_tasks);
 }
 
 static bool has_ended(const json_t *task)
@@ -272,7 +150,7 @@ static enum cli_exit fetch_task(struct cli *cli, json_t **task, struct buffer *b
     uint64_t wait_ms = next_wait_ms(end_ms);
 
     for (;;) {
-        struct client_request request = request_for(cli, "GET", "tasks/", "");
+        struct client_request request = cli_request_for(cli, "GET", "tasks/", "");
         char text[32];
         enum cli_exit code;
 
@@ -307,7 +185,7 @@ static enum cli_exit run_task_get(struct cli *cli)
     if (cli->options->as_json) {
         cli_print_bytes_of_json(cli, buffer_slice(&bytes));
     } else {
-        cli_print_document(cli, task);
+        cli_print_task(cli, task);
     }
     buffer_close(&bytes);
     json_decref(task);
@@ -319,7 +197,11 @@ static enum cli_exit run_task_list(struct cli *cli)
     static const struct {
         enum cli_flag flag;
         const char *name;
-    } filters[] = {{CLI_AGENT, "agent_id"}, {CLI_USER, "user_id"}, {CLI_STATUS, "status"}};
+    } filters[] = {{CLI_AGENT, "agent_id"},
+                   {CLI_USER, "user_id"},
+                   {CLI_SESSION, "session_id"},
+                   {CLI_BLOCKS, "blocks"},
+                   {CLI_STATUS, "status"}};
     struct client_request request = cli_request(cli, "GET", "tasks", NULL);
 
     for (size_t i = 0; i < sizeof filters / sizeof *filters; i++) {
@@ -353,7 +235,7 @@ static void explain_retry(const json_t *task)
 {
     if (has_status(task, "queued")) {
         cli_warn("nothing was changed: the task has not failed for good, and is queued for %s. To "
-                 "skip a back-off or a delay, cancel it and then retry it",
+                 "skip a back-off or a delay, add --now",
                  text_of(task, "run_at"));
     } else if (!has_status(task, "failed") && !has_status(task, "cancelled")) {
         cli_warn("nothing was changed: only a failed or cancelled task can be retried, and the "
@@ -362,19 +244,34 @@ static void explain_retry(const json_t *task)
     }
 }
 
+static void explain_retry_now(const json_t *task)
+{
+    const char *reason = text_of(json_object_get(task, "waiting"), "reason");
+
+    if (!has_status(task, "queued")) {
+        explain_retry(task);
+    } else if (reason[0] != '\0' && strcmp(reason, "backoff") != 0 &&
+               strcmp(reason, "scheduled") != 0) {
+        cli_warn("the task waits for another reason (%s), which --now does not skip", reason);
+    }
+}
+
 /* The API answers with the row also if the step does not apply. @explain gets the row before it. */
 static enum cli_exit take_step(struct cli *cli, const char *step,
                                void (*explain)(const json_t *task))
 {
-    struct client_request request = request_for(cli, "GET", "tasks/", "");
+    struct client_request request = cli_request_for(cli, "GET", "tasks/", "");
     json_t *before;
     enum cli_exit code = cli_send_for_json(cli, &request, &before, NULL);
 
     if (code != CLI_OK) {
         return code;
     }
-    request = request_for(cli, "POST", "tasks/", step);
-    code = show_row(cli, &request, print_tasks);
+    request = cli_request_for(cli, "POST", "tasks/", step);
+    if (cli_given(cli->options, CLI_NOW)) {
+        cli_set_json(&request, json_pack("{s:b}", "now", true));
+    }
+    code = cli_show_row(cli, &request, cli_print_tasks);
     if (code == CLI_OK) {
         explain(before);
     }
@@ -389,7 +286,8 @@ static enum cli_exit run_task_cancel(struct cli *cli)
 
 static enum cli_exit run_task_retry(struct cli *cli)
 {
-    return take_step(cli, "/retry", explain_retry);
+    return take_step(cli, "/retry",
+                     cli_given(cli->options, CLI_NOW) ? explain_retry_now : explain_retry);
 }
 
 /* --- Schedules --- */
@@ -412,10 +310,10 @@ static enum cli_exit run_schedule_create(struct cli *cli)
     if (schedule == NULL) {
         return cli_fail(cli, CLI_USAGE, "CRON and --time-zone must be UTF-8");
     }
-    request = request_for(cli, "PUT", "schedules/", "");
+    request = cli_request_for(cli, "PUT", "schedules/", "");
     cli_set_json(&request, schedule);
     cli_add_flags(cli, &request);
-    return show_row(cli, &request, print_schedules);
+    return cli_show_row(cli, &request, print_schedules);
 }
 
 static enum cli_exit run_schedule_list(struct cli *cli)
@@ -427,10 +325,10 @@ static enum cli_exit run_schedule_list(struct cli *cli)
 
 static enum cli_exit set_paused(struct cli *cli, bool is_paused)
 {
-    struct client_request request = request_for(cli, "PATCH", "schedules/", "");
+    struct client_request request = cli_request_for(cli, "PATCH", "schedules/", "");
 
     cli_set_json(&request, json_pack("{s:b}", "paused", is_paused));
-    return show_row(cli, &request, print_schedules);
+    return cli_show_row(cli, &request, print_schedules);
 }
 
 static enum cli_exit run_schedule_pause(struct cli *cli)
@@ -445,7 +343,7 @@ static enum cli_exit run_schedule_resume(struct cli *cli)
 
 static enum cli_exit run_schedule_delete(struct cli *cli)
 {
-    struct client_request request = request_for(cli, "DELETE", "schedules/", "");
+    struct client_request request = cli_request_for(cli, "DELETE", "schedules/", "");
 
     return cli_delete(cli, &request);
 }
@@ -461,50 +359,6 @@ static enum status check_task_create(const struct cli_options *options, struct e
 }
 
 const struct cli_command cli_task_commands[] = {
-    {
-        .group = "agent",
-        .name = "list",
-        .operands = "",
-        .summary = "list agents with their instances and tasks",
-        .text = "Examples:\n"
-                "  holdfast agent list\n",
-        .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS,
-        .run = run_agent_list,
-    },
-    {
-        .group = "agent",
-        .name = "get",
-        .operands = "ID",
-        .least_operands = 1,
-        .most_operands = 1,
-        .summary = "show an agent",
-        .text = "Examples:\n"
-                "  holdfast agent get coder -o json | jq .queued\n",
-        .flags = CLI_READ_FLAGS,
-        .run = run_agent_get,
-    },
-    {
-        .group = "agent",
-        .name = "retry",
-        .operands = "ID",
-        .least_operands = 1,
-        .most_operands = 1,
-        .summary = "let all failed tasks of an agent start over",
-        .text = "Examples:\n"
-                "  holdfast agent retry coder\n",
-        .run = run_agent_retry,
-    },
-    {
-        .group = "agent",
-        .name = "delete",
-        .operands = "ID",
-        .least_operands = 1,
-        .most_operands = 1,
-        .summary = "delete an agent that has no tasks and no instances",
-        .text = "Examples:\n"
-                "  holdfast agent delete coder\n",
-        .run = run_agent_delete,
-    },
     {
         .group = "task",
         .name = "create",
@@ -528,7 +382,7 @@ const struct cli_command cli_task_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "show a task with its payload and result",
+        .summary = "show a task, why it waits, and its earlier attempts",
         .text = "With --wait, the command ends when the task has ended, whatever became of it.\n"
                 "\n"
                 "Examples:\n"
@@ -543,9 +397,10 @@ const struct cli_command cli_task_commands[] = {
         .operands = "",
         .summary = "list tasks, the newest first",
         .text = "Examples:\n"
-                "  holdfast task list --agent coder --status failed\n",
-        .flags =
-            CLI_READ_FLAGS | CLI_LIST_FLAGS | CLI_FLAG(AGENT) | CLI_FLAG(USER) | CLI_FLAG(STATUS),
+                "  holdfast task list --agent coder --status failed\n"
+                "  holdfast task list --blocks sum\n",
+        .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS | CLI_FLAG(AGENT) | CLI_FLAG(USER) |
+                 CLI_FLAG(SESSION) | CLI_FLAG(BLOCKS) | CLI_FLAG(STATUS),
         .run = run_task_list,
     },
     {
@@ -569,7 +424,9 @@ const struct cli_command cli_task_commands[] = {
         .most_operands = 1,
         .summary = "let a failed or cancelled task start over",
         .text = "Examples:\n"
-                "  holdfast task retry hello\n",
+                "  holdfast task retry hello\n"
+                "  holdfast task retry hello --now\n",
+        .flags = CLI_FLAG(NOW),
         .run = run_task_retry,
     },
     {

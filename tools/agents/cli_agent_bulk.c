@@ -1,0 +1,189 @@
+/* holdfast agent retry, cancel and purge. The API changes a part of the tasks per request. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/agents/cli_agent_commands.h"
+#include "tools/cli/cli_run.h"
+
+struct action {
+    const char *path;
+    const char *counter; /* The member of the answer. */
+    const char *outcome; /* Follows the number. */
+};
+
+/* Without @body, the request has none, and the API needs no cursor. */
+static enum cli_exit repeat(struct cli *cli, const struct action *action, json_t *body)
+{
+    json_int_t n = 0;
+
+    for (bool has_more = true; has_more;) {
+        struct client_request request = cli_request_for(cli, "POST", "agents/", action->path);
+        json_t *answer;
+        json_t *cursor;
+        enum cli_exit code;
+
+        if (body != NULL) {
+            cli_set_json(&request, json_incref(body));
+        }
+        code = cli_send_for_json(cli, &request, &answer, NULL);
+        if (code != CLI_OK) {
+            if (n > 0) {
+                cli_warn("stopped after %" JSON_INTEGER_FORMAT " tasks were %s", n,
+                         action->counter);
+            }
+            return code;
+        }
+        n += json_integer_value(json_object_get(answer, action->counter));
+        has_more = json_is_true(json_object_get(answer, "more"));
+        cursor = json_object_get(answer, "next_cursor");
+        if (body != NULL && json_object_set(body, "cursor", cursor) != 0) {
+            json_decref(answer);
+            return cli_fail(cli, CLI_FAILURE,
+                            "a node of an earlier version ignored the selection, and has %s tasks "
+                            "of any type (%" JSON_INTEGER_FORMAT " in all)",
+                            action->counter, n);
+        }
+        json_decref(answer);
+    }
+    if (cli->options->as_json) {
+        buffer_append_format(&cli->out, "{\"%s\":%" JSON_INTEGER_FORMAT "}\n", action->counter, n);
+    } else {
+        buffer_append_format(&cli->out, "%" JSON_INTEGER_FORMAT " %s\n", n, action->outcome);
+    }
+    return CLI_OK;
+}
+
+/* The summary has the present revision. It also shows that the node knows selections: one of an
+ * earlier version would ignore them, and retry all tasks. */
+static enum cli_exit find_revision(struct cli *cli, json_int_t *revision)
+{
+    const char *given = cli->options->values[CLI_MAX_REVISION];
+    struct client_request request = cli_request_for(cli, "GET", "agents/", "/summary");
+    json_t *answer;
+    enum cli_exit code = cli_send_for_json(cli, &request, &answer, NULL);
+
+    if (code == CLI_OK) {
+        *revision = given != NULL ? strtoll(given, NULL, 10)
+                                  : json_integer_value(json_object_get(answer, "revision"));
+        json_decref(answer);
+    }
+    if (code != CLI_NOT_FOUND) {
+        return code;
+    }
+    request = cli_request_for(cli, "GET", "agents/", "");
+    code = cli_send_for_json(cli, &request, &answer, NULL);
+    if (code != CLI_OK) {
+        return code;
+    }
+    json_decref(answer);
+    return cli_fail(cli, CLI_FAILURE,
+                    "the node runs an earlier version, which cannot do this; nothing was changed");
+}
+
+static enum cli_exit run_selection(struct cli *cli, const struct action *action)
+{
+    const char *const *values = cli->options->values;
+    json_int_t revision = 0;
+    json_t *body;
+    enum cli_exit code = find_revision(cli, &revision);
+
+    if (code != CLI_OK) {
+        return code;
+    }
+    body = json_pack("{s:I}", "max_revision", revision);
+    if ((values[CLI_STATUS] != NULL &&
+         json_object_set_new(body, "status", json_string(values[CLI_STATUS])) != 0) ||
+        (values[CLI_ERROR] != NULL &&
+         json_object_set_new(body, "error_type", json_string(values[CLI_ERROR])) != 0) ||
+        (values[CLI_TYPE] != NULL &&
+         json_object_set_new(body, "type", json_string(values[CLI_TYPE])) != 0)) {
+        code = cli_fail(cli, CLI_USAGE, "the type must be UTF-8");
+    } else {
+        code = repeat(cli, action, body);
+    }
+    json_decref(body);
+    return code;
+}
+
+static enum cli_exit run_retry(struct cli *cli)
+{
+    static const struct action retry = {"/retry", "retried", "failed tasks start over"};
+
+    /* Without a selection, the request is one that all versions know. */
+    return cli_given(cli->options, CLI_ERROR) || cli_given(cli->options, CLI_MAX_REVISION)
+               ? run_selection(cli, &retry)
+               : repeat(cli, &retry, NULL);
+}
+
+static enum cli_exit run_cancel(struct cli *cli)
+{
+    static const struct action cancel = {"/cancel", "cancelled", "queued tasks were cancelled"};
+
+    return run_selection(cli, &cancel);
+}
+
+static enum cli_exit run_purge(struct cli *cli)
+{
+    static const struct action purge = {"/purge", "purged", "tasks were deleted"};
+
+    return run_selection(cli, &purge);
+}
+
+static enum status check_purge(const struct cli_options *options, struct error *error)
+{
+    const char *status = options->values[CLI_STATUS];
+
+    if (status == NULL || (strcmp(status, "succeeded") != 0 && strcmp(status, "failed") != 0 &&
+                           strcmp(status, "cancelled") != 0)) {
+        return error_set(error, STATUS_INVALID,
+                         "\"purge\" needs --status succeeded, failed or cancelled");
+    }
+    return STATUS_OK;
+}
+
+const struct cli_command cli_agent_bulk_commands[] = {
+    {
+        .group = "agent",
+        .name = "retry",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "let the failed tasks of an agent start over",
+        .text = "Examples:\n"
+                "  holdfast agent retry coder\n"
+                "  holdfast agent retry coder --error RateLimitError\n",
+        .flags = CLI_FLAG(ERROR) | CLI_FLAG(MAX_REVISION),
+        .run = run_retry,
+    },
+    {
+        .group = "agent",
+        .name = "cancel",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "cancel the queued tasks of an agent",
+        .text = "Running tasks continue, and tasks that are created meanwhile stay.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast agent cancel coder --type review\n",
+        .flags = CLI_FLAG(TYPE) | CLI_FLAG(MAX_REVISION),
+        .run = run_cancel,
+    },
+    {
+        .group = "agent",
+        .name = "purge",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "delete the ended tasks of an agent that have one status",
+        .text = "Their ids can then be used again. A task stays if it blocks one that has not "
+                "ended. The command also works when a quota or the disk is full.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast agent purge coder --status failed --error timeout\n",
+        .flags = CLI_FLAG(STATUS) | CLI_FLAG(ERROR) | CLI_FLAG(MAX_REVISION),
+        .check = check_purge,
+        .run = run_purge,
+    },
+    {.name = NULL},
+};

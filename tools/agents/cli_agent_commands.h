@@ -1,0 +1,10 @@
+/* The commands on agents. */
+#ifndef HOLDFAST_TOOLS_CLI_AGENT_COMMANDS_H
+#define HOLDFAST_TOOLS_CLI_AGENT_COMMANDS_H
+
+#include "tools/cli/cli_command.h"
+
+extern const struct cli_command cli_agent_commands[];
+extern const struct cli_command cli_agent_bulk_commands[];
+
+#endif
