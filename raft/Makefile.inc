@@ -69,6 +69,7 @@ libraftroom_a_SOURCES = \
 	raft/node/node_private.h \
 	raft/node/node_state.c \
 	raft/node/node_storage.c raft/node/node_storage.h \
+	raft/node/node_surveys.c \
 	raft/node/presence.c raft/node/presence.h \
 	raft/node/watcher.c raft/node/watcher.h \
 	raft/protocols/backlog.c raft/protocols/backlog.h \
@@ -86,6 +87,7 @@ libraftroom_a_SOURCES = \
 	raft/protocols/roster.c raft/protocols/roster.h \
 	raft/protocols/state_check.c raft/protocols/state_check.h \
 	raft/protocols/succession.c raft/protocols/succession.h \
+	raft/protocols/surveys.c raft/protocols/surveys.h \
 	raft/protocols/timekeeper.c raft/protocols/timekeeper.h \
 	raft/recovery/donor_link.c raft/recovery/donor_link.h \
 	raft/recovery/offline.c raft/recovery/offline.h \
@@ -143,6 +145,7 @@ unit_tests += \
 	tests/unit/raft/protocols/test_lease_table \
 	tests/unit/raft/protocols/test_leases \
 	tests/unit/raft/protocols/test_read_index \
+	tests/unit/raft/protocols/test_surveys \
 	tests/unit/raft/recovery/test_journal_catch_up \
 	tests/unit/raft/recovery/test_offline \
 	tests/unit/raft/recovery/test_offline_faults \

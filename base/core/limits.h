@@ -85,6 +85,7 @@
  * wait as long, or longer. */
 #define LIMIT_QUEUE_WAIT_MS     2500u
 #define LIMIT_QUEUE_WAIT_BYTES  (1u << 20)
+#define LIMIT_SURVEY_WAIT_MS    500u  /* A survey waits this long for the other members. */
 #define LIMIT_REPLICA_WAIT_MS   1000u /* min_revision and ReadIndex wait this long. */
 
 /* HTTP: what one connection may ask for or hold. */
@@ -111,6 +112,7 @@
 #define LIMIT_PENDING_READS     65536u      /* ReadIndex requests that wait on one node. */
 #define LIMIT_PENDING_DRAFTS    4096u       /* Additions to drafts that wait on one node. */
 #define LIMIT_DRAFTS_BYTES      (64u << 20) /* Of all drafts; the oldest go. */
+#define LIMIT_PENDING_SURVEYS   64u         /* Surveys of the members that wait on one node. */
 #define LIMIT_PENDING_CHANGES   64u         /* Changes of members that wait on one node. */
 #define LIMIT_UNEXECUTED_BYTES  (8u << 20)  /* Committed, not executed: a leader waits beyond. */
 #define LIMIT_APPLY_BYTES       (64u << 20) /* Committed entries that wait for the apply thread. */

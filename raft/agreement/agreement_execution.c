@@ -30,6 +30,13 @@ static void execute(struct agreement *agreement, struct applied *work)
     agreement->options.execute(agreement->options.data, work);
 }
 
+static void note_commit(const struct pending_bundle *bundle, uint64_t now_ms)
+{
+    for (uint32_t i = 0; i < bundle->n_submissions; i++) {
+        atomic_store_explicit(&bundle->submissions[i]->committed_ms, now_ms, memory_order_relaxed);
+    }
+}
+
 /* Find this node's bundles in an entry, whose clients wait for what its execution gives. */
 static struct committed_bundles *find_own(struct agreement *agreement, const struct entry *entry,
                                           uint64_t index)
@@ -50,6 +57,7 @@ static struct committed_bundles *find_own(struct agreement *agreement, const str
                 agreement->maintain_index = index;
             }
             if (found->own[i] != NULL) {
+                note_commit(found->own[i], agreement->now_ms);
                 changes_committed(&agreement->changes, bundle.sequence, index);
             }
         } else if (agreement->view.state == SEAM_LEADER) {

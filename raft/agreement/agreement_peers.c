@@ -139,20 +139,28 @@ static void send_status(struct agreement *agreement)
     }
 }
 
-/* An earlier program closes the connection on this frame. So the member's level must have been
- * heard since the last connection to it ended. */
+/* The member may have been downgraded, so its level must have been heard since the last connection
+ * to it ended. */
+bool agreement_peer_knows(struct agreement *agreement, uint64_t id, unsigned feature_level)
+{
+    const struct roster_peer *peer = roster_find(&agreement->roster, id);
+    const struct roster_link *link = peer == NULL ? NULL : roster_link(&agreement->roster, id);
+
+    return link != NULL && link->is_up && peer->heard_ms > link->down_ms &&
+           peer->status.feature_level >= feature_level;
+}
+
+/* An earlier program closes the connection on this frame. */
 static void send_duties(struct agreement *agreement)
 {
     const struct frame frame = {.type = FRAME_DUTIES, .duties = agreement->duties};
 
     for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
-        const struct roster_peer *peer = &agreement->roster.peers[i];
-        const struct roster_link *link = roster_link(&agreement->roster, peer->id);
+        uint64_t id = agreement->roster.peers[i].id;
 
-        if (link->is_up && peer->heard_ms > link->down_ms &&
-            peer->status.feature_level >= FEATURE_LEVEL_DUTIES) {
+        if (agreement_peer_knows(agreement, id, FEATURE_LEVEL_DUTIES)) {
             /* A lost one is followed by another. */
-            (void)agreement->options.send(agreement->options.data, peer->id, &frame);
+            (void)agreement->options.send(agreement->options.data, id, &frame);
         }
     }
 }

@@ -386,6 +386,15 @@ static void code_fields(struct codec *codec, struct frame *frame)
     case FRAME_DUTIES:
         code_duties(codec, &frame->duties);
         return;
+    case FRAME_SURVEY_ASK:
+        code_u64(codec, &frame->survey.number);
+        code_u8(codec, &frame->survey.question.topic);
+        code_u32(codec, &frame->survey.question.limit);
+        return;
+    case FRAME_SURVEY_ANSWER:
+        code_u64(codec, &frame->survey.number);
+        code_bytes(codec, &frame->survey.report);
+        return;
     case FRAME_STATE_RESUME:
         code_u64(codec, &frame->state_ask.min_index);
         code_u64(codec, &frame->state_ask.index);

@@ -70,6 +70,8 @@ enum frame_type {
     /* Control, from feature level 3 on. */
     FRAME_STATUS_STEPS = 39, /* FRAME_STATUS of a member that catches up from a journal. */
     FRAME_DUTIES = 40,       /* With each status: what the sender archives and mirrors. */
+    FRAME_SURVEY_ASK = 41,   /* To any member: send me your report (surveys.h). */
+    FRAME_SURVEY_ANSWER = 42,
     FRAME_TYPES
 };
 
@@ -252,6 +254,12 @@ struct frame_draft {
     struct slice parts; /* ADD, PARTS: as in struct draft. */
 };
 
+struct frame_survey {
+    uint64_t number;                 /* The asker's. */
+    struct survey_question question; /* ASK. */
+    struct slice report;             /* ANSWER; empty: the sender has none. */
+};
+
 struct frame_join_offer {
     struct slice cluster_id;
     uint64_t id; /* That the new node is to have. */
@@ -287,6 +295,7 @@ struct frame {
         struct frame_change_answer change_answer;
         struct frame_leases leases;
         struct frame_draft draft;
+        struct frame_survey survey;
         struct frame_join_offer join_offer;
         struct frame_join_answer join_answer;
         struct slice message;

@@ -1,4 +1,5 @@
-/* What other threads ask of the consensus thread: writes, reads, drafts and changes of members.
+/* What other threads ask of the consensus thread: writes, reads, drafts, surveys and changes of
+ * members.
  *
  * Each kind has a struct of its own, which begins with struct node_request. Zero it, set
  * @base.message.deliver, @base.home and what the kind needs, and pass it to the kind's function in
@@ -22,6 +23,7 @@ enum node_request_kind {
     NODE_REQUEST_READ,   /* struct read_ticket */
     NODE_REQUEST_CHANGE, /* struct member_change */
     NODE_REQUEST_DRAFT,  /* struct draft_addition */
+    NODE_REQUEST_SURVEY, /* struct member_survey */
     NODE_REQUEST_KINDS
 };
 
@@ -46,6 +48,8 @@ struct submission {
     unsigned feature_level; /* That it needs: command_feature_level(). */
     atomic_bool abandoned;  /* The caller no longer waits: it is not sent again. */
     struct buffer result;   /* Filled in (result.h). */
+    /* When this node learned that it is committed, by the monotonic clock; 0: not yet. */
+    atomic_uint_least64_t committed_ms;
 };
 
 /* A linearizable read: the index that must be visible before reading. STATUS_OK and @index, or
@@ -70,6 +74,33 @@ struct draft_addition {
     /* Private. */
     uint64_t number;
     bool was_repeated; /* It was sent before, and may have arrived. */
+};
+
+/* What a survey asks. Its meaning is up to the reporter (struct node_reporter). */
+struct survey_question {
+    uint8_t topic;
+    uint32_t limit;
+};
+
+struct survey_member {
+    char name[LIMIT_NAME_BYTES + 1];
+    struct buffer report; /* Empty: it gave none in time. The caller closes it. */
+    /* Private. */
+    uint64_t id;
+    bool is_awaited;
+};
+
+#define SURVEY_MEMBERS (LIMIT_MEMBERS + 1u) /* This node may not be a member yet. */
+
+/* A question to all members, which needs no leader. It always ends with STATUS_OK. */
+struct member_survey {
+    struct node_request base;
+    struct survey_question question;
+    /* Filled in; the first is this node. */
+    unsigned n_members;
+    struct survey_member members[SURVEY_MEMBERS];
+    /* Private. */
+    uint64_t number;
 };
 
 /* A change of the members, or of who leads, as an operator asks for it. Sent: never change or reuse

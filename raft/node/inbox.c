@@ -62,6 +62,7 @@ static bool count(struct inbox *inbox, struct node_request *request)
         [NODE_REQUEST_READ] = LIMIT_PENDING_READS,
         [NODE_REQUEST_CHANGE] = LIMIT_PENDING_CHANGES,
         [NODE_REQUEST_DRAFT] = LIMIT_PENDING_DRAFTS,
+        [NODE_REQUEST_SURVEY] = LIMIT_PENDING_SURVEYS,
     };
     bool has_room = atomic_fetch_add(&inbox->pending[request->kind], 1) < limits[request->kind];
 

@@ -151,6 +151,7 @@ static void publish_status(struct node *node)
             next->members[i].link = peers_link(node->peers, next->members[i].id);
         }
     } else {
+        next->time_ms = node_wall_ms();
         next->state = node->forming != NULL ? NODE_FORMING : NODE_JOINING;
         next->causes = node->forming != NULL ? NODE_CAUSE_FORMING : NODE_CAUSE_JOINING;
     }
@@ -206,7 +207,10 @@ static void read_mail(struct node *node)
     while ((link = queue_pop(&requests)) != NULL) {
         struct node_request *request = CONTAINER_OF(link, struct node_request, message.link);
 
-        if (node->agreement == NULL) {
+        if (request->kind == NODE_REQUEST_SURVEY) {
+            surveys_add(&node->surveys, CONTAINER_OF(request, struct member_survey, base), node->name,
+                        &node->next, node_now_ms(node));
+        } else if (node->agreement == NULL) {
             reject(node, request);
         } else {
             agreement_request(node->agreement, request, node_now_ms(node));
@@ -290,6 +294,7 @@ static void on_tick(uv_timer_t *ticker)
         leave(node);
     }
     publish_status(node);
+    node_tick_surveys(node);
     if (node->timekeeper != NULL) {
         timekeeper_lead(node->timekeeper, node->next.state == NODE_LEADER ? node->next.term : 0);
     }
@@ -339,6 +344,7 @@ static void finish(struct node *node)
     read_mail(node);                  /* For the last time: nothing comes into a closed inbox. */
     agreement_close(node->agreement); /* Answers the rest. */
     node->agreement = NULL;
+    surveys_expire(&node->surveys, UINT64_MAX);
     mailbox_drain(&node->home);
     forming_close(node->forming);
     admission_close(node->admission);
@@ -391,6 +397,7 @@ static void release(struct node *node)
     buffer_close(&node->renewals);
     buffer_close(&node->message);
     CHECK(pthread_mutex_destroy(&node->renewals_mutex) == 0);
+    CHECK(pthread_mutex_destroy(&node->reporter_mutex) == 0);
     CHECK(pthread_mutex_destroy(&node->status_mutex) == 0);
     if (node->has_loop) {
         keep_remains(node);
@@ -503,6 +510,7 @@ enum status node_open(const struct node_options *options, struct node **node, st
     (void)setenv("UV_THREADPOOL_SIZE", "8", 0); /* Then it is smaller, and still works. */
     CHECK(pthread_mutex_init(&opened->status_mutex, NULL) == 0);
     CHECK(pthread_mutex_init(&opened->renewals_mutex, NULL) == 0);
+    node_init_surveys(opened);
     opened->status.causes = NODE_CAUSE_FORMING;
     opened->members = members_open();
     opened->drafts = draft_table_open(LIMIT_DRAFTS_BYTES);

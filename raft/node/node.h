@@ -127,6 +127,21 @@ MUST_USE enum status node_add_to_draft(struct node *node, struct draft_addition 
 /* Any thread. Takes 5 s at most. STATUS_BUSY as above. */
 MUST_USE enum status node_change(struct node *node, struct member_change *change);
 
+/* Any thread. Takes about LIMIT_SURVEY_WAIT_MS at most. STATUS_BUSY as above. */
+MUST_USE enum status node_survey(struct node *node, struct member_survey *survey);
+
+/* Makes this node's reports for surveys. Both functions run on the consensus thread, and must be
+ * quick. */
+struct node_reporter {
+    void *data;
+    /* Every 10 ms. @now_ms is of the monotonic clock. */
+    void (*on_status)(void *data, const struct node_status *status, uint64_t now_ms);
+    void (*report)(void *data, const struct survey_question *question, struct buffer *report);
+};
+
+/* Any thread. @reporter is copied; NULL: none. The earlier one is not called after this returns. */
+void node_set_reporter(struct node *node, const struct node_reporter *reporter);
+
 /* Any thread: the instance with this registration has polled (storage/tasks). The poll may be answered
  * once a linearizable read that began later has its index: then the leader knows. */
 void node_renew_lease(struct node *node, uint64_t epoch);

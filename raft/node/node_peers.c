@@ -41,6 +41,8 @@ static void on_peer_frame(void *data, uint64_t peer, const struct frame *frame)
 
     if (frame->type == FRAME_MESSAGE) {
         node_take_message(node, peer, frame->message);
+    } else if (frame->type == FRAME_SURVEY_ASK || frame->type == FRAME_SURVEY_ANSWER) {
+        surveys_frame(&node->surveys, peer, frame);
     } else if (node->agreement != NULL) {
         agreement_frame(node->agreement, peer, frame, node_now_ms(node));
     }

@@ -19,6 +19,7 @@
 #include "raft/node/node.h"
 #include "raft/node/node_storage.h"
 #include "raft/node/watcher.h"
+#include "raft/protocols/surveys.h"
 #include "raft/protocols/timekeeper.h"
 #include "raft/recovery/state_transfer.h"
 #include "raft/seam/seam.h"
@@ -51,6 +52,8 @@ struct node {
     struct timekeeper *timekeeper;   /* As the watcher. */
     pthread_mutex_t renewals_mutex;
     struct buffer renewals; /* Epochs of leases that were renewed here, not told to agreement. */
+    pthread_mutex_t reporter_mutex; /* Held while the reporter is called. */
+    struct node_reporter reporter;
 
     /* The consensus thread's. */
     pthread_t thread;
@@ -63,6 +66,7 @@ struct node {
     struct inbox inbox;
     struct mailbox home; /* Of the watcher's submission. */
     struct peers *peers;
+    struct surveys surveys;
     struct forming *forming; /* NULL once it is formed. */
     bool has_formed;         /* By this process. */
     bool has_accepted; /* The offer of a cluster: this node takes part from the next tick on. */
@@ -171,6 +175,12 @@ bool node_is_state_urgent(void *node);
 void node_want_state(struct node *node);
 /* The same, at each tick: hold the journal while another member needs the state. */
 void node_hold_journal(struct node *node);
+
+/* --- node_surveys.c --- */
+
+void node_init_surveys(struct node *node);
+/* The consensus thread, at each tick, after the status was published. */
+void node_tick_surveys(struct node *node);
 
 /* --- node_archive.c --- */
 

@@ -52,6 +52,8 @@
  * - idempotency keys without a token cannot collide with those of a token (api/access/own_key.h)
  * - issuers with several audiences, or with another claim for them (issuer.h)
  * - a user's newest session keeps its entry in the index by user and update (session_index.h)
+ * - nodes ask each other for their rates and recent requests (surveys.h)
+ * - a deleted session remembers the token that deleted it (nouns/session.h)
  * - the right read-own (rights.h)
  * - events of more than 256 KiB
  * - answers for idempotency keys of tokens are stored in the order of time (nouns/idempotency.h)
@@ -149,6 +151,12 @@
 
 /* The first that stores event ids in the order of time. */
 #define FEATURE_LEVEL_ORDERED_EVENT_IDS 3
+
+/* The first whose programs know FRAME_SURVEY_ASK. */
+#define FEATURE_LEVEL_SURVEYS 3
+
+/* The first that tells when a session was deleted, and by which token. */
+#define FEATURE_LEVEL_DELETED_BY 3
 
 /* The first that knows the right read-own. */
 #define FEATURE_LEVEL_READ_OWN 3

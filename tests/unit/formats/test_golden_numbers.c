@@ -237,6 +237,8 @@ static const struct number frame_types[] = {
     NUMBER(FRAME_STEPS),
     NUMBER(FRAME_STATUS_STEPS),
     NUMBER(FRAME_DUTIES),
+    NUMBER(FRAME_SURVEY_ASK),
+    NUMBER(FRAME_SURVEY_ANSWER),
 };
 
 static const struct number frame_purposes[] = {

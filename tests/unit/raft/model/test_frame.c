@@ -128,6 +128,12 @@ static struct frame example(enum frame_type type)
         frame.state_piece = (struct frame_state_piece){
             .piece = 1, .size = 9, .offset = 2, .bytes = slice_of_string("part")};
         break;
+    case FRAME_SURVEY_ASK:
+        frame.survey = (struct frame_survey){.number = 7, .question = {.topic = 1, .limit = 360}};
+        break;
+    case FRAME_SURVEY_ANSWER:
+        frame.survey = (struct frame_survey){.number = 7, .report = slice_of_string("report")};
+        break;
     case FRAME_DUTIES:
         frame.duties = (struct member_duties){
             .n_targets = 2,
@@ -281,6 +287,8 @@ static void every_type_is_as_it_was(void **state)
         [FRAME_STEPS] = "steps",
         [FRAME_STATUS_STEPS] = "status_steps",
         [FRAME_DUTIES] = "duties",
+        [FRAME_SURVEY_ASK] = "survey_ask",
+        [FRAME_SURVEY_ANSWER] = "survey_answer",
     };
 
     (void)state;
