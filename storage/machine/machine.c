@@ -417,6 +417,7 @@ static void begin_command(struct machine *machine, const struct command *command
     execution->revision = txn_state(machine->txn)->revision + 1;
     execution->took_revision = false;
     execution->in_transaction = command->is_transaction || command->n_operations > 1;
+    execution->caller = command->caller;
     execution->n_changes = 0;
     execution->written_bytes = 0;
     buffer_clear(&execution->changes);

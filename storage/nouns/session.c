@@ -20,11 +20,13 @@
 struct tombstone {
     uint64_t deleted_at_ms;
     uint64_t user_hash; /* Not the id, which an erasure removes. 0: not known. */
+    struct slice deleted_by;
 };
 
 static const struct row_field tombstone_fields[] = {
     ROW_FIELD(tombstone, deleted_at_ms),
     ROW_FIELD_SINCE(2, tombstone, user_hash),
+    ROW_FIELD_SINCE(3, tombstone, deleted_by),
 };
 static const struct row_format tombstone_format = ROW_FORMAT(tombstone_fields);
 
@@ -73,18 +75,34 @@ enum status session_find_deleted(struct txn *txn, uint64_t namespace_id, struct 
                                                                                  : STATUS_NOT_FOUND;
 }
 
+enum status session_find_deletion(struct txn *txn, uint64_t namespace_id, struct slice id,
+                                  uint64_t now_ms, struct session_deletion *deletion)
+{
+    struct tombstone tombstone;
+    enum status status = find_tombstone(txn, namespace_id, id, now_ms, &tombstone);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    *deletion = (struct session_deletion){0};
+    if (tombstone.user_hash != 0) {
+        *deletion = (struct session_deletion){tombstone.deleted_at_ms, tombstone.deleted_by};
+    }
+    return STATUS_OK;
+}
+
 static enum status load_absent(struct execution *execution, struct slice id,
                                struct session_object *object)
 {
-    struct tombstone tombstone;
+    struct session_deletion deletion = {0};
     enum status status =
-        find_tombstone(execution->txn, execution->ns.id, id, execution->now_ms, &tombstone);
+        session_find_deletion(execution->txn, execution->ns.id, id, execution->now_ms, &deletion);
 
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
     }
-    *object =
-        (struct session_object){.presence = status == STATUS_OK ? SESSION_DELETED : SESSION_ABSENT};
+    *object = (struct session_object){
+        .presence = status == STATUS_OK ? SESSION_DELETED : SESSION_ABSENT, .deletion = deletion};
     return STATUS_OK;
 }
 
@@ -403,7 +421,13 @@ enum status session_save(struct execution *execution, struct session_object *obj
 
 void session_refuse_absent(const struct session_object *object, struct operation_result *result)
 {
-    result->outcome = object->presence == SESSION_DELETED ? OUTCOME_DELETED : OUTCOME_NOT_FOUND;
+    if (object->presence != SESSION_DELETED) {
+        result->outcome = OUTCOME_NOT_FOUND;
+        return;
+    }
+    result->outcome = OUTCOME_DELETED;
+    result->number = object->deletion.at_ms;
+    result->text = object->deletion.by;
 }
 
 bool session_meets(const struct session_object *object, const struct preconditions *preconditions,
@@ -490,7 +514,7 @@ enum status execute_session_put(struct execution *execution, const struct operat
         return status;
     }
     if (object.presence == SESSION_DELETED) {
-        result->outcome = OUTCOME_DELETED;
+        session_refuse_absent(&object, result);
         return STATUS_OK;
     }
     if (!session_may_write(&object, &operation->preconditions, result)) {
@@ -642,11 +666,13 @@ enum status execute_session_patch(struct execution *execution, const struct oper
     return status;
 }
 
-static enum status put_tombstone(struct execution *execution, struct slice id, struct slice user_id)
+static enum status put_tombstone(struct execution *execution, struct slice id, struct slice user_id,
+                                 struct slice by)
 {
     const struct tombstone tombstone = {
         .deleted_at_ms = execution->now_ms,
         .user_hash = execution->feature_level >= FEATURE_LEVEL_USER_PRIVACY ? hash_user(user_id) : 0,
+        .deleted_by = execution->feature_level >= FEATURE_LEVEL_DELETED_BY ? by : slice_of(NULL, 0),
     };
     struct key key = key_tombstone(execution->ns.id, id);
     enum status status;
@@ -661,12 +687,13 @@ static enum status put_tombstone(struct execution *execution, struct slice id, s
                       execution->now_ms + LIMIT_TOMBSTONE_MS);
 }
 
-static enum status delete_stored(struct execution *execution, const struct session_object *object)
+static enum status delete_stored(struct execution *execution, const struct session_object *object,
+                                 struct slice by)
 {
     enum status status = retire(execution, &object->was);
 
     if (status == STATUS_OK && object->presence == SESSION_PRESENT) {
-        status = put_tombstone(execution, object->was.id, object->was.user_id);
+        status = put_tombstone(execution, object->was.id, object->was.user_id, by);
     }
     if (status == STATUS_OK) {
         note_session(execution, CHANGE_DELETE, &object->was);
@@ -684,7 +711,7 @@ enum status execute_session_delete(struct execution *execution, const struct ope
         return status;
     }
     result->outcome = OUTCOME_NO_CONTENT;
-    return delete_stored(execution, &object);
+    return delete_stored(execution, &object, execution->caller);
 }
 
 enum status session_remove(struct execution *execution, struct slice id)
@@ -696,7 +723,7 @@ enum status session_remove(struct execution *execution, struct slice id)
         return status;
     }
     CHECK(object.presence == SESSION_PRESENT || object.presence == SESSION_EXPIRED);
-    return delete_stored(execution, &object);
+    return delete_stored(execution, &object, slice_of_string("(erasure)"));
 }
 
 /* With If-Match exact and always written; else generous, and not written while it is covered. */
@@ -740,7 +767,7 @@ enum status execute_session_check(struct execution *execution, const struct oper
         return status;
     }
     if (object.presence == SESSION_DELETED) {
-        result->outcome = OUTCOME_DELETED;
+        session_refuse_absent(&object, result);
     } else if (session_meets(&object, &operation->preconditions, result)) {
         result->outcome = OUTCOME_NO_CONTENT;
     }
@@ -770,7 +797,7 @@ enum status session_expire(struct execution *execution, uint64_t namespace_id, s
     if (object.presence != SESSION_EXPIRED) {
         return STATUS_OK; /* It was renewed, or is gone: the queue entry has outlived its reason. */
     }
-    return delete_stored(execution, &object);
+    return delete_stored(execution, &object, slice_of(NULL, 0));
 }
 
 enum status session_forget(struct execution *execution, uint64_t namespace_id, struct slice id,

@@ -21,11 +21,19 @@ enum session_presence {
     SESSION_PRESENT
 };
 
+/* When a session was deleted, and by whom. All zeros if that was below FEATURE_LEVEL_DELETED_BY:
+ * such a session counts as every user's, so nothing more is told about it. */
+struct session_deletion {
+    uint64_t at_ms;
+    struct slice by; /* A token, an issuer or "(erasure)"; empty: not known. */
+};
+
 /* A session while one operation works on it. */
 struct session_object {
     enum session_presence presence;
     struct session_row was; /* As stored; borrows from execution->scratch. Zeroed if absent. */
     struct session_row row; /* As it shall be. */
+    struct session_deletion deletion; /* With SESSION_DELETED; valid until the next write. */
 };
 
 /* Read the session @id of the command's namespace. Uses execution->scratch until the operation
@@ -37,6 +45,10 @@ MUST_USE enum status session_load(struct execution *execution, struct slice id,
  * deleted below FEATURE_LEVEL_USER_PRIVACY counts as everyone's. STATUS_NOT_FOUND: no. */
 MUST_USE enum status session_find_deleted(struct txn *txn, uint64_t namespace_id, struct slice id,
                                           struct slice user_id, uint64_t now_ms);
+
+/* The deletion of the session @id less than a day ago; borrows from @txn. STATUS_NOT_FOUND. */
+MUST_USE enum status session_find_deletion(struct txn *txn, uint64_t namespace_id, struct slice id,
+                                           uint64_t now_ms, struct session_deletion *deletion);
 
 /* Make object->row that of a new session with @fields; writes nothing. */
 void session_make(struct execution *execution, struct slice id, const struct session_fields *fields,
@@ -65,7 +77,7 @@ MUST_USE enum status session_save(struct execution *execution, struct session_ob
 /* Refuse: there is no such session. */
 void session_refuse_absent(const struct session_object *object, struct operation_result *result);
 
-/* Delete the stored session @id, as a client does; one that has expired leaves no mark. */
+/* Delete the stored session @id, for an erasure; one that has expired leaves no mark. */
 MUST_USE enum status session_remove(struct execution *execution, struct slice id);
 
 /* Upkeep; see noun.h. An expired session's row becomes absent at once; what hung off it is queued

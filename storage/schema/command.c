@@ -1,6 +1,6 @@
 /*   command     u8 version, u8 flags, bytes namespace,
  *               [bytes idempotency key, u64 and u64 request hash], [varint time of the key],
- *               u32 operations
+ *               [bytes caller], u32 operations
  *   operation   u8 kind [| 128: optional], preconditions, what the kind has: see operation_codec.c
  *
  * What is in brackets is there only if a flag before it says so. One command has one encoding:
@@ -18,7 +18,8 @@
 #define FLAG_TRANSACTION 1u
 #define FLAG_KEY         2u
 #define FLAG_KEY_TIME    4u
-#define FLAGS_KNOWN      7u
+#define FLAG_CALLER      8u
+#define FLAGS_KNOWN      15u
 #define IS_OPTIONAL      128u /* Added to the kind of an operation. */
 
 /* --- Encoding --------------------------------------------------------------------------------- */
@@ -37,7 +38,8 @@ void command_encode(const struct command *command, struct buffer *buffer)
 {
     bool has_key = command->idempotency_key.size > 0;
     unsigned flags = (command->is_transaction ? FLAG_TRANSACTION : 0) | (has_key ? FLAG_KEY : 0) |
-                     (command->has_key_time ? FLAG_KEY_TIME : 0);
+                     (command->has_key_time ? FLAG_KEY_TIME : 0) |
+                     (command->caller.size > 0 ? FLAG_CALLER : 0);
 
     CHECK(command->n_operations > 0 && command->n_operations <= LIMIT_TRANSACTION_OPS);
 
@@ -51,6 +53,9 @@ void command_encode(const struct command *command, struct buffer *buffer)
     }
     if (command->has_key_time) {
         wire_put_varint(buffer, command->key_time_ms);
+    }
+    if (command->caller.size > 0) {
+        wire_put_bytes(buffer, command->caller);
     }
     wire_put_u32(buffer, command->n_operations);
     for (uint32_t i = 0; i < command->n_operations; i++) {
@@ -119,6 +124,10 @@ static void get_command(struct decoder *decoder, struct command *command)
                             command->key_time_ms >> 8 * COMMAND_KEY_TIME_BYTES == 0,
                         "invalid time of an idempotency key");
     }
+    if ((flags & FLAG_CALLER) != 0) {
+        command->caller = wire_get_bytes(&decoder->reader);
+        decoder_require(decoder, grammar_is_label(command->caller), "invalid name of a caller");
+    }
     get_operations(decoder, command);
 }
 
@@ -185,6 +194,9 @@ unsigned command_feature_level(const struct command *command)
 
     if (command->has_key_time) {
         level = FEATURE_LEVEL_ORDERED_KEYS;
+    }
+    if (command->caller.size > 0) {
+        level = FEATURE_LEVEL_DELETED_BY;
     }
     for (uint32_t i = 0; i < command->n_operations; i++) {
         unsigned needed = operation_feature_level(&command->operations[i]);

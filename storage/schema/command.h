@@ -29,6 +29,8 @@ struct command {
     /* With a hashed key, from FEATURE_LEVEL_ORDERED_KEYS on (nouns/idempotency.h): */
     bool has_key_time;
     uint64_t key_time_ms; /* Of the UUID of version 7 that was hashed; 0: it was no such UUID. */
+    /* From FEATURE_LEVEL_DELETED_BY on: the token or issuer that deletes a session, or empty. */
+    struct slice caller;
 };
 
 /* Append the encoded form to @buffer. @command must be within limits.h. */

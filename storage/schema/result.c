@@ -73,6 +73,11 @@ void result_set_replayed(struct buffer *buffer)
     buffer->data[OFFSET_REPLAYED] = 1;
 }
 
+bool result_is_replayed(struct slice bytes)
+{
+    return bytes.size >= HEADER_BYTES && bytes.data[OFFSET_REPLAYED] == 1;
+}
+
 enum status result_decode(struct slice bytes, struct result *result)
 {
     struct wire_reader reader = wire_reader_of(bytes);

@@ -22,7 +22,7 @@
     X(9, SESSION_FULL, 409, "session-full")                                                        \
     X(10, NOT_JSON, 409, "not-json")                                                               \
     X(11, PROTECTED, 409, "protected")                                                             \
-    X(12, DELETED, 410, "deleted")                                                                 \
+    X(12, DELETED, 410, "deleted") /* number: when, 0 if not known; text: by whom */               \
     X(13, PRECONDITION_FAILED, 412, "precondition-failed") /* number: revision, 0 if absent */     \
     X(14, TOO_LARGE, 413, "too-large")                     /* field */                             \
     X(15, IDEMPOTENCY_KEY_REUSED, 422, "idempotency-key-reused")                                   \
@@ -120,6 +120,8 @@ void result_set_revision(struct buffer *buffer, uint64_t revision);
 
 /* Mark an encoded result as replayed. */
 void result_set_replayed(struct buffer *buffer);
+/* Is the encoded result marked so? False for an empty one. */
+bool result_is_replayed(struct slice bytes);
 
 MUST_USE enum status result_decode(struct slice bytes, struct result *result);
 

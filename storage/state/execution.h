@@ -62,6 +62,7 @@ struct execution {
     bool took_revision;
     bool in_transaction; /* The command is one; set by the machine. */
     bool in_bulk;        /* An action on many tasks is being executed (storage/tasks/bulk.c). */
+    struct slice caller; /* That of the command; set by the machine. */
     bool has_no_room_for_answer; /* See quota_check.h; set by the machine. */
     /* Event numbers are above it: the cluster before a restore may have given out those up to it.
      */
