@@ -13,6 +13,13 @@ libapi_a_SOURCES = \
 	api/access/own_key.c api/access/own_key.h \
 	api/access/proxies.c api/access/proxies.h \
 	api/access/scope.c api/access/scope.h \
+	api/activity/activity.c api/activity/activity.h \
+	api/activity/activity_reads.c \
+	api/activity/handlers.h \
+	api/activity/rate_steps.c api/activity/rate_steps.h \
+	api/activity/recorder.c api/activity/recorder.h \
+	api/activity/recorder_audit.c \
+	api/activity/request_record.c api/activity/request_record.h \
 	api/admin/archives.c \
 	api/admin/cluster.c \
 	api/admin/credentials.c \
@@ -31,6 +38,7 @@ libapi_a_SOURCES = \
 	api/data/sessions.c \
 	api/data/transaction_reads.c api/data/transaction_reads.h \
 	api/data/transactions.c \
+	api/dispatch/deletions.c api/dispatch/deletions.h \
 	api/dispatch/event_compressor.c api/dispatch/event_compressor.h \
 	api/dispatch/router.c api/dispatch/router.h \
 	api/dispatch/write.c api/dispatch/write.h \
@@ -158,6 +166,9 @@ unit_tests += \
 	tests/unit/api/access/test_proxies_setting \
 	tests/unit/api/access/test_scope \
 	tests/unit/api/access/test_token_causes \
+	tests/unit/api/activity/test_audit \
+	tests/unit/api/activity/test_rate_steps \
+	tests/unit/api/activity/test_recorder \
 	tests/unit/api/admin/test_archives_api \
 	tests/unit/api/admin/test_issuers_api \
 	tests/unit/api/admin/test_members_api \
@@ -232,6 +243,7 @@ tests_unit_api_access_test_host_SOURCES = tests/unit/api/access/test_host.c $(FA
 tests_unit_api_access_test_own_key_SOURCES = tests/unit/api/access/test_own_key.c $(FAKE_NODE)
 tests_unit_api_access_test_own_sessions_SOURCES = tests/unit/api/access/test_own_sessions.c $(FAKE_NODE)
 tests_unit_api_access_test_scope_SOURCES = tests/unit/api/access/test_scope.c $(FAKE_NODE)
+tests_unit_api_activity_test_audit_SOURCES = tests/unit/api/activity/test_audit.c $(FAKE_NODE)
 tests_unit_api_admin_test_archives_api_SOURCES = tests/unit/api/admin/test_archives_api.c $(FAKE_NODE)
 tests_unit_api_admin_test_issuers_api_SOURCES = tests/unit/api/admin/test_issuers_api.c $(FAKE_NODE)
 tests_unit_api_admin_test_members_api_SOURCES = \

@@ -185,6 +185,7 @@ static enum status open_parts(const struct options *options, struct process *pro
         .idle_timeout_ms = (unsigned)options->idle_timeout_s * 1000,
         .receive_timeout_ms = (unsigned)options->receive_timeout_s * 1000,
         .send_timeout_ms = (unsigned)options->send_timeout_s * 1000,
+        .slow_request_ms = (unsigned)options->slow_request_ms,
         .max_body_bytes = process->budget.body_bytes,
         .max_answer_bytes = process->budget.answer_bytes,
         .cors_origin = options->cors_origin,

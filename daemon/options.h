@@ -42,6 +42,7 @@ struct options {
     uint64_t idle_timeout_s;  /* Of a client's connection. */
     uint64_t receive_timeout_s;
     uint64_t send_timeout_s;
+    uint64_t slow_request_ms;
     uint64_t shutdown_delay_s;
     uint64_t client_rate;     /* Requests per second; 0: any number. */
     char *cors_origin;        /* A list; NULL: none. */

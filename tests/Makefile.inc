@@ -138,6 +138,7 @@ EXTRA_DIST += tests/golden tests/released
 # --- real processes: the default tier ---------------------------------------------------------------
 
 cluster_tests = \
+	tests/cluster/api/test_activity \
 	tests/cluster/api/test_api \
 	tests/cluster/api/test_cli_causes \
 	tests/cluster/api/test_cut_off \
@@ -349,6 +350,7 @@ fuzz_targets = \
 	tests/fuzz/fuzz_packing \
 	tests/fuzz/fuzz_pointers \
 	tests/fuzz/fuzz_postgres_url \
+	tests/fuzz/fuzz_reports \
 	tests/fuzz/fuzz_s3 \
 	tests/fuzz/fuzz_segments \
 	tests/fuzz/fuzz_zone

@@ -72,6 +72,7 @@ libtools_a_SOURCES = \
 	tools/client/node_socket.c tools/client/node_socket.h \
 	tools/client/output_file.c tools/client/output_file.h \
 	tools/commands/cli_access.c tools/commands/cli_access.h \
+	tools/commands/cli_activity.c \
 	tools/commands/cli_catalog.c tools/commands/cli_catalog.h \
 	tools/commands/cli_follow.c tools/commands/cli_follow.h \
 	tools/commands/cli_invite.c \

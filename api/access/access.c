@@ -148,6 +148,7 @@ static void set_caller(struct request *request, const struct caller *caller)
     if (caller->fault != NULL) {
         buffer_append_string(&request->token_fault, caller->fault);
     }
+    request->is_admin = rights_include(caller->rights, RIGHT_ADMIN, request->ns);
     request->entry_revision = caller->revision;
     request->expires_at_ms = caller->expires_at_ms;
 }

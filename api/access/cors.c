@@ -12,8 +12,8 @@
     "Last-Event-ID, Range, Session-Epoch, Task-Epoch"
 #define RESPONSE_HEADERS                                                                           \
     "Accept-Ranges, Content-Disposition, Content-Range, ETag, Holdfast-Expires-At, "               \
-    "Holdfast-Problem, Holdfast-Revision, Idempotency-Replayed, Location, Retry-After, "           \
-    "WWW-Authenticate"
+    "Holdfast-Problem, Holdfast-Request-Id, Holdfast-Revision, Idempotency-Replayed, Location, "   \
+    "Retry-After, WWW-Authenticate"
 
 static bool is_origin(struct slice text)
 {

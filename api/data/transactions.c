@@ -354,6 +354,7 @@ static void lend_rights(const struct request *request, struct request *step)
     step->thread = request->thread;
     step->part_rights = request->part_rights;
     step->token_fault = request->token_fault;
+    step->is_admin = request->is_admin;
     step->caller_size = request->caller_size;
     memcpy(step->caller, request->caller, sizeof step->caller);
 }

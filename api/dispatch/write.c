@@ -19,6 +19,7 @@
 
 #include "api/access/own_key.h"
 #include "api/access/scope.h"
+#include "api/dispatch/deletions.h"
 #include "api/dispatch/event_compressor.h"
 #include "api/input/conditions.h"
 #include "api/input/params.h"
@@ -44,6 +45,7 @@ struct write {
     struct api_thread *thread;
     struct request *request; /* NULL once it was answered. */
     enum write_answer answer;
+    bool has_deletions;
     struct rates_ticket ticket;
 };
 
@@ -160,9 +162,11 @@ static void submit(const struct input *input, const struct command *command, str
     write->thread = thread;
     write->request = request;
     write->answer = answer;
+    write->has_deletions = deletions_are_in(command);
     write->ticket = *ticket;
     write->deadline.on_due = on_due;
     atomic_init(&write->submission.abandoned, false);
+    atomic_init(&write->submission.committed_ms, 0);
     write->submission.feature_level = command_feature_level(command);
     if (write->submission.feature_level < input->feature_level) {
         write->submission.feature_level = input->feature_level;
@@ -173,6 +177,7 @@ static void submit(const struct input *input, const struct command *command, str
     if (status == STATUS_OK) {
         deadlines_arm(&thread->deadlines, &write->deadline,
                       thread->write_wait_ms == 0 ? LIMIT_OUTCOME_WAIT_MS : thread->write_wait_ms);
+        request->waits.submitted_ms = api_now_ms(thread);
         request->on_gone = on_gone;
         request->on_gone_data = write;
         return;
@@ -230,6 +235,9 @@ void write_command(struct input *input, struct command *command, enum write_answ
         return;
     }
     own_key_set(request, command->idempotency_key, &input->arena, command);
+    if (api_feature_level(request->thread) >= FEATURE_LEVEL_DELETED_BY) {
+        deletions_sign(request, command);
+    }
     if (command->idempotency_key.size > 0) {
         hash_request(request, command->request_hash);
     }
@@ -285,11 +293,27 @@ static void fail_with_unknown_outcome(struct request *request)
         "send it again with the same Idempotency-Key or event ids, which never executes it twice");
 }
 
+/* Tell the request what became of its write, for api/activity. @result is empty unless @status is
+ * STATUS_OK. */
+static void note_outcome(struct write *write, enum status status, struct slice result)
+{
+    struct request *request = write->request;
+    uint64_t committed_ms =
+        atomic_load_explicit(&write->submission.committed_ms, memory_order_relaxed);
+
+    request->waits.committed_ms = committed_ms != 0 ? committed_ms : api_now_ms(write->thread);
+    request->is_replayed = result_is_replayed(result);
+    if (write->has_deletions && (status == STATUS_OK || status == STATUS_UNCERTAIN)) {
+        deletions_note(request, buffer_slice(&write->submission.command), result);
+    }
+}
+
 static void on_due(struct deadline *deadline)
 {
     struct write *write = CONTAINER_OF(deadline, struct write, deadline);
     struct request *request = write->request;
 
+    note_outcome(write, STATUS_UNCERTAIN, slice_of(NULL, 0));
     write->request = NULL;
     atomic_store(&write->submission.abandoned, true);
     fail_with_unknown_outcome(request);
@@ -378,6 +402,9 @@ static void on_submission(struct message *message)
         submission->base.status = STATUS_BUSY;
     }
     deadline_disarm(&write->deadline);
+    if (request != NULL) {
+        note_outcome(write, submission->base.status, buffer_slice(&submission->result));
+    }
     if (request != NULL && submission->base.status != STATUS_OK) {
         write_answer_failure(request, submission->base.status);
     } else if (request != NULL) {

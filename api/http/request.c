@@ -99,6 +99,14 @@ const char *request_detail_not_found(const struct request *request)
     return "the resource does not exist, or has expired";
 }
 
+struct slice request_token_name(const struct request *request)
+{
+    const char *slash = memchr(request->caller, '/', request->caller_size);
+
+    return slice_of(request->caller,
+                    slash == NULL ? request->caller_size : (size_t)(slash - request->caller));
+}
+
 bool request_is_gone(const struct request *request)
 {
     return request->is_gone;

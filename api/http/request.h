@@ -60,6 +60,16 @@ enum request_link {
     LINK_SOCKET    /* Through the local socket, which only the node's user and root can open. */
 };
 
+#define REQUEST_ID_BYTES 24
+
+/* What a request has waited for. Moments are of the monotonic clock. */
+struct request_waits {
+    uint64_t client_ms;       /* From its first byte to its last. */
+    uint64_t confirmation_ms; /* For the leader to confirm a read. */
+    uint64_t submitted_ms;    /* When its write was given to the node; 0: it has none. */
+    uint64_t committed_ms;    /* When that was committed, or given up. */
+};
+
 struct request {
     struct api_thread *thread;
     enum method method;
@@ -80,6 +90,7 @@ struct request {
     uint8_t caller_size;
     char caller[LIMIT_NAMESPACE_BYTES + 1 + LIMIT_ID_BYTES];
     enum right right;
+    bool is_admin; /* The caller has that right, whichever was needed. */
     /* Also the rights, if they are for a part of the namespace only; empty: they are for all of it.
      * See scope.h. */
     struct buffer part_rights;
@@ -102,6 +113,12 @@ struct request {
     /* Set by a handler before a write, or NULL: called with the response to the executed write. If
      * it returns true, it has taken the response and answers the request later. */
     bool (*on_written)(struct request *request, struct response *response);
+    /* For api/activity. */
+    char id[REQUEST_ID_BYTES + 1]; /* Set when it is answered. */
+    struct request_waits waits;
+    struct buffer deletions; /* See deletions.h. */
+    bool is_replayed;        /* Its write was answered from the record of its Idempotency-Key. */
+    bool is_survey;          /* It waits for members that may be down, so it is never slow. */
     /* Private: of who made the request (connection.c, or a test). */
     void (*respond)(struct request *request, struct response *response);
     void *owner;
@@ -126,6 +143,9 @@ MUST_USE bool request_allows_parameters(struct request *request, const char *con
 
 /* The detail of a 404 problem: that the item, session or other resource of the path is missing. */
 const char *request_detail_not_found(const struct request *request);
+
+/* The name of the token or the issuer, without the id of a user; empty: anonymous. */
+struct slice request_token_name(const struct request *request);
 
 /* True if the client no longer waits. */
 bool request_is_gone(const struct request *request);

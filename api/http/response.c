@@ -150,6 +150,8 @@ void response_write(const struct response *response, const struct response_form 
     at = put_number(put(at, "HTTP/1.1 "), response->status);
     at = put(put(at, " "), reason(response->status));
     at = put(put(at, "\r\nDate: "), form->date);
+    at = put(put(at, "\r\nHoldfast-Request-Id: "), form->request_id);
+    at = put(at, "\r\nX-Content-Type-Options: nosniff");
     at = put(at, response->is_cacheable ? "\r\n" : "\r\nCache-Control: no-store\r\n");
     if (response->status != 204 && response->status != 304) {
         if (length > 0) {

@@ -18,6 +18,7 @@ struct response_form {
     bool keep_alive;
     bool is_old; /* The client speaks HTTP/1.0. */
     const char *date;
+    const char *request_id;
 };
 
 /* Append head and body to @out, in one piece, without a body that comes from a source. A 204 or 304

@@ -5,6 +5,7 @@
 #include "api/input/params.h"
 #include "api/render/render.h"
 #include "api/thread/node_status.h"
+#include "storage/nouns/session.h"
 
 enum status page_query_read(struct input *input, enum list_order order, struct page_query *query)
 {
@@ -147,6 +148,25 @@ void page_respond_row(struct request *request, const struct view *view, uint64_t
     request_respond(request, response);
 }
 
+/* The session that the path names was deleted. */
+static void fail_deleted(struct request *request, struct view *view)
+{
+    struct response response = {0};
+    struct session_deletion deletion;
+    struct namespace_row ns;
+
+    render_revision(&response, view->state->revision);
+    problem_begin(&response, PROBLEM_DELETED,
+                  "the session's id can be used again a day after the deletion");
+    if (view_namespace(view, request->ns, &ns) == STATUS_OK &&
+        session_find_deletion(view->txn, ns.id, request->captures[0], view->state->time_ms,
+                              &deletion) == STATUS_OK) {
+        render_deletion(&response, request, deletion.at_ms, deletion.by);
+    }
+    problem_end(&response);
+    request_respond(request, &response);
+}
+
 void page_fail(struct request *request, struct view *view, enum status status)
 {
     switch (status) {
@@ -154,8 +174,7 @@ void page_fail(struct request *request, struct view *view, enum status status)
         fail_with(request, view, PROBLEM_NOT_FOUND, request_detail_not_found(request));
         break;
     case STATUS_CLOSED:
-        fail_with(request, view, PROBLEM_DELETED,
-                  "the session's id can be used again a day after the deletion");
+        fail_deleted(request, view);
         break;
     case STATUS_INVALID:
         fail_with(request, view, PROBLEM_INVALID_FIELD,

@@ -410,3 +410,15 @@ void render_expires_at(struct response *response, uint64_t expires_at_ms)
     render_time(&response->headers, expires_at_ms);
     render_literal(&response->headers, "\r\n");
 }
+
+void render_deletion(struct response *response, const struct request *request, uint64_t at_ms,
+                     struct slice by)
+{
+    if (at_ms == 0) {
+        return;
+    }
+    render_member_time_or_null(&response->body, ",\"deleted_at\":", at_ms);
+    if (request->is_admin) {
+        render_member_text_or_null(&response->body, ",\"deleted_by\":", by);
+    }
+}

@@ -47,6 +47,10 @@ bool render_row(struct buffer *text, const struct operation_result *operation);
 void render_result_head(struct buffer *text, bool is_first, unsigned status, uint64_t etag);
 void render_result_value(struct buffer *text, bool is_json, struct slice value);
 
+/* The members of the problem "deleted". Nothing if @at_ms is 0; @by is for administrators only. */
+void render_deletion(struct response *response, const struct request *request, uint64_t at_ms,
+                     struct slice by);
+
 /* Header lines. */
 void render_revision(struct response *response, uint64_t revision);
 void render_etag(struct response *response, uint64_t revision);

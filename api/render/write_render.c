@@ -257,6 +257,9 @@ static void render_failure(const struct request *request, enum write_answer answ
                   (const char *)detail.data);
     buffer_close(&detail);
     render_failure_facts(operation, pointer, response);
+    if (operation->outcome == OUTCOME_DELETED) {
+        render_deletion(response, request, operation->number, operation->text);
+    }
     if (answer == WRITE_ANSWER_RESULTS && is_of_operation(operation->outcome)) {
         problem_number(response, "op", result->failed_operation);
     }

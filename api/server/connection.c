@@ -141,6 +141,7 @@ void connection_close(struct connection *c)
         return;
     }
     connection_move(c, CLOSED);
+    recorder_sent(&c->all->recorder, &c->unsent_record, connection_now_ms(c));
     connection_close_source(c);
     c->request.is_gone = true;
     if (c->request.owner != NULL && c->request.on_gone != NULL) {
@@ -366,15 +367,18 @@ static void audit(struct connection *c, const struct response *response)
 static void on_answer(struct request *request, struct response *response)
 {
     struct connection *c = request->owner;
+    uint64_t now_ns = uv_hrtime();
 
     CHECK(c != NULL); /* A request is answered once. */
     watchdog_progress();
+    recorder_name(&c->all->recorder, request);
     audit(c, response);
     connection_limit_answer(c, response);
+    recorder_answered(&c->all->recorder, request, response, now_ns, &c->unsent_record);
     metrics_request(
         c->all->thread->metrics, request->route_number, request->method, response->status,
         request->is_long_poll || response->source != NULL ? METRICS_UNTIMED
-                                                          : uv_hrtime() - request->started_ns);
+                                                          : now_ns - request->started_ns);
     c->keep_alive = c->keep_alive && !c->all->thread->is_draining;
     if (c->state == WORKING) {
         connection_answer(c, response);
@@ -384,8 +388,10 @@ static void on_answer(struct request *request, struct response *response)
     request->state = NULL;
     buffer_close(&request->part_rights);
     buffer_close(&request->token_fault);
+    buffer_close(&request->deletions);
     request->owner = NULL;
     if (c->state == CLOSED) {
+        recorder_sent(&c->all->recorder, &c->unsent_record, connection_now_ms(c));
         maybe_free(c);
     } else if (c->state == STREAMING) {
         release_request(c);
@@ -397,6 +403,8 @@ static void on_answer(struct request *request, struct response *response)
 /* The request is set as a whole, so nothing of the previous one is left in it. */
 static void begin_request(struct connection *c)
 {
+    uint64_t client_ms = c->state == READING ? connection_now_ms(c) - c->first_byte_ms : 0;
+
     watchdog_progress(); /* One turn of the loop may serve thousands. */
     c->all->requests++;
     connection_move(c, WORKING);
@@ -406,6 +414,7 @@ static void begin_request(struct connection *c)
         .right = RIGHT_FREE,
         .link = client_socket_is_encrypted(&c->socket) ? LINK_PRIVATE : c->privacy,
         .address = c->address,
+        .waits.client_ms = client_ms,
         .respond = on_answer,
         .owner = c,
         .started_ns = uv_hrtime(),
@@ -478,6 +487,7 @@ static bool parse(struct connection *c)
     }
     if (c->state == IDLE) {
         connection_move(c, READING);
+        c->first_byte_ms = c->since_ms;
         http_next(&c->http);
         c->continued = false;
     }

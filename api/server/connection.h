@@ -9,6 +9,7 @@
 
 #include <stdatomic.h>
 
+#include "api/activity/recorder.h"
 #include "api/server/client_socket.h"
 #include "api/thread/context.h"
 #include "api/http/response.h"
@@ -59,6 +60,7 @@ struct connections {
     struct connection_times times;
     uint64_t requests; /* Begun so far. */
     struct client_sockets sockets; /* With the certificates. */
+    struct recorder recorder;
     /* Private. */
     struct queue all;
     struct queue dirty;  /* Those with answers to send. */

@@ -156,6 +156,7 @@ void connection_answer(struct connection *c, struct response *response)
         .without_body = c->request.method == METHOD_HEAD,
         .is_old = c->http.is_old,
         .date = response_date(&c->all->date),
+        .request_id = c->request.id,
     };
 
     if (form.is_old && response->source != NULL && response->source->size == BODY_SIZE_UNKNOWN) {
@@ -176,6 +177,7 @@ void connection_answer(struct connection *c, struct response *response)
 /* All that was there is with the system. */
 static void after_sending(struct connection *c)
 {
+    recorder_sent(&c->all->recorder, &c->unsent_record, connection_now_ms(c));
     if (c->state == STREAMING) {
         connection_flush_soon(c);
     } else if (c->state == ENDING) {

@@ -29,6 +29,7 @@ struct connection {
     bool is_unwelcome; /* There is no room for it: its first request is refused. */
     bool continued;    /* "100 Continue" was sent, or is not needed any more. */
     uint64_t since_ms; /* The state began, or within READING the body did. */
+    uint64_t first_byte_ms; /* Of the request that is being read. */
     uint64_t progress_ms;
     size_t unsent_then;  /* At progress_ms. */
     size_t large_bytes;  /* Its part of shared->large_bytes. */
@@ -40,6 +41,7 @@ struct connection {
     struct buffer out;          /* Answers that wait for the end of the turn. */
     struct body_source *source; /* STREAMING, WAITING. */
     uint64_t streamed_bytes;    /* Of it. */
+    struct unsent_record unsent_record;
     struct http http;
     struct request request;
 };

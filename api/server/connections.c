@@ -96,6 +96,7 @@ static void check_time(struct connection *c, uint64_t now)
 
 static void tell_of_unlisted(struct connections *all)
 {
+    recorder_log_omitted(&all->recorder);
     if (all->audit_limit.held_back > 0) {
         log_info("audit", "refused more requests than are listed count=%u",
                  all->audit_limit.held_back);

@@ -1,6 +1,7 @@
 #include "api/server/routes.h"
 
 #include "api/access/access.h"
+#include "api/activity/handlers.h"
 #include "api/admin/handlers.h"
 #include "api/data/handlers.h"
 #include "api/server/handlers.h"
@@ -97,6 +98,8 @@ const struct route routes[] = {
      .patch = {issuer_write, RIGHT_ADMIN},
      .delete = {issuer_write, RIGHT_ADMIN}},
     {.pattern = "/v1/cluster", .get = {cluster_get, RIGHT_MONITOR}},
+    {.pattern = "/v1/cluster/rates", .get = {rates_get, RIGHT_MONITOR}},
+    {.pattern = "/v1/requests", .get = {requests_list, RIGHT_ADMIN}},
     {.pattern = "/v1/snapshot", .get = {snapshot_get, RIGHT_BACKUP}},
     {.pattern = "/v1/archives",
      .get = {archives_list, RIGHT_LIST_BACKUPS},

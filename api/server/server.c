@@ -21,6 +21,7 @@
 #include "api/access/cors.h"
 #include "api/access/issuer_origins.h"
 #include "api/access/proxies.h"
+#include "api/activity/activity.h"
 #include "api/dispatch/write.h"
 #include "api/keys/certificates.h"
 #include "api/keys/user_tokens.h"
@@ -75,6 +76,7 @@ struct server {
     struct server_thread *threads[SERVER_MAX_THREADS + 1];
     struct metrics *metrics[SERVER_MAX_THREADS + 1];
     struct poll_turns *turns;
+    struct activity *activity;
     struct client_rates *client_rates; /* NULL: no limit. */
     struct certificates *certificates;
     struct node *node;
@@ -321,6 +323,8 @@ static void init_connections(struct server_thread *thread, const struct server_o
     if (options->send_timeout_ms != 0) {
         connections->times.write_ms = options->send_timeout_ms;
     }
+    recorder_init(&connections->recorder, thread->api.server->activity,
+                  options->slow_request_ms == 0 ? RECORDER_SLOW_MS : options->slow_request_ms);
     connections_start(connections);
 }
 
@@ -426,6 +430,25 @@ static enum status add_metrics_thread(struct server *server, const struct server
     return add_thread(server, options, &addresses, true, error);
 }
 
+/* --- Reports, on the consensus thread --- */
+
+static void on_node_status(void *data, const struct node_status *status, uint64_t now_ms)
+{
+    struct server *server = data;
+    struct applier_statistics statistics;
+
+    applier_statistics(node_applier(server->node), &statistics);
+    activity_sample(server->activity, status, statistics.tasks_ended[TASK_SUCCEEDED],
+                    statistics.tasks_ended[TASK_FAILED], now_ms);
+}
+
+static void on_report(void *data, const struct survey_question *question, struct buffer *report)
+{
+    struct server *server = data;
+
+    activity_report(server->activity, question, report);
+}
+
 /* --- The server, on the thread of its owner
  * ------------------------------------------------------*/
 
@@ -467,6 +490,7 @@ enum status server_open(const struct server_options *options, struct server **se
     opened->node = options->node;
     opened->store = options->store;
     opened->turns = poll_turns_new();
+    opened->activity = activity_new();
     opened->client_rates = client_rates_new(options->client_rate);
     opened->shared.max_open =
         options->max_connections == 0 ? LIMIT_CONNECTIONS : options->max_connections;
@@ -492,6 +516,11 @@ enum status server_open(const struct server_options *options, struct server **se
     }
     if (status == STATUS_OK && opened->node != NULL) {
         status = check_descriptors(opened, error);
+    }
+    if (status == STATUS_OK && opened->node != NULL) {
+        node_set_reporter(opened->node, &(struct node_reporter){.data = opened,
+                                                                .on_status = on_node_status,
+                                                                .report = on_report});
     }
     if (status == STATUS_OK) {
         status = start_threads(opened, error);
@@ -581,6 +610,9 @@ void server_close(struct server *server, unsigned timeout_ms)
             free(thread);
         }
     }
+    if (server->node != NULL) {
+        node_set_reporter(server->node, NULL);
+    }
     if (!is_given_up) {
         free(server->name);
         free(server->version);
@@ -588,6 +620,7 @@ void server_close(struct server *server, unsigned timeout_ms)
         client_rates_free(server->client_rates);
         buffer_close(&server->shared.proxies);
         poll_turns_free(server->turns);
+        activity_free(server->activity);
         certificates_close(server->certificates);
         free(server);
     }

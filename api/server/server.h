@@ -29,6 +29,7 @@ struct server_options {
     unsigned idle_timeout_ms;    /* Of a connection without a request; 0: as in times. */
     unsigned receive_timeout_ms; /* For a head, and before a body must flow; 0: as in times. */
     unsigned send_timeout_ms;    /* For a client that reads nothing; 0: as in times. */
+    unsigned slow_request_ms;    /* Longer ones are logged; 0: RECORDER_SLOW_MS. */
     const char *cors_origin;     /* See cors.h; NULL: none. */
     uint64_t client_rate;        /* Requests of one client per second; 0: any number. */
     const char *proxies;         /* See proxies.h; NULL: none. */

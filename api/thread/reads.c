@@ -47,6 +47,7 @@ struct round {
     struct reads *reads;
     struct queue queue;
     struct deadline deadline;
+    uint64_t asked_ms; /* For the ticket. */
     struct read_ticket ticket;
     struct visibility_wait wait;
 };
@@ -307,6 +308,7 @@ void reads_flush(struct reads *reads)
     }
     reads->collecting = NULL;
     round->state = ROUND_TICKET;
+    round->asked_ms = api_now_ms(reads->thread);
     status = node_read(reads->thread->node, &round->ticket);
     if (status != STATUS_OK) {
         end_round(round, status == STATUS_BUSY ? PROBLEM_OVERLOADED : PROBLEM_NOT_READY,
@@ -316,6 +318,17 @@ void reads_flush(struct reads *reads)
     }
     reads->thread->outstanding++;
     limit_time(round, LIMIT_NO_LEADER_WAIT_MS);
+}
+
+/* The round no longer waits for its ticket. */
+static void note_wait(struct round *round)
+{
+    uint64_t waited_ms = api_now_ms(round->reads->thread) - round->asked_ms;
+    struct link *link = waited_ms == 0 ? NULL : queue_first(&round->queue);
+
+    for (; link != NULL; link = queue_next(&round->queue, link)) {
+        CONTAINER_OF(link, struct read, link)->request->waits.confirmation_ms += waited_ms;
+    }
 }
 
 static void on_ticket(struct message *message)
@@ -329,6 +342,7 @@ static void on_ticket(struct message *message)
         return;
     }
     CHECK(round->state == ROUND_TICKET);
+    note_wait(round);
     deadline_disarm(&round->deadline);
     if (ticket->base.status == STATUS_NO_LEADER) {
         end_round(round, PROBLEM_NO_LEADER,
@@ -372,6 +386,9 @@ static void on_due(struct deadline *deadline)
     bool had_ticket = round->state == ROUND_VISIBLE;
     struct queue queue;
 
+    if (!had_ticket) {
+        note_wait(round);
+    }
     queue_init(&queue);
     queue_append(&queue, &round->queue);
     round->state = ROUND_OVER;

@@ -120,6 +120,26 @@ static void append_missing_namespace(struct buffer *out, const struct problem_su
     buffer_append_string(out, "\" does not exist: create it with holdfast namespace create");
 }
 
+static void append_deleted(struct buffer *out, const struct problem_subject *subject,
+                           const json_t *problem)
+{
+    const char *at = json_string_value(json_object_get(problem, "deleted_at"));
+    const char *by = json_string_value(json_object_get(problem, "deleted_by"));
+
+    append_subject(out, subject);
+    buffer_append_string(out, " was deleted");
+    if (at != NULL) {
+        buffer_append_string(out, " at ");
+        append_text(out, at);
+    }
+    if (by != NULL) {
+        buffer_append_string(out, " by \"");
+        append_text(out, by);
+        buffer_append_byte(out, '"');
+    }
+    buffer_append_string(out, ", and its id can be used again a day after the deletion");
+}
+
 static void append_unmet(struct buffer *out, const struct problem_subject *subject,
                          const json_t *revision)
 {
@@ -169,9 +189,7 @@ static bool append_known(struct buffer *out, const json_t *problem,
                is_type(problem, "/problems/namespace-not-found")) {
         append_missing(out, subject);
     } else if (is_type(problem, "/problems/deleted")) {
-        append_subject(out, subject);
-        buffer_append_string(out,
-                             " was deleted, and its id can be used again a day after the deletion");
+        append_deleted(out, subject, problem);
     } else if (is_type(problem, "/problems/precondition-failed")) {
         append_unmet(out, subject, json_object_get(problem, "revision"));
     } else {

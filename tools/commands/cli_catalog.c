@@ -27,6 +27,7 @@ static const struct cli_command version_commands[] = {
 const struct cli_command *const cli_catalog[] = {
     cli_status_commands,
     cli_ping_commands,
+    cli_requests_commands,
     cli_item_commands,
     cli_watch_commands,
     cli_session_commands,

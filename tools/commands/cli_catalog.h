@@ -10,6 +10,7 @@
 extern const struct cli_command *const cli_catalog[];
 
 extern const struct cli_command cli_status_commands[];
+extern const struct cli_command cli_requests_commands[];
 extern const struct cli_command cli_ping_commands[];
 extern const struct cli_command cli_item_commands[];
 extern const struct cli_command cli_watch_commands[];
@@ -24,5 +25,8 @@ extern const struct cli_command cli_member_commands[];
 extern const struct cli_command cli_invite_commands[];
 extern const struct cli_command cli_leadership_commands[];
 extern const struct cli_command cli_tls_commands[];
+
+/* cli_activity.c: holdfast status --rates. */
+enum cli_exit cli_show_rates(struct cli *cli);
 
 #endif

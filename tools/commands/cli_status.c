@@ -457,6 +457,9 @@ static enum cli_exit run_status(struct cli *cli)
     json_t *cluster;
     enum cli_exit code;
 
+    if (cli_given(cli->options, CLI_RATES)) {
+        return cli_show_rates(cli);
+    }
     if (cli_given(cli->options, CLI_ALL)) {
         return run_status_all(cli);
     }
@@ -479,6 +482,14 @@ static enum cli_exit run_status(struct cli *cli)
     return code;
 }
 
+static enum status check_status(const struct cli_options *options, struct error *error)
+{
+    if (cli_given(options, CLI_RATES) && cli_given(options, CLI_WAIT)) {
+        return error_set(error, STATUS_INVALID, "--rates excludes --wait");
+    }
+    return STATUS_OK;
+}
+
 /* --- The commands --- */
 
 const struct cli_command cli_status_commands[] = {
@@ -489,14 +500,17 @@ const struct cli_command cli_status_commands[] = {
         .text = "Asks one node, and also works without a leader. Warnings are written below the "
                 "table. The exit status is 5 if there is no leader. With --all, every endpoint and "
                 "member is asked for what it sees itself, and the exit status is 5 if one is not "
-                "ready.\n"
+                "ready. With --rates, it shows the requests and ended tasks of the last 5 minutes "
+                "instead, or with --all of the last hour.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast status\n"
                 "  holdfast status --all\n"
+                "  holdfast status --rates\n"
                 "  holdfast status --wait --timeout 2m     # until all members are healthy\n"
                 "  holdfast status -o json | jq .leader\n",
-        .flags = CLI_FLAG(ALL) | CLI_FLAG(WAIT),
+        .flags = CLI_FLAG(ALL) | CLI_FLAG(WAIT) | CLI_FLAG(RATES),
+        .check = check_status,
         .run = run_status,
     },
     {.name = NULL},

@@ -11,6 +11,8 @@ export interface components {
             succeeded: number;
             failed: number;
             cancelled: number;
+            /** @description How long its oldest ready task has waited for a worker; null if none is ready. */
+            oldest_wait_ms?: number | null;
         };
         AgentFields: {
             metadata?: components["schemas"]["Metadata"] | null;
@@ -23,6 +25,73 @@ export interface components {
             items: components["schemas"]["Agent"][];
             next_cursor: string | null;
         };
+        /** @description The queued and the failed tasks of an agent, in groups. */
+        AgentSummary: {
+            revision: number;
+            /** Format: date-time */
+            now: string;
+            waiting: {
+                items: components["schemas"]["WaitingGroup"][];
+                /** @description False if the agent has more than 10000 queued tasks. */
+                complete: boolean;
+            };
+            failures: {
+                items: components["schemas"]["FailureGroup"][];
+                /** @description False if it has more than 10000 failed tasks, or more than 100 types of error. */
+                complete: boolean;
+            };
+        };
+        FailureGroup: {
+            type: string | null;
+            count: number;
+            newest: {
+                id: string;
+                message: string | null;
+                /** Format: date-time */
+                ended_at: string;
+            };
+            /** @description For each of the last 20 minutes, the latest last. */
+            per_minute: number[];
+        };
+        /** @description An agent with its namespace. Its metadata is left empty. */
+        RankedAgent: components["schemas"]["Agent"] & {
+            namespace: string;
+        };
+        RankedAgentPage: {
+            items: components["schemas"]["RankedAgent"][];
+            next_cursor: string | null;
+            /** @description How many were ranked. */
+            total: number;
+            /** @description How long ago the node chose the rows. */
+            age_ms: number;
+        };
+        /** @description In reads of a queued task: why it is not running. */
+        Waiting: {
+            reason: components["schemas"]["WaitingReason"];
+            /** @description For blocked and lane: a task that it waits for. */
+            task_id?: string;
+            /**
+             * Format: date-time
+             * @description When the reason ends, if that is known.
+             */
+            until?: string;
+        };
+        WaitingGroup: {
+            reason: components["schemas"]["WaitingReason"];
+            count: number;
+            /**
+             * Format: date-time
+             * @description The earliest of its tasks.
+             */
+            until?: string;
+            oldest: {
+                id: string;
+                /** Format: date-time */
+                since: string;
+            };
+        };
+        /** @enum {string} */
+        WaitingReason: "blocked" | "lane" | "backoff" | "scheduled" | "paused" | "no-worker" | "max-running" | "rate" | "busy";
         /** @description A JSON merge patch: a field that is left out stays, and null resets it. */
         AgentPatch: {
             metadata?: components["schemas"]["MetadataPatch"] | null;
@@ -292,6 +361,8 @@ export interface components {
             metadata: components["schemas"]["Metadata"];
             /** Format: date-time */
             created_at: string;
+            /** @description In reads: the number of its tasks. */
+            running?: number;
         };
         InstanceFields: {
             /** @description How long the lease lasts after each poll. Default: 15000. */
@@ -495,6 +566,7 @@ export interface components {
             quotas: components["schemas"]["Quotas"];
             /** Format: date-time */
             created_at: string;
+            stats?: components["schemas"]["Stats"];
         };
         NamespaceFields: {
             metadata?: components["schemas"]["Metadata"] | null;
@@ -503,6 +575,10 @@ export interface components {
         NamespacePage: {
             items: components["schemas"]["Namespace"][];
             next_cursor: string | null;
+            /** @description With sort: how many were ranked. */
+            total?: number;
+            /** @description With sort: how long ago the node chose the rows. */
+            age_ms?: number;
         };
         /** @description A JSON merge patch: a field that is left out stays, and null resets it. */
         NamespacePatch: {
@@ -669,6 +745,13 @@ export interface components {
             holder?: string;
             /** @description With owned: the address that the owner has registered. */
             address?: string | null;
+            /**
+             * Format: date-time
+             * @description With deleted: when the session was deleted.
+             */
+            deleted_at?: string;
+            /** @description With deleted, for the right admin: the name of the token or issuer that deleted it, or (erasure). */
+            deleted_by?: string | null;
         };
         ProblemType: {
             type: string;
@@ -692,6 +775,79 @@ export interface components {
             writes_per_s?: number | null;
             /** @description Of the answers that are kept for Idempotency-Key. Needs feature level 3. */
             max_answer_bytes?: number | null;
+        };
+        /** @description Counts of the whole cluster in one step. */
+        RateStep: {
+            /**
+             * Format: date-time
+             * @description When the step began.
+             */
+            at: string;
+            reads: number;
+            writes: number;
+            /** @description Responses with a status of 500 or above. */
+            errors: number;
+            /** @description Responses in each bucket of bounds_ms, and in one more for slower ones. Streams and long polls are left out. */
+            response_times: number[];
+            tasks_succeeded: number;
+            tasks_failed: number;
+            /** @description Who led at the end of the step. */
+            leader: string | null;
+        };
+        /** @description What the members have counted since they started. */
+        Rates: {
+            step_ms: number;
+            /** @description Upper bounds of the buckets of response time. */
+            bounds_ms: number[];
+            /** @description Steps that have ended, oldest first. */
+            steps: components["schemas"]["RateStep"][];
+            /** @description Members that are not included: they did not answer within 500 ms, or run an earlier version. */
+            missing: string[];
+        };
+        /** @description A slow or audited request. */
+        RecordedRequest: {
+            /** @description Its Holdfast-Request-Id. */
+            id: string;
+            /** @description The member that answered it. */
+            node: string;
+            /**
+             * Format: date-time
+             * @description When it was answered.
+             */
+            at: string;
+            /** @description The name of the token or issuer; null without a valid token. */
+            token: string | null;
+            method: string;
+            /** @description The pattern of its path. */
+            route: string | null;
+            namespace: string | null;
+            status: number;
+            /** @description With kind=slow: the sum of the waits. */
+            duration_ms?: number;
+            waits?: components["schemas"]["RequestWaits"];
+            /** @description With kind=audit: delete-session, delete-events, delete-prefix, erase-user, retry-tasks, cancel-tasks, purge-tasks, delete-namespace, administer, backup or refused. */
+            action?: string;
+            /** @description With kind=audit: the session, prefix, agent or other name. */
+            target?: string | null;
+            /** @description With kind=audit: the cause of a refusal, or a fact such as retried:12. */
+            detail?: string | null;
+        };
+        /** @description What the members remember since they started. */
+        RecordedRequests: {
+            items: components["schemas"]["RecordedRequest"][];
+            /** @description Members that are not included: they did not answer within 500 ms, or run an earlier version. */
+            missing: string[];
+        };
+        /** @description What a slow request waited for. */
+        RequestWaits: {
+            /** @description For a leader to be elected, or to confirm a read. */
+            leader_ms: number;
+            /** @description For a majority to store the write. */
+            commit_ms: number;
+            /** @description For this node to execute the log and make the response. */
+            execution_ms: number;
+            /** @description For the client to send the request, or to read a large response. */
+            client_ms: number;
         };
         ReadItemsRequest: {
             keys: string[];
@@ -1009,6 +1165,7 @@ export interface components {
             progress?: unknown;
             /** @description Any JSON value. Writes do not return it, and lists only with values. */
             result?: unknown;
+            waiting?: components["schemas"]["Waiting"];
         };
         TaskCounts: {
             queued: number;

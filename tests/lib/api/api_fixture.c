@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "api/access/issuer_origins.h"
+#include "api/activity/recorder.h"
 #include "api/dispatch/write.h"
 #include "api/keys/user_tokens.h"
 #include "api/metrics/metrics.h"
@@ -138,6 +139,13 @@ static void on_respond(struct request *request, struct response *response)
     struct reply *reply = request->owner;
 
     CHECK(!reply->is_done); /* Exactly once. */
+    if (reply->recorder != NULL) {
+        struct unsent_record unsent = {0};
+
+        recorder_name(reply->recorder, request);
+        recorder_answered(reply->recorder, request, response, request->started_ns, &unsent);
+        recorder_sent(reply->recorder, &unsent, 0);
+    }
     reply->is_done = true;
     reply->status = response->status;
     reply->content_type = response->content_type;
@@ -149,6 +157,7 @@ static void on_respond(struct request *request, struct response *response)
     free(request->state);
     buffer_close(&request->part_rights);
     buffer_close(&request->token_fault);
+    buffer_close(&request->deletions);
     buffer_close(&request->decoded);
     if (reply->on_done != NULL) {
         reply->on_done(reply);
@@ -173,6 +182,7 @@ struct reply *api_start(struct api_fixture *f, const char *method, const char *t
     size = reply->message.size;
     CHECK(http_parse(&reply->http, reply->message.data, &size) == HTTP_DONE);
 
+    reply->recorder = f->recorder;
     request->thread = &f->thread;
     request->link = f->link;
     request->method = reply->http.method;

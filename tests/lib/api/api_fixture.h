@@ -8,12 +8,15 @@
 #include "api/http/request.h"
 #include "tests/lib/api/fake_node.h"
 
+struct recorder;
+
 struct api_fixture {
     struct api_thread thread;
     struct node *node;
     enum request_link link;     /* Of the requests that are made. */
     const char *host;           /* What they name; NULL: "h". */
     const struct route *routes; /* NULL: those of the API. */
+    struct recorder *recorder;  /* NULL, or the test's, which is told of each answer. */
     /* Of the last api_call(): valid until the next one. */
     struct reply *last;
     struct queue streams; /* Replies whose bodies have not ended. */
@@ -32,6 +35,7 @@ struct reply {
     void (*on_done)(struct reply *reply); /* During the answer; may be NULL. */
     void *data;
     /* Private. */
+    struct recorder *recorder;
     struct request request;
     struct http http;
     struct buffer message;

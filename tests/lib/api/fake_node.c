@@ -241,6 +241,28 @@ enum status node_change(struct node *node, struct member_change *change)
     return STATUS_OK;
 }
 
+/* The members n1, which is this node, n2 and so on answer with node->reports. */
+enum status node_survey(struct node *node, struct member_survey *survey)
+{
+    if (node->survey_status != STATUS_OK) {
+        return node->survey_status;
+    }
+    node->question = survey->question;
+    survey->n_members = node->n_reports > 0 ? node->n_reports : 1;
+    for (unsigned i = 0; i < survey->n_members; i++) {
+        (void)snprintf(survey->members[i].name, sizeof survey->members[i].name, "n%u", i + 1);
+        buffer_append_slice(&survey->members[i].report, node->reports[i]);
+    }
+    mailbox_post(survey->base.home, &survey->base.message);
+    return STATUS_OK;
+}
+
+void node_set_reporter(struct node *node, const struct node_reporter *reporter)
+{
+    (void)node; /* It has no thread that would call the reporter. */
+    (void)reporter;
+}
+
 void fake_node_release(struct node *node)
 {
     struct link *link;

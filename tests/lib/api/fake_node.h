@@ -10,6 +10,10 @@
 #include "tests/lib/storage/state.h"
 
 struct node {
+    enum status survey_status;       /* Of node_survey(). */
+    struct survey_question question; /* Of the last one. */
+    unsigned n_reports;
+    struct slice reports[SURVEY_MEMBERS];
     uint64_t renewed_lease; /* The last one. */
     struct state_fixture *state;
     struct image_spools *spools;                /* Made when they are asked for. */

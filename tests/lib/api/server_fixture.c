@@ -232,6 +232,12 @@ struct polls *polls_new(struct api_thread *thread)
     return NULL;
 }
 
+void node_set_reporter(struct node *node, const struct node_reporter *reporter)
+{
+    (void)node; /* It has no thread that would call the reporter. */
+    (void)reporter;
+}
+
 void polls_free(struct polls *polls)
 {
     (void)polls;

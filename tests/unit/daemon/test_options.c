@@ -234,6 +234,7 @@ static void waits_and_the_checkpoint_size_have_defaults_and_ranges(void **state)
         {"--replace-lost-after", "5", "86400", "4", "86401"},
         {"--receive-timeout", "1", "3600", "0", "3601"},
         {"--send-timeout", "1", "3600", "0", "3601"},
+        {"--slow-request", "1", "3600000", "0", "3600001"},
         {"--reload-interval", "1", "10", "0", "11"},
         {"--checkpoint-size", "1M", "64M", "1048575", "67108865"},
     };

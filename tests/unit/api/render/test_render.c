@@ -43,7 +43,7 @@ static void a_leap_day_and_the_last_moment_are_right(void **state)
 
 static void assert_written(const char *body, bool is_exact, const char *length, const char *end)
 {
-    static const struct response_form form = {.keep_alive = true, .date = "now"};
+    static const struct response_form form = {.keep_alive = true, .date = "now", .request_id = "1"};
     struct response response = {.status = 200, .is_exact = is_exact};
     struct buffer text = BUFFER_EMPTY;
 

@@ -1,0 +1,199 @@
+#include "api/activity/recorder.h"
+
+#include <inttypes.h>
+#include <uv.h>
+
+#include "base/core/check.h"
+#include "base/os/clock.h"
+#include "base/text/hex.h"
+#include "base/text/percent.h"
+
+#define NS_PER_MS 1000000U
+
+/* An id is 96 random bits plus a count, so that nodes, threads and processes need not agree. */
+void recorder_init(struct recorder *recorder, struct activity *activity, uint64_t slow_ms)
+{
+    char digits[HEX_NUMBER_BYTES];
+    uint64_t random[2];
+
+    CHECK(uv_random(NULL, NULL, random, sizeof random, 0, NULL) == 0);
+    *recorder = (struct recorder){
+        .activity = activity,
+        .counters = activity_add_thread(activity),
+        .slow_ms = slow_ms,
+        .next_number = random[0],
+    };
+    hex_number(random[1], digits);
+    memcpy(recorder->id_prefix, digits, sizeof recorder->id_prefix);
+}
+
+void recorder_name(struct recorder *recorder, struct request *request)
+{
+    _Static_assert(sizeof request->id == sizeof recorder->id_prefix + HEX_NUMBER_BYTES,
+                   "an id is the prefix and a number");
+
+    memcpy(request->id, recorder->id_prefix, sizeof recorder->id_prefix);
+    hex_number(recorder->next_number++, request->id + sizeof recorder->id_prefix);
+}
+
+/* --- Records --- */
+
+struct request_record recorder_describe(const struct request *request,
+                                        const struct response *response)
+{
+    struct request_record record = {.at_ms = clock_wall_ms(), .status = response->status};
+
+    record.texts[RECORD_ID] = slice_of_string(request->id);
+    record.texts[RECORD_TOKEN] = request_token_name(request);
+    record.texts[RECORD_METHOD] = slice_of_string(method_name(request->method));
+    if (request->route != NULL) {
+        record.texts[RECORD_ROUTE] = slice_of_string(request->route);
+        record.texts[RECORD_NAMESPACE] = request->ns;
+    }
+    return record;
+}
+
+void recorder_append_fields(struct buffer *line, const struct request_record *record)
+{
+    static const char *const names[RECORD_TEXTS] = {"id",        "token",  "method", "route",
+                                                    "namespace", "action", "target", "detail"};
+
+    for (unsigned i = 0; i < RECORD_TEXTS; i++) {
+        if (record->texts[i].size > 0 || i == RECORD_TOKEN) {
+            buffer_append_format(line, " %s=%s", names[i], record->texts[i].size > 0 ? "" : "-");
+            /* No text of a client may end its field, or reach a terminal as it is. */
+            percent_encode(record->texts[i], PERCENT_UNRESERVED "/(){}:@", line);
+        }
+    }
+    buffer_append_format(line, " status=%" PRIu64, record->status);
+}
+
+/* --- Slow requests --- */
+
+static uint64_t clamp(uint64_t value, uint64_t low, uint64_t high)
+{
+    value = value < high ? value : high;
+    return value > low ? value : low;
+}
+
+/* Divide the @served_ms that the node took. What was no wait for the cluster is execution. */
+static void divide_time(const struct recorder *recorder, const struct request_waits *waits,
+                        uint64_t served_ms, uint64_t waits_ms[RECORD_WAITS])
+{
+    uint64_t committed_ms = clamp(waits->committed_ms, waits->submitted_ms, UINT64_MAX);
+    uint64_t led_ms =
+        clamp(activity_leaderless_at_ms(recorder->activity), waits->submitted_ms, committed_ms);
+
+    waits_ms[WAIT_LEADER] =
+        clamp(waits->confirmation_ms + led_ms - waits->submitted_ms, 0, served_ms);
+    waits_ms[WAIT_COMMIT] = clamp(committed_ms - led_ms, 0, served_ms - waits_ms[WAIT_LEADER]);
+    waits_ms[WAIT_EXECUTION] = served_ms - waits_ms[WAIT_LEADER] - waits_ms[WAIT_COMMIT];
+    waits_ms[WAIT_CLIENT] = waits->client_ms;
+}
+
+static void keep_if_slow(struct recorder *recorder, const struct request_record *record,
+                         uint64_t now_ms)
+{
+    const uint64_t *waits_ms = record->waits_ms;
+    struct buffer fields = BUFFER_EMPTY;
+
+    if (request_record_duration_ms(record) <= recorder->slow_ms) {
+        return;
+    }
+    activity_keep(recorder->activity, ACTIVITY_SLOW, record);
+    if (!log_limit_allows(&recorder->log_limit, now_ms)) {
+        return;
+    }
+    recorder_append_fields(&fields, record);
+    log_info("http",
+             "slow request%.*s duration_ms=%" PRIu64 " leader_ms=%" PRIu64 " commit_ms=%" PRIu64
+             " execution_ms=%" PRIu64 " client_ms=%" PRIu64,
+             (int)fields.size, (const char *)fields.data, request_record_duration_ms(record),
+             waits_ms[WAIT_LEADER], waits_ms[WAIT_COMMIT], waits_ms[WAIT_EXECUTION],
+             waits_ms[WAIT_CLIENT]);
+    buffer_close(&fields);
+}
+
+void recorder_sent(struct recorder *recorder, struct unsent_record *unsent, uint64_t now_ms)
+{
+    struct slice encoded = buffer_slice(&unsent->encoded);
+    struct request_record record;
+
+    if (encoded.size == 0) {
+        return;
+    }
+    CHECK(request_record_next(&encoded, &record));
+    record.waits_ms[WAIT_CLIENT] += now_ms > unsent->answered_ms ? now_ms - unsent->answered_ms : 0;
+    keep_if_slow(recorder, &record, now_ms);
+    buffer_close(&unsent->encoded);
+}
+
+void recorder_log_omitted(struct recorder *recorder)
+{
+    if (recorder->log_limit.held_back > 0) {
+        log_info("http", "more requests were slow than are listed count=%u",
+                 recorder->log_limit.held_back);
+        recorder->log_limit.held_back = 0;
+    }
+}
+
+static void check_time(struct recorder *recorder, const struct request *request,
+                       const struct response *response, uint64_t now_ns,
+                       struct unsent_record *unsent)
+{
+    uint64_t served_ms = (now_ns - request->started_ns) / NS_PER_MS;
+    bool is_large = response->body.size > RECORDER_LARGE_BYTES;
+    struct request_record record;
+
+    if (!is_large && served_ms + request->waits.client_ms <= recorder->slow_ms) {
+        return;
+    }
+    record = recorder_describe(request, response);
+    divide_time(recorder, &request->waits, served_ms, record.waits_ms);
+    if (!is_large) {
+        keep_if_slow(recorder, &record, now_ns / NS_PER_MS);
+        return;
+    }
+    recorder_sent(recorder, unsent, now_ns / NS_PER_MS);
+    request_record_encode(&record, &unsent->encoded);
+    unsent->answered_ms = now_ns / NS_PER_MS;
+}
+
+/* --- Rates --- */
+
+/* Probes, metrics and the console's files are not part of the API. */
+static bool is_counted(const struct request *request)
+{
+    return request->route != NULL && strncmp(request->route, "/v1/", strlen("/v1/")) == 0 &&
+           request->method != METHOD_OPTIONS;
+}
+
+/* Some reads are a POST, such as a transaction that only reads. */
+static bool is_read(const struct request *request)
+{
+    return request->method == METHOD_GET || request->method == METHOD_HEAD ||
+           request->right == RIGHT_READ;
+}
+
+void recorder_answered(struct recorder *recorder, const struct request *request,
+                       const struct response *response, uint64_t now_ns,
+                       struct unsent_record *unsent)
+{
+    /* A 429 is delayed on purpose. */
+    bool is_timed = !request->is_long_poll && !request->is_survey && response->source == NULL &&
+                    response->status != 429;
+
+    if (is_counted(request)) {
+        activity_count(recorder->counters, is_read(request) ? RATE_READS : RATE_WRITES);
+        if (response->status >= 500) {
+            activity_count(recorder->counters, RATE_ERRORS);
+        }
+        if (is_timed) {
+            activity_count(recorder->counters, rate_bucket(now_ns - request->started_ns));
+        }
+    }
+    if (is_timed) {
+        check_time(recorder, request, response, now_ns, unsent);
+    }
+    recorder_audit(recorder, request, response);
+}

@@ -1,0 +1,251 @@
+/* holdfast requests, and holdfast status --rates: what the members remember of their recent work.
+ */
+#include <stdio.h>
+
+#include "tools/cli/cli_run.h"
+#include "tools/commands/cli_catalog.h"
+
+#define DEFAULT_STEPS "30"
+#define DEFAULT_ROWS  50U
+
+static json_int_t number_of(const json_t *object, const char *name)
+{
+    return json_integer_value(json_object_get(object, name));
+}
+
+static void warn_of_missing(const json_t *answer)
+{
+    size_t i;
+    json_t *name;
+
+    json_array_foreach(json_object_get(answer, "missing"), i, name)
+    {
+        struct buffer text = BUFFER_EMPTY;
+
+        text_append_escaped(&text, slice_of(json_string_value(name), json_string_length(name)),
+                            TEXT_LINE);
+        cli_warn("%.*s is not included: it did not answer, or runs an earlier version",
+                 (int)text.size, (const char *)text.data);
+        buffer_close(&text);
+    }
+}
+
+static enum cli_exit show(struct cli *cli, struct client_request *request,
+                          void (*print)(struct cli *cli, const json_t *answer))
+{
+    json_t *answer;
+    enum cli_exit code = cli_send_for_json(cli, request, &answer, NULL);
+
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (cli->options->as_json) {
+        cli_print_json(cli, answer);
+    } else {
+        print(cli, answer);
+    }
+    warn_of_missing(answer);
+    json_decref(answer);
+    return CLI_OK;
+}
+
+/* --- Rates --- */
+
+/* The bound within which @percent of the responses of @step came. */
+static void add_percentile(struct table *table, const json_t *bounds, const json_t *step,
+                           double percent)
+{
+    const json_t *counts = json_object_get(step, "response_times");
+    size_t n_bounds = json_array_size(bounds);
+    double total = 0;
+    double below = 0;
+
+    for (size_t i = 0; i < json_array_size(counts); i++) {
+        total += json_number_value(json_array_get(counts, i));
+    }
+    if (total <= 0 || n_bounds == 0) {
+        table_add_string(table, "-");
+        return;
+    }
+    for (size_t i = 0; i < n_bounds; i++) {
+        below += json_number_value(json_array_get(counts, i));
+        if (below * 100 >= total * percent) {
+            table_add_format(table, "<%gms", json_number_value(json_array_get(bounds, i)));
+            return;
+        }
+    }
+    table_add_format(table, ">%gms", json_number_value(json_array_get(bounds, n_bounds - 1)));
+}
+
+static void print_rates(struct cli *cli, const json_t *rates)
+{
+    static const char *const names[] = {"FROM", "READS",     "WRITES", "ERRORS", "P50",
+                                        "P99",  "SUCCEEDED", "FAILED", "LEADER", NULL};
+    const json_t *steps = json_object_get(rates, "steps");
+    json_int_t step_s = number_of(rates, "step_ms") / 1000;
+    struct table table;
+    size_t i;
+    json_t *step;
+
+    if (json_array_size(steps) == 0) {
+        buffer_append_format(&cli->out, "No rates yet: the first come %lld s after a start.\n",
+                             (long long)step_s);
+        return;
+    }
+    buffer_append_format(&cli->out, "Requests and ended tasks in each %lld s; times are UTC.\n\n",
+                         (long long)step_s);
+    table_init(&table, names);
+    json_array_foreach(steps, i, step)
+    {
+        const char *at = json_string_value(json_object_get(step, "at"));
+        const char *day_end = at == NULL ? NULL : strchr(at, 'T');
+
+        table_add_format(&table, "%.8s", day_end == NULL ? "-" : day_end + 1);
+        cli_add_cell(&table, step, "reads");
+        cli_add_cell(&table, step, "writes");
+        cli_add_cell(&table, step, "errors");
+        add_percentile(&table, json_object_get(rates, "bounds_ms"), step, 50);
+        add_percentile(&table, json_object_get(rates, "bounds_ms"), step, 99);
+        cli_add_cell(&table, step, "tasks_succeeded");
+        cli_add_cell(&table, step, "tasks_failed");
+        cli_add_cell(&table, step, "leader");
+    }
+    cli_print_table(cli, &table);
+}
+
+enum cli_exit cli_show_rates(struct cli *cli)
+{
+    struct client_request request = {.method = "GET"};
+
+    buffer_append_string(&request.path, "/v1/cluster/rates");
+    if (!cli_given(cli->options, CLI_ALL)) {
+        cli_add_query(&request, "steps", DEFAULT_STEPS);
+    }
+    return show(cli, &request, print_rates);
+}
+
+/* --- Requests --- */
+
+static const char *text_of(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+
+    return text == NULL ? "" : text;
+}
+
+/* Method and route; the namespace has a column of its own. */
+static void add_route(struct table *table, const json_t *item)
+{
+    static const char base[] = "/v1/namespaces/{ns}/";
+    const char *route = text_of(item, "route");
+
+    table_add_format(table, "%s %s", text_of(item, "method"),
+                     strncmp(route, base, sizeof base - 1) == 0 ? route + sizeof base - 1 : route);
+}
+
+/* Such as "leader 950ms, commit 3ms". */
+static void add_waits(struct table *table, const json_t *item)
+{
+    static const char *const waits[][2] = {{"leader", "leader_ms"},
+                                           {"commit", "commit_ms"},
+                                           {"execution", "execution_ms"},
+                                           {"client", "client_ms"}};
+    struct buffer text = BUFFER_EMPTY;
+
+    for (size_t i = 0; i < sizeof waits / sizeof *waits; i++) {
+        json_int_t ms = number_of(json_object_get(item, "waits"), waits[i][1]);
+
+        if (ms > 0) {
+            buffer_append_format(&text, "%s%s %lldms", text.size > 0 ? ", " : "", waits[i][0],
+                                 (long long)ms);
+        }
+    }
+    table_add(table, buffer_slice(&text));
+    buffer_close(&text);
+}
+
+static void add_request(struct table *table, const json_t *item, bool is_slow)
+{
+    cli_add_time(table, item, "at");
+    cli_add_cell(table, item, "id");
+    cli_add_cell(table, item, "node");
+    cli_add_cell(table, item, "token");
+    cli_add_cell(table, item, "namespace");
+    add_route(table, item);
+    cli_add_cell(table, item, "status");
+    if (is_slow) {
+        table_add_format(table, "%lldms", (long long)number_of(item, "duration_ms"));
+        add_waits(table, item);
+    } else {
+        cli_add_cell(table, item, "action");
+        cli_add_cell(table, item, "target");
+        cli_add_cell(table, item, "detail");
+    }
+}
+
+static void print_requests(struct cli *cli, const json_t *answer)
+{
+    static const char *const slow[] = {"TIME",    "ID",     "NODE", "TOKEN",  "NAMESPACE",
+                                       "REQUEST", "STATUS", "TOOK", "WAITED", NULL};
+    static const char *const audit[] = {"TIME",      "ID",      "NODE",   "TOKEN",
+                                        "NAMESPACE", "REQUEST", "STATUS", "ACTION",
+                                        "TARGET",    "DETAIL",  NULL};
+    const json_t *items = json_object_get(answer, "items");
+    bool is_slow = cli_given(cli->options, CLI_SLOW);
+    size_t n_items = json_array_size(items);
+    size_t n_rows =
+        cli_given(cli->options, CLI_ALL) || n_items < DEFAULT_ROWS ? n_items : DEFAULT_ROWS;
+    struct table table;
+
+    if (n_items == 0) {
+        buffer_append_format(&cli->out, "No request was %s since the nodes started.\n",
+                             is_slow ? "slow" : "audited");
+        return;
+    }
+    table_init(&table, is_slow ? slow : audit);
+    for (size_t i = 0; i < n_rows; i++) {
+        add_request(&table, json_array_get(items, i), is_slow);
+    }
+    cli_print_table(cli, &table);
+    if (n_rows < n_items) {
+        buffer_append_format(&cli->out, "These are the newest of %zu; --all shows the others.\n",
+                             n_items);
+    }
+}
+
+static enum cli_exit run_requests(struct cli *cli)
+{
+    struct client_request request = {.method = "GET"};
+
+    buffer_append_string(&request.path, "/v1/requests");
+    cli_add_query(&request, "kind", cli_given(cli->options, CLI_SLOW) ? "slow" : "audit");
+    return show(cli, &request, print_requests);
+}
+
+static enum status check_requests(const struct cli_options *options, struct error *error)
+{
+    if (cli_given(options, CLI_SLOW) == cli_given(options, CLI_AUDIT)) {
+        return error_set(error, STATUS_INVALID, "requests needs either --slow or --audit");
+    }
+    return STATUS_OK;
+}
+
+const struct cli_command cli_requests_commands[] = {
+    {
+        .name = "requests",
+        .operands = "",
+        .summary = "list slow requests, or deletions and refusals",
+        .text = "Shows what all members remember, newest first, and also works without a leader. "
+                "Each node keeps its last 256 slow requests, 256 audited ones and 256 refusals in "
+                "memory; older ones are in its log. The table has the newest 50 unless --all is "
+                "given. Needs the right admin.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast requests --slow\n"
+                "  holdfast requests --audit -o json | jq '.items[] | select(.target == \"s1\")'\n",
+        .flags = CLI_FLAG(SLOW) | CLI_FLAG(AUDIT) | CLI_FLAG(ALL),
+        .check = check_requests,
+        .run = run_requests,
+    },
+    {.name = NULL},
+};
