@@ -107,6 +107,18 @@ static void only_an_administrator_learns_who_deleted_a_session(void **state)
     assert_int_equal(count_audited(f, "\"action\":\"delete-session\",\"target\":\"s\""), 1);
 }
 
+static void a_session_of_an_erased_user_names_the_erasure(void **state)
+{
+    const struct operation maintain = {.kind = OPERATION_MAINTAIN, .maintain.max_records = 100};
+    struct api_fixture *f = *state;
+
+    (void)api_expect(f, "PUT", NS "/sessions/s", as_ann, "{}", 201, NULL);
+    (void)api_expect(f, "DELETE", NS "/users/ann", "", NULL, 202, NULL);
+    fake_node_operate(f->node, &maintain);
+
+    (void)api_expect(f, "GET", NS "/sessions/s", "", NULL, 410, "\"deleted_by\":\"(erasure)\"");
+}
+
 static void below_level_3_a_deletion_is_audited_but_not_stored(void **state)
 {
     const struct operation raise = {.kind = OPERATION_FEATURE_RAISE, .feature_level = 2};
@@ -245,6 +257,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(only_an_administrator_learns_who_deleted_a_session),
+        TEST(a_session_of_an_erased_user_names_the_erasure),
         TEST(below_level_3_a_deletion_is_audited_but_not_stored),
         TEST(a_transaction_is_audited_for_what_it_did_once),
         TEST(a_deletion_with_an_unknown_outcome_is_audited),

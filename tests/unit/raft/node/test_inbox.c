@@ -138,6 +138,17 @@ static void changes_are_bounded_and_end_with_the_node(void **state)
     assert_int_equal(submit(f), STATUS_BUSY);
 }
 
+static void surveys_are_bounded(void **state)
+{
+    static struct node_request surveys[LIMIT_PENDING_SURVEYS + 1];
+    struct fixture *f = *state;
+
+    for (unsigned i = 0; i <= LIMIT_PENDING_SURVEYS; i++) {
+        assert_int_equal(inbox_submit(&f->inbox, &surveys[i], NODE_REQUEST_SURVEY),
+                         i < LIMIT_PENDING_SURVEYS ? STATUS_OK : STATUS_BUSY);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -145,6 +156,7 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(what_is_enqueued_shares_one_wake_up, setup, teardown),
         cmocka_unit_test_setup_teardown(changes_are_bounded_and_end_with_the_node, setup, teardown),
+        cmocka_unit_test_setup_teardown(surveys_are_bounded, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
