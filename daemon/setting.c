@@ -77,8 +77,8 @@ static const struct setting settings[] = {
      "arrive at 4 KiB/s"},
     {"send-timeout", SETTING_DURATION, FIELD(send_timeout_s), "30s", 1, 3600, QUANTITY_SECOND,
      "TIME", "time after which a client that reads nothing of a response is disconnected"},
-    {"slow-request", SETTING_DURATION, FIELD(slow_request_ms), "500ms", 1, 3600000,
-     QUANTITY_MS, "TIME",
+    {"slow-request", SETTING_DURATION, FIELD(slow_request_ms), "500ms", 1, 3600000, QUANTITY_MS,
+     "TIME",
      "requests that take longer are logged with what they waited for, except streams and long "
      "polls"},
     {"shutdown-delay", SETTING_DURATION, FIELD(shutdown_delay_s), "0", 0, 3600, QUANTITY_SECOND,

@@ -76,15 +76,14 @@ void access_audit(const struct request *request, const struct response *response
     percent_encode(slice_of(request->caller, request->caller_size), PERCENT_UNRESERVED "/()",
                    &caller);
     size = size < PATH_BYTES ? size : PATH_BYTES;
-    log_info("audit",
-             "%s token=%.*s address=%s method=%s path=%.*s status=%u revision=%" PRIu64
-             "%s%.*s%s%s",
-             is_refusal(response) ? "refused a request" : "answered a request",
-             caller.size == 0 ? 1 : (int)caller.size,
-             caller.size == 0 ? "-" : (const char *)caller.data, address,
-             method_name(request->method), (int)size, (const char *)request->target.data,
-             response->status, revision_of(response), detail.size > 0 ? " detail=" : "",
-             (int)detail.size, (const char *)detail.data, request->id[0] != '\0' ? " id=" : "",
-             request->id);
+    log_info(
+        "audit",
+        "%s token=%.*s address=%s method=%s path=%.*s status=%u revision=%" PRIu64 "%s%.*s%s%s",
+        is_refusal(response) ? "refused a request" : "answered a request",
+        caller.size == 0 ? 1 : (int)caller.size, caller.size == 0 ? "-" : (const char *)caller.data,
+        address, method_name(request->method), (int)size, (const char *)request->target.data,
+        response->status, revision_of(response), detail.size > 0 ? " detail=" : "",
+        (int)detail.size, (const char *)detail.data, request->id[0] != '\0' ? " id=" : "",
+        request->id);
     buffer_close(&caller);
 }

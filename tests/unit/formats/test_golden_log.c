@@ -259,14 +259,20 @@ static void transaction_with_an_idempotency_key(void **state)
     };
 
     (void)state;
-    check_command("transaction",
-                  &(struct command){TEXT("ns"), TEXT("key"), {1, 2}, true, 2, operations,
-                                    false, 0, {0}});
-    check_command("transaction-key-time",
-                  &(struct command){
-                      TEXT("ns"),
-                      TEXT("000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"),
-                      {1, 2}, true, 2, operations, true, 0x018bcfe56800, {0}});
+    check_command(
+        "transaction",
+        &(struct command){TEXT("ns"), TEXT("key"), {1, 2}, true, 2, operations, false, 0, {0}});
+    check_command(
+        "transaction-key-time",
+        &(struct command){TEXT("ns"),
+                          TEXT("000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"),
+                          {1, 2},
+                          true,
+                          2,
+                          operations,
+                          true,
+                          0x018bcfe56800,
+                          {0}});
     check_command("transaction-caller", &(struct command){.ns = TEXT("ns"),
                                                           .is_transaction = true,
                                                           .n_operations = 2,
