@@ -94,6 +94,8 @@ libapi_a_SOURCES = \
 	api/server/connection_output.c \
 	api/server/connection_private.h \
 	api/server/connections.c \
+	api/server/console.c \
+	api/server/console_files.c api/server/console_files.h \
 	api/server/handlers.h \
 	api/server/health.c \
 	api/server/listener.c api/server/listener.h \
@@ -135,6 +137,63 @@ libapi_a_SOURCES = \
 
 # Its bytes are part of the program.
 api/server/openapi.$(OBJEXT): $(top_srcdir)/docs/openapi.json
+
+# So are these; api/server/console_files.c lists them, too.
+console_files = \
+	api/console/actions/action.js \
+	api/console/actions/agent.js \
+	api/console/actions/bulk.js \
+	api/console/actions/cluster.js \
+	api/console/actions/data.js \
+	api/console/core/access.js \
+	api/console/core/dom.js \
+	api/console/core/format.js \
+	api/console/core/health.js \
+	api/console/core/http.js \
+	api/console/core/json.js \
+	api/console/core/reads.js \
+	api/console/core/route.js \
+	api/console/core/session-log.js \
+	api/console/core/shell.js \
+	api/console/core/stream.js \
+	api/console/core/view.js \
+	api/console/icon.svg \
+	api/console/index.html \
+	api/console/kit.js \
+	api/console/main.js \
+	api/console/parts/chart.js \
+	api/console/parts/dialog.js \
+	api/console/parts/icons.js \
+	api/console/parts/panel.js \
+	api/console/parts/table.js \
+	api/console/parts/value.js \
+	api/console/parts/widgets.js \
+	api/console/screens/agent-summary.js \
+	api/console/screens/agent.js \
+	api/console/screens/agents.js \
+	api/console/screens/attention.js \
+	api/console/screens/chooser.js \
+	api/console/screens/event.js \
+	api/console/screens/find.js \
+	api/console/screens/frame.js \
+	api/console/screens/items.js \
+	api/console/screens/members.js \
+	api/console/screens/namespaces.js \
+	api/console/screens/overview.js \
+	api/console/screens/rates.js \
+	api/console/screens/requests.js \
+	api/console/screens/session-panel.js \
+	api/console/screens/session.js \
+	api/console/screens/sessions.js \
+	api/console/screens/sign-in.js \
+	api/console/screens/task-words.js \
+	api/console/screens/task.js \
+	api/console/styles/base.css \
+	api/console/styles/frame.css \
+	api/console/styles/parts.css \
+	api/console/styles/screens.css
+api/server/console_files.$(OBJEXT): $(console_files)
+EXTRA_DIST += $(console_files) api/console/README.md api/console/tsconfig.json api/console/types.d.ts
 
 if LLHTTP_FROM_SOURCES
 # The package installs sources only; they are compiled as they are.
@@ -198,6 +257,7 @@ unit_tests += \
 	tests/unit/api/keys/test_recent_tokens \
 	tests/unit/api/keys/test_user_tokens \
 	tests/unit/api/render/test_render \
+	tests/unit/api/server/test_console \
 	tests/unit/api/server/test_listener \
 	tests/unit/api/server/test_openapi \
 	tests/unit/api/server/test_server \
@@ -271,6 +331,8 @@ tests_unit_api_keys_test_certificates_SOURCES = \
 	tests/unit/api/keys/test_certificates.c tests/lib/base/test_certificate.c \
 	tests/lib/base/test_certificate.h $(TEST_AUTHORITY)
 tests_unit_api_keys_test_user_tokens_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=jwt_verify
+tests_unit_api_server_test_console_SOURCES = \
+	tests/unit/api/server/test_console.c $(SERVER_FIXTURE)
 tests_unit_api_server_test_server_SOURCES = tests/unit/api/server/test_server.c $(SERVER_FIXTURE)
 tests_unit_api_server_test_server_clients_SOURCES = \
 	tests/unit/api/server/test_server_clients.c $(SERVER_FIXTURE)

@@ -15,7 +15,8 @@ client_tests = \
 	clients/typescript/test/chat-turn.test.js \
 	clients/typescript/test/conformance.test.js \
 	clients/typescript/test/lock.test.js \
-	clients/typescript/test/worker.test.js
+	clients/typescript/test/worker.test.js \
+	tests/console/test_console.js
 
 # The suite "clients".
 clients_tests = \

@@ -189,6 +189,7 @@ static enum status open_parts(const struct options *options, struct process *pro
         .max_body_bytes = process->budget.body_bytes,
         .max_answer_bytes = process->budget.answer_bytes,
         .cors_origin = options->cors_origin,
+        .is_console_off = strcmp(options->console, "off") == 0,
         .client_rate = options->client_rate,
         .proxies = options->proxies,
         .certificate_file = options->tls_certificate,

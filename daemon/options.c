@@ -303,6 +303,10 @@ static enum status check_together(const struct options *options, struct error *e
     if (options->name == NULL) {
         return error_set(error, STATUS_INVALID, "--name is missing: each node needs its own name");
     }
+    if (strcmp(options->console, "on") != 0 && strcmp(options->console, "off") != 0) {
+        return error_set(error, STATUS_INVALID, "--console: \"%s\" is neither on nor off",
+                         options->console);
+    }
     if (strcmp(options->role, "auto") != 0 && strcmp(options->role, "standby") != 0) {
         return error_set(error, STATUS_INVALID,
                          "--role: \"%s\" is neither auto nor standby (to make a standby a voter "

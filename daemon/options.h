@@ -45,6 +45,7 @@ struct options {
     uint64_t slow_request_ms;
     uint64_t shutdown_delay_s;
     uint64_t client_rate;     /* Requests per second; 0: any number. */
+    char *console;            /* "on" or "off". */
     char *cors_origin;        /* A list; NULL: none. */
     char *proxies;            /* The same. */
     char *tls_certificate;    /* Both or neither. */

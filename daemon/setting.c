@@ -85,6 +85,8 @@ static const struct setting settings[] = {
      "TIME",
      "time for which the node still serves after SIGTERM, while /readyz tells balancers to use the "
      "others; a second SIGTERM ends it at once"},
+    {"console", SETTING_WORD, FIELD(console), "on", 0, 0, 0, "on|off",
+     "whether to serve the web console at /ui/"},
     {"cors-origin", SETTING_TEXT, FIELD(cors_origin), NULL, 0, 0, 0, "ORIGIN,...",
      "pages of these origins may read the API in a browser, such as https://app.example.com (*: "
      "all "

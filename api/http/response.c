@@ -27,6 +27,8 @@ static const char *reason(unsigned status)
         return "No Content";
     case 206:
         return "Partial Content";
+    case 302:
+        return "Found";
     case 304:
         return "Not Modified";
     case 400:

@@ -1,10 +1,14 @@
-/* The handlers of health, metrics and documentation.
+/* The handlers of health, metrics, documentation and the console.
  *
  * A handler answers exactly once, at once or later from the same thread (api/http/request.h). */
 #ifndef HOLDFAST_API_SERVER_HANDLERS_H
 #define HOLDFAST_API_SERVER_HANDLERS_H
 
 struct request;
+
+/* console.c */
+void console_get(struct request *request);
+void console_redirect(struct request *request);
 
 /* health.c */
 void livez_get(struct request *request);

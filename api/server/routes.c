@@ -117,5 +117,8 @@ const struct route routes[] = {
     {.pattern = "/metrics", .get = {metrics_get, RIGHT_MONITOR}, .local = true},
     {.pattern = "/problems/{name}", .get = {problem_get, RIGHT_FREE}, .local = true},
     {.pattern = "/openapi.json", .get = {openapi_get, RIGHT_FREE}, .local = true},
+    {.pattern = "/ui/{file...}", .get = {console_get, RIGHT_FREE}},
+    {.pattern = "/ui", .get = {console_redirect, RIGHT_FREE}},
+    {.pattern = "/", .get = {console_redirect, RIGHT_FREE}},
     {.pattern = NULL},
 };

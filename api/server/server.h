@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_API_SERVER_H
 #define HOLDFAST_API_SERVER_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -31,6 +32,7 @@ struct server_options {
     unsigned send_timeout_ms;    /* For a client that reads nothing; 0: as in times. */
     unsigned slow_request_ms;    /* Longer ones are logged; 0: RECORDER_SLOW_MS. */
     const char *cors_origin;     /* See cors.h; NULL: none. */
+    bool is_console_off;         /* /ui/ is not served. */
     uint64_t client_rate;        /* Requests of one client per second; 0: any number. */
     const char *proxies;         /* See proxies.h; NULL: none. */
     const char *local_socket;    /* Path of one that gives all rights (access.h); NULL: none. */

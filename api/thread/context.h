@@ -57,6 +57,7 @@ struct api_thread {
     unsigned rights_wait_ms; /* Between two looks at the rights of an open body; 0: 15 s. */
     const char *name;
     const char *version;
+    bool is_console_off;
     struct server *server;
     const struct route *routes; /* For the operations of transactions (router.h). */
     /* Private to node_status.c; zeroed at first. */

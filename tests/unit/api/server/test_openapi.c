@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "api/server/handlers.h"
 #include "api/server/routes.h"
 
 #define MAX_PATH 128
@@ -80,9 +81,13 @@ static void every_route_is_described(void **state)
     size_t n_routes = 0;
 
     (void)state;
-    for (; routes[n_routes].pattern != NULL; n_routes++) {
+    for (const struct route *route = routes; route->pattern != NULL; route++) {
+        if (route->get.call == console_get || route->get.call == console_redirect) {
+            continue; /* Pages for people, for which no client is generated. */
+        }
+        n_routes++;
         for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
-            check_operation(&routes[n_routes], methods[i]);
+            check_operation(route, methods[i]);
         }
     }
     assert_int_equal(json_object_size(json_object_get(document, "paths")), n_routes);

@@ -1,0 +1,55 @@
+// Each screen of the console once, in Chromium, on an open cluster. The tests share one page, and follow each other.
+import assert from 'node:assert/strict'
+import { after, afterEach, test } from 'node:test'
+
+import { assertClean, findingsOfAxe, launchBrowser, openPage, visit } from './lib/browser.js'
+import { startCluster } from './lib/cluster.js'
+import { VIEWS, fillShop } from './lib/shop.js'
+
+const [browser, cluster] = await Promise.all([launchBrowser(), startCluster()])
+const page = await openPage(browser, cluster.nodes[0].url)
+const shows = (text) => page.getByText(text).first().waitFor()
+
+after(() => browser.close())
+afterEach(() => assertClean(page))
+
+test('an empty cluster opens without sign-in, and shows what to do first', async () => {
+  await shows('The cluster holds no data yet')
+  assert.equal(page.url(), `${cluster.nodes[0].url}/ui/#/overview`)
+})
+
+test('each screen shows its data', async (t) => {
+  await fillShop(cluster)
+  await visit(page, 'items?ns=default')
+  // The overview comes last, as the node keeps its rankings for a few seconds.
+  for (const [view, text] of Object.entries(VIEWS).reverse()) {
+    await t.test(view, async () => {
+      await visit(page, view)
+      await shows(text)
+      assert.deepEqual(await page.getByRole('alert').allTextContents(), [])
+    })
+  }
+})
+
+test('the failures of one type are retried, three clicks from the overview', async () => {
+  await page.getByRole('link', { name: 'See the failures' }).click()
+  await page.getByRole('button', { name: 'Retry 6…' }).click()
+  await shows('holdfast -n shop agent retry support --error ToolError')
+  assert.deepEqual(await findingsOfAxe(page), [])
+  await page.getByRole('button', { name: 'Retry 6 failed tasks' }).click()
+
+  await shows('Retried 6 tasks.')
+  assert.equal((await cluster.api('GET', '/v1/namespaces/shop/agents/support')).failed, 16)
+})
+
+test('a session shows a draft, and then its event as text', async () => {
+  const session = '/v1/namespaces/shop/sessions/chat-4471d'
+  await page.keyboard.press('/')
+  await page.keyboard.type('chat-4471d\n')
+  await cluster.api('POST', `${session}/drafts/answer`, { from: 0, parts: ['Good ', { delta: 'news' }] })
+  await page.locator('.draft', { hasText: 'Good news' }).waitFor()
+  await cluster.api('POST', `${session}/events`, { events: [{ id: 'answer', type: 'answer', data: '<b>Good</b> \u202enews' }] })
+
+  await page.locator('.draft').waitFor({ state: 'detached' })
+  assert.equal(await page.locator('.message pre').last().textContent(), '<b>Good</b> \\u202enews')
+})
