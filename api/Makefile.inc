@@ -282,6 +282,7 @@ unit_tests += \
 	tests/unit/api/thread/test_reads \
 	tests/unit/api/thread/test_subscription \
 	tests/unit/api/thread/test_watches \
+	tests/unit/api/workers/test_agent_actions_api \
 	tests/unit/api/workers/test_attempts_api \
 	tests/unit/api/workers/test_computed_input_api \
 	tests/unit/api/data/test_conditions_api \
@@ -369,6 +370,8 @@ tests_unit_api_thread_test_reads_SOURCES = tests/unit/api/thread/test_reads.c $(
 tests_unit_api_thread_test_subscription_SOURCES = tests/unit/api/thread/test_subscription.c $(FAKE_NODE)
 tests_unit_api_thread_test_watches_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=change_read,--wrap=look_task
 tests_unit_api_thread_test_watches_SOURCES = tests/unit/api/thread/test_watches.c $(FAKE_NODE)
+tests_unit_api_workers_test_agent_actions_api_SOURCES = \
+	tests/unit/api/workers/test_agent_actions_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_attempts_api_SOURCES = \
 	tests/unit/api/workers/test_attempts_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_computed_input_api_SOURCES = \

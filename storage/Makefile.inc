@@ -254,7 +254,9 @@ unit_tests += \
 	tests/unit/storage/state/test_item_record \
 	tests/unit/storage/state/test_large_changes \
 	tests/unit/storage/state/test_merge \
+	tests/unit/storage/tasks/test_attempt_history \
 	tests/unit/storage/tasks/test_attempts \
+	tests/unit/storage/tasks/test_bulk \
 	tests/unit/storage/tasks/test_joins \
 	tests/unit/storage/tasks/test_lanes \
 	tests/unit/storage/tasks/test_long_tasks \
@@ -262,6 +264,7 @@ unit_tests += \
 	tests/unit/storage/tasks/test_schedule_interrupts \
 	tests/unit/storage/tasks/test_schedule_times \
 	tests/unit/storage/tasks/test_schedules \
+	tests/unit/storage/tasks/test_start_rate \
 	tests/unit/storage/tasks/test_task_growth \
 	tests/unit/storage/tasks/test_tasks \
 	tests/unit/storage/tasks/test_tasks_model

@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "base/text/timestamp.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/cluster.h"
 
@@ -434,12 +435,92 @@ static void each_time_has_one_task_whoever_leads(void **state)
     free(cluster);
 }
 
+/* --- A limit on starts --- */
+
+#define STARTS_PER_S 20u
+#define RATED_TASKS  (2 * BATCH)
+
+static int compare_times(const void *a, const void *b)
+{
+    return (*(const int64_t *)a > *(const int64_t *)b) - (*(const int64_t *)a < *(const int64_t *)b);
+}
+
+/* By the cluster's time, no span has more starts than the rate gives it, plus those of a second. */
+static void check_starts(struct worker *creator)
+{
+    json_t *page = ask_json(creator, "GET", NS "/tasks?limit=500", NULL, NULL);
+    const json_t *rows = json_object_get(page, "items");
+    int64_t starts_ms[RATED_TASKS];
+
+    assert_int_equal(json_array_size(rows), RATED_TASKS);
+    for (unsigned i = 0; i < RATED_TASKS; i++) {
+        const json_t *time = json_object_get(json_array_get(rows, i), "started_at");
+
+        assert_true(timestamp_parse_signed(json_string_value(time), &starts_ms[i]));
+    }
+    json_decref(page);
+    qsort(starts_ms, RATED_TASKS, sizeof *starts_ms, compare_times);
+    for (unsigned first = 0; first < RATED_TASKS; first++) {
+        for (unsigned last = first; last < RATED_TASKS; last++) {
+            int64_t span_ms = starts_ms[last] - starts_ms[first];
+
+            assert_true(last - first + 1 <= STARTS_PER_S + span_ms * STARTS_PER_S / 1000);
+        }
+    }
+}
+
+static bool has_used_the_first_second(void *data)
+{
+    struct work *work = data;
+
+    return atomic_load(&work->has_failed) || atomic_load(&work->n_done) > STARTS_PER_S + 10;
+}
+
+static void workers_on_all_nodes_keep_within_the_rate_whoever_leads(void **state)
+{
+    struct cluster *cluster = calloc(1, sizeof *cluster);
+    struct work *work = calloc(1, sizeof *work);
+    struct patience patience;
+    struct worker *creator;
+    unsigned leader;
+
+    (void)state;
+    work->n_workers = 2 * CLUSTER_NODES;
+    creator = &work->workers[work->n_workers];
+    assert_true(cluster_open(cluster) && cluster_start(cluster));
+    open_work(work, cluster);
+    json_decref(ask_json(creator, "PUT", NS "/agents/a", NULL, "{\"max_starts_per_minute\":1200}"));
+    create_tasks(creator, 0);
+    create_tasks(creator, BATCH);
+    creator->n_sent = RATED_TASKS;
+    assert_true(await_condition(has_used_the_first_second, work));
+    leader = cluster_find_leader(cluster, CLUSTER_NOBODY);
+    assert_int_not_equal(leader, CLUSTER_NOBODY);
+    cluster_kill(cluster, leader);
+    assert_true(cluster_start(cluster));
+    patience = patience_start();
+    while (!is_done(work) && patience_pause(&patience, atomic_load(&work->n_done))) {
+    }
+    if (!atomic_load(&work->has_failed)) {
+        assert_true(is_done(work));
+        check_starts(creator);
+    }
+    close_work(work);
+    cluster_close(cluster, !atomic_load(&work->has_failed));
+    if (atomic_load(&work->has_failed)) {
+        fail_msg("%s", work->failure);
+    }
+    free(work);
+    free(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_task_is_done_once_whoever_leads),
         cmocka_unit_test(a_session_is_free_once_its_owner_is_silent),
         cmocka_unit_test(each_time_has_one_task_whoever_leads),
+        cmocka_unit_test(workers_on_all_nodes_keep_within_the_rate_whoever_leads),
     };
 
     process_limit_test(PROCESS_LIMIT_S);

@@ -96,6 +96,25 @@ static void a_waiting_poll_brings_a_task_when_a_pause_is_over(void **state)
     api_free(reply);
 }
 
+static void a_waiting_poll_goes_through_the_log_once_when_the_next_start_is_due(void **state)
+{
+    struct api_fixture *f = *state;
+    struct reply *reply;
+    unsigned before;
+
+    begin(f);
+    create(f, "{\"id\":\"t\",\"agent_id\":\"a\"},{\"id\":\"u\",\"agent_id\":\"a\"}");
+    (void)api_expect(f, "PATCH", AGENT, "", "{\"max_starts_per_minute\":100}", 200, NULL);
+    (void)api_expect(f, "POST", POLL, "", "{\"epoch\":2,\"take\":2}", 200, "\"epoch\":5,");
+    before = f->node->n_submissions;
+    reply = start_poll(f, "{\"epoch\":2,\"holding\":{\"t\":5},\"take\":1,\"wait_ms\":5000}");
+    f->node->state->now_ms += 600;
+    api_finish(f, reply);
+    assert_non_null(strstr(reply_body(reply), "\"id\":\"u\""));
+    assert_int_equal(f->node->n_submissions, before + 1);
+    api_free(reply);
+}
+
 static void a_busy_worker_hears_of_a_cancel(void **state)
 {
     struct api_fixture *f = *state;
@@ -249,6 +268,7 @@ int main(void)
         TEST(a_poll_waits_for_a_task),
         TEST(a_poll_ends_when_its_time_is_over),
         TEST(a_waiting_poll_brings_a_task_when_a_pause_is_over),
+        TEST(a_waiting_poll_goes_through_the_log_once_when_the_next_start_is_due),
         TEST(a_busy_worker_hears_of_a_cancel),
         TEST(a_process_that_lost_its_name_is_told),
         TEST(a_new_poll_takes_the_place_of_the_old_one),

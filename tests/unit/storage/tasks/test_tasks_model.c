@@ -114,6 +114,39 @@ static void disturb_a_task(struct model *m)
     }
 }
 
+/* What an operator does from feature level 3 on. A purge would remove rows that check() reads. */
+static void operate(struct model *m)
+{
+    static const uint64_t rates[] = {0, 30, 600};
+    bool is_retry = draw(m, 2) == 0;
+    struct operation operation;
+    char id[32];
+
+    (void)snprintf(id, sizeof id, "t%u", (unsigned)draw(m, m->n_tasks + 1));
+    switch (draw(m, 3)) {
+    case 0:
+        operation = (struct operation){OPERATION_TASK_RETRY,
+                                       .task = {.id = slice_of_string(id), .is_now = true}};
+        break;
+    case 1:
+        operation = (struct operation){OPERATION_AGENT_PATCH,
+                                       .agent = {.id = slice_of_string(TASK_AGENT),
+                                                 .has_max_starts = true,
+                                                 .max_starts_per_minute = rates[draw(m, 3)]}};
+        break;
+    default:
+        operation = (struct operation){
+            OPERATION_AGENT_BULK, .bulk = {.agent_id = slice_of_string(TASK_AGENT),
+                                           .action = is_retry ? BULK_RETRY : BULK_CANCEL,
+                                           .status = is_retry ? TASK_FAILED : TASK_QUEUED,
+                                           .has_type = !is_retry,
+                                           .type = slice_of_string("p"),
+                                           .max_revision = draw(m, execution_revision(m->f))}};
+        break;
+    }
+    (void)execution_run(m->f, &operation);
+}
+
 /* --- What workers do --- */
 
 static void restart(struct model *m, unsigned worker)
@@ -196,6 +229,8 @@ static void step(struct model *m)
         restart(m, worker);
     } else if (!m->drains && dice < 42) {
         write_as_a_zombie(m);
+    } else if (!m->drains && dice < 46 && m->f->execution.feature_level > 2) {
+        operate(m);
     } else if (dice < 80) {
         ask(m, worker);
     } else {
