@@ -15,6 +15,8 @@ DOCUMENT = json.loads((Path(__file__).parents[3] / "docs/openapi.json").read_tex
 SAME = "Append Change Event ItemRow OperationResult Schedule Session SessionOwner TaskError Trim"
 ROWS = {name: name for name in SAME.split()} | {
     "TaskRow": "Task",
+    "TaskAttempt": "TaskAttempt",
+    "Waiting": "Waiting",
     "TaskChange": "TaskFrame",
     "Draft": "DraftFrame",
     "Rewind": "RewindFrame",

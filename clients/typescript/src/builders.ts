@@ -84,6 +84,7 @@ function builders(reads: is.Shape, writes: is.Shape) {
   const checkRead = options({}, reads)
   const checkWrite = options({})
   const checkConditions = options(is.CONDITIONS)
+  const checkRetry = options({ ...is.CONDITIONS, now: is.boolean })
   const checkSession = options(SESSION_CONDITIONS)
   const checkCut = options({ ...SESSION_CONDITIONS, expected_seq: is.integer() })
   const checkItem = options({ ...is.CONDITIONS, ttl_ms: is.milliseconds, user_id: is.label })
@@ -161,9 +162,13 @@ function builders(reads: is.Shape, writes: is.Shape) {
       checkWrite(given)
       return write('POST', 'tasks', { tasks: [tasks].flat() })
     },
-    changeTask(id: string, step: 'cancel' | 'retry', given: Conditions): Operation {
+    cancelTask(id: string, given: Conditions): Operation {
       checkConditions(given)
-      return write('POST', `${pathOf('tasks', id)}/${step}`, undefined, given)
+      return write('POST', `${pathOf('tasks', id)}/cancel`, undefined, given)
+    },
+    retryTask(id: string, given: Conditions & { now?: boolean }): Operation {
+      checkRetry(given)
+      return write('POST', `${pathOf('tasks', id)}/retry`, given.now ? { now: true } : undefined, given)
     },
   }
 }

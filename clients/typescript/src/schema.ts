@@ -13,6 +13,11 @@ export interface components {
             cancelled: number;
             /** @description How long its oldest ready task has waited for a worker; null if none is ready. */
             oldest_wait_ms?: number | null;
+            /**
+             * Format: date-time
+             * @description When one of its tasks last got the status failed.
+             */
+            last_failed_at: string | null;
         };
         AgentFields: {
             metadata?: components["schemas"]["Metadata"] | null;
@@ -20,6 +25,10 @@ export interface components {
             max_running?: number | null;
             /** @description No task starts for this long. If it is left out, a pause stays. */
             pause_ms?: number | null;
+            /** @description How many attempts all its workers together may start per minute. If it is left out, it stays. Needs feature level 3. */
+            max_starts_per_minute?: number | null;
+            /** @description Its tasks are for people, so GET /v1/agents leaves it out. If it is left out, it stays. Needs feature level 3. */
+            manual?: boolean | null;
         };
         AgentPage: {
             items: components["schemas"]["Agent"][];
@@ -99,6 +108,10 @@ export interface components {
             max_running?: number | null;
             /** @description No task starts for this long. */
             pause_ms?: number | null;
+            /** @description How many attempts all its workers together may start per minute. If it is left out, it stays. Needs feature level 3. */
+            max_starts_per_minute?: number | null;
+            /** @description Its tasks are for people, so GET /v1/agents leaves it out. If it is left out, it stays. Needs feature level 3. */
+            manual?: boolean | null;
         };
         /** @description A kind of worker, without its counts. */
         AgentRow: {
@@ -110,6 +123,8 @@ export interface components {
             revision: number;
             /** Format: date-time */
             created_at: string;
+            max_starts_per_minute: number | null;
+            manual: boolean;
         };
         Append: {
             first_seq: number;
@@ -167,6 +182,19 @@ export interface components {
             rights: string[];
             /** @description Why the token was ignored, or names no user. */
             warning?: string;
+        };
+        CancelAgentRequest: {
+            /** @description Only tasks of this type. Null or empty: only those without one. */
+            type?: string | null;
+            /** @description Tasks that changed after this revision are left alone. */
+            max_revision: number;
+            /** @description The next_cursor of the previous answer. */
+            cursor?: string | null;
+        };
+        CancelAgentResult: {
+            cancelled: number;
+            more: boolean;
+            next_cursor: string | null;
         };
         Change: {
             /** @description A path such as items/web/title. */
@@ -765,6 +793,21 @@ export interface components {
             /** @description Any JSON value, up to 16 KiB. */
             progress?: unknown;
         };
+        PurgeAgentRequest: {
+            /** @enum {string} */
+            status: "succeeded" | "failed" | "cancelled";
+            /** @description Only tasks whose error has this type. Null or empty: only those without one. */
+            error_type?: string | null;
+            /** @description Tasks that changed after this revision are left alone. */
+            max_revision: number;
+            /** @description The next_cursor of the previous answer. */
+            cursor?: string | null;
+        };
+        PurgeAgentResult: {
+            purged: number;
+            more: boolean;
+            next_cursor: string | null;
+        };
         /** @description Null: no limit. */
         Quotas: {
             /** @description Of what the namespace holds, as its statistics count it. */
@@ -908,9 +951,24 @@ export interface components {
             /** @description The last request of archiveNow that is complete. */
             completed: number;
         };
+        /** @description A body without any of these fields is ignored. The fields need feature level 3. */
+        RetryAgentRequest: {
+            /** @description Only tasks whose error has this type. Null or empty: only those without one. */
+            error_type?: string | null;
+            /** @description Tasks that changed after this revision are left alone. */
+            max_revision?: number | null;
+            /** @description The next_cursor of the previous answer. */
+            cursor?: string | null;
+        };
         RetryAgentResult: {
             retried: number;
             more: boolean;
+            /** @description Absent if the request had none of its fields. */
+            next_cursor?: string | null;
+        };
+        RetryTaskRequest: {
+            /** @description A queued task skips its back-off or delay. Needs feature level 3. */
+            now?: boolean | null;
         };
         /** @description Drop all events above this number. */
         RewindFrame: {
@@ -1159,6 +1217,8 @@ export interface components {
             revision: number;
             /** @description From createTasks: the id was known, and nothing was created. */
             duplicate?: boolean;
+            /** @description The last attempts that did not succeed, oldest first. Writes do not return it, and lists only with values. */
+            attempts?: components["schemas"]["TaskAttempt"][];
             /** @description Any JSON value. Writes do not return it, and lists only with values. */
             payload?: unknown;
             /** @description Any JSON value. Writes do not return it, and lists only with values. */
@@ -1166,6 +1226,16 @@ export interface components {
             /** @description Any JSON value. Writes do not return it, and lists only with values. */
             result?: unknown;
             waiting?: components["schemas"]["Waiting"];
+        };
+        TaskAttempt: {
+            attempt: number;
+            /** @description AGENT/INSTANCE; null if no worker had the task. */
+            holder: string | null;
+            /** Format: date-time */
+            started_at: string | null;
+            /** Format: date-time */
+            ended_at: string;
+            error: components["schemas"]["TaskError"] | null;
         };
         TaskCounts: {
             queued: number;

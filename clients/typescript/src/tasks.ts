@@ -87,12 +87,12 @@ export class Tasks {
 
   /** A queued task ends at once. The handler of a running one is signalled. */
   async cancel(id: string, options: Conditions & WriteOptions = {}): Promise<Task> {
-    return bodyOf(this.#scope, build.changeTask(id, 'cancel', options), options)
+    return bodyOf(this.#scope, build.cancelTask(id, options), options)
   }
 
-  /** Queues a failed or cancelled task again. */
-  async retry(id: string, options: Conditions & WriteOptions = {}): Promise<Task> {
-    return bodyOf(this.#scope, build.changeTask(id, 'retry', options), options)
+  /** Queues a failed or cancelled task again. With `now`, a queued one skips its back-off. */
+  async retry(id: string, options: Conditions & WriteOptions & { now?: boolean } = {}): Promise<Task> {
+    return bodyOf(this.#scope, build.retryTask(id, options), options)
   }
 
   /** Completes a queued task for a person. Of two who decide, the second gets `Fenced`. */

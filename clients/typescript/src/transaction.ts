@@ -104,7 +104,7 @@ export function collectInto(steps: Step[]): Transaction {
     },
     tasks: {
       create: (tasks, options = {}) => add(build.createTasks(tasks, options), options),
-      cancel: (id, options = {}) => add(build.changeTask(id, 'cancel', options), options),
+      cancel: (id, options = {}) => add(build.cancelTask(id, options), options),
     },
     check(lock) {
       is.integer(1)((lock as typeof lock | undefined)?.token, 'lock.token')

@@ -40,10 +40,12 @@ from ._rows import (
     SessionFrame,
     SessionOwner,
     SessionRow,
+    TaskAttempt,
     TaskChange,
     TaskError,
     TaskRow,
     Trim,
+    Waiting,
 )
 from ._sync.rows import Rows
 from ._sync.transaction import Transaction
@@ -96,12 +98,14 @@ __all__ = [
     "Snapshot",
     "StopReason",
     "Task",
+    "TaskAttempt",
     "TaskChange",
     "TaskError",
     "TaskRow",
     "Transaction",
     "Trim",
     "Unavailable",
+    "Waiting",
     "Worker",
     "new_id",
     "safe_id",

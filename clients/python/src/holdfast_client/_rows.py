@@ -116,6 +116,26 @@ class TaskError:
 
 
 @dataclass(frozen=True)
+class TaskAttempt:
+    """An attempt that did not succeed."""
+
+    attempt: int
+    holder: str | None
+    started_at: datetime | None
+    ended_at: datetime
+    error: TaskError | None
+
+
+@dataclass(frozen=True)
+class Waiting:
+    """Why a queued task is not running."""
+
+    reason: str
+    task_id: str | None
+    until: datetime | None
+
+
+@dataclass(frozen=True)
 class TaskChange:
     """A task as the followers of its session see it."""
 
@@ -130,7 +150,7 @@ class TaskChange:
 
 @dataclass(frozen=True)
 class TaskRow(TaskChange):
-    """Writes do not return `payload`, `progress` and `result`, and lists only with `values`."""
+    """Only reads return `payload`, `progress`, `result` and `attempts`; lists need `values`."""
 
     session_id: str | None
     user_id: str | None
@@ -151,6 +171,8 @@ class TaskRow(TaskChange):
     payload: Any
     progress: Any
     result: Any
+    attempts: list[TaskAttempt] | None = dataclasses.field(default=None, kw_only=True)
+    waiting: Waiting | None = dataclasses.field(default=None, kw_only=True)
 
 
 @dataclass(frozen=True)
@@ -235,19 +257,27 @@ def _names_of(kind: Any) -> tuple[str, ...]:
     return tuple(field.name for field in dataclasses.fields(kind))
 
 
+_NESTED: dict[str, type[Any]] = {
+    "attempts": TaskAttempt,
+    "changes": Change,
+    "error": TaskError,
+    "owner": SessionOwner,
+    "waiting": Waiting,
+}
+
+
 def _member(data: Mapping[str, Any], name: str) -> Any:
     if f"{name}_base64" in data:
         return base64.b64decode(data[f"{name}_base64"])
     value = data.get(name.removesuffix("_"))
     if value is None:
         return None
-    if name.endswith("_at") or name == "time":
+    if name.endswith("_at") or name in ("time", "until"):
         return datetime.fromisoformat(value)
-    if name == "changes":
-        return [load(Change, change) for change in value]
-    if name in ("error", "owner"):
-        return load(TaskError if name == "error" else SessionOwner, value)
-    return value
+    kind = _NESTED.get(name)
+    if kind is None:
+        return value
+    return [load(kind, each) for each in value] if isinstance(value, list) else load(kind, value)
 
 
 def load(kind: type[Row], data: Mapping[str, Any]) -> Row:

@@ -149,6 +149,12 @@ testBoth('a transaction has every kind of operation', async (hf) => {
   assert(await hf.items.get('json'))
 })
 
+testBoth('a retry with now skips a delay', async (hf) => {
+  const { run_at } = await hf.tasks.create({ id: 't', agent_id: 'person', delay_ms: 3_600_000 })
+  assert.equal((await hf.tasks.retry('t')).run_at, run_at)
+  assert((await hf.tasks.retry('t', { now: true })).run_at < run_at)
+})
+
 testBoth('rule 28: of people who decide at once, one succeeds, also after a retry', async (hf) => {
   await hf.tasks.create({ id: 't', agent_id: 'person', run_at: new Date() })
   assert.equal((await hf.tasks.wait('t', { wait_ms: 10 })).status, 'queued')

@@ -77,9 +77,16 @@ class AsyncTasks:
         """A queued task ends at once. The handler of a running one is told to stop."""
         return await self._change(id, "cancel", options)
 
-    async def retry(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> TaskRow:
-        """Queues a failed or cancelled task again."""
-        return await self._change(id, "retry", options)
+    async def retry(
+        self, id: str, *, now: bool = False, **options: Unpack[opt.ConditionsWrite]
+    ) -> TaskRow:
+        """Queues a failed or cancelled task again. With `now`, a queued one skips its back-off."""
+        check.boolean(now, "now")
+        if not now:
+            return await self._change(id, "retry", options)
+        check.keywords(options, check.CONDITIONS, check.WRITE)
+        operation = write("POST", f"{build.path_of('tasks', id)}/retry", {"now": True}, options)
+        return load(TaskRow, (await call(self._scope, operation, options)).body)
 
     async def decide(
         self,

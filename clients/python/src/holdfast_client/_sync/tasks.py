@@ -78,9 +78,16 @@ class Tasks:
         """A queued task ends at once. The handler of a running one is told to stop."""
         return self._change(id, "cancel", options)
 
-    def retry(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> TaskRow:
-        """Queues a failed or cancelled task again."""
-        return self._change(id, "retry", options)
+    def retry(
+        self, id: str, *, now: bool = False, **options: Unpack[opt.ConditionsWrite]
+    ) -> TaskRow:
+        """Queues a failed or cancelled task again. With `now`, a queued one skips its back-off."""
+        check.boolean(now, "now")
+        if not now:
+            return self._change(id, "retry", options)
+        check.keywords(options, check.CONDITIONS, check.WRITE)
+        operation = write("POST", f"{build.path_of('tasks', id)}/retry", {"now": True}, options)
+        return load(TaskRow, (call(self._scope, operation, options)).body)
 
     def decide(
         self,

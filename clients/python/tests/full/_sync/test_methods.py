@@ -128,6 +128,16 @@ def test_a_transaction_has_every_kind_of_operation(hf):
     assert tx.results[0].body == {"a": 1, "b": 2}
 
 
+def test_a_task_shows_its_attempts_and_can_skip_its_backoff(hf):
+    hf.tasks.create("person", id="t", backoff_ms=3_600_000)
+    hf.request("POST", "tasks/t/fail", body={"epoch": 0, "error": {"type": "Broken"}})
+    task = hf.tasks.get("t")
+    assert [attempt.error.type for attempt in task.attempts] == ["Broken"]
+    assert task.waiting.until == task.run_at
+    assert (hf.tasks.retry("t")).run_at == task.run_at
+    assert (hf.tasks.retry("t", now=True)).run_at < task.run_at
+
+
 def test_rule_28_the_second_decision_is_fenced_also_after_a_retry(hf):
     hf.tasks.create("person", id="t", run_at=datetime.now(UTC))
     assert (hf.tasks.wait("t", wait_ms=10)).status == "queued"
