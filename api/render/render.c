@@ -5,6 +5,7 @@
 #include "api/render/render_tasks.h"
 #include "api/render/render_tokens.h"
 #include "base/text/calendar.h"
+#include "storage/schema/feature.h"
 #include "storage/json/document.h"
 #include "storage/nouns/erasure.h"
 
@@ -333,7 +334,7 @@ bool render_row(struct buffer *text, const struct operation_result *operation)
     case ROW_SESSION_STATE:
         RENDER_DECODED(session_row, render_session(text, &row, true));
     case ROW_AGENT:
-        RENDER_DECODED(agent_row, render_agent(text, &row, NULL));
+        RENDER_DECODED(agent_row, render_agent(text, &row, NULL, FEATURE_LEVEL));
     case ROW_INSTANCE:
         RENDER_DECODED(instance_row, render_instance(text, &row));
     case ROW_TASK:

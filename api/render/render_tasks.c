@@ -4,6 +4,7 @@
 #include "api/render/render.h"
 #include "api/render/render_schedule_times.h"
 #include "base/core/wire.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/tasks/result.h"
 #include "storage/tasks/attempts.h"
 
@@ -18,7 +19,7 @@ static void member_json_or_null(struct buffer *text, const char *lead, struct sl
 }
 
 void render_agent(struct buffer *text, const struct agent_row *row,
-                  const struct agent_counts *counts)
+                  const struct agent_counts *counts, unsigned level)
 {
     render_member_text_or_null(text, "{\"id\":", row->id);
     member_json_or_null(text, ",\"metadata\":", row->metadata);
@@ -32,11 +33,16 @@ void render_agent(struct buffer *text, const struct agent_row *row,
         render_member_number(text, ",\"succeeded\":", counts->succeeded);
         render_member_number(text, ",\"failed\":", counts->failed);
         render_member_number(text, ",\"cancelled\":", counts->cancelled);
-        render_member_time_or_null(text, ",\"last_failed_at\":", counts->last_failed_at_ms);
     }
     render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
-    render_member_number_or_null(text, ",\"max_starts_per_minute\":", row->max_starts_per_minute);
-    render_member_bool(text, ",\"manual\":", row->is_manual);
+    if (level >= FEATURE_LEVEL_START_RATE) {
+        render_member_number_or_null(text,
+                                     ",\"max_starts_per_minute\":", row->max_starts_per_minute);
+        render_member_bool(text, ",\"manual\":", row->is_manual);
+    }
+    if (level >= FEATURE_LEVEL_ATTEMPT_HISTORY && counts != NULL) {
+        render_member_time_or_null(text, ",\"last_failed_at\":", counts->last_failed_at_ms);
+    }
     buffer_append_byte(text, '}');
 }
 
@@ -76,7 +82,7 @@ static void render_holder(struct buffer *text, struct slice agent_id, struct sli
     buffer_close(&holder);
 }
 
-static void render_attempts(struct buffer *text, struct slice agent_id, struct slice attempts)
+void render_attempts(struct buffer *text, struct slice agent_id, struct slice attempts)
 {
     const char *lead = "{\"attempt\":";
     struct attempt_row attempt;
@@ -145,7 +151,6 @@ void render_task(struct buffer *text, const struct task_row *row, const struct t
 {
     begin_task(text, row);
     if (values != NULL) {
-        render_attempts(text, row->agent_id, values->attempts);
         member_json_or_null(text, ",\"payload\":", values->payload);
         member_json_or_null(text, ",\"progress\":", values->progress);
         member_json_or_null(text, ",\"result\":", values->result);

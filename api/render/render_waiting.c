@@ -2,6 +2,7 @@
 
 #include "api/render/render.h"
 #include "api/render/render_tasks.h"
+#include "storage/schema/feature.h"
 #include "storage/tasks/held.h"
 
 static void render_reason(struct buffer *text, enum wait_reason reason, uint64_t until_ms)
@@ -24,13 +25,30 @@ static void render_reason(struct buffer *text, enum wait_reason reason, uint64_t
     }
 }
 
+/* Clients tell from the members of a row which requests the cluster accepts. */
+static enum status read_level(const struct render_scene *scene, unsigned *level)
+{
+    enum status status = feature_level_read(scene->view->txn, level);
+
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 enum status render_read_task(struct buffer *text, const struct render_scene *scene,
                              const struct task_row *row, const struct task_values *values)
 {
     struct waiting waiting;
-    enum status status;
+    unsigned level = 0;
+    enum status status = values != NULL ? read_level(scene, &level) : STATUS_OK;
 
+    if (status != STATUS_OK) {
+        return status;
+    }
     render_task(text, row, values);
+    if (values != NULL && level >= FEATURE_LEVEL_ATTEMPT_HISTORY) {
+        render_reopen(text);
+        render_attempts(text, row->agent_id, values->attempts);
+        buffer_append_byte(text, '}');
+    }
     if (row->status != TASK_QUEUED) {
         return STATUS_OK;
     }
@@ -53,12 +71,16 @@ enum status render_read_agent(struct buffer *text, const struct render_scene *sc
 {
     struct agent_counts exact = *counts;
     uint64_t wait_ms = 0;
+    unsigned level = 0;
     enum status status = look_exact_counts(scene->view, scene->namespace_id, row, &exact);
 
+    if (status == STATUS_OK) {
+        status = read_level(scene, &level);
+    }
     if (status != STATUS_OK) {
         return status;
     }
-    render_agent(text, row, &exact);
+    render_agent(text, row, &exact, level);
     render_reopen(text);
     status =
         waiting_longest(scene->view, scene->namespace_id, row, counts, scene->now_ms, &wait_ms);

@@ -15,9 +15,9 @@ export interface components {
             oldest_wait_ms?: number | null;
             /**
              * Format: date-time
-             * @description When one of its tasks last got the status failed.
+             * @description When one of its tasks last got the status failed. Left out below feature level 3.
              */
-            last_failed_at: string | null;
+            last_failed_at?: string | null;
         };
         AgentFields: {
             metadata?: components["schemas"]["Metadata"] | null;
@@ -123,8 +123,10 @@ export interface components {
             revision: number;
             /** Format: date-time */
             created_at: string;
-            max_starts_per_minute: number | null;
-            manual: boolean;
+            /** @description Reads leave it out below feature level 3. */
+            max_starts_per_minute?: number | null;
+            /** @description Reads leave it out below feature level 3. */
+            manual?: boolean;
         };
         Append: {
             first_seq: number;
@@ -1217,7 +1219,7 @@ export interface components {
             revision: number;
             /** @description From createTasks: the id was known, and nothing was created. */
             duplicate?: boolean;
-            /** @description The last attempts that did not succeed, oldest first. Writes do not return it, and lists only with values. */
+            /** @description The last attempts that did not succeed, oldest first. Writes do not return it, and lists only with values. Left out below feature level 3. */
             attempts?: components["schemas"]["TaskAttempt"][];
             /** @description Any JSON value. Writes do not return it, and lists only with values. */
             payload?: unknown;

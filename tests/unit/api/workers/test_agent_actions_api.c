@@ -5,10 +5,14 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
+#include "api/render/render_waiting.h"
+#include "storage/schema/feature.h"
 #include "tests/lib/api/api_fixture.h"
+#include "tests/lib/storage/task_fixture.h"
 
 #define TASKS    NS "/tasks"
 #define AGENT    NS "/agents/a"
@@ -177,6 +181,35 @@ static void a_retry_stops_at_the_quota_and_a_purge_works_when_all_is_full(void *
     get(f, NS "/stats", "\"bytes\":0,");
 }
 
+static void reads_have_the_new_members_only_from_level_3_on(void **state)
+{
+    static const char *const members[] = {"\"attempts\"", "\"manual\"", "\"max_starts_per_minute\"",
+                                          "\"last_failed_at\""};
+    struct execution_fixture *f = *state;
+    const struct render_scene scene = {&f->view, FIXTURE_NAMESPACE_ID, f->now_ms};
+    const struct task_values values = {0};
+    struct agent_counts counts;
+    struct agent_row agent;
+    struct task_row task;
+
+    create_task(f, task_new("t"));
+    task = task_row_of(f, "t");
+    assert_int_equal(look_agent(&f->view, FIXTURE_NAMESPACE_ID, task.agent_id, &agent, &counts),
+                     STATUS_OK);
+    for (unsigned level = 2; level <= 3; level++) {
+        struct buffer text = BUFFER_EMPTY;
+
+        assert_int_equal(feature_level_write(f->execution.txn, level), STATUS_OK);
+        assert_int_equal(render_read_task(&text, &scene, &task, &values), STATUS_OK);
+        assert_int_equal(render_read_agent(&text, &scene, &agent, &counts), STATUS_OK);
+        buffer_append_byte(&text, 0);
+        for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
+            assert_int_equal(strstr((const char *)text.data, members[i]) != NULL, level == 3);
+        }
+        buffer_close(&text);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
 
 int main(void)
@@ -189,6 +222,8 @@ int main(void)
         TEST(a_wrong_request_changes_nothing),
         TEST(a_cursor_continues_only_its_own_request),
         TEST(a_retry_stops_at_the_quota_and_a_purge_works_when_all_is_full),
+        cmocka_unit_test_setup_teardown(reads_have_the_new_members_only_from_level_3_on,
+                                        execution_fixture_setup, execution_fixture_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
