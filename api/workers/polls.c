@@ -207,8 +207,7 @@ static void withdraw_earlier(struct polled_agent *agent, const struct poll *poll
 
 /* Look at the agent again when it may start a task, at @until_ms of the cluster's time. Both clocks
  * count whole milliseconds; one more keeps the poll from reaching the log too early. */
-static void await_next_start(struct polled_agent *agent, const struct view *view,
-                               uint64_t until_ms)
+static void await_next_start(struct polled_agent *agent, const struct view *view, uint64_t until_ms)
 {
     uint64_t state_ms = view->state->time_ms;
     uint64_t now_ms = view->now_ms > state_ms ? view->now_ms : state_ms;

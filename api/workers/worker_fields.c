@@ -15,8 +15,8 @@ const struct outline worker_fields_outline[] = {OUTLINE_TEXT("metadata"), {0}};
 enum status worker_fields_agent(struct input *input, const json_t *object,
                                 struct agent_operation *agent)
 {
-    static const char *const names[] = {
-        "metadata", "max_running", "max_starts_per_minute", "manual", "pause_ms", NULL};
+    static const char *const names[] = {"metadata", "max_running", "max_starts_per_minute",
+                                        "manual",   "pause_ms",    NULL};
     const struct place place = {input, object, ""};
     enum status status = fields_allow(input, object, "", names);
 

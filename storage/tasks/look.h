@@ -64,11 +64,11 @@ enum poll_outlook {
 };
 struct poll_view {
     enum poll_outlook outlook;
-    bool can_take;            /* There is a task for it. */
-    uint64_t agent;           /* Its object id; 0: unknown. */
-    uint64_t epoch;           /* Of who is registered; 0: nobody. */
-    uint64_t ttl_ms;          /* Of the lease. */
-    uint64_t next_start_ms;   /* As in look_next_start(), if tasks wait for that; else 0. */
+    bool can_take;          /* There is a task for it. */
+    uint64_t agent;         /* Its object id; 0: unknown. */
+    uint64_t epoch;         /* Of who is registered; 0: nobody. */
+    uint64_t ttl_ms;        /* Of the lease. */
+    uint64_t next_start_ms; /* As in look_next_start(), if tasks wait for that; else 0. */
 };
 MUST_USE enum status look_poll(struct view *view, uint64_t namespace_id,
                                const struct poll_operation *poll, struct poll_view *found);
@@ -99,9 +99,9 @@ MUST_USE enum status look_next_start(struct view *view, uint64_t namespace_id,
 
 /* What an agent's workers could start at @now_ms, or at the view's time if that is later. */
 struct ready_view {
-    uint32_t n_tasks;         /* @most at most. */
-    uint64_t first;           /* The object id of the first one; 0: there is none. */
-    uint64_t next_start_ms;   /* As in look_next_start(). */
+    uint32_t n_tasks;       /* @most at most. */
+    uint64_t first;         /* The object id of the first one; 0: there is none. */
+    uint64_t next_start_ms; /* As in look_next_start(). */
 };
 MUST_USE enum status look_ready(struct view *view, uint64_t namespace_id, struct slice agent_id,
                                 uint64_t now_ms, uint32_t most, struct ready_view *ready);

@@ -12,9 +12,9 @@ static void print_agents(struct cli *cli, const json_t *rows)
     static const char *const names[] = {"ID",     "INSTANCES",    "QUEUED", "RUNNING",
                                         "DONE",   "FAILED",       "MOST",   "PER MINUTE",
                                         "MANUAL", "PAUSED UNTIL", NULL};
-    static const char *const cells[] = {"id",        "instances", "queued",      "running",
-                                        "succeeded", "failed",    "max_running",
-                                        "max_starts_per_minute"};
+    static const char *const cells[] = {
+        "id",        "instances", "queued",      "running",
+        "succeeded", "failed",    "max_running", "max_starts_per_minute"};
     struct table table;
 
     table_init(&table, names);

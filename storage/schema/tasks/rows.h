@@ -29,7 +29,7 @@ struct agent_counts {
     /* No task that is ready has a lower place_number. So nobody who looks for the first one passes
      * by all that were taken, which leave marks until the state is flushed. */
     uint64_t ready_from;
-    uint64_t left_at_ms; /* When the last instance that was alive ended; 0: none has. */
+    uint64_t left_at_ms;        /* When the last instance that was alive ended; 0: none has. */
     uint64_t last_failed_at_ms; /* When a task last got the status "failed"; 0: null. */
     /* The time slot that the last start under max_starts_per_minute used (agent.c); 0: none. */
     uint64_t start_slot_us;

@@ -442,7 +442,8 @@ static void each_time_has_one_task_whoever_leads(void **state)
 
 static int compare_times(const void *a, const void *b)
 {
-    return (*(const int64_t *)a > *(const int64_t *)b) - (*(const int64_t *)a < *(const int64_t *)b);
+    return (*(const int64_t *)a > *(const int64_t *)b) -
+           (*(const int64_t *)a < *(const int64_t *)b);
 }
 
 /* By the cluster's time, no span has more starts than the rate gives it, plus those of a second. */

@@ -35,8 +35,8 @@ static void check_operation(const char *name, const char *ns, struct operation o
 
 static void operations_on_agents_and_instances(void **state)
 {
-    const struct agent_operation agent = {
-        TEXT("a"), TEXT("{\"m\":\"1\"}"), true, 1, false, 2, .has_max_starts = false};
+    const struct agent_operation agent = {TEXT("a"), TEXT("{\"m\":\"1\"}"),  true, 1, false,
+                                          2,         .has_max_starts = false};
     const struct agent_operation limited = {.id = TEXT("a"),
                                             .has_max_starts = true,
                                             .max_starts_per_minute = 4,
@@ -79,8 +79,8 @@ static void operations_on_tasks(void **state)
         {TEXT("t1"), TEXT("a"), TEXT("type"), TEXT("s"), TEXT("user"), TEXT("lane"), TEXT("t0"),
          TEXT("{\"n\":1}"), WHEN_BUSY_INTERRUPT, 2, 3, 4, 5, 6, 7, 8, 9, 0},
         {.id = TEXT("t2"), .agent_id = TEXT("a"), .parallel = 1, .max_attempts = 1}};
-    const struct task_operation task = {TEXT("t1"), 1, TEXT("[1]"), TEXT("type"), TEXT("no"), true,
-                                        false,      2, false};
+    const struct task_operation task = {TEXT("t1"), 1,     TEXT("[1]"), TEXT("type"), TEXT("no"),
+                                        true,       false, 2,           false};
     const struct task_operation delayed = {.id = TEXT("t1"), .has_delay = true, .delay_ms = 3};
 
     (void)state;
@@ -229,7 +229,8 @@ static struct task_row make_task(void)
 static void rows(void **state)
 {
     (void)state;
-    check_agent_row("agent_row", (struct agent_row){TEXT("a"), 1, TEXT("{}"), 2, 3, 4, 5, 0, false});
+    check_agent_row("agent_row",
+                    (struct agent_row){TEXT("a"), 1, TEXT("{}"), 2, 3, 4, 5, 0, false});
     check_agent_counts("agent_counts", (struct agent_counts){1, 2, 3, 4, 5, 6, 7, 0, 0, 0, 0});
     check_agent_counts("agent_counts-taken",
                        (struct agent_counts){1, 2, 3, 4, 5, 6, 7, 8, 0, 0, 0});

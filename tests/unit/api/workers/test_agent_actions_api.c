@@ -132,7 +132,8 @@ static void a_wrong_request_changes_nothing(void **state)
     fail_two(f);
     post(f, AGENT "/retry", "{\"error_type\":\"e\"", 400, NULL);
     post(f, AGENT "/retry", "{\"error_types\":[\"e\"]}", 400, "error_types");
-    api_refuses(f, "POST", AGENT "/retry", "", "{\"error_type\":1}", "invalid-field", "/error_type");
+    api_refuses(f, "POST", AGENT "/retry", "", "{\"error_type\":1}", "invalid-field",
+                "/error_type");
     api_refuses(f, "POST", AGENT "/retry", "", "{\"cursor\":\"x\"}", "invalid-field", "/cursor");
     api_refuses(f, "POST", AGENT "/retry", "", "{\"max_revision\":-1}", "invalid-field",
                 "/max_revision");

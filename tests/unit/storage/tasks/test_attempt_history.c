@@ -218,7 +218,8 @@ static void erasing_the_user_removes_them(void **state)
     tasks_check_records(f);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
+#define TEST(name)                                                                                 \
+    cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
 
 int main(void)
 {

@@ -139,7 +139,8 @@ static void each_attempt_counts_but_not_a_lost_answer(void **state)
     assert_int_equal(work(f, instance), 1);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
+#define TEST(name)                                                                                 \
+    cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
 
 int main(void)
 {

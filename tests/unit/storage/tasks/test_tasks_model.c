@@ -135,13 +135,13 @@ static void operate(struct model *m)
                                                  .max_starts_per_minute = rates[draw(m, 3)]}};
         break;
     default:
-        operation = (struct operation){
-            OPERATION_AGENT_BULK, .bulk = {.agent_id = slice_of_string(TASK_AGENT),
-                                           .action = is_retry ? BULK_RETRY : BULK_CANCEL,
-                                           .status = is_retry ? TASK_FAILED : TASK_QUEUED,
-                                           .has_type = !is_retry,
-                                           .type = slice_of_string("p"),
-                                           .max_revision = draw(m, execution_revision(m->f))}};
+        operation = (struct operation){OPERATION_AGENT_BULK,
+                                       .bulk = {.agent_id = slice_of_string(TASK_AGENT),
+                                                .action = is_retry ? BULK_RETRY : BULK_CANCEL,
+                                                .status = is_retry ? TASK_FAILED : TASK_QUEUED,
+                                                .has_type = !is_retry,
+                                                .type = slice_of_string("p"),
+                                                .max_revision = draw(m, execution_revision(m->f))}};
         break;
     }
     (void)execution_run(m->f, &operation);

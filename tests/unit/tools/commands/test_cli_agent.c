@@ -14,8 +14,14 @@
 
 #define AGENT "/v1/namespaces/default/agents/a"
 #define HTTP  " HTTP/1.1\r\n"
-#define ANSWER(body) { STUB_ANSWER, 200, JSON, body }
-#define NOT_FOUND { STUB_ANSWER, 404, NULL, "{\"type\":\"/problems/not-found\",\"title\":\"T\"}" }
+#define ANSWER(body)                                                                               \
+    {                                                                                              \
+        STUB_ANSWER, 200, JSON, body                                                               \
+    }
+#define NOT_FOUND                                                                                  \
+    {                                                                                              \
+        STUB_ANSWER, 404, NULL, "{\"type\":\"/problems/not-found\",\"title\":\"T\"}"               \
+    }
 #define ROW "{\"id\":\"a\",\"queued\":3}"
 
 static void expect_output(const struct cli_fixture *f, const char *text)
@@ -32,11 +38,13 @@ static void set_sends_only_what_is_named(void **state)
     struct stub_server *server = cli_serve(f, script);
 
     assert_int_equal(cli_call(f, "agent", "set", "a", "--pause", "15m", "--max-running", "none",
-                              "--manual", NULL), CLI_OK);
+                              "--manual", NULL),
+                     CLI_OK);
     cli_assert_request(server, 0, "PATCH " AGENT HTTP,
                        "{\"pause_ms\":900000,\"max_running\":null,\"manual\":true}");
     assert_int_equal(cli_call(f, "agent", "set", "a", "--resume", "--max-starts-per-minute", "60",
-                              "--manual=false", NULL), CLI_OK);
+                              "--manual=false", NULL),
+                     CLI_OK);
     cli_assert_request(server, 1, "PATCH " AGENT HTTP,
                        "{\"pause_ms\":null,\"max_starts_per_minute\":60,\"manual\":false}");
 }
@@ -78,7 +86,8 @@ static void wrong_flags_are_refused(void **state)
 static void a_purge_follows_the_cursor_with_one_revision(void **state)
 {
     static const struct stub_step script[] = {
-        ANSWER("{\"revision\":41}"), ANSWER("{\"purged\":1000,\"more\":true,\"next_cursor\":\"c\"}"),
+        ANSWER("{\"revision\":41}"),
+        ANSWER("{\"purged\":1000,\"more\":true,\"next_cursor\":\"c\"}"),
         ANSWER("{\"purged\":2,\"more\":false,\"next_cursor\":null}"), STUB_LAST};
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
@@ -94,13 +103,14 @@ static void a_purge_follows_the_cursor_with_one_revision(void **state)
 static void a_cancel_takes_the_revision_that_is_given(void **state)
 {
     static const struct stub_step script[] = {
-        ANSWER("{\"revision\":41}"), ANSWER("{\"cancelled\":2,\"more\":false,\"next_cursor\":null}"),
-        STUB_LAST};
+        ANSWER("{\"revision\":41}"),
+        ANSWER("{\"cancelled\":2,\"more\":false,\"next_cursor\":null}"), STUB_LAST};
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
     assert_int_equal(cli_call(f, "agent", "cancel", "a", "--type", "t", "--max-revision", "7", "-o",
-                              "json", NULL), CLI_OK);
+                              "json", NULL),
+                     CLI_OK);
     cli_assert_request(server, 1, "POST " AGENT "/cancel" HTTP,
                        "{\"max_revision\":7,\"type\":\"t\"}");
     assert_string_equal(cli_output(f), "{\"cancelled\":2}\n");
@@ -109,8 +119,8 @@ static void a_cancel_takes_the_revision_that_is_given(void **state)
 static void an_earlier_node_is_not_sent_a_selection(void **state)
 {
     static const struct stub_step script[] = {
-        NOT_FOUND, ANSWER(ROW), ANSWER("{\"retried\":5,\"more\":false}"), ANSWER(ROW), NOT_FOUND,
-        STUB_LAST};
+        NOT_FOUND,   ANSWER(ROW), ANSWER("{\"retried\":5,\"more\":false}"),
+        ANSWER(ROW), NOT_FOUND,   STUB_LAST};
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
@@ -148,7 +158,8 @@ static void lists_ask_for_what_the_flags_say(void **state)
     static const struct stub_step script[] = {
         ANSWER("{\"items\":[{\"namespace\":\"blue\",\"id\":\"a\",\"oldest_wait_ms\":3725000}]}"),
         ANSWER("{\"items\":[{\"id\":\"i\",\"running\":4}],\"next_cursor\":null}"),
-        ANSWER("{\"items\":[{\"id\":\"t\",\"waiting\":{\"reason\":\"lane\"}}],\"next_cursor\":null}"),
+        ANSWER(
+            "{\"items\":[{\"id\":\"t\",\"waiting\":{\"reason\":\"lane\"}}],\"next_cursor\":null}"),
         STUB_LAST};
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
@@ -160,7 +171,8 @@ static void lists_ask_for_what_the_flags_say(void **state)
     cli_assert_request(server, 1, "GET " AGENT "/instances" HTTP, "");
     expect_output(f, "RUNNING");
     assert_int_equal(cli_call(f, "task", "list", "--session", "s", "--blocks", "b", NULL), CLI_OK);
-    cli_assert_request(server, 2, "GET /v1/namespaces/default/tasks?session_id=s&blocks=b" HTTP, "");
+    cli_assert_request(server, 2, "GET /v1/namespaces/default/tasks?session_id=s&blocks=b" HTTP,
+                       "");
     expect_output(f, "lane");
 }
 
