@@ -7,6 +7,13 @@
 
 /* --- Tables --- */
 
+static void add_cells(struct table *table, const json_t *row, const char *const *names, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        cli_add_cell(table, row, names[i]);
+    }
+}
+
 static void print_agents(struct cli *cli, const json_t *rows)
 {
     static const char *const names[] = {"ID",     "INSTANCES",    "QUEUED", "RUNNING",
@@ -21,9 +28,7 @@ static void print_agents(struct cli *cli, const json_t *rows)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
 
-        for (size_t j = 0; j < sizeof cells / sizeof *cells; j++) {
-            cli_add_cell(&table, row, cells[j]);
-        }
+        add_cells(&table, row, cells, sizeof cells / sizeof *cells);
         table_add_string(&table, json_is_true(json_object_get(row, "manual")) ? "yes" : "-");
         cli_add_time(&table, row, "paused_until");
     }
@@ -61,9 +66,7 @@ static void print_ranking(struct cli *cli, const json_t *page)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
 
-        for (size_t j = 0; j < sizeof cells / sizeof *cells; j++) {
-            cli_add_cell(&table, row, cells[j]);
-        }
+        add_cells(&table, row, cells, sizeof cells / sizeof *cells);
         add_wait(&table, row);
         cli_add_time(&table, row, "last_failed_at");
     }
