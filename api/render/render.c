@@ -338,7 +338,7 @@ bool render_row(struct buffer *text, const struct operation_result *operation)
     case ROW_INSTANCE:
         RENDER_DECODED(instance_row, render_instance(text, &row));
     case ROW_TASK:
-        RENDER_DECODED(task_row, render_task(text, &row, NULL));
+        RENDER_DECODED(task_row, render_task(text, &row, NULL, FEATURE_LEVEL));
     case ROW_POLLED:
         return render_polled(text, operation->row);
     case ROW_TASKS:

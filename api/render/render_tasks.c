@@ -82,7 +82,7 @@ static void render_holder(struct buffer *text, struct slice agent_id, struct sli
     buffer_close(&holder);
 }
 
-void render_attempts(struct buffer *text, struct slice agent_id, struct slice attempts)
+static void render_attempts(struct buffer *text, struct slice agent_id, struct slice attempts)
 {
     const char *lead = "{\"attempt\":";
     struct attempt_row attempt;
@@ -147,9 +147,13 @@ static void begin_task(struct buffer *text, const struct task_row *row)
     render_member_number(text, ",\"revision\":", row->revision);
 }
 
-void render_task(struct buffer *text, const struct task_row *row, const struct task_values *values)
+void render_task(struct buffer *text, const struct task_row *row, const struct task_values *values,
+                 unsigned level)
 {
     begin_task(text, row);
+    if (values != NULL && level >= FEATURE_LEVEL_ATTEMPT_HISTORY) {
+        render_attempts(text, row->agent_id, values->attempts);
+    }
     if (values != NULL) {
         member_json_or_null(text, ",\"payload\":", values->payload);
         member_json_or_null(text, ",\"progress\":", values->progress);

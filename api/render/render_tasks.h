@@ -12,10 +12,9 @@ extern const char *const task_statuses[TASK_STATUSES];
 void render_agent(struct buffer *text, const struct agent_row *row,
                   const struct agent_counts *counts, unsigned level);
 void render_instance(struct buffer *text, const struct instance_row *row);
-/* @values may be NULL: the row alone. */
-void render_task(struct buffer *text, const struct task_row *row, const struct task_values *values);
-/* The member "attempts" of a task, with the comma before it. */
-void render_attempts(struct buffer *text, struct slice agent_id, struct slice attempts);
+/* @values may be NULL: the row alone. @level is as for an agent. */
+void render_task(struct buffer *text, const struct task_row *row, const struct task_values *values,
+                 unsigned level);
 /* Its id, status and error. */
 void render_task_status(struct buffer *text, const struct task_row *row);
 

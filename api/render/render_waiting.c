@@ -43,12 +43,7 @@ enum status render_read_task(struct buffer *text, const struct render_scene *sce
     if (status != STATUS_OK) {
         return status;
     }
-    render_task(text, row, values);
-    if (values != NULL && level >= FEATURE_LEVEL_ATTEMPT_HISTORY) {
-        render_reopen(text);
-        render_attempts(text, row->agent_id, values->attempts);
-        buffer_append_byte(text, '}');
-    }
+    render_task(text, row, values, level);
     if (row->status != TASK_QUEUED) {
         return STATUS_OK;
     }

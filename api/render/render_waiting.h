@@ -12,7 +12,7 @@ struct render_scene {
     uint64_t now_ms;
 };
 
-/* As render_task(), with "attempts" if there are @values, and "waiting" if it is queued. */
+/* As render_task(), with "waiting" if it is queued. */
 MUST_USE enum status render_read_task(struct buffer *text, const struct render_scene *scene,
                                       const struct task_row *row, const struct task_values *values);
 /* As render_agent(), with exact counts and "oldest_wait_ms". */
