@@ -160,6 +160,8 @@ static void agents_are_ranked_over_all_namespaces(void **state)
     struct api_fixture *f = *state;
     struct totals_sums sums;
 
+    call(f, "PUT", "{\"manual\":true}", NS "/agents/people");
+    call(f, "POST", "{\"tasks\":[{\"agent_id\":\"people\"}]}", NS "/tasks");
     fake_node_pass(f->node, 3600000);
     call(f, "PUT", "{}", NAMESPACES "/shop");
     call(f, "PUT", "{\"metadata\":{\"a\":\"private\"}}", NAMESPACES "/shop/agents/mailer");
@@ -172,6 +174,7 @@ static void agents_are_ranked_over_all_namespaces(void **state)
     expect_list(f, "/v1/agents?sort=wait", "id", "mailer coder");
     expect_list(f, "/v1/agents?sort=wait", "namespace", "shop default");
     assert_null(strstr(reply_body(f->last), "private"));
+    expect_list(f, "/v1/agents?sort=failure", "id", "later earlier");
     api_refuses(f, "GET", "/v1/agents", "", NULL, "invalid-field", "sort");
     assert_true(totals_get(f->node->totals, &sums));
     assert_in_range(sums.longest_wait_ms, 2000, 3599999);

@@ -103,7 +103,7 @@ static void the_reasons_of_an_agent_hold_in_their_order(void **state)
 
     create(f, "first", "");
     create(f, "t", "");
-    patch_agent(f, "{\"pause_ms\":1000,\"max_running\":1}");
+    patch_agent(f, "{\"pause_ms\":1000,\"max_running\":1,\"max_starts_per_minute\":1}");
     get(f, NS "/tasks/t", "\"waiting\":{\"reason\":\"paused\",\"until\":\"");
     fake_node_pass(f->node, 1000);
     get(f, NS "/tasks/t", "\"waiting\":{\"reason\":\"no-worker\"}");
@@ -113,6 +113,8 @@ static void the_reasons_of_an_agent_hold_in_their_order(void **state)
     (void)take(f, worker);
     get(f, NS "/tasks/t", "\"waiting\":{\"reason\":\"max-running\"}");
     get(f, AGENT "/instances", "\"running\":1}");
+    patch_agent(f, "{\"max_running\":2}");
+    get(f, NS "/tasks?status=queued", "\"waiting\":{\"reason\":\"rate\",\"until\":\"");
     get(f, NS "/tasks/first", "\"status\":\"running\"");
     assert_null(strstr(reply_body(f->last), "waiting"));
 }
