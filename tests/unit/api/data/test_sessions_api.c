@@ -570,7 +570,7 @@ static void namespaces_are_checked(void **state)
     api_refuses(f, "PUT", "/v1/namespaces/T", "", "{}", "invalid-field", "namespace");
     api_refuses(f, "PATCH", "/v1/namespaces/none", "", "{}", "namespace-not-found", NULL);
     api_refuses(f, "DELETE", "/v1/namespaces/none", "", NULL, "namespace-not-found", NULL);
-    api_refuses(f, "GET", "/v1/namespaces?prefix=a", "", NULL, "invalid-field", "prefix");
+    api_refuses(f, "GET", "/v1/namespaces?name=a", "", NULL, "invalid-field", "name");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
