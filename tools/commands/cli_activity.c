@@ -164,47 +164,63 @@ static void add_waits(struct table *table, const json_t *item)
     buffer_close(&text);
 }
 
-static void add_request(struct table *table, const json_t *item, bool is_slow)
+static void add_slow(struct table *table, const json_t *item)
 {
-    cli_add_time(table, item, "at");
     cli_add_cell(table, item, "id");
     cli_add_cell(table, item, "node");
-    cli_add_cell(table, item, "token");
-    cli_add_cell(table, item, "namespace");
     add_route(table, item);
     cli_add_cell(table, item, "status");
-    if (is_slow) {
-        table_add_format(table, "%lldms", (long long)number_of(item, "duration_ms"));
-        add_waits(table, item);
-    } else {
-        cli_add_cell(table, item, "action");
-        cli_add_cell(table, item, "target");
-        cli_add_cell(table, item, "detail");
-    }
+    table_add_format(table, "%lldms", (long long)number_of(item, "duration_ms"));
+    add_waits(table, item);
 }
 
-static void print_requests(struct cli *cli, const json_t *answer)
+static void add_change(struct table *table, const json_t *item)
 {
-    static const char *const slow[] = {"TIME",    "ID",     "NODE", "TOKEN",  "NAMESPACE",
-                                       "REQUEST", "STATUS", "TOOK", "WAITED", NULL};
-    static const char *const audit[] = {"TIME",      "ID",      "NODE",   "TOKEN",
-                                        "NAMESPACE", "REQUEST", "STATUS", "ACTION",
-                                        "TARGET",    "DETAIL",  NULL};
-    const json_t *items = json_object_get(answer, "items");
-    bool is_slow = cli_given(cli->options, CLI_SLOW);
+    const char *target = text_of(item, "target");
+    const char *detail = text_of(item, "detail");
+    const char *noun = strstr(text_of(item, "route"), "/v1/");
+    struct buffer text = BUFFER_EMPTY;
+
+    if (strcmp(text_of(item, "action"), "administer") == 0 && noun != NULL) {
+        noun += strlen("/v1/");
+        table_add_format(table, "%s %.*s", text_of(item, "method"), (int)strcspn(noun, "/"), noun);
+    } else {
+        cli_add_cell(table, item, "action");
+    }
+    buffer_append_format(&text, "%s%s%s", target, *target != '\0' && *detail != '\0' ? " " : "",
+                         detail);
+    table_add(table, buffer_slice(&text));
+    buffer_close(&text);
+}
+
+static void add_refusal(struct table *table, const json_t *item)
+{
+    add_route(table, item);
+    cli_add_cell(table, item, "detail");
+}
+
+/* Print the newest of @items under @names, which begin with TIME, TOKEN and NAMESPACE. */
+static void print_items(struct cli *cli, const json_t *items, const char *const *names,
+                        void (*add)(struct table *table, const json_t *item))
+{
     size_t n_items = json_array_size(items);
     size_t n_rows =
         cli_given(cli->options, CLI_ALL) || n_items < DEFAULT_ROWS ? n_items : DEFAULT_ROWS;
     struct table table;
 
     if (n_items == 0) {
-        buffer_append_format(&cli->out, "No request was %s since the nodes started.\n",
-                             is_slow ? "slow" : "audited");
+        buffer_append_string(&cli->out, "None since the nodes started.\n");
         return;
     }
-    table_init(&table, is_slow ? slow : audit);
+    table_init(&table, names);
+    table.ends_with_text = true;
     for (size_t i = 0; i < n_rows; i++) {
-        add_request(&table, json_array_get(items, i), is_slow);
+        const json_t *item = json_array_get(items, i);
+
+        cli_add_time(&table, item, "at");
+        cli_add_cell(&table, item, "token");
+        cli_add_cell(&table, item, "namespace");
+        add(&table, item);
     }
     cli_print_table(cli, &table);
     if (n_rows < n_items) {
@@ -213,13 +229,46 @@ static void print_requests(struct cli *cli, const json_t *answer)
     }
 }
 
+static void print_slow(struct cli *cli, const json_t *answer)
+{
+    static const char *const names[] = {"TIME",    "TOKEN",  "NAMESPACE", "ID",     "NODE",
+                                        "REQUEST", "STATUS", "TOOK",      "WAITED", NULL};
+
+    print_items(cli, json_object_get(answer, "items"), names, add_slow);
+}
+
+/* Refusals have a table of their own, so that they cannot push the deletions out of it. */
+static void print_audit(struct cli *cli, const json_t *answer)
+{
+    static const char *const change_names[] = {"TIME",   "TOKEN",  "NAMESPACE",
+                                               "ACTION", "TARGET", NULL};
+    static const char *const refusal_names[] = {"TIME",    "TOKEN", "NAMESPACE",
+                                                "REQUEST", "CAUSE", NULL};
+    json_t *changes = json_array();
+    json_t *refusals = json_array();
+    json_t *item;
+    size_t i;
+
+    json_array_foreach(json_object_get(answer, "items"), i, item)
+    {
+        (void)json_array_append(
+            strcmp(text_of(item, "action"), "refused") == 0 ? refusals : changes, item);
+    }
+    buffer_append_string(&cli->out, "Deletions and administration:\n");
+    print_items(cli, changes, change_names, add_change);
+    buffer_append_string(&cli->out, "\nRefusals:\n");
+    print_items(cli, refusals, refusal_names, add_refusal);
+    json_decref(changes);
+    json_decref(refusals);
+}
+
 static enum cli_exit run_requests(struct cli *cli)
 {
     struct client_request request = {.method = "GET"};
 
     buffer_append_string(&request.path, "/v1/requests");
     cli_add_query(&request, "kind", cli_given(cli->options, CLI_SLOW) ? "slow" : "audit");
-    return show(cli, &request, print_requests);
+    return show(cli, &request, cli_given(cli->options, CLI_SLOW) ? print_slow : print_audit);
 }
 
 static enum status check_requests(const struct cli_options *options, struct error *error)
@@ -237,7 +286,7 @@ const struct cli_command cli_requests_commands[] = {
         .summary = "list slow requests, or deletions and refusals",
         .text = "Shows what all members remember, newest first, and also works without a leader. "
                 "Each node keeps its last 256 slow requests, 256 audited ones and 256 refusals in "
-                "memory; older ones are in its log. The table has the newest 50 unless --all is "
+                "memory; older ones are in its log. A table has the newest 50 unless --all is "
                 "given. Needs the right admin.\n"
                 "\n"
                 "Examples:\n"

@@ -120,7 +120,8 @@ static void a_deletion_on_one_node_is_found_through_another(void **state)
     assert_string_equal(json_string_value(value_at(remembered_item(), "node")), "n2");
     assert_string_equal(json_string_value(value_at(remembered_item(), "target")), "s");
     expect_log_soon(&cluster.nodes[1], "namespace=default action=delete-session target=s");
-    expect_printed(1, "requests --audit", id);
+    expect_printed(1, "requests --audit", "default    delete-session  s");
+    expect_printed(1, "requests --audit -o json", id);
     expect_printed(0, "session get s", "Z by \"anonymous\"");
     n_passed++;
 }
