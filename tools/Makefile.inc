@@ -23,6 +23,7 @@ EXTRA_DIST += \
 	tools/run-tests \
 	tools/compare/bench-compare \
 	tools/compare/bench-recovery \
+	tools/compare/consoles.mjs \
 	tools/compare/lib \
 	tools/compare/modes \
 	tools/compare/turns

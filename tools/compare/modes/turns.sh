@@ -243,11 +243,15 @@ and neither the log.
 END
 }
 
-run_turns() {
-    local round row
+make_authority() {
     authority=$work/authority.pem
     "$build/holdfast" tls new "$authority" >/dev/null
     "$build/holdfast" tls ca "$authority" >"$work/ca.pem"
+}
+
+run_turns() {
+    local round row
+    make_authority
     choose_ports
     choose_rows
     for row in "${!row_titles[@]}"; do with_data fill_row; done
