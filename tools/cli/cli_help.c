@@ -37,12 +37,8 @@ static void append_wrapped(struct buffer *out, const char *text, size_t column, 
 
 static void append_row(struct buffer *out, const char *left, const char *right)
 {
-    if (strlen(left) > LEFT) { /* It gets a line of its own. */
-        buffer_append_format(out, "  %s\n", left);
-        left = "";
-    }
     buffer_append_format(out, "  %-*s  ", LEFT, left);
-    append_wrapped(out, right, LEFT + 4, LEFT + 4);
+    append_wrapped(out, right, (strlen(left) > LEFT ? strlen(left) : LEFT) + 4, LEFT + 4);
 }
 
 /* Paragraphs are wrapped; lines that begin with a blank, and headings before them, are examples. */
