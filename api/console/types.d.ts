@@ -6,125 +6,136 @@ type With<Row, Members> = Omit<Row, keyof Members> & Members
 
 // What the API sends. JSON that clients have written arrives as its text (core/json.js).
 declare global {
-  type Page<Row> = { items: Row[]; next_cursor?: string | null; total?: number; missing?: string[] }
-  type Caller = Api['Caller']
-  type Cluster = Api['Cluster']
-  type Member = Api['Member']
-  type Namespace = Api['Namespace'] & { stats?: Api['Stats'] }
-  type Item = Api['ItemRow']
-  type Schedule = Api['Schedule']
-  type Instance = Api['Instance']
-  type Agent = Api['Agent'] & { manual?: boolean; max_starts_per_minute?: number | null; last_failed_at?: string | null }
-  type RankedAgent = Agent & { namespace: string }
-  type Problem = Partial<Api['Problem']>
-  type Session = With<Api['SessionRow'], { state?: string }>
-  type SessionEvent = With<Api['Event'], { data: string }>
-  type Task = With<Api['Task'], { payload?: string; progress?: string; result?: string; attempts?: Attempt[] }>
-  type Status = Task['status']
-  type Attempt = Pick<Api['Task'], 'attempt' | 'holder' | 'started_at' | 'ended_at' | 'error'>
-  type Summary = Api['AgentSummary']
-  type WaitingGroup = Summary['waiting']['items'][number]
-  type FailureGroup = Summary['failures']['items'][number]
-  type LoggedRequest = With<Required<Api['RecordedRequest']>, { waits: Record<string, number> }>
-  type Rates = Api['Rates']
-  type RateStep = Rates['steps'][number]
+	type Page<Row> = { items: Row[]; next_cursor?: string | null; total?: number; missing?: string[] }
+	type Caller = Api['Caller']
+	type Cluster = Api['Cluster']
+	type Member = Api['Member']
+	type Namespace = Api['Namespace']
+	type Item = Api['ItemRow']
+	type Schedule = Api['Schedule']
+	type Instance = Api['Instance']
+	type Agent = Api['Agent']
+	/** The namespace is there only in the list of all namespaces. */
+	type RankedAgent = Agent & { namespace?: string }
+	type Problem = Partial<Api['Problem']>
+	type Session = With<Api['SessionRow'], { state?: string }>
+	type SessionEvent = With<Api['Event'], { data: string }>
+	type Task = With<Api['Task'], { payload?: string; progress?: string; result?: string }>
+	type Status = Task['status']
+	type Attempt = NonNullable<Task['attempts']>[number]
+	type Summary = Api['AgentSummary']
+	type WaitingGroup = Summary['waiting']['items'][number]
+	type FailureGroup = Summary['failures']['items'][number]
+	type LoggedRequest = With<Required<Api['RecordedRequest']>, { waits: Record<string, number> }>
+	/** The rows of each list, by the last segment of its path. */
+	type Rows = {
+		agents: RankedAgent
+		instances: Instance
+		items: Item
+		namespaces: Namespace
+		schedules: Schedule
+		sessions: Session
+		tasks: Task
+	}
+	type Rates = Api['Rates']
+	type RateStep = Rates['steps'][number]
 }
 
 // core/
 declare global {
-  /** What describes a part of the page. A string is always text. */
-  type Child = import('./core/dom.js').Shape | string | number | false | null | undefined | Child[]
-  type Props = Record<string, string | number | boolean | null | undefined | ((event: never) => unknown)>
-  /** A node of the document, with the shape that it was last drawn from. */
-  type Mounted = { node: Element | Text; shape?: import('./core/dom.js').Shape; children: Map<string, Mounted> }
-  type Params = Record<string, string | number | boolean | null | undefined>
-  type Values = Record<string, string>
-  type Route = { screen: string; ns: string; params: Record<string, string | undefined> }
-  type Failure = import('./core/http.js').Failure
-  type Outcome<T> = { data?: T; failure?: Failure }
-  type Reading<T> = import('./core/reads.js').Reading<T>
-  type List<Row> = Reading<Page<Row>>
-  type Frame = { type: string; data: string; id?: string }
+	/** What describes a part of the page. A string is always text. */
+	type Child = import('./core/dom.js').Shape | string | number | false | null | undefined | Child[]
+	type Props = Record<string, string | number | boolean | null | undefined | ((event: never) => unknown)>
+	/** A node of the document, with the shape that it was last drawn from. */
+	type Mounted = { node: Element | Text; shape?: import('./core/dom.js').Shape; children: Map<string, Mounted> }
+	type Params = Record<string, string | number | boolean | null | undefined>
+	type Values = Record<string, string>
+	type Route = { screen: string; ns: string; params: Record<string, string | undefined> }
+	type Failure = import('./core/http.js').Failure
+	type Outcome<T> = { data?: T; failure?: Failure }
+	type Reading<T> = import('./core/reads.js').Reading<T>
+	type List<Row> = Reading<Page<Row>>
+	type Frame = { type: string; data: string; id?: string }
 
-  interface LogObserver {
-    isEndInView(): boolean
-    /** Called before the log changes. Besides those of frames, the types are `list`, and `end` for a refused stream. */
-    onFrame(type: string, event?: SessionEvent): void
-  }
+	interface LogObserver {
+		isEndInView(): boolean
+		/** Called before the log changes. Besides those of frames, the types are `list`, and `end` for a refused stream. */
+		onFrame(type: string, event?: SessionEvent): void
+	}
 }
 
 // parts/
 declare global {
-  /** A tone is a class of styles/base.css. A value of null is a gap in the line. */
-  type Series = { tone: string; name: string; values: (number | null)[] }
-  /** The style is `number`, `action`, `short` (not wrapped) or `wide`. A column that is false is left out. */
-  type Column<Row> = [title: string, cell: (row: Row) => Child, style?: string] | false
-  type ListState<Row> = Pick<List<Row>, 'key' | 'data' | 'failure' | 'changes'>
+	/** A tone is a class of styles/base.css. A value of null is a gap in the line. */
+	type Series = { tone: string; name: string; values: (number | null)[] }
+	/** The style is `number`, `action`, `short` (not wrapped) or `wide`. A column that is false is left out. */
+	type Column<Row> = [title: string, cell: (row: Row) => Child, style?: string] | false
+	type ListState<Row> = Pick<List<Row>, 'key' | 'data' | 'failure' | 'changes'>
 
-  interface Layout<Row> {
-    id: (row: Row) => string
-    columns: Column<Row>[]
-    /** The id of the row that is open. */
-    selected?: string
-    /** `slim` stays a table in a narrow card. */
-    style?: string
-  }
+	interface Layout<Row> {
+		id: (row: Row) => string
+		columns: Column<Row>[]
+		/** The id of the row that is open. */
+		selected?: string
+		/** `slim` stays a table in a narrow card. */
+		style?: string
+	}
 
-  interface ListLayout<Row> extends Layout<Row> {
-    /** Shown if the list is empty. */
-    none: Child
-    tools?: Child
-  }
+	interface ListLayout<Row> extends Layout<Row> {
+		/** Shown if the list is empty. */
+		none: Child
+		tools?: Child
+	}
 }
 
 // actions/
 declare global {
-  /** Of a button. `key` is the item that the right is needed for, and `name` is for screen readers. */
-  type Look = { right: string; key?: string; style?: string; name?: string }
+	/** Of a button. `key` is the item that the right is needed for, and `name` is for screen readers. */
+	type Look = { right: string; key?: string; style?: string; name?: string }
 
-  interface Confirmation {
-    title: string
-    ns: string | null
-    text: Child
-    /** The label of the button. */
-    verb: string
-    command: (values: Values) => string
-    /** Returns the report of its success, or throws a Failure. */
-    run: (values: Values) => Promise<string>
-    fields?: Child
-    /** What the fields have at first. */
-    values?: Values
-    /** What the user has to type, for an action that cannot be undone. */
-    typed?: string
-    progress?: () => Child
-    /** Also called when the dialog is closed. */
-    stop?: () => void
-  }
+	interface Confirmation {
+		title: string
+		ns: string | null
+		text: Child
+		/** The label of the button. */
+		verb: string
+		command: (values: Values) => string
+		/** Returns the report of its success, or throws a Failure. */
+		run: (values: Values) => Promise<string>
+		fields?: Child
+		/** What the fields have at first. */
+		values?: Values
+		/** What the user has to type, for an action that cannot be undone. */
+		typed?: string
+		progress?: () => Child
+		/** Also called when the dialog is closed. */
+		stop?: () => void
+	}
 
-  interface TaskSelection {
-    kind: 'retry' | 'cancel' | 'purge'
-    status: Status
-    total: number
-    /** The revision at which the total was read. */
-    revision: number
-    /** The type of error; empty for errors without one. */
-    error?: string
-    /** There may be more than the total. */
-    isPartial?: boolean
-  }
+	interface TaskSelection {
+		kind: 'retry' | 'cancel' | 'purge'
+		status: Status
+		total: number
+		/** The revision at which the total was read. */
+		revision: number
+		/** The type of error; empty for errors without one. */
+		error?: string
+		/** There may be more than the total. */
+		isPartial?: boolean
+	}
 }
 
 // screens/
 declare global {
-  type Contents = { main: Child; panel?: Child }
-  type Concern = { id: string; tone: 'warn' | 'bad'; text: Child; remedy?: Child }
+	type Contents = { main: Child; panel?: Child }
+	type Concern = { id: string; tone: string; text: Child; remedy?: Child }
 
-  /** A screen. The name Screen is the browser's. */
-  interface Section {
-    name: 'overview' | 'namespaces' | 'requests' | 'agents' | 'sessions' | 'items' | 'find'
-    title: string
-    /** `read` is for the chosen namespace. */
-    right: string
-    describe: (route: Route) => Contents
-  }
+	/** A screen. The name Screen is the browser's. */
+	interface Section {
+		name: 'overview' | 'namespaces' | 'requests' | 'agents' | 'sessions' | 'items' | 'find'
+		title: string
+		/** `read` is for the chosen namespace. */
+		right: string
+		describe: (route: Route) => Contents
+	}
 }

@@ -42,13 +42,20 @@ test('the failures of one type are retried, three clicks from the overview', asy
   assert.equal((await cluster.api('GET', '/v1/namespaces/shop/agents/support')).failed, 16)
 })
 
+test('a node with --console off serves no page', async () => {
+  const { nodes } = await startCluster({ size: 1, flags: ['--console', 'off'] })
+  assert.equal((await fetch(`${nodes[0].url}/ui/`)).status, 404)
+})
+
 test('a session shows a draft, and then its event as text', async () => {
   const session = '/v1/namespaces/shop/sessions/chat-4471d'
   await page.keyboard.press('/')
   await page.keyboard.type('chat-4471d\n')
   await cluster.api('POST', `${session}/drafts/answer`, { from: 0, parts: ['Good ', { delta: 'news' }] })
   await page.locator('.draft', { hasText: 'Good news' }).waitFor()
-  await cluster.api('POST', `${session}/events`, { events: [{ id: 'answer', type: 'answer', data: '<b>Good</b> \u202enews' }] })
+  await cluster.api('POST', `${session}/events`, {
+    events: [{ id: 'answer', type: 'answer', data: '<b>Good</b> \u202enews' }],
+  })
 
   await page.locator('.draft').waitFor({ state: 'detached' })
   assert.equal(await page.locator('.message pre').last().textContent(), '<b>Good</b> \\u202enews')

@@ -1,104 +1,104 @@
 // Actions on an agent, one task or a schedule.
-import { choice, command, count, field, h, icon, isAhead, pathIn, readCluster, write } from '../kit.js'
+import { choice, command, count, duration, field, h, icon, isAhead, pathIn, write } from '../kit.js'
 import { actionButton, confirmAction, directAction } from './action.js'
 
-/** @type {Record<string, [string, number]>} */
-const PAUSES = { '5m': ['5 minutes', 5], '15m': ['15 minutes', 15], '1h': ['1 hour', 60], '6h': ['6 hours', 360], '1d': ['1 day', 1440] }
+const PAUSE_MINUTES = [5, 15, 60, 360, 1440]
 
-/** The row's members tell where the cluster cannot be read. @param {Agent | Task} row */
-export const hasLevel3 = (row) => ('manual' in row || 'attempts' in row) && (readCluster()?.data?.feature_level ?? 3) >= 3
+/** Below feature level 3, an agent lacks this member. @param {Agent} agent */
+export const hasLevel3 = agent => 'manual' in agent
 
 /** @param {string} ns @param {Agent} agent */
 export function resumeButton(ns, { id }, style = '') {
-  return directAction(`resume ${style}`, [!style && icon('play'), 'Resume'], { right: `write:${ns}`, style }, async () => {
-    await write('PATCH', pathIn(ns, 'agents', id), { pause_ms: 0 })
-    return `${id} is resumed.`
-  })
+	return directAction(`resume ${style}`, [!style && icon('play'), 'Resume'], { right: `write:${ns}`, style }, async () => {
+		await write('PATCH', pathIn(ns, 'agents', id), { pause_ms: 0 })
+		return `${id} is resumed.`
+	})
 }
 
 /** @param {string} ns @param {Agent} agent */
 export function pauseButton(ns, agent) {
-  if (isAhead(agent.paused_until)) return resumeButton(ns, agent)
-  const open = () =>
-    confirmAction({
-      title: `Pause ${agent.id}`,
-      ns,
-      text: 'No task starts during the pause. Running tasks continue, and new ones wait.',
-      fields: choice('Pause for', 'time', '15m', Object.entries(PAUSES).map(([value, [text]]) => [value, text])),
-      values: { time: '15m' },
-      verb: 'Pause',
-      command: ({ time }) => command(ns, 'agent set', [agent.id], { pause: time }),
-      async run({ time }) {
-        await write('PATCH', pathIn(ns, 'agents', agent.id), { pause_ms: PAUSES[time][1] * 60_000 })
-        return `${agent.id} is paused for ${PAUSES[time][0]}.`
-      },
-    })
-  return [actionButton([icon('pause'), 'Pause…'], { right: `write:${ns}` }, open)]
+	if (isAhead(agent.paused_until)) return resumeButton(ns, agent)
+	const open = () =>
+		confirmAction({
+			title: `Pause ${agent.id}`,
+			ns,
+			text: 'No task starts during the pause. Running tasks continue, and new ones wait.',
+			fields: choice(
+				'Pause for', 'time', '15m', PAUSE_MINUTES.map(it => [`${it}m`, duration(it * 60_000)])
+			),
+			values: { time: '15m' },
+			verb: 'Pause',
+			command: ({ time }) => command(ns, 'agent set', [agent.id], { pause: time }),
+			async run({ time }) {
+				await write('PATCH', pathIn(ns, 'agents', agent.id), { pause_ms: parseInt(time) * 60_000 })
+				return `${agent.id} is paused.`
+			}
+		})
+	return [actionButton([icon('pause'), 'Pause…'], { right: `write:${ns}` }, open)]
 }
 
 /** @param {string} ns @param {Agent} agent */
 export function limitButton(ns, agent, label = 'Limit…', style = '') {
-  /** @type {Values} */
-  const before = { max_running: String(agent.max_running ?? '') }
-  if (hasLevel3(agent)) before.max_starts_per_minute = String(agent.max_starts_per_minute ?? '')
-  const limit = (/** @type {string} */ label, /** @type {string} */ name) =>
-    name in before && field(label, { name, value: before[name], type: 'number', min: 1, placeholder: 'No limit' })
-  const open = () =>
-    confirmAction({
-      title: `Limit ${agent.id}`,
-      ns,
-      text: `The limits apply to all its workers together. It has ${count(agent.running, 'running task')} now.`,
-      fields: [limit('Tasks at a time', 'max_running'), limit('Starts per minute', 'max_starts_per_minute')],
-      values: before,
-      verb: 'Set limits',
-      command(values) {
-        const flags = Object.entries(values).map(([name, it]) => [name.replaceAll('_', '-'), it ? Number(it) : 'none'])
-        return command(ns, 'agent set', [agent.id], Object.fromEntries(flags))
-      },
-      async run(values) {
-        const limits = Object.entries(values).map(([name, it]) => [name, it ? Number(it) : null])
-        await write('PATCH', pathIn(ns, 'agents', agent.id), Object.fromEntries(limits))
-        return `The limits of ${agent.id} are set.`
-      },
-    })
-  return actionButton(label, { right: `write:${ns}`, style }, open)
+	/** @type {Values} */
+	const before = { max_running: String(agent.max_running ?? '') }
+	if (hasLevel3(agent)) before.max_starts_per_minute = String(agent.max_starts_per_minute ?? '')
+	const limit = (/** @type {string} */ label, /** @type {string} */ name) =>
+		name in before && field(label, { name, value: before[name], type: 'number', min: 1, placeholder: 'No limit' })
+	const open = () =>
+		confirmAction({
+			title: `Limit ${agent.id}`,
+			ns,
+			text: `The limits apply to all its workers together. It has ${count(agent.running, 'running task')} now.`,
+			fields: [limit('Tasks at a time', 'max_running'), limit('Starts per minute', 'max_starts_per_minute')],
+			values: before,
+			verb: 'Set limits',
+			command(values) {
+				const flags = Object.entries(values).map(([name, it]) => [name.replaceAll('_', '-'), it ? Number(it) : 'none'])
+				return command(ns, 'agent set', [agent.id], Object.fromEntries(flags))
+			},
+			async run(values) {
+				const limits = Object.entries(values).map(([name, it]) => [name, it ? Number(it) : null])
+				await write('PATCH', pathIn(ns, 'agents', agent.id), Object.fromEntries(limits))
+				return `The limits of ${agent.id} are set.`
+			}
+		})
+	return actionButton(label, { right: `write:${ns}`, style }, open)
 }
 
 /** @param {string} ns @param {Task} task */
 export function taskButtons(ns, task) {
-  const { id, status } = task
-  const right = `write:${ns}`
-  const retry = (/** @type {string} */ label, /** @type {string} */ outcome, /** @type {object | undefined} */ fields) =>
-    directAction(`retry ${id}`, label, { right, style: 'primary' }, async () => {
-      await write('POST', pathIn(ns, 'tasks', id, 'retry'), fields)
-      return `${id} ${outcome}.`
-    })
-  const cancel = () =>
-    confirmAction({
-      title: `Cancel the task ${id}`,
-      ns,
-      text: [status === 'running' ? 'Its worker is told to stop, and has 30 s to end it.' : 'It ends at once.', ' You can retry it later.'],
-      verb: 'Cancel task',
-      command: () => command(ns, 'task cancel', [id]),
-      async run() {
-        const after = await write('POST', pathIn(ns, 'tasks', id, 'cancel'))
-        return after.status === 'running' ? `The worker of ${id} is told to stop.` : `${id} has the status ${after.status}.`
-      },
-    })
-  return h(
-    'div.tools',
-    status === 'failed' || status === 'cancelled'
-      ? retry('Retry', 'starts over', undefined)
-      : status === 'queued' && hasLevel3(task) && isAhead(task.run_at) && retry('Run now', 'is due now', { now: true }),
-    (status === 'queued' || status === 'running') && !task.cancelling && actionButton('Cancel task…', { right }, cancel),
-  )
+	const { id, status } = task
+	const right = `write:${ns}`
+	const retry = (/** @type {string} */ label, /** @type {string} */ outcome, /** @type {object | undefined} */ fields) =>
+		directAction(`retry ${id}`, label, { right, style: 'primary' }, async () => {
+			await write('POST', pathIn(ns, 'tasks', id, 'retry'), fields)
+			return `${id} ${outcome}.`
+		})
+	const cancel = () =>
+		confirmAction({
+			title: `Cancel the task ${id}`,
+			ns,
+			text: [status === 'running' ? 'Its worker is told to stop, and has 30 s to end it.' : 'It ends at once.', ' You can retry it later.'],
+			verb: 'Cancel task',
+			command: () => command(ns, 'task cancel', [id]),
+			async run() {
+				const after = await write('POST', pathIn(ns, 'tasks', id, 'cancel'))
+				return after.status === 'running' ? `The worker of ${id} is told to stop.` : `${id} has the status ${after.status}.`
+			}
+		})
+	return h(
+		'div.tools', status === 'failed' || status === 'cancelled'
+			? retry('Retry', 'starts over', undefined)
+			: status === 'queued' && task.attempts && isAhead(task.run_at) && retry('Run now', 'is due now', { now: true }),
+		(status === 'queued' || status === 'running') && !task.cancelling && actionButton('Cancel task…', { right }, cancel)
+	)
 }
 
 /** @param {string} ns @param {Schedule} schedule */
 export function scheduleButton(ns, { id, paused }) {
-  const verb = paused ? 'Resume' : 'Pause'
-  return directAction(`schedule ${id}`, verb, { right: `write:${ns}`, name: `${verb} ${id}` }, async () => {
-    await write('PATCH', pathIn(ns, 'schedules', id), { paused: !paused })
-    return `${id} is ${paused ? 'resumed' : 'paused'}.`
-  })
+	const verb = paused ? 'Resume' : 'Pause'
+	return directAction(`schedule ${id}`, verb, { right: `write:${ns}`, name: `${verb} ${id}` }, async () => {
+		await write('PATCH', pathIn(ns, 'schedules', id), { paused: !paused })
+		return `${id} is ${paused ? 'resumed' : 'paused'}.`
+	})
 }

@@ -4,56 +4,65 @@ import { actionButton, confirmAction } from './action.js'
 import { hasLevel3 } from './agent.js'
 
 const KINDS = {
-  retry: { verb: 'Retry', past: 'Retried', member: 'retried', text: 'They start over with all their attempts.' },
-  cancel: { verb: 'Cancel', past: 'Cancelled', member: 'cancelled', text: 'They end at once. Running tasks continue.' },
-  purge: { verb: 'Delete', past: 'Deleted', member: 'purged', text: 'Their payloads and results are deleted, and their ids become free. This cannot be undone.' },
+	retry: { verb: 'Retry', past: 'Retried', member: 'retried', text: 'They start over with all their attempts.' },
+	cancel: { verb: 'Cancel', past: 'Cancelled', member: 'cancelled', text: 'They end at once. Running tasks continue.' },
+	purge: {
+		verb: 'Delete',
+		past: 'Deleted',
+		member: 'purged',
+		text: 'Their payloads and results are deleted, and their ids become free. This cannot be undone.'
+	}
 }
 
 /** @param {string} ns @param {Agent} agent @param {TaskSelection} selection */
 function confirmBulk(ns, agent, { kind, status, total, revision, error, isPartial }) {
-  const { verb, past, member, text } = KINDS[kind]
-  const tasks = (isPartial ? 'at least ' : '') + count(total, `${status === 'queued' ? 'waiting' : status} task`)
-  const filter = { status: kind === 'purge' ? status : undefined, error_type: error, max_revision: revision }
-  let done = 0
-  let hasBegun = false
-  let isStopped = false
-  /** @type {string | undefined} */
-  let cursor
+	const { verb, past, member, text } = KINDS[kind]
+	const tasks = (isPartial ? 'at least ' : '') + count(total, `${status === 'queued' ? 'waiting' : status} task`)
+	const filter = { status: kind === 'purge' ? status : undefined, error_type: error, max_revision: revision }
+	let done = 0
+	let hasBegun = false
+	let isStopped = false
+	/** @type {string | undefined} */
+	let cursor
 
-  /** Returns whether another step is needed. */
-  async function step() {
-    const fields = hasLevel3(agent) ? { ...filter, cursor } : undefined
-    const answer = await write('POST', pathIn(ns, 'agents', agent.id, kind), fields)
-    done += answer[member]
-    cursor = answer.next_cursor ?? undefined
-    redraw()
-    // Without max_revision, tasks that fail again would keep the loop going.
-    return answer.more && (fields !== undefined || done < total)
-  }
+	/** Returns whether another step is needed. */
+	async function step() {
+		const fields = hasLevel3(agent) ? { ...filter, cursor } : undefined
+		const answer = await write('POST', pathIn(ns, 'agents', agent.id, kind), fields)
+		done += answer[member]
+		cursor = answer.next_cursor ?? undefined
+		redraw()
+		// Without max_revision, tasks that fail again would keep the loop going.
+		return answer.more && (fields !== undefined || done < total)
+	}
 
-  async function run() {
-    hasBegun = true
-    isStopped = false
-    try {
-      while (await step()) if (isStopped) return `Stopped. ${past} ${number(done)} of ${tasks}.`
-    } catch (failure) {
-      if (done > 0) asFailure(failure).message = `${past} ${count(done, 'task')}. Then a step failed: ${asFailure(failure).message}`
-      throw failure
-    }
-    return `${past} ${count(done, 'task')}.`
-  }
+	async function run() {
+		hasBegun = true
+		isStopped = false
+		try {
+			while (await step()) if (isStopped) return `Stopped. ${past} ${number(done)} of ${tasks}.`
+		} catch (failure) {
+			if (done > 0) asFailure(failure).message = `${past} ${count(done, 'task')}. Then a step failed: ${asFailure(failure).message}`
+			throw failure
+		}
+		return `${past} ${count(done, 'task')}.`
+	}
 
-  confirmAction({
-    title: `${verb} ${tasks} of ${agent.id}`,
-    ns,
-    text: [error !== undefined && h('p', 'Only those ', error ? ['with the error ', h('code', error)] : 'whose error has no type', '.'), text],
-    typed: kind === 'retry' ? undefined : agent.id,
-    verb: `${verb} ${tasks}`,
-    command: () => command(ns, `agent ${kind}`, [agent.id], { status: filter.status, error, 'max-revision': hasLevel3(agent) && revision }),
-    progress: () => hasBegun && h('label', h('span', `${past} ${number(done)} of ${number(total)}`), h('progress', { max: total, value: done })),
-    stop: () => (isStopped = true),
-    run,
-  })
+	confirmAction({
+		title: `${verb} ${tasks} of ${agent.id}`,
+		ns,
+		text: [
+			error !== undefined && h('p', 'Only those ', error ? ['with the error ', h('code', error)] : 'whose error has no type', '.'),
+			text
+		],
+		typed: kind === 'retry' ? undefined : agent.id,
+		verb: `${verb} ${tasks}`,
+		command: () => command(ns, `agent ${kind}`, [agent.id], { status: filter.status, error, 'max-revision': hasLevel3(agent) && revision }),
+		progress: () =>
+			hasBegun && h('label', h('span', `${past} ${number(done)} of ${number(total)}`), h('progress', { max: total, value: done })),
+		stop: () => (isStopped = true),
+		run
+	})
 }
 
 /**
@@ -61,6 +70,6 @@ function confirmBulk(ns, agent, { kind, status, total, revision, error, isPartia
  * @param {string} ns @param {Agent} agent @param {TaskSelection} selection @param {Child} label
  */
 export function bulkButton(ns, agent, selection, label, style = '') {
-  const isPossible = hasLevel3(agent) || (selection.kind === 'retry' && selection.error === undefined)
-  return isPossible && selection.total > 0 && actionButton(label, { right: `write:${ns}`, style }, () => confirmBulk(ns, agent, selection))
+	const isPossible = hasLevel3(agent) || (selection.kind === 'retry' && selection.error === undefined)
+	return isPossible && selection.total > 0 && actionButton(label, { right: `write:${ns}`, style }, () => confirmBulk(ns, agent, selection))
 }

@@ -5,12 +5,12 @@ const SVG_TAGS = ['svg', 'path', 'rect', 'line', 'text']
 const INVISIBLE = /[\p{Cc}\p{Cs}\p{Bidi_Control}\u2028\u2029]/gu
 
 export class Shape {
-  /** @param {string} tag @param {Props} props @param {Child[]} children */
-  constructor(tag, props, children) {
-    this.tag = tag
-    this.props = props
-    this.children = children
-  }
+	/** @param {string} tag @param {Props} props @param {Child[]} children */
+	constructor(tag, props, children) {
+		this.tag = tag
+		this.props = props
+		this.children = children
+	}
 }
 
 /**
@@ -18,77 +18,75 @@ export class Shape {
  * @param {string} selector @param {Props | Child} [first] @param {Child[]} rest
  */
 export function h(selector, first, ...rest) {
-  const [tag, ...classes] = selector.split('.')
-  const hasProps = first?.constructor === Object
-  const props = hasProps ? { .../** @type {Props} */ (first) } : {}
-  props.class = [...classes, props.class].filter(Boolean).join(' ') || null
-  return new Shape(tag, props, hasProps ? rest : [/** @type {Child} */ (first), ...rest])
+	const [tag, ...classes] = selector.split('.')
+	const hasProps = first?.constructor === Object
+	const props = hasProps ? { .../** @type {Props} */ (first) } : {}
+	props.class = [...classes, props.class].filter(Boolean).join(' ') || null
+	return new Shape(tag, props, hasProps ? rest : [/** @type {Child} */ (first), ...rest])
 }
 
 /** Escapes control characters and marks of direction. @param {string} text */
 export const visible = (text, keepsLines = false) =>
-  text.replace(INVISIBLE, (it) =>
-    keepsLines && '\n\t'.includes(it) ? it : `\\u${it.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
+	text.replace(INVISIBLE, it => (keepsLines && '\n\t'.includes(it) ? it : `\\u${it.charCodeAt(0).toString(16).padStart(4, '0')}`))
 
 /** @param {Child} child @param {string} place @param {Map<string, Shape | string>} into */
 function flatten(child, place, into) {
-  if (Array.isArray(child)) child.forEach((it, i) => flatten(it, `${place}.${i}`, into))
-  else if (child instanceof Shape) into.set(`${child.tag} ${'key' in child.props ? `=${child.props.key}` : place}`, child)
-  else if (child || child === 0) into.set(place, String(child))
-  return into
+	if (Array.isArray(child)) child.forEach((it, i) => flatten(it, `${place}.${i}`, into))
+	else if (child instanceof Shape) into.set(`${child.tag} ${'key' in child.props ? `=${child.props.key}` : place}`, child)
+	else if (child || child === 0) into.set(place, String(child))
+	return into
 }
 
 /** @param {Element} node @param {Props} before @param {Props} after */
 function setProps(node, before, after) {
-  for (const name in { ...before, ...after }) {
-    const value = after[name]
-    if (name === 'key' || value === before[name]) continue
-    if (name.startsWith('on') || name === 'value') Reflect.set(node, name, value ?? '')
-    else if (value === false || value == null) node.removeAttribute(name)
-    else node.setAttribute(name, value === true ? '' : visible(String(value)))
-  }
+	for (const name in { ...before, ...after }) {
+		const value = after[name]
+		if (name === 'key' || value === before[name]) continue
+		if (name.startsWith('on') || name === 'value') Reflect.set(node, name, value ?? '')
+		else if (value === false || value == null) node.removeAttribute(name)
+		else node.setAttribute(name, value === true ? '' : visible(String(value)))
+	}
 }
 
 /** @param {Shape | string} shape @returns {Mounted} */
 function mount(shape) {
-  const children = new Map()
-  if (typeof shape === 'string') return { node: new Text(), children }
-  const namespace = `http://www.w3.org/${SVG_TAGS.includes(shape.tag) ? '2000/svg' : '1999/xhtml'}`
-  return { node: document.createElementNS(namespace, shape.tag), children }
+	const children = new Map()
+	if (typeof shape === 'string') return { node: new Text(), children }
+	const namespace = `http://www.w3.org/${SVG_TAGS.includes(shape.tag) ? '2000/svg' : '1999/xhtml'}`
+	return { node: document.createElementNS(namespace, shape.tag), children }
 }
 
 /** A shape that was drawn before is skipped. Only `pre` keeps line breaks. @param {Mounted} parent @param {Child} child */
 export function patch(parent, child, keepsLines = false) {
-  const wanted = flatten(child, '', new Map())
-  for (const [key, { node }] of parent.children) {
-    if (wanted.has(key)) continue
-    node.remove()
-    parent.children.delete(key)
-  }
-  let next = parent.node.firstChild
-  for (const [key, shape] of wanted) {
-    const mounted = parent.children.get(key) ?? mount(shape)
-    const { node } = mounted
-    parent.children.set(key, mounted)
-    if (typeof shape === 'string') {
-      const text = visible(shape, keepsLines)
-      if (node.nodeValue !== text) node.nodeValue = text
-    } else if (shape !== mounted.shape) {
-      patch(mounted, shape.children, keepsLines || shape.tag === 'pre')
-      setProps(/** @type {Element} */ (node), mounted.shape?.props ?? {}, shape.props)
-      mounted.shape = shape
-    }
-    if (node === next) next = node.nextSibling
-    else parent.node.insertBefore(node, next)
-  }
+	const wanted = flatten(child, '', new Map())
+	for (const [key, { node }] of parent.children) {
+		if (wanted.has(key)) continue
+		node.remove()
+		parent.children.delete(key)
+	}
+	let next = parent.node.firstChild
+	for (const [key, shape] of wanted) {
+		const mounted = parent.children.get(key) ?? mount(shape)
+		const { node } = mounted
+		parent.children.set(key, mounted)
+		if (typeof shape === 'string') {
+			const text = visible(shape, keepsLines)
+			if (node.nodeValue !== text) node.nodeValue = text
+		} else if (shape !== mounted.shape) {
+			patch(mounted, shape.children, keepsLines || shape.tag === 'pre')
+			setProps(/** @type {Element} */ (node), mounted.shape?.props ?? {}, shape.props)
+			mounted.shape = shape
+		}
+		if (node === next) next = node.nextSibling
+		else parent.node.insertBefore(node, next)
+	}
 }
 
 /** Saves a file. Its type keeps the browser from displaying it. @param {string} name @param {BlobPart} contents */
 export function download(name, contents) {
-  const href = URL.createObjectURL(new Blob([contents], { type: 'application/octet-stream' }))
-  const link = /** @type {HTMLElement} */ (mount(h('a')).node)
-  setProps(link, {}, { href, download: name })
-  link.click()
-  setTimeout(() => URL.revokeObjectURL(href), 60_000)
+	const href = URL.createObjectURL(new Blob([contents], { type: 'application/octet-stream' }))
+	const link = /** @type {HTMLElement} */ (mount(h('a')).node)
+	setProps(link, {}, { href, download: name })
+	link.click()
+	setTimeout(() => URL.revokeObjectURL(href), 60_000)
 }

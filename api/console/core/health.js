@@ -8,14 +8,14 @@ const PROBE_TIMEOUT_MS = 4000
 const PATIENCE_MS = 2000
 
 export const health = {
-  /** What /readyz has said last. It decides how the page reads. */
-  isReady: true,
-  /** @type {'live' | 'stale' | 'gone'} What the page says. */
-  state: 'live',
-  /** @type {string[]} */
-  causes: [],
-  heardAt: Date.now(),
-  isPaused: false,
+	/** What /readyz has said last. It decides how the page reads. */
+	isReady: true,
+	/** @type {'live' | 'stale' | 'gone'} What the page says. */
+	state: 'live',
+	/** @type {string[]} */
+	causes: [],
+	heardAt: Date.now(),
+	isPaused: false
 }
 
 /** @type {Set<() => void>} Called after each probe, and when updates stop or continue. */
@@ -27,40 +27,40 @@ let failingSince = null
 
 export const isUpdating = () => !health.isPaused && !document.hidden
 
-const notify = () => watchers.forEach((watcher) => watcher())
+const notify = () => watchers.forEach(watcher => watcher())
 
 async function ask() {
-  const failure = await send('readyz', { signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) })
-    .then(bodyOf)
-    .then(() => null, asFailure)
-  const answers = !failure || failure.type !== undefined // A proxy's own error is no problem document.
-  const before = health.state
-  if (answers) health.heardAt = Date.now()
-  health.isReady = !failure || (answers && failure.status !== 503)
-  health.causes = failure?.problem.causes ?? []
-  failingSince = health.isReady ? null : (failingSince ?? performance.now())
-  if (failingSince === null) health.state = 'live'
-  else if (performance.now() - failingSince >= PATIENCE_MS - 100) health.state = answers ? 'stale' : 'gone'
-  if (health.state !== 'live' || before !== 'live') redraw()
-  notify()
+	const failure = await send('readyz', { signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) })
+		.then(bodyOf)
+		.then(() => null, asFailure)
+	const answers = !failure || failure.type !== undefined // A proxy's own error is no problem document.
+	const before = health.state
+	if (answers) health.heardAt = Date.now()
+	health.isReady = !failure || (answers && failure.status !== 503)
+	health.causes = failure?.problem.causes ?? []
+	failingSince = health.isReady ? null : (failingSince ?? performance.now())
+	if (failingSince === null) health.state = 'live'
+	else if (performance.now() - failingSince >= PATIENCE_MS - 100) health.state = answers ? 'stale' : 'gone'
+	if (health.state !== 'live' || before !== 'live') redraw()
+	notify()
 }
 
 export const probe = () => (probing ??= ask().finally(() => (probing = null)))
 
 function onActivityChange() {
-  if (health.state === 'live') failingSince = null
-  if (isUpdating()) probe()
-  else notify()
-  redraw()
+	if (health.state === 'live') failingSince = null
+	if (isUpdating()) probe()
+	else notify()
+	redraw()
 }
 
 export function togglePause() {
-  health.isPaused = !health.isPaused
-  onActivityChange()
+	health.isPaused = !health.isPaused
+	onActivityChange()
 }
 
 export function watchHealth() {
-  document.addEventListener('visibilitychange', onActivityChange)
-  setInterval(() => isUpdating() && probe(), PROBE_INTERVAL_MS)
-  return probe()
+	document.addEventListener('visibilitychange', onActivityChange)
+	setInterval(() => isUpdating() && probe(), PROBE_INTERVAL_MS)
+	return probe()
 }

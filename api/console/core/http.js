@@ -1,6 +1,6 @@
 // Requests to the node that served the page.
 import { askForToken, token } from './access.js'
-import { now, sentence, setClock } from './format.js'
+import { sentence } from './format.js'
 import { parseAnswer } from './json.js'
 
 const ROOT = new URL('..', location.href)
@@ -9,32 +9,30 @@ const WRITE_DEADLINE_MS = 15_000
 
 /** A request that has failed. Its status is 0 if there was no answer. */
 export class Failure extends Error {
-  /** @param {number} status @param {Problem} problem */
-  constructor(status, problem) {
-    super(sentence(problem.detail ?? problem.title ?? `The answer had the status ${status}`))
-    this.status = status
-    this.problem = problem
-    this.type = problem.type?.split('/').pop()
-    this.isTransient = [0, 408, 429, 502, 503, 504].includes(status)
-  }
+	/** @param {number} status @param {Problem} problem */
+	constructor(status, problem) {
+		super(sentence(problem.detail ?? problem.title ?? `The answer had the status ${status}`))
+		this.status = status
+		this.problem = problem
+		this.type = problem.type?.split('/').pop()
+		this.isTransient = [0, 408, 429, 502, 503, 504].includes(status)
+	}
 }
 
 /** Anything but a failed request is a bug, and is thrown on. @param {unknown} error */
 export function asFailure(error) {
-  if (error instanceof Failure) return error
-  throw error
+	if (error instanceof Failure) return error
+	throw error
 }
 
-/** Awaits a step that uses the network. @template T @param {Promise<T>} step */
-export const connected = (step) =>
-  step.catch(() => Promise.reject(new Failure(0, { detail: 'The node does not answer' })))
+/** @template T @param {Promise<T>} step */
+export const connected = step => step.catch(() => Promise.reject(new Failure(0, { detail: 'The node does not answer' })))
 
 /** @param {number} ms */
-export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
+export const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
 
-/** A random pause below a limit that doubles from 50 ms to 2 s. @param {number} attempt @param {Failure} [failure] */
-export const backOff = (attempt, failure) =>
-  sleep(failure?.problem.retry_after_ms ?? Math.random() * Math.min(2000, 50 * 2 ** attempt))
+/** @param {number} attempt @param {Failure} [failure] */
+export const backOff = (attempt, failure) => sleep(failure?.problem.retry_after_ms ?? Math.random() * Math.min(2000, 50 * 2 ** attempt))
 
 /** @param {string} ns @param {string[]} segments */
 export const pathIn = (ns, ...segments) => `v1/namespaces/${[ns, ...segments].map(encodeURIComponent).join('/')}`
@@ -44,36 +42,35 @@ export const pathIn = (ns, ...segments) => `v1/namespaces/${[ns, ...segments].ma
  * @param {string} path @param {RequestInit & { headers?: Values }} init
  */
 export async function send(path, init = {}) {
-  const secret = path.startsWith('v1/') ? token() : null
-  const headers = { ...init.headers, ...(secret && { Authorization: `Bearer ${secret}` }) }
-  const signal = init.signal ?? AbortSignal.timeout(ATTEMPT_MS)
-  const response = await connected(fetch(new URL(path, ROOT), { ...init, headers, signal, cache: 'no-store' }))
-  setClock(response.headers.get('Date'))
-  if (response.ok) return response
-  const isProblem = response.headers.get('Content-Type')?.includes('problem+json')
-  const failure = new Failure(response.status, isProblem ? await connected(response.json()) : {})
-  const needsTls = failure.type === 'tls-required'
-  if ((failure.status === 401 || needsTls) && secret === token()) askForToken(failure.message, needsTls)
-  throw failure
+	const secret = path.startsWith('v1/') ? token() : null
+	const headers = { ...init.headers, ...(secret && { Authorization: `Bearer ${secret}` }) }
+	const signal = init.signal ?? AbortSignal.timeout(ATTEMPT_MS)
+	const response = await connected(fetch(new URL(path, ROOT), { ...init, headers, signal, cache: 'no-store' }))
+	if (response.ok) return response
+	const isProblem = response.headers.get('Content-Type')?.includes('problem+json')
+	const failure = new Failure(response.status, isProblem ? await connected(response.json()) : {})
+	const needsTls = failure.type === 'tls-required'
+	if ((failure.status === 401 || needsTls) && secret === token()) askForToken(failure.message, needsTls)
+	throw failure
 }
 
 /** @param {Response} response */
 export async function bodyOf(response) {
-  const text = await connected(response.text())
-  try {
-    return text ? parseAnswer(text) : null
-  } catch {
-    throw new Failure(response.status, { detail: 'The answer is not JSON. Check the proxy in front of the node' })
-  }
+	const text = await connected(response.text())
+	try {
+		return text ? parseAnswer(text) : null
+	} catch {
+		throw new Failure(response.status, { detail: 'The answer is not JSON. Check the proxy in front of the node' })
+	}
 }
 
 /** A UUID of version 7. crypto.randomUUID makes version 4, and needs a secure context. */
 function newKey() {
-  const random = crypto.getRandomValues(new Uint8Array(10))
-  random[0] = 0x70 | (random[0] & 0x0f)
-  random[2] = 0x80 | (random[2] & 0x3f)
-  const digits = [...random].map((it) => it.toString(16).padStart(2, '0')).join('')
-  return (now().toString(16).padStart(12, '0') + digits).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+	const random = crypto.getRandomValues(new Uint8Array(10))
+	random[0] = 0x70 | (random[0] & 0x0f)
+	random[2] = 0x80 | (random[2] & 0x3f)
+	const digits = [...random].map(it => it.toString(16).padStart(2, '0')).join('')
+	return (Date.now().toString(16).padStart(12, '0') + digits).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
 
 /**
@@ -81,24 +78,24 @@ function newKey() {
  * @param {string} method @param {string} path @param {object} [fields] @param {number} [revision] For If-Match.
  */
 export async function write(method, path, fields, revision) {
-  const deadline = performance.now() + WRITE_DEADLINE_MS
-  const headers = {
-    'Idempotency-Key': newKey(),
-    ...(fields && { 'Content-Type': 'application/json' }),
-    ...(revision && { 'If-Match': `"${revision}"` }),
-  }
-  let mayBeExecuted = false
-  for (let attempt = 0; ; attempt++) {
-    const signal = AbortSignal.timeout(Math.ceil(Math.min(ATTEMPT_MS, Math.max(1000, deadline - performance.now()))))
-    try {
-      return await bodyOf(await send(path, { method, headers, body: JSON.stringify(fields), signal }))
-    } catch (error) {
-      const failure = asFailure(error)
-      mayBeExecuted ||= failure.status < 300 || [500, 502, 504].includes(failure.status)
-      if (failure.isTransient) await backOff(attempt, failure)
-      if (failure.isTransient && performance.now() < deadline) continue
-      failure.message += mayBeExecuted ? ' The outcome is unknown.' : ' Nothing was changed.'
-      throw failure
-    }
-  }
+	const deadline = performance.now() + WRITE_DEADLINE_MS
+	const headers = {
+		'Idempotency-Key': newKey(),
+		...(fields && { 'Content-Type': 'application/json' }),
+		...(revision && { 'If-Match': `"${revision}"` })
+	}
+	let mayBeExecuted = false
+	for (let attempt = 0; ; attempt++) {
+		const signal = AbortSignal.timeout(Math.ceil(Math.min(ATTEMPT_MS, Math.max(1000, deadline - performance.now()))))
+		try {
+			return await bodyOf(await send(path, { method, headers, body: JSON.stringify(fields), signal }))
+		} catch (error) {
+			const failure = asFailure(error)
+			mayBeExecuted ||= failure.status < 300 || [500, 502, 504].includes(failure.status)
+			if (failure.isTransient) await backOff(attempt, failure)
+			if (failure.isTransient && performance.now() < deadline) continue
+			failure.message += mayBeExecuted ? ' The outcome is unknown.' : ' Nothing was changed.'
+			throw failure
+		}
+	}
 }

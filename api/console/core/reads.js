@@ -18,74 +18,76 @@ let lastState = health.state
 
 /** A GET that outlasts an election. Without a leader, it reads the node's own copy. @param {string} path @param {Params} params */
 export async function get(path, params = {}) {
-  const readsState = /^v1\/(namespaces|agents)/.test(path)
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await send(path + queryOf({ ...params, consistency: readsState && !health.isReady && 'stale' }))
-    } catch (error) {
-      if (!asFailure(error).isTransient || attempt === ATTEMPTS || health.state === 'gone') throw error
-      await Promise.all([probe(), backOff(attempt)])
-    }
-  }
+	const readsState = /^v1\/(namespaces|agents)/.test(path)
+	for (let attempt = 1; ; attempt++) {
+		try {
+			return await send(path + queryOf({ ...params, consistency: readsState && !health.isReady && 'stale' }))
+		} catch (error) {
+			if (!asFailure(error).isTransient || attempt === ATTEMPTS || health.state === 'gone') throw error
+			await Promise.all([probe(), backOff(attempt)])
+		}
+	}
 }
 
 /** @template T */
 export class Reading {
-  /** @type {T | undefined} The last answer. It stays while the node cannot be reached. */
-  data
-  /** @type {Failure | undefined} */
-  failure
-  revision = 0
-  /** How many of the user's own changes the data includes. */
-  changes = 0
-  #fetch
-  #isBusy = false
-  #isOutdated = false
+	/** @type {T | undefined} The last answer. It stays while the node cannot be reached. */
+	data
+	/** @type {Failure | undefined} */
+	failure
+	revision = 0
+	/** How many of the user's own changes the data includes. */
+	changes = 0
+	#fetch
+	#isBusy = false
+	#isOutdated = false
 
-  /** @param {string} key @param {() => Promise<[T, Response]>} fetch */
-  constructor(key, fetch) {
-    this.key = key
-    this.#fetch = fetch
-    this.refresh()
-  }
+	/** @param {string} key @param {() => Promise<[T, Response]>} fetch */
+	constructor(key, fetch) {
+		this.key = key
+		this.#fetch = fetch
+		this.refresh()
+	}
 
-  async refresh() {
-    this.#isOutdated = true
-    if (this.#isBusy) return
-    this.#isBusy = true
-    while (this.#isOutdated) {
-      const included = changes
-      this.#isOutdated = false
-      try {
-        const [data, response] = await this.#fetch()
-        const revision = Number(response.headers.get('Holdfast-Revision'))
-        Object.assign(this, { data, revision, changes: included, failure: undefined })
-      } catch (error) {
-        this.failure = asFailure(error)
-        if (!this.failure.isTransient) this.data = undefined
-      }
-      redraw()
-    }
-    this.#isBusy = false
-  }
+	async refresh() {
+		this.#isOutdated = true
+		if (this.#isBusy) return
+		this.#isBusy = true
+		while (this.#isOutdated) {
+			const included = changes
+			this.#isOutdated = false
+			try {
+				const [data, response] = await this.#fetch()
+				const revision = Number(response.headers.get('Holdfast-Revision'))
+				Object.assign(this, { data, revision, changes: included, failure: undefined })
+			} catch (error) {
+				this.failure = asFailure(error)
+				if (!this.failure.isTransient) this.data = undefined
+			}
+			redraw()
+		}
+		this.#isBusy = false
+	}
 }
 
 /** @template T @param {string} key @param {() => Promise<[T, Response]>} fetch @returns {Reading<T>} */
 export function readWith(key, fetch) {
-  const reading = keep(`read ${key}`, () => new Reading(key, fetch), (it) => readings.delete(it))
-  readings.add(reading)
-  return reading
+	const reading = keep(
+		`read ${key}`, () => new Reading(key, fetch), it => readings.delete(it)
+	)
+	readings.add(reading)
+	return reading
 }
 
 /** @template T @param {string} path @param {Params} params @returns {Reading<T>} */
 export const read = (path, params = {}) =>
-  readWith(path + queryOf(params), async () => {
-    const response = await get(path, params)
-    return [await bodyOf(response), response]
-  })
+	readWith(path + queryOf(params), async () => {
+		const response = await get(path, params)
+		return [await bodyOf(response), response]
+	})
 
-/** @template Row @param {string} path @param {Params} params @returns {List<Row>} */
-export const readPage = (path, params = {}) => read(path, { limit: PAGE_SIZE, ...params })
+/** @template {keyof Rows} K @param {K} kind @param {Params} params @returns {List<Rows[K]>} */
+export const readPage = (kind, params = {}, parent = 'v1') => read(`${parent}/${kind}`, { limit: PAGE_SIZE, ...params })
 
 /** @returns {Reading<Cluster> | undefined} */
 export const readCluster = () => (may('monitor') ? read('v1/cluster') : undefined)
@@ -94,18 +96,18 @@ export const readCluster = () => (may('monitor') ? read('v1/cluster') : undefine
 export const isUnsupported = ({ failure }) => failure?.status === 400 || failure?.type === 'not-found'
 
 function refreshAll() {
-  refreshedAt = performance.now()
-  lastState = health.state
-  for (const reading of readings) reading.refresh()
+	refreshedAt = performance.now()
+	lastState = health.state
+	for (const reading of readings) reading.refresh()
 }
 
 export function refreshAfterChange() {
-  changes++
-  refreshAll()
+	changes++
+	refreshAll()
 }
 
 watchers.add(() => {
-  const isDue = performance.now() - refreshedAt > REFRESH_MS - 200 || health.state !== lastState
-  if (health.state === 'gone') lastState = 'gone'
-  else if (isDue && isUpdating()) refreshAll()
+	const isDue = performance.now() - refreshedAt > REFRESH_MS - 200 || health.state !== lastState
+	if (health.state === 'gone') lastState = 'gone'
+	else if (isDue && isUpdating()) refreshAll()
 })

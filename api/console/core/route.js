@@ -2,26 +2,26 @@
 
 /** @returns {Route} */
 export function currentRoute() {
-  const [, screen = '', query] = /^#\/([^?]*)\??(.*)$/.exec(location.hash) ?? []
-  const params = Object.fromEntries(new URLSearchParams(query))
-  return { screen, ns: params.ns ?? '', params }
+	const [, screen = '', query] = /^#\/([^?]*)\??(.*)$/.exec(location.hash) ?? []
+	const params = Object.fromEntries(new URLSearchParams(query))
+	return { screen, ns: params.ns ?? '', params }
 }
 
 /** Empty parameters are left out. @param {Params} params */
 export function queryOf(params) {
-  const query = new URLSearchParams()
-  for (const [name, value] of Object.entries(params)) if (value || value === 0) query.set(name, String(value))
-  return String(query) && `?${query}`
+	const query = new URLSearchParams()
+	for (const [name, value] of Object.entries(params)) if (value || value === 0) query.set(name, String(value))
+	return String(query) && `?${query}`
 }
 
 /** @param {string} screen @param {Params} params */
 export const linkTo = (screen, params = {}) => `#/${screen}${queryOf(params)}`
 
-/** The present screen with some parameters changed. @param {Params} changes */
+/** @param {Params} changes */
 export function linkWith(changes) {
-  const { screen, params } = currentRoute()
-  return linkTo(screen, { ...params, ...changes })
+	const { screen, params } = currentRoute()
+	return linkTo(screen, { ...params, ...changes })
 }
 
 /** @param {string} link */
-export const go = (link) => location.assign(link)
+export const go = link => location.assign(link)

@@ -17,32 +17,36 @@ let announced = 0
 let isDue = false
 
 function draw() {
-  isDue = false
-  drawing++
-  patch(root, [page(), h('div.unseen', { 'aria-live': 'polite' }, announcements)])
-  for (const [key, entry] of kept) {
-    if (entry.drawing === drawing) continue
-    kept.delete(key)
-    entry.close?.()
-  }
-  for (const step of afterwards.splice(0)) step()
+	isDue = false
+	const focused = document.activeElement
+	drawing++
+	patch(root, [page(), h('div.unseen', { 'aria-live': 'polite' }, announcements)])
+	for (const [key, entry] of kept) {
+		if (entry.drawing === drawing) continue
+		kept.delete(key)
+		entry.close?.()
+	}
+	for (const step of afterwards.splice(0)) step()
+	if (!focused?.isConnected && document.activeElement === document.body) focusHeading()
 }
 
+export const focusHeading = () => document.querySelector('h1')?.focus({ preventScroll: true })
+
 export function redraw() {
-  if (!isDue) setTimeout(draw)
-  isDue = true
+	if (!isDue) setTimeout(draw)
+	isDue = true
 }
 
 /** @param {() => Child} describe */
 export function show(describe) {
-  document.body.replaceChildren()
-  page = describe
-  redraw()
+	document.body.replaceChildren()
+	page = describe
+	redraw()
 }
 
 /** @param {() => void} step */
 export function afterDraw(step) {
-  afterwards.push(step)
+	afterwards.push(step)
 }
 
 /**
@@ -50,23 +54,23 @@ export function afterDraw(step) {
  * @template T @param {string} key @param {() => T} open @param {(value: T) => void} [close] @returns {T}
  */
 export function keep(key, open, close) {
-  let entry = kept.get(key)
-  if (!entry) {
-    const value = open()
-    kept.set(key, (entry = { value, drawing, close: () => close?.(value) }))
-  }
-  entry.drawing = drawing
-  return /** @type {T} */ (entry.value)
+	let entry = kept.get(key)
+	if (!entry) {
+		const value = open()
+		kept.set(key, (entry = { value, drawing, close: () => close?.(value) }))
+	}
+	entry.drawing = drawing
+	return /** @type {T} */ (entry.value)
 }
 
-/** Says something to screen readers. @param {string} text */
+/** @param {string} text */
 export function announce(text) {
-  announcements = [...announcements, h('p', { key: announced++ }, text)].slice(-MAX_ANNOUNCEMENTS)
-  redraw()
+	announcements = [...announcements, h('p', { key: announced++ }, text)].slice(-MAX_ANNOUNCEMENTS)
+	redraw()
 }
 
 /** Announces the text when it differs from that of the last drawing. @param {string} key @param {string} text */
 export function announceChange(key, text) {
-  const last = keep(`announced ${key}`, () => ({ text }))
-  if (last.text !== text) announce((last.text = text))
+	const last = keep(`announced ${key}`, () => ({ text }))
+	if (last.text !== text) announce((last.text = text))
 }

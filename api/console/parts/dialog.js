@@ -9,25 +9,27 @@ const element = () => document.querySelector('dialog')
 
 /** @param {string} title @param {() => Child} describe @param {() => void} [onClose] */
 export function openDialog(title, describe, onClose) {
-  current = { title, describe, onClose }
-  afterDraw(() => element()?.showModal())
-  redraw()
+	current = { title, describe, onClose }
+	afterDraw(() => element()?.showModal())
+	redraw()
 }
 
 function forget() {
-  current?.onClose?.()
-  current = null
-  redraw()
+	current?.onClose?.()
+	current = null
+	redraw()
 }
 
-/** The browser returns the focus to the button that opened it. */
 export function closeDialog() {
-  element()?.close()
-  forget()
+	element()?.close()
+	forget()
 }
 
 export function dialog() {
-  keep('dialog', () => null, forget) // It ends with the frame, as after a 401.
-  const onclose = () => element()?.open || forget()
-  return current && h('dialog', { 'aria-labelledby': 'dialog-title', onclose }, h('h2', { id: 'dialog-title' }, current.title), current.describe())
+	keep('dialog', () => null, forget) // It ends with the frame, as after a 401.
+	const onclose = () => element()?.open || forget()
+	return (
+		current &&
+		h('dialog', { 'aria-labelledby': 'dialog-title', onclose }, h('h2', { id: 'dialog-title' }, current.title), current.describe())
+	)
 }

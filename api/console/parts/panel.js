@@ -6,20 +6,24 @@ import { icon } from './icons.js'
 
 /** The panel takes the focus, and gives it back when it closes. */
 function takeFocus() {
-  const opener = /** @type {HTMLElement | null} */ (document.activeElement)
-  afterDraw(() => document.getElementById('panel-title')?.focus())
-  return opener
+	const opener = /** @type {HTMLElement | null} */ (document.activeElement)
+	afterDraw(() => document.getElementById('panel-title')?.focus())
+	return opener
 }
 
 /** @param {HTMLElement | null} opener */
-const returnFocus = (opener) => document.activeElement === document.body && opener?.focus()
+const returnFocus = opener => document.activeElement === document.body && opener?.focus()
 
 /**
  * @param {string} param The parameter of the URL that opens it. @param {string} title @param {Child} mark Beside the title.
  * @param {Child[]} body
  */
 export function panel(param, title, mark, ...body) {
-  keep(`panel ${title}`, takeFocus, returnFocus)
-  const close = h('a.button.plain', { href: linkWith({ [param]: null }), 'aria-label': 'Close the panel' }, icon('close'))
-  return h('aside.panel', { key: title, 'aria-labelledby': 'panel-title' }, h('header', h('h2', { id: 'panel-title', tabindex: -1 }, title), mark, close), body)
+	keep(`panel ${title}`, takeFocus, returnFocus)
+	const close = h('a.button.plain', { href: linkWith({ [param]: null }), 'aria-label': 'Close the panel' }, icon('close'))
+	return h(
+		'aside.panel', { key: title, 'aria-labelledby': 'panel-title' },
+		h('header', h('h2', { id: 'panel-title', tabindex: -1 }, title), mark, close),
+		body
+	)
 }

@@ -2,7 +2,6 @@
 import { download, h } from '../core/dom.js'
 import { bytes } from '../core/format.js'
 import { indent } from '../core/json.js'
-import { keep } from '../core/view.js'
 import { button } from './widgets.js'
 
 export const MAX_SHOWN_BYTES = 64 * 1024
@@ -10,19 +9,15 @@ export const MAX_SHOWN_BYTES = 64 * 1024
 const MAX_COLOURED_PIECES = 150
 
 /** @param {string} text */
-export const isTooLarge = (text) => text.length > MAX_SHOWN_BYTES / 3 && new Blob([text]).size > MAX_SHOWN_BYTES
+export const isTooLarge = text => text.length > MAX_SHOWN_BYTES / 3 && new Blob([text]).size > MAX_SHOWN_BYTES
 
 /** @param {string} name Of the file, if it is downloaded. @param {string} text */
-export function describeJson(name, text) {
-  if (isTooLarge(text)) return button(`Download ${bytes(new Blob([text]).size)}`, () => download(`${name}.json`, text))
-  const pieces = indent(text)
-  if (pieces.length > MAX_COLOURED_PIECES) return h('pre.json', pieces.map((it) => it.text).join(''))
-  return h('pre.json', pieces.map((it) => (it.kind ? h('span', { class: it.kind }, it.text) : it.text)))
-}
-
-/** The same, but indented only when the text has changed. @param {string} name @param {string} text */
 export function json(name, text) {
-  const last = keep(`json ${name}`, () => ({ text, shape: describeJson(name, text) }))
-  if (last.text !== text) Object.assign(last, { text, shape: describeJson(name, text) })
-  return last.shape
+	if (isTooLarge(text)) return button(`Download ${bytes(new Blob([text]).size)}`, () => download(`${name}.json`, text))
+	const pieces = indent(text)
+	if (pieces.length > MAX_COLOURED_PIECES) return h('pre.json', pieces.map(it => it.text).join(''))
+	return h(
+		'pre.json',
+		pieces.map(it => (it.kind ? h('span', { class: it.kind }, it.text) : it.text))
+	)
 }

@@ -3,105 +3,104 @@ import { h } from '../core/dom.js'
 import { clock, percent } from '../core/format.js'
 import { health } from '../core/health.js'
 import { go, linkTo, linkWith } from '../core/route.js'
-import { announce } from '../core/view.js'
 import { icon } from './icons.js'
 
-/** The fraction of a quota from which the console warns. */
 export const QUOTA_WARNING = 0.85
 
 /** @param {Child} title @param {Child} detail @param {Child[]} tools */
 export const heading = (title, detail, ...tools) =>
-  h('div.heading', h('div', h('h1', { tabindex: -1 }, title), h('p.muted', detail)), h('div.tools', tools))
+	h('div.heading', h('div', h('h1', { tabindex: -1 }, title), h('p.muted', detail)), h('div.tools', tools))
 
 /** @param {string} title @param {Child} tools @param {Child[]} body */
 export const card = (title, tools, ...body) =>
-  h('section.card', { 'data-card': title }, h('header', h('h2', title), h('div.tools', tools)), body)
+	h('section.card', { 'data-card': title }, h('header', h('h2', title), h('div.tools', tools)), body)
 
-/** A part of the panel beside a screen. @param {string} title @param {Child[]} body */
+/** @param {string} title @param {Child[]} body */
 export const section = (title, ...body) => h('section', h('h2', title), body)
 
 /** @param {Child} text */
-export const muted = (text) => h('span.muted', text)
+export const muted = text => h('span.muted', text)
 /** @param {string} tone @param {string} text */
 export const badge = (tone, text) => h('span.badge', { class: tone }, text)
 /** @param {string} tone @param {Child} text */
 export const dot = (tone, text) => h('span.dot', { class: tone }, text)
 /** @param {string} at */
-export const time = (at) => h('time', { datetime: at, title: `${at.slice(0, -1).replace('T', ' ')} UTC` }, clock(at))
+export const time = at => h('time', { datetime: at, title: `${at.slice(0, -1).replace('T', ' ')} UTC` }, clock(at))
 /** @param {string} screen @param {Params} params @param {Child} text */
 export const link = (screen, params, text) => h('a', { href: linkTo(screen, params) }, text)
 /** @param {Child} label @param {() => unknown} onclick */
 export const button = (label, onclick, style = '') => h('button', { type: 'button', class: style, onclick }, label)
 
 /** Names and values; those without a value are left out. @param {[string, Child][]} pairs */
-export const facts = (pairs) =>
-  h('dl', pairs.map(([name, value]) => (value || value === 0) && [h('dt', name), h('dd', value)]))
+export const facts = pairs =>
+	h(
+		'dl',
+		pairs.map(([name, value]) => (value || value === 0) && [h('dt', name), h('dd', value)])
+	)
 
-/** @param {number} fraction */
+/** @param {number | null} fraction */
 export function meter(fraction) {
-  const used = h('rect', { class: fraction > QUOTA_WARNING ? 'warn' : 'info', width: `${Math.min(1, fraction) * 100}%` })
-  return h('span.meter', h('svg', { 'aria-hidden': 'true' }, used), h('span', percent(fraction)))
+	if (fraction === null) return null
+	const used = h('rect', { class: fraction > QUOTA_WARNING ? 'warn' : 'info', width: `${Math.min(1, fraction) * 100}%` })
+	return h('span.meter', h('svg', { 'aria-hidden': 'true' }, used), h('span', percent(fraction)))
 }
 
-/** Links of which one is current. @param {string} style @param {string} label @param {[Child, Params, boolean][]} choices */
+/** @param {string} style @param {string} label @param {[Child, Params, boolean][]} choices */
 export const switcher = (style, label, choices) =>
-  h(
-    'nav',
-    { class: style, 'aria-label': label },
-    choices.map(([text, params, isOn]) => h('a', { href: linkWith(params), 'aria-current': isOn && 'true' }, text)),
-  )
+	h(
+		'nav', { class: style, 'aria-label': label },
+		choices.map(([text, params, isOn]) => h('a', { href: linkWith(params), 'aria-current': isOn && 'true' }, text))
+	)
 
-/** @param {HTMLFormElement} form */
-export const valuesOf = (form) => /** @type {Values} */ (Object.fromEntries(new FormData(form)))
+/** @param {Event} event Of a form. */
+export const valuesOf = ({ currentTarget: form }) =>
+	/** @type {Values} */ (Object.fromEntries(new FormData(/** @type {HTMLFormElement} */ (form))))
 
-/** The handler of a form. @param {(values: Values) => unknown} take */
-export const submitTo = (take) => (/** @type {SubmitEvent} */ event) => {
-  event.preventDefault()
-  take(valuesOf(/** @type {HTMLFormElement} */ (event.target)))
+/** @param {(values: Values) => unknown} take */
+export const submitTo = take => (/** @type {SubmitEvent} */ event) => {
+	event.preventDefault()
+	take(valuesOf(event))
 }
 
 /** @param {Child} label @param {Props} props */
 export const field = (label, props) =>
-  h('label', h('span', label), h('input', { autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false', ...props }))
+	h('label', h('span', label), h('input', { autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false', ...props }))
 
 /** @param {string} label @param {string} name @param {string} value @param {string[][]} options Values with their texts. */
 export const choice = (label, name, value, options) =>
-  h('label', h('span', label), h('select', { name, value }, options.map(([it, text]) => h('option', { value: it }, text))))
+	h(
+		'label', h('span', label),
+		h(
+			'select', { name, value },
+			options.map(([it, text]) => h('option', { value: it }, text))
+		)
+	)
 
 /** A form whose values become parameters of the screen. @param {string} verb @param {Child[]} fields */
 export const filters = (verb, ...fields) =>
-  h('form.filters', { onsubmit: submitTo((values) => go(linkWith({ ...values, cursor: null }))) }, fields, h('button', verb))
+	h('form.filters', { onsubmit: submitTo(values => go(linkWith({ ...values, cursor: null }))) }, fields, h('button', verb))
 
-/** A command with a button that copies it. navigator.clipboard would need a secure context. @param {string} text */
-export function commandLine(text) {
-  /** @param {MouseEvent} event */
-  function onclick(event) {
-    const code = /** @type {Element} */ (event.currentTarget).previousSibling
-    if (code) getSelection()?.selectAllChildren(code)
-    announce(document.execCommand('copy') ? 'Copied' : 'The command is selected')
-  }
-  const copy = h('button.plain', { type: 'button', 'aria-label': 'Copy the command', title: 'Copy', onclick }, icon('copy'))
-  return h('div.command', h('code', text), copy)
-}
+/** @param {string} text */
+export const commandLine = text => h('code.command', text)
 
 /** @param {string} title @param {Child} text @param {string[]} commands Those that would fill the screen. */
 export const empty = (title, text, ...commands) =>
-  h('div.empty', h('p', h('b', title)), text && h('p.muted', text), commands.map(commandLine))
+	h('div.empty', h('p', h('b', title)), text && h('p.muted', text), commands.map(commandLine))
 
 /** @param {string} tone @param {Child} title @param {Child[]} body */
 export const callout = (tone, title, ...body) => h('div.callout', { class: tone }, h('b', title), h('div', body))
 
 /** @param {Child} message */
-export const errorText = (message) => h('p.error', { role: 'alert' }, icon('bad'), h('span', message))
+export const errorText = message => h('p.error', { role: 'alert' }, icon('bad'), h('span', message))
 
 /**
  * The data of a reading, or why there is none. That the node is gone is said once, at the top of the page.
  * @template T @param {Outcome<T>} reading @param {(data: T) => Child} describe
  */
 export function loaded({ data, failure }, describe) {
-  const isExplained = data !== undefined && (failure?.status === 0 || health.state !== 'live')
-  return [
-    failure && !isExplained && errorText([failure.message, failure.type && muted(` (${failure.status} ${failure.type})`)]),
-    data === undefined ? !failure && h('p.loading', 'Loading…') : describe(data),
-  ]
+	const isExplained = data !== undefined && (failure?.status === 0 || health.state !== 'live')
+	return [
+		failure && !isExplained && errorText([failure.message, failure.type && muted(` (${failure.status} ${failure.type})`)]),
+		data === undefined ? !failure && h('p.loading', 'Loading…') : describe(data)
+	]
 }

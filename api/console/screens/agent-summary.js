@@ -1,95 +1,118 @@
 // Why an agent's tasks wait, its failures by type of error, and its workers.
-import { ago, card, clock, columns, count, dot, empty, h, icon, isUnsupported, linkWith, list, loaded, muted, number, pathIn, read, readPage, shares, shorten, since, steadyUnderPointer, table } from '../kit.js'
+import {
+	ago, card, clock, columns, count, dot, empty, h, icon, isUnsupported, linkWith, list, loaded, muted, number,
+	pathIn, read, readPage, shares, shorten, since, steadyUnderPointer, sum, table
+} from '../kit.js'
 import { limitButton, resumeButton } from '../actions/agent.js'
 import { bulkButton } from '../actions/bulk.js'
 import { reasonOf } from './task-words.js'
 
+/** @param {string} task @param {Child} text */
+const opener = (task, text) => h('a.strong', { href: linkWith({ task }), title: `Open the task ${task}` }, text)
 const incomplete = () => h('footer', muted('Only 10\u202f000 tasks were examined, so the numbers are lower bounds.'))
 
 /** @param {string} ns @param {Agent} agent @param {string} reason */
 function remedy(ns, agent, reason) {
-  if (reason === 'paused') return resumeButton(ns, agent, 'link')
-  return (reason === 'max-running' || reason === 'rate') && limitButton(ns, agent, 'Raise the limit…', 'link')
+	if (reason === 'paused') return resumeButton(ns, agent, 'link')
+	return (reason === 'max-running' || reason === 'rate') && limitButton(ns, agent, 'Raise the limit…', 'link')
 }
 
 /** @param {Route} route @param {Agent} agent @param {Reading<Summary>} reading */
 function waitingCard({ ns, params }, agent, reading) {
-  const title = 'Why tasks wait'
-  const id = (/** @type {WaitingGroup} */ it) => it.reason
-  const { rows, news } = steadyUnderPointer(title, reading.data?.waiting.items ?? [], id, reading.changes)
-  const explain = (/** @type {string} */ reason) =>
-    agent.manual && reason === 'no-worker' ? 'A person has to decide.' : reasonOf(reason).explanation
-  const groups = () => [
-    h('div.strip', shares(rows.map((it) => ({ tone: reasonOf(it.reason).tone, value: it.count })))),
-    table(rows, {
-      id,
-      selected: rows.find((it) => it.oldest.id === params.task)?.reason,
-      columns: [
-        ['Reason', (it) => h('a.strong', { href: linkWith({ task: it.oldest.id }), title: 'Open the oldest task' }, dot(reasonOf(it.reason).tone, reasonOf(it.reason).name)), 'short'],
-        ['Tasks', (it) => h('b', number(it.count)), 'number'],
-        ['Cause', (it) => [muted(explain(it.reason)), ' ', remedy(ns, agent, it.reason)], 'wide'],
-        ['Longest wait', (it) => (it.reason === 'scheduled' && it.until ? `first at ${clock(it.until)}` : since(it.oldest.since)), 'number'],
-      ],
-    }),
-  ]
-  return card(title, news, loaded(reading, ({ waiting }) => [rows.length > 0 ? groups() : h('p.loading', 'No task waits.'), !waiting.complete && incomplete()]))
+	const title = 'Why tasks wait'
+	const id = (/** @type {WaitingGroup} */ it) => it.reason
+	const { rows, news } = steadyUnderPointer(
+		title,
+		reading.data?.waiting.items.toSorted((a, b) => b.count - a.count) ?? [],
+		id, reading.changes
+	)
+	const explain = (/** @type {string} */ reason) =>
+		agent.manual && reason === 'no-worker' ? 'A person has to decide.' : reasonOf(reason).explanation
+	const groups = () => [
+		h('div.strip', shares(rows.map(it => ({ tone: reasonOf(it.reason).tone, value: it.count })))),
+		table(rows, {
+			id,
+			selected: rows.find(it => it.oldest.id === params.task)?.reason,
+			columns: [
+				['Reason', it => opener(it.oldest.id, dot(reasonOf(it.reason).tone, reasonOf(it.reason).name)), 'short'],
+				['Tasks', it => h('b', number(it.count)), 'number'],
+				['Cause', it => [muted(explain(it.reason)), ' ', remedy(ns, agent, it.reason)], 'wide'],
+				['Longest wait', it => (it.reason === 'scheduled' && it.until ? `first at ${clock(it.until)}` : since(it.oldest.since)), 'number']
+			]
+		})
+	]
+	return card(
+		title, news,
+		loaded(reading, ({ waiting }) => [rows.length > 0 ? groups() : h('p.loading', 'No task waits.'), !waiting.complete && incomplete()])
+	)
 }
 
 /** @param {Route} route @param {Agent} agent @param {number} revision Of the agent. @param {Reading<Summary>} reading */
 function failuresCard({ ns, params }, agent, revision, reading) {
-  const title = 'Failures'
-  const id = (/** @type {FailureGroup} */ it) => it.type ?? ''
-  const { rows, news } = steadyUnderPointer(title, reading.data?.failures.items ?? [], id, reading.changes)
-  const failed = /** @type {const} */ ({ kind: 'retry', status: 'failed' })
-  const open = rows.find((it) => it.newest.id === params.task)
-  const groups = (/** @type {Summary} */ summary) =>
-    table(rows, {
-      id,
-      selected: open && id(open),
-      columns: [
-        [
-          'Error, with its newest message',
-          (it) => [h('a.strong', { href: linkWith({ task: it.newest.id }), title: 'Open the newest task' }, it.type ?? 'No type'), h('code.detail', shorten(it.newest.message ?? '', 160))],
-        ],
-        ['Tasks', (it) => h('b', number(it.count)), 'number'],
-        ['Last 20 min', (it) => columns(it.per_minute, `${count(it.per_minute.reduce((a, b) => a + b, 0), 'failure')} in the last 20 minutes`), 'short'],
-        ['Newest', (it) => ago(it.newest.ended_at), 'number'],
-        [
-          'Action',
-          (it) => {
-            const selection = { ...failed, error: id(it), total: it.count, revision: summary.revision, isPartial: !summary.failures.complete }
-            return bulkButton(ns, agent, selection, [icon('retry'), `Retry ${number(it.count)}…`])
-          },
-          'action',
-        ],
-      ],
-    })
-  return card(
-    title,
-    [news, bulkButton(ns, agent, { ...failed, total: agent.failed, revision }, `Retry all ${number(agent.failed)}…`, 'link')],
-    loaded(reading, (summary) => [rows.length > 0 ? groups(summary) : h('p.loading', 'No task has failed.'), !summary.failures.complete && incomplete()]),
-  )
+	const title = 'Failures'
+	const id = (/** @type {FailureGroup} */ it) => it.type ?? ''
+	const { rows, news } = steadyUnderPointer(title, reading.data?.failures.items ?? [], id, reading.changes)
+	const failed = /** @type {const} */ ({ kind: 'retry', status: 'failed' })
+	const open = rows.find(it => it.newest.id === params.task)
+	const groups = (/** @type {Summary} */ summary) =>
+		table(rows, {
+			id,
+			selected: open && id(open),
+			columns: [
+				[
+					'Error, with its newest message',
+					it => [opener(it.newest.id, it.type ?? 'No type'), h('code.detail', shorten(it.newest.message ?? '', 160))]
+				],
+				['Tasks', it => h('b', number(it.count)), 'number'],
+				['Last 20 min', it => columns(it.per_minute, `${count(sum(it.per_minute), 'failure')} in the last 20 minutes`), 'short'],
+				['Newest', it => ago(it.newest.ended_at), 'number'],
+				[
+					'Action',
+					it => {
+						const selection = {
+							...failed,
+							error: id(it),
+							total: it.count,
+							revision: summary.revision,
+							isPartial: !summary.failures.complete
+						}
+						return bulkButton(ns, agent, selection, [icon('retry'), `Retry ${number(it.count)}…`])
+					},
+					'action'
+				]
+			]
+		})
+	return card(
+		title,
+		[news, bulkButton(ns, agent, { ...failed, total: agent.failed, revision }, `Retry all ${number(agent.failed)}…`, 'link')],
+		loaded(reading, summary => [
+			rows.length > 0 ? groups(summary) : h('p.loading', 'No task has failed.'),
+			!summary.failures.complete && incomplete()
+		])
+	)
 }
 
 /** @param {Route} route @param {Agent} agent */
 function workersCard({ ns, params }, { id }) {
-  /** @type {List<Instance>} */
-  const reading = readPage(pathIn(ns, 'agents', id, 'instances'), { order: 'asc', cursor: params.cursor })
-  return list('Workers', reading, {
-    id: (it) => it.id,
-    columns: [
-      ['Instance', (it) => dot('good', h('code', it.id))],
-      ['Metadata', (it) => muted(Object.entries(it.metadata).map((pair) => pair.join(' ')).join(' · '))],
-      ['Running', (it) => it.running ?? '–', 'number'],
-      ['Up for', (it) => since(it.created_at), 'number'],
-    ],
-    none: empty('No worker is alive', 'Start one with a client library, for example in TypeScript:', `hf.worker('${id}', async (task) => { /* ... */ })`),
-  })
+	const reading = readPage('instances', { order: 'asc', cursor: params.cursor }, pathIn(ns, 'agents', id))
+	return list('Workers', reading, {
+		id: it => it.id,
+		columns: [
+			['Instance', it => dot('good', h('code', it.id))],
+			['Metadata', it => muted(Object.entries(it.metadata).map(([name, value], i) => `${i ? ' · ' : ''}${name} ${value}`))],
+			['Running', it => it.running ?? '–', 'number'],
+			['Up for', it => since(it.created_at), 'number']
+		],
+		none: empty('No worker is alive', 'Start one with a client library:', `hf.worker('${id}', handler)`)
+	})
 }
 
 /** @param {Route} route @param {Agent} agent @param {number} revision At which the agent was read. */
 export function agentSummary(route, agent, revision) {
-  /** @type {Reading<Summary>} */
-  const summary = read(pathIn(route.ns, 'agents', agent.id, 'summary'))
-  return [!isUnsupported(summary) && [waitingCard(route, agent, summary), failuresCard(route, agent, revision, summary)], workersCard(route, agent)]
+	/** @type {Reading<Summary>} */
+	const summary = read(pathIn(route.ns, 'agents', agent.id, 'summary'))
+	return [
+		!isUnsupported(summary) && [waitingCard(route, agent, summary), failuresCard(route, agent, revision, summary)],
+		workersCard(route, agent)
+	]
 }

@@ -1,5 +1,8 @@
 // What needs attention, each with its remedy.
-import { QUOTA_WARNING, ago, card, count, duration, h, health, icon, isAhead, isUnsupported, link, loaded, now, percent, readPage, sentence, steadyUnderPointer } from '../kit.js'
+import {
+	QUOTA_WARNING, ago, card, count, h, health, icon, isAhead, isUnsupported, link, loaded, percent, readPage,
+	roughly, sentence, steadyUnderPointer
+} from '../kit.js'
 import { quotaButton, quotasOf } from '../actions/cluster.js'
 import { consoleLink, isSilent } from './members.js'
 
@@ -10,64 +13,65 @@ const QUOTA_NOUNS = { max_bytes: '', max_tasks: ' unfinished tasks', max_answer_
 
 /** @param {Cluster} cluster @returns {Concern[]} */
 function ofCluster(cluster) {
-  const { name, members, warnings } = cluster
-  const silent = health.state === 'stale' ? members.filter((it) => isSilent(it, cluster)) : []
-  const others = warnings.filter((text) => !silent.some((it) => text.startsWith(`${it.name} has not been heard`)))
-  return [
-    ...silent.map((it) => ({
-      id: it.name,
-      tone: /** @type {const} */ ('bad'),
-      text: [h('b', it.name), ` has not been heard${it.last_contact_ms ? ` for ${duration(it.last_contact_ms)}` : ''}. Start it. If it runs, ${name} is cut off, and the cluster may be working.`],
-      remedy: consoleLink(it),
-    })),
-    ...others.map((text) => ({ id: text.replace(/\b\d+/g, ''), tone: /** @type {const} */ ('warn'), text: sentence(text) })),
-  ]
+	const { name, members, warnings } = cluster
+	const silent = health.state === 'stale' ? members.filter(it => isSilent(it, cluster)) : []
+	const others = warnings.filter(text => !silent.some(it => text.startsWith(`${it.name} has not been heard`)))
+	const advice = ` is not heard. Start it. If it runs, ${name} is cut off, and the cluster may be working.`
+	return [
+		...silent.map(it => ({ id: it.name, tone: 'bad', text: [h('b', it.name), advice], remedy: consoleLink(it) })),
+		...others.map(text => ({ id: text.replace(/\b\d+/g, ''), tone: 'warn', text: sentence(text) }))
+	]
 }
 
 /** @param {RankedAgent} agent @returns {Concern[]} */
 function ofWaiting({ namespace: ns, id, instances, queued, oldest_wait_ms, paused_until }) {
-  if (instances > 0 || isAhead(paused_until)) return []
-  const text = [h('b', `${ns} / ${id}`), ` has no worker. ${count(queued, 'task waits', 'tasks wait')}, the oldest for ${duration(oldest_wait_ms ?? 0)}.`]
-  return [{ id: `wait ${ns} ${id}`, tone: 'bad', text, remedy: link('agents', { ns, id }, 'Open the agent') }]
+	if (instances > 0 || isAhead(paused_until)) return []
+	const text = [
+		h('b', `${ns} / ${id}`),
+		` has no worker. ${count(queued, 'task waits', 'tasks wait')}, the oldest for ${roughly(oldest_wait_ms ?? 0)}.`
+	]
+	return [{ id: `wait ${ns} ${id}`, tone: 'bad', text, remedy: link('agents', { ns, id }, 'Open the agent') }]
 }
 
 /** @param {RankedAgent} agent @returns {Concern[]} */
 function ofFailing({ namespace: ns, id, failed, last_failed_at }) {
-  if (!failed || !last_failed_at || now() - Date.parse(last_failed_at) > NEW_FAILURE_MS) return []
-  const text = [h('b', `${ns} / ${id}`), ` has ${count(failed, 'failed task')}. The last one failed ${ago(last_failed_at)}.`]
-  return [{ id: `failure ${ns} ${id}`, tone: 'warn', text, remedy: link('agents', { ns, id }, 'See the failures') }]
+	if (!failed || !last_failed_at || Date.now() - Date.parse(last_failed_at) > NEW_FAILURE_MS) return []
+	const text = [h('b', `${ns} / ${id}`), ` has ${count(failed, 'failed task')}. The last one failed ${ago(last_failed_at)}.`]
+	return [{ id: `failure ${ns} ${id}`, tone: 'warn', text, remedy: link('agents', { ns, id }, 'See the failures') }]
 }
 
 /** @param {Namespace} namespace @param {Cluster | undefined} cluster @returns {Concern[]} */
 const ofQuotas = (namespace, cluster) =>
-  quotasOf(namespace).flatMap(({ name, fraction, limit, format }) => {
-    if (fraction === null || fraction <= QUOTA_WARNING) return []
-    const use = ` uses ${percent(fraction)} of its ${format(limit ?? 0)}${QUOTA_NOUNS[name]}. At the quota, its writes are refused.`
-    const remedy = quotaButton(namespace, cluster, 'Change the quota', 'link')
-    return [{ id: `${name} ${namespace.name}`, tone: fraction < 1 ? 'warn' : 'bad', text: [h('b', namespace.name), use], remedy }]
-  })
+	quotasOf(namespace).flatMap(({ name, fraction, limit, format }) => {
+		if (fraction === null || fraction <= QUOTA_WARNING) return []
+		const use = ` uses ${percent(fraction)} of its ${format(limit ?? 0)}${QUOTA_NOUNS[name]}. At the quota, its writes are refused.`
+		const remedy = quotaButton(namespace, cluster, 'Change the quota', 'link')
+		return [{ id: `${name} ${namespace.name}`, tone: fraction < 1 ? 'warn' : 'bad', text: [h('b', namespace.name), use], remedy }]
+	})
 
-/** @param {Concern[]} concerns @param {string} id @param {Child} remedy @returns {Concern[]} */
-function firstFew(concerns, id, remedy) {
-  if (concerns.length <= MAX_OF_A_KIND) return concerns
-  return [...concerns.slice(0, MAX_OF_A_KIND), { id, tone: 'warn', text: `At least ${concerns.length - MAX_OF_A_KIND} more ${id}.`, remedy }]
-}
+/** @param {Concern[]} all @param {string} id @returns {Concern[]} */
+const firstFew = (all, id) =>
+	all.length > MAX_OF_A_KIND
+		? [...all.slice(0, MAX_OF_A_KIND), { id, tone: 'warn', text: `At least ${all.length - MAX_OF_A_KIND} more ${id}.` }]
+		: all
 
-/** Nothing if all is well. @param {Cluster | undefined} cluster */
+/** @param {Cluster | undefined} cluster */
 export function attentionCard(cluster) {
-  /** @type {List<RankedAgent>[]} */
-  const [waiting, failing] = ['wait', 'failure'].map((sort) => readPage('v1/agents', { sort, limit: 100 }))
-  /** @type {List<Namespace>} */
-  const fullest = readPage('v1/namespaces', { sort: 'quota', limit: 20 })
-  const concerns = [
-    ...(cluster ? ofCluster(cluster) : []),
-    ...firstFew(waiting.data?.items.flatMap(ofWaiting) ?? [], 'without a worker', h('code', 'holdfast agent list --all-namespaces')),
-    ...firstFew(failing.data?.items.flatMap(ofFailing) ?? [], 'with new failures', h('code', 'holdfast agent list --all-namespaces --sort failure')),
-    ...firstFew(fullest.data?.items.flatMap((it) => ofQuotas(it, cluster)) ?? [], 'near a quota', link('namespaces', { sort: 'quota' }, 'See all')),
-  ]
-  const title = health.state === 'stale' ? 'What to do' : 'Needs attention'
-  const { rows, news } = steadyUnderPointer(title, concerns, (it) => it.id, fullest.changes)
-  const broken = [waiting, failing, fullest].find((it) => it.failure && !isUnsupported(it) && health.state === 'live')
-  const row = (/** @type {Concern} */ { id, tone, text, remedy }) => h('li', { key: id, class: tone }, icon(tone), h('p', text), remedy)
-  return (rows.length > 0 || broken) && card(title, news, broken && loaded({ failure: broken.failure }, () => null), h('ul.concerns', rows.map(row)))
+	const [waiting, failing] = ['wait', 'failure'].map(sort => readPage('agents', { sort, limit: 100 }))
+	const fullest = readPage('namespaces', { sort: 'quota', limit: 20 })
+	const concerns = [
+		...(cluster ? ofCluster(cluster) : []),
+		...firstFew(waiting.data?.items.flatMap(ofWaiting) ?? [], 'without a worker'),
+		...firstFew(failing.data?.items.flatMap(ofFailing) ?? [], 'with new failures'),
+		...firstFew(fullest.data?.items.flatMap(it => ofQuotas(it, cluster)) ?? [], 'near a quota')
+	]
+	const title = health.state === 'stale' ? 'What to do' : 'Needs attention'
+	const { rows, news } = steadyUnderPointer(title, concerns, it => it.id, fullest.changes)
+	const broken = [waiting, failing, fullest].find(it => it.failure && !isUnsupported(it) && health.state === 'live')
+	const row = (/** @type {Concern} */ { id, tone, text, remedy }) =>
+		h('li', { key: id, class: tone }, icon(tone === 'bad' ? tone : 'warn'), h('p', text), remedy)
+	return (
+		(rows.length > 0 || broken) &&
+		card(title, news, broken && loaded({ failure: broken.failure }, () => null), h('ul.concerns', rows.map(row)))
+	)
 }

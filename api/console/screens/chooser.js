@@ -1,58 +1,57 @@
 // Chooses the namespace: by prefix from the node, or among those that the token names.
-import { button, closeDialog, field, go, h, icon, linkTo, loaded, may, openDialog, ownNamespaces, readPage, redraw, submitTo } from '../kit.js'
+import {
+	button, closeDialog, field, go, h, icon, linkTo, loaded, may, openDialog, ownNamespaces, readPage, redraw,
+	submitTo, valuesOf
+} from '../kit.js'
 
 const MAX_OFFERS = 10
-const TYPING_MS = 150
 
 /** @param {string} prefix @returns {Outcome<Page<{ name: string }>>} */
 function offers(prefix) {
-  if (may('monitor')) return readPage('v1/namespaces', { prefix, order: 'asc', limit: MAX_OFFERS })
-  return { data: { items: ownNamespaces().filter((it) => it.startsWith(prefix)).map((name) => ({ name })) } }
+	if (may('monitor')) return readPage('namespaces', { prefix, order: 'asc', limit: MAX_OFFERS })
+	return {
+		data: {
+			items: ownNamespaces()
+				.filter(it => it.startsWith(prefix))
+				.map(name => ({ name }))
+		}
+	}
 }
 
 /** @param {string} screen */
 function open(screen) {
-  let prefix = ''
-  let timer = 0
+	let prefix = ''
 
-  /** @param {Event} event */
-  function oninput({ target }) {
-    clearTimeout(timer)
-    timer = setTimeout(() => {
-      prefix = /** @type {HTMLInputElement} */ (target).value.trim().toLowerCase()
-      redraw()
-    }, TYPING_MS)
-  }
+	/** @param {Event} event */
+	function oninput(event) {
+		prefix = valuesOf(event).name.trim().toLowerCase()
+		redraw()
+	}
 
-  /** @param {Values} values */
-  function submit(values) {
-    const typed = values.name.trim().toLowerCase()
-    const first = typed === prefix && document.querySelector('.offers a')?.textContent
-    closeDialog()
-    if (first || typed) go(linkTo(screen, { ns: first || typed }))
-  }
+	function submit() {
+		const name = offers(prefix).data?.items[0]?.name ?? prefix
+		closeDialog()
+		if (name) go(linkTo(screen, { ns: name }))
+	}
 
-  const offer = (/** @type {{ name: string }} */ { name }) =>
-    h('li', { key: name }, h('a', { href: linkTo(screen, { ns: name }), onclick: closeDialog }, name))
+	const offer = (/** @type {{ name: string }} */ { name }) =>
+		h('li', { key: name }, h('a', { href: linkTo(screen, { ns: name }), onclick: closeDialog }, name))
 
-  openDialog('Choose a namespace', () =>
-    h(
-      'form',
-      { onsubmit: submitTo(submit) },
-      field('Name, or its beginning', { name: 'name', oninput }),
-      loaded(offers(prefix), ({ items, next_cursor }) => [
-        items.length > 0 ? h('ul.offers', items.map(offer)) : h('p.muted', may('monitor') ? 'No namespace begins with that.' : 'Type the whole name. Searching needs the right monitor.'),
-        next_cursor && h('p.muted', 'There are more. Type to narrow the list.'),
-      ]),
-      h('div.tools', button('Close', closeDialog), h('button.primary', 'Open')),
-    ),
-  )
+	openDialog('Choose a namespace', () =>
+		h(
+			'form', { oninput, onsubmit: submitTo(submit) }, field('Name, or its beginning', { name: 'name' }),
+			loaded(offers(prefix), ({ items, next_cursor }) => [
+				items.length > 0 ? h('ul.offers', items.map(offer)) : h('p.muted', may('monitor') ? 'No match.' : 'Type the whole name.'),
+				next_cursor && h('p.muted', 'There are more. Type to narrow the list.')
+			]),
+			h('div.tools', button('Close', closeDialog), h('button.primary', 'Open'))
+		)
+	)
 }
 
 /** @param {string} ns @param {string} screen To open in the chosen namespace. */
 export const chooser = (ns, screen) =>
-  h(
-    'div.chooser',
-    h('p', { 'aria-hidden': 'true' }, 'Namespace'),
-    button([h('span.unseen', 'Namespace: '), h('span', ns), icon('down')], () => open(screen)),
-  )
+	h(
+		'div.chooser', h('p', { 'aria-hidden': 'true' }, 'Namespace'),
+		button([h('span.unseen', 'Namespace: '), h('span', ns), icon('down')], () => open(screen))
+	)

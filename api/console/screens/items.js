@@ -1,85 +1,91 @@
 // The keys of a namespace by prefix, and one value.
-import { MAX_SHOWN_BYTES, ago, asFailure, button, bytes, callout, command, commandLine, connected, download, empty, errorText, facts, field, filters, get, grants, h, heading, json, keep, linkWith, list, loaded, may, number, panel, pathIn, readPage, readWith, redraw, section, until } from '../kit.js'
+import {
+	MAX_SHOWN_BYTES, ago, asFailure, button, bytes, command, commandLine, connected, download, empty, errorText,
+	expiry, facts, field, filters, get, grants, h, heading, json, keep, linkWith, list, loaded, may, number, panel,
+	pathIn, readPage, readWith, redraw, section
+} from '../kit.js'
 import { deleteItemButton } from '../actions/data.js'
 
 /** @param {Item} item */
-const isJson = (item) => item.content_type === 'application/json'
+const isJson = item => item.content_type === 'application/json'
 
 /** The row of an item without its value, which may be large: a key is the first of all that begin with it. @param {string} ns @param {string} key */
 export function readItem(ns, key) {
-  /** @type {List<Item>} */
-  const reading = readPage(pathIn(ns, 'items'), { prefix: key, limit: 1 })
-  return { reading, item: reading.data?.items.find((it) => it.key === key) }
+	const reading = readPage('items', { prefix: key, limit: 1 }, pathIn(ns))
+	return { reading, item: reading.data?.items.find(it => it.key === key) }
 }
 
 /** @param {string} path @param {Item} item */
 function downloadButton(path, item) {
-  const state = keep(`download ${path}`, () => ({ error: '' }))
-  async function save() {
-    try {
-      download(item.key.split('/').pop() || 'item', await connected((await get(path)).arrayBuffer()))
-      state.error = ''
-    } catch (error) {
-      state.error = asFailure(error).message
-    }
-    redraw()
-  }
-  return [button(`Download ${bytes(item.size_bytes)}`, save), state.error && errorText(state.error)]
+	const state = keep(`download ${path}`, () => ({ error: '' }))
+	async function save() {
+		try {
+			download(item.key.split('/').pop() || 'item', await connected((await get(path)).arrayBuffer()))
+			state.error = ''
+		} catch (error) {
+			state.error = asFailure(error).message
+		}
+		redraw()
+	}
+	return [button(`Download ${bytes(item.size_bytes)}`, save), state.error && errorText(state.error)]
 }
 
 /** @param {string} ns @param {Item} item */
 function value(ns, item) {
-  const path = pathIn(ns, 'items', item.key)
-  if (!isJson(item) || item.size_bytes > MAX_SHOWN_BYTES) return downloadButton(path, item)
-  const reading = readWith(path, async () => {
-    const response = await get(path)
-    return [await connected(response.text()), response]
-  })
-  return loaded(reading, (text) => json(item.key, text))
+	const path = pathIn(ns, 'items', item.key)
+	if (!isJson(item) || item.size_bytes > MAX_SHOWN_BYTES) return downloadButton(path, item)
+	const reading = readWith(path, async () => {
+		const response = await get(path)
+		return [await connected(response.text()), response]
+	})
+	return loaded(reading, text => json(item.key, text))
 }
 
 /** @param {string} ns @param {string} key */
 function itemPanel(ns, key) {
-  const { reading, item } = readItem(ns, key)
-  const body = (/** @type {Item} */ item) => [
-    h(
-      'section',
-      facts([
-        ['Size', `${bytes(item.size_bytes)} of ${isJson(item) ? 'JSON' : 'bytes'}`],
-        ['Revision', number(item.revision)],
-        ['User', item.user_id],
-        ['Created', ago(item.created_at)],
-        ['Updated', ago(item.updated_at)],
-        ['Expires', item.expires_at ? `in ${until(item.expires_at)}` : 'never'],
-      ]),
-      deleteItemButton(ns, item),
-    ),
-    section('Value', value(ns, item)),
-    section('On the command line', commandLine(command(ns, 'get', [key]))),
-  ]
-  const absent = h('section', callout('grey', 'This item does not exist', 'It was deleted, has expired, or was never written.'))
-  return panel('key', key, null, loaded(reading, () => (item ? body(item) : absent)))
+	const { reading, item } = readItem(ns, key)
+	const body = (/** @type {Item} */ item) => [
+		h(
+			'section',
+			facts([
+				['Size', `${bytes(item.size_bytes)} of ${isJson(item) ? 'JSON' : 'bytes'}`],
+				['Revision', number(item.revision)],
+				['User', item.user_id],
+				['Updated', ago(item.updated_at)],
+				['Expires', expiry(item)]
+			]),
+			deleteItemButton(ns, item)
+		),
+		section('Value', value(ns, item)),
+		section('On the command line', commandLine(command(ns, 'get', [key])))
+	]
+	const absent = h('section', 'This item does not exist.')
+	return panel(
+		'key', key, null, loaded(reading, () => (item ? body(item) : absent))
+	)
 }
 
 /** @param {Route} route */
 export function itemsScreen({ ns, params }) {
-  const { key, cursor, prefix = may(`read:${ns}`) ? '' : grants().find((it) => it.ns === ns && it.prefix)?.prefix } = params
-  /** @type {List<Item>} */
-  const reading = readPage(pathIn(ns, 'items'), { prefix, cursor })
-  const main = [
-    heading('Items', 'An item is a key with a value: shared state, a lock or a counter.'),
-    filters('Search', field('Key begins with', { name: 'prefix', value: prefix })),
-    list('By key', reading, {
-      id: (it) => it.key,
-      selected: key,
-      columns: [
-        ['Key', (it) => h('a', { href: linkWith({ key: it.key }) }, h('code', it.key))],
-        ['Size', (it) => bytes(it.size_bytes), 'number'],
-        ['Updated', (it) => ago(it.updated_at), 'number'],
-        ['Expires', (it) => (it.expires_at ? `in ${until(it.expires_at)}` : 'never'), 'number'],
-      ],
-      none: empty(prefix ? 'No key begins with that' : `${ns} has no items yet`, 'To store one:', command(ns, 'put', [`${prefix ?? ''}greeting`, '"hello"'])),
-    }),
-  ]
-  return { main, panel: key && itemPanel(ns, key) }
+	const { key, cursor, prefix = may(`read:${ns}`) ? '' : grants().find(it => it.ns === ns && it.prefix)?.prefix } = params
+	const reading = readPage('items', { prefix, cursor }, pathIn(ns))
+	const main = [
+		heading('Items', ''),
+		filters('Search', field('Key begins with', { name: 'prefix', value: prefix })),
+		list('By key', reading, {
+			id: it => it.key,
+			selected: key,
+			columns: [
+				['Key', it => h('a', { href: linkWith({ key: it.key }) }, h('code', it.key))],
+				['Size', it => bytes(it.size_bytes), 'number'],
+				['Updated', it => ago(it.updated_at), 'number'],
+				['Expires', expiry, 'number']
+			],
+			none: empty(
+				prefix ? 'No key begins with that' : `${ns} has no items yet`,
+				'To store one:', command(ns, 'put', [`${prefix ?? ''}greeting`, '"hello"'])
+			)
+		})
+	]
+	return { main, panel: key && itemPanel(ns, key) }
 }

@@ -1,50 +1,48 @@
 // The members, as the node that serves the page sees them.
-import { badge, bytes, capital, card, count, dot, duration, h, loaded, muted, number, percent, table } from '../kit.js'
+import { badge, bytes, capital, card, count, dot, duration, h, loaded, muted, number, table } from '../kit.js'
 import { drainButton } from '../actions/cluster.js'
 
 const SILENCE_MS = 2000
 
 /** @param {Member} member @param {Cluster} cluster */
 export const isSilent = ({ name, healthy, last_contact_ms }, cluster) =>
-  name !== cluster.name && !healthy && (last_contact_ms ?? Infinity) > SILENCE_MS
+	name !== cluster.name && !healthy && (last_contact_ms ?? Infinity) > SILENCE_MS
 
-/** The same view on another member. @param {Member} member */
+/** @param {Member} member */
 export const consoleLink = ({ name, api_address }) =>
-  /^[\w.:[\]-]+$/.test(api_address ?? '') &&
-  h('a', { href: `${location.protocol}//${api_address}/ui/${location.hash}` }, `Try the console of ${name}`)
+	/^[\w.:[\]-]+$/.test(api_address ?? '') &&
+	h('a', { href: `${location.protocol}//${api_address}/ui/${location.hash}` }, `Try the console of ${name}`)
 
 /** @param {Member} member @param {Cluster} cluster */
 function stateOf(member, cluster) {
-  const { receiving } = member
-  if (isSilent(member, cluster)) return dot('bad', 'Not heard')
-  if (receiving) return dot('warn', `Receiving, ${percent(receiving.bytes / (receiving.total_bytes || 1))}`)
-  if (member.needs_state) return dot('warn', 'Needs the state')
-  if (!member.healthy) return dot('warn', 'Not healthy')
-  return member.drained ? dot('warn', 'Drained') : dot('good', 'Healthy')
+	if (isSilent(member, cluster)) return dot('bad', 'Not heard')
+	if (member.needs_state) return dot('warn', 'Needs the state')
+	if (!member.healthy) return dot('warn', 'Not healthy')
+	return member.drained ? dot('warn', 'Drained') : dot('good', 'Healthy')
 }
 
 /** @param {Cluster} cluster */
 function membersTable(cluster) {
-  const heard = (/** @type {Member} */ it) =>
-    it.name === cluster.name ? muted('this node') : it.last_contact_ms === null ? 'never' : `${duration(it.last_contact_ms)} ago`
-  return table(cluster.members, {
-    id: (it) => it.id,
-    columns: [
-      ['Name', (it) => [h('b', it.name), it.zone && muted(` · ${it.zone}`), h('code.detail', it.api_address)]],
-      ['Role', (it) => (it.name === cluster.leader ? badge('info', 'Leader') : badge('', capital(it.role)))],
-      ['State', (it) => stateOf(it, cluster), 'short'],
-      ['Behind', (it) => (isSilent(it, cluster) ? '–' : count(it.lag, 'entry', 'entries')), 'number'],
-      ['Heard', heard, 'number'],
-      ['Free disk', (it) => (it.free_disk_bytes === null || isSilent(it, cluster) ? '–' : bytes(it.free_disk_bytes)), 'number'],
-      ['Action', (it) => it.role === 'voter' && drainButton(it, cluster), 'action'],
-    ],
-  })
+	const heard = (/** @type {Member} */ it) =>
+		it.name === cluster.name ? muted('this node') : it.last_contact_ms === null ? 'never' : `${duration(it.last_contact_ms)} ago`
+	return table(cluster.members, {
+		id: it => it.id,
+		columns: [
+			['Name', it => [h('b', it.name), it.zone && muted(` · ${it.zone}`), h('code.detail', it.api_address)]],
+			['Role', it => (it.name === cluster.leader ? badge('info', 'Leader') : badge('', capital(it.role)))],
+			['State', it => stateOf(it, cluster), 'short'],
+			['Behind', it => (isSilent(it, cluster) ? '–' : count(it.lag, 'entry', 'entries')), 'number'],
+			['Heard', heard, 'number'],
+			['Free disk', it => (it.free_disk_bytes === null || isSilent(it, cluster) ? '–' : bytes(it.free_disk_bytes)), 'number'],
+			['Action', it => it.role === 'voter' && drainButton(it, cluster), 'action']
+		]
+	})
 }
 
 /** @param {Reading<Cluster>} reading */
 export function membersCard(reading) {
-  const cluster = reading.data
-  const versions = [...new Set(cluster?.members.flatMap((it) => it.version ?? []))].join(', ')
-  const about = cluster && muted(`version ${versions} · term ${number(cluster.term)} · revision ${number(cluster.revision)}`)
-  return card('Members', about, loaded(reading, membersTable))
+	const cluster = reading.data
+	const versions = [...new Set(cluster?.members.flatMap(it => it.version ?? []))].join(', ')
+	const about = cluster && muted(`version ${versions} · term ${number(cluster.term)} · revision ${number(cluster.revision)}`)
+	return card('Members', about, loaded(reading, membersTable))
 }

@@ -1,95 +1,90 @@
 // The state of the cluster in one sentence, and the cards below it.
-import { announceChange, bytes, card, count, duration, empty, h, heading, health, icon, isUnsupported, link, loaded, meter, muted, number, read, readPage, steadyUnderPointer, switcher, table } from '../kit.js'
+import {
+	announceChange, bytes, card, count, empty, h, heading, health, icon, isUnsupported, link, loaded, meter, muted,
+	number, read, readPage, steadyUnderPointer, switcher, table
+} from '../kit.js'
 import { quotasOf } from '../actions/cluster.js'
 import { attentionCard } from './attention.js'
 import { membersCard } from './members.js'
 import { rateCards } from './rates.js'
 
-const LARGEST = 5
-/** The age from which /readyz calls the archive behind. */
+const LARGEST = 4
 const ARCHIVE_LAG_MS = 60_000
-
-/** @param {Cluster} cluster */
-function archiveState({ archive, archive_lag_ms }) {
-  if (archive === 'none') return 'There is no archive.'
-  return `The ${archive} archive is ${archive_lag_ms > ARCHIVE_LAG_MS ? `${duration(archive_lag_ms)} behind` : 'up to date'}.`
-}
 
 /** @param {Cluster} cluster @returns {['good' | 'warn' | 'bad', string, string]} */
 function verdict(cluster) {
-  const { name, members, revision, warnings } = cluster
-  const voters = members.filter((it) => it.role === 'voter')
-  const healthy = voters.filter((it) => it.healthy).length
-  const needed = Math.floor(voters.length / 2) + 1
-  const copy = `All screens show its own copy, at revision ${number(revision)}.`
-  if (health.state === 'gone') return ['warn', 'The state of the cluster is unknown', `This is the last report of ${name}.`]
-  if (health.state === 'stale' && health.causes.includes('no-leader')) {
-    return ['bad', `${name} has no leader, and accepts no writes`, `${needed} of ${voters.length} voters are needed. ${copy}`]
-  }
-  if (health.state === 'stale') return ['bad', `${name} is not ready (${health.causes.join(', ')})`, copy]
-  const reserve = healthy > needed ? `${healthy - needed === 1 ? 'one' : healthy - needed} may fail` : 'none may fail'
-  const detail = `${healthy} of ${count(voters.length, 'voter is', 'voters are')} healthy, so ${reserve}. ${archiveState(cluster)}`
-  const unhealthy = members.filter((it) => !it.healthy).map((it) => it.name)
-  if (unhealthy.length > 0) return ['warn', `The cluster works, but ${unhealthy.join(', ')} ${unhealthy.length > 1 ? 'are' : 'is'} not healthy`, detail]
-  return warnings.length > 0 ? ['warn', `The cluster works, with ${count(warnings.length, 'warning')}`, detail] : ['good', 'The cluster is healthy', detail]
+	const { name, members, revision, warnings } = cluster
+	const voters = members.filter(it => it.role === 'voter')
+	const healthy = voters.filter(it => it.healthy).length
+	const needed = Math.floor(voters.length / 2) + 1
+	const copy = `All screens show its own copy, at revision ${number(revision)}.`
+	if (health.state === 'gone') return ['warn', 'The state of the cluster is unknown', `This is the last report of ${name}.`]
+	if (health.state === 'stale' && health.causes.includes('no-leader')) {
+		return ['bad', `${name} has no leader, and accepts no writes`, `${needed} of ${voters.length} voters are needed. ${copy}`]
+	}
+	if (health.state === 'stale') return ['bad', `${name} is not ready (${health.causes.join(', ')})`, copy]
+	const lag = cluster.archive_lag_ms > ARCHIVE_LAG_MS ? 'behind' : 'up to date'
+	const reserve = healthy > needed ? `${healthy - needed === 1 ? 'one' : healthy - needed} may fail` : 'none may fail'
+	const detail = `${healthy} of ${count(voters.length, 'voter is', 'voters are')} healthy, so ${reserve}. ${cluster.archive === 'none' ? 'There is no archive' : `The ${cluster.archive} archive is ${lag}`}.`
+
+	if (members.some(it => !it.healthy)) return ['warn', 'The cluster works, but not all members are healthy', detail]
+	return warnings.length > 0
+		? ['warn', `The cluster works, with ${count(warnings.length, 'warning')}`, detail]
+		: ['good', 'The cluster is healthy', detail]
 }
 
 /** @param {List<Namespace>} reading */
 function largestCard(reading) {
-  const title = 'Largest namespaces'
-  const id = (/** @type {Namespace} */ it) => it.name
-  const { rows, news } = steadyUnderPointer(title, reading.data?.items.slice(0, LARGEST) ?? [], id)
-  /** @type {Column<Namespace>[]} */
-  const columns = [
-    ['Name', (it) => link('agents', { ns: it.name }, it.name)],
-    ['Size', (it) => bytes(it.stats?.bytes ?? 0), 'number'],
-    [
-      'Of its quota',
-      (it) => {
-        const [{ fraction }] = quotasOf(it)
-        return fraction === null ? muted('no quota') : meter(fraction)
-      },
-      'number',
-    ],
-  ]
-  const all = link('namespaces', { sort: 'bytes' }, `All ${reading.data?.total ? number(reading.data.total) : ''}`)
-  return card(title, [news, all], loaded(reading, () => table(rows, { id, columns, style: 'slim' })))
+	const title = 'Largest namespaces'
+	const id = (/** @type {Namespace} */ it) => it.name
+	const { rows, news } = steadyUnderPointer(title, reading.data?.items.slice(0, LARGEST) ?? [], id)
+	/** @type {Column<Namespace>[]} */
+	const columns = [
+		['Name', it => link('agents', { ns: it.name }, it.name)],
+		['Size', it => bytes(it.stats?.bytes ?? 0), 'number'],
+		['Of its quota', it => meter(quotasOf(it)[0].fraction) ?? muted('no quota'), 'number']
+	]
+	const all = link('namespaces', { sort: 'bytes' }, `All ${reading.data?.total ? number(reading.data.total) : ''}`)
+	return card(
+		title,
+		[news, all],
+		loaded(reading, () => table(rows, { id, columns, style: 'slim' }))
+	)
 }
 
 const firstSteps = () =>
-  card(
-    'First steps',
-    null,
-    empty(
-      'The cluster holds no data yet',
-      'Start a session, create a task or store an item. They appear in the namespace default.',
-      `holdfast -e ${location.origin} session append s1 --create --string hello`,
-      `holdfast -e ${location.origin} task create greeter '{"name": "Ada"}'`,
-      `holdfast -e ${location.origin} put greeting '"hello"'`,
-    ),
-  )
+	card(
+		'First steps', null,
+		empty(
+			'The cluster holds no data yet',
+			'Start a session or create a task. They appear in the namespace default.',
+			`export HOLDFAST_ENDPOINTS=${location.origin}`, 'holdfast session append s1 --create --string hello',
+			'holdfast task create greeter'
+		)
+	)
 
 /** @param {Route} route */
 export function overviewScreen({ params }) {
-  /** @type {Reading<Cluster>} */
-  const cluster = read('v1/cluster')
-  /** @type {List<Namespace>} */
-  const largest = readPage('v1/namespaces', { sort: 'bytes', limit: LARGEST })
-  const isHour = params.range === '1h'
-  const isEmpty = largest.data?.items.length === 1 && largest.data.items[0].stats?.bytes === 0
-  const [tone, title, detail] = cluster.data ? verdict(cluster.data) : [undefined, 'Overview', '']
-  if (tone) announceChange('cluster', title)
-  const charts = !isEmpty && rateCards(isHour ? 60 : 20)
-  const range = switcher('segments', 'Time range', [
-    ['20 min', { range: null }, !isHour],
-    ['1 h', { range: '1h' }, isHour],
-  ])
-  const main = [
-    h('div.verdict', h('span.emblem', { class: tone }, tone && icon(tone === 'good' ? tone : 'warn')), heading(title, detail, charts && range)),
-    attentionCard(cluster.data),
-    isEmpty && firstSteps(),
-    charts,
-    h('div.pair', membersCard(cluster), !isEmpty && !isUnsupported(largest) && largestCard(largest)),
-  ]
-  return { main }
+	/** @type {Reading<Cluster>} */
+	const cluster = read('v1/cluster')
+	const largest = readPage('namespaces', { sort: 'bytes', limit: LARGEST })
+	const isHour = params.range === '1h'
+	const isEmpty = largest.data?.items.length === 1 && largest.data.items[0].stats?.bytes === 0
+	const [tone, title, detail] = cluster.data ? verdict(cluster.data) : [undefined, 'Overview', '']
+	if (tone) announceChange('cluster', title)
+	const charts = !isEmpty && rateCards(isHour ? 60 : 20)
+	const range = switcher('segments', 'Time range', [
+		['20 min', { range: null }, !isHour],
+		['1 h', { range: '1h' }, isHour]
+	])
+	const main = [
+		h(
+			'div.verdict',
+			h('span.emblem', { class: tone }, tone && icon(tone === 'good' ? tone : 'warn')),
+			heading(title, detail, charts && range)
+		),
+		attentionCard(cluster.data), isEmpty && firstSteps(), charts,
+		h('div.pair', membersCard(cluster), !isEmpty && !isUnsupported(largest) && largestCard(largest))
+	]
+	return { main }
 }

@@ -1,5 +1,8 @@
 // The sessions of a namespace, by agent, user and status.
-import { ago, badge, bytes, capital, choice, command, empty, field, filters, h, heading, link, list, number, pathIn, readPage } from '../kit.js'
+import {
+	ago, badge, bytes, capital, choice, command, empty, field, filters, h, heading, link, list, number, pathIn,
+	readPage
+} from '../kit.js'
 
 const TONES = { active: 'good', paused: 'warn', closed: 'grey' }
 
@@ -8,33 +11,30 @@ export const sessionBadge = ({ status }) => badge(`dot ${TONES[status]}`, capita
 
 /** @param {Route} route */
 export function sessionsScreen({ ns, params: { agent, user, status, cursor } }) {
-  /** @type {List<Session>} */
-  const reading = readPage(pathIn(ns, 'sessions'), { agent_id: agent, user_id: user, status, cursor })
-  const main = [
-    heading('Sessions', 'A session is a conversation: a log of events, and a state.'),
-    filters(
-      'Search',
-      field('Agent', { name: 'agent', value: agent }),
-      field('User', { name: 'user', value: user }),
-      choice('Status', 'status', status ?? '', [['', 'Any'], ...Object.keys(TONES).map((it) => [it, capital(it)])]),
-    ),
-    list('Newest first', reading, {
-      id: (it) => it.id,
-      columns: [
-        ['Session', (it) => link('sessions', { ns, id: it.id }, h('code', it.id))],
-        ['Status', sessionBadge, 'short'],
-        ['Agent', (it) => it.agent_id ?? '–'],
-        ['User', (it) => it.user_id ?? '–'],
-        ['Events', (it) => number(it.event_count), 'number'],
-        ['Size', (it) => bytes(it.event_bytes), 'number'],
-        ['Updated', (it) => ago(it.updated_at), 'number'],
-      ],
-      none: empty(
-        agent || user || status ? 'No session matches' : `${ns} has no sessions yet`,
-        'The first event can create its session:',
-        command(ns, 'session append', ['s1', '"hello"'], { create: true }),
-      ),
-    }),
-  ]
-  return { main }
+	const reading = readPage('sessions', { agent_id: agent, user_id: user, status, cursor }, pathIn(ns))
+	const main = [
+		heading('Sessions', ''),
+		filters(
+			'Search', field('Agent', { name: 'agent', value: agent }), field('User', { name: 'user', value: user }),
+			choice('Status', 'status', status ?? '', [['', 'Any'], ...Object.keys(TONES).map(it => [it, capital(it)])])
+		),
+		list('Newest first', reading, {
+			id: it => it.id,
+			columns: [
+				['Session', it => link('sessions', { ns, id: it.id }, h('code', it.id))],
+				['Status', sessionBadge, 'short'],
+				['Agent', it => it.agent_id ?? '–'],
+				['User', it => it.user_id ?? '–'],
+				['Events', it => number(it.event_count), 'number'],
+				['Size', it => bytes(it.event_bytes), 'number'],
+				['Updated', it => ago(it.updated_at), 'number']
+			],
+			none: empty(
+				agent || user || status ? 'No session matches' : `${ns} has no sessions yet`,
+				'The first event can create its session:',
+				command(ns, 'session append', ['s1', '"hello"'], { create: true })
+			)
+		})
+	]
+	return { main }
 }

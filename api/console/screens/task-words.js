@@ -3,43 +3,44 @@ import { badge, between, h, shorten, since, until } from '../kit.js'
 
 /** @type {Record<Task['status'], [tone: string, name: string]>} */
 export const STATUSES = {
-  queued: ['warn', 'Waiting'],
-  running: ['info', 'Running'],
-  failed: ['bad', 'Failed'],
-  succeeded: ['good', 'Succeeded'],
-  cancelled: ['grey', 'Cancelled'],
+	queued: ['warn', 'Waiting'],
+	running: ['info', 'Running'],
+	failed: ['bad', 'Failed'],
+	succeeded: ['good', 'Succeeded'],
+	cancelled: ['grey', 'Cancelled']
 }
 
 /** @type {Record<string, [tone: string, name: string, explanation: string]>} */
 const REASONS = {
-  blocked: ['violet', 'Blocked', 'Another task has to end first.'],
-  lane: ['info', 'Behind another task', 'An earlier task of the same session or lane runs or waits.'],
-  backoff: ['bad', 'Between attempts', 'The last attempt failed.'],
-  scheduled: ['grey', 'Not due yet', 'The start is set to a later time.'],
-  paused: ['warn', 'Paused', 'The agent is paused.'],
-  'no-worker': ['bad', 'No worker', 'No worker of this agent is alive. Start one.'],
-  'max-running': ['warn', 'At the limit', 'As many tasks run as the agent allows.'],
-  rate: ['teal', 'At the rate limit', 'The agent allows no more starts at the moment.'],
-  busy: ['good', 'Workers are busy', 'No worker has asked for more tasks yet.'],
+	blocked: ['violet', 'Blocked', 'Another task has to end first.'],
+	lane: ['info', 'Behind another task', 'An earlier task of the same session or lane runs or waits.'],
+	backoff: ['bad', 'Between attempts', 'The last attempt failed.'],
+	scheduled: ['grey', 'Not due yet', 'The start is set to a later time.'],
+	paused: ['warn', 'Paused', 'The agent is paused.'],
+	'no-worker': ['bad', 'No worker', 'No worker of this agent is alive. Start one.'],
+	'max-running': ['warn', 'At the limit', 'As many tasks run as the agent allows.'],
+	rate: ['teal', 'At the rate limit', 'The agent allows no more starts at the moment.'],
+	busy: ['good', 'Workers are busy', 'No worker has asked for more tasks yet.']
 }
 
 /** @param {string} reason */
 export function reasonOf(reason) {
-  const [tone, name, explanation] = REASONS[reason] ?? ['grey', reason, '']
-  return { tone, name, explanation }
+	const [tone, name, explanation] = REASONS[reason] ?? ['grey', reason, '']
+	return { tone, name, explanation }
 }
 
 /** @param {Task} task */
 export const statusBadge = ({ status, cancelling }) =>
-  badge(`dot ${STATUSES[status][0]}`, cancelling && status === 'running' ? 'Cancelling' : STATUSES[status][1])
+	badge(`dot ${STATUSES[status][0]}`, cancelling && status === 'running' ? 'Cancelling' : STATUSES[status][1])
 
 /** A holder is AGENT/INSTANCE. @param {string | null} holder */
-export const onWorker = (holder) => (holder ? ` on ${holder.split('/').pop()}` : '')
+export const onWorker = holder => (holder ? ` on ${holder.split('/').pop()}` : '')
 
-/** One line about where a task stands. @param {Task} task */
+/** @param {Task} task */
 export function progressOf({ status, waiting, error, holder, started_at, ended_at }) {
-  if (waiting) return [reasonOf(waiting.reason).name, waiting.task_id ? ` (${waiting.task_id})` : waiting.until && `, for ${until(waiting.until)}`]
-  if (status === 'running' && started_at) return `Running for ${since(started_at)}${onWorker(holder)}`
-  if (status === 'failed') return [h('span.fault', error?.type ?? 'Failed'), h('span.detail', shorten(error?.message ?? '', 120))]
-  return status === 'succeeded' && started_at ? `Took ${between(started_at, ended_at)}` : STATUSES[status][1]
+	if (waiting)
+		return [reasonOf(waiting.reason).name, waiting.task_id ? ` (${waiting.task_id})` : waiting.until && `, for ${until(waiting.until)}`]
+	if (status === 'running' && started_at) return `Running for ${since(started_at)}${onWorker(holder)}`
+	if (status === 'failed') return [h('span.fault', error?.type ?? 'Failed'), h('span.detail', shorten(error?.message ?? '', 120))]
+	return status === 'succeeded' && started_at ? `Took ${between(started_at, ended_at)}` : STATUSES[status][1]
 }

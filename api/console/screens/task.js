@@ -1,18 +1,25 @@
 // One task: why it waits, its attempts, and its payload.
-import { between, callout, command, commandLine, count, facts, h, isAhead, json, link, linkWith, loaded, panel, pathIn, read, section, time, until } from '../kit.js'
+import {
+	between, callout, command, commandLine, count, facts, h, isAhead, json, link, linkWith, loaded, panel, pathIn,
+	read, section, time, until
+} from '../kit.js'
 import { taskButtons } from '../actions/agent.js'
 import { STATUSES, onWorker, reasonOf, statusBadge } from './task-words.js'
 
 /** @param {string} id */
-const taskLink = (id) => h('a', { href: linkWith({ task: id }) }, h('code', id))
+const taskLink = id => h('a', { href: linkWith({ task: id }) }, h('code', id))
 
 /** @param {Task} task */
 function whyItWaits({ waiting, attempt, max_attempts, blocked_by }) {
-  if (!waiting) return null
-  const { name, explanation } = reasonOf(waiting.reason)
-  const due = waiting.until && ` ${waiting.reason === 'backoff' ? `Attempt ${attempt + 1} of ${max_attempts} is due` : 'It can start'} in ${until(waiting.until)}.`
-  const other = waiting.task_id && [' It waits for ', taskLink(waiting.task_id), blocked_by > 1 && ` and ${count(blocked_by - 1, 'other')}`, '.']
-  return callout('warn', name, explanation, due, other)
+	if (!waiting) return null
+	const { name, explanation } = reasonOf(waiting.reason)
+	const due =
+		waiting.until &&
+		` ${waiting.reason === 'backoff' ? `Attempt ${attempt + 1} of ${max_attempts} is due` : 'It can start'} in ${until(waiting.until)}.`
+	const other = waiting.task_id && [
+		' It waits for ', taskLink(waiting.task_id), blocked_by > 1 && ` and ${count(blocked_by - 1, 'other')}`, '.'
+	]
+	return callout('warn', name, explanation, due, other)
 }
 
 /** @param {string} tone @param {Child} text @param {string | null} at @param {Child[]} details */
@@ -20,56 +27,56 @@ const step = (tone, text, at, ...details) => h('li', { class: tone }, h('div', h
 
 /** @param {Pick<Attempt, 'error' | 'holder'>} attempt */
 const errorOf = ({ error, holder }) => [
-  h('p.detail', h('span.fault', error?.type ?? 'No type of error'), onWorker(holder)),
-  error?.message && h('pre.detail', error.message),
+	h('p.detail', h('span.fault', error?.type ?? 'No type'), onWorker(holder)),
+	error?.message && h('pre.detail', error.message)
 ]
 
 /** @param {Task} task */
 function history(task) {
-  const { status, attempts = [], attempt, started_at, ended_at, error } = task
-  const ending = (/** @type {Attempt} */ it) =>
-    ` ${it.error?.type === 'cancelled' ? 'was cancelled' : 'failed'}${it.started_at ? ` after ${between(it.started_at, it.ended_at)}` : ''}`
-  const current = h('b', `Attempt ${attempt}`)
-  return h(
-    'ol.history',
-    step('', 'Created', task.created_at),
-    attempts.map((it) => step('bad', [h('b', `Attempt ${it.attempt}`), ending(it)], it.ended_at, errorOf(it))),
-    attempts.length === 0 && error && step('bad', 'The last error', null, errorOf({ error, holder: null })),
-    status === 'queued' && isAhead(task.run_at) && step('', `Attempt ${attempt + 1} is due`, task.run_at),
-    status === 'running' && step('info', [current, ` started${onWorker(task.holder)}`], started_at),
-    ended_at && step(STATUSES[status][0], [h('b', STATUSES[status][1]), status === 'succeeded' && started_at && ` after ${between(started_at, ended_at)}`], ended_at),
-  )
+	const { status, attempts = [], attempt, started_at, ended_at, error } = task
+	const ending = (/** @type {Attempt} */ it) =>
+		` ${it.error?.type === 'cancelled' ? 'was cancelled' : 'failed'}${it.started_at ? ` after ${between(it.started_at, it.ended_at)}` : ''}`
+	const current = h('b', `Attempt ${attempt}`)
+	return h(
+		'ol.history', step('', 'Created', task.created_at),
+		attempts.map(it => step('bad', [h('b', `Attempt ${it.attempt}`), ending(it)], it.ended_at, errorOf(it))),
+		attempts.length === 0 && error && step('bad', 'The last error', null, errorOf({ error, holder: null })),
+		status === 'queued' && isAhead(task.run_at) && step('', `Attempt ${attempt + 1} is due`, task.run_at),
+		status === 'running' && step('info', [current, ` started${onWorker(task.holder)}`], started_at),
+		ended_at &&
+			step(
+				STATUSES[status][0],
+				[h('b', STATUSES[status][1]), status === 'succeeded' && started_at && ` after ${between(started_at, ended_at)}`],
+				ended_at
+			)
+	)
 }
 
 /** @param {string} ns @param {Task} task */
 function details(ns, task) {
-  const { agent_id, session_id, user_id, lane, blocks } = task
-  return facts([
-    ['Agent', link('agents', { ns, id: agent_id, task: task.id }, agent_id)],
-    ['Type', task.type],
-    ['Session', session_id && link('sessions', { ns, id: session_id }, h('code', session_id))],
-    ['User', user_id && link('sessions', { ns, user: user_id }, h('code', user_id))],
-    ['Lane', lane !== session_id && lane],
-    ['Blocks', blocks && taskLink(blocks)],
-    ['Attempts', `${task.attempt} of ${task.max_attempts}`],
-    ['Priority', task.priority],
-  ])
+	const { agent_id, session_id, user_id, lane, blocks } = task
+	return facts([
+		['Agent', link('agents', { ns, id: agent_id, task: task.id }, agent_id)],
+		['Type', task.type],
+		['Session', session_id && link('sessions', { ns, id: session_id }, h('code', session_id))],
+		['User', user_id && link('sessions', { ns, user: user_id }, h('code', user_id))],
+		['Lane', lane !== session_id && lane],
+		['Blocks', blocks && taskLink(blocks)],
+		['Priority', task.priority]
+	])
 }
 
 /** @param {string} ns @param {string} id */
 export function taskPanel(ns, id) {
-  /** @type {Reading<Task>} */
-  const reading = read(pathIn(ns, 'tasks', id))
-  const value = (/** @type {string} */ title, /** @type {string | undefined} */ text) =>
-    text && text !== 'null' && section(title, json(`${id}-${title.toLowerCase()}`, text))
-  const body = (/** @type {Task} */ task) => [
-    h('section', whyItWaits(task), taskButtons(ns, task)),
-    section('History (UTC)', history(task)),
-    h('section', details(ns, task)),
-    value('Payload', task.payload),
-    value('Progress', task.progress),
-    value('Result', task.result),
-    section('On the command line', commandLine(command(ns, 'task get', [id]))),
-  ]
-  return panel('task', id, reading.data && statusBadge(reading.data), loaded(reading, body))
+	/** @type {Reading<Task>} */
+	const reading = read(pathIn(ns, 'tasks', id))
+	const value = (/** @type {string} */ title, /** @type {string | undefined} */ text) =>
+		text && text !== 'null' && section(title, json(`${id}-${title.toLowerCase()}`, text))
+	const body = (/** @type {Task} */ task) => [
+		h('section', whyItWaits(task), taskButtons(ns, task)), section('History', history(task)),
+		h('section', details(ns, task)), value('Payload', task.payload), value('Progress', task.progress),
+		value('Result', task.result),
+		section('On the command line', commandLine(command(ns, 'task get', [id])))
+	]
+	return panel('task', id, reading.data && statusBadge(reading.data), loaded(reading, body))
 }

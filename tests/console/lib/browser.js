@@ -31,11 +31,14 @@ export async function openPage(browser, url, options = {}) {
   page.on('request', (request) => record.requests.push(request))
   page.on('console', (message) => {
     // Chromium logs each answer of 400 and above, which is no error of the page.
-    if (message.type() === 'error' && !message.text().startsWith('Failed to load resource')) record.errors.push(message.text())
+    if (message.type() === 'error' && !message.text().startsWith('Failed to load resource'))
+      record.errors.push(message.text())
   })
   await page.exposeFunction('recordViolation', (text) => record.violations.push(text))
   await page.addInitScript(() =>
-    addEventListener('securitypolicyviolation', (it) => globalThis.recordViolation(`${it.violatedDirective} ${it.blockedURI}`)),
+    addEventListener('securitypolicyviolation', (it) =>
+      globalThis.recordViolation(`${it.violatedDirective} ${it.blockedURI}`),
+    ),
   )
   await page.goto(url)
   return page
@@ -44,7 +47,8 @@ export async function openPage(browser, url, options = {}) {
 /** Goes to a view, such as `agents?ns=shop&id=support`, and waits until it has loaded. */
 export async function visit(page, view) {
   await page.evaluate((view) => {
-    const changed = location.hash === `#/${view}` || new Promise((resolve) => addEventListener('hashchange', resolve, { once: true }))
+    const changed =
+      location.hash === `#/${view}` || new Promise((resolve) => addEventListener('hashchange', resolve, { once: true }))
     location.hash = `#/${view}`
     return Promise.resolve(changed).then(() => new Promise((resolve) => setTimeout(resolve)))
   }, view)

@@ -11,7 +11,9 @@ export { PATIENCE_MS, rounds, takePort, until } from '../../../clients/typescrip
 export async function startCluster(options) {
   const cluster = await Cluster.start(options)
   const client = cluster.client()
-  cluster.api = async (method, path, body) => (await client.request(method, path, { body, deadline_ms: PATIENCE_MS })).body
-  cluster.newToken = (name, ...rights) => cluster.cli('-e', cluster.nodes[0].directory, 'token', 'create', name, ...rights).trim()
+  cluster.api = async (method, path, body) =>
+    (await client.request(method, path, { body, deadline_ms: PATIENCE_MS })).body
+  cluster.newToken = (name, ...rights) =>
+    cluster.cli('-e', cluster.nodes[0].directory, 'token', 'create', name, ...rights).trim()
   return cluster
 }

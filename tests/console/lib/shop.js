@@ -28,8 +28,13 @@ const message = (role, content) => ({ type: 'message', data: { role, content } }
 const CONVERSATION = [
   message('user', 'My order 4471 came today, but the glass jug is cracked. Can I get a new one before Friday?'),
   { type: 'tool_call', data: { name: 'lookup_order', order: 4471 } },
-  { type: 'tool_result', data: { name: 'lookup_order', status: 'delivered', items: [{ sku: 'JUG-1500', price: 49.9 }] } },
-  message('assistant', [{ type: 'text', text: 'I am sorry about the jug. Would you like a replacement, or a refund of €49.90?' }]),
+  {
+    type: 'tool_result',
+    data: { name: 'lookup_order', status: 'delivered', items: [{ sku: 'JUG-1500', price: 49.9 }] },
+  },
+  message('assistant', [
+    { type: 'text', text: 'I am sorry about the jug. Would you like a replacement, or a refund of €49.90?' },
+  ]),
   message('user', 'A replacement, if it arrives in time. Otherwise the refund.'),
   { type: 'tool_call', data: { name: 'check_stock', sku: 'JUG-1500', postcode: 'LS1' } },
   { type: 'tool_result', data: { name: 'check_stock', error: 'warehouse timed out after 2 s' } },
@@ -55,10 +60,19 @@ export async function registerWorker({ api }, ns, agent, name) {
 
 async function fillSupport(cluster) {
   const { api } = cluster
-  const workers = await Promise.all(['b2kx', 'm4qz', 't8wn'].map((it) => registerWorker(cluster, 'shop', 'support', `support-7d9f-${it}`)))
-  const reply = (id, fields) => ({ id: `reply-${id}`, agent_id: 'support', type: 'reply', payload: { after_seq: 14, model: 'large' }, ...fields })
+  const workers = await Promise.all(
+    ['b2kx', 'm4qz', 't8wn'].map((it) => registerWorker(cluster, 'shop', 'support', `support-7d9f-${it}`)),
+  )
+  const reply = (id, fields) => ({
+    id: `reply-${id}`,
+    agent_id: 'support',
+    type: 'reply',
+    payload: { after_seq: 14, model: 'large' },
+    ...fields,
+  })
   const create = (...tasks) => api('POST', `${SHOP}/tasks`, { tasks })
-  const end = (tasks, verb, fields) => Promise.all(tasks.map(({ id, epoch }) => api('POST', `${SHOP}/tasks/${id}/${verb}`, { epoch, ...fields })))
+  const end = (tasks, verb, fields) =>
+    Promise.all(tasks.map(({ id, epoch }) => api('POST', `${SHOP}/tasks/${id}/${verb}`, { epoch, ...fields })))
   const chat = { session_id: 'chat-4471d', user_id: 'u-7f3a' }
 
   await create(reply('7690c0', chat), ...times(24, (i) => reply(`done-${i}`)))
@@ -84,7 +98,11 @@ async function fillSupport(cluster) {
     ...times(37, (i) => ({ id: `mail-${i}`, agent_id: 'mailer', type: 'receipt' })),
   )
   await api('PATCH', `${SHOP}/agents/refund-approval`, { manual: true })
-  await api('PUT', `${SHOP}/schedules/digest`, { cron: '0 9 * * mon-fri', time_zone: 'Europe/London', task: { agent_id: 'support' } })
+  await api('PUT', `${SHOP}/schedules/digest`, {
+    cron: '0 9 * * mon-fri',
+    time_zone: 'Europe/London',
+    task: { agent_id: 'support' },
+  })
 }
 
 async function fillSessions({ api }) {
@@ -104,10 +122,22 @@ async function fillSessions({ api }) {
 async function fillItems(cluster) {
   const { api } = cluster
   await api('PUT', `${SHOP}/items/locks/stock-sync?ttl_ms=3600000`, 'worker 7')
-  await api('PUT', `${SHOP}/items/catalog/export`, times(9000, (i) => `SKU-${i}`))
+  await api(
+    'PUT',
+    `${SHOP}/items/catalog/export`,
+    times(9000, (i) => `SKU-${i}`),
+  )
   // JSON.stringify cannot write this number.
   const access = cluster.token ? cluster.nodes[0].directory : cluster.endpoints.join()
-  cluster.cli('-e', access, '-n', 'shop', 'put', 'carts/u-7f3a', '{"items":[{"sku":"JUG-1500","count":1}],"ledger":100000000000000000001}')
+  cluster.cli(
+    '-e',
+    access,
+    '-n',
+    'shop',
+    'put',
+    'carts/u-7f3a',
+    '{"items":[{"sku":"JUG-1500","count":1}],"ledger":100000000000000000001}',
+  )
 }
 
 async function fillTenant({ api }, name, kib, max_bytes) {

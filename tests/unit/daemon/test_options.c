@@ -118,6 +118,18 @@ static void a_node_joins_a_cluster_or_forms_one(void **state)
     assert_int_equal(parse(f, "--name", "n4", "--target-voters", "8", NULL), STATUS_INVALID);
 }
 
+static void the_console_is_on_or_off(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(parse(f, "--name", "n1", NULL), STATUS_OK);
+    assert_string_equal(f->options.console, "on");
+    assert_int_equal(parse(f, "--name", "n1", "--console", "off", NULL), STATUS_OK);
+    assert_string_equal(f->options.console, "off");
+    assert_int_equal(parse(f, "--name", "n1", "--console", "no", NULL), STATUS_INVALID);
+    assert_non_null(strstr(f->error.text, "neither on nor off"));
+}
+
 static void a_flag_wins_over_a_variable_and_that_over_the_file(void **state)
 {
     struct fixture *f = *state;
@@ -377,6 +389,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(defaults_suffice_beside_a_name),
         TEST(a_node_joins_a_cluster_or_forms_one),
+        TEST(the_console_is_on_or_off),
         TEST(a_flag_wins_over_a_variable_and_that_over_the_file),
         TEST(a_mistake_in_the_file_is_told_with_its_line),
         TEST(a_missing_file_is_told_by_its_name),

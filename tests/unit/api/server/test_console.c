@@ -17,7 +17,7 @@
 #include "tests/lib/api/server_fixture.h"
 
 #define FOLDER    HOLDFAST_SOURCE "/api/console/"
-#define MAX_BYTES 150000
+#define MAX_BYTES ((size_t)150 * 1024)
 #define POLICY                                                                                     \
     "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "           \
     "img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "                    \
@@ -128,18 +128,22 @@ static void files_have_their_type_and_are_cached_for_good(void **state)
     visit_close(&visit);
 }
 
-static void all_files_of_the_source_are_served(void **state)
+static void all_files_of_the_source_are_served_and_fit_the_limit(void **state)
 {
     struct visit visit = visit_open(false);
     glob_t found;
+    size_t total;
 
     (void)state;
     assert_int_equal(glob(FOLDER "{,*/}*.{js,css,svg}", GLOB_BRACE, NULL, &found), 0);
     assert_int_equal(get(&visit, "/ui/"), 200);
+    total = visit.answers.body.size;
     for (size_t i = 0; i < found.gl_pathc; i++) {
         assert_int_equal(get_file(&visit, found.gl_pathv[i] + strlen(FOLDER)), 200);
         assert_is_file(visit.answers.body, found.gl_pathv[i]);
+        total += visit.answers.body.size;
     }
+    assert_in_range(total, 1, MAX_BYTES);
     globfree(&found);
     visit_close(&visit);
 }
@@ -178,7 +182,7 @@ int main(void)
         cmocka_unit_test_setup(the_page_is_not_cached_and_names_its_files_below_the_hash,
                                server_reset),
         cmocka_unit_test_setup(files_have_their_type_and_are_cached_for_good, server_reset),
-        cmocka_unit_test_setup(all_files_of_the_source_are_served, server_reset),
+        cmocka_unit_test_setup(all_files_of_the_source_are_served_and_fit_the_limit, server_reset),
         cmocka_unit_test_setup(a_file_of_another_version_is_not_found_and_not_cached, server_reset),
         cmocka_unit_test_setup(nothing_is_served_if_the_console_is_off, server_reset),
     };
