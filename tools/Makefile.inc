@@ -21,6 +21,7 @@ EXTRA_DIST += \
 	tools/run-example \
 	tools/run-nodes \
 	tools/run-tests \
+	tools/screenshot-console.mjs \
 	tools/compare/bench-compare \
 	tools/compare/bench-recovery \
 	tools/compare/consoles.mjs \
