@@ -42,6 +42,21 @@ test('the failures of one type are retried, three clicks from the overview', asy
   assert.equal((await cluster.api('GET', '/v1/namespaces/shop/agents/support')).failed, 16)
 })
 
+test('a dialog opens although the close event of the one before comes late', async () => {
+  await page.getByRole('button', { name: 'Pause…' }).click()
+  await shows('No task starts during the pause')
+  await page.getByRole('button', { name: 'Limit…', exact: true, includeHidden: true }).evaluate((opener) => {
+    const dialog = document.querySelector('dialog')
+    dialog.close()
+    opener.click()
+    dialog.dispatchEvent(new Event('close'))
+  })
+
+  await page.getByRole('dialog', { name: 'Limit support' }).waitFor()
+  await page.keyboard.press('Escape')
+  await page.locator('dialog').waitFor({ state: 'detached' })
+})
+
 test('a node with --console off serves no page', async () => {
   const { nodes } = await startCluster({ size: 1, flags: ['--console', 'off'] })
   assert.equal((await fetch(`${nodes[0].url}/ui/`)).status, 404)

@@ -27,7 +27,8 @@ export function closeDialog() {
 
 export function dialog() {
 	keep('dialog', () => null, forget) // It ends with the frame, as after a 401.
-	const onclose = () => element()?.open || forget()
+	const shown = current // The event comes late, perhaps after the next dialog was asked for.
+	const onclose = () => element()?.open || current !== shown || forget()
 	return (
 		current &&
 		h('dialog', { 'aria-labelledby': 'dialog-title', onclose }, h('h2', { id: 'dialog-title' }, current.title), current.describe())
