@@ -41,5 +41,5 @@ clients_tests = \
 
 # Without what npm and the compiler have put there.
 dist-hook:
-	cd $(top_srcdir) && find clients examples \( -name node_modules -o -name dist -o -name __pycache__ \) -prune -o \
-		-type f ! -name '*.tgz' -print | tar -cf - -T - | tar -xf - --skip-old-files -C '$(abs_builddir)/$(distdir)'
+	cd $(top_srcdir) && find clients examples tests/console \( -name node_modules -o -name dist -o -name __pycache__ \) -prune -o \
+		-type f ! -name '*.tgz' ! -name '*.log' ! -name '*.trs' -print | tar -cf - -T - | tar -xf - --skip-old-files -C '$(abs_builddir)/$(distdir)'

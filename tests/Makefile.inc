@@ -181,7 +181,7 @@ cluster_tests = \
 	tests/cluster/nodes/test_state_transfer \
 	tests/cluster/nodes/test_voters \
 	tests/cluster/nodes/test_watchdog
-EXTRA_DIST += tests/cluster/README.md tests/console
+EXTRA_DIST += tests/cluster/README.md
 
 tests_cluster_api_test_cut_off_SOURCES = tests/cluster/api/test_cut_off.c $(CLIENT) $(STREAM_CLIENT)
 tests_cluster_api_test_drafts_SOURCES = tests/cluster/api/test_drafts.c $(CLIENT) $(STREAM_CLIENT)
