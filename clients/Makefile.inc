@@ -37,7 +37,18 @@ clients_tests = \
 	clients/typescript/test/full/langgraph.test.js \
 	clients/typescript/test/full/methods.test.js \
 	clients/typescript/test/full/openai-agents.test.js \
-	clients/typescript/test/full/package.test.js
+	clients/typescript/test/full/package.test.js \
+	tests/console/full/actions.test.js \
+	tests/console/full/failover.test.js \
+	tests/console/full/questions.test.js \
+	tests/console/full/scale.test.js \
+	tests/console/full/screens.test.js \
+	tests/console/full/sign-in.test.js \
+	tests/console/full/text.test.js \
+	tests/console/full/updates.test.js \
+	tests/console/full/waiting.test.js \
+	tests/console/full/ways-in.test.js \
+	tests/console/full/writes.test.js
 
 # Without what npm and the compiler have put there.
 dist-hook:

@@ -1,0 +1,141 @@
+// The console while nodes die. The tests share one cluster, and follow each other.
+import assert from 'node:assert/strict'
+import { after, afterEach, test } from 'node:test'
+
+import { assertClean, findingsOfAxe, launchBrowser, openPage, signIn, visit } from '../lib/browser.js'
+import { startCluster, until } from '../lib/cluster.js'
+import { apiRequests, buttonOf, eventNumbers, isStream, shows, showsEvent, skipAhead } from '../lib/page.js'
+import { VIEWS, fillShop, registerWorker, times } from '../lib/shop.js'
+import { createTasks, failTasks } from '../lib/tasks.js'
+
+const NS = '/v1/namespaces/default'
+
+const [browser, cluster] = await Promise.all([launchBrowser(), startCluster({ secure: true })])
+const { api, nodes } = cluster
+let page
+
+after(() => browser.close())
+afterEach(() => assertClean(page))
+
+async function openOn(node, view) {
+  await page?.close()
+  page = await openPage(browser, `${node.url}/ui/#/${view}`, { ignoreHTTPSErrors: true })
+  await signIn(page, cluster.token)
+}
+
+for (const place of ['a follower', 'the leader']) {
+  test(`on ${place}, each event shows once when the leader is killed during a draft`, async () => {
+    const leader = await cluster.leader()
+    const session = place.replace(' ', '-')
+    const append = (id, data) =>
+      api('POST', `${NS}/sessions/${session}/events`, { create: {}, events: [{ id, type: 'message', data }] })
+    const draft = (...parts) => api('POST', `${NS}/sessions/${session}/drafts/answer`, { from: 0, parts })
+    await append('first', 'one')
+    await openOn(
+      nodes.find((it) => (it === leader) === (place === 'the leader')),
+      `sessions?ns=default&id=${session}`,
+    )
+    await showsEvent(page, 1)
+    await append('second', 'two')
+    await draft('th')
+    await shows(page.locator('.draft'), /^th$/)
+
+    await cluster.stopNode(leader)
+    await append('third', 'meanwhile')
+    await cluster.startNode(leader)
+    await draft('th', 're')
+    await shows(page.locator('.draft'), /^thre$/)
+    await append('answer', 'three')
+    await showsEvent(page, 4)
+    assert.deepEqual(await page.locator('.events pre').allTextContents(), ['one', 'two', 'meanwhile', 'three'])
+    assert.deepEqual(await eventNumbers(page), [1, 2, 3, 4])
+  })
+}
+
+test('each of 5000 tasks starts over once when the leader is killed during their retry', async () => {
+  const worker = await registerWorker(cluster, 'default', 'bot', 'w')
+  await createTasks(
+    cluster,
+    'default',
+    times(5000, (i) => ({ id: `t${i}`, agent_id: 'bot' })),
+  )
+  await failTasks(cluster, 'default', worker, 5000, { type: 'First' })
+  const leader = await cluster.leader()
+  await openOn(
+    nodes.find((it) => it !== leader),
+    'agents?ns=default&id=bot',
+  )
+
+  // The second step is executed, but its answer is lost. Some tasks have failed again by then, and must stay failed.
+  let steps = 0
+  await page.route('**/agents/bot/retry', async (route) => {
+    if (++steps === 1) {
+      const response = await route.fetch()
+      await failTasks(cluster, 'default', worker, 10, { type: 'Second' })
+      return route.fulfill({ response })
+    }
+    if (steps > 2) return route.continue()
+    await route.fetch()
+    await cluster.stopNode(leader)
+    await route.abort()
+  })
+  await page.getByRole('button', { name: 'Retry all' }).click()
+  await page.getByRole('dialog').getByRole('button', { name: 'Retry' }).click()
+  assert.match(await page.locator('.notice').textContent(), /^Retried 5\s000 tasks\.$/)
+
+  const { queued, failed } = await api('GET', `${NS}/agents/bot`)
+  assert.deepEqual({ queued, failed }, { queued: 4990, failed: 10 })
+  await cluster.startNode(leader)
+})
+
+test('with two nodes dead, sign-in and all screens work, and actions are disabled', async () => {
+  await fillShop(cluster)
+  await cluster.client({ endpoints: nodes[0].url }).request('GET', '/v1/namespaces/shop') // The node has all data after this.
+  await Promise.all(nodes.slice(1).map((it) => cluster.stopNode(it)))
+  await openOn(nodes[0], 'overview')
+  await shows(page, 'n1 has no leader')
+  await page.getByRole('button', { name: 'May be out of date' }).waitFor()
+  assert.deepEqual(await findingsOfAxe(page), [])
+
+  page.record.requests.length = 0
+  // A node that is down sends no list of its requests.
+  for (const [view, text] of Object.entries({
+    ...VIEWS,
+    'requests?kind=audit': 'The requests of n2, n3 are missing',
+  })) {
+    await visit(page, view)
+    await shows(page, text)
+    assert.deepEqual(await page.getByRole('alert').allTextContents(), [], view)
+  }
+  assert.ok(await buttonOf(page, 'Delete…').isDisabled())
+  const reads = apiRequests(page).filter((it) => it.url().includes('/v1/namespaces'))
+  assert.deepEqual(
+    reads.filter((it) => isStream(it) || !it.url().includes('consistency=stale')).map((it) => it.url()),
+    [],
+  )
+})
+
+test('with a leader again, the page reads linearizably and enables actions', async () => {
+  await cluster.startNode(nodes[1])
+  await page.getByRole('button', { name: 'Live from n1' }).waitFor()
+  assert.ok(await buttonOf(page, 'Delete…').isEnabled())
+  page.record.requests.length = 0
+  await skipAhead(page, 5000)
+  await until(() => apiRequests(page).some((it) => it.url().includes('/items') && !it.url().includes('consistency')))
+})
+
+test('when its node is gone, the contents stay, with their age and links to the other members', async () => {
+  await cluster.stopNode(nodes[0])
+  await shows(page, 'n1 does not answer')
+  await shows(page, /The contents are .* old/)
+  await shows(page, '100000000000000000001')
+  await buttonOf(page, 'Reload').waitFor()
+  const links = await page.getByRole('link', { name: 'Try the console' }).evaluateAll((all) => all.map((it) => it.href))
+  assert.deepEqual(
+    links.sort(),
+    nodes
+      .slice(1)
+      .map((it) => page.url().replace(nodes[0].url, it.url))
+      .sort(),
+  )
+})
