@@ -5,7 +5,6 @@
 #include "api/render/render_tasks.h"
 #include "api/render/render_tokens.h"
 #include "base/text/calendar.h"
-#include "storage/schema/feature.h"
 #include "storage/json/document.h"
 #include "storage/nouns/erasure.h"
 
@@ -314,7 +313,7 @@ void render_erasure(struct buffer *text, const struct erasure_row *row, uint64_t
     render_literal(text, "}}");
 }
 
-bool render_row(struct buffer *text, const struct operation_result *operation)
+bool render_row(struct buffer *text, const struct operation_result *operation, unsigned level)
 {
     switch (operation->row_kind) {
     case ROW_NONE:
@@ -334,11 +333,11 @@ bool render_row(struct buffer *text, const struct operation_result *operation)
     case ROW_SESSION_STATE:
         RENDER_DECODED(session_row, render_session(text, &row, true));
     case ROW_AGENT:
-        RENDER_DECODED(agent_row, render_agent(text, &row, NULL, FEATURE_LEVEL));
+        RENDER_DECODED(agent_row, render_agent(text, &row, NULL, level));
     case ROW_INSTANCE:
         RENDER_DECODED(instance_row, render_instance(text, &row));
     case ROW_TASK:
-        RENDER_DECODED(task_row, render_task(text, &row, NULL, FEATURE_LEVEL));
+        RENDER_DECODED(task_row, render_task(text, &row, NULL, level));
     case ROW_POLLED:
         return render_polled(text, operation->row);
     case ROW_TASKS:

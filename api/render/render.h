@@ -39,8 +39,9 @@ void render_event_end(struct buffer *text, const struct event_row *row);
 /* @archives_ms: how long archives can restore what was deleted; 0: there are none. */
 void render_erasure(struct buffer *text, const struct erasure_row *row, uint64_t archives_ms);
 
-/* The row of a result as its JSON; ROW_NONE gives nothing. False if the row is damaged. */
-bool render_row(struct buffer *text, const struct operation_result *operation);
+/* The row of a result as its JSON, with the members of the feature level @level; ROW_NONE gives
+ * nothing. False if the row is damaged. */
+bool render_row(struct buffer *text, const struct operation_result *operation, unsigned level);
 
 /* In the list of results of a transaction: how one begins (@etag 0: none), and the member for what
  * a GET has found. */

@@ -7,6 +7,7 @@
 #include "api/render/render.h"
 #include "api/thread/cluster_warnings.h"
 #include "api/thread/context.h"
+#include "api/thread/node_status.h"
 #include "storage/nouns/issuer.h"
 #include "storage/schema/tasks/result.h"
 
@@ -305,7 +306,8 @@ static bool render_one(const struct request *request, enum write_answer answer,
     if (answer == WRITE_ANSWER_LOCATED) {
         render_location(request, operation, response);
     }
-    return operation->outcome == OUTCOME_NO_CONTENT || render_row(&response->body, operation);
+    return operation->outcome == OUTCOME_NO_CONTENT ||
+           render_row(&response->body, operation, api_feature_level(request->thread));
 }
 
 /* As a request gives it: JSON as it is, or bytes. */
@@ -332,7 +334,8 @@ static void render_skipped(struct buffer *text, const struct operation_result *o
 }
 
 /* What follows the status and the tag. */
-static bool render_result_body(struct buffer *text, const struct operation_result *operation)
+static bool render_result_body(struct buffer *text, const struct operation_result *operation,
+                               unsigned level)
 {
     switch (operation->row_kind) {
     case ROW_NONE:
@@ -348,11 +351,11 @@ static bool render_result_body(struct buffer *text, const struct operation_resul
             return true;
         }
         buffer_append_string(text, ",\"body\":");
-        return render_row(text, operation);
+        return render_row(text, operation, level);
     }
 }
 
-static bool render_results(const struct result *result, struct response *response)
+static bool render_results(const struct result *result, unsigned level, struct response *response)
 {
     struct operation_result operation;
     struct slice walk = result->operations;
@@ -366,7 +369,7 @@ static bool render_results(const struct result *result, struct response *respons
     while (result_next(&walk, &operation)) {
         render_result_head(text, is_first, outcome_http_status(operation.outcome), operation.etag);
         is_first = false;
-        if (!render_result_body(text, &operation)) {
+        if (!render_result_body(text, &operation, level)) {
             return false;
         }
         buffer_append_byte(text, '}');
@@ -410,8 +413,9 @@ void write_render(const struct request *request, enum write_answer answer, struc
         render_failure(request, answer, &result, &first, response);
         return;
     }
-    is_good = answer == WRITE_ANSWER_RESULTS ? render_results(&result, response)
-                                             : render_one(request, answer, &first, response);
+    is_good = answer == WRITE_ANSWER_RESULTS
+                  ? render_results(&result, api_feature_level(request->thread), response)
+                  : render_one(request, answer, &first, response);
     if (!is_good) {
         render_damaged(response);
     }

@@ -123,9 +123,9 @@ export interface components {
             revision: number;
             /** Format: date-time */
             created_at: string;
-            /** @description Reads leave it out below feature level 3. */
+            /** @description Left out below feature level 3. */
             max_starts_per_minute?: number | null;
-            /** @description Reads leave it out below feature level 3. */
+            /** @description Left out below feature level 3. */
             manual?: boolean;
         };
         Append: {

@@ -79,8 +79,11 @@ static void level_2_refuses_what_is_new_and_retries_as_before(void **state)
 
     fail_two(f);
     f->node->status.feature_level = 2;
+    f->thread.status_expires_ms = 0;
     (void)api_expect(f, "PATCH", AGENT, "", "{\"max_starts_per_minute\":1}", 503, "not-ready");
     (void)api_expect(f, "PATCH", AGENT, "", "{\"manual\":false}", 503, "not-ready");
+    (void)api_expect(f, "PATCH", AGENT, "", "{\"max_running\":2}", 200, NULL);
+    assert_null(strstr(reply_body(f->last), "manual"));
     post(f, AGENT "/retry", "{" LATEST "}", 503, "not-ready");
     post(f, AGENT "/cancel", "{" LATEST "}", 503, "not-ready");
     post(f, AGENT "/purge", "{\"status\":\"failed\"," LATEST "}", 503, "not-ready");
