@@ -16,9 +16,18 @@ fill_namespaces() {
 }
 
 open_consoles() {
-    node "$top/tools/compare/consoles.mjs" "$work/admin.token" "${holdfast_endpoints//http:/https:}" >"$work/consoles.log" 2>&1 &
+    NODE_EXTRA_CA_CERTS=$work/ca.pem node "$top/tools/compare/consoles.mjs" "$work/admin.token" "${holdfast_endpoints//http:/https:}" \
+        >"$work/consoles.log" 2>&1 &
     holder_pid=$!
-    await 'the consoles did not open' "$work/consoles.log" grep -qx open "$work/consoles.log"
+    await 'the consoles did not open' "$work/consoles.log" consoles_are updating
+}
+
+consoles_are() { [ "$(tail -n 1 "$work/consoles.log")" = "$1" ]; }
+
+# set_consoles paused|updating
+set_consoles() {
+    consoles_are "$1" || kill -USR2 "$holder_pid"
+    await "the consoles were not $1" "$work/consoles.log" consoles_are "$1"
 }
 
 close_consoles() {
@@ -33,18 +42,21 @@ turns_per_second() { load_turns_holdfast | awk '{printf "%.0f", $2}'; }
 idle_cost() {
     local before
     before=$(ticks_us 14 "${pids[@]}")
-    sleep 20
-    echo $((($(ticks_us 14 "${pids[@]}") - before) / 20))
+    sleep 10
+    echo $((($(ticks_us 14 "${pids[@]}") - before) / 10))
 }
 
 # Append "WITHOUT WITH RATIO". Odd rounds begin without consoles and even ones with them, which cancels a drift.
 measure_pair() {
-    local with without
-    (($1 % 2 == 0)) || without=$(turns_per_second)
-    open_consoles
-    with=$(turns_per_second)
-    close_consoles
-    (($1 % 2 == 1)) || without=$(turns_per_second)
+    local state
+    local -a states=(updating paused)
+    local -A rates
+    (($1 % 2 == 0)) || states=(paused updating)
+    for state in "${states[@]}"; do
+        set_consoles "$state"
+        rates[$state]=$(turns_per_second)
+    done
+    local without=${rates[paused]} with=${rates[updating]}
     say "round $1 of $rounds: $without turns/s without consoles, $with with them"
     awk "BEGIN {print $without, $with, $with / $without}" >>"$work/pairs"
 }
@@ -64,13 +76,15 @@ run_consoles() {
     fill_namespaces
     bench_turns --duration 1 >/dev/null # Creates the agent.
     open_consoles
-    idle_with=$(idle_cost)
-    close_consoles
+    set_consoles paused
     idle_without=$(idle_cost)
+    set_consoles updating
+    idle_with=$(idle_cost)
     for round in $(seq "$rounds"); do measure_pair "$round"; done
+    close_consoles
     describe_machine
     printf '\n| %s namespaces | no console | five consoles | ratio |\n| --- | --- | --- | --- |\n' $namespaces
     printf '| chat turns per second | %.0f | %.0f | %.2f |\n' "$(figure "$work/pairs" 1)" "$(figure "$work/pairs" 2)" "$(figure "$work/pairs" 3)"
     printf '| processor time of the three nodes without load, per second | %s ms | %s ms | |\n' $((idle_without / 1000)) $((idle_with / 1000))
-    printf '\nMedians of %s pairs of rounds of %s s. Chromium runs on the same machine.\n' "$rounds" "$seconds"
+    printf '\nMedians of %s pairs of rounds of %s s. The consoles send %s.\n' "$rounds" "$seconds" "$(head -n 1 "$work/consoles.log")"
 }
