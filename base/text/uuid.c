@@ -48,7 +48,7 @@ uint64_t uuid_time_ms(struct slice text)
     for (size_t i = 0; i < UUID_TEXT_BYTES; i++) {
         int digit = hex_digit(text.data[i]);
 
-        if (form[i] == 't' || form[i] == 'x' ? digit < 0 : text.data[i] != form[i]) {
+        if (form[i] == 't' || form[i] == 'x' ? digit < 0 : text.data[i] != (uint8_t)form[i]) {
             return 0;
         }
         if (form[i] == 't') {

@@ -199,7 +199,7 @@ static void only_a_uuid_of_version_7_has_a_time(void **state)
 {
     static const char *const others[] = {
         RANDOM,
-        ORDERED "0",
+        "018bcfe5-6800-7abc-8def-0123456789ab0",
         "018bcfe5-6800-7abc-8def-0123456789a",
         "018bcfe5-6800-7abc-8def-0123456789ag",
         "018bcfe5_6800-7abc-8def-0123456789ab",
