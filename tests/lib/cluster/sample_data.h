@@ -15,7 +15,7 @@ struct sample_data {
     json_t *answers; /* To each request, as it was answered first. */
     json_t *rows;    /* All that the API lists of it then (mirror_rows.h). */
     /* It is checked on a node of an earlier version than the one that wrote it, which may lack
-     * fields that are null. */
+     * fields that are null, and the reason for which a task waits. */
     bool may_lack_nulls;
 };
 
