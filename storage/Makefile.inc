@@ -116,6 +116,7 @@ libstorage_a_SOURCES = \
 	storage/nouns/session.c storage/nouns/session.h \
 	storage/nouns/session_index.c storage/nouns/session_index.h \
 	storage/nouns/session_user.c storage/nouns/session_user.h \
+	storage/nouns/tombstone.c storage/nouns/tombstone.h \
 	storage/nouns/token.c storage/nouns/token.h \
 	storage/schema/command.c storage/schema/command.h \
 	storage/schema/entry.c storage/schema/entry.h \

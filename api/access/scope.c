@@ -102,8 +102,8 @@ enum status scope_view_session(const struct request *request, enum right needed,
     if (status == STATUS_OK) {
         return is_own(request, row->user_id) ? STATUS_OK : STATUS_NOT_FOUND;
     }
-    status = session_find_deleted(view->txn, namespace_id, id, scope_user(request),
-                                  view->state->time_ms);
+    status =
+        tombstone_find_own(view->txn, namespace_id, id, scope_user(request), view->state->time_ms);
     return status == STATUS_OK ? STATUS_CLOSED : status;
 }
 

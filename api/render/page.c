@@ -159,8 +159,8 @@ static void fail_deleted(struct request *request, struct view *view)
     problem_begin(&response, PROBLEM_DELETED,
                   "the session's id can be used again a day after the deletion");
     if (view_namespace(view, request->ns, &ns) == STATUS_OK &&
-        session_find_deletion(view->txn, ns.id, request->captures[0], view->state->time_ms,
-                              &deletion) == STATUS_OK) {
+        tombstone_find(view->txn, ns.id, request->captures[0], view->state->time_ms,
+                       &deletion) == STATUS_OK) {
         render_deletion(&response, request, deletion.at_ms, deletion.by);
     }
     problem_end(&response);

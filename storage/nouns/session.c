@@ -1,10 +1,7 @@
 #include "storage/nouns/session.h"
 
-#include <xxhash.h>
-
 #include "base/core/check.h"
 #include "base/core/limits.h"
-#include "storage/kv/row_format.h"
 #include "storage/nouns/event.h"
 #include "storage/nouns/operations.h"
 #include "storage/nouns/session_index.h"
@@ -16,20 +13,6 @@
 #include "storage/state/view.h"
 #include "storage/tasks/owner.h"
 
-/* What is left of a deleted session. */
-struct tombstone {
-    uint64_t deleted_at_ms;
-    uint64_t user_hash; /* Not the id, which an erasure removes. 0: not known. */
-    struct slice deleted_by;
-};
-
-static const struct row_field tombstone_fields[] = {
-    ROW_FIELD(tombstone, deleted_at_ms),
-    ROW_FIELD_SINCE(2, tombstone, user_hash),
-    ROW_FIELD_SINCE(3, tombstone, deleted_by),
-};
-static const struct row_format tombstone_format = ROW_FORMAT(tombstone_fields);
-
 /* A state of this size is "{}" and has no record. */
 #define EMPTY_STATE_BYTES 2
 
@@ -40,63 +23,12 @@ static struct slice empty_object(void)
 
 /* --- Reading ---------------------------------------------------------------------------------- */
 
-static uint64_t hash_user(struct slice user_id)
-{
-    return XXH3_64bits(user_id.data, user_id.size) | 1;
-}
-
-/* Was the session @id deleted less than a day ago? STATUS_NOT_FOUND if not. */
-static enum status find_tombstone(struct txn *txn, uint64_t namespace_id, struct slice id,
-                                  uint64_t now_ms, struct tombstone *tombstone)
-{
-    struct key key = key_tombstone(namespace_id, id);
-    struct slice payload;
-    enum status status = txn_get(txn, key_slice(&key), &payload);
-
-    if (status == STATUS_OK) {
-        status = row_decode(&tombstone_format, payload, tombstone);
-    }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    return tombstone->deleted_at_ms + LIMIT_TOMBSTONE_MS <= now_ms ? STATUS_NOT_FOUND : STATUS_OK;
-}
-
-enum status session_find_deleted(struct txn *txn, uint64_t namespace_id, struct slice id,
-                                 struct slice user_id, uint64_t now_ms)
-{
-    struct tombstone tombstone;
-    enum status status = find_tombstone(txn, namespace_id, id, now_ms, &tombstone);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    return tombstone.user_hash == 0 || tombstone.user_hash == hash_user(user_id) ? STATUS_OK
-                                                                                 : STATUS_NOT_FOUND;
-}
-
-enum status session_find_deletion(struct txn *txn, uint64_t namespace_id, struct slice id,
-                                  uint64_t now_ms, struct session_deletion *deletion)
-{
-    struct tombstone tombstone;
-    enum status status = find_tombstone(txn, namespace_id, id, now_ms, &tombstone);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    *deletion = (struct session_deletion){0};
-    if (tombstone.user_hash != 0) {
-        *deletion = (struct session_deletion){tombstone.deleted_at_ms, tombstone.deleted_by};
-    }
-    return STATUS_OK;
-}
-
 static enum status load_absent(struct execution *execution, struct slice id,
                                struct session_object *object)
 {
     struct session_deletion deletion = {0};
     enum status status =
-        session_find_deletion(execution->txn, execution->ns.id, id, execution->now_ms, &deletion);
+        tombstone_find(execution->txn, execution->ns.id, id, execution->now_ms, &deletion);
 
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
@@ -157,7 +89,7 @@ static enum status get_state(struct txn *txn, const struct session_row *row, str
 enum status view_session(struct view *view, uint64_t namespace_id, struct slice id,
                          struct session_row *row)
 {
-    struct tombstone tombstone;
+    struct session_deletion deletion;
     struct session_row found;
     struct slice payload;
     struct key key;
@@ -166,7 +98,7 @@ enum status view_session(struct view *view, uint64_t namespace_id, struct slice 
     key = key_session(namespace_id, id);
     status = txn_get(view->txn, key_slice(&key), &payload);
     if (status == STATUS_NOT_FOUND) {
-        status = find_tombstone(view->txn, namespace_id, id, view->state->time_ms, &tombstone);
+        status = tombstone_find(view->txn, namespace_id, id, view->state->time_ms, &deletion);
         return status == STATUS_OK ? STATUS_CLOSED : status;
     }
     if (status != STATUS_OK) {
@@ -666,34 +598,13 @@ enum status execute_session_patch(struct execution *execution, const struct oper
     return status;
 }
 
-static enum status put_tombstone(struct execution *execution, struct slice id, struct slice user_id,
-                                 struct slice by)
-{
-    const struct tombstone tombstone = {
-        .deleted_at_ms = execution->now_ms,
-        .user_hash = execution->feature_level >= FEATURE_LEVEL_USER_PRIVACY ? hash_user(user_id) : 0,
-        .deleted_by = execution->feature_level >= FEATURE_LEVEL_DELETED_BY ? by : slice_of(NULL, 0),
-    };
-    struct key key = key_tombstone(execution->ns.id, id);
-    enum status status;
-
-    buffer_clear(&execution->row);
-    row_encode(&tombstone_format, &tombstone, &execution->row);
-    status = txn_put(execution->txn, key_slice(&key), buffer_slice(&execution->row));
-    if (status != STATUS_OK) {
-        return status;
-    }
-    return expiry_set(execution->txn, DUE_TOMBSTONE, execution->ns.id, id, 0,
-                      execution->now_ms + LIMIT_TOMBSTONE_MS);
-}
-
 static enum status delete_stored(struct execution *execution, const struct session_object *object,
                                  struct slice by)
 {
     enum status status = retire(execution, &object->was);
 
     if (status == STATUS_OK && object->presence == SESSION_PRESENT) {
-        status = put_tombstone(execution, object->was.id, object->was.user_id, by);
+        status = tombstone_put(execution, object->was.id, object->was.user_id, by);
     }
     if (status == STATUS_OK) {
         note_session(execution, CHANGE_DELETE, &object->was);
@@ -804,9 +715,9 @@ enum status session_forget(struct execution *execution, uint64_t namespace_id, s
                            uint32_t *budget)
 {
     struct key key = key_tombstone(namespace_id, id);
-    struct tombstone tombstone;
+    struct session_deletion deletion;
     enum status status =
-        find_tombstone(execution->txn, namespace_id, id, execution->now_ms, &tombstone);
+        tombstone_find(execution->txn, namespace_id, id, execution->now_ms, &deletion);
 
     spend(budget, 1);
     if (status != STATUS_NOT_FOUND) {

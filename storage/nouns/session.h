@@ -4,7 +4,7 @@
  *   session row         by namespace and id; without the state, as every append rewrites it
  *   state               by object id; only if it is more than "{}"
  *   index entries       by attribute and by creation or update (session_index.h)
- *   tombstone           by namespace and id, for a day after a DELETE; instead of the row
+ *   tombstone           by namespace and id, instead of the row of a deleted one (tombstone.h)
  *   events, event ids   by object id (event.h)
  *
  * An object id is never used twice, so what hangs off a session that is gone can be purged later
@@ -12,6 +12,7 @@
 #ifndef HOLDFAST_STORAGE_SESSION_H
 #define HOLDFAST_STORAGE_SESSION_H
 
+#include "storage/nouns/tombstone.h"
 #include "storage/state/execution.h"
 
 enum session_presence {
@@ -19,13 +20,6 @@ enum session_presence {
     SESSION_EXPIRED, /* Absent for clients; its records are still here. */
     SESSION_DELETED, /* Absent, and its id may not be used for a day. */
     SESSION_PRESENT
-};
-
-/* When a session was deleted, and by whom. All zeros if that was below FEATURE_LEVEL_DELETED_BY:
- * such a session counts as every user's, so nothing more is told about it. */
-struct session_deletion {
-    uint64_t at_ms;
-    struct slice by; /* A token, an issuer or "(erasure)"; empty: not known. */
 };
 
 /* A session while one operation works on it. */
@@ -40,15 +34,6 @@ struct session_object {
  * ends. */
 MUST_USE enum status session_load(struct execution *execution, struct slice id,
                                   struct session_object *object);
-
-/* Was the session @id deleted less than a day ago, and did it belong to @user_id? One that was
- * deleted below FEATURE_LEVEL_USER_PRIVACY counts as everyone's. STATUS_NOT_FOUND: no. */
-MUST_USE enum status session_find_deleted(struct txn *txn, uint64_t namespace_id, struct slice id,
-                                          struct slice user_id, uint64_t now_ms);
-
-/* The deletion of the session @id less than a day ago; borrows from @txn. STATUS_NOT_FOUND. */
-MUST_USE enum status session_find_deletion(struct txn *txn, uint64_t namespace_id, struct slice id,
-                                           uint64_t now_ms, struct session_deletion *deletion);
 
 /* Make object->row that of a new session with @fields; writes nothing. */
 void session_make(struct execution *execution, struct slice id, const struct session_fields *fields,

@@ -24,8 +24,8 @@ static enum status is_of_other(struct execution *execution,
                     !slice_equals(object.row.user_id, preconditions->session_user);
         return STATUS_OK;
     }
-    status = session_find_deleted(execution->txn, execution->ns.id, preconditions->session_id,
-                                  preconditions->session_user, execution->now_ms);
+    status = tombstone_find_own(execution->txn, execution->ns.id, preconditions->session_id,
+                                preconditions->session_user, execution->now_ms);
     *is_other = status == STATUS_NOT_FOUND;
     return *is_other ? STATUS_OK : status;
 }
