@@ -25,6 +25,17 @@ struct listed {
     size_t position; /* Among all records, in the order of the reports. */
 };
 
+/* Paths may have any bytes, so the text is repaired. */
+static void render_text(struct buffer *text, const char *lead, struct slice value)
+{
+    buffer_append_string(text, lead);
+    if (value.size == 0) {
+        buffer_append_string(text, "null");
+    } else {
+        problem_append_text(text, value);
+    }
+}
+
 /* --- Rates --- */
 
 static void render_step(struct buffer *text, const struct rate_step *step)
@@ -39,12 +50,7 @@ static void render_step(struct buffer *text, const struct rate_step *step)
     }
     render_member_number(text, "],\"tasks_succeeded\":", step->counts[RATE_TASKS_SUCCEEDED]);
     render_member_number(text, ",\"tasks_failed\":", step->counts[RATE_TASKS_FAILED]);
-    buffer_append_string(text, ",\"leader\":");
-    if (step->leader[0] == '\0') {
-        buffer_append_string(text, "null");
-    } else {
-        problem_append_text(text, slice_of_string(step->leader));
-    }
+    render_text(text, ",\"leader\":", slice_of_string(step->leader));
     buffer_append_byte(text, '}');
 }
 
@@ -102,17 +108,6 @@ static int compare_newest_first(const void *left, const void *right)
         return a->record.at_ms > b->record.at_ms ? -1 : 1;
     }
     return (a->position < b->position) - (a->position > b->position);
-}
-
-/* Paths may have any bytes, so the text is repaired. */
-static void render_text(struct buffer *text, const char *lead, struct slice value)
-{
-    buffer_append_string(text, lead);
-    if (value.size == 0) {
-        buffer_append_string(text, "null");
-    } else {
-        problem_append_text(text, value);
-    }
 }
 
 static void render_listed(struct buffer *text, const struct listed *listed, unsigned topic)

@@ -2,7 +2,6 @@
 
 #include "api/render/render.h"
 #include "api/render/render_tasks.h"
-#include "storage/schema/feature.h"
 #include "storage/tasks/held.h"
 
 static void render_reason(struct buffer *text, enum wait_reason reason, uint64_t until_ms)
@@ -25,20 +24,12 @@ static void render_reason(struct buffer *text, enum wait_reason reason, uint64_t
     }
 }
 
-/* Clients tell from the members of a row which requests the cluster accepts. */
-static enum status read_level(const struct render_scene *scene, unsigned *level)
-{
-    enum status status = feature_level_read(scene->view->txn, level);
-
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
-}
-
 enum status render_read_task(struct buffer *text, const struct render_scene *scene,
                              const struct task_row *row, const struct task_values *values)
 {
     struct waiting waiting;
     unsigned level = 0;
-    enum status status = values != NULL ? read_level(scene, &level) : STATUS_OK;
+    enum status status = values != NULL ? view_feature_level(scene->view, &level) : STATUS_OK;
 
     if (status != STATUS_OK) {
         return status;
@@ -70,7 +61,7 @@ enum status render_read_agent(struct buffer *text, const struct render_scene *sc
     enum status status = look_exact_counts(scene->view, scene->namespace_id, row, &exact);
 
     if (status == STATUS_OK) {
-        status = read_level(scene, &level);
+        status = view_feature_level(scene->view, &level);
     }
     if (status != STATUS_OK) {
         return status;

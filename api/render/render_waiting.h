@@ -1,4 +1,5 @@
-/* What is computed about tasks, agents and instances when they are read, as JSON text. */
+/* What is computed about tasks, agents and instances when they are read, as JSON text.
+ * Members above the feature level are left out, so clients can tell which requests are accepted. */
 #ifndef HOLDFAST_API_RENDER_WAITING_H
 #define HOLDFAST_API_RENDER_WAITING_H
 
