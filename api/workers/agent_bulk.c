@@ -75,17 +75,6 @@ static enum status take_cursor(const struct place *place, struct bulk_operation 
                               "cursor must be the next_cursor of an answer to the same request");
 }
 
-static enum status take_target(struct input *input, struct operation *operation, struct slice *id)
-{
-    static const char *const no_parameters[] = {NULL};
-    enum status status = input_allow(input, no_parameters);
-
-    if (status == STATUS_OK) {
-        status = worker_fields_path_id(input, 0, id);
-    }
-    return status == STATUS_OK ? param_conditions(input, &operation->preconditions) : status;
-}
-
 /* @operation has its action, and its status unless the body gives it. */
 static enum status take_request(struct input *input, const char *const *names,
                                 struct operation *operation)
@@ -93,7 +82,7 @@ static enum status take_request(struct input *input, const char *const *names,
     static const struct outline flat[] = {{0}};
     struct bulk_operation *bulk = &operation->bulk;
     struct place place = {input, NULL, ""};
-    enum status status = take_target(input, operation, &bulk->agent_id);
+    enum status status = worker_fields_agent_target(input, operation, &bulk->agent_id);
 
     operation->kind = OPERATION_AGENT_BULK;
     if (status == STATUS_OK) {
@@ -130,7 +119,7 @@ static enum status retry_operation(struct input *input, struct operation *operat
 {
     if (!names_a_field(input->request->body)) {
         operation->kind = OPERATION_AGENT_RETRY;
-        return take_target(input, operation, &operation->agent.id);
+        return worker_fields_agent_target(input, operation, &operation->agent.id);
     }
     operation->bulk = (struct bulk_operation){.action = BULK_RETRY, .status = TASK_FAILED};
     return take_request(input, retry_names, operation);

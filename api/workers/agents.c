@@ -11,13 +11,8 @@ static const char *const no_parameters[] = {NULL};
 static enum status begin_agent(struct input *input, enum operation_kind kind,
                                struct operation *operation)
 {
-    enum status status = input_allow(input, no_parameters);
-
     operation->kind = kind;
-    if (status == STATUS_OK) {
-        status = worker_fields_path_id(input, 0, &operation->agent.id);
-    }
-    return status == STATUS_OK ? param_conditions(input, &operation->preconditions) : status;
+    return worker_fields_agent_target(input, operation, &operation->agent.id);
 }
 
 static enum status agent_operation(struct input *input, enum operation_kind kind, bool needs_body,

@@ -241,3 +241,15 @@ enum status worker_fields_path_id(struct input *input, unsigned nth, struct slic
 
     return param_id(input, nth, &kinds[nth], id);
 }
+
+enum status worker_fields_agent_target(struct input *input, struct operation *operation,
+                                       struct slice *id)
+{
+    static const char *const no_parameters[] = {NULL};
+    enum status status = input_allow(input, no_parameters);
+
+    if (status == STATUS_OK) {
+        status = worker_fields_path_id(input, 0, id);
+    }
+    return status == STATUS_OK ? param_conditions(input, &operation->preconditions) : status;
+}

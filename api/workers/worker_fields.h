@@ -22,5 +22,8 @@ MUST_USE enum status worker_fields_unclaim(struct input *input, const json_t *ob
 
 /* The id in the path of the agent (@nth 0) or of its instance (1). */
 MUST_USE enum status worker_fields_path_id(struct input *input, unsigned nth, struct slice *id);
+/* Of a write to an agent: its @id, and the preconditions of @operation. It has no parameters. */
+MUST_USE enum status worker_fields_agent_target(struct input *input, struct operation *operation,
+                                                struct slice *id);
 
 #endif
