@@ -601,6 +601,18 @@ void cli_add_text_cell(struct table *table, const json_t *object, const char *na
     buffer_close(&decoded);
 }
 
+const char *cli_text_of(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+
+    return text == NULL ? "" : text;
+}
+
+json_int_t cli_number_of(const json_t *object, const char *name)
+{
+    return json_integer_value(json_object_get(object, name));
+}
+
 void cli_add_cell(struct table *table, const json_t *object, const char *name)
 {
     const json_t *value = json_object_get(object, name);

@@ -124,6 +124,10 @@ void cli_wrap_lines(struct cli *cli, size_t start);
 /* Below a table: how to get the rows that are missing from it, if any are. */
 void cli_print_cursor(struct cli *cli, const json_t *page);
 
+/* The member @name of @object; "" or 0 if it has none of that type. */
+const char *cli_text_of(const json_t *object, const char *name);
+json_int_t cli_number_of(const json_t *object, const char *name);
+
 /* Add the member @name of @object as a cell: a text bare, null as a dash, all else as JSON. */
 void cli_add_cell(struct table *table, const json_t *object, const char *name);
 /* The same for a time, to the second. */

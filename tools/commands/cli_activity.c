@@ -8,11 +8,6 @@
 #define DEFAULT_STEPS "30"
 #define DEFAULT_ROWS  50U
 
-static json_int_t number_of(const json_t *object, const char *name)
-{
-    return json_integer_value(json_object_get(object, name));
-}
-
 static void warn_of_missing(const json_t *answer)
 {
     size_t i;
@@ -82,7 +77,7 @@ static void print_rates(struct cli *cli, const json_t *rates)
     static const char *const names[] = {"FROM", "READS",     "WRITES", "ERRORS", "P50",
                                         "P99",  "SUCCEEDED", "FAILED", "LEADER", NULL};
     const json_t *steps = json_object_get(rates, "steps");
-    json_int_t step_s = number_of(rates, "step_ms") / 1000;
+    json_int_t step_s = cli_number_of(rates, "step_ms") / 1000;
     struct table table;
     size_t i;
     json_t *step;
@@ -126,20 +121,13 @@ enum cli_exit cli_show_rates(struct cli *cli)
 
 /* --- Requests --- */
 
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text == NULL ? "" : text;
-}
-
 /* Method and route; the namespace has a column of its own. */
 static void add_route(struct table *table, const json_t *item)
 {
     static const char base[] = "/v1/namespaces/{ns}/";
-    const char *route = text_of(item, "route");
+    const char *route = cli_text_of(item, "route");
 
-    table_add_format(table, "%s %s", text_of(item, "method"),
+    table_add_format(table, "%s %s", cli_text_of(item, "method"),
                      strncmp(route, base, sizeof base - 1) == 0 ? route + sizeof base - 1 : route);
 }
 
@@ -153,7 +141,7 @@ static void add_waits(struct table *table, const json_t *item)
     struct buffer text = BUFFER_EMPTY;
 
     for (size_t i = 0; i < sizeof waits / sizeof *waits; i++) {
-        json_int_t ms = number_of(json_object_get(item, "waits"), waits[i][1]);
+        json_int_t ms = cli_number_of(json_object_get(item, "waits"), waits[i][1]);
 
         if (ms > 0) {
             buffer_append_format(&text, "%s%s %lldms", text.size > 0 ? ", " : "", waits[i][0],
@@ -170,20 +158,21 @@ static void add_slow(struct table *table, const json_t *item)
     cli_add_cell(table, item, "node");
     add_route(table, item);
     cli_add_cell(table, item, "status");
-    table_add_format(table, "%lldms", (long long)number_of(item, "duration_ms"));
+    table_add_format(table, "%lldms", (long long)cli_number_of(item, "duration_ms"));
     add_waits(table, item);
 }
 
 static void add_change(struct table *table, const json_t *item)
 {
-    const char *target = text_of(item, "target");
-    const char *detail = text_of(item, "detail");
-    const char *noun = strstr(text_of(item, "route"), "/v1/");
+    const char *target = cli_text_of(item, "target");
+    const char *detail = cli_text_of(item, "detail");
+    const char *noun = strstr(cli_text_of(item, "route"), "/v1/");
     struct buffer text = BUFFER_EMPTY;
 
-    if (strcmp(text_of(item, "action"), "administer") == 0 && noun != NULL) {
+    if (strcmp(cli_text_of(item, "action"), "administer") == 0 && noun != NULL) {
         noun += strlen("/v1/");
-        table_add_format(table, "%s %.*s", text_of(item, "method"), (int)strcspn(noun, "/"), noun);
+        table_add_format(table, "%s %.*s", cli_text_of(item, "method"), (int)strcspn(noun, "/"),
+                         noun);
     } else {
         cli_add_cell(table, item, "action");
     }
@@ -252,7 +241,7 @@ static void print_audit(struct cli *cli, const json_t *answer)
     json_array_foreach(json_object_get(answer, "items"), i, item)
     {
         (void)json_array_append(
-            strcmp(text_of(item, "action"), "refused") == 0 ? refusals : changes, item);
+            strcmp(cli_text_of(item, "action"), "refused") == 0 ? refusals : changes, item);
     }
     buffer_append_string(&cli->out, "Deletions and administration:\n");
     print_items(cli, changes, change_names, add_change);

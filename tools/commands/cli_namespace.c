@@ -138,11 +138,6 @@ static void print_namespaces(struct cli *cli, const json_t *page)
     cli_resource_print_page(cli, page, names, add_row);
 }
 
-static json_int_t number_of(const json_t *object, const char *name)
-{
-    return json_integer_value(json_object_get(object, name));
-}
-
 /* "1.5 MiB", or "1.5 MiB of 2.0 MiB (75 %)". @quota 0: there is none. */
 static void add_use(struct table *table, json_int_t used, json_int_t quota,
                     void (*append)(struct buffer *, uint64_t))
@@ -166,12 +161,12 @@ static void add_sized_row(struct table *table, const json_t *row)
     const json_t *tasks = json_object_get(stats, "tasks");
 
     cli_add_cell(table, row, "name");
-    add_use(table, number_of(stats, "bytes"), number_of(quotas, "max_bytes"),
+    add_use(table, cli_number_of(stats, "bytes"), cli_number_of(quotas, "max_bytes"),
             progress_append_bytes);
-    add_use(table, number_of(stats, "answer_bytes"), number_of(quotas, "max_answer_bytes"),
+    add_use(table, cli_number_of(stats, "answer_bytes"), cli_number_of(quotas, "max_answer_bytes"),
             progress_append_bytes);
-    add_use(table, number_of(tasks, "queued") + number_of(tasks, "running"),
-            number_of(quotas, "max_tasks"), buffer_append_number);
+    add_use(table, cli_number_of(tasks, "queued") + cli_number_of(tasks, "running"),
+            cli_number_of(quotas, "max_tasks"), buffer_append_number);
     cli_add_cell(table, stats, "events");
     cli_add_cell(table, stats, "items");
 }
@@ -183,9 +178,9 @@ static void print_sizes(struct cli *cli, const json_t *page)
     const size_t n_shown = json_array_size(json_object_get(page, "items"));
 
     cli_resource_print_page(cli, page, names, add_sized_row);
-    if (number_of(page, "total") > (json_int_t)n_shown) {
+    if (cli_number_of(page, "total") > (json_int_t)n_shown) {
         buffer_append_format(&cli->out, "the first %zu of %" JSON_INTEGER_FORMAT "\n", n_shown,
-                             number_of(page, "total"));
+                             cli_number_of(page, "total"));
     }
 }
 

@@ -212,22 +212,15 @@ static enum cli_exit run_task_list(struct cli *cli)
     return cli_show_list(cli, &request, NULL, print_task_page);
 }
 
-static const char *text_of(const json_t *task, const char *name)
-{
-    const char *text = json_string_value(json_object_get(task, name));
-
-    return text == NULL ? "" : text;
-}
-
 static bool has_status(const json_t *task, const char *status)
 {
-    return strcmp(text_of(task, "status"), status) == 0;
+    return strcmp(cli_text_of(task, "status"), status) == 0;
 }
 
 static void explain_cancel(const json_t *task)
 {
     if (has_status(task, "succeeded") || has_status(task, "failed")) {
-        cli_warn("nothing was changed: the task has already %s", text_of(task, "status"));
+        cli_warn("nothing was changed: the task has already %s", cli_text_of(task, "status"));
     }
 }
 
@@ -236,17 +229,17 @@ static void explain_retry(const json_t *task)
     if (has_status(task, "queued")) {
         cli_warn("nothing was changed: the task has not failed for good, and is queued for %s. To "
                  "skip a back-off or a delay, add --now",
-                 text_of(task, "run_at"));
+                 cli_text_of(task, "run_at"));
     } else if (!has_status(task, "failed") && !has_status(task, "cancelled")) {
         cli_warn("nothing was changed: only a failed or cancelled task can be retried, and the "
                  "status of this one is %s",
-                 text_of(task, "status"));
+                 cli_text_of(task, "status"));
     }
 }
 
 static void explain_retry_now(const json_t *task)
 {
-    const char *reason = text_of(json_object_get(task, "waiting"), "reason");
+    const char *reason = cli_text_of(json_object_get(task, "waiting"), "reason");
 
     if (!has_status(task, "queued")) {
         explain_retry(task);
