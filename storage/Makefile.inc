@@ -64,6 +64,8 @@ libstorage_a_SOURCES = \
 	storage/archive/s3/s3_settings.c storage/archive/s3/s3_settings.h \
 	storage/archive/s3/sigv4.c storage/archive/s3/sigv4.h \
 	storage/archive/s3/xml.c storage/archive/s3/xml.h \
+	storage/export/export.h \
+	storage/export/line.h \
 	storage/json/document.c storage/json/document.h \
 	storage/json/jsontext.c storage/json/jsontext.h \
 	storage/json/jsontext_token.c \

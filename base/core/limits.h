@@ -38,6 +38,7 @@
 #define LIMIT_ISSUER_TEXT_BYTES     512u        /* Its issuer, audience, or name of a claim. */
 #define LIMIT_ISSUER_AUDIENCES      16u
 #define LIMIT_ORIGINS_BYTES         4096u       /* Of one issuer. */
+#define LIMIT_EXPORT_LINE_BYTES     (8u << 20)  /* An item of 4 MiB grows in a line. */
 
 /* Tasks, and who works on them. */
 #define LIMIT_CREATED_TASKS          256u         /* By one request. */
