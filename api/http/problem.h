@@ -49,6 +49,8 @@
     X(OVERLOADED, "overloaded", 503, "The node is overloaded")                                     \
     X(REPLICA_BEHIND, "replica-behind", 503, "The node has not reached min_revision")              \
     X(NOT_READY, "not-ready", 503, "The node is not ready")                                        \
+    X(READ_ONLY, "read-only", 503, "The namespace is read-only")                                   \
+    X(IMPORTING, "importing", 503, "The namespace is being imported")                              \
     X(OUTCOME_UNKNOWN, "outcome-unknown", 504, "The outcome of the request is unknown")            \
     X(QUOTA_EXCEEDED, "quota-exceeded", 507, "A quota is used up")                                 \
     X(STORAGE_FULL, "storage-full", 507, "A node is short of disk space")

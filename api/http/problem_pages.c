@@ -131,6 +131,13 @@ static const char *const pages[PROBLEMS] = {
         "The node cannot serve this request, or not all requests, at the moment. /readyz lists the "
         "reasons in \"causes\". The node becomes ready without help in most cases; with "
         "\"needs-state\" it first has to receive the whole state from another member.",
+    [PROBLEM_READ_ONLY] =
+        "An operator has made the namespace read-only, usually to move it to another cluster. The "
+        "write was not executed. Reads still work. Send the write again later.",
+    [PROBLEM_IMPORTING] =
+        "The namespace is closed until an import into it has finished. The request was not "
+        "executed. Send it again later. If the import was abandoned, an operator has to import "
+        "again with --replace, or delete the namespace.",
     [PROBLEM_OUTCOME_UNKNOWN] =
         "The cluster did not confirm the request within 5 seconds: it may or may not have been "
         "executed. Send it again with the same Idempotency-Key or the same event ids, which never "

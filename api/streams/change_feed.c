@@ -68,7 +68,7 @@ static void render_frame(const struct change_feed *feed, const struct change_set
 {
     static const char *const actions[] = {
         [CHANGE_PUT] = "put",       [CHANGE_DELETE] = "delete", [CHANGE_TOUCH] = "touch",
-        [CHANGE_APPEND] = "append", [CHANGE_TRIM] = "trim",
+        [CHANGE_APPEND] = "append", [CHANGE_TRIM] = "trim",     [CHANGE_IMPORT] = "put",
     };
     struct slice walk = set->changes;
     struct buffer resource = BUFFER_EMPTY;

@@ -343,9 +343,11 @@ static uint64_t answer_bytes(const struct machine *machine, const struct command
 
 static void finish_answer(struct machine *machine, const struct command *command)
 {
-    if (!machine->execution.took_revision) {
-        result_set_revision(&machine->result, txn_state(machine->txn)->revision);
-    }
+    const struct execution *execution = &machine->execution;
+
+    result_set_revision(&machine->result, execution->took_revision
+                                              ? execution->revision
+                                              : txn_state(machine->txn)->revision);
     if (command->idempotency_key.size > 0) {
         idempotency_fill(&machine->execution, &machine->slot, buffer_slice(&machine->result));
     }
@@ -416,6 +418,7 @@ static void begin_command(struct machine *machine, const struct command *command
 
     execution->revision = txn_state(machine->txn)->revision + 1;
     execution->took_revision = false;
+    execution->first_skipped = 0;
     execution->in_transaction = command->is_transaction || command->n_operations > 1;
     execution->caller = command->caller;
     execution->n_changes = 0;
@@ -476,7 +479,8 @@ static enum status execute_command(struct machine *machine, const struct entry *
                                    const struct command *command)
 {
     bool refused = false;
-    bool answered;
+    bool answered = false;
+    enum outcome admission;
     enum status status;
 
     if (must_defer(&machine->execution, command)) {
@@ -493,11 +497,19 @@ static enum status execute_command(struct machine *machine, const struct entry *
         machine->on_command(machine->on_command_data, command,
                             machine->execution.ns.quotas[QUOTA_WRITES], machine->execution.now_ms);
     }
-    if (status == STATUS_OK) {
+    if (status != STATUS_OK) {
+        return status;
+    }
+    admission = namespace_admit(&machine->execution.ns, command);
+    if (admission != OUTCOME_IMPORTING) {
         status = find_answer(machine, command, &answered);
     }
     if (status != STATUS_OK || answered) {
         return status;
+    }
+    if (admission != OUTCOME_OK) {
+        answer_refusal(machine, admission);
+        return STATUS_OK;
     }
     if ((entry->flags & ENTRY_FLAG_STORAGE_FULL) != 0 && command_adds(command)) {
         answer_refusal(machine, OUTCOME_STORAGE_FULL);

@@ -5,24 +5,19 @@
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/machine/machine.h"
+#include "storage/schema/origin.h"
 #include "storage/schema/rows.h"
 
 #define LOCAL_CLUSTER "cluster"
 
-#define STEPS_PER_S   (1ull << 20)
-#define RANDOM_STEPS  (4 * STEPS_PER_S)
-#define BEHIND_STEPS  (1ull << 32)
-#define HIGHEST_BEGIN ((1ull << 53) - (1ull << 50)) /* Leaves room for the changes to come. */
+#define RANDOM_STEPS (4 * ORIGIN_STEPS_PER_S)
+#define BEHIND_STEPS (1ull << 32)
 
 uint64_t rebase_revision(uint64_t revision, uint64_t now_ms, uint64_t random)
 {
-    uint64_t seconds = now_ms / 1000;
-    uint64_t begin = HIGHEST_BEGIN;
+    uint64_t begin = origin_time_steps(now_ms);
 
-    if (seconds < HIGHEST_BEGIN / STEPS_PER_S) { /* Else no clock that is right says so. */
-        begin = seconds * STEPS_PER_S + now_ms % 1000 * STEPS_PER_S / 1000;
-    }
-    if (begin > revision && begin < HIGHEST_BEGIN) {
+    if (begin > revision) {
         return begin + random % RANDOM_STEPS;
     }
     return revision + BEHIND_STEPS + random % BEHIND_STEPS;
@@ -87,6 +82,7 @@ static enum status change_state(struct store *store, const char *cluster_id, uin
     status = drop_kind(txn, KEY_MEMBER);
     status = status == STATUS_OK ? drop_kind(txn, KEY_REMOVED_MEMBER) : status;
     status = status == STATUS_OK ? drop_kind(txn, KEY_CHANGE) : status;
+    status = status == STATUS_OK ? drop_kind(txn, KEY_JUMP) : status;
     status = status == STATUS_OK ? put_origin(txn, revision) : status;
     if (status != STATUS_OK) {
         txn_abort(txn);

@@ -12,7 +12,7 @@
 #include "storage/state/expiry.h"
 #include "storage/state/metadata.h"
 
-static enum status read_row(struct txn *txn, struct slice name, struct namespace_row *row)
+enum status namespace_read(struct txn *txn, struct slice name, struct namespace_row *row)
 {
     struct key key = key_namespace(name);
     struct namespace_row decoded;
@@ -88,7 +88,7 @@ static bool find_for(struct execution *execution, const struct operation *operat
 {
     CHECK(execution->ns.id == 0);
 
-    *status = read_row(execution->txn, operation->ns.name, row);
+    *status = namespace_read(execution->txn, operation->ns.name, row);
     if (*status == STATUS_NOT_FOUND) {
         *status = STATUS_OK;
         *row = (struct namespace_row){0};
@@ -163,6 +163,10 @@ enum status execute_namespace_patch(struct execution *execution, const struct op
     if (!find_for(execution, operation, true, &row, result, &status)) {
         return status;
     }
+    if (operation->ns.has_mode && row.mode == NAMESPACE_IMPORTING) {
+        result->outcome = OUTCOME_IMPORTING;
+        return STATUS_OK;
+    }
     if (metadata->kind == FIELD_SET) {
         status = metadata_merge(execution, row.metadata, metadata->value, &text, result);
     } else {
@@ -175,6 +179,7 @@ enum status execute_namespace_patch(struct execution *execution, const struct op
         row.name = operation->ns.name;
         row.revision = execution->revision;
         row.metadata = buffer_slice(&text);
+        row.mode = operation->ns.has_mode ? operation->ns.mode : row.mode;
         set_quotas(&operation->ns, &row);
         note(execution, CHANGE_PUT, row.name);
         status = write_row(execution, &row);
@@ -184,18 +189,19 @@ enum status execute_namespace_patch(struct execution *execution, const struct op
     return status;
 }
 
-static enum status remove_rows(struct execution *execution, struct slice name, uint64_t id)
+static enum status delete_namespace(struct execution *execution, struct slice name, uint64_t id)
 {
     struct key keys[] = {key_namespace(name), key_namespace_id(id), key_counters(id)};
     enum status status;
 
+    note(execution, CHANGE_DELETE, name);
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
         status = txn_delete(execution->txn, key_slice(&keys[i]));
         if (status != STATUS_OK) {
             return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
         }
     }
-    return STATUS_OK;
+    return purge_add_namespace(execution->txn, id);
 }
 
 enum status execute_namespace_delete(struct execution *execution, const struct operation *operation,
@@ -212,9 +218,69 @@ enum status execute_namespace_delete(struct execution *execution, const struct o
         return STATUS_OK;
     }
     result->outcome = OUTCOME_NO_CONTENT;
-    note(execution, CHANGE_DELETE, operation->ns.name);
-    status = remove_rows(execution, operation->ns.name, row.id);
-    return status == STATUS_OK ? purge_add_namespace(execution->txn, row.id) : status;
+    return delete_namespace(execution, operation->ns.name, row.id);
+}
+
+/* --- Modes --- */
+
+static bool mode_allows(enum namespace_mode mode, enum operation_kind kind)
+{
+    switch (kind) {
+    case OPERATION_ITEM_CHECK:
+    case OPERATION_ITEM_GET:
+    case OPERATION_SESSION_CHECK:
+    case OPERATION_SESSION_GET:
+        return mode != NAMESPACE_IMPORTING;
+    default:
+        return mode == NAMESPACE_OPEN;
+    }
+}
+
+enum outcome namespace_admit(const struct namespace_row *ns, const struct command *command)
+{
+    for (uint32_t i = 0; ns->mode != NAMESPACE_OPEN && i < command->n_operations; i++) {
+        if (!mode_allows(ns->mode, command->operations[i].kind)) {
+            return ns->mode == NAMESPACE_READ_ONLY ? OUTCOME_READ_ONLY : OUTCOME_IMPORTING;
+        }
+    }
+    return OUTCOME_OK;
+}
+
+enum status namespace_begin_import(struct execution *execution, struct slice name,
+                                   struct slice metadata)
+{
+    struct namespace_row row = {
+        .name = name,
+        .revision = execution->revision,
+        .metadata = metadata.size > 0 ? metadata : slice_of_string(METADATA_EMPTY),
+        .mode = NAMESPACE_IMPORTING,
+    };
+    struct namespace_row former;
+    enum status status = execution_leave(execution);
+
+    status = status == STATUS_OK ? namespace_read(execution->txn, name, &former) : status;
+    if (status == STATUS_OK) {
+        status = delete_namespace(execution, name, former.id);
+    }
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    note(execution, CHANGE_PUT, name);
+    status = write_new(execution, &row);
+    return status == STATUS_OK ? execution_enter(execution, name) : status;
+}
+
+enum status namespace_end_import(struct execution *execution, const uint64_t quotas[QUOTAS])
+{
+    struct namespace_row *row = &execution->ns;
+
+    CHECK(row->mode == NAMESPACE_IMPORTING);
+    memcpy(row->quotas, quotas, sizeof row->quotas);
+    row->mode = NAMESPACE_OPEN;
+    row->revision = execution->revision;
+    row->imported_revision = execution->revision;
+    note(execution, CHANGE_PUT, row->name);
+    return write_row(execution, row);
 }
 
 /* --- Purging --- */

@@ -60,7 +60,8 @@
  * - stored answers are packed (packing.h)
  * - event ids that are UUIDs of version 7 are stored in the order of time (event_id.h)
  * - compressed events, and shorter records of events and their ids (event_record.h)
- * - nodes catch up from the journals of others after a state transfer (catch_up.h) */
+ * - nodes catch up from the journals of others after a state transfer (catch_up.h)
+ * - modes of namespaces, imports, and jumps of the revision (nouns/namespace.h, change.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 
@@ -167,6 +168,9 @@
 
 /* The first that knows compressed events, and the short records of events and their ids. */
 #define FEATURE_LEVEL_COMPRESSED_EVENTS 3
+
+/* The first that knows the modes of namespaces, imports, and jumps of the revision. */
+#define FEATURE_LEVEL_IMPORTS 3
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

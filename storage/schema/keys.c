@@ -173,6 +173,11 @@ struct key key_change(uint64_t revision)
     return key_prefix_of_id(KEY_CHANGE, revision);
 }
 
+struct key key_jump(uint64_t first_skipped)
+{
+    return key_prefix_of_id(KEY_JUMP, first_skipped);
+}
+
 struct key key_due(uint64_t due_ms, uint8_t due_kind, uint64_t namespace_id, struct slice name)
 {
     struct key key = key_prefix_of_id(KEY_DUE, due_ms);

@@ -52,6 +52,7 @@ enum key_kind {
     KEY_ISSUER = 35,       /* name -> issuer_row */
     KEY_ISSUERS = 36,      /* -> issuers_row */
     KEY_ORDERED_EVENT_ID = 37, /* 16 bytes of a UUID, object id of the session: see event_id.h */
+    KEY_JUMP = 38,             /* first revision that was skipped -> see change.h */
 };
 
 struct key {
@@ -119,6 +120,7 @@ struct key key_ordered_event_id(struct slice uuid, uint64_t object_id);
 struct key key_item(uint64_t namespace_id, struct slice item_key);
 struct key key_idempotency(uint64_t namespace_id, struct slice idempotency_key);
 struct key key_change(uint64_t revision);
+struct key key_jump(uint64_t first_skipped);
 struct key key_due(uint64_t due_ms, uint8_t due_kind, uint64_t namespace_id, struct slice name);
 struct key key_purge(uint8_t purge_kind, uint64_t id, uint64_t from_seq);
 struct key key_member(uint64_t member_id);

@@ -105,6 +105,9 @@ unsigned operation_feature_level(const struct operation *operation)
 
         level = highest(level, has_answers ? QUOTA_ANSWERS_LEVEL : QUOTA_LEVEL);
     }
+    if (operation->kind == OPERATION_NAMESPACE_PATCH && operation->ns.has_mode) {
+        level = highest(level, FEATURE_LEVEL_IMPORTS);
+    }
     if (operation->kind == OPERATION_ITEM_PUT &&
         operation->item.value.size > FEATURE_FIRST_ITEM_BYTES) {
         level = highest(level, FEATURE_LARGE_LEVEL);

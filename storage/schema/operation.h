@@ -203,12 +203,22 @@ struct trim_operation {
     uint64_t expected_seq;
 };
 
+/* Stored: never change or reuse a number. */
+enum namespace_mode {
+    NAMESPACE_OPEN = 0,
+    NAMESPACE_READ_ONLY = 1, /* Execution refuses the writes of clients. */
+    NAMESPACE_IMPORTING = 2, /* Closed to clients. Only an import sets this mode. */
+    NAMESPACE_MODES
+};
+
 struct namespace_operation {
     struct slice name;
     struct text_field metadata; /* JSON object; PATCH: a merge patch. */
     /* One bit for each quota that is given; the others stay. */
     uint8_t given_quotas;
     uint64_t quotas[QUOTAS]; /* 0: none. */
+    bool has_mode;           /* Only with PATCH. */
+    enum namespace_mode mode;
 };
 
 /* What the cluster wants of a member. Agreement's own configuration follows, step by step. Stored

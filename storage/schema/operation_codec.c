@@ -24,6 +24,7 @@
 
 /* Added to the kind of a namespace's metadata. */
 #define QUOTAS_FOLLOW 128u
+#define MODE_FOLLOWS  64u
 
 /* Added to the kind of an issuer's origins. */
 #define CLAIM_FOLLOWS 128u
@@ -543,9 +544,13 @@ static void put_namespace(struct buffer *buffer, const struct operation *operati
     const struct namespace_operation *ns = &operation->ns;
 
     wire_put_bytes(buffer, ns->name);
-    wire_put_u8(buffer, (uint8_t)(ns->metadata.kind | (ns->given_quotas != 0 ? QUOTAS_FOLLOW : 0)));
+    wire_put_u8(buffer, (uint8_t)(ns->metadata.kind | (ns->given_quotas != 0 ? QUOTAS_FOLLOW : 0) |
+                                  (ns->has_mode ? MODE_FOLLOWS : 0)));
     if (ns->metadata.kind == FIELD_SET) {
         wire_put_bytes(buffer, ns->metadata.value);
+    }
+    if (ns->has_mode) {
+        wire_put_u8(buffer, (uint8_t)ns->mode);
     }
     if (ns->given_quotas == 0) {
         return;
@@ -577,8 +582,15 @@ static void get_namespace(struct decoder *decoder, struct operation *operation)
     ns->name = wire_get_bytes(&decoder->reader);
     decoder_require(decoder, grammar_is_namespace(ns->name), "invalid namespace name");
     kind = wire_get_u8(&decoder->reader);
-    ns->metadata.kind = known_field_kind(decoder, kind & ~QUOTAS_FOLLOW);
+    ns->metadata.kind = known_field_kind(decoder, kind & ~(QUOTAS_FOLLOW | MODE_FOLLOWS));
     get_document_value(decoder, &ns->metadata);
+    ns->has_mode = (kind & MODE_FOLLOWS) != 0;
+    if (ns->has_mode) {
+        ns->mode = (enum namespace_mode)decoder_get_known(decoder, NAMESPACE_IMPORTING,
+                                                          "unknown mode of a namespace");
+        decoder_require(decoder, operation->kind == OPERATION_NAMESPACE_PATCH,
+                        "only a patch sets the mode");
+    }
     if ((kind & QUOTAS_FOLLOW) != 0) {
         get_quotas(decoder, ns);
     }

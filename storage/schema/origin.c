@@ -2,6 +2,16 @@
 
 #include "storage/schema/keys.h"
 
+uint64_t origin_time_steps(uint64_t time_ms)
+{
+    uint64_t seconds = time_ms / 1000;
+
+    if (seconds >= ORIGIN_MOST_STEPS / ORIGIN_STEPS_PER_S) {
+        return 0;
+    }
+    return seconds * ORIGIN_STEPS_PER_S + time_ms % 1000 * ORIGIN_STEPS_PER_S / 1000;
+}
+
 enum status origin_read(struct txn *txn, struct origin_row *row)
 {
     struct key key = key_origin();

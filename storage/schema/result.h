@@ -37,7 +37,9 @@
     X(24, ACCEPTED, 202, NULL) /* The rest is done later. */                                       \
     X(25, FORBIDDEN, 403, "forbidden")                                                             \
     X(26, DEFERRED, 503, "overloaded") /* Not executed; to be sent again (execution.h). */         \
-    X(27, OUTDATED, 503, "not-ready")  /* Made for an earlier feature level (idempotency.h). */
+    X(27, OUTDATED, 503, "not-ready")  /* Made for an earlier feature level (idempotency.h). */    \
+    X(28, READ_ONLY, 503, "read-only")                                                             \
+    X(29, IMPORTING, 503, "importing")
 
 enum outcome {
 #define OUTCOME_ENUM(number, name, status, problem) OUTCOME_##name = (number),

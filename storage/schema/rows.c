@@ -14,6 +14,8 @@ static const struct row_field namespace_row_fields[] = {
     ROW_FIELD_SINCE(2, namespace_row, quotas[QUOTA_TASKS]),
     ROW_FIELD_SINCE(2, namespace_row, quotas[QUOTA_WRITES]),
     ROW_FIELD_SINCE(3, namespace_row, quotas[QUOTA_ANSWER_BYTES]),
+    ROW_ENUM_SINCE(4, namespace_row, mode, NAMESPACE_MODES),
+    ROW_FIELD_SINCE(4, namespace_row, imported_revision),
 };
 
 static const struct row_field namespace_counters_fields[] = {
@@ -79,6 +81,7 @@ static const struct row_field session_row_fields[] = {
     ROW_FIELD_SINCE(2, session_row, owner_epoch),
     ROW_FIELD_SINCE(2, session_row, owner_address),
     ROW_FIELD_SINCE(3, session_row, user_index_revision),
+    ROW_FIELD_SINCE(4, session_row, numbers_above),
 };
 
 static const struct row_field event_row_fields[] = {

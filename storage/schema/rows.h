@@ -17,6 +17,8 @@ struct namespace_row {
     uint64_t created_at_ms;
     struct slice metadata;   /* JSON object. */
     uint64_t quotas[QUOTAS]; /* By enum quota; 0: null. */
+    enum namespace_mode mode;
+    uint64_t imported_revision; /* At which the import that made it ended; 0: none did. */
 };
 
 /* Live counts of one namespace, kept at write time. */
@@ -76,6 +78,8 @@ struct session_row {
     struct slice owner_address;
     /* Of its entry in the index by user and update (session_index.h); 0: updated_revision. */
     uint64_t user_index_revision;
+    /* After an import: clients may have seen other events under the numbers up to it. Else 0. */
+    uint64_t numbers_above;
 };
 
 struct event_row {

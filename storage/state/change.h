@@ -3,7 +3,14 @@
  *   record   u8 version, u64 time_ms, u32 number of changes, changes
  *   change   u8 resource, u8 action, u64 namespace id, bytes name, agent_id, user_id
  *
- * Of at most LIMIT_CHANGES revisions, and of LIMIT_CHANGES_MS: who asks for older ones is told that
+ * An import can make the revision jump (execution_jump()). The first revision that is skipped then
+ * has a record of its own kind, KEY_JUMP, which is removed after the one that it names:
+ *
+ *   jump     u8 version, u64 the next revision
+ *
+ * So readers continue from change_set.revision, and measure with change_distance().
+ *
+ * Of at most LIMIT_CHANGES records, and of LIMIT_CHANGES_MS: who asks for older ones is told that
  * they are compacted. The apply thread writes, any thread reads. */
 #ifndef HOLDFAST_STORAGE_CHANGE_H
 #define HOLDFAST_STORAGE_CHANGE_H
@@ -35,14 +42,20 @@ bool change_set_is_half_full(const struct execution *execution);
 /* Append the record of execution->revision, and drop the one that LIMIT_CHANGES pushes out. */
 MUST_USE enum status change_append(struct execution *execution);
 
-/* The record of @revision. STATUS_NOT_FOUND; STATUS_CORRUPT, STATUS_UNSUPPORTED. */
+/* The record of @revision, or the next one if a jump skipped from there. STATUS_NOT_FOUND;
+ * STATUS_CORRUPT, STATUS_UNSUPPORTED. */
 MUST_USE enum status change_read(struct txn *txn, uint64_t revision, struct change_set *set);
+
+/* The number of revisions that were made above @seen and up to @newest. A jump that is older than
+ * the log is not known any more, and counts with all that it skipped. */
+MUST_USE enum status change_distance(struct txn *txn, uint64_t seen, uint64_t newest,
+                                     uint64_t *distance);
 
 /* The next change of a set; false behind the last. @walk starts as set->changes. */
 bool change_next(struct slice *walk, struct change *change);
 
 /* Call @cb for each change of the revisions above *@seen, up to @newest, which *@seen becomes; in
- * @cb it is the revision before. False: there are more than @most revisions, or one is not there
+ * @cb it is the revision before. False: there are more than @most records, or one is not there
  * any more, so changes are left out. */
 typedef void (*change_cb)(void *data, const struct change *change);
 bool change_catch_up(struct txn *txn, uint64_t *seen, uint64_t newest, uint64_t most, change_cb cb,

@@ -18,7 +18,8 @@ enum change_action {
     CHANGE_DELETE = 1,
     CHANGE_TOUCH = 2,
     CHANGE_APPEND = 3,
-    CHANGE_TRIM = 4
+    CHANGE_TRIM = 4,
+    CHANGE_IMPORT = 5 /* Of a session or its events: an import has replaced the whole log. */
 };
 /* Stored: never change or reuse a number. */
 enum change_resource {
@@ -60,6 +61,7 @@ struct execution {
     unsigned feature_level; /* The cluster's, before the entry. */
     uint64_t revision;      /* That this command makes if it takes one: the last plus one. */
     bool took_revision;
+    uint64_t first_skipped; /* The revision before execution_jump(); 0: there was no jump. */
     bool in_transaction; /* The command is one; set by the machine. */
     bool in_bulk;        /* An action on many tasks is being executed (storage/tasks/bulk.c). */
     struct slice caller; /* That of the command; set by the machine. */
@@ -89,6 +91,10 @@ struct execution {
     /* Private. */
     struct buffer ns_record;                   /* What @ns borrows from. */
     struct namespace_counters stored_counters; /* To see whether @counters changed. */
+    /* Until the revision is @drop_until, it pushes out of the change log the record that is
+     * @drop_distance before it. Computed from the state (change.c). */
+    uint64_t drop_distance;
+    uint64_t drop_until;
 };
 
 /* Make @ns and @counters those of the namespace @name (or @id). The last one is remembered, as most
@@ -114,6 +120,11 @@ void execution_close(struct execution *execution);
 void execution_note_change(struct execution *execution, enum change_resource resource,
                            enum change_action action, struct slice name, struct slice agent_id,
                            struct slice user_id);
+
+/* Make the command's revision the entry's time in steps (origin_time_steps()), if that is higher.
+ * To be called before execution->revision is used. Without effect if the command is refused or
+ * takes no revision. */
+void execution_jump(struct execution *execution);
 
 /* @epoch as it counts in this cluster: 0 if it is from before a restore, as nobody holds anything
  * that he held there. */
