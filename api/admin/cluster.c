@@ -11,6 +11,7 @@
 #include "api/thread/context.h"
 #include "api/thread/reads.h"
 #include "base/core/memory.h"
+#include "storage/machine/totals.h"
 
 /* The zones of members, which the state knows and the consensus thread does not. */
 struct zones {
@@ -149,11 +150,48 @@ static void append_members(struct buffer *text, const struct node_status *status
     buffer_append_byte(text, ']');
 }
 
+static void add_warning(struct buffer *text, unsigned *n)
+{
+    buffer_append_string(text, (*n)++ > 0 ? ",\"" : "\"");
+}
+
+/* Add to the @n warnings at the end of @text. The totals are some seconds old, so each namespace is
+ * looked up again. Its name needs no escapes. */
+static void warn_of_imports(struct buffer *text, unsigned n, struct node *node, struct view *view)
+{
+    struct totals *totals = node_totals(node);
+    struct totals_sums *sums = memory_new(sizeof *sums); /* Large for a stack. */
+    uint64_t n_importing = totals != NULL && totals_get(totals, sums) ? sums->n_importing : 0;
+    struct namespace_row row;
+    struct slice name;
+
+    render_reopen(text);
+    for (uint64_t i = 0; i < n_importing && i < TOTALS_IMPORTING; i++) {
+        if (view_namespace_name(view, sums->importing[i], &name) == STATUS_OK &&
+            view_namespace(view, name, &row) == STATUS_OK && row.mode == NAMESPACE_IMPORTING) {
+            add_warning(text, &n);
+            buffer_append_format(text,
+                                 "namespace %.*s is closed until its import has finished; if the "
+                                 "import was abandoned, repeat it with --replace or delete the "
+                                 "namespace\"",
+                                 (int)name.size, (const char *)name.data);
+        }
+    }
+    if (n_importing > TOTALS_IMPORTING) {
+        add_warning(text, &n);
+        buffer_append_format(text, "further namespaces that are closed for an import: %" PRIu64 "\"",
+                             n_importing - TOTALS_IMPORTING);
+    }
+    buffer_append_byte(text, ']');
+    free(sums);
+}
+
 static void append_cluster(struct buffer *text, const struct api_thread *thread,
                            const struct node_status *status, struct view *view,
                            const struct zones *zones)
 {
     const struct node_member *archiving = archives_writer(thread->node, status);
+    unsigned n_warnings;
     uint64_t hash[2];
 
     txn_state_hash(view->txn, hash);
@@ -173,7 +211,8 @@ static void append_cluster(struct buffer *text, const struct api_thread *thread,
     buffer_append_format(text, ",\"clock_offset_ms\":%" PRId64, status->clock_offset_ms);
     append_members(text, status, zones);
     buffer_append_string(text, ",\"warnings\":");
-    (void)cluster_warnings_append(text, status, thread->certificates, false);
+    n_warnings = cluster_warnings_append(text, status, thread->certificates, false);
+    warn_of_imports(text, n_warnings, thread->node, view);
     render_member_bool(text, ",\"ready\":", status->causes == 0);
     buffer_append_format(text, ",\"state_hash\":\"%016" PRIx64 "%016" PRIx64 "\"}", hash[1],
                          hash[0]);

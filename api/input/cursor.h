@@ -18,10 +18,12 @@ void cursor_filters_add_number(struct cursor_filters *filters, uint64_t number);
 /* The hash; @filters is closed. */
 uint64_t cursor_filters_hash(struct cursor_filters *filters);
 
-void cursor_encode(struct slice position, uint64_t filters_hash, struct buffer *text);
+/* @imported_revision is that of the namespace: a position is of no use after an import. */
+void cursor_encode(struct slice position, uint64_t filters_hash, uint64_t imported_revision,
+                   struct buffer *text);
 
 /* Append the position to @position. STATUS_INVALID: no cursor, or one of another list. */
 MUST_USE enum status cursor_decode(struct slice text, uint64_t filters_hash,
-                                   struct buffer *position);
+                                   struct buffer *position, uint64_t *imported_revision);
 
 #endif

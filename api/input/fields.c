@@ -546,13 +546,35 @@ static enum status take_quotas(struct input *input, const json_t *object, enum f
     return status;
 }
 
+static enum status take_mode(struct input *input, const json_t *object, enum fields_use use,
+                             struct namespace_operation *ns)
+{
+    const json_t *mode = json_object_get(object, "mode");
+    struct slice name = json_is_string(mode) ? string_of(mode) : slice_of(NULL, 0);
+
+    if (mode == NULL) {
+        return STATUS_OK;
+    }
+    if (use == FIELDS_PUT) {
+        return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/mode",
+                                 "PUT leaves the mode as it is; set it with PATCH");
+    }
+    if (!slice_equals_string(name, "open") && !slice_equals_string(name, "read-only")) {
+        return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/mode",
+                                 "mode must be \"open\" or \"read-only\"");
+    }
+    ns->has_mode = true;
+    ns->mode = slice_equals_string(name, "open") ? NAMESPACE_OPEN : NAMESPACE_READ_ONLY;
+    return STATUS_OK;
+}
+
 const struct outline fields_namespace_outline[] = {
     OUTLINE_TEXT("metadata"), OUTLINE_OBJECT("quotas", NULL), {0}};
 
 enum status fields_namespace(struct input *input, const json_t *object, enum fields_use use,
                              struct namespace_operation *ns)
 {
-    static const char *const names[] = {"metadata", "quotas", NULL};
+    static const char *const names[] = {"metadata", "quotas", "mode", NULL};
     enum status status = fields_allow(input, object, "", names);
 
     if (status == STATUS_OK) {
@@ -560,6 +582,9 @@ enum status fields_namespace(struct input *input, const json_t *object, enum fie
     }
     if (status == STATUS_OK) {
         status = take_quotas(input, object, use, ns);
+    }
+    if (status == STATUS_OK) {
+        status = take_mode(input, object, use, ns);
     }
     /* A cluster that does not know this quota yet has none to remove. */
     if (ns->quotas[QUOTA_ANSWER_BYTES] == 0 &&

@@ -13,6 +13,7 @@ enum status page_query_read(struct input *input, enum list_order order, struct p
 
     query->order = order;
     query->filters_hash = 0;
+    query->imported_revision = 0;
     query->position = BUFFER_EMPTY;
     return status == STATUS_OK ? param_order(input, &query->order) : status;
 }
@@ -22,7 +23,8 @@ enum status page_query_cursor(struct input *input, struct page_query *query)
     struct slice text;
 
     if (input_parameter(input, "cursor", &text) &&
-        cursor_decode(text, query->filters_hash, &query->position) != STATUS_OK) {
+        cursor_decode(text, query->filters_hash, &query->position, &query->imported_revision) !=
+            STATUS_OK) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "cursor",
                             "this cursor is damaged, or belongs to a list with other filters");
     }
@@ -94,7 +96,8 @@ bool page_end(struct page *page, const struct page_query *query, struct request 
         return true;
     }
     buffer_append_byte(text, '"');
-    cursor_encode(buffer_slice(&query->position), query->filters_hash, text);
+    cursor_encode(buffer_slice(&query->position), query->filters_hash, query->imported_revision,
+                  text);
     buffer_append_byte(text, '"');
     return true;
 }
@@ -187,12 +190,33 @@ void page_fail(struct request *request, struct view *view, enum status status)
     }
 }
 
+/* Was the cursor made for the present contents of the namespace? If there are none, the list itself
+ * says so. */
+static enum status check_import(struct input *input, struct view *view, struct page_query *query)
+{
+    struct slice name = input->request->ns;
+    struct namespace_row ns;
+
+    if (view == NULL || name.size == 0 || view_namespace(view, name, &ns) != STATUS_OK ||
+        ns.mode == NAMESPACE_IMPORTING) {
+        return STATUS_OK;
+    }
+    if (query->position.size > 0 && query->imported_revision != ns.imported_revision) {
+        return input_refuse(input, PROBLEM_INVALID_FIELD, "cursor",
+                            "the namespace was imported after this cursor was made; start the list "
+                            "again without it");
+    }
+    query->imported_revision = ns.imported_revision;
+    return STATUS_OK;
+}
+
 void page_run_list(struct request *request, struct view *view, const struct page_list *list)
 {
     struct input input;
 
     input_init(&input, request);
-    if (list->read(&input, list->list) != STATUS_OK) {
+    if (list->read(&input, list->list) != STATUS_OK ||
+        check_import(&input, view, list->query) != STATUS_OK) {
         input_answer_refusal(&input);
     } else if (view == NULL) {
         consistency_read(request, list->run);
@@ -269,7 +293,7 @@ uint64_t page_now_ms(struct request *request, const struct view *view)
     return now_ms > view->state->time_ms ? now_ms : view->state->time_ms;
 }
 
-bool page_namespace(struct request *request, struct view *view, struct namespace_row *row)
+bool page_any_namespace(struct request *request, struct view *view, struct namespace_row *row)
 {
     enum status status = view_namespace(view, request->ns, row);
 
@@ -283,4 +307,16 @@ bool page_namespace(struct request *request, struct view *view, struct namespace
         page_fail(request, view, status);
     }
     return false;
+}
+
+bool page_namespace(struct request *request, struct view *view, struct namespace_row *row)
+{
+    if (!page_any_namespace(request, view, row)) {
+        return false;
+    }
+    if (row->mode == NAMESPACE_IMPORTING) {
+        fail_with(request, view, PROBLEM_IMPORTING, RENDER_DETAIL_IMPORTING);
+        return false;
+    }
+    return true;
 }

@@ -13,6 +13,7 @@ struct page_query {
     enum list_order order;
     uint64_t filters_hash;  /* Of what the cursor must agree with. */
     struct buffer position; /* From the cursor; empty at the start. */
+    uint64_t imported_revision; /* From the cursor; that of the namespace once it was read. */
 };
 
 /* Read limit and order, whose default is @order. Then the caller collects its filters. */
@@ -78,8 +79,10 @@ void page_get(struct request *request, reads_serve_cb serve);
 /* The cluster's time, for a read that is served from @view. */
 uint64_t page_now_ms(struct request *request, const struct view *view);
 
-/* The request's namespace; false if that is answered with 404. */
+/* The request's namespace; false if that is answered with 404, or with 503 during its import. */
 bool page_namespace(struct request *request, struct view *view, struct namespace_row *row);
+/* The same in any mode, for a request that reads nothing of the contents. */
+bool page_any_namespace(struct request *request, struct view *view, struct namespace_row *row);
 
 /* Answer a GET with @response, which has the row of this @revision and is taken; or with 412 if the
  * request's If-Match names another revision. */

@@ -6,6 +6,7 @@
 #include "api/render/render_tokens.h"
 #include "base/text/calendar.h"
 #include "storage/json/document.h"
+#include "storage/schema/feature.h"
 #include "storage/nouns/erasure.h"
 
 static void render_literal(struct buffer *text, const char *literal)
@@ -122,9 +123,14 @@ static void render_quotas(struct buffer *text, const uint64_t quotas[QUOTAS])
     buffer_append_byte(text, '}');
 }
 
-void render_namespace(struct buffer *text, const struct namespace_row *row)
+void render_namespace(struct buffer *text, const struct namespace_row *row, unsigned level)
 {
+    static const char *const modes[NAMESPACE_MODES] = {"open", "read-only", "importing"};
+
     member_text(text, "{\"name\":", row->name);
+    if (level >= FEATURE_LEVEL_IMPORTS || row->mode != NAMESPACE_OPEN) {
+        member_text(text, ",\"mode\":", slice_of_string(modes[row->mode]));
+    }
     render_member_number(text, ",\"revision\":", row->revision);
     member_json(text, ",\"metadata\":", row->metadata);
     render_quotas(text, row->quotas);
@@ -329,7 +335,7 @@ bool render_row(struct buffer *text, const struct operation_result *operation, u
     case ROW_PREFIX_DELETED:
         RENDER_DECODED(prefix_deleted_row, render_prefix_deleted(text, &row));
     case ROW_NAMESPACE:
-        RENDER_DECODED(namespace_row, render_namespace(text, &row));
+        RENDER_DECODED(namespace_row, render_namespace(text, &row, level));
     case ROW_SESSION_STATE:
         RENDER_DECODED(session_row, render_session(text, &row, true));
     case ROW_AGENT:

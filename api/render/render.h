@@ -26,7 +26,11 @@ static inline void render_reopen(struct buffer *text)
     text->size--;
 }
 
-void render_namespace(struct buffer *text, const struct namespace_row *row);
+#define RENDER_DETAIL_IMPORTING                                                                    \
+    "the namespace is closed until its import has finished; this request was not executed"
+
+/* @level is the cluster's feature level. */
+void render_namespace(struct buffer *text, const struct namespace_row *row, unsigned level);
 void render_stats(struct buffer *text, const struct namespace_counters *counters);
 /* Lists and answers of writes have no state. */
 void render_session(struct buffer *text, const struct session_row *row, bool with_state);

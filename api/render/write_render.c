@@ -114,6 +114,11 @@ static const char *detail_of(const struct request *request,
     case OUTCOME_OUTDATED:
         return "the feature level of the cluster rose during this request, which was not executed; "
                "send it again";
+    case OUTCOME_READ_ONLY:
+        return "the namespace is read-only, usually because it moves to another cluster; this "
+               "request was not executed";
+    case OUTCOME_IMPORTING:
+        return RENDER_DETAIL_IMPORTING;
     default:
         return "could not execute the operation; see the log of this node";
     }
@@ -234,7 +239,8 @@ static bool is_of_operation(enum outcome outcome)
 {
     return outcome != OUTCOME_IDEMPOTENCY_KEY_REUSED && outcome != OUTCOME_NAMESPACE_NOT_FOUND &&
            outcome != OUTCOME_STORAGE_FULL && outcome != OUTCOME_QUOTA_EXCEEDED &&
-           outcome != OUTCOME_DEFERRED && outcome != OUTCOME_OUTDATED;
+           outcome != OUTCOME_DEFERRED && outcome != OUTCOME_OUTDATED &&
+           outcome != OUTCOME_READ_ONLY && outcome != OUTCOME_IMPORTING;
 }
 
 static void render_failure(const struct request *request, enum write_answer answer,

@@ -5,8 +5,9 @@
  * skips all revisions until its watch reports a change that fits.
  *
  * What can go wrong: the change log does not reach back to where the client was, as it keeps an
- * hour and a million revisions, and a restore makes it begin again. Then a "reset" frame asks the
- * client to list once more. */
+ * hour and a million revisions, and a restore makes it begin again; or the namespace was imported
+ * since. Then a "reset" frame asks the client to list once more. A feed ends when its namespace is
+ * deleted or replaced. */
 #include <stdlib.h>
 
 #include "api/access/scope.h"
@@ -33,6 +34,7 @@ struct change_feed {
     uint64_t seen;        /* The revision up to which changes were looked at, ... */
     uint64_t told;        /* ... and the last one that the client was told. */
     bool is_new;          /* The client knows no revision yet. */
+    bool needs_reset;     /* Its revision is from before the namespace was imported. */
     bool is_idle;         /* The watch has reported nothing above seen. */
     struct buffer prefix; /* Of resources; empty: any. So are the next two. */
     struct buffer agent_id;
@@ -62,14 +64,23 @@ static void begin_frame(const struct change_set *set, struct buffer *frame)
     buffer_append_string(frame, ",\"changes\":[");
 }
 
+static const char *action_name(const struct change *change)
+{
+    static const char *const names[] = {
+        [CHANGE_PUT] = "put",       [CHANGE_DELETE] = "delete", [CHANGE_TOUCH] = "touch",
+        [CHANGE_APPEND] = "append", [CHANGE_TRIM] = "trim",
+    };
+
+    if (change->action == CHANGE_IMPORT) {
+        return names[change->resource == RESOURCE_EVENTS ? CHANGE_APPEND : CHANGE_PUT];
+    }
+    return names[change->action];
+}
+
 /* Leaves @frame empty if nothing in the set is wanted, as is so with most. */
 static void render_frame(const struct change_feed *feed, const struct change_set *set,
                          struct buffer *frame)
 {
-    static const char *const actions[] = {
-        [CHANGE_PUT] = "put",       [CHANGE_DELETE] = "delete", [CHANGE_TOUCH] = "touch",
-        [CHANGE_APPEND] = "append", [CHANGE_TRIM] = "trim",     [CHANGE_IMPORT] = "put",
-    };
     struct slice walk = set->changes;
     struct buffer resource = BUFFER_EMPTY;
     struct change change;
@@ -89,7 +100,7 @@ static void render_frame(const struct change_feed *feed, const struct change_set
             buffer_append_byte(frame, ',');
         }
         render_member_text_or_null(frame, "{\"resource\":", buffer_slice(&resource));
-        buffer_append_format(frame, ",\"action\":\"%s\"}", actions[change.action]);
+        buffer_append_format(frame, ",\"action\":\"%s\"}", action_name(&change));
     }
     if (frame->size > 0) {
         buffer_append_string(frame, "]}\n\n");
@@ -115,6 +126,7 @@ static void write_position(struct change_feed *feed, const char *event)
 static void reset(struct change_feed *feed, const struct view *view)
 {
     feed->seen = view->state->revision;
+    feed->needs_reset = false;
     write_position(feed, "reset");
 }
 
@@ -141,7 +153,7 @@ static enum status write_revision(struct change_feed *feed, struct view *view, u
         feed->told = is_whole ? set.revision : feed->told;
     }
     buffer_close(&frame);
-    feed->seen += status == STATUS_OK && is_whole ? 1 : 0;
+    feed->seen = status == STATUS_OK && is_whole ? set.revision : feed->seen;
     return status;
 }
 
@@ -158,11 +170,15 @@ static enum status write_news(struct live_body *body, struct view *view)
 {
     struct change_feed *feed = CONTAINER_OF(body, struct change_feed, body);
     uint64_t newest = view->state->revision;
-    enum status status = STATUS_OK;
+    struct slice name;
+    enum status status = view_namespace_name(view, feed->namespace_id, &name);
     unsigned n = 0;
 
+    if (status != STATUS_OK) {
+        return status;
+    }
     wake(feed, watches_revision(body->thread->watches));
-    if (feed->seen > newest) {
+    if (feed->seen > newest || feed->needs_reset) {
         reset(feed, view);
     }
     while (status == STATUS_OK && feed->seen < newest && !live_body_is_full(body) &&
@@ -273,6 +289,7 @@ static void answer(struct request *request, struct view *view, const struct feed
     feed->seen = asked->has_after ? asked->after : view->state->revision;
     feed->told = feed->seen;
     feed->is_new = !asked->has_after;
+    feed->needs_reset = feed->seen < ns.imported_revision;
     buffer_append_slice(&feed->prefix, asked->prefix);
     buffer_append_slice(&feed->agent_id, asked->agent_id);
     buffer_append_slice(&feed->user_id, asked->user_id);

@@ -9,6 +9,8 @@
  * What can go wrong:
  * - An event of which the client has got a part is removed, or its session is. Then the body ends,
  *   and the client returns without it.
+ * - The namespace is deleted or replaced. The body ends without a rewind, as the client may find
+ *   the same log in another cluster.
  * - The change log no longer says which tasks have changed. The body ends, too. */
 #include <stdlib.h>
 
@@ -156,6 +158,38 @@ static void compare_end(struct event_scan *scan, const struct session_row *sessi
     }
 }
 
+static bool note_event(void *data, const struct event_row *row)
+{
+    bool *is_there = data;
+
+    (void)row;
+    *is_there = true;
+    return false;
+}
+
+/* What was written and rewound between a backup and its restore is not known here. So from before a
+ * restore or an import, only an event that is there tells that the client has the same log up to
+ * it. @numbers_above is that of the namespace. */
+static enum status compare_origin(struct view *view, const struct session_row *session,
+                                  uint64_t numbers_above, uint64_t last, bool *has_other_log)
+{
+    struct buffer position = BUFFER_EMPTY;
+    struct origin_row origin;
+    bool is_there = false;
+    enum status status = origin_read(view->txn, &origin);
+
+    *has_other_log = false;
+    if (status != STATUS_OK || last == 0 ||
+        (last > origin.numbers_above && last > numbers_above && last > session->numbers_above)) {
+        return status;
+    }
+    status =
+        view_events(view, session, last - 1, last + 1, ORDER_ASC, &position, note_event, &is_there);
+    buffer_close(&position);
+    *has_other_log = !is_there;
+    return status;
+}
+
 static enum status write_events(struct event_stream *stream, struct view *view,
                                 const struct session_row *session)
 {
@@ -167,6 +201,12 @@ static enum status write_events(struct event_stream *stream, struct view *view,
         status = session->object_id == stream->object_id ? continue_event(stream, view, session)
                                                          : STATUS_END;
         if (status != STATUS_OK || live_body_is_full(&stream->body)) {
+            return status;
+        }
+    }
+    if (session->object_id != stream->object_id && session->numbers_above != 0) {
+        status = compare_origin(view, session, 0, stream->last, &stream->has_other_log);
+        if (status != STATUS_OK) {
             return status;
         }
     }
@@ -199,9 +239,13 @@ static enum status write_news(struct live_body *body, struct view *view)
 {
     struct event_stream *stream = CONTAINER_OF(body, struct event_stream, body);
     struct session_row session;
-    enum status status =
-        view_session(view, stream->namespace_id, watch_name(&stream->watch), &session);
+    struct slice name;
+    enum status status = view_namespace_name(view, stream->namespace_id, &name);
 
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = view_session(view, stream->namespace_id, watch_name(&stream->watch), &session);
     if (status == STATUS_OK && !may_follow(stream, &session)) {
         status = STATUS_NOT_FOUND;
     }
@@ -286,36 +330,6 @@ static enum status read_request(struct input *input, struct asked *asked)
     return status;
 }
 
-static bool note_event(void *data, const struct event_row *row)
-{
-    bool *is_there = data;
-
-    (void)row;
-    *is_there = true;
-    return false;
-}
-
-/* What was written and rewound between a backup and its restore is not known here. So from before a
- * restore, only an event that is there tells that the client has the same log up to it. */
-static enum status compare_origin(struct view *view, const struct session_row *session,
-                                  uint64_t last, bool *has_other_log)
-{
-    struct buffer position = BUFFER_EMPTY;
-    struct origin_row origin;
-    bool is_there = false;
-    enum status status = origin_read(view->txn, &origin);
-
-    *has_other_log = false;
-    if (status != STATUS_OK || last == 0 || last > origin.numbers_above) {
-        return status;
-    }
-    status =
-        view_events(view, session, last - 1, last + 1, ORDER_ASC, &position, note_event, &is_there);
-    buffer_close(&position);
-    *has_other_log = !is_there;
-    return status;
-}
-
 static void answer(struct request *request, struct view *view, const struct asked *asked)
 {
     struct event_stream *stream;
@@ -329,7 +343,7 @@ static void answer(struct request *request, struct view *view, const struct aske
     }
     status = scope_view_session(request, RIGHT_READ, view, ns.id, asked->session_id, &session);
     if (status == STATUS_OK) {
-        status = compare_origin(view, &session, asked->last, &has_other_log);
+        status = compare_origin(view, &session, ns.numbers_above, asked->last, &has_other_log);
     }
     if (status != STATUS_OK) {
         page_fail(request, view, status);
@@ -344,6 +358,7 @@ static void answer(struct request *request, struct view *view, const struct aske
     stream->tasks.wants_unfinished = asked->wants_unfinished;
     stream->has_other_log = has_other_log;
     stream->namespace_id = ns.id;
+    stream->object_id = session.object_id;
     scope_remember_user(request, &stream->user_id);
     watch_begin(request->thread->watches, &stream->watch, view, WATCH_SESSION, ns.id,
                 asked->session_id);

@@ -172,7 +172,7 @@ static enum status write_from_log(struct pass *pass)
     pass->n_steps++;
     follower->offset = set.changes.size - rest.size;
     if (rest.size == 0) {
-        follower->first = follower->first == follower->last ? 0 : follower->first + 1;
+        follower->first = set.revision == follower->last ? 0 : set.revision + 1;
         follower->offset = 0;
     }
     return status;

@@ -201,15 +201,13 @@ static enum status tell_of_task(struct watches *watches, struct view *view,
 }
 
 static enum status tell_of_change(struct watches *watches, struct view *view,
-                                  const struct change *change)
+                                  uint64_t revision, const struct change *change)
 {
-    struct watch_news news = {
-        .cause = WATCH_CHANGE, .revision = watches->seen + 1, .change = change};
+    struct watch_news news = {.cause = WATCH_CHANGE, .revision = revision, .change = change};
 
     if (change->resource == RESOURCE_NAMESPACE) {
         if (change->action == CHANGE_DELETE) { /* The change does not have the namespace's id. */
-            tell_kind(watches, WATCH_SESSION, WATCH_OTHER);
-            tell_kind(watches, WATCH_TASK, WATCH_OTHER);
+            tell_all(watches, WATCH_OTHER);
         }
         return STATUS_OK;
     }
@@ -241,8 +239,11 @@ static enum status tell_of_next_revision(struct watches *watches, struct view *v
     }
     while (status == STATUS_OK && change_next(&set.changes, &change)) {
         watchdog_progress();
-        status = tell_of_change(watches, view, &change);
+        status = tell_of_change(watches, view, set.revision, &change);
         ++*n_steps;
+    }
+    if (status == STATUS_OK) {
+        watches->seen = set.revision;
     }
     return status;
 }
@@ -265,9 +266,7 @@ static void on_revision(struct subscriber *subscriber)
         return;
     }
     for (unsigned n = 0; n < MOST_STEPS && watches->seen < view->state->revision; n++) {
-        if (tell_of_next_revision(watches, view, &n) == STATUS_OK) {
-            watches->seen++;
-        } else {
+        if (tell_of_next_revision(watches, view, &n) != STATUS_OK) {
             tell_all(watches, WATCH_LOST);
             watches->seen = view->state->revision;
         }

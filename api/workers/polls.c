@@ -60,6 +60,7 @@ struct polls {
     uint64_t seen; /* The revision up to which changes were looked at. */
     struct queue agents;
     struct queue going; /* Polls that go through the log next. */
+    bool has_deletion;  /* Of a namespace, in the changes that were looked at last. */
 };
 
 static void on_change(struct subscriber *subscriber);
@@ -165,7 +166,13 @@ static void send_going(struct polls *polls)
     struct link *link;
 
     while ((link = queue_pop(&polls->going)) != NULL) {
-        poll_go(CONTAINER_OF(link, struct poll, link)->request);
+        struct poll *poll = CONTAINER_OF(link, struct poll, link);
+
+        if (poll->is_orphaned) {
+            poll_answer_nothing(poll->request);
+        } else {
+            poll_go(poll->request);
+        }
     }
 }
 
@@ -327,6 +334,8 @@ static void note_change(void *data, const struct change *change)
         if (agent != NULL) {
             note_news(agent, polls->seen + 1);
         }
+    } else if (change->resource == RESOURCE_NAMESPACE && change->action == CHANGE_DELETE) {
+        polls->has_deletion = true;
     }
 }
 
@@ -345,12 +354,41 @@ static void tell_outdated(struct polls *polls, struct view *view, struct polled_
     }
 }
 
+/* End the polls whose namespace is gone, without an error: the next poll may reach a namespace of
+ * the same name, here or in another cluster. */
+static void end_orphans(struct polls *polls, struct view *view)
+{
+    struct link *next = queue_first(&polls->agents);
+
+    polls->has_deletion = false;
+    while (next != NULL) {
+        struct polled_agent *agent = CONTAINER_OF(next, struct polled_agent, link);
+        struct slice name;
+        bool is_gone = view_namespace_name(view, agent->namespace_id, &name) == STATUS_NOT_FOUND;
+        struct link *link = is_gone ? queue_first(&agent->waiting) : NULL;
+
+        next = queue_next(&polls->agents, next);
+        while (link != NULL) {
+            struct poll *poll = CONTAINER_OF(link, struct poll, link);
+
+            link = queue_next(&agent->waiting, link); /* The agent goes with its last poll. */
+            poll->is_orphaned = true;
+            go_on(polls, poll);
+        }
+    }
+}
+
 static void note_changes(struct polls *polls, struct view *view)
 {
     uint64_t newest = view->state->revision;
+    bool is_whole =
+        change_catch_up(view->txn, &polls->seen, newest, MOST_CHANGES, note_change, polls);
     struct link *link;
 
-    if (change_catch_up(view->txn, &polls->seen, newest, MOST_CHANGES, note_change, polls)) {
+    if (polls->has_deletion || !is_whole) {
+        end_orphans(polls, view);
+    }
+    if (is_whole) {
         return;
     }
     link = queue_first(&polls->agents);

@@ -134,7 +134,7 @@ static enum status follow_changes(struct timekeeper *keeper)
         while (status == STATUS_OK && change_next(&set.changes, &change)) {
             status = follow_change(keeper, &change);
         }
-        keeper->known_revision += status == STATUS_OK ? 1 : 0;
+        keeper->known_revision = status == STATUS_OK ? set.revision : keeper->known_revision;
     }
     return status;
 }

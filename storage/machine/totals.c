@@ -54,6 +54,9 @@ static bool add_namespace(void *data, const struct namespace_row *row)
         sums->tasks_by_status[i] += counters.tasks_by_status[i];
     }
     sums->answer_bytes += counters.answer_bytes;
+    if (row->mode == NAMESPACE_IMPORTING && sums->n_importing++ < TOTALS_IMPORTING) {
+        sums->importing[sums->n_importing - 1] = row->id;
+    }
     ranking_offer_namespace(&sums->rankings[RANKING_BYTES], row, &counters);
     ranking_offer_namespace(&sums->rankings[RANKING_QUOTA], row, &counters);
     return true;

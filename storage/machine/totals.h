@@ -12,6 +12,8 @@
 
 struct totals;
 
+#define TOTALS_IMPORTING 8u
+
 struct totals_sums {
     uint64_t sessions_by_status[SESSION_STATUSES];
     uint64_t tasks_by_status[TASK_STATUSES];
@@ -21,6 +23,8 @@ struct totals_sums {
     uint64_t longest_wait_ms;
     double quota_used; /* The used part of the quota that is the fullest; 0: there is none. */
     struct ranking rankings[RANKING_KINDS];
+    uint64_t n_importing;                 /* Namespaces in that mode, ... */
+    uint64_t importing[TOTALS_IMPORTING]; /* ... and the ids of the first of them. */
 };
 
 /* Add up @store at @now_ms of the cluster's time. It is read in several views, between which it may

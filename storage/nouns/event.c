@@ -377,6 +377,9 @@ static enum status run_append(struct append *append)
     if (status != STATUS_OK || answered || refuse_by_preconditions(append)) {
         return status;
     }
+    if (numbers_above < append->execution->ns.numbers_above) {
+        numbers_above = append->execution->ns.numbers_above;
+    }
     if (row->next_seq <= numbers_above) {
         row->next_seq = numbers_above + 1;
     }

@@ -9,6 +9,7 @@
 #include "storage/nouns/noun.h"
 #include "storage/nouns/operations.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/origin.h"
 #include "storage/state/expiry.h"
 #include "storage/state/metadata.h"
 
@@ -260,6 +261,9 @@ enum status namespace_begin_import(struct execution *execution, struct slice nam
 
     status = status == STATUS_OK ? namespace_read(execution->txn, name, &former) : status;
     if (status == STATUS_OK) {
+        row.numbers_above = former.mode == NAMESPACE_IMPORTING
+                                ? former.numbers_above
+                                : origin_time_steps(execution->now_ms);
         status = delete_namespace(execution, name, former.id);
     }
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {

@@ -16,6 +16,7 @@ static const struct row_field namespace_row_fields[] = {
     ROW_FIELD_SINCE(3, namespace_row, quotas[QUOTA_ANSWER_BYTES]),
     ROW_ENUM_SINCE(4, namespace_row, mode, NAMESPACE_MODES),
     ROW_FIELD_SINCE(4, namespace_row, imported_revision),
+    ROW_FIELD_SINCE(4, namespace_row, numbers_above),
 };
 
 static const struct row_field namespace_counters_fields[] = {

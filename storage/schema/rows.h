@@ -19,6 +19,8 @@ struct namespace_row {
     uint64_t quotas[QUOTAS]; /* By enum quota; 0: null. */
     enum namespace_mode mode;
     uint64_t imported_revision; /* At which the import that made it ended; 0: none did. */
+    /* If it replaced another one: new event numbers are above all that were given out there. */
+    uint64_t numbers_above;
 };
 
 /* Live counts of one namespace, kept at write time. */

@@ -14,9 +14,10 @@ static void try_text(struct slice text)
 {
     struct buffer position = BUFFER_EMPTY;
     struct buffer again = BUFFER_EMPTY;
+    uint64_t imported;
 
-    if (cursor_decode(text, HASH, &position) == STATUS_OK) {
-        cursor_encode(buffer_slice(&position), HASH, &again);
+    if (cursor_decode(text, HASH, &position, &imported) == STATUS_OK) {
+        cursor_encode(buffer_slice(&position), HASH, imported, &again);
         CHECK(slice_equals(buffer_slice(&again), text));
     } else {
         CHECK(position.size == 0);
@@ -43,11 +44,12 @@ static void try_position(struct slice position)
 {
     struct buffer text = BUFFER_EMPTY;
     struct buffer found = BUFFER_EMPTY;
+    uint64_t imported;
 
-    cursor_encode(position, HASH, &text);
-    if (cursor_decode(buffer_slice(&text), HASH, &found) == STATUS_OK) {
+    cursor_encode(position, HASH, position.size % 2, &text);
+    if (cursor_decode(buffer_slice(&text), HASH, &found, &imported) == STATUS_OK) {
         CHECK(slice_equals(buffer_slice(&found), position));
-        CHECK(cursor_decode(buffer_slice(&text), HASH + 1, &found) == STATUS_INVALID);
+        CHECK(cursor_decode(buffer_slice(&text), HASH + 1, &found, &imported) == STATUS_INVALID);
     } else {
         CHECK(position.size == 0 || position.size > 1024); /* Beyond what any list gives out. */
     }

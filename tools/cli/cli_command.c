@@ -139,6 +139,7 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
                           "limit of writes per second"},
     [CLI_MAX_ANSWER_BYTES] = {"max-answer-bytes", 0, VALUE_REQUIRED, "SIZE|none", SCOPE_LISTED,
                               "limit of the answers that are kept for Idempotency-Key"},
+    [CLI_MODE] = {"mode", 0, VALUE_REQUIRED, "MODE", SCOPE_LISTED, "open or read-only"},
     [CLI_AUTHORITY] = {"authority", 0, VALUE_REQUIRED, "FILE", SCOPE_LISTED,
                        "the cluster's key [the file that the node uses]"},
     [CLI_FINISH] = {"finish", 0, VALUE_NONE, NULL, SCOPE_LISTED, "end the old key or token"},

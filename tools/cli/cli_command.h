@@ -92,6 +92,7 @@ enum cli_flag {
     CLI_MAX_TASKS,
     CLI_WRITES_PER_S,
     CLI_MAX_ANSWER_BYTES,
+    CLI_MODE,
     CLI_FINISH,
     CLI_AUTHORITY,
     CLI_TOKEN_FILE,

@@ -75,6 +75,7 @@ static const struct {
     {CLI_OUTPUT, {"table", "json"}},
     {CLI_ORDER, {"asc", "desc"}},
     {CLI_SORT, {"created", "updated", "bytes", "quota", "wait", "failure"}},
+    {CLI_MODE, {"open", "read-only"}},
     {CLI_STATUS,
      {"active", "paused", "closed", "queued", "running", "succeeded", "failed", "cancelled"}},
     {CLI_IF_NONE_MATCH, {"", "*"}},

@@ -77,6 +77,9 @@ static enum cli_exit run_namespace_patch(struct cli *cli)
     if (code != CLI_OK) {
         return code;
     }
+    if (cli_given(cli->options, CLI_MODE)) {
+        (void)json_object_set_new(document, "mode", json_string(cli->options->values[CLI_MODE]));
+    }
     if (json_object_size(document) == 0) {
         json_decref(document);
         return cli_fail(cli, CLI_USAGE, "nothing to change: give flags like --max-bytes");
@@ -91,6 +94,13 @@ static enum cli_exit run_namespace_patch(struct cli *cli)
     return code;
 }
 
+static bool has_mode(const json_t *row, const char *mode)
+{
+    const char *found = json_string_value(json_object_get(row, "mode"));
+
+    return strcmp(found == NULL ? "open" : found, mode) == 0;
+}
+
 static enum cli_exit run_namespace_get(struct cli *cli)
 {
     struct client_request request;
@@ -100,6 +110,10 @@ static enum cli_exit run_namespace_get(struct cli *cli)
 
     if (code != CLI_OK) {
         return code;
+    }
+    if (has_mode(document, "importing")) { /* It has no statistics yet. */
+        cli_resource_print(cli, document);
+        return CLI_OK;
     }
     request = cli_resource_request(cli, "GET");
     buffer_append_string(&request.path, "/stats");
@@ -119,9 +133,8 @@ static enum cli_exit run_namespace_get(struct cli *cli)
     return CLI_OK;
 }
 
-static void add_row(struct table *table, const json_t *row)
+static void add_details(struct table *table, const json_t *row)
 {
-    cli_add_cell(table, row, "name");
     cli_add_cell(table, row, "revision");
     cli_add_time(table, row, "created_at");
     if (json_object_size(json_object_get(row, "metadata")) > 0) {
@@ -131,10 +144,32 @@ static void add_row(struct table *table, const json_t *row)
     }
 }
 
+static void add_row(struct table *table, const json_t *row)
+{
+    cli_add_cell(table, row, "name");
+    add_details(table, row);
+}
+
+static void add_row_with_mode(struct table *table, const json_t *row)
+{
+    cli_add_cell(table, row, "name");
+    cli_add_cell(table, row, "mode");
+    add_details(table, row);
+}
+
+/* The column MODE is shown only if a namespace is not open. */
 static void print_namespaces(struct cli *cli, const json_t *page)
 {
     static const char *const names[] = {"NAME", "REVISION", "CREATED", "METADATA", NULL};
+    static const char *const with_mode[] = {"NAME", "MODE", "REVISION", "CREATED", "METADATA", NULL};
+    const json_t *rows = json_object_get(page, "items");
 
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        if (!has_mode(json_array_get(rows, i), "open")) {
+            cli_resource_print_page(cli, page, with_mode, add_row_with_mode);
+            return;
+        }
+    }
     cli_resource_print_page(cli, page, names, add_row);
 }
 
@@ -255,13 +290,16 @@ const struct cli_command cli_namespace_commands[] = {
         .operands = "NAME",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "change the quotas or metadata of a namespace",
-        .text = "What is not given stays as it is.\n"
+        .summary = "change the quotas, metadata or mode of a namespace",
+        .text = "What is not given stays as it is. A read-only namespace refuses all writes with "
+                "503, which clients repeat until it is open again or has moved.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast namespace patch blue --max-bytes 10G --max-tasks 50000\n"
-                "  holdfast namespace patch blue --max-bytes none\n",
-        .flags = CLI_FLAG(IF_MATCH) | CLI_FLAG(METADATA) | CLI_FLAG(MAX_BYTES) |
+                "  holdfast namespace patch blue --max-bytes none\n"
+                "  holdfast namespace patch blue --mode read-only\n"
+                "  holdfast namespace patch blue --mode open\n",
+        .flags = CLI_FLAG(IF_MATCH) | CLI_FLAG(MODE) | CLI_FLAG(METADATA) | CLI_FLAG(MAX_BYTES) |
                  CLI_FLAG(MAX_TASKS) | CLI_FLAG(WRITES_PER_S) | CLI_FLAG(MAX_ANSWER_BYTES),
         .run = run_namespace_patch,
     },

@@ -100,11 +100,12 @@ const char *mirror_activity_text(enum mirror_activity activity)
 /* --- What others see --- */
 
 /* The tables are behind the state: so many revisions, or nobody knows where they are. */
-static void note_lag(struct mirror *mirror, uint64_t state_revision)
+static void note_lag(struct mirror *mirror)
 {
+    uint64_t lag = mirror_transaction_lag(&mirror->transaction, mirror->status.revision);
+
     lock(mirror);
-    mirror->status.lag_revisions =
-        state_revision > mirror->status.revision ? state_revision - mirror->status.revision : 0;
+    mirror->status.lag_revisions = lag;
     if (mirror->status.lag_revisions == 0) {
         mirror->waiting_since_ms = 0;
     } else if (mirror->waiting_since_ms == 0) {
@@ -177,7 +178,7 @@ static void succeed(struct mirror *mirror)
     mirror->has_position = !is_ahead;
     mirror->confirm_due_ms = clock_ms() + CONFIRM_MS;
     count(mirror);
-    note_lag(mirror, mirror->transaction.state_revision);
+    note_lag(mirror);
     lock(mirror);
     mirror->status.activity = is_ahead ? MIRROR_WAITING : MIRROR_IDLE;
     mirror->status.error[0] = '\0';
@@ -294,7 +295,7 @@ static void turn(struct mirror *mirror)
     }
     status = mirror_transaction_look(transaction, &error);
     if (status == STATUS_OK) {
-        note_lag(mirror, transaction->state_revision);
+        note_lag(mirror);
         if (mirror->has_position && clock_ms() < mirror->confirm_due_ms &&
             transaction->position.revision == transaction->state_revision) {
             return;

@@ -40,7 +40,7 @@ MUST_USE enum status mirror_reader_put_task(struct mirror_reader *reader,
  *
  * An event carries the time of the entry that appended it, and that never goes back. So whoever has
  * all events up to a revision has those of before its time, and of these only the ones that are
- * live. */
+ * live. An import is the exception: its events keep their times, so @since_ms has to be 0. */
 MUST_USE enum status mirror_reader_read_log(struct mirror_reader *reader,
                                             const struct mirror_namespace *ns,
                                             const struct session_row *session, uint64_t since_ms,

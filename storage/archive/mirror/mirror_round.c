@@ -11,6 +11,7 @@
 struct object {
     enum change_resource resource; /* Events are their session's. */
     bool has_events;               /* Its log changed. */
+    bool is_imported;              /* Its events can be older than the position. */
     uint64_t namespace_id;
     size_t name_offset; /* In round->names. */
     size_t name_size;
@@ -118,6 +119,7 @@ static void add(struct mirror_round *round, const struct change *change)
         *slot = ++round->n_objects;
     }
     round->objects[*slot - 1].has_events |= is_log;
+    round->objects[*slot - 1].is_imported |= change->action == CHANGE_IMPORT;
 }
 
 /* Each revision has a record, so one that is missing is an old one. */
@@ -128,9 +130,9 @@ static enum status read_names(struct mirror_round *round, struct view *view)
     if (round->after > last) {
         return STATUS_MISMATCH;
     }
-    last = last - round->after > round->limits.revisions ? round->after + round->limits.revisions
-                                                         : last;
-    while (round->end.revision < last && round->n_objects < round->limits.objects) {
+    for (uint64_t n = 0; round->end.revision < last && n < round->limits.revisions &&
+                         round->n_objects < round->limits.objects;
+         n++) {
         struct change_set set;
         struct change change;
         enum status status = change_read(view->txn, round->end.revision + 1, &set);
@@ -143,7 +145,7 @@ static enum status read_names(struct mirror_round *round, struct view *view)
                 add(round, &change); /* Of these there are no tables. */
             }
         }
-        round->end.revision++;
+        round->end.revision = set.revision;
         round->end.time_ms = set.time_ms;
     }
     return STATUS_OK;
@@ -232,9 +234,11 @@ static enum status read_session(struct mirror_round *round, struct mirror_reader
     if (status == STATUS_OK && !goes_on) {
         mirror_reader_put_session(reader, ns, &row);
     }
-    return status == STATUS_OK && object->has_events
-               ? mirror_reader_read_log(reader, ns, &row, round->after_ms, &round->log)
-               : status;
+    if (status != STATUS_OK || !(object->has_events || object->is_imported)) {
+        return status;
+    }
+    return mirror_reader_read_log(reader, ns, &row, object->is_imported ? 0 : round->after_ms,
+                                  &round->log);
 }
 
 static enum status read_object(struct mirror_round *round, struct mirror_reader *reader,

@@ -11,6 +11,7 @@
 
 #include "base/os/clock.h"
 #include "storage/archive/mirror/mirror_walk.h"
+#include "storage/state/change.h"
 
 void mirror_transaction_open(struct mirror_transaction *transaction)
 {
@@ -179,6 +180,24 @@ enum status mirror_transaction_look(struct mirror_transaction *transaction, stru
         view_end(&transaction->view);
     }
     return status;
+}
+
+uint64_t mirror_transaction_lag(struct mirror_transaction *transaction, uint64_t revision)
+{
+    uint64_t newest = transaction->state_revision;
+    uint64_t distance = 0;
+    struct error error;
+    enum status status;
+
+    if (newest <= revision) {
+        return 0;
+    }
+    status = view_begin(transaction->store, &transaction->view, &error);
+    if (status == STATUS_OK) {
+        status = change_distance(transaction->view.txn, revision, newest, &distance);
+        view_end(&transaction->view);
+    }
+    return status == STATUS_OK ? distance : newest - revision; /* The next round reports it. */
 }
 
 /* STATUS_END: nothing is to be written. */

@@ -40,6 +40,9 @@ void mirror_transaction_open(struct mirror_transaction *transaction);
 MUST_USE enum status mirror_transaction_look(struct mirror_transaction *transaction,
                                              struct error *error);
 
+/* The number of revisions from @revision to state_revision, without those that a jump skipped. */
+uint64_t mirror_transaction_lag(struct mirror_transaction *transaction, uint64_t revision);
+
 /* An attempt (postgres_connection.h), with a struct mirror_transaction. STATUS_MISMATCH: the tables
  * are of another cluster, and stay as they are. STATUS_BUSY, if the connection is not to blame: a
  * copy took longer than the change log reaches back. Those of reading: STATUS_CORRUPT,

@@ -179,7 +179,8 @@ static void operations_on_events(void **state)
 static void operations_on_namespaces(void **state)
 {
     struct namespace_operation ns = {.name = TEXT("ns"), .metadata = set("{\"m\":\"1\"}")};
-    struct namespace_operation limited = {TEXT("ns"), set("{}"), 5, {1, 0, 2}};
+    struct namespace_operation limited = {TEXT("ns"), set("{}"), 5, .quotas = {1, 0, 2}};
+    struct namespace_operation mode = {.name = TEXT("ns"), .has_mode = true, NAMESPACE_READ_ONLY};
     struct namespace_operation name = {.name = TEXT("ns")};
 
     (void)state;
@@ -187,9 +188,11 @@ static void operations_on_namespaces(void **state)
     check_operation("namespace_patch", "", (struct operation){OPERATION_NAMESPACE_PATCH, .ns = ns});
     check_operation("namespace_patch-quotas", "",
                     (struct operation){OPERATION_NAMESPACE_PATCH, .ns = limited});
-    limited = (struct namespace_operation){TEXT("ns"), set("{}"), 9, {1, 0, 0, 3}};
+    limited = (struct namespace_operation){TEXT("ns"), set("{}"), 9, .quotas = {1, 0, 0, 3}};
     check_operation("namespace_patch-answers", "",
                     (struct operation){OPERATION_NAMESPACE_PATCH, .ns = limited});
+    check_operation("namespace_patch-mode", "",
+                    (struct operation){OPERATION_NAMESPACE_PATCH, .ns = mode});
     check_operation("namespace_delete", "",
                     (struct operation){OPERATION_NAMESPACE_DELETE, .ns = name});
 }

@@ -83,7 +83,7 @@ static const struct number row_kinds[] = {
 
 static const struct number change_actions[] = {
     NUMBER(CHANGE_PUT),    NUMBER(CHANGE_DELETE), NUMBER(CHANGE_TOUCH),
-    NUMBER(CHANGE_APPEND), NUMBER(CHANGE_TRIM),
+    NUMBER(CHANGE_APPEND), NUMBER(CHANGE_TRIM),   NUMBER(CHANGE_IMPORT),
 };
 
 static const struct number change_resources[] = {
@@ -130,6 +130,7 @@ static const struct number key_kinds[] = {
     NUMBER(KEY_ISSUER),
     NUMBER(KEY_ISSUERS),
     NUMBER(KEY_ORDERED_EVENT_ID),
+    NUMBER(KEY_JUMP),
 };
 
 static const struct number task_attributes[] = {
@@ -185,6 +186,12 @@ static const struct number index_attributes[] = {
 static const struct number index_sorts[] = {
     NUMBER(INDEX_CREATED),
     NUMBER(INDEX_UPDATED),
+};
+
+static const struct number namespace_modes[] = {
+    NUMBER(NAMESPACE_OPEN),
+    NUMBER(NAMESPACE_READ_ONLY),
+    NUMBER(NAMESPACE_IMPORTING),
 };
 
 static const struct number erasure_stages[] = {
@@ -355,6 +362,7 @@ static const struct {
     ALL(index_attributes, INDEX_ATTRIBUTES),
     ALL(index_sorts, INDEX_SORTS),
     ALL(erasure_stages, ERASURE_STAGES),
+    ALL(namespace_modes, NAMESPACE_MODES),
     SOME(due_kinds),
     SOME(purge_kinds),
     SOME(image_kinds),

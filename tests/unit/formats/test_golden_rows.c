@@ -133,20 +133,32 @@ static struct session_row make_newest_session(void)
     return row;
 }
 
+static struct session_row make_imported_session(void)
+{
+    struct session_row row = make_newest_session();
+
+    row.numbers_above = 19;
+    return row;
+}
+
 static void rows_are_as_they_were(void **state)
 {
     (void)state;
     check_namespace_row("namespace_row",
                         (struct namespace_row){TEXT("ns"), 1, 2, 3, TEXT("{}"), .quotas = {0}});
     check_namespace_row("namespace_row-quotas",
-                        (struct namespace_row){TEXT("ns"), 1, 2, 3, TEXT("{}"), {4, 5, 6}});
+                        (struct namespace_row){TEXT("ns"), 1, 2, 3, TEXT("{}"), .quotas = {4, 5, 6}});
     check_namespace_counters("namespace_counters",
                              (struct namespace_counters){1, {2, 3, 4}, 5, 6, 7, .instances = 0});
     check_namespace_counters(
         "namespace_counters-tasks",
         (struct namespace_counters){1, {2, 3, 4}, 5, 6, 7, 8, {9, 10, 11, 12, 13}, 0});
-    check_namespace_row("namespace_row-answers",
-                        (struct namespace_row){TEXT("ns"), 1, 2, 3, TEXT("{}"), {4, 5, 6, 7}});
+    check_namespace_row("namespace_row-answers", (struct namespace_row){TEXT("ns"), 1, 2, 3,
+                                                                        TEXT("{}"),
+                                                                        .quotas = {4, 5, 6, 7}});
+    check_namespace_row("namespace_row-imported",
+                        (struct namespace_row){TEXT("ns"), 1, 2, 3, TEXT("{}"), {4, 5, 6, 7},
+                                               NAMESPACE_READ_ONLY, 8, 9});
     check_namespace_counters(
         "namespace_counters-answers",
         (struct namespace_counters){1, {2, 3, 4}, 5, 6, 7, 8, {9, 10, 11, 12, 13}, 14});
@@ -155,6 +167,7 @@ static void rows_are_as_they_were(void **state)
     check_session_row("session_row", make_session());
     check_session_row("session_row-owned", make_owned_session());
     check_session_row("session_row-user-index", make_newest_session());
+    check_session_row("session_row-imported", make_imported_session());
     check_event_row("event_row",
                     (struct event_row){1, TEXT("id"), TEXT("type"), TEXT("{\"n\":1}"), 2, 3, 4, 5});
     check_append_row("append_row", (struct append_row){1, 2, true, false});

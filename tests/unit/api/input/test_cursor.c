@@ -13,6 +13,7 @@
 static void a_cursor_gives_back_its_position(void **state)
 {
     uint8_t bytes[300];
+    uint64_t imported;
     (void)state;
 
     for (size_t size = 1; size <= sizeof(bytes); size++) {
@@ -20,9 +21,10 @@ static void a_cursor_gives_back_its_position(void **state)
         struct buffer position = BUFFER_EMPTY;
 
         memset(bytes, (int)size, size);
-        cursor_encode(slice_of(bytes, size), HASH, &text);
-        assert_int_equal(cursor_decode(buffer_slice(&text), HASH, &position), STATUS_OK);
+        cursor_encode(slice_of(bytes, size), HASH, size % 3, &text);
+        assert_int_equal(cursor_decode(buffer_slice(&text), HASH, &position, &imported), STATUS_OK);
         assert_true(slice_equals(buffer_slice(&position), slice_of(bytes, size)));
+        assert_int_equal(imported, size % 3);
         buffer_close(&text);
         buffer_close(&position);
     }
@@ -32,18 +34,22 @@ static void every_damaged_cursor_is_refused(void **state)
 {
     struct buffer text = BUFFER_EMPTY;
     struct buffer position = BUFFER_EMPTY;
+    uint64_t imported;
     (void)state;
 
-    cursor_encode(slice_of_string("key"), HASH, &text);
+    cursor_encode(slice_of_string("key"), HASH, 0, &text);
     for (size_t i = 0; i < text.size; i++) {
         for (unsigned bit = 0; bit < 8; bit++) {
             text.data[i] ^= (uint8_t)(1u << bit);
-            assert_int_equal(cursor_decode(buffer_slice(&text), HASH, &position), STATUS_INVALID);
+            assert_int_equal(cursor_decode(buffer_slice(&text), HASH, &position, &imported),
+                             STATUS_INVALID);
             text.data[i] ^= (uint8_t)(1u << bit);
         }
-        assert_int_equal(cursor_decode(slice_of(text.data, i), HASH, &position), STATUS_INVALID);
+        assert_int_equal(cursor_decode(slice_of(text.data, i), HASH, &position, &imported),
+                         STATUS_INVALID);
     }
-    assert_int_equal(cursor_decode(buffer_slice(&text), HASH + 1, &position), STATUS_INVALID);
+    assert_int_equal(cursor_decode(buffer_slice(&text), HASH + 1, &position, &imported),
+                     STATUS_INVALID);
     assert_int_equal(position.size, 0);
     buffer_close(&text);
 }

@@ -163,7 +163,7 @@ static struct operation make_operation(enum operation_kind kind)
     case OPERATION_NAMESPACE_PATCH:
     case OPERATION_NAMESPACE_DELETE:
         operation.ns = (struct namespace_operation){
-            TEXT("a-b"), set(TEXT("{}")), 1u << QUOTA_TASKS, {0, 7, 0}};
+            TEXT("a-b"), set(TEXT("{}")), 1u << QUOTA_TASKS, .quotas = {0, 7, 0}};
         break;
     case OPERATION_MEMBER_PUT:
     case OPERATION_MEMBER_ADD:

@@ -112,6 +112,113 @@ static void more_revisions_than_the_limit_push_out_the_oldest(void **state)
     execution_close(&execution);
 }
 
+/* Append the next record, after a jump to the time @jump_ms unless that is 0. */
+static uint64_t append_next(struct execution *execution, uint64_t jump_ms)
+{
+    execution->revision++;
+    execution->first_skipped = 0;
+    if (jump_ms != 0) {
+        execution->now_ms = jump_ms;
+        execution_jump(execution);
+    }
+    assert_int_equal(change_append(execution), STATUS_OK);
+    return execution->revision;
+}
+
+static uint64_t distance(struct txn *txn, uint64_t seen, uint64_t newest)
+{
+    uint64_t n;
+
+    assert_int_equal(change_distance(txn, seen, newest, &n), STATUS_OK);
+    return n;
+}
+
+static void ignore_change(void *data, const struct change *change)
+{
+    (void)data;
+    (void)change;
+}
+
+static void readers_follow_jumps_and_count_records(void **state)
+{
+    struct state_fixture *f = *state;
+    struct execution execution = {.now_ms = 1};
+    struct change_set set;
+    uint64_t revisions[6];
+    uint64_t seen = 1;
+
+    assert_int_equal(txn_begin_write(f->store, &execution.txn, &f->error), STATUS_OK);
+    revisions[0] = append_next(&execution, 0);
+    revisions[1] = append_next(&execution, 1000);
+    revisions[2] = append_next(&execution, 2000);
+    revisions[3] = append_next(&execution, 2000); /* The time is not ahead any more. */
+    revisions[4] = append_next(&execution, 3000);
+    revisions[5] = append_next(&execution, 0);
+
+    assert_int_equal(revisions[1], 1u << 20);
+    assert_int_equal(revisions[3], (2u << 20) + 1);
+    for (unsigned i = 0; i < 6; i++) {
+        for (unsigned k = i; k < 6; k++) {
+            assert_int_equal(distance(execution.txn, revisions[i], revisions[k]), k - i);
+        }
+    }
+    for (unsigned i = 0; i < 5; i++) {
+        assert_int_equal(change_read(execution.txn, revisions[i] + 1, &set), STATUS_OK);
+        assert_int_equal(set.revision, revisions[i + 1]);
+    }
+    assert_int_equal(change_read(execution.txn, 3, &set), STATUS_NOT_FOUND);
+    assert_true(change_catch_up(execution.txn, &seen, revisions[5], 5, ignore_change, NULL));
+    assert_int_equal(seen, revisions[5]);
+    seen = 1;
+    assert_false(change_catch_up(execution.txn, &seen, revisions[5], 4, ignore_change, NULL));
+    txn_abort(execution.txn);
+    execution_close(&execution);
+}
+
+static void the_limit_counts_records_across_jumps(void **state)
+{
+    struct state_fixture *f = *state;
+    struct execution execution = {.now_ms = 1};
+    struct change_set set;
+    uint64_t revisions[6];
+
+    assert_int_equal(txn_begin_write(f->store, &execution.txn, &f->error), STATUS_OK);
+    for (unsigned i = 0; i < 6; i++) {
+        revisions[i] = append_next(&execution, i == 2 || i == 4 ? i * 1000 : 0);
+    }
+    execution.revision += LIMIT_CHANGES - 7; /* Those between do not matter here. */
+    for (unsigned i = 0; i < 6; i++) {
+        (void)append_next(&execution, i == 3 ? 9000 : 0);
+        assert_int_equal(change_oldest(execution.txn, &set), STATUS_OK);
+        assert_int_equal(set.revision, revisions[i]);
+    }
+    txn_abort(execution.txn);
+    execution_close(&execution);
+}
+
+static void a_jump_is_kept_as_long_as_the_record_after_it(void **state)
+{
+    struct state_fixture *f = *state;
+    struct execution execution = {.now_ms = 1};
+    struct key jumps = key_prefix(KEY_JUMP);
+    struct change_set set;
+    struct slice payload;
+    struct slice key;
+    uint32_t budget = 10;
+
+    assert_int_equal(txn_begin_write(f->store, &execution.txn, &f->error), STATUS_OK);
+    (void)append_next(&execution, 0);
+    (void)append_next(&execution, 1000);
+
+    assert_int_equal(change_trim(execution.txn, LIMIT_CHANGES_MS + 999, &budget), STATUS_OK);
+    assert_int_equal(change_read(execution.txn, 1, &set), STATUS_NOT_FOUND);
+    assert_int_equal(change_read(execution.txn, 2, &set), STATUS_OK);
+    assert_int_equal(change_trim(execution.txn, LIMIT_CHANGES_MS + 1000, &budget), STATUS_OK);
+    assert_int_equal(txn_first(execution.txn, key_slice(&jumps), &key, &payload), STATUS_END);
+    txn_abort(execution.txn);
+    execution_close(&execution);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, state_setup, state_teardown)
@@ -120,6 +227,9 @@ int main(void)
         TEST(every_revision_has_a_record_and_nothing_else_has),
         TEST(old_changes_leave_in_bounded_steps),
         TEST(more_revisions_than_the_limit_push_out_the_oldest),
+        TEST(readers_follow_jumps_and_count_records),
+        TEST(the_limit_counts_records_across_jumps),
+        TEST(a_jump_is_kept_as_long_as_the_record_after_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
