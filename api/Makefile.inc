@@ -44,7 +44,6 @@ libapi_a_SOURCES = \
 	api/dispatch/write.c api/dispatch/write.h \
 	api/http/accept.c api/http/accept.h \
 	api/http/arena.c api/http/arena.h \
-	api/http/base64.c api/http/base64.h \
 	api/http/body_source.h \
 	api/http/header_value.h \
 	api/http/http.c api/http/http.h \

@@ -42,6 +42,7 @@ libbase_a_SOURCES = \
 	base/os/wakeup.c base/os/wakeup.h \
 	base/os/watchdog.c base/os/watchdog.h \
 	base/os/zone.c base/os/zone.h \
+	base/text/base64.c base/text/base64.h \
 	base/text/calendar.c base/text/calendar.h \
 	base/text/cron_expression.c base/text/cron_expression.h \
 	base/text/cron_field.c \

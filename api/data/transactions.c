@@ -8,7 +8,6 @@
 #include "api/data/transaction_reads.h"
 #include "api/dispatch/router.h"
 #include "api/dispatch/write.h"
-#include "api/http/base64.h"
 #include "api/input/conditions.h"
 #include "api/input/consistency.h"
 #include "api/input/fields.h"
@@ -16,6 +15,7 @@
 #include "api/thread/context.h"
 #include "api/workers/handlers.h"
 #include "base/core/memory.h"
+#include "base/text/base64.h"
 #include "storage/json/document.h"
 
 /* One operation while it is read. Its operation borrows from it, so it stays until the command is

@@ -4,8 +4,8 @@
 
 #include <xxhash.h>
 
-#include "api/http/base64.h"
 #include "base/core/wire.h"
+#include "base/text/base64.h"
 
 #define CURSOR_VERSION   1
 #define CURSOR_IMPORTED  2

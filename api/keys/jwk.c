@@ -7,8 +7,8 @@
 #include <openssl/param_build.h>
 #include <openssl/rsa.h>
 
-#include "api/http/base64.h"
 #include "base/core/check.h"
+#include "base/text/base64.h"
 
 #define MIN_RSA_BITS 2048 /* RFC 7518, 3.3 */
 #define MAX_RSA_BITS 8192

@@ -2,8 +2,8 @@
 
 #include <strings.h>
 
-#include "api/http/base64.h"
 #include "base/core/check.h"
+#include "base/text/base64.h"
 #include "storage/json/outline.h"
 
 #define MAX_SECONDS 253402300799.0 /* The end of the year 9999. */

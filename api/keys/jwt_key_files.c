@@ -8,11 +8,11 @@
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 
-#include "api/http/base64.h"
 #include "api/keys/jwk.h"
 #include "api/keys/jwt_keys.h"
 #include "base/core/check.h"
 #include "base/net/pem.h"
+#include "base/text/base64.h"
 #include "storage/json/document.h"
 #include "storage/json/outline.h"
 

@@ -1,9 +1,9 @@
 #include "api/render/render.h"
 
-#include "api/http/base64.h"
 #include "api/render/render_issuers.h"
 #include "api/render/render_tasks.h"
 #include "api/render/render_tokens.h"
+#include "base/text/base64.h"
 #include "base/text/calendar.h"
 #include "storage/json/document.h"
 #include "storage/schema/feature.h"

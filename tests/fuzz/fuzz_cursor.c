@@ -1,10 +1,10 @@
 /* What is taken for a cursor has one text: the one it came from; and each position comes back. */
 #include <xxhash.h>
 
-#include "api/http/base64.h"
 #include "api/input/cursor.h"
 #include "base/core/check.h"
 #include "base/core/wire.h"
+#include "base/text/base64.h"
 
 #define HASH 42u
 

@@ -1,7 +1,7 @@
 /* What is taken for a token has one text, and nobody who lacks the issuer's key can sign one. */
-#include "api/http/base64.h"
 #include "api/keys/jwt.h"
 #include "base/core/check.h"
+#include "base/text/base64.h"
 
 #define NOW_MS 1800000000000ull
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/http/base64.h"
+#include "base/text/base64.h"
 #include "storage/json/jsontext.h"
 #include "tools/cli/cli_run.h"
 #include "tools/commands/cli_catalog.h"

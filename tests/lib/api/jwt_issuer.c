@@ -9,9 +9,9 @@
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
 
-#include "api/http/base64.h"
 #include "api/keys/jwt_key_files.h"
 #include "base/core/check.h"
+#include "base/text/base64.h"
 
 static char *take_string(struct buffer *text)
 {

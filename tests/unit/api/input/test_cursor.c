@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "api/http/base64.h"
+#include "base/text/base64.h"
 
 #define HASH 42u
 

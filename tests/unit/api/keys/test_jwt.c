@@ -10,8 +10,8 @@
 #include <cmocka.h>
 #include <openssl/hmac.h>
 
-#include "api/http/base64.h"
 #include "api/keys/jwt.h"
+#include "base/text/base64.h"
 #include "tests/lib/api/jwt_issuer.h"
 
 #define NOW_S 1800000000ull

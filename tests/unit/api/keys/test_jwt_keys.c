@@ -10,9 +10,9 @@
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 
-#include "api/http/base64.h"
 #include "api/keys/jwt_key_files.h"
 #include "api/keys/jwt_keys.h"
+#include "base/text/base64.h"
 #include "tests/lib/api/jwt_issuer.h"
 
 #define ED25519                                                                                    \

@@ -1,4 +1,4 @@
-#include "api/http/base64.h"
+#include "base/text/base64.h"
 
 static const char alphabets[2][65] = {
     [BASE64_STANDARD] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/",
@@ -25,11 +25,15 @@ void base64_encode(enum base64_alphabet alphabet, struct slice bytes, struct buf
     }
 }
 
-static int value_of(enum base64_alphabet alphabet, uint8_t letter)
-{
-    const char *at = letter == 0 ? NULL : strchr(alphabets[alphabet], letter);
+#define NO_LETTER 0xff
 
-    return at == NULL ? -1 : (int)(at - alphabets[alphabet]);
+/* A table keeps the time per byte short: an export may hold gigabytes of base64. */
+static void fill_values(enum base64_alphabet alphabet, uint8_t values[UINT8_MAX + 1])
+{
+    memset(values, NO_LETTER, UINT8_MAX + 1);
+    for (uint8_t i = 0; i < 64; i++) {
+        values[(uint8_t)alphabets[alphabet][i]] = i;
+    }
 }
 
 /* The text without its padding; false if there is padding where none belongs, or too little. */
@@ -48,6 +52,7 @@ static bool strip_padding(enum base64_alphabet alphabet, struct slice *text)
 
 bool base64_decode(enum base64_alphabet alphabet, struct slice text, struct buffer *bytes)
 {
+    uint8_t values[UINT8_MAX + 1];
     size_t start = bytes->size;
     uint32_t group = 0;
     unsigned bits = 0;
@@ -55,14 +60,15 @@ bool base64_decode(enum base64_alphabet alphabet, struct slice text, struct buff
     if (!strip_padding(alphabet, &text)) {
         return false;
     }
+    fill_values(alphabet, values);
     for (size_t i = 0; i < text.size; i++) {
-        int value = value_of(alphabet, text.data[i]);
+        uint8_t value = values[text.data[i]];
 
-        if (value < 0) {
+        if (value == NO_LETTER) {
             bytes->size = start;
             return false;
         }
-        group = group << 6 | (uint32_t)value;
+        group = group << 6 | value;
         bits += 6;
         if (bits >= 8) {
             bits -= 8;

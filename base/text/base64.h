@@ -1,6 +1,6 @@
 /* Base64 (RFC 4648): with padding for bytes in bodies, URL-safe without padding for cursors. */
-#ifndef HOLDFAST_API_BASE64_H
-#define HOLDFAST_API_BASE64_H
+#ifndef HOLDFAST_BASE_BASE64_H
+#define HOLDFAST_BASE_BASE64_H
 
 #include "base/core/buffer.h"
 
