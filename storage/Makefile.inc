@@ -65,7 +65,10 @@ libstorage_a_SOURCES = \
 	storage/archive/s3/sigv4.c storage/archive/s3/sigv4.h \
 	storage/archive/s3/xml.c storage/archive/s3/xml.h \
 	storage/export/export.h \
-	storage/export/line.h \
+	storage/export/fields.h storage/export/fields_parse.c storage/export/fields_write.c \
+	storage/export/kinds.h storage/export/kinds_sessions.c storage/export/kinds_tasks.c \
+	storage/export/kinds_values.c \
+	storage/export/line.c storage/export/line.h \
 	storage/json/document.c storage/json/document.h \
 	storage/json/jsontext.c storage/json/jsontext.h \
 	storage/json/jsontext_token.c \

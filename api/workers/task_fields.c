@@ -11,10 +11,6 @@
 #include "base/text/uuid.h"
 #include "storage/schema/feature.h"
 
-#define DEFAULT_ATTEMPTS     3u
-#define DEFAULT_BACKOFF_MS   1000u
-#define DEFAULT_RETENTION_MS (24ull * 3600 * 1000)
-
 const struct outline task_fields_one_outline[] = {OUTLINE_TEXT("payload"), {0}};
 const struct outline task_fields_outline[] = {
     OUTLINE_ARRAY("tasks", LIMIT_CREATED_TASKS, task_fields_one_outline),
@@ -168,9 +164,9 @@ enum status task_fields_one(const struct place *place, const char *const *names,
 
     *task = (struct new_task){
         .parallel = 1,
-        .max_attempts = DEFAULT_ATTEMPTS,
-        .backoff_ms = DEFAULT_BACKOFF_MS,
-        .retention_ms = DEFAULT_RETENTION_MS,
+        .max_attempts = TASK_DEFAULT_ATTEMPTS,
+        .backoff_ms = TASK_DEFAULT_BACKOFF_MS,
+        .retention_ms = TASK_DEFAULT_RETENTION_MS,
     };
     if (status == STATUS_OK) {
         status = take_names(place, task);

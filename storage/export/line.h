@@ -49,8 +49,8 @@ struct export_refusal {
     char detail[ERROR_MAX_TEXT];
 };
 
-/* More than any line has values that must be converted. */
-#define EXPORT_PARSER_BUFFERS 96u
+/* More than the names and values that are converted before a line is accepted or refused. */
+#define EXPORT_PARSER_BUFFERS 400u
 
 /* Memory that is reused from line to line. A zeroed struct is ready. */
 struct export_parser {

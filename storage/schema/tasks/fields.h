@@ -106,6 +106,11 @@ enum when_busy {
     WHEN_BUSY_KINDS
 };
 
+/* For what a client leaves out. */
+#define TASK_DEFAULT_ATTEMPTS     3u
+#define TASK_DEFAULT_BACKOFF_MS   1000u
+#define TASK_DEFAULT_RETENTION_MS (24ull * 3600 * 1000)
+
 struct new_task {
     struct slice id;
     struct slice agent_id;

@@ -1,0 +1,409 @@
+/* The lines of agents, tasks and schedules: see kinds.h. */
+#include <stdio.h>
+
+#include "base/core/wire.h"
+#include "base/os/cron.h"
+#include "base/text/grammar.h"
+#include "storage/export/kinds.h"
+#include "storage/json/jsontext.h"
+#include "storage/tasks/attempts.h"
+
+/* What a task and the template of a schedule have in common. @in leads to the members. */
+/* clang-format off */
+#define SHARED_TASK_FIELDS(in)                                                                     \
+    FIELD_OWN_ID("agent_id", in agent_id),                                                         \
+    FIELD_LABEL("type", in type),                                                                  \
+    FIELD_ID("session_id", in session_id),                                                         \
+    FIELD_LABEL("user_id", in user_id),                                                            \
+    FIELD_LABEL("lane", in lane),                                                                  \
+    FIELD("parallel", FORM_NUMBER, in parallel, .least = 1, .most = LIMIT_LANE_PARALLEL,           \
+          .otherwise = 1),                                                                         \
+    FIELD("priority", FORM_NUMBER, in priority, .most = LIMIT_TASK_PRIORITY),                      \
+    FIELD("max_attempts", FORM_NUMBER, in max_attempts, .least = 1, .most = LIMIT_TASK_ATTEMPTS,   \
+          .otherwise = TASK_DEFAULT_ATTEMPTS),                                                     \
+    FIELD("backoff_ms", FORM_NUMBER, in backoff_ms, .most = LIMIT_TTL_MS,                          \
+          .otherwise = TASK_DEFAULT_BACKOFF_MS),                                                   \
+    FIELD_DURATION("max_backoff_ms", in max_backoff_ms),                                           \
+    FIELD_DURATION("timeout_ms", in timeout_ms),                                                   \
+    FIELD("retention_ms", FORM_NUMBER, in retention_ms, .most = LIMIT_TTL_MS,                      \
+          .otherwise = TASK_DEFAULT_RETENTION_MS)
+/* clang-format on */
+
+/* --- The error and the holder of a task or an attempt --- */
+
+struct failure {
+    struct slice type;
+    struct slice message;
+};
+
+static bool is_message(struct slice text)
+{
+    return text.size <= LIMIT_TASK_ERROR_BYTES;
+}
+
+static const struct export_text_rule message_rule = {is_message, "a string of at most 2048 bytes"};
+
+#define FIELD_BASE struct failure
+static const struct export_field failure_fields[] = {
+    FIELD_LABEL("type", type),
+    FIELD("message", FORM_TEXT, message, .rule = &message_rule),
+    {0},
+};
+#undef FIELD_BASE
+
+static bool write_error(struct failure failure, struct buffer *text)
+{
+    if (failure.type.size == 0 && failure.message.size == 0) {
+        buffer_append_string(text, "null");
+    } else {
+        export_write_object(failure_fields, &failure, text);
+    }
+    return true;
+}
+
+static bool parse_error(const struct export_object *object, struct slice *type,
+                        struct slice *message)
+{
+    struct slice value = export_object_get(object, "error");
+    struct failure failure = {.type = slice_of(NULL, 0)};
+
+    if (value.size > 0 && !export_object_parse(object, "error", value, failure_fields, &failure)) {
+        return false;
+    }
+    *type = failure.type;
+    *message = failure.message;
+    return true;
+}
+
+/* Ids need no escapes. */
+static bool write_holder(struct slice agent_id, struct slice instance_id, struct buffer *text)
+{
+    if (instance_id.size == 0) {
+        buffer_append_string(text, "null");
+        return true;
+    }
+    buffer_append_byte(text, '"');
+    buffer_append_slice(text, agent_id);
+    buffer_append_byte(text, '/');
+    buffer_append_slice(text, instance_id);
+    buffer_append_byte(text, '"');
+    return true;
+}
+
+/* The agent in it is not compared with the task's, so that a file can give a task to another. */
+static bool parse_holder(const struct export_object *object, struct slice *instance_id)
+{
+    const uint8_t *slash = NULL;
+    struct slice holder;
+
+    if (export_object_get(object, "holder").size == 0) {
+        return true;
+    }
+    if (export_object_string(object, "holder", &holder) && holder.size > 0) {
+        slash = memchr(holder.data, '/', holder.size);
+    }
+    if (slash != NULL) {
+        *instance_id = slice_from(holder, (size_t)(slash - holder.data) + 1);
+    }
+    return grammar_is_id(*instance_id) ||
+           export_refuse(object, "holder", "must be a string like \"AGENT/INSTANCE\"");
+}
+
+/* --- The attempts of a task --- */
+
+struct attempt {
+    struct slice agent_id;
+    struct attempt_row row;
+};
+
+static bool write_attempt_holder(const void *base, struct buffer *text)
+{
+    const struct attempt *attempt = base;
+
+    return write_holder(attempt->agent_id, attempt->row.holder, text);
+}
+
+static bool write_attempt_error(const void *base, struct buffer *text)
+{
+    const struct attempt_row *row = &((const struct attempt *)base)->row;
+
+    return write_error((struct failure){row->error_type, row->error_message}, text);
+}
+
+#define FIELD_BASE struct attempt
+static const struct export_field attempt_fields[] = {
+    FIELD("attempt", FORM_NUMBER, row.attempt, .most = LIMIT_TASK_ATTEMPTS),
+    FIELD_OTHER("holder", write_attempt_holder),
+    FIELD("started_at", FORM_TIME, row.started_at_ms),
+    FIELD("ended_at", FORM_TIME, row.ended_at_ms),
+    FIELD_OTHER("error", write_attempt_error),
+    {0},
+};
+#undef FIELD_BASE
+
+static bool write_attempts(const void *base, struct buffer *text)
+{
+    const struct import_task *task = &((const struct import_record *)base)->task;
+    struct attempt attempt = {.agent_id = task->row.agent_id};
+    struct slice walk = task->texts[TASK_ATTEMPTS];
+    const char *separator = "";
+
+    buffer_append_byte(text, '[');
+    while (attempts_next(&walk, &attempt.row)) {
+        buffer_append_string(text, separator);
+        export_write_object(attempt_fields, &attempt, text);
+        separator = ",";
+    }
+    buffer_append_byte(text, ']');
+    return true;
+}
+
+/* Append the attempt @value to @stored, in the form of attempts.h. */
+static bool parse_attempt(const struct export_object *task, struct slice value, unsigned index,
+                          struct buffer *stored)
+{
+    struct attempt attempt = {.agent_id = slice_of(NULL, 0)};
+    struct export_object object;
+    struct buffer *encoded;
+    char name[32];
+
+    (void)snprintf(name, sizeof name, "attempts[%u]", index); /* Fits. */
+    if (!export_object_enter(&object, task, name, value) ||
+        !export_fields_parse(&object, attempt_fields, &attempt) ||
+        !parse_holder(&object, &attempt.row.holder) ||
+        !parse_error(&object, &attempt.row.error_type, &attempt.row.error_message)) {
+        return false;
+    }
+    encoded = export_object_buffer(task);
+    attempt_row_encode(&attempt.row, encoded);
+    wire_put_bytes(stored, buffer_slice(encoded));
+    return true;
+}
+
+static bool parse_attempts(const struct export_object *object, struct slice *attempts)
+{
+    struct slice list = export_object_get(object, "attempts");
+    struct buffer *stored = export_object_buffer(object);
+    struct jsontext_inside inside;
+    struct jsontext reader;
+    struct slice name;
+    bool is_valid = true;
+
+    if (list.size == 0) {
+        return true;
+    }
+    if (list.data[0] != '[') {
+        return export_refuse(object, "attempts", "must be an array");
+    }
+    jsontext_begin(&reader, list);
+    inside = jsontext_enter(&reader);
+    for (unsigned i = 0; is_valid && jsontext_next(&reader, &inside, &name); i++) {
+        is_valid = i < LIMIT_KEPT_ATTEMPTS
+                       ? parse_attempt(object, jsontext_skip(&reader), i, stored)
+                       : export_refuse(object, "attempts", "has more than %u elements",
+                                       LIMIT_KEPT_ATTEMPTS);
+    }
+    *attempts = buffer_slice(stored);
+    return jsontext_finish(&reader, NULL) == STATUS_OK && is_valid;
+}
+
+/* --- The template of a schedule --- */
+
+static const char *const when_busy_words[WHEN_BUSY_KINDS + 1] = {"queue", "replace", "interrupt",
+                                                                 "reject"};
+
+#define FIELD_BASE struct new_task
+static const struct export_field template_fields[] = {
+    SHARED_TASK_FIELDS(),
+    FIELD("when_busy", FORM_WORD, when_busy, .words = when_busy_words,
+          .otherwise = WHEN_BUSY_REPLACE),
+    FIELD("payload", FORM_JSON, payload, .most = LIMIT_TASK_BYTES),
+    {0},
+};
+#undef FIELD_BASE
+
+static bool write_template(const void *base, struct buffer *text)
+{
+    struct new_task task;
+
+    if (new_task_decode(((const struct import_record *)base)->schedule.task, &task) != STATUS_OK) {
+        return false;
+    }
+    export_write_object(template_fields, &task, text);
+    return true;
+}
+
+static bool parse_template(const struct export_object *object, struct schedule_row *schedule)
+{
+    struct new_task task = {.id = schedule->id};
+    struct export_object inner;
+    struct buffer *encoded;
+
+    if (!export_object_enter(&inner, object, "task", export_object_get(object, "task")) ||
+        !export_fields_parse(&inner, template_fields, &task)) {
+        return false;
+    }
+    if (!export_object_has(&inner, "lane")) {
+        task.lane = schedule->id;
+    }
+    encoded = export_object_buffer(object);
+    new_task_encode(&task, encoded);
+    schedule->task = buffer_slice(encoded);
+    return true;
+}
+
+#define FIELD_BASE struct import_record
+
+/* --- agent --- */
+
+static const struct export_field agent_fields[] = {
+    FIELD_KIND,
+    FIELD_OWN_ID("id", agent.id),
+    FIELD("metadata", FORM_METADATA, agent.metadata),
+    FIELD("max_running", FORM_NUMBER, agent.max_running, .least = 1, .most = UINT32_MAX),
+    FIELD("max_starts_per_minute", FORM_NUMBER, agent.max_starts_per_minute, .least = 1,
+          .most = LIMIT_STARTS_PER_MINUTE),
+    FIELD("manual", FORM_BOOL, agent.is_manual),
+    FIELD("paused_until", FORM_TIME, agent.paused_until_ms),
+    FIELD_COUNT("revision", agent.revision),
+    FIELD("created_at", FORM_TIME, agent.created_at_ms),
+    FIELD_IGNORED("instances"),
+    FIELD_IGNORED("queued"),
+    FIELD_IGNORED("running"),
+    FIELD_IGNORED("succeeded"),
+    FIELD_IGNORED("failed"),
+    FIELD_IGNORED("cancelled"),
+    FIELD_IGNORED("last_failed_at"),
+    {0},
+};
+
+const struct export_kind export_kind_agent = {"agent", agent_fields, NULL, NULL};
+
+/* --- task --- */
+
+static const struct task_row *task_of(const void *base)
+{
+    return &((const struct import_record *)base)->task.row;
+}
+
+static bool write_task_holder(const void *base, struct buffer *text)
+{
+    return write_holder(task_of(base)->agent_id, task_of(base)->holder, text);
+}
+
+static bool write_task_error(const void *base, struct buffer *text)
+{
+    const struct task_row *row = task_of(base);
+
+    return write_error((struct failure){row->error_type, row->error_message}, text);
+}
+
+static bool write_cancelling(const void *base, struct buffer *text)
+{
+    buffer_append_string(text, task_of(base)->cancelled_at_ms != 0 ? "true" : "false");
+    return true;
+}
+
+static const char *const status_words[TASK_STATUSES + 1] = {"queued", "running", "succeeded",
+                                                            "failed", "cancelled"};
+
+static const struct export_field task_fields[] = {
+    FIELD_KIND,
+    FIELD_OWN_ID("id", task.row.id),
+    SHARED_TASK_FIELDS(task.row.),
+    FIELD_ID("blocks", task.row.blocks),
+    FIELD_COUNT("blocked_by", task.row.blocked_by),
+    FIELD("status", FORM_WORD, task.row.status, .words = status_words),
+    FIELD("attempt", FORM_NUMBER, task.row.attempt, .most = LIMIT_TASK_ATTEMPTS),
+    FIELD_COUNT("epoch", task.row.epoch),
+    FIELD_OTHER("holder", write_task_holder),
+    FIELD_OTHER("cancelling", write_cancelling),
+    FIELD("cancel_requested_at", FORM_TIME, task.row.cancelled_at_ms),
+    FIELD_OTHER("error", write_task_error),
+    FIELD("run_at", FORM_TIME, task.row.run_at_ms),
+    FIELD("created_at", FORM_TIME, task.row.created_at_ms),
+    FIELD("started_at", FORM_TIME, task.row.started_at_ms),
+    FIELD("ended_at", FORM_TIME, task.row.ended_at_ms),
+    FIELD_COUNT("revision", task.row.revision),
+    FIELD_OTHER("attempts", write_attempts),
+    FIELD("payload", FORM_JSON, task.texts[TASK_PAYLOAD], .most = LIMIT_TASK_BYTES),
+    FIELD("progress", FORM_JSON, task.texts[TASK_PROGRESS], .most = LIMIT_PROGRESS_BYTES),
+    FIELD("result", FORM_JSON, task.texts[TASK_RESULT], .most = LIMIT_TASK_BYTES),
+    FIELD_IGNORED("waiting"),
+    {0},
+};
+
+static bool finish_task(const struct export_object *object, struct import_record *record)
+{
+    struct task_row *row = &record->task.row;
+
+    if (!export_object_has(object, "lane")) {
+        row->lane = row->session_id;
+    }
+    /* A row that the API shows does not say since when. */
+    if (row->cancelled_at_ms == 0 &&
+        slice_equals_string(export_object_get(object, "cancelling"), "true")) {
+        row->cancelled_at_ms = 1;
+    }
+    return parse_holder(object, &row->holder) &&
+           parse_error(object, &row->error_type, &row->error_message) &&
+           parse_attempts(object, &record->task.texts[TASK_ATTEMPTS]);
+}
+
+const struct export_kind export_kind_task = {"task", task_fields, finish_task, NULL};
+
+/* --- schedule --- */
+
+static bool is_schedule_id(struct slice text)
+{
+    return grammar_is_id(text) && text.size <= LIMIT_SCHEDULE_ID_BYTES;
+}
+
+static bool is_timing(struct slice text)
+{
+    return text.size > 0 && text.size <= LIMIT_SCHEDULE_TIMING_BYTES;
+}
+
+static const struct export_text_rule schedule_id_rule = {
+    is_schedule_id, "a string of 1 to 100 letters, digits and the characters . _ : @ -"};
+static const struct export_text_rule timing_rule = {is_timing, "a string of 1 to 256 bytes"};
+
+static const struct export_field schedule_fields[] = {
+    FIELD_KIND,
+    FIELD("id", FORM_TEXT, schedule.id, .rule = &schedule_id_rule, .flags = FIELD_IS_REQUIRED),
+    FIELD("cron", FORM_TEXT, schedule.cron, .rule = &timing_rule, .flags = FIELD_IS_REQUIRED),
+    FIELD("time_zone", FORM_TEXT, schedule.time_zone, .rule = &timing_rule),
+    {.name = "task", .form = FORM_OTHER, .flags = FIELD_IS_REQUIRED, .write = write_template},
+    FIELD("paused", FORM_BOOL, schedule.is_paused),
+    FIELD("next_at", FORM_TIME, schedule.next_at_ms),
+    FIELD("last_at", FORM_TIME, schedule.last_at_ms),
+    FIELD_IGNORED("warnings"),
+    FIELD_COUNT("revision", schedule.revision),
+    FIELD("created_at", FORM_TIME, schedule.created_at_ms),
+    {0},
+};
+
+static bool finish_schedule(const struct export_object *object, struct import_record *record)
+{
+    struct schedule_row *schedule = &record->schedule;
+    struct zone_names names;
+    struct error error;
+    struct cron cron;
+    uint64_t next_ms;
+
+    if (schedule->time_zone.size == 0) {
+        schedule->time_zone = slice_of_string("UTC");
+    }
+    if (cron_parse(schedule->cron, schedule->id, &cron, &error) != STATUS_OK) {
+        return export_refuse(object, "cron", "%s", error.text);
+    }
+    /* Earlier versions stored zones that a new schedule may not have, but that still work. */
+    if (cron_check_zone(schedule->time_zone, &names, &error) != STATUS_OK &&
+        cron_next(&cron, schedule->time_zone, 0, &next_ms) == STATUS_NOT_FOUND) {
+        return export_refuse(object, "time_zone", "%s", error.text);
+    }
+    return parse_template(object, schedule);
+}
+
+const struct export_kind export_kind_schedule = {"schedule", schedule_fields, finish_schedule,
+                                                 NULL};
