@@ -64,11 +64,12 @@ libstorage_a_SOURCES = \
 	storage/archive/s3/s3_settings.c storage/archive/s3/s3_settings.h \
 	storage/archive/s3/sigv4.c storage/archive/s3/sigv4.h \
 	storage/archive/s3/xml.c storage/archive/s3/xml.h \
-	storage/export/export.h \
+	storage/export/export.c storage/export/export.h storage/export/export_sessions.c \
 	storage/export/fields.h storage/export/fields_parse.c storage/export/fields_write.c \
 	storage/export/kinds.h storage/export/kinds_sessions.c storage/export/kinds_tasks.c \
 	storage/export/kinds_values.c \
 	storage/export/line.c storage/export/line.h \
+	storage/export/walk.h \
 	storage/json/document.c storage/json/document.h \
 	storage/json/jsontext.c storage/json/jsontext.h \
 	storage/json/jsontext_token.c \

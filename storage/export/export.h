@@ -22,7 +22,8 @@ struct export_options {
 };
 
 /* Write the whole file, uncompressed. STATUS_NOT_FOUND: there is no such namespace. STATUS_BUSY: it
- * is being imported. In both cases nothing was written. Other statuses: of @write, or of view.h. */
+ * is being imported. In both cases nothing was written.
+ * A failure of @write is returned as it is, and @error is left alone. Others: those of view.h. */
 MUST_USE enum status export_namespace(struct view *view, const struct export_options *options,
                                       struct error *error);
 

@@ -1,5 +1,6 @@
 /* The members of a JSON object in an export, described by a table. One table is used to write an
- * object from a struct and to parse it into one, so the two cannot disagree. Private to this folder.
+ * object from a struct and to parse it into one, so the two cannot disagree. Private to this
+ * folder.
  */
 #ifndef HOLDFAST_STORAGE_EXPORT_FIELDS_H
 #define HOLDFAST_STORAGE_EXPORT_FIELDS_H

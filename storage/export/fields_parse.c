@@ -361,7 +361,8 @@ static bool set_default(const struct export_object *object, const struct export_
     } else if (field->form == FORM_DOCUMENT || field->form == FORM_METADATA) {
         *(struct slice *)place = slice_of_string("{}");
     }
-    return field->form != FORM_OBJECT || export_object_parse(object, field->name, slice_of_string("{}"), field->inside, base);
+    return field->form != FORM_OBJECT ||
+           export_object_parse(object, field->name, slice_of_string("{}"), field->inside, base);
 }
 
 /* --- Objects --- */

@@ -1,5 +1,5 @@
-/* The kinds of lines that hold an object of the namespace. Their fields are released: a field may be
- * added, but none is removed, renamed or restricted. Private to this folder. */
+/* The kinds of lines that hold an object of the namespace. Their fields are released: a field may
+ * be added, but none is removed, renamed or restricted. Private to this folder. */
 #ifndef HOLDFAST_STORAGE_EXPORT_KINDS_H
 #define HOLDFAST_STORAGE_EXPORT_KINDS_H
 

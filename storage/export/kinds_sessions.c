@@ -4,11 +4,8 @@
 
 #define FIELD_BASE struct import_record
 
-/* Every client reads such a number exactly. */
-#define MOST_SEQ ((UINT64_C(1) << 53) - 1)
-
 #define FIELD_SEQ(field, member, ...)                                                              \
-    FIELD(field, FORM_NUMBER, member, .most = MOST_SEQ, __VA_ARGS__)
+    FIELD(field, FORM_NUMBER, member, .most = ((UINT64_C(1) << 53) - 1), __VA_ARGS__)
 
 /* --- Hashes: 16 hexadecimal digits for each of their numbers --- */
 
@@ -147,7 +144,8 @@ static bool finish_event_id(const struct export_object *object, struct import_re
     return parse_hash(object, "hash", id->hash, 2);
 }
 
-const struct export_kind export_kind_event_id = {"event_id", event_id_fields, finish_event_id, NULL};
+const struct export_kind export_kind_event_id = {"event_id", event_id_fields, finish_event_id,
+                                                 NULL};
 
 /* --- deleted_session --- */
 

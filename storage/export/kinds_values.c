@@ -23,7 +23,8 @@ static bool write_content_type(const void *base, struct buffer *text)
 {
     bool is_json = ((const struct import_record *)base)->item.content == CONTENT_JSON;
 
-    buffer_append_string(text, is_json ? "\"" CONTENT_JSON_TYPE "\"" : "\"" CONTENT_BYTES_TYPE "\"");
+    buffer_append_string(text,
+                         is_json ? "\"" CONTENT_JSON_TYPE "\"" : "\"" CONTENT_BYTES_TYPE "\"");
     return true;
 }
 
@@ -226,7 +227,7 @@ static bool write_stored(const void *base, struct buffer *text)
 {
     struct slice stored = ((const struct import_record *)base)->answer.stored;
 
-    if (stored.size == 0 || stored.size > IMPORT_ANSWER_BYTES) {
+    if (stored.size == 0 || stored.size > LIMIT_COMMAND_BYTES) {
         buffer_append_string(text, "null");
     } else {
         export_write_base64(stored, text);
@@ -247,7 +248,8 @@ static bool parse_key(const struct export_object *object, struct slice *key)
 {
     if (export_object_get(object, "key_base64").size == 0) {
         return (export_object_string(object, "key", key) && grammar_is_idempotency_key(*key)) ||
-               export_refuse(object, "key", "must be a string of 1 to %u printable ASCII characters",
+               export_refuse(object, "key",
+                             "must be a string of 1 to %u printable ASCII characters",
                              LIMIT_IDEMPOTENCY_KEY_BYTES);
     }
     if (export_object_get(object, "key").size > 0) {
@@ -262,6 +264,7 @@ static bool parse_key(const struct export_object *object, struct slice *key)
 static bool finish_answer(const struct export_object *object, struct import_record *record)
 {
     struct import_answer *answer = &record->answer;
+    struct idempotency_record stored;
 
     if (!parse_key(object, &answer->key) ||
         !export_object_base64(object, "stored_base64", &answer->stored)) {
@@ -270,11 +273,11 @@ static bool finish_answer(const struct export_object *object, struct import_reco
     if (!export_object_has(object, "stored_base64")) {
         return export_refuse(object, "stored_base64", "is required");
     }
-    if (answer->stored.size > IMPORT_ANSWER_BYTES) {
+    if (answer->stored.size > LIMIT_COMMAND_BYTES) {
         return export_refuse(object, "stored_base64", "is larger than %u bytes",
-                             IMPORT_ANSWER_BYTES);
+                             LIMIT_COMMAND_BYTES);
     }
-    return answer->stored.size == 0 || idempotency_check_stored(answer->stored) == STATUS_OK ||
+    return answer->stored.size == 0 || idempotency_decode(answer->stored, &stored) == STATUS_OK ||
            export_refuse(object, "stored_base64", "is not a stored answer that this version reads");
 }
 

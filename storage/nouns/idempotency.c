@@ -214,3 +214,8 @@ enum status idempotency_expire(struct execution *execution, uint64_t namespace_i
     }
     return expiry_set(execution->txn, DUE_IDEMPOTENCY, namespace_id, key, record.expires_at_ms, 0);
 }
+
+enum status idempotency_decode(struct slice payload, struct idempotency_record *record)
+{
+    return row_decode(&format, payload, record);
+}

@@ -26,6 +26,9 @@ struct idempotency_record {
     bool is_packed;  /* The result is (packing.h): from FEATURE_LEVEL_PACKED_ANSWERS on. */
 };
 
+/* The record with this payload, from which it borrows. STATUS_CORRUPT, STATUS_UNSUPPORTED. */
+MUST_USE enum status idempotency_decode(struct slice payload, struct idempotency_record *record);
+
 /* STATUS_NOT_FOUND: none, or it has expired at @now_ms. */
 MUST_USE enum status idempotency_find(struct txn *txn, uint64_t namespace_id, struct slice key,
                                       uint64_t now_ms, struct idempotency_record *record);

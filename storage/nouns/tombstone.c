@@ -93,3 +93,22 @@ enum status tombstone_put(struct execution *execution, struct slice id, struct s
     return expiry_set(execution->txn, DUE_TOMBSTONE, execution->ns.id, id, 0,
                       execution->now_ms + LIMIT_TOMBSTONE_MS);
 }
+
+enum status tombstone_decode(struct slice key, struct slice payload,
+                             struct import_deleted_session *deleted)
+{
+    struct tombstone tombstone;
+    uint64_t namespace_id;
+    struct slice id;
+    enum status status = key_parse_id_name(key, KEY_TOMBSTONE, &namespace_id, &id)
+                             ? row_decode(&tombstone_format, payload, &tombstone)
+                             : STATUS_CORRUPT;
+
+    if (status == STATUS_OK) {
+        *deleted = (struct import_deleted_session){.id = id,
+                                                   .deleted_at_ms = tombstone.deleted_at_ms,
+                                                   .user_hash = tombstone.user_hash,
+                                                   .deleted_by = tombstone.deleted_by};
+    }
+    return status;
+}

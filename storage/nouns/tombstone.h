@@ -3,6 +3,7 @@
 #ifndef HOLDFAST_STORAGE_TOMBSTONE_H
 #define HOLDFAST_STORAGE_TOMBSTONE_H
 
+#include "storage/schema/import/record.h"
 #include "storage/state/execution.h"
 
 /* When a session was deleted, and by whom. All zeros if that was below FEATURE_LEVEL_DELETED_BY:
@@ -11,6 +12,11 @@ struct session_deletion {
     uint64_t at_ms;
     struct slice by; /* A token, an issuer or "(erasure)"; empty: not known. */
 };
+
+/* The record with this key and payload, expired or not; borrows from both. STATUS_CORRUPT,
+ * STATUS_UNSUPPORTED. */
+MUST_USE enum status tombstone_decode(struct slice key, struct slice payload,
+                                      struct import_deleted_session *deleted);
 
 /* Was the session @id deleted less than a day ago, and did it belong to @user_id? One that was
  * deleted below FEATURE_LEVEL_USER_PRIVACY counts as everyone's. STATUS_NOT_FOUND: no. */
