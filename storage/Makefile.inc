@@ -1,6 +1,7 @@
 # The state, and the archive.
 
-EXTRA_DIST += storage/README.md storage/archive/README.md storage/tasks/README.md
+EXTRA_DIST += storage/README.md storage/archive/README.md storage/import/README.md \
+	storage/tasks/README.md
 
 libstorage_a_SOURCES = \
 	storage/archive/archiver/archive.c storage/archive/archiver/archive.h \
@@ -70,6 +71,13 @@ libstorage_a_SOURCES = \
 	storage/export/kinds_values.c \
 	storage/export/line.c storage/export/line.h \
 	storage/export/walk.h \
+	storage/import/batch.c storage/import/batch.h \
+	storage/import/begin.c \
+	storage/import/objects.c \
+	storage/import/operations.h \
+	storage/import/sessions.c \
+	storage/import/steps.c \
+	storage/import/tasks.c \
 	storage/json/document.c storage/json/document.h \
 	storage/json/jsontext.c storage/json/jsontext.h \
 	storage/json/jsontext_token.c \
@@ -127,6 +135,10 @@ libstorage_a_SOURCES = \
 	storage/schema/command.c storage/schema/command.h \
 	storage/schema/entry.c storage/schema/entry.h \
 	storage/schema/feature.c storage/schema/feature.h \
+	storage/schema/import/codec.c \
+	storage/schema/import/fields.h \
+	storage/schema/import/record.c storage/schema/import/record.h \
+	storage/schema/import/rows.c storage/schema/import/rows.h \
 	storage/schema/keys.c storage/schema/keys.h \
 	storage/schema/operation.c storage/schema/operation.h \
 	storage/schema/operation_codec.c storage/schema/operation_codec.h \
@@ -154,6 +166,7 @@ libstorage_a_SOURCES = \
 	storage/state/event_record.c storage/state/event_record.h \
 	storage/state/execution.c storage/state/execution.h \
 	storage/state/expiry.c storage/state/expiry.h \
+	storage/state/import_progress.c storage/state/import_progress.h \
 	storage/state/item_record.c storage/state/item_record.h \
 	storage/state/merge.c storage/state/merge.h \
 	storage/state/metadata.c storage/state/metadata.h \

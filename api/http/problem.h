@@ -30,6 +30,8 @@
     X(NOT_JSON, "not-json", 409, "The item does not hold the JSON that is needed")                 \
     X(PROTECTED, "protected", 409, "It is protected from deletion")                                \
     X(MEMBER_REFUSED, "member-refused", 409, "The membership change was refused")                  \
+    X(IMPORT_CONFLICT, "import-conflict", 409, "The import cannot take this step")                 \
+    X(ERASED_SINCE, "erased-since", 409, "Users were erased since the time of the file")           \
     X(DELETED, "deleted", 410, "The session was deleted")                                          \
     X(COMPACTED, "compacted", 410, "The requested changes are no longer kept")                     \
     X(PRECONDITION_FAILED, "precondition-failed", 412, "A precondition failed")                    \

@@ -366,6 +366,7 @@ bool render_row(struct buffer *text, const struct operation_result *operation, u
     case ROW_SKIPPED:
     case ROW_MISSING:
     case ROW_MAINTAINED:
+    case ROW_IMPORT:
     case ROW_KINDS:
         return false;
     }

@@ -63,6 +63,12 @@
 #define LIMIT_SCHEDULE_TIMING_BYTES  256u               /* Of cron, and of time_zone. */
 #define LIMIT_TIME_MS                253402300799999ull /* The end of the year 9999. */
 
+/* Imports. */
+#define LIMIT_IMPORT_RECORDS        500u               /* Of one batch. */
+#define LIMIT_IMPORT_SEQ            ((1ull << 53) - 1) /* JavaScript keeps whole numbers up to it. */
+#define LIMIT_IMPORT_NAMED_ERASURES 20u                /* That a refusal lists. */
+#define LIMIT_IMPORT_IDLE_MS        (3600ull * 1000)   /* Then it is discarded. */
+
 /* Durations of the state machine, in milliseconds of the cluster's time. */
 #define LIMIT_IDEMPOTENCY_MS      (24ull * 3600 * 1000)
 #define LIMIT_TOMBSTONE_MS        (24ull * 3600 * 1000)

@@ -1,5 +1,6 @@
 #include "storage/machine/operation_table.h"
 
+#include "storage/import/operations.h"
 #include "storage/nouns/operations.h"
 #include "storage/tasks/operations.h"
 

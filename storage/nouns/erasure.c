@@ -13,6 +13,7 @@
 #include "storage/nouns/operations.h"
 #include "storage/nouns/session.h"
 #include "storage/schema/keys.h"
+#include "storage/state/import_progress.h"
 #include "storage/state/item_record.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/schedule.h"
@@ -35,8 +36,8 @@ static struct key key_of(uint64_t namespace_id, uint64_t id)
     return key_erasure(namespace_id, id_text(id, text));
 }
 
-static enum status read_row(struct txn *txn, uint64_t namespace_id, uint64_t id,
-                            struct erasure_row *row)
+enum status erasure_read(struct txn *txn, uint64_t namespace_id, uint64_t id,
+                         struct erasure_row *row)
 {
     struct key key = key_of(namespace_id, id);
     struct slice payload;
@@ -57,7 +58,41 @@ static enum status write_row(struct execution *execution, const struct erasure_r
 enum status view_erasure(struct view *view, uint64_t namespace_id, uint64_t id,
                          struct erasure_row *row)
 {
-    return read_row(view->txn, namespace_id, id, row);
+    return erasure_read(view->txn, namespace_id, id, row);
+}
+
+enum status erasure_walk(struct txn *txn, uint64_t namespace_id, uint64_t first_id,
+                         erasure_row_cb cb, void *data)
+{
+    struct key prefix = key_prefix_of_id(KEY_ERASURE, namespace_id);
+    struct key first = key_of(namespace_id, first_id);
+    struct erasure_row row;
+    struct cursor *cursor;
+    struct slice payload;
+    struct slice found;
+    enum status status = cursor_open(txn, &cursor);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    cursor_limit(cursor, key_slice(&prefix));
+    status = cursor_seek(cursor, key_slice(&first), &found, &payload);
+    while (status == STATUS_OK) {
+        status = erasure_row_decode(payload, &row);
+        if (status != STATUS_OK || !cb(data, &row)) {
+            break;
+        }
+        status = cursor_next(cursor, &found, &payload);
+    }
+    cursor_close(cursor);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static enum status start(struct execution *execution, const struct erasure_row *row)
+{
+    enum status status = write_row(execution, row);
+
+    return status == STATUS_OK ? purge_add_user(execution->txn, row->id, execution->ns.id) : status;
 }
 
 enum status execute_user_erase(struct execution *execution, const struct operation *operation,
@@ -68,10 +103,10 @@ enum status execute_user_erase(struct execution *execution, const struct operati
         .user_id = operation->erasure.user_id,
         .requested_at_ms = execution->now_ms,
     };
-    enum status status = write_row(execution, &row);
+    enum status status = start(execution, &row);
 
-    if (status == STATUS_OK) {
-        status = purge_add_user(execution->txn, row.id, execution->ns.id);
+    if (status == STATUS_OK) { /* A merge could bring the user back. */
+        status = import_discard(execution, execution->ns.id, IMPORT_DISCARDED_BY_ERASURE);
     }
     execution->took_revision = true;
     row.user_id = slice_of(NULL, 0); /* The answer may be kept for a day. */
@@ -239,18 +274,27 @@ static enum status run_stages(struct walk *walk)
     return status == STATUS_OK ? write_row(walk->execution, walk->row) : status;
 }
 
-static enum status finish(struct execution *execution, struct erasure_row *row)
+static enum status finish(struct execution *execution, struct erasure_row *row, uint64_t at_ms)
 {
     char text[ID_TEXT_BYTES];
     enum status status;
 
     row->user_id = slice_of(NULL, 0);
-    row->purged_at_ms = execution->now_ms;
+    row->purged_at_ms = at_ms;
     status = write_row(execution, row);
     return status == STATUS_OK
                ? expiry_set(execution->txn, DUE_ERASURE, execution->ns.id, id_text(row->id, text),
-                            0, execution->now_ms + LIMIT_ERASURE_MS)
+                            0, at_ms + LIMIT_ERASURE_MS)
                : status;
+}
+
+enum status erasure_import(struct execution *execution, struct erasure_row *row)
+{
+    bool is_done = row->purged_at_ms != 0;
+
+    row->stage = is_done ? ERASURE_EVENTS : ERASURE_SCHEDULES;
+    row->position = slice_of(NULL, 0);
+    return is_done ? finish(execution, row, row->purged_at_ms) : start(execution, row);
 }
 
 enum status erasure_purge(struct execution *execution, const struct purge *purge, uint32_t *budget,
@@ -264,12 +308,12 @@ enum status erasure_purge(struct execution *execution, const struct purge *purge
     if (status != STATUS_OK) {
         return *done ? STATUS_OK : status; /* The namespace was deleted. */
     }
-    status = read_row(execution->txn, execution->ns.id, purge->id, &row);
+    status = erasure_read(execution->txn, execution->ns.id, purge->id, &row);
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
     }
     *done = row.stage == ERASURE_EVENTS;
-    status = *done ? finish(execution, &row) : run_stages(&walk);
+    status = *done ? finish(execution, &row, execution->now_ms) : run_stages(&walk);
     return status == STATUS_OK ? execution_leave(execution) : status;
 }
 

@@ -20,6 +20,17 @@ static inline uint64_t erasure_traces_until_ms(const struct erasure_row *row)
 /* The id of an erasure is its number as text. STATUS_NOT_FOUND. */
 MUST_USE enum status view_erasure(struct view *view, uint64_t namespace_id, uint64_t id,
                                   struct erasure_row *row);
+MUST_USE enum status erasure_read(struct txn *txn, uint64_t namespace_id, uint64_t id,
+                                  struct erasure_row *row);
+
+/* Call @cb for the erasures of a namespace until it returns false. They come in the order of their
+ * ids as text, from @first_id on; 0: all. Any thread. */
+typedef bool (*erasure_row_cb)(void *data, const struct erasure_row *row);
+MUST_USE enum status erasure_walk(struct txn *txn, uint64_t namespace_id, uint64_t first_id,
+                                  erasure_row_cb cb, void *data);
+
+/* Write the imported @row, whose id is free. If it is unfinished, it begins anew. */
+MUST_USE enum status erasure_import(struct execution *execution, struct erasure_row *row);
 
 /* Upkeep; see noun.h. */
 MUST_USE enum status erasure_purge(struct execution *execution, const struct purge *purge,

@@ -296,15 +296,10 @@ static enum status write_events(struct append *append, struct session_row *log)
     for (uint32_t i = 0; i < append->wanted->n_events; i++) {
         const struct new_event *wanted = &append->wanted->events[i];
         struct event_record event = record_of(append, wanted);
-        struct key key;
         enum status status = STATUS_OK;
 
         log_advance(log, &event);
-        buffer_clear(&execution->row);
-        event_record_encode(&event, execution->feature_level, &execution->row);
-        key = key_event(object_id, event.row.seq);
-        /* Neither object ids nor the numbers of a log are used again. */
-        txn_add(execution->txn, key_slice(&key), buffer_slice(&execution->row));
+        log_write_event(execution, object_id, &event);
         if (wanted->id.size > 0) {
             id.seq = event.row.seq;
             new_event_hash(wanted, id.hash);

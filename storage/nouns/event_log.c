@@ -205,6 +205,17 @@ void log_advance(struct session_row *row, struct event_record *record)
     }
 }
 
+void log_write_event(struct execution *execution, uint64_t object_id,
+                     const struct event_record *record)
+{
+    struct key key = key_event(object_id, record->row.seq);
+
+    buffer_clear(&execution->row);
+    event_record_encode(record, execution->feature_level, &execution->row);
+    /* Neither object ids nor the numbers of a log are used again. */
+    txn_add(execution->txn, key_slice(&key), buffer_slice(&execution->row));
+}
+
 /* Nothing is live any more. The counts of the log go on from where they are. */
 static void empty(struct session_row *row)
 {

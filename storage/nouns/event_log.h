@@ -15,6 +15,7 @@
 #include "storage/schema/rows.h"
 #include "storage/kv/store.h"
 #include "storage/state/event_record.h"
+#include "storage/state/execution.h"
 
 /* Events up to this number are deleted by the entry that rewinds or trims. */
 #define EVENT_LOG_DELETE_NOW 256
@@ -45,6 +46,10 @@ MUST_USE enum status log_write_cut(struct txn *txn, uint64_t object_id, const st
 
 /* Give @record the next place in the log of @row, and change the row; writes nothing. */
 void log_advance(struct session_row *row, struct event_record *record);
+
+/* Write @record, which has its place. Uses execution->row. */
+void log_write_event(struct execution *execution, uint64_t object_id,
+                     const struct event_record *record);
 
 /* Delete up to *@budget events with @from_seq <= seq < @below_seq and lower the budget by them. */
 MUST_USE enum status log_delete(struct txn *txn, uint64_t object_id, uint64_t from_seq,

@@ -219,3 +219,51 @@ enum status idempotency_decode(struct slice payload, struct idempotency_record *
 {
     return row_decode(&format, payload, record);
 }
+
+/* --- Imported answers --- */
+
+/* Only what succeeded is remembered. */
+static bool is_success(struct slice encoded)
+{
+    struct operation_result operation;
+    struct result result;
+
+    if (encoded.size > LIMIT_RECORD_BYTES || result_decode(encoded, &result) != STATUS_OK) {
+        return false;
+    }
+    while (result_next(&result.operations, &operation)) {
+        if (result_is_refusal(&operation)) {
+            return false;
+        }
+    }
+    return result.n_operations > 0;
+}
+
+bool idempotency_is_readable(const struct idempotency_record *record)
+{
+    struct buffer result = BUFFER_EMPTY;
+    bool is_readable =
+        idempotency_result(record, &result) == STATUS_OK && is_success(buffer_slice(&result));
+
+    buffer_close(&result);
+    return is_readable;
+}
+
+enum status idempotency_import(struct execution *execution, struct slice name,
+                               const struct idempotency_record *record, bool *is_new)
+{
+    struct key place = key_idempotency(execution->ns.id, name);
+    struct idempotency_record old;
+    enum status status = read_record(execution->txn, &place, &old);
+
+    *is_new = status == STATUS_NOT_FOUND;
+    if (!*is_new) {
+        return status;
+    }
+    execution->counters.answer_bytes += counted_bytes(name, record);
+    buffer_clear(&execution->scratch);
+    row_encode(&format, record, &execution->scratch);
+    txn_add(execution->txn, key_slice(&place), buffer_slice(&execution->scratch));
+    return expiry_set(execution->txn, DUE_IDEMPOTENCY, execution->ns.id, name, 0,
+                      record->expires_at_ms);
+}

@@ -72,4 +72,12 @@ MUST_USE enum status idempotency_keep(struct execution *execution, const struct 
 MUST_USE enum status idempotency_expire(struct execution *execution, uint64_t namespace_id,
                                         struct slice key, uint32_t *budget);
 
+/* Does @record, which came from a file, hold the result of a command that succeeded? Any thread.
+ * Execution asks this, so an imported answer of a later feature level must need that level. */
+bool idempotency_is_readable(const struct idempotency_record *record);
+
+/* Store @record under @name, unless one is stored there. */
+MUST_USE enum status idempotency_import(struct execution *execution, struct slice name,
+                                        const struct idempotency_record *record, bool *is_new);
+
 #endif

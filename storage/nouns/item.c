@@ -37,8 +37,7 @@ static enum status find(struct execution *execution, struct slice key, struct fo
     return STATUS_OK;
 }
 
-/* What clients are told that an item takes. */
-static uint64_t bytes_of(const struct item_row *row)
+uint64_t item_bytes(const struct item_row *row)
 {
     return row->key.size + row->size_bytes;
 }
@@ -46,7 +45,7 @@ static uint64_t bytes_of(const struct item_row *row)
 static void uncount(struct execution *execution, const struct item_row *row)
 {
     execution->counters.items--;
-    execution->counters.bytes -= bytes_of(row);
+    execution->counters.bytes -= item_bytes(row);
 }
 
 static uint64_t revision_of(const struct found *found)
@@ -115,7 +114,7 @@ static enum status write(struct execution *execution, const struct found *found,
         uncount(execution, &found->row);
     }
     execution->counters.items++;
-    execution->counters.bytes += bytes_of(row);
+    execution->counters.bytes += item_bytes(row);
     buffer_clear(&execution->scratch);
     item_record_encode(row, execution->feature_level, &execution->scratch);
     execution->written_bytes += execution->scratch.size;
@@ -184,6 +183,19 @@ enum status item_remove(struct execution *execution, const struct item_row *row)
     execution_note_change(execution, RESOURCE_ITEM, CHANGE_DELETE, row->key, slice_of(NULL, 0),
                           row->user_id);
     return remove_record(execution->txn, execution->ns.id, row);
+}
+
+enum status item_import(struct execution *execution, const struct item_row *old,
+                        const struct item_row *row)
+{
+    struct found found = {.is_stored = old != NULL};
+
+    if (old != NULL) {
+        found.row = *old;
+    }
+    execution_note_change(execution, RESOURCE_ITEM, CHANGE_PUT, row->key, slice_of(NULL, 0),
+                          row->user_id);
+    return write(execution, &found, row);
 }
 
 /* --- The operations --- */
@@ -391,7 +403,7 @@ enum status execute_item_delete_prefix(struct execution *execution,
     enum status status;
 
     while ((status = first_below(execution, &prefix, &row)) == STATUS_OK) {
-        bytes += bytes_of(&row);
+        bytes += item_bytes(&row);
         deleted.more = touched == LIMIT_PREFIX_DELETE_ITEMS ||
                        (touched > 0 && bytes > LIMIT_PREFIX_DELETE_BYTES);
         if (deleted.more) {

@@ -8,6 +8,14 @@
 
 #include "storage/state/execution.h"
 
+/* What clients are told that an item takes. */
+uint64_t item_bytes(const struct item_row *row);
+
+/* Note, count and write @row with the times that it has. @old: what is stored under its key, or
+ * NULL. */
+MUST_USE enum status item_import(struct execution *execution, const struct item_row *old,
+                                 const struct item_row *row);
+
 /* Note, count and remove @row, which was read from the execution's transaction. */
 MUST_USE enum status item_remove(struct execution *execution, const struct item_row *row);
 

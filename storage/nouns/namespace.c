@@ -232,6 +232,11 @@ static bool mode_allows(enum namespace_mode mode, enum operation_kind kind)
     case OPERATION_SESSION_CHECK:
     case OPERATION_SESSION_GET:
         return mode != NAMESPACE_IMPORTING;
+    case OPERATION_IMPORT_PUT:
+        return mode != NAMESPACE_READ_ONLY;
+    case OPERATION_IMPORT_END:
+    case OPERATION_IMPORT_DISCARD:
+        return true;
     default:
         return mode == NAMESPACE_OPEN;
     }

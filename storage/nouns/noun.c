@@ -7,6 +7,7 @@
 #include "storage/nouns/namespace.h"
 #include "storage/nouns/session.h"
 #include "storage/nouns/token.h"
+#include "storage/state/import_progress.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/instance.h"
 #include "storage/tasks/join.h"
@@ -112,6 +113,20 @@ static const struct noun nouns[] = {
         .key = KEY_TASK_INDEX,
         .due = DUE_PARTS,
         .expire = join_expire_parts,
+    },
+    {
+        .name = "import",
+        .key = KEY_IMPORT,
+        .due = DUE_IMPORT,
+        .expire = import_expire,
+        .is_in_namespace = true,
+        .abandon = import_abandon,
+    },
+    {
+        .name = "parked schedules",
+        .key = KEY_SCHEDULE,
+        .due = DUE_PARKED,
+        .expire = schedule_unpark,
     },
 };
 

@@ -199,8 +199,7 @@ void session_make(struct execution *execution, struct slice id, const struct ses
 
 /* --- Writing ---------------------------------------------------------------------------------- */
 
-/* Of the session's own documents and its log, as clients count them. */
-static uint64_t bytes_of(const struct session_row *row)
+uint64_t session_bytes(const struct session_row *row)
 {
     return row->id.size + row->metadata.size + row->state_bytes + row->event_bytes;
 }
@@ -213,7 +212,7 @@ static void count(struct namespace_counters *counters, const struct session_row 
     counters->sessions += sign;
     counters->sessions_by_status[row->status] += sign;
     counters->events += sign * row->event_count;
-    counters->bytes += sign * bytes_of(row);
+    counters->bytes += sign * session_bytes(row);
 }
 
 static enum status delete_if_there(struct txn *txn, const struct key *key)
@@ -311,23 +310,14 @@ static enum status found(struct execution *execution, struct session_object *obj
     return STATUS_OK;
 }
 
-enum status session_save(struct execution *execution, struct session_object *object,
-                         bool writes_state)
+/* Count object->row in, and write it over object->was, which is counted out or zeroed. */
+static enum status write_records(struct execution *execution, struct session_object *object,
+                                 bool writes_state)
 {
     struct session_row *was = &object->was;
     struct session_row *row = &object->row;
     enum status status;
 
-    CHECK(object->presence != SESSION_DELETED);
-
-    if (object->presence != SESSION_PRESENT) {
-        status = found(execution, object);
-        if (status != STATUS_OK) {
-            return status;
-        }
-    } else {
-        count(&execution->counters, was, false);
-    }
     count(&execution->counters, row, true);
     if (writes_state) {
         status = write_state(execution, row);
@@ -347,6 +337,35 @@ enum status session_save(struct execution *execution, struct session_object *obj
         }
     }
     return write_row(execution, row);
+}
+
+enum status session_save(struct execution *execution, struct session_object *object,
+                         bool writes_state)
+{
+    enum status status = STATUS_OK;
+
+    CHECK(object->presence != SESSION_DELETED);
+
+    if (object->presence == SESSION_PRESENT) {
+        count(&execution->counters, &object->was, false);
+    } else {
+        status = found(execution, object);
+    }
+    return status == STATUS_OK ? write_records(execution, object, writes_state) : status;
+}
+
+enum status session_import(struct execution *execution, struct session_object *object)
+{
+    enum status status = STATUS_OK;
+
+    if (object->presence == SESSION_DELETED) {
+        status = tombstone_remove(execution, object->row.id);
+    } else if (object->presence != SESSION_ABSENT) {
+        status = retire(execution, &object->was);
+    }
+    object->presence = SESSION_ABSENT;
+    object->was = (struct session_row){0};
+    return status == STATUS_OK ? write_records(execution, object, true) : status;
 }
 
 /* --- Operations ------------------------------------------------------------------------------- */

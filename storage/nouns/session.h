@@ -59,6 +59,13 @@ MUST_USE enum status session_merge_state(struct execution *execution,
 MUST_USE enum status session_save(struct execution *execution, struct session_object *object,
                                   bool writes_state);
 
+/* Write object->row, which has its object id, state and log, as a new session. It replaces the
+ * session or the tombstone of that name. Notes no change. */
+MUST_USE enum status session_import(struct execution *execution, struct session_object *object);
+
+/* Of the session's own documents and its log, as clients count them. */
+uint64_t session_bytes(const struct session_row *row);
+
 /* Refuse: there is no such session. */
 void session_refuse_absent(const struct session_object *object, struct operation_result *result);
 

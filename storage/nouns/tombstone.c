@@ -72,16 +72,12 @@ enum status tombstone_find(struct txn *txn, uint64_t namespace_id, struct slice 
     return STATUS_OK;
 }
 
-enum status tombstone_put(struct execution *execution, struct slice id, struct slice user_id,
-                          struct slice by)
+enum status tombstone_write(struct execution *execution,
+                            const struct import_deleted_session *deleted)
 {
-    const struct tombstone tombstone = {
-        .deleted_at_ms = execution->now_ms,
-        .user_hash =
-            execution->feature_level >= FEATURE_LEVEL_USER_PRIVACY ? hash_user(user_id) : 0,
-        .deleted_by = execution->feature_level >= FEATURE_LEVEL_DELETED_BY ? by : slice_of(NULL, 0),
-    };
-    struct key key = key_tombstone(execution->ns.id, id);
+    const struct tombstone tombstone = {deleted->deleted_at_ms, deleted->user_hash,
+                                        deleted->deleted_by};
+    struct key key = key_tombstone(execution->ns.id, deleted->id);
     enum status status;
 
     buffer_clear(&execution->row);
@@ -90,8 +86,36 @@ enum status tombstone_put(struct execution *execution, struct slice id, struct s
     if (status != STATUS_OK) {
         return status;
     }
-    return expiry_set(execution->txn, DUE_TOMBSTONE, execution->ns.id, id, 0,
-                      execution->now_ms + LIMIT_TOMBSTONE_MS);
+    return expiry_set(execution->txn, DUE_TOMBSTONE, execution->ns.id, deleted->id, 0,
+                      deleted->deleted_at_ms + LIMIT_TOMBSTONE_MS);
+}
+
+enum status tombstone_put(struct execution *execution, struct slice id, struct slice user_id,
+                          struct slice by)
+{
+    const struct import_deleted_session deleted = {
+        .id = id,
+        .deleted_at_ms = execution->now_ms,
+        .user_hash =
+            execution->feature_level >= FEATURE_LEVEL_USER_PRIVACY ? hash_user(user_id) : 0,
+        .deleted_by = execution->feature_level >= FEATURE_LEVEL_DELETED_BY ? by : slice_of(NULL, 0),
+    };
+
+    return tombstone_write(execution, &deleted);
+}
+
+enum status tombstone_remove(struct execution *execution, struct slice id)
+{
+    struct key key = key_tombstone(execution->ns.id, id);
+    struct tombstone tombstone;
+    enum status status =
+        find_tombstone(execution->txn, execution->ns.id, id, execution->now_ms, &tombstone);
+
+    if (status == STATUS_OK) {
+        status = expiry_set(execution->txn, DUE_TOMBSTONE, execution->ns.id, id,
+                            tombstone.deleted_at_ms + LIMIT_TOMBSTONE_MS, 0);
+    }
+    return status == STATUS_OK ? txn_delete(execution->txn, key_slice(&key)) : status;
 }
 
 enum status tombstone_decode(struct slice key, struct slice payload,

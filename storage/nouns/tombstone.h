@@ -31,4 +31,11 @@ MUST_USE enum status tombstone_find(struct txn *txn, uint64_t namespace_id, stru
 MUST_USE enum status tombstone_put(struct execution *execution, struct slice id,
                                    struct slice user_id, struct slice by);
 
+/* The same with a given time, for an import. */
+MUST_USE enum status tombstone_write(struct execution *execution,
+                                     const struct import_deleted_session *deleted);
+
+/* An import brings the session @id back, which tombstone_find() has found. */
+MUST_USE enum status tombstone_remove(struct execution *execution, struct slice id);
+
 #endif

@@ -53,6 +53,7 @@ enum key_kind {
     KEY_ISSUERS = 36,      /* -> issuers_row */
     KEY_ORDERED_EVENT_ID = 37, /* 16 bytes of a UUID, object id of the session: see event_id.h */
     KEY_JUMP = 38,             /* first revision that was skipped -> see change.h */
+    KEY_IMPORT = 39,           /* namespace id -> import_row */
 };
 
 struct key {

@@ -9,6 +9,7 @@
 #include "base/core/error.h"
 #include "base/core/limits.h"
 #include "base/core/slice.h"
+#include "storage/schema/import/fields.h"
 #include "storage/schema/preconditions.h"
 #include "storage/schema/quota.h"
 #include "storage/schema/tasks/fields.h"
@@ -22,7 +23,7 @@
  *   body      the form of its fields: operation_body_... in operation_codec.h
  *   execute   the function that executes it (storage/state/execution.h)
  */
-#define OPERATION_LIST(X) NOUN_OPERATION_LIST(X) TASK_OPERATION_LIST(X)
+#define OPERATION_LIST(X) NOUN_OPERATION_LIST(X) TASK_OPERATION_LIST(X) IMPORT_OPERATION_LIST(X)
 
 /* Executed in storage/nouns. */
 #define NOUN_OPERATION_LIST(X)                                                                     \
@@ -93,6 +94,13 @@
     X(46, SCHEDULES_RUN, 2, OF_CLUSTER, KEEPS, runs, execute_schedules_run)                        \
     /* The cluster's own. */                                                                       \
     X(40, LEASES_END, 2, OF_CLUSTER, KEEPS, leases, execute_leases_end)
+
+/* Executed in storage/import. */
+#define IMPORT_OPERATION_LIST(X)                                                                   \
+    X(55, IMPORT_BEGIN, 3, OF_CLUSTER, ADDS, import_begin, execute_import_begin)                   \
+    X(56, IMPORT_PUT, 3, IN_NAMESPACE, ADDS, import_batch, execute_import_put)                     \
+    X(57, IMPORT_END, 3, IN_NAMESPACE, KEEPS, import, execute_import_end)                          \
+    X(58, IMPORT_DISCARD, 3, IN_NAMESPACE, KEEPS, import, execute_import_discard)
 
 enum operation_kind {
     OPERATION_NONE = 0,
@@ -305,6 +313,8 @@ struct operation {
         struct erasure_operation erasure;
         struct token_operation token;
         struct issuer_operation issuer;
+        struct import_begin_operation import_begin;
+        struct import_operation import;
         uint8_t feature_level; /* FEATURE_RAISE: the cluster's from now on (feature.h). */
     };
     bool is_optional; /* If its conditions do not hold, the others of the command count all the

@@ -55,6 +55,10 @@ extern const struct operation_body operation_body_task;
 extern const struct operation_body operation_body_claim;
 extern const struct operation_body operation_body_schedule;
 extern const struct operation_body operation_body_runs;
+/* In import/codec.c: */
+extern const struct operation_body operation_body_import_begin;
+extern const struct operation_body operation_body_import_batch;
+extern const struct operation_body operation_body_import;
 
 /* What any kind of operation may carry: If-Match, If-None-Match, an epoch. */
 void preconditions_encode(struct buffer *buffer, const struct preconditions *preconditions);

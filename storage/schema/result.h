@@ -39,7 +39,11 @@
     X(26, DEFERRED, 503, "overloaded") /* Not executed; to be sent again (execution.h). */         \
     X(27, OUTDATED, 503, "not-ready")  /* Made for an earlier feature level (idempotency.h). */    \
     X(28, READ_ONLY, 503, "read-only")                                                             \
-    X(29, IMPORTING, 503, "importing")
+    X(29, IMPORTING, 503, "importing")                                                             \
+    X(30, IMPORT_CONFLICT, 409, "import-conflict") /* text: the detail */                          \
+    X(31, ERASED_SINCE, 409, "erased-since") /* number: how many; text: the first ids */           \
+    /* number: its line in the batch, 0 for the header; text: a sentence, the field first */       \
+    X(32, INVALID_RECORD, 400, "invalid-field")
 
 enum outcome {
 #define OUTCOME_ENUM(number, name, status, problem) OUTCOME_##name = (number),
@@ -85,6 +89,7 @@ enum row_kind {
     ROW_TOKEN = 21,    /* token_row */
     ROW_ISSUER = 22,   /* issuer_row */
     ROW_BULK = 23,     /* bulk_row */
+    ROW_IMPORT = 24,   /* import_row */
     ROW_KINDS
 };
 

@@ -79,19 +79,32 @@ enum status event_id_read(struct txn *txn, uint64_t session, struct slice id,
     return status == STATUS_OK ? decode_event_id(payload, known) : status;
 }
 
+static enum status write_event_id(struct execution *execution, const struct key *key,
+                                  const struct event_id *known)
+{
+    buffer_clear(&execution->row);
+    encode_event_id(known, execution->feature_level, &execution->row);
+    return txn_put(execution->txn, key_slice(key), buffer_slice(&execution->row));
+}
+
 enum status event_id_add(struct execution *execution, uint64_t session, struct slice id,
                          const struct event_id *known)
 {
-    struct buffer *payload = &execution->row;
     struct key key;
 
     if (execution->feature_level < FEATURE_LEVEL_ORDERED_EVENT_IDS ||
         !find_ordered_key(session, id, &key)) {
         key = key_event_id(session, id);
     }
-    buffer_clear(payload);
-    encode_event_id(known, execution->feature_level, payload);
-    return txn_put(execution->txn, key_slice(&key), buffer_slice(payload));
+    return write_event_id(execution, &key, known);
+}
+
+enum status event_id_add_detached(struct execution *execution, uint64_t session, struct slice id,
+                                  const struct event_id *known)
+{
+    struct key key = key_event_id(session, id);
+
+    return write_event_id(execution, &key, known);
 }
 
 enum status event_id_detach(struct txn *txn, uint64_t session, struct slice id,

@@ -26,6 +26,10 @@ MUST_USE enum status event_id_read(struct txn *txn, uint64_t session, struct sli
 MUST_USE enum status event_id_add(struct execution *execution, uint64_t session, struct slice id,
                                   const struct event_id *known);
 
+/* The same for an imported id whose event is no longer in the log. */
+MUST_USE enum status event_id_add_detached(struct execution *execution, uint64_t session,
+                                           struct slice id, const struct event_id *known);
+
 /* The event with @id, which may be empty, is being deleted. */
 MUST_USE enum status event_id_detach(struct txn *txn, uint64_t session, struct slice id,
                                      bool session_is_gone);

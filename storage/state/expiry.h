@@ -19,7 +19,9 @@ enum due_kind {
     DUE_INSTANCE = 6,
     DUE_ERASURE = 7,
     DUE_TOKEN = 8,
-    DUE_PARTS = 9 /* Of the task with this name (tasks/join.h). */
+    DUE_PARTS = 9, /* Of the task with this name (tasks/join.h). */
+    DUE_IMPORT = 10,
+    DUE_PARKED = 11 /* The schedules from this name on (tasks/schedule.h). */
 };
 
 /* Move the entry of one thing: @old_due_ms as it was set before, @new_due_ms as it shall be; 0 for

@@ -164,13 +164,13 @@ static enum status write_row(struct execution *execution, struct agent_row *row)
     return txn_put(execution->txn, key_slice(&key), buffer_slice(&execution->row));
 }
 
-static enum status write_new(struct execution *execution, struct agent_row *row)
+enum status agent_add(struct execution *execution, struct agent_row *row)
 {
     const struct agent_counts none = {0};
     enum status status;
 
     row->object_id = txn_state(execution->txn)->next_object_id++;
-    row->created_at_ms = execution->now_ms;
+    row->created_at_ms = row->created_at_ms != 0 ? row->created_at_ms : execution->now_ms;
     status = execution_write_agent_counts(execution, row->object_id, &none);
     return status == STATUS_OK ? write_row(execution, row) : status;
 }
@@ -183,7 +183,7 @@ enum status agent_ensure(struct execution *execution, struct slice id, struct ag
         return status;
     }
     *row = (struct agent_row){.id = id, .metadata = slice_of_string(METADATA_EMPTY)};
-    return write_new(execution, row);
+    return agent_add(execution, row);
 }
 
 static uint64_t *ended(struct agent_counts *counts, enum task_status status)
@@ -347,7 +347,7 @@ static enum status save_given(struct execution *execution, const struct agent_op
     if (given->has_pause) {
         row->paused_until_ms = given->pause_ms == 0 ? 0 : execution->now_ms + given->pause_ms;
     }
-    status = is_new ? write_new(execution, row) : write_row(execution, row);
+    status = is_new ? agent_add(execution, row) : write_row(execution, row);
     result->outcome = is_new ? OUTCOME_CREATED : OUTCOME_OK;
     result->etag = row->revision;
     result->row_kind = ROW_AGENT;

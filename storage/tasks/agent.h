@@ -25,6 +25,10 @@ MUST_USE enum status agent_correct_counts(struct txn *txn, uint64_t namespace_id
 MUST_USE enum status agent_count(struct execution *execution, uint64_t agent,
                                  struct agent_counts **counts);
 
+/* Write the agent @row, which does not exist, and give it its object id and revision. Leaves the
+ * encoded row in execution->row. */
+MUST_USE enum status agent_add(struct execution *execution, struct agent_row *row);
+
 /* The agent @id of the command's namespace, which is made if there is none. */
 MUST_USE enum status agent_ensure(struct execution *execution, struct slice id,
                                   struct agent_row *row);

@@ -13,7 +13,11 @@ enum status join_read_blocked(struct execution *execution, const struct task_row
     }
     status = task_read(execution->txn, execution->ns.id, part->blocks, blocked);
     /* A task that is younger than the part has only reused the id. */
-    return status == STATUS_OK && blocked->object_id > part->object_id ? STATUS_NOT_FOUND : status;
+    if (status == STATUS_OK && blocked->object_id > part->object_id &&
+        !blocked->has_earlier_parts) {
+        return STATUS_NOT_FOUND;
+    }
+    return status;
 }
 
 enum status join_is_needed(struct execution *execution, const struct task_row *part, bool *needed)

@@ -120,6 +120,25 @@ enum status life_wait(struct execution *execution, struct task_row *row)
     return enter_lane(execution, row);
 }
 
+enum status life_resume(struct execution *execution, struct task_row *row)
+{
+    bool has_begun = row->attempt > 0 || row->started_at_ms != 0;
+    uint64_t ahead = row->priority * PRIORITY_MS;
+    enum status status = STATUS_OK;
+
+    if (has_begun && row->lane.size > 0 && row->blocked_by == 0) {
+        status = enter_lane(execution, row);
+        row->place = PLACE_NONE;
+    }
+    if (status == STATUS_OK) {
+        status = life_wait(execution, row);
+    }
+    if (row->place == PLACE_READY) {
+        row->place_number = row->run_at_ms > ahead ? row->run_at_ms - ahead : 0;
+    }
+    return status;
+}
+
 /* Give the places of a lane that are free to those who have waited longest. */
 static enum status advance_lane(struct execution *execution, uint64_t agent, struct slice name)
 {
@@ -244,23 +263,26 @@ static enum status unblock(struct execution *execution, const struct task_row *e
     return task_save(execution, &was, &row);
 }
 
+uint64_t life_retention_ms(const struct task_row *row)
+{
+    return row->status == TASK_FAILED && row->retention_ms < FAILED_RETENTION_MS
+               ? FAILED_RETENTION_MS
+               : row->retention_ms;
+}
+
 enum status life_end(struct execution *execution, enum task_status end, const struct task_row *was,
                      struct task_row *row)
 {
-    uint64_t kept_ms = row->retention_ms;
     enum status status;
 
     CHECK(task_is_unfinished(row));
-    if (end == TASK_FAILED && kept_ms < FAILED_RETENTION_MS) {
-        kept_ms = FAILED_RETENTION_MS;
-    }
     row->status = end;
     row->place = PLACE_NONE;
     row->place_number = 0;
     row->is_active = false;
     row->cancelled_at_ms = 0;
     row->ended_at_ms = execution->now_ms;
-    row->due_ms = execution->now_ms + kept_ms;
+    row->due_ms = execution->now_ms + life_retention_ms(row);
     row->was_ended = true;
     status = task_save(execution, was, row);
     if (status == STATUS_OK && row->lane.size > 0) {
@@ -406,8 +428,7 @@ static enum status hold_back(struct execution *execution, const struct task_row 
                : status;
 }
 
-/* The task that @part blocks waits for it again, unless that task runs or has succeeded. */
-static enum status block_again(struct execution *execution, struct task_row *part)
+enum status life_block(struct execution *execution, struct task_row *part)
 {
     struct task_row was;
     struct task_row row;
@@ -434,7 +455,7 @@ enum status life_retry(struct execution *execution, struct task_row *row)
     life_end_epoch(execution, row);
     row->ended_at_ms = 0;
     row->run_at_ms = execution->now_ms;
-    status = execution->feature_level >= FEATURE_LEVEL_KEPT_PARTS ? block_again(execution, row)
+    status = execution->feature_level >= FEATURE_LEVEL_KEPT_PARTS ? life_block(execution, row)
                                                                   : STATUS_OK;
     if (status == STATUS_OK) {
         status = life_wait(execution, row);

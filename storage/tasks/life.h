@@ -12,6 +12,17 @@
  * for it; else it waits for that. Changes @row and saves nothing. */
 MUST_USE enum status life_wait(struct execution *execution, struct task_row *row);
 
+/* The same for an imported task. It counts as ready since its run_at. If it has begun before, it
+ * takes a free place of its lane also during its back-off, so that no later task overtakes it. */
+MUST_USE enum status life_resume(struct execution *execution, struct task_row *row);
+
+/* The task that @part blocks waits for it, unless that task runs or has succeeded. Does not save
+ * @part. */
+MUST_USE enum status life_block(struct execution *execution, struct task_row *part);
+
+/* How long an ended task is kept. */
+uint64_t life_retention_ms(const struct task_row *row);
+
 /* Since when a task with PLACE_READY has been in the queue. */
 uint64_t life_ready_since_ms(const struct task_row *row);
 

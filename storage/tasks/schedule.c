@@ -6,6 +6,7 @@
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/state/change.h"
+#include "storage/state/expiry.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
 
@@ -23,12 +24,16 @@ enum status schedule_read(struct txn *txn, uint64_t namespace_id, struct slice i
 
 /* --- Writing --- */
 
-/* Paused ones are not among those that are due. */
+static bool is_among_due(const struct schedule_row *row)
+{
+    return row != NULL && !row->is_paused && !row->is_parked;
+}
+
 static enum status move_due(struct execution *execution, const struct schedule_row *was,
                             const struct schedule_row *now)
 {
-    bool stood = was != NULL && !was->is_paused;
-    bool stands = now != NULL && !now->is_paused;
+    bool stood = is_among_due(was);
+    bool stands = is_among_due(now);
     enum status status = STATUS_OK;
 
     if (stood && stands && was->next_at_ms == now->next_at_ms) {
@@ -114,6 +119,7 @@ static enum status save_given(struct execution *execution, const struct schedule
     if (is_new || !has_same_timing(was, row)) {
         row->next_at_ms = 0;
     }
+    row->is_parked = false;
     row->revision = execution->revision;
     status = save(execution, is_new ? NULL : was, row, CHANGE_PUT);
     result->outcome = is_new ? OUTCOME_CREATED : OUTCOME_OK;
@@ -163,7 +169,8 @@ static enum status remove_records(struct execution *execution, uint64_t namespac
 {
     struct key key = key_schedule(namespace_id, row->id);
     struct key due = key_schedule_due(row->next_at_ms, namespace_id, row->id);
-    enum status status = row->is_paused ? STATUS_OK : txn_delete(execution->txn, key_slice(&due));
+    enum status status =
+        is_among_due(row) ? txn_delete(execution->txn, key_slice(&due)) : STATUS_OK;
 
     if (status == STATUS_OK) {
         status = txn_delete(execution->txn, key_slice(&key));
@@ -202,6 +209,68 @@ enum status schedule_abandon(struct execution *execution, uint64_t namespace_id,
     return status == STATUS_OK ? remove_records(execution, namespace_id, &row) : status;
 }
 
+/* --- Imported schedules --- */
+
+enum status schedule_add_parked(struct execution *execution, struct schedule_row *row)
+{
+    row->time_zone = row->time_zone.size > 0 ? row->time_zone : slice_of_string(UTC);
+    row->is_parked = !row->is_paused;
+    row->revision = execution->revision;
+    return save(execution, NULL, row, CHANGE_PUT);
+}
+
+/* Clients see no difference, so it is no change. */
+static enum status unpark(struct execution *execution, const struct schedule_row *was)
+{
+    struct key key = key_schedule(execution->ns.id, was->id);
+    struct schedule_row row = *was;
+    enum status status;
+
+    row.is_parked = false;
+    buffer_clear(&execution->row);
+    schedule_row_encode(&row, &execution->row);
+    status = move_due(execution, was, &row);
+    return status == STATUS_OK
+               ? txn_put(execution->txn, key_slice(&key), buffer_slice(&execution->row))
+               : status;
+}
+
+enum status schedule_unpark(struct execution *execution, uint64_t namespace_id, struct slice first,
+                            uint32_t *budget)
+{
+    const uint32_t record_bytes = 32u << 10; /* A large task counts as several records. */
+    struct key prefix = key_prefix_of_id(KEY_SCHEDULE, namespace_id);
+    struct key from = key_schedule(namespace_id, first);
+    enum status status = execution_enter_id(execution, namespace_id);
+
+    if (status == STATUS_NOT_FOUND) {
+        return STATUS_OK; /* The namespace is deleted, and its schedules go with it. */
+    }
+    while (status == STATUS_OK) {
+        struct schedule_row row;
+        struct slice payload;
+        struct slice found;
+        uint32_t cost;
+
+        status = txn_seek(execution->txn, key_slice(&from), key_slice(&prefix), &found, &payload);
+        status = status == STATUS_OK ? schedule_row_decode(payload, &row) : status;
+        if (status != STATUS_OK) {
+            break;
+        }
+        if (*budget == 0) {
+            /* Not now: maintenance deletes the entry that it is working on. */
+            return expiry_set(execution->txn, DUE_PARKED, namespace_id, row.id, 0,
+                              execution->now_ms + 1);
+        }
+        cost = 1 + (uint32_t)(payload.size / record_bytes);
+        *budget -= cost < *budget ? cost : *budget;
+        from = key_schedule(namespace_id, row.id);
+        from.data[from.size++] = 0; /* The next possible key. */
+        status = row.is_parked ? unpark(execution, &row) : STATUS_OK;
+    }
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
 /* --- Its time has come --- */
 
 /* ID@2026-01-31T09:00:00Z, by which the same time gives one task, however often it is proposed. */
@@ -237,7 +306,7 @@ static enum status run(struct execution *execution, const struct schedule_run *r
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
-    if (was.is_paused || was.next_at_ms != run->was_ms) {
+    if (!is_among_due(&was) || was.next_at_ms != run->was_ms) {
         return STATUS_OK; /* It was changed since, or this is done already. */
     }
     row = was;

@@ -20,4 +20,12 @@ MUST_USE enum status schedule_abandon(struct execution *execution, uint64_t name
 /* Delete @row, which was read from the execution's transaction. */
 MUST_USE enum status schedule_remove(struct execution *execution, const struct schedule_row *row);
 
+/* Write the imported schedule @row, which does not exist. It creates no task while it is parked,
+ * that is until schedule_unpark() reaches it or a client changes it. */
+MUST_USE enum status schedule_add_parked(struct execution *execution, struct schedule_row *row);
+
+/* Unpark the schedules from the id @first on. Maintenance does what @budget leaves; see noun.h. */
+MUST_USE enum status schedule_unpark(struct execution *execution, uint64_t namespace_id,
+                                     struct slice first, uint32_t *budget);
+
 #endif

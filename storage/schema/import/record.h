@@ -28,7 +28,7 @@ struct import_event {
     struct slice session_id;
     struct event_row row;
     /* As in struct new_event, if row.data is compressed. Only the api thread sets them. */
-    uint32_t plain_bytes;
+    uint64_t plain_bytes;
     uint64_t plain_hash[2];
 };
 

@@ -88,6 +88,7 @@ static const struct row_field task_row_fields[] = {
     ROW_FIELD_SINCE(2, task_row, max_backoff_ms),
     ROW_FIELD_SINCE(3, task_row, attempts_bytes),
     ROW_FIELD_SINCE(3, task_row, revision_before_bulk),
+    ROW_FIELD_SINCE(4, task_row, has_earlier_parts),
 };
 
 static const struct row_field attempt_row_fields[] = {
@@ -112,6 +113,7 @@ static const struct row_field schedule_row_fields[] = {
     ROW_FIELD(schedule_row, last_at_ms),
     ROW_FIELD(schedule_row, revision),
     ROW_FIELD(schedule_row, created_at_ms),
+    ROW_FIELD_SINCE(2, schedule_row, is_parked),
 };
 
 static const struct row_field retried_row_fields[] = {

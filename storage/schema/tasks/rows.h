@@ -100,6 +100,7 @@ struct task_row {
     /* If its last changes were side effects of actions on many tasks, such as moving up in its
      * lane: its revision before them. Else 0. */
     uint64_t revision_before_bulk;
+    bool has_earlier_parts; /* An import brought tasks that block it before the task itself. */
     /* Where it stands. All records by which it is found follow from these (task.c). */
     bool is_active; /* It has one of its lane's places, from its turn to its end. */
     bool was_ended; /* The task that it blocks was told. */
@@ -139,6 +140,7 @@ struct schedule_row {
     uint64_t last_at_ms; /* The last time for which it created a task; 0: none. */
     uint64_t revision;
     uint64_t created_at_ms;
+    bool is_parked; /* It was imported, and is not yet among those that are due. */
 };
 
 struct retried_row {

@@ -127,6 +127,15 @@ static struct operation make_operation(enum operation_kind kind)
     if (kind >= OPERATION_TOKEN_PUT && kind <= OPERATION_ISSUER_DELETE) {
         return make_operation_on_access(kind);
     }
+    if (kind == OPERATION_IMPORT_BEGIN) {
+        operation.import_begin = (struct import_begin_operation){
+            .name = TEXT("a"), .mode = IMPORT_MERGE, .revision = 7, .metadata = TEXT("{}")};
+        return operation;
+    }
+    if (kind >= OPERATION_IMPORT_PUT && kind <= OPERATION_IMPORT_DISCARD) {
+        operation.import.id = 7;
+        return operation;
+    }
     if (kind >= OPERATION_AGENT_PUT) {
         return make_operation_on_tasks(kind);
     }

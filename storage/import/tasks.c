@@ -1,0 +1,217 @@
+/* Importing agents, tasks and schedules: see batch.h.
+ *
+ * A task finds its place as a new one does, so lanes fill in the order of the file. No worker can
+ * take it before IMPORT_END. */
+#include "storage/import/batch.h"
+#include "storage/tasks/agent.h"
+#include "storage/tasks/attempts.h"
+#include "storage/tasks/join.h"
+#include "storage/tasks/life.h"
+#include "storage/tasks/schedule.h"
+
+/* --- Agents --- */
+
+static enum status add_agent(struct import_batch *batch, struct agent_row *row)
+{
+    row->metadata = import_object(row->metadata);
+    row->created_at_ms = import_time(batch, row->created_at_ms);
+    if (batch->row.is_paused) {
+        row->paused_until_ms = batch->execution->now_ms + LIMIT_TTL_MS;
+    }
+    return agent_add(batch->execution, row);
+}
+
+enum status import_agent(struct import_batch *batch, const struct agent_row *given)
+{
+    struct execution *execution = batch->execution;
+    struct agent_row row;
+    enum status status = agent_read(execution->txn, execution->ns.id, given->id, &row);
+
+    if (status != STATUS_NOT_FOUND) {
+        return status == STATUS_OK
+                   ? import_refuse(batch, "id is that of an earlier agent, or of a task's agent")
+                   : status;
+    }
+    row = *given;
+    return add_agent(batch, &row);
+}
+
+/* --- Tasks --- */
+
+/* Set the object id of the agent of @row, which is made if the file has no line for it. */
+static enum status find_agent(struct import_batch *batch, struct task_row *row)
+{
+    struct execution *execution = batch->execution;
+    struct agent_row agent;
+    enum status status = agent_read(execution->txn, execution->ns.id, row->agent_id, &agent);
+
+    if (status == STATUS_NOT_FOUND) {
+        agent = (struct agent_row){.id = row->agent_id};
+        status = add_agent(batch, &agent);
+    }
+    if (status == STATUS_OK) {
+        row->agent_object_id = agent.object_id;
+    }
+    return status;
+}
+
+/* The worker of a running task stays at the source. So the task is queued again and its attempt
+ * does not count, unless it was being cancelled. */
+static struct task_row make_task(const struct import_batch *batch, const struct task_row *given)
+{
+    struct task_row row = *given;
+
+    row.object_id = txn_state(batch->execution->txn)->next_object_id++;
+    row.created_at_ms = import_time(batch, row.created_at_ms);
+    row.run_at_ms = row.run_at_ms != 0 ? row.run_at_ms : row.created_at_ms;
+    row.cancelled_at_ms = 0;
+    if (slice_equals(row.blocks, row.id)) {
+        row.blocks = slice_of(NULL, 0);
+    }
+    if (row.status == TASK_RUNNING && given->cancelled_at_ms != 0) {
+        row.status = TASK_CANCELLED;
+    } else if (row.status == TASK_RUNNING) {
+        row.status = TASK_QUEUED;
+        row.attempt -= row.attempt > 0 ? 1 : 0;
+    }
+    if (row.status == TASK_QUEUED) {
+        row.holder = slice_of(NULL, 0);
+        row.ended_at_ms = 0;
+    } else {
+        row.ended_at_ms = import_time(batch, row.ended_at_ms);
+        row.due_ms = row.ended_at_ms + life_retention_ms(&row);
+        row.was_ended = true;
+    }
+    return row;
+}
+
+/* Count the parts of @row that came before it in the file. Holdfast exports them after it. */
+static enum status count_earlier_parts(struct execution *execution, struct task_row *row)
+{
+    struct key prefix = key_task_index_prefix(execution->ns.id, TASK_BY_BLOCKED, row->id);
+    struct cursor *cursor;
+    struct task_row part;
+    struct slice found;
+    struct slice id;
+    enum status status = cursor_open(execution->txn, &cursor);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    cursor_limit(cursor, key_slice(&prefix));
+    status = cursor_seek(cursor, key_slice(&prefix), &found, &id);
+    while (status == STATUS_OK && slice_starts_with(found, key_slice(&prefix))) {
+        row->has_earlier_parts = true;
+        execution->work_bytes += EXECUTION_CHANGE_BYTES;
+        status = task_read(execution->txn, execution->ns.id, id, &part);
+        if (status == STATUS_OK) {
+            row->blocked_by += task_is_unfinished(&part) && row->status != TASK_SUCCEEDED ? 1 : 0;
+            status = cursor_next(cursor, &found, &id);
+        }
+    }
+    cursor_close(cursor);
+    if (status == STATUS_NOT_FOUND) {
+        return STATUS_CORRUPT;
+    }
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static enum status write_texts(struct execution *execution, const struct import_task *given,
+                               struct task_row *row)
+{
+    enum status status = STATUS_OK;
+
+    for (unsigned i = 0; i < TASK_TEXTS && status == STATUS_OK; i++) {
+        execution->work_bytes += given->texts[i].size;
+        status = task_write_text(execution->txn, row, (enum task_text)i, given->texts[i]);
+    }
+    if (status == STATUS_OK && given->row.status == TASK_RUNNING && row->status == TASK_CANCELLED) {
+        status =
+            attempts_add(execution, row, slice_of_string(TASK_ERROR_CANCELLED), slice_of(NULL, 0));
+    }
+    return status;
+}
+
+static enum status save_queued(struct execution *execution, struct task_row *row)
+{
+    enum status status = life_block(execution, row);
+
+    if (status == STATUS_OK) {
+        status = life_resume(execution, row);
+    }
+    return status == STATUS_OK ? task_save(execution, NULL, row) : status;
+}
+
+/* The task did not end here and now, so the metrics and last_failed_at must not say that. */
+static enum status save_ended(struct execution *execution, struct task_row *row)
+{
+    uint64_t n_ended = execution->tasks_ended[row->status];
+    uint64_t last_failed_at_ms;
+    struct agent_counts *counts;
+    enum status status = agent_count(execution, row->agent_object_id, &counts);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    last_failed_at_ms = counts->last_failed_at_ms;
+    if (row->status == TASK_FAILED && row->ended_at_ms > last_failed_at_ms) {
+        last_failed_at_ms = row->ended_at_ms;
+    }
+    status = task_save(execution, NULL, row);
+    counts->last_failed_at_ms = last_failed_at_ms;
+    execution->tasks_ended[row->status] = n_ended;
+    return status;
+}
+
+enum status import_task(struct import_batch *batch, const struct import_task *given)
+{
+    struct execution *execution = batch->execution;
+    struct task_row row;
+    enum status status = task_read(execution->txn, execution->ns.id, given->row.id, &row);
+
+    if (status != STATUS_NOT_FOUND) {
+        return status == STATUS_OK ? import_refuse(batch, "id is that of an earlier task") : status;
+    }
+    row = make_task(batch, &given->row);
+    if (expiry_has_passed(row.due_ms, execution->now_ms)) {
+        bool is_needed;
+
+        status = join_is_needed(execution, &row, &is_needed);
+        if (status != STATUS_OK || !is_needed) {
+            return status == STATUS_OK ? import_skip(batch, IMPORT_SKIP_EXPIRED) : status;
+        }
+        row.due_ms = 0;
+    }
+    status = find_agent(batch, &row);
+    if (status == STATUS_OK) {
+        status = count_earlier_parts(execution, &row);
+    }
+    if (status == STATUS_OK) {
+        status = write_texts(execution, given, &row);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return row.status == TASK_QUEUED ? save_queued(execution, &row) : save_ended(execution, &row);
+}
+
+/* --- Schedules --- */
+
+/* It keeps its next time. If that has passed at IMPORT_END, the leader makes it up. */
+enum status import_schedule(struct import_batch *batch, const struct schedule_row *given)
+{
+    struct execution *execution = batch->execution;
+    struct schedule_row row;
+    enum status status = schedule_read(execution->txn, execution->ns.id, given->id, &row);
+
+    if (status != STATUS_NOT_FOUND) {
+        return status == STATUS_OK ? import_refuse(batch, "id is that of an earlier schedule")
+                                   : status;
+    }
+    row = *given;
+    row.created_at_ms = import_time(batch, row.created_at_ms);
+    row.is_paused = row.is_paused || batch->row.is_paused;
+    row.next_at_ms = row.is_paused ? 0 : row.next_at_ms;
+    execution->work_bytes += row.task.size;
+    return schedule_add_parked(execution, &row);
+}
