@@ -483,32 +483,15 @@ static enum status refuse_unless_empty(const char *path, struct error *error)
     return status;
 }
 
-static enum status import_image(const struct offline_restore *options, const char *directory,
-                                const struct image_file *file, struct error *error)
+static enum status on_imported(void *data, uint64_t bytes, uint64_t of_bytes, struct error *error)
 {
-    struct buffer piece = BUFFER_EMPTY;
-    struct image_import *import;
-    enum status status =
-        image_import_resume(directory, image_facts_are, image_file_facts(file), &import, error);
+    const struct offline_restore *options = data;
 
-    if (status != STATUS_OK) {
-        return status;
+    (void)error;
+    if (options->on_progress != NULL) {
+        options->on_progress(options->data, bytes, of_bytes);
     }
-    while (status == STATUS_OK && !image_import_is_done(import)) {
-        buffer_clear(&piece);
-        status = image_file_piece(file, image_import_next(import), &piece, error);
-        if (status != STATUS_OK) {
-            break;
-        }
-        status = image_import_feed(import, buffer_slice(&piece), error);
-        if (status == STATUS_OK && options->on_progress != NULL) {
-            options->on_progress(options->data, image_import_totals(import)->file_bytes,
-                                 image_file_bytes(file));
-        }
-    }
-    image_import_close(import);
-    buffer_close(&piece);
-    return status;
+    return STATUS_OK;
 }
 
 /* What is restored: the one or the other. */
@@ -555,7 +538,8 @@ static enum status restore_state(const struct offline_restore *options, const ch
     char *new_state = files_join(state, ".new");
     struct store *store;
     enum status status = source->file != NULL
-                             ? import_image(options, new_state, source->file, error)
+                             ? image_import_file(source->file, new_state, on_imported,
+                                                 (void *)(uintptr_t)options, error)
                              : restore_run(source->archive, new_state, error);
 
     if (status == STATUS_OK) {

@@ -13,7 +13,7 @@
 #include "base/core/wire.h"
 #include "storage/kv/record.h"
 
-#define MAGIC             "HOLDFAST"
+#define MAGIC             IMAGE_MAGIC
 #define MAGIC_BYTES       8u
 #define CHECKSUM_BYTES    16u
 #define CHECKED_BYTES     (IMAGE_HEAD_BYTES - CHECKSUM_BYTES)

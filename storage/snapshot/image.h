@@ -27,6 +27,8 @@
 #include "storage/kv/store.h"
 
 #define IMAGE_FORMAT        1u
+#define IMAGE_MAGIC "HOLDFAST" /* The first bytes of an image. */
+
 #define IMAGE_CLUSTER_BYTES 36 /* A UUID as text. */
 #define IMAGE_DIGEST_BYTES  32
 #define IMAGE_HEAD_BYTES    44u

@@ -141,3 +141,30 @@ void image_import_close(struct image_import *import)
     image_reader_close(import->reader);
     free(import);
 }
+
+enum status image_import_file(const struct image_file *file, const char *directory,
+                              image_progress_cb on_progress, void *data, struct error *error)
+{
+    struct buffer piece = BUFFER_EMPTY;
+    struct image_import *import;
+    enum status status =
+        image_import_resume(directory, image_facts_are, image_file_facts(file), &import, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    while (status == STATUS_OK && !image_import_is_done(import)) {
+        buffer_clear(&piece);
+        status = image_file_piece(file, image_import_next(import), &piece, error);
+        if (status == STATUS_OK) {
+            status = image_import_feed(import, buffer_slice(&piece), error);
+        }
+        if (status == STATUS_OK) {
+            status = on_progress(data, image_import_totals(import)->file_bytes,
+                                 image_file_bytes(file), error);
+        }
+    }
+    image_import_close(import);
+    buffer_close(&piece);
+    return status;
+}

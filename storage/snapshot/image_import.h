@@ -6,7 +6,7 @@
 #ifndef HOLDFAST_STORAGE_IMAGE_IMPORT_H
 #define HOLDFAST_STORAGE_IMAGE_IMPORT_H
 
-#include "storage/snapshot/image.h"
+#include "storage/snapshot/image_file.h"
 
 struct image_import;
 
@@ -42,5 +42,13 @@ const struct image_totals *image_import_totals(const struct image_import *import
 
 /* Unless it is done, what was not durable is gone. Accepts NULL. */
 void image_import_close(struct image_import *import);
+
+/* All of the above for @file, continuing an earlier import of the same image. @on_progress is called
+ * after each piece; a failure of it stops the import. */
+typedef enum status (*image_progress_cb)(void *data, uint64_t bytes, uint64_t of_bytes,
+                                         struct error *error);
+MUST_USE enum status image_import_file(const struct image_file *file, const char *directory,
+                                       image_progress_cb on_progress, void *data,
+                                       struct error *error);
 
 #endif
