@@ -91,7 +91,21 @@ libtools_a_SOURCES = \
 	tools/commands/cli_token.c \
 	tools/commands/cli_user.c \
 	tools/commands/issuer_keys.c tools/commands/issuer_keys.h \
-	tools/commands/issuer_name.c tools/commands/issuer_name.h
+	tools/commands/issuer_name.c tools/commands/issuer_name.h \
+	tools/tenant/cli_import.c \
+	tools/tenant/cli_restore.c \
+	tools/tenant/cli_tenant_commands.h \
+	tools/tenant/export_check.c tools/tenant/export_check.h \
+	tools/tenant/export_file.c tools/tenant/export_file.h \
+	tools/tenant/export_lines.c tools/tenant/export_lines.h \
+	tools/tenant/import_target.c tools/tenant/import_target.h \
+	tools/tenant/importer.c tools/tenant/importer.h \
+	tools/tenant/interruption.c tools/tenant/interruption.h \
+	tools/tenant/live_object.c tools/tenant/live_object.h \
+	tools/tenant/name_set.c tools/tenant/name_set.h \
+	tools/tenant/restore_objects.c tools/tenant/restore_objects.h \
+	tools/tenant/restore_source.c tools/tenant/restore_source.h \
+	tools/tenant/work_file.c tools/tenant/work_file.h
 
 holdfast_SOURCES = tools/commands/holdfast.c
 holdfast_LDADD = libtools.a $(ROOMS)

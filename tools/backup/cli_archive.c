@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/core/memory.h"
@@ -118,6 +119,30 @@ void cli_archive_close(struct cli_archive *archive)
 {
     progress_end(&archive->progress);
     master_keys_close(archive->keys);
+}
+
+enum cli_exit cli_archive_check_file(struct cli *cli, const char *path)
+{
+    static const enum cli_flag flags[] = {CLI_TO_REVISION, CLI_TO_TIME, CLI_LATEST, CLI_CLUSTER,
+                                          CLI_KEY_FILE};
+    struct stat there;
+    enum cli_exit code = CLI_OK;
+
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
+        if (cli_given(cli->options, flags[i])) {
+            return cli_fail(cli, CLI_USAGE,
+                            "--%s only works with the URL of an archive, and \"%s\" is a file",
+                            cli_flags[flags[i]].name, path);
+        }
+    }
+    if (stat(path, &there) == 0 && S_ISDIR(there.st_mode)) {
+        char *absolute = realpath(path, NULL);
+
+        code = cli_fail(cli, CLI_USAGE, "\"%s\" is a directory: an archive is named file://%s",
+                        path, absolute == NULL ? path : absolute);
+        free(absolute);
+    }
+    return code;
 }
 
 uint64_t cli_archive_patience_ms(const struct cli *cli)

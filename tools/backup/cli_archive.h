@@ -19,6 +19,9 @@ struct cli_archive {
 enum cli_exit cli_archive_begin(struct cli *cli, const char *url, struct cli_archive *archive);
 void cli_archive_close(struct cli_archive *archive);
 
+/* The source is a file instead: refuse those flags, and a directory, which was meant as a URL. */
+enum cli_exit cli_archive_check_file(struct cli *cli, const char *path);
+
 /* For how long a repository may not answer, as repository_options has it: --timeout; without it, a
  * command that takes long by itself leaves that to the repository. */
 uint64_t cli_archive_patience_ms(const struct cli *cli);

@@ -245,39 +245,17 @@ static void on_restored(void *data, uint64_t bytes, uint64_t of_bytes)
     progress_show(data, bytes, of_bytes);
 }
 
-/* Only a snapshot, which is of one point and not encrypted. */
-static enum cli_exit refuse_flags_of_archives(struct cli *cli)
-{
-    static const enum cli_flag flags[] = {CLI_TO_REVISION, CLI_TO_TIME, CLI_LATEST, CLI_CLUSTER,
-                                          CLI_KEY_FILE};
-
-    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
-        if (cli_given(cli->options, flags[i])) {
-            return cli_fail(cli, CLI_USAGE,
-                            "--%s only works with the URL of an archive, and \"%s\" is a file",
-                            cli_flags[flags[i]].name, cli->options->operands[0]);
-        }
-    }
-    return CLI_OK;
-}
-
 /* Parts of the snapshot are read again when the state is built. */
 static enum cli_exit refuse_what_is_no_file(struct cli *cli, const char *path)
 {
-    char *absolute = realpath(path, NULL);
     struct stat there;
-    enum cli_exit code = CLI_OK;
 
-    if (stat(path, &there) == 0 && S_ISDIR(there.st_mode)) {
-        code = cli_fail(cli, CLI_USAGE, "\"%s\" is a directory: an archive is named file://%s",
-                        path, absolute == NULL ? path : absolute);
-    } else if (stat(path, &there) == 0 && !S_ISREG(there.st_mode)) {
-        code = cli_fail(cli, CLI_USAGE,
+    if (stat(path, &there) == 0 && !S_ISREG(there.st_mode)) {
+        return cli_fail(cli, CLI_USAGE,
                         "\"%s\" is not a regular file: save the snapshot to one, and restore that",
                         path);
     }
-    free(absolute);
-    return code;
+    return CLI_OK;
 }
 
 static enum cli_exit restore(struct cli *cli, struct offline_restore *options,
@@ -288,7 +266,7 @@ static enum cli_exit restore(struct cli *cli, struct offline_restore *options,
     struct cli_archive archive = {.keys = NULL};
     struct progress progress;
     enum cli_exit code =
-        is_archive ? cli_archive_begin(cli, from, &archive) : refuse_flags_of_archives(cli);
+        is_archive ? cli_archive_begin(cli, from, &archive) : cli_archive_check_file(cli, from);
     enum status status;
 
     if (code == CLI_OK && !is_archive) {

@@ -98,8 +98,8 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
     [CLI_KEY_FILE] = {"archive-key-file", 0, VALUE_REQUIRED, "FILE", SCOPE_LISTED,
                       "file with the keys of an encrypted archive"},
     [CLI_WORK_DIR] = {"work-dir", 0, VALUE_REQUIRED, "DIR", SCOPE_LISTED,
-                      "directory for temporary files; it needs space for the whole state (verify) "
-                      "or 64 MiB (copy) [TMPDIR, else /tmp]"},
+                      "directory for temporary files; it needs space for the whole state (verify, "
+                      "restore) or 64 MiB (copy) [TMPDIR, else /tmp]"},
     [CLI_RETENTION] = {"retention", 0, VALUE_REQUIRED, "TIME", SCOPE_LISTED,
                        "time of which every point must stay restorable, in whole days [30d]"},
     [CLI_PREFIX] = {"prefix", 0, VALUE_NONE, NULL, SCOPE_LISTED,
@@ -111,7 +111,7 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
     [CLI_TIME_ZONE] = {"time-zone", 0, VALUE_REQUIRED, "NAME", SCOPE_LISTED,
                        "time zone of CRON, like Europe/Berlin [UTC]"},
     [CLI_SESSION] = {"session", 0, VALUE_REQUIRED, "ID", SCOPE_LISTED,
-                     "the session that it belongs to"},
+                     "the id of a session"},
     [CLI_BLOCKS] = {"blocks", 0, VALUE_REQUIRED, "ID", SCOPE_LISTED,
                     "only the tasks that the task ID waits for"},
     [CLI_NOW] = {"now", 0, VALUE_NONE, NULL, SCOPE_LISTED,
@@ -168,6 +168,18 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
                   "reads standard input"},
     [CLI_ORIGINS] = {"origins", 0, VALUE_REQUIRED, "URL", SCOPE_LISTED,
                      "web pages that may call the API, with commas or repeated; or none"},
+    [CLI_ITEMS] = {"items", 0, VALUE_REQUIRED, "PREFIX", SCOPE_LISTED,
+                   "the items whose keys begin with PREFIX"},
+    [CLI_OVERWRITE] = {"overwrite", 0, VALUE_NONE, NULL, SCOPE_LISTED,
+                       "also replace sessions and items that are different now"},
+    [CLI_AS] = {"as", 0, VALUE_REQUIRED, "NAME", SCOPE_LISTED,
+                "restore a copy into this new namespace"},
+    [CLI_REPLACE] = {"replace", 0, VALUE_NONE, NULL, SCOPE_LISTED,
+                     "delete all that the namespace has now"},
+    [CLI_EDITED] = {"edited", 0, VALUE_NONE, NULL, SCOPE_LISTED,
+                    "accept an export whose end line is wrong or missing"},
+    [CLI_WITH_ERASED] = {"with-erased", 0, VALUE_NONE, NULL, SCOPE_LISTED,
+                         "continue although data of erased users can come back"},
 };
 
 const struct cli_command *cli_command_at(const struct cli_command *const *catalog, size_t n)

@@ -102,6 +102,12 @@ enum cli_flag {
     CLI_SUBJECT,
     CLI_KEYS,
     CLI_ORIGINS,
+    CLI_ITEMS,
+    CLI_OVERWRITE,
+    CLI_AS,
+    CLI_REPLACE,
+    CLI_EDITED,
+    CLI_WITH_ERASED,
     N_CLI_FLAGS
 };
 

@@ -229,6 +229,10 @@ static enum status apply(struct cli_options *options, enum cli_flag flag, const 
         return add_text(&options->audiences, flag, text, error);
     case CLI_ORIGINS:
         return add_text(&options->origins, flag, text, error);
+    case CLI_SESSION:
+        return add_text(&options->sessions, flag, text, error);
+    case CLI_ITEMS:
+        return add_text(&options->item_prefixes, flag, text, error);
     case CLI_IF_MATCH:
         return check_revision(text, error);
     case CLI_MAX_BYTES:

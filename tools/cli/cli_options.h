@@ -36,6 +36,8 @@ struct cli_options {
     struct cli_texts event_ids;
     struct cli_texts audiences;
     struct cli_texts origins;
+    struct cli_texts sessions;
+    struct cli_texts item_prefixes;
     /* The last value of each flag; NULL: not given. Of a flag without a value: "". */
     const char *values[N_CLI_FLAGS];
 };

@@ -65,7 +65,7 @@ static enum attempt attempt_once(struct client *client, const struct client_requ
                                  const char *key, struct exchange_answer *answer,
                                  struct error *error)
 {
-    uint64_t longest = key == NULL ? READ_ATTEMPT_MS : WRITE_ATTEMPT_MS;
+    uint64_t longest = strcmp(request->method, "GET") == 0 ? READ_ATTEMPT_MS : WRITE_ATTEMPT_MS;
     uint64_t now = clock_ms();
     uint64_t left = client->last_ms > now ? client->last_ms - now : 1;
     struct name_value fields[MAX_FIELDS];
@@ -272,6 +272,7 @@ enum cli_exit client_send(struct client *client, const struct client_request *re
                           struct client_answer *answer, struct error *error)
 {
     bool is_write = strcmp(request->method, "GET") != 0;
+    bool has_key = is_write && !request->is_idempotent;
     struct failure failure = {.code = CLI_OK};
     uint64_t began_ms = clock_ms();
     char key[UUID_TEXT_BYTES + 1];
@@ -284,7 +285,7 @@ enum cli_exit client_send(struct client *client, const struct client_request *re
     client->n_sent = 0;
     client->refusal_reason[0] = '\0';
     for (;;) {
-        enum attempt attempt = attempt_once(client, request, is_write ? key : NULL, &got, error);
+        enum attempt attempt = attempt_once(client, request, has_key ? key : NULL, &got, error);
         uint64_t dice;
         uint64_t pause_ms;
 
@@ -338,13 +339,18 @@ uint64_t client_share_ms(const struct client *client, size_t n)
 
 /* --- Life --- */
 
+void client_renew(struct client *client, uint64_t timeout_ms)
+{
+    client->deadline_ms = clock_ms() + timeout_ms;
+    client->last_ms = client->deadline_ms - (timeout_ms > 2 * QUESTION_MS ? QUESTION_MS : 0);
+}
+
 struct client *client_open(const struct endpoints *endpoints, uint64_t timeout_ms)
 {
     struct client *client = memory_new_zeroed(1, sizeof *client);
 
     client->endpoints = endpoints;
-    client->deadline_ms = clock_ms() + timeout_ms;
-    client->last_ms = client->deadline_ms - (timeout_ms > 2 * QUESTION_MS ? QUESTION_MS : 0);
+    client_renew(client, timeout_ms);
     progress_begin(&client->progress, "waiting");
     client->exchange = exchange_open(&(struct exchange_options){
         .connect_ms = CONNECT_MS,

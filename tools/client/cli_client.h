@@ -21,6 +21,7 @@ struct client_request {
     const char *content_type; /* NULL: no body. */
     struct problem_subject subject; /* What it is about, for messages. */
     bool is_once;                   /* It is not sent again, whatever becomes of it. */
+    bool is_idempotent;             /* A write that can be repeated as it is, and gets no key. */
 };
 
 struct client_answer {
@@ -33,6 +34,9 @@ struct client_answer {
 
 /* @endpoints is borrowed. */
 struct client *client_open(const struct endpoints *endpoints, uint64_t timeout_ms);
+
+/* Set a new deadline, @timeout_ms from now: for commands whose number of requests has no limit. */
+void client_renew(struct client *client, uint64_t timeout_ms);
 
 /* Send it. The result is an exit status: CLI_OK with a 2xx answer, which the caller ends with
  * client_answer_close(); else @error says what happened, and *@answer is untouched. */

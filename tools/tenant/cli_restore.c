@@ -1,0 +1,180 @@
+/* holdfast namespace restore. */
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "base/os/files.h"
+#include "tools/backup/cli_archive.h"
+#include "tools/tenant/cli_tenant_commands.h"
+#include "tools/tenant/import_target.h"
+#include "tools/tenant/importer.h"
+#include "tools/tenant/interruption.h"
+#include "tools/tenant/restore_objects.h"
+#include "tools/tenant/restore_source.h"
+
+static bool is_partial(const struct cli_options *options)
+{
+    return cli_given(options, CLI_SESSION) || cli_given(options, CLI_ITEMS);
+}
+
+/* Print what has collected: more follows while the command runs, and it may still fail. */
+static enum cli_exit flush_output(struct cli *cli)
+{
+    const enum status status =
+        files_write(STDOUT_FILENO, buffer_slice(&cli->out), "standard output", &cli->error);
+
+    buffer_clear(&cli->out);
+    return status == STATUS_OK ? CLI_OK : CLI_FAILURE;
+}
+
+static enum cli_exit print_source(struct cli *cli, const struct export_header *header)
+{
+    const char *ns = cli->options->operands[0];
+    char time_text[TEXT_TIME_BYTES];
+
+    if (header->name.size > 0 && !slice_equals_string(header->name, ns)) {
+        cli_warn("the source is an export of namespace \"%.*s\", not of \"%s\"",
+                 (int)header->name.size, (const char *)header->name.data, ns);
+    }
+    text_time(header->time_ms, time_text);
+    if (!cli->options->as_json) {
+        buffer_append_format(&cli->out, "source: revision %" PRIu64 ", %s\n", header->revision,
+                             time_text);
+    }
+    return flush_output(cli);
+}
+
+/* What the namespace has now, which a replacement deletes. */
+static enum cli_exit append_present(struct cli *cli, const char *ns)
+{
+    struct client_request request = importer_request(cli, "GET", ns, "/stats");
+    const json_t *sessions;
+    json_t *stats;
+    const enum cli_exit code = cli_send_for_json(cli, &request, &stats, NULL);
+
+    if (code != CLI_OK) {
+        return code == CLI_NOT_FOUND ? CLI_OK : code;
+    }
+    sessions = json_object_get(stats, "sessions");
+    buffer_append_format(&cli->out,
+                         "delete  all that %s has now (sessions: %" JSON_INTEGER_FORMAT
+                         ", events: %" JSON_INTEGER_FORMAT ", items: %" JSON_INTEGER_FORMAT ")\n",
+                         ns,
+                         cli_number_of(sessions, "active") + cli_number_of(sessions, "paused") +
+                             cli_number_of(sessions, "closed"),
+                         cli_number_of(stats, "events"), cli_number_of(stats, "items"));
+    json_decref(stats);
+    return CLI_OK;
+}
+
+static enum cli_exit replace(struct cli *cli, const char *ns, struct export_file *file,
+                             bool *needs_yes)
+{
+    struct importer importer = {.cli = cli, .ns = ns, .mode = "replace"};
+    enum cli_exit code = CLI_OK;
+
+    *needs_yes = !cli_given(cli->options, CLI_YES);
+    if (!cli->options->as_json) {
+        code = append_present(cli, ns);
+        if (code == CLI_OK) {
+            buffer_append_string(&cli->out, "import  ");
+            export_file_append_counts(file, &cli->out);
+            buffer_append_byte(&cli->out, '\n');
+            code = flush_output(cli);
+        }
+    }
+    return code != CLI_OK || *needs_yes ? code : importer_run_whole(&importer, file);
+}
+
+static enum cli_exit restore_file(struct cli *cli, const char *ns, struct export_file *file)
+{
+    struct importer copy = {
+        .cli = cli, .ns = cli->options->values[CLI_AS], .mode = "create", .is_paused = true};
+    bool needs_yes = false;
+    enum cli_exit code = print_source(cli, &file->header);
+
+    if (code == CLI_OK) {
+        code =
+            import_target_check_erasures(cli, ns, file->header.time_ms, is_partial(cli->options));
+    }
+    if (code != CLI_OK) {
+        return code;
+    }
+    interruption_catch();
+    if (copy.ns != NULL) {
+        return importer_run_whole(&copy, file);
+    }
+    code = is_partial(cli->options) ? restore_objects(cli, ns, file, &needs_yes)
+                                    : replace(cli, ns, file, &needs_yes);
+    return code == CLI_OK && needs_yes
+               ? cli_fail(cli, CLI_CONFLICT, "nothing was changed; to do this, add --yes")
+               : code;
+}
+
+static enum cli_exit run_restore(struct cli *cli)
+{
+    const char *ns = cli->options->operands[0];
+    const char *copy = cli->options->values[CLI_AS];
+    struct export_file file = {.name = cli->options->operands[1],
+                               .work_directory = cli_archive_work_directory(cli)};
+    enum cli_exit code =
+        copy != NULL
+            ? import_target_check(cli, copy, TARGET_NEW, "delete it, or choose another name")
+            : import_target_check(cli, ns, is_partial(cli->options) ? TARGET_EXISTING : TARGET_ANY,
+                                  NULL);
+
+    if (code == CLI_OK) {
+        code = restore_source_open(cli, ns, &file);
+    }
+    if (code == CLI_OK) {
+        code = restore_file(cli, ns, &file);
+    }
+    export_file_close(&file);
+    return code;
+}
+
+static enum status check_restore(const struct cli_options *options, struct error *error)
+{
+    if (is_partial(options) + cli_given(options, CLI_AS) + cli_given(options, CLI_REPLACE) != 1) {
+        return error_set(error, STATUS_INVALID,
+                         "choose one way to restore: --session ID and --items PREFIX, --as NAME, "
+                         "or --replace (try --help)");
+    }
+    if (cli_given(options, CLI_OVERWRITE) && !is_partial(options)) {
+        return error_set(error, STATUS_INVALID, "--overwrite needs --session or --items");
+    }
+    return STATUS_OK;
+}
+
+const struct cli_command cli_restore_commands[] = {
+    {
+        .group = "namespace",
+        .name = "restore",
+        .operands = "NAME URL|FILE",
+        .least_operands = 2,
+        .most_operands = 2,
+        .summary = "get earlier data of one namespace back",
+        .text = "The source is the URL of an archive, a snapshot or an export. An archive or a "
+                "snapshot needs space for the state of the whole cluster in --work-dir.\n"
+                "\n"
+                "--session and --items, each any number of times, bring back what is missing now, "
+                "while clients continue. --as creates a copy with paused agents and schedules. "
+                "--replace rolls the whole namespace back.\n"
+                "\n"
+                "Except with --as, the command lists what it would do, and writes only with --yes. "
+                "--timeout applies to each request.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast namespace restore shop file:///mnt/archive --session s1 \\\n"
+                "      --to-time 2026-11-29T12:00:00Z --yes\n"
+                "  holdfast namespace restore shop backup.image --items prices/ --overwrite\n"
+                "  holdfast namespace restore shop shop.jsonl.zst --as shop-then\n",
+        .flags = CLI_FLAG(SESSION) | CLI_FLAG(ITEMS) | CLI_FLAG(OVERWRITE) | CLI_FLAG(AS) |
+                 CLI_FLAG(REPLACE) | CLI_FLAG(YES) | CLI_FLAG(WITH_ERASED) | CLI_FLAG(EDITED) |
+                 CLI_FLAG(TO_REVISION) | CLI_FLAG(TO_TIME) | CLI_FLAG(LATEST) | CLI_FLAG(CLUSTER) |
+                 CLI_FLAG(KEY_FILE) | CLI_FLAG(WORK_DIR),
+        .is_long = true,
+        .check = check_restore,
+        .run = run_restore,
+    },
+    {.name = NULL},
+};

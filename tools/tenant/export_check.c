@@ -1,0 +1,256 @@
+#include "tools/tenant/export_check.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+
+#include "base/core/limits.h"
+
+#define EDITED_ADVICE "if you edited it, or another program wrote it, add --edited"
+
+/* The tag of a name has the number of its line and its kind. */
+#define KIND_BITS 8u
+
+__attribute__((format(printf, 4, 5))) static enum status
+refuse(struct error *error, uint64_t number, const char *field, const char *format, ...)
+{
+    char detail[ERROR_MAX_TEXT];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(detail, sizeof detail, format, args); /* Cut if too long. */
+    va_end(args);
+    return error_set(error, STATUS_INVALID, "line %" PRIu64 "%s%s%s: %s", number,
+                     field[0] == '\0' ? "" : ", field \"", field, field[0] == '\0' ? "" : "\"",
+                     detail);
+}
+
+enum status export_check_parse(struct export_parser *parser, const struct export_text *text,
+                               struct export_line *line, struct error *error)
+{
+    struct export_refusal refusal;
+
+    if (export_line_parse(parser, text->text, line, &refusal) == STATUS_OK) {
+        return STATUS_OK;
+    }
+    return refuse(error, text->number, refusal.field, "%s%s", refusal.detail,
+                  text->is_unfinished && refusal.field[0] == '\0'
+                      ? "; the file ends within this line, so it is probably cut"
+                      : "");
+}
+
+/* --- Names --- */
+
+static enum status refuse_twice(const struct export_check *check, struct error *error)
+{
+    const uint64_t *tags = check->names.twice;
+    const enum import_kind first = (enum import_kind)(tags[0] & ((1u << KIND_BITS) - 1));
+
+    return refuse(error, tags[1] >> KIND_BITS,
+                  first == IMPORT_ITEM || first == IMPORT_ANSWER ? "key" : "id",
+                  "the %s in line %" PRIu64 " has the same one", export_kind_name(first),
+                  tags[0] >> KIND_BITS);
+}
+
+/* Append what no other record may have. False: it has nothing of the kind. */
+static bool append_name(const struct import_record *record, struct buffer *name)
+{
+    /* A session cannot both exist and be deleted. */
+    buffer_append_byte(
+        name, (uint8_t)(record->kind == IMPORT_DELETED_SESSION ? IMPORT_SESSION : record->kind));
+    switch (record->kind) {
+    case IMPORT_AGENT:
+        buffer_append_slice(name, record->agent.id);
+        return true;
+    case IMPORT_SESSION:
+        buffer_append_slice(name, record->session.id);
+        return true;
+    case IMPORT_EVENT:
+        buffer_append_slice(name, record->event.session_id);
+        buffer_append_byte(name, '\0');
+        buffer_append_slice(name, record->event.row.id);
+        return record->event.row.id.size > 0;
+    case IMPORT_EVENT_ID:
+        buffer_append_slice(name, record->event_id.session_id);
+        buffer_append_byte(name, '\0');
+        buffer_append_slice(name, record->event_id.id);
+        return true;
+    case IMPORT_ITEM:
+        buffer_append_slice(name, record->item.key);
+        return true;
+    case IMPORT_TASK:
+        buffer_append_slice(name, record->task.row.id);
+        return true;
+    case IMPORT_SCHEDULE:
+        buffer_append_slice(name, record->schedule.id);
+        return true;
+    case IMPORT_ERASURE:
+        buffer_append_number(name, record->erasure.id);
+        return record->erasure.id != 0;
+    case IMPORT_DELETED_SESSION:
+        buffer_append_slice(name, record->deleted_session.id);
+        return true;
+    case IMPORT_ANSWER:
+        buffer_append_slice(name, record->answer.key);
+        return true;
+    }
+    return false;
+}
+
+static enum status check_name(struct export_check *check, uint64_t number,
+                              const struct import_record *record, struct error *error)
+{
+    enum status status = STATUS_OK;
+
+    buffer_clear(&check->name);
+    if (append_name(record, &check->name)) {
+        status = name_set_add(&check->names, buffer_slice(&check->name),
+                              number << KIND_BITS | record->kind, error);
+    }
+    return status == STATUS_EXISTS ? refuse_twice(check, error) : status;
+}
+
+/* --- Order --- */
+
+static bool is_of_session(enum import_kind kind)
+{
+    return kind >= IMPORT_SESSION && kind <= IMPORT_EVENT_ID;
+}
+
+static enum status check_order(const struct export_check *check, uint64_t number,
+                               enum import_kind kind, struct error *error)
+{
+    if (kind >= check->kind || (kind == IMPORT_SESSION && is_of_session(check->kind))) {
+        return STATUS_OK;
+    }
+    return refuse(error, number, "kind",
+                  "\"%s\" cannot follow \"%s\": the order is agent, session (each with its event "
+                  "and event_id lines), item, task, schedule, erasure, deleted_session, answer",
+                  export_kind_name(kind), export_kind_name(check->kind));
+}
+
+static enum status check_session_of(const struct export_check *check, uint64_t number,
+                                    struct slice session_id, struct error *error)
+{
+    if (is_of_session(check->kind) && slice_equals(session_id, buffer_slice(&check->session_id))) {
+        return STATUS_OK;
+    }
+    return refuse(error, number, "session_id",
+                  "the line does not follow the line of its session \"%.*s\"", (int)session_id.size,
+                  (const char *)session_id.data);
+}
+
+static enum status check_event(struct export_check *check, uint64_t number,
+                               const struct event_row *event, struct error *error)
+{
+    if (event->seq != 0 && event->seq <= check->seq) {
+        return refuse(error, number, "seq",
+                      "%" PRIu64 " is not above %" PRIu64 ", that of the event before", event->seq,
+                      check->seq);
+    }
+    check->seq = event->seq == 0 ? check->seq + 1 : event->seq;
+    check->log_events++;
+    check->log_bytes += event->id.size + event->type.size + event->data.size;
+    if (check->log_events > LIMIT_LOG_EVENTS) {
+        return refuse(error, number, "session_id", "a session has at most %u events",
+                      LIMIT_LOG_EVENTS);
+    }
+    if (check->log_bytes > LIMIT_LOG_BYTES) {
+        return refuse(error, number, "data", "the events of a session have at most %u MiB",
+                      LIMIT_LOG_BYTES >> 20);
+    }
+    return STATUS_OK;
+}
+
+static enum status check_record(struct export_check *check, uint64_t number,
+                                const struct import_record *record, struct error *error)
+{
+    enum status status = STATUS_OK;
+
+    if (record->replaces != 0) {
+        return refuse(error, number, "replaces", "a file cannot have this field");
+    }
+    if (record->kind == IMPORT_SESSION) {
+        buffer_clear(&check->session_id);
+        buffer_append_slice(&check->session_id, record->session.id);
+        check->seq = check->log_events = check->log_bytes = 0;
+    } else if (record->kind == IMPORT_EVENT) {
+        status = check_session_of(check, number, record->event.session_id, error);
+        if (status == STATUS_OK) {
+            status = check_event(check, number, &record->event.row, error);
+        }
+    } else if (record->kind == IMPORT_EVENT_ID) {
+        status = check_session_of(check, number, record->event_id.session_id, error);
+    }
+    if (status == STATUS_OK) {
+        status = check_order(check, number, record->kind, error);
+    }
+    check->kind = record->kind;
+    check->counts[record->kind]++;
+    return status == STATUS_OK ? check_name(check, number, record, error) : status;
+}
+
+/* --- The file --- */
+
+static enum status check_end(struct export_check *check, const struct export_end *sum,
+                             uint64_t number, const struct export_end *end, struct error *error)
+{
+    check->has_end = true;
+    check->is_edited =
+        end->lines != sum->lines || memcmp(end->sha256, sum->sha256, sizeof sum->sha256) != 0;
+    if (!check->is_edited || check->may_be_edited) {
+        return STATUS_OK;
+    }
+    if (end->lines != sum->lines) {
+        return refuse(error, number, "lines",
+                      "the file was changed: it had %" PRIu64 " lines before this one, and has "
+                      "%" PRIu64 "; " EDITED_ADVICE,
+                      end->lines, sum->lines);
+    }
+    return refuse(error, number, "sha256",
+                  "the file was changed: the checksum does not fit its lines; " EDITED_ADVICE);
+}
+
+enum status export_check_line(struct export_check *check, const struct export_lines *lines,
+                              uint64_t number, const struct export_line *line, struct error *error)
+{
+    const bool is_first = check->last_number == 0;
+
+    check->last_number = number;
+    if (is_first != (line->kind == EXPORT_LINE_HEADER)) {
+        return refuse(error, number, "kind", "%s",
+                      is_first ? "the first line must be the header"
+                               : "a file has only one header, and so only one namespace");
+    }
+    if (check->has_end) {
+        return refuse(error, number, "kind", "no line may follow the end line");
+    }
+    if (line->kind == EXPORT_LINE_END) {
+        const struct export_end sum = export_lines_sum(lines);
+
+        return check_end(check, &sum, number, &line->end, error);
+    }
+    return is_first ? STATUS_OK : check_record(check, number, &line->record, error);
+}
+
+enum status export_check_finish(struct export_check *check, struct error *error)
+{
+    enum status status;
+
+    if (check->last_number == 0) {
+        return error_set(error, STATUS_INVALID, "the file is empty");
+    }
+    if (!check->has_end && !check->may_be_edited) {
+        return refuse(error, check->last_number, "",
+                      "the file is cut: no end line follows; " EDITED_ADVICE);
+    }
+    check->is_edited = check->is_edited || !check->has_end;
+    status = name_set_finish(&check->names, error);
+    return status == STATUS_EXISTS ? refuse_twice(check, error) : status;
+}
+
+void export_check_close(struct export_check *check)
+{
+    name_set_close(&check->names);
+    buffer_close(&check->name);
+    buffer_close(&check->session_id);
+}

@@ -1,0 +1,341 @@
+#include "tools/tenant/importer.h"
+
+#include <inttypes.h>
+
+#include "base/core/limits.h"
+#include "base/text/percent.h"
+#include "tools/backup/cli_archive.h"
+#include "tools/tenant/interruption.h"
+
+struct run {
+    struct importer *importer;
+    struct progress progress;
+    enum cli_exit code; /* Of the request that failed. */
+    json_t *import;     /* As the cluster showed it last. */
+    uint64_t n_batches;
+    struct buffer batch;
+    size_t n_lines;
+    struct buffer session; /* The line that is held back; empty: none. */
+    struct buffer rewritten;
+};
+
+struct client_request importer_request(struct cli *cli, const char *method, const char *ns,
+                                       const char *below)
+{
+    struct client_request request = {.method = method, .subject.ns = ns};
+
+    client_renew(cli->client, cli->options->timeout_ms);
+    buffer_append_string(&request.path, "/v1/namespaces/");
+    percent_encode(slice_of_string(ns), PERCENT_UNRESERVED, &request.path);
+    buffer_append_string(&request.path, below);
+    return request;
+}
+
+static struct client_request request_for(struct cli *cli, const char *method, const char *ns,
+                                         const char *id)
+{
+    struct client_request request = importer_request(cli, method, ns, "/import/");
+
+    percent_encode(slice_of_string(id), PERCENT_UNRESERVED, &request.path);
+    request.is_idempotent = true;
+    return request;
+}
+
+static struct client_request next_request(const struct run *run, const char *method)
+{
+    return request_for(run->importer->cli, method, run->importer->ns,
+                       cli_text_of(run->import, "id"));
+}
+
+static enum status send_request(struct run *run, struct client_request *request)
+{
+    json_t *import;
+
+    run->code = cli_send_for_json(run->importer->cli, request, &import, NULL);
+    if (run->code != CLI_OK) {
+        return STATUS_IO;
+    }
+    json_decref(run->import);
+    run->import = import;
+    return STATUS_OK;
+}
+
+static enum status begin(struct run *run, const struct export_file *file)
+{
+    const struct importer *importer = run->importer;
+    const bool with_erased = cli_given(importer->cli->options, CLI_WITH_ERASED);
+    struct client_request request =
+        importer_request(importer->cli, "POST", importer->ns, "/import");
+
+    request.content_type = "application/json";
+    buffer_append_format(
+        &request.body,
+        "{\"mode\":\"%s\",\"paused\":%s,\"with_erased\":%s,\"header\":", importer->mode,
+        importer->is_paused ? "true" : "false", with_erased ? "true" : "false");
+    buffer_append_slice(&request.body, buffer_slice(&file->header_text));
+    buffer_append_byte(&request.body, '}');
+    return send_request(run, &request);
+}
+
+/* --- Batches --- */
+
+static const char *explain(const char *reason)
+{
+    static const char *const reasons[][2] = {
+        {"exists", "it was created meanwhile"},
+        {"changed", "it was changed meanwhile"},
+        {"quota", "it does not fit into the quota of the namespace"},
+        {"too-large", "it is too large"},
+    };
+
+    for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
+        if (strcmp(reason, reasons[i][0]) == 0) {
+            return reasons[i][1];
+        }
+    }
+    return reason;
+}
+
+/* The line @number of the batch, from 1; empty if it has none. */
+static struct slice line_of_batch(const struct run *run, json_int_t number)
+{
+    struct slice rest = buffer_slice(&run->batch);
+
+    while (rest.size > 0) {
+        const uint8_t *feed = memchr(rest.data, '\n', rest.size);
+        const size_t size = (size_t)(feed - rest.data);
+
+        if (--number == 0) {
+            return slice_of(rest.data, size);
+        }
+        rest = slice_from(rest, size + 1);
+    }
+    return rest;
+}
+
+static void warn_of(struct run *run, const json_t *skipped)
+{
+    const char *why = explain(cli_text_of(skipped, "reason"));
+    struct export_parser parser = {0};
+    struct export_refusal refusal;
+    struct export_line line;
+    const struct import_record *record = &line.record;
+
+    progress_end(&run->progress);
+    if (export_line_parse(&parser, line_of_batch(run, cli_number_of(skipped, "line")), &line,
+                          &refusal) != STATUS_OK) {
+        cli_warn("a record was left out: %s", why);
+    } else if (record->kind == IMPORT_SESSION || record->kind == IMPORT_ITEM) {
+        const struct slice name =
+            record->kind == IMPORT_ITEM ? record->item.key : record->session.id;
+
+        cli_warn("%s \"%.*s\" was left out: %s", export_kind_name(record->kind), (int)name.size,
+                 (const char *)name.data, why);
+    } else {
+        cli_warn("a record of the kind %s was left out: %s", export_kind_name(record->kind), why);
+    }
+    export_parser_close(&parser);
+}
+
+static void count_skipped(struct run *run)
+{
+    const json_t *list = json_object_get(run->import, "last_skipped");
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *skipped = json_array_get(list, i);
+
+        if (strcmp(cli_text_of(skipped, "reason"), "expired") == 0) {
+            run->importer->n_expired++;
+        } else {
+            run->importer->n_reported++;
+            warn_of(run, skipped);
+        }
+    }
+}
+
+static enum status send_batch(struct run *run, struct error *error)
+{
+    struct client_request request;
+    enum status status = interruption_check(error);
+
+    if (status != STATUS_OK || run->n_lines == 0) {
+        return status;
+    }
+    request = next_request(run, "PUT");
+    buffer_append_format(&request.path, "/batches/%" PRIu64, ++run->n_batches);
+    request.content_type = "application/x-ndjson";
+    buffer_append_slice(&request.body, slice_of(run->batch.data, run->batch.size - 1));
+    status = send_request(run, &request);
+    if (status == STATUS_OK) {
+        count_skipped(run);
+    }
+    buffer_clear(&run->batch);
+    run->n_lines = 0;
+    return status;
+}
+
+static enum status add_line(struct run *run, struct slice line, struct error *error)
+{
+    enum status status = STATUS_OK;
+
+    if (run->n_lines == LIMIT_IMPORT_RECORDS || run->batch.size + line.size > LIMIT_ENTRY_BYTES) {
+        status = send_batch(run, error);
+    }
+    buffer_append_slice(&run->batch, line);
+    buffer_append_byte(&run->batch, '\n');
+    run->n_lines++;
+    return status;
+}
+
+static enum status end_session(struct run *run, struct error *error)
+{
+    const enum status status =
+        run->session.size == 0 ? STATUS_OK : add_line(run, buffer_slice(&run->session), error);
+
+    buffer_clear(&run->session);
+    return status;
+}
+
+static enum status add_record(void *data, const struct import_record *record,
+                              const struct export_text *line, struct error *error)
+{
+    struct run *run = data;
+    const struct importer *importer = run->importer;
+    struct import_record chosen = *record;
+    struct slice text = line->text;
+    enum status status = importer->choose == NULL
+                             ? STATUS_OK
+                             : importer->choose(importer->data, record, &chosen.replaces, error);
+
+    if (status != STATUS_OK) {
+        return status == STATUS_END ? STATUS_OK : status;
+    }
+    if (chosen.replaces != 0) {
+        buffer_clear(&run->rewritten);
+        export_record_write(&chosen, &run->rewritten);
+        text = buffer_slice(&run->rewritten);
+    }
+    if (record->kind != IMPORT_EVENT && record->kind != IMPORT_EVENT_ID) {
+        status = end_session(run, error);
+    }
+    if (status == STATUS_OK && record->kind == IMPORT_SESSION) {
+        buffer_append_slice(&run->session, text);
+        return STATUS_OK;
+    }
+    return status == STATUS_OK ? add_line(run, text, error) : status;
+}
+
+/* --- The whole import --- */
+
+static enum status send_all(struct run *run, struct export_file *file, struct error *error)
+{
+    struct client_request request;
+    enum status status;
+
+    progress_begin(&run->progress, "importing");
+    status = export_file_each(file, &run->progress, add_record, run, error);
+    if (status == STATUS_OK) {
+        status = end_session(run, error);
+    }
+    if (status == STATUS_OK) {
+        status = send_batch(run, error);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    request = next_request(run, "POST");
+    buffer_append_string(&request.path, "/end");
+    return send_request(run, &request);
+}
+
+enum cli_exit importer_discard(struct cli *cli, const char *ns, const char *id)
+{
+    struct client_request request = request_for(cli, "DELETE", ns, id);
+    struct client_answer answer;
+    const enum cli_exit code = cli_send(cli, &request, &answer);
+
+    if (code == CLI_OK) {
+        client_answer_close(&answer);
+    }
+    return code;
+}
+
+/* Discard the import, and say what is left of it. The first error stays the command's. */
+static void give_up(const struct run *run)
+{
+    const struct importer *importer = run->importer;
+    const struct error first = importer->cli->error;
+
+    if (importer_discard(importer->cli, importer->ns, cli_text_of(run->import, "id")) != CLI_OK) {
+        cli_warn("the import could not be discarded: %s", importer->cli->error.text);
+    }
+    if (strcmp(importer->mode, "merge") == 0) {
+        cli_warn("the restore is incomplete; run the command again for the rest");
+    } else {
+        cli_warn("the import is incomplete, so namespace \"%s\" stays closed: import it again with "
+                 "--replace, or delete it",
+                 importer->ns);
+    }
+    importer->cli->error = first;
+}
+
+enum cli_exit importer_run(struct importer *importer, struct export_file *file)
+{
+    struct run run = {.importer = importer};
+    enum status status = begin(&run, file);
+
+    if (status == STATUS_OK) {
+        status = send_all(&run, file, &importer->cli->error);
+        if (status != STATUS_OK) {
+            give_up(&run);
+        }
+    }
+    json_decref(run.import);
+    buffer_close(&run.batch);
+    buffer_close(&run.session);
+    buffer_close(&run.rewritten);
+    return status == STATUS_OK || run.code != CLI_OK ? run.code : cli_archive_exit(status);
+}
+
+static void print_json(const struct importer *importer, const struct export_file *file)
+{
+    json_t *counts = json_object();
+    json_t *json;
+
+    for (enum import_kind kind = IMPORT_AGENT; kind <= IMPORT_ANSWER; kind++) {
+        (void)json_object_set_new(counts, export_kind_name(kind),
+                                  json_integer((json_int_t)file->check.counts[kind]));
+    }
+    json = json_pack("{s:s, s:o, s:b, s:I, s:I}", "namespace", importer->ns, "lines", counts,
+                     "edited", (int)file->check.is_edited, "expired",
+                     (json_int_t)importer->n_expired, "left_out", (json_int_t)importer->n_reported);
+    cli_print_json(importer->cli, json);
+    json_decref(json);
+}
+
+enum cli_exit importer_run_whole(struct importer *importer, struct export_file *file)
+{
+    struct buffer *out = &importer->cli->out;
+    const enum cli_exit code = importer_run(importer, file);
+
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (file->check.is_edited && file->check.counts[IMPORT_ANSWER] > 0) {
+        cli_warn("the file was edited, so its answers were left out: a request that is repeated "
+                 "with its Idempotency-Key is executed again");
+    }
+    if (importer->cli->options->as_json) {
+        print_json(importer, file);
+        return CLI_OK;
+    }
+    buffer_append_format(out, "imported %s: ", importer->ns);
+    export_file_append_counts(file, out);
+    if (importer->n_expired > 0) {
+        buffer_append_format(out, "; records that have expired and were left out: %" PRIu64,
+                             importer->n_expired);
+    }
+    buffer_append_string(out,
+                         importer->is_paused ? "\nIts agents and schedules are paused.\n" : "\n");
+    return CLI_OK;
+}

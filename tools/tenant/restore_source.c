@@ -1,0 +1,220 @@
+#include "tools/tenant/restore_source.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/os/files.h"
+#include "storage/export/export.h"
+#include "storage/snapshot/image_file.h"
+#include "storage/snapshot/image_import.h"
+#include "tools/backup/cli_archive.h"
+#include "tools/tenant/interruption.h"
+
+struct source {
+    struct cli *cli;
+    const char *ns;
+    struct export_file *file;
+    char *state; /* The directory of the restored state. */
+    char cluster_id[IMAGE_CLUSTER_BYTES + 1];
+    struct progress progress;
+    uint64_t exported_bytes;
+    struct error write_error;
+};
+
+/* --- The whole state --- */
+
+static bool is_canceled(void *data)
+{
+    (void)data;
+    return interruption_check(NULL) != STATUS_OK;
+}
+
+static enum cli_exit restore_archive(struct source *source)
+{
+    struct cli *cli = source->cli;
+    struct cli_archive archive;
+    struct restore *restore;
+    enum cli_exit code = cli_archive_begin(cli, source->file->name, &archive);
+
+    if (code == CLI_OK) {
+        enum status status;
+
+        archive.options.is_canceled = is_canceled;
+        progress_begin(&archive.progress, "restoring");
+        status = restore_open(&archive.options, &restore, &cli->error);
+        if (status == STATUS_OK) {
+            status = restore_run(restore, source->state, &cli->error);
+            memcpy(source->cluster_id, restore_facts(restore)->cluster_id,
+                   sizeof source->cluster_id);
+            restore_close(restore);
+        }
+        code = status == STATUS_OK ? CLI_OK : cli_archive_exit(status);
+    }
+    cli_archive_close(&archive);
+    return code;
+}
+
+static enum status on_imported(void *data, uint64_t bytes, uint64_t of_bytes, struct error *error)
+{
+    progress_show(data, bytes, of_bytes);
+    return interruption_check(error);
+}
+
+static enum cli_exit restore_snapshot(struct source *source)
+{
+    struct error *error = &source->cli->error;
+    struct image_file *image;
+    enum status status =
+        image_file_of(dup(fileno(source->file->bytes.stream)), source->file->name, &image, error);
+
+    if (status == STATUS_OK) {
+        memcpy(source->cluster_id, image_file_facts(image)->cluster_id, sizeof source->cluster_id);
+        progress_begin(&source->progress, "restoring");
+        status = image_import_file(image, source->state, on_imported, &source->progress, error);
+        progress_end(&source->progress);
+        image_file_close(image);
+    }
+    work_file_close(&source->file->bytes);
+    return status == STATUS_OK ? CLI_OK : cli_archive_exit(status);
+}
+
+/* --- One namespace of it --- */
+
+static enum status write_piece(void *data, struct slice bytes)
+{
+    struct source *source = data;
+    const enum status status = interruption_check(&source->write_error);
+
+    source->exported_bytes += bytes.size;
+    progress_show(&source->progress, source->exported_bytes, 0);
+    return status == STATUS_OK ? work_file_write(&source->file->bytes, bytes, &source->write_error)
+                               : status;
+}
+
+static size_t to_slices(const struct cli_texts *texts, struct slice slices[CLI_MAX_REPEATS])
+{
+    for (size_t i = 0; i < texts->count; i++) {
+        slices[i] = slice_of_string(texts->list[i]);
+    }
+    return texts->count;
+}
+
+static enum status export_view(struct source *source, struct view *view, struct error *error)
+{
+    const struct cli_options *given = source->cli->options;
+    struct slice sessions[CLI_MAX_REPEATS];
+    struct slice prefixes[CLI_MAX_REPEATS];
+    const struct export_options options = {
+        .name = slice_of_string(source->ns),
+        .cluster_id = source->cluster_id,
+        .is_filtered = given->sessions.count + given->item_prefixes.count > 0,
+        .sessions = sessions,
+        .n_sessions = to_slices(&given->sessions, sessions),
+        .prefixes = prefixes,
+        .n_prefixes = to_slices(&given->item_prefixes, prefixes),
+        .write = write_piece,
+        .data = source,
+    };
+    char time_text[TEXT_TIME_BYTES];
+    enum status status;
+
+    progress_begin(&source->progress, "exporting");
+    status = export_namespace(view, &options, error);
+    progress_end(&source->progress);
+    text_time(view->state->time_ms, time_text);
+    if (source->write_error.status != STATUS_OK) {
+        *error = source->write_error;
+    } else if (status == STATUS_NOT_FOUND || status == STATUS_BUSY) {
+        (void)error_set(error, status, "namespace \"%s\" %s at %s: choose another time or source",
+                        source->ns, status == STATUS_BUSY ? "was being imported" : "did not exist",
+                        time_text);
+    }
+    return status == STATUS_OK ? work_file_rewind(&source->file->bytes, error) : status;
+}
+
+static enum status export_state(struct source *source, struct error *error)
+{
+    struct view view = {0};
+    struct store *store;
+    enum status status = work_file_open(&source->file->bytes, source->file->work_directory, error);
+
+    if (status == STATUS_OK) {
+        status = store_open(&(struct store_options){.directory = source->state}, &store, error);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = view_begin(store, &view, error);
+    if (status == STATUS_OK) {
+        status = export_view(source, &view, error);
+        view_end(&view);
+    }
+    view_close(&view);
+    store_close(store);
+    return status;
+}
+
+static enum cli_exit export_from(struct source *source, enum cli_exit (*restore)(struct source *))
+{
+    struct cli *cli = source->cli;
+    char *directory = files_join(source->file->work_directory, "/holdfast-restore-XXXXXX");
+    enum cli_exit code;
+
+    interruption_catch();
+    if (mkdtemp(directory) == NULL) {
+        free(directory);
+        return cli_fail(cli, CLI_FAILURE, "could not create a directory in \"%s\": %s",
+                        source->file->work_directory, strerror(errno));
+    }
+    source->state = files_join(directory, "/state");
+    code = restore(source);
+    if (code == CLI_OK) {
+        const enum status status = export_state(source, &cli->error);
+
+        code = status == STATUS_OK ? CLI_OK : cli_archive_exit(status);
+    }
+    if (files_remove_directory(source->state, NULL) != STATUS_OK || rmdir(directory) != 0) {
+        cli_warn("could not remove \"%s\"", directory);
+    }
+    free(source->state);
+    free(directory);
+    return code;
+}
+
+/* --- Which kind of source --- */
+
+/* A file that cannot be read fails later, as an export. */
+static bool is_snapshot(const struct export_file *file)
+{
+    char start[sizeof IMAGE_MAGIC] = "";
+
+    return pread(fileno(file->bytes.stream), start, sizeof start - 1, 0) > 0 &&
+           strcmp(start, IMAGE_MAGIC) == 0;
+}
+
+static enum cli_exit open_file(struct source *source)
+{
+    struct cli *cli = source->cli;
+    enum cli_exit code = cli_archive_check_file(cli, source->file->name);
+
+    if (code == CLI_OK && export_file_open(source->file, &cli->error) != STATUS_OK) {
+        code = cli_archive_exit(cli->error.status);
+    }
+    return code == CLI_OK && is_snapshot(source->file) ? export_from(source, restore_snapshot)
+                                                       : code;
+}
+
+enum cli_exit restore_source_open(struct cli *cli, const char *ns, struct export_file *file)
+{
+    struct source source = {.cli = cli, .ns = ns, .file = file};
+    const enum cli_exit code = strstr(file->name, "://") != NULL
+                                   ? export_from(&source, restore_archive)
+                                   : open_file(&source);
+
+    if (code == CLI_OK &&
+        export_file_check(file, cli_given(cli->options, CLI_EDITED), &cli->error) != STATUS_OK) {
+        return cli_archive_exit(cli->error.status);
+    }
+    return code;
+}
