@@ -25,6 +25,7 @@ libapi_a_SOURCES = \
 	api/admin/credentials.c \
 	api/admin/handlers.h \
 	api/admin/images.c api/admin/images.h \
+	api/admin/imports.c \
 	api/admin/issuer_fields.c api/admin/issuer_fields.h \
 	api/admin/members.c \
 	api/admin/snapshot.c \
@@ -82,6 +83,7 @@ libapi_a_SOURCES = \
 	api/render/page.c api/render/page.h \
 	api/render/ranked_list.c api/render/ranked_list.h \
 	api/render/render.c api/render/render.h \
+	api/render/render_imports.c api/render/render_imports.h \
 	api/render/render_issuers.c api/render/render_issuers.h \
 	api/render/render_schedule_times.c api/render/render_schedule_times.h \
 	api/render/render_tasks.c api/render/render_tasks.h \

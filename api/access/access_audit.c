@@ -24,11 +24,17 @@ static bool is_next_part(const struct request *request)
            request_header(request, "if-match", &tag);
 }
 
+/* The beginning and the end of an import are audited, not its thousands of batches. */
+static bool is_batch(const struct request *request)
+{
+    return request->route != NULL && strstr(request->route, "/batches/") != NULL;
+}
+
 bool access_is_audited(const struct request *request, const struct response *response)
 {
     return is_refusal(response) || (request->right == RIGHT_BACKUP && !is_next_part(request)) ||
            (request->right == RIGHT_ADMIN && request->method != METHOD_GET &&
-            request->method != METHOD_HEAD);
+            request->method != METHOD_HEAD && !is_batch(request));
 }
 
 /* Of the answer, as its header says; 0: it has none. */

@@ -23,6 +23,13 @@ void issuers_list(struct request *request);
 void issuer_get(struct request *request);
 void issuer_write(struct request *request); /* PUT, PATCH and DELETE. */
 
+/* imports.c */
+void import_post(struct request *request);
+void import_get(struct request *request);
+void import_delete(struct request *request);
+void import_batch_put(struct request *request);
+void import_end_post(struct request *request);
+
 /* members.c */
 void members_post(struct request *request);
 void member_patch(struct request *request);

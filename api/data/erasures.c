@@ -63,3 +63,66 @@ void erasure_get(struct request *request)
         consistency_read(request, look_up);
     }
 }
+
+/* --- The list --- */
+
+struct erasure_list {
+    struct page_query query;
+    struct page page;
+    uint64_t forget_after_ms;
+};
+
+static enum status read_list(struct input *input, void *data)
+{
+    struct erasure_list *list = data;
+    struct cursor_filters filters = {0};
+
+    cursor_filters_add(&filters, slice_of_string("erasures"));
+    cursor_filters_add(&filters, input->request->ns);
+    return page_query_unfiltered(input, ORDER_ASC, &filters, &list->query);
+}
+
+static bool add_row(void *data, const struct erasure_row *row)
+{
+    struct erasure_list *list = data;
+
+    if (!page_begin_row(&list->page)) {
+        return false;
+    }
+    render_erasure(&list->page.response.body, row, list->forget_after_ms);
+    return page_end_row(&list->page);
+}
+
+static void answer_list(struct request *request, struct view *view, void *data)
+{
+    struct erasure_list *list = data;
+    struct namespace_row ns;
+    enum status status;
+
+    if (!page_namespace(request, view, &ns)) {
+        return;
+    }
+    list->forget_after_ms = archives_forget_after_ms(request->thread->node);
+    page_begin(&list->page, &list->query);
+    status = view_erasures(view, ns.id, list->query.order, &list->query.position, add_row, list);
+    if (page_end(&list->page, &list->query, request, view, status)) {
+        page_respond(&list->page, request, view);
+    }
+}
+
+static void run_list(struct request *request, struct view *view)
+{
+    struct erasure_list list = {0};
+    const struct page_list page_list = {.run = run_list,
+                                        .read = read_list,
+                                        .answer = answer_list,
+                                        .query = &list.query,
+                                        .list = &list};
+
+    page_run_list(request, view, &page_list);
+}
+
+void erasures_list(struct request *request)
+{
+    run_list(request, NULL);
+}

@@ -14,6 +14,7 @@
 /* erasures.c */
 void user_delete(struct request *request);
 void erasure_get(struct request *request);
+void erasures_list(struct request *request);
 
 /* events.c */
 void events_list(struct request *request);

@@ -39,9 +39,8 @@ static void make_frames(struct event_compressor *compressor, struct slice data,
     }
 }
 
-/* False: @event stays as it is. */
-static bool compress_event(struct event_compressor *compressor, struct new_event *event,
-                           struct arena *arena)
+bool event_compressor_run_one(struct event_compressor *compressor, struct new_event *event,
+                              struct arena *arena)
 {
     struct buffer frames = BUFFER_EMPTY;
     bool is_smaller;
@@ -72,7 +71,7 @@ bool event_compressor_run(struct event_compressor *compressor, struct command *c
             continue;
         }
         for (uint32_t k = 0; k < operation->append.n_events; k++) {
-            if (compress_event(compressor, &operation->append.events[k], arena)) {
+            if (event_compressor_run_one(compressor, &operation->append.events[k], arena)) {
                 has_changed = true;
             }
         }

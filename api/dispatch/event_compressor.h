@@ -23,6 +23,10 @@ struct event_compressor {
 bool event_compressor_run(struct event_compressor *compressor, struct command *command,
                           struct arena *arena);
 
+/* The same for one event. False: it stays as it is. */
+bool event_compressor_run_one(struct event_compressor *compressor, struct new_event *event,
+                              struct arena *arena);
+
 void event_compressor_close(struct event_compressor *compressor);
 
 #endif

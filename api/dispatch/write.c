@@ -222,6 +222,12 @@ static void compress_events(struct input *input, struct command *command, struct
     }
 }
 
+void write_compress_event(struct input *input, struct new_event *event)
+{
+    (void)event_compressor_run_one(&input->request->thread->writes->compressor, event,
+                                   &input->arena);
+}
+
 void write_command(struct input *input, struct command *command, enum write_answer answer)
 {
     struct request *request = input->request;
@@ -230,7 +236,8 @@ void write_command(struct input *input, struct command *command, enum write_answ
     struct rates_ticket ticket;
 
     if (scope_command(input, command) != STATUS_OK ||
-        param_idempotency_key(input, &command->idempotency_key) != STATUS_OK) {
+        (!input->ignores_key &&
+         param_idempotency_key(input, &command->idempotency_key) != STATUS_OK)) {
         input_answer_refusal(input);
         return;
     }

@@ -33,6 +33,10 @@ void write_operation(struct input *input, struct operation *operation, enum writ
 /* Submit @command, whose idempotency key is filled in here from the input, and answer. */
 void write_command(struct input *input, struct command *command, enum write_answer answer);
 
+/* For an operation that carries events in another form than an append, which is compressed by
+ * write_command(): replace the data of @event by frames in the arena, if they are shorter. */
+void write_compress_event(struct input *input, struct new_event *event);
+
 /* Answer that the cluster took nothing, or that this is not known (enum status of a submission). */
 void write_answer_failure(struct request *request, enum status status);
 

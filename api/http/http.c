@@ -302,6 +302,38 @@ static int check_host_and_method(struct http *http)
     return 0;
 }
 
+/* Is it PUT /v1/namespaces/NAME/import/ID/batches/N? The router has not seen the request yet. */
+static bool is_import_batch(const struct http *http)
+{
+    static const char *const segments[] = {"", "v1", "namespaces", NULL, "import", NULL, "batches"};
+    struct slice rest = http_slice(http->bytes, http->target);
+
+    for (size_t i = 0; i < sizeof segments / sizeof *segments; i++) {
+        const uint8_t *slash = rest.size == 0 ? NULL : memchr(rest.data, '/', rest.size);
+        struct slice segment = slice_of(rest.data, slash == NULL ? 0 : (size_t)(slash - rest.data));
+
+        if (slash == NULL || memchr(segment.data, '?', segment.size) != NULL ||
+            (segments[i] != NULL && !slice_equals_string(segment, segments[i]))) {
+            return false;
+        }
+        rest = slice_from(rest, segment.size + 1);
+    }
+    return http->method == METHOD_PUT;
+}
+
+static int check_body_size(struct http *http, uint64_t size)
+{
+    if (size <= LIMIT_BODY_BYTES) {
+        return 0;
+    }
+    if (!is_import_batch(http)) {
+        return fail(http, PROBLEM_TOO_LARGE, "the body is larger than 4 MiB");
+    }
+    return size <= LIMIT_EXPORT_LINE_BYTES
+               ? 0
+               : fail(http, PROBLEM_TOO_LARGE, "the batch is larger than 8 MiB");
+}
+
 static int check_length(struct http *http)
 {
     struct slice value;
@@ -318,8 +350,8 @@ static int check_length(struct http *http)
     }
     if (http->has_length) {
         http->length_bytes = http->parser.content_length;
-        if (http->length_bytes > LIMIT_BODY_BYTES) {
-            return fail(http, PROBLEM_TOO_LARGE, "the body is larger than 4 MiB");
+        if (check_body_size(http, http->length_bytes) != 0) {
+            return -1;
         }
     }
     http->expects_continue = !http->is_old && (has_coding || http->length_bytes > 0) &&
@@ -399,8 +431,8 @@ static int on_body(llhttp_t *parser, const char *at, size_t size)
     if (check_lines(http, offset) != 0) {
         return -1;
     }
-    if (http->body.size + size > LIMIT_BODY_BYTES) {
-        return fail(http, PROBLEM_TOO_LARGE, "the body is larger than 4 MiB");
+    if (check_body_size(http, http->body.size + size) != 0) {
+        return -1;
     }
     if (http->body.size == 0) {
         http->body.offset = (uint32_t)offset;

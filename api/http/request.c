@@ -93,6 +93,9 @@ const char *request_detail_not_found(const struct request *request)
     if (strstr(route, "/issuers/") != NULL) {
         return "the issuer does not exist";
     }
+    if (strstr(route, "/import") != NULL) {
+        return "nothing was imported into the namespace";
+    }
     if (strstr(route, "/erasures/") != NULL) {
         return "the erasure does not exist; each is remembered for 400 days";
     }

@@ -98,6 +98,7 @@ static bool is_after_namespace(const struct input *input)
     const struct request *request = input->request;
 
     return input->refusal.problem != PROBLEM_UNSUPPORTED_MEDIA_TYPE &&
+           !input->may_create_namespace &&
            !(request->method == METHOD_PUT && request->n_captures == 0);
 }
 
@@ -115,6 +116,9 @@ void input_answer_refusal(struct input *input)
     problem_begin(&response, refusal->problem, "%s", refusal->detail);
     if (refusal->has_field) {
         problem_text(&response, "field", slice_of_string(refusal->field));
+    }
+    if (refusal->line != 0) {
+        problem_number(&response, "line", refusal->line);
     }
     if (refusal->has_op) {
         problem_number(&response, "op", refusal->op);
@@ -239,7 +243,7 @@ enum input_content input_content(const struct input *input)
     if (equals_ignoring_case(type, "application/merge-patch+json")) {
         return INPUT_MERGE_PATCH;
     }
-    return INPUT_OTHER;
+    return equals_ignoring_case(type, "application/x-ndjson") ? INPUT_JSON_LINES : INPUT_OTHER;
 }
 
 /* The body of an operation, which was checked with the transaction. */

@@ -19,6 +19,7 @@ struct refusal {
     bool has_field;
     bool has_op; /* In a transaction: the operation that is refused. */
     unsigned op;
+    unsigned line; /* In a batch of an import: the one that is refused, from 1. Else 0. */
     char field[320];
     char detail[320];
 };
@@ -38,6 +39,9 @@ struct input {
 
     /* That the cluster needs to take what was read (storage/schema/feature.h). */
     unsigned feature_level;
+
+    bool may_create_namespace; /* A refusal does not say first that the namespace is missing. */
+    bool ignores_key; /* The write can be repeated as it is, so no answer is kept for a key. */
 
     /* Private. */
     json_t *document; /* The parsed body, owned. */
@@ -70,7 +74,7 @@ MUST_USE enum status input_object(struct input *input, bool may_be_absent,
 /* The body as the text of any JSON value. */
 MUST_USE enum status input_text(struct input *input, struct slice *text);
 
-enum input_content { INPUT_JSON, INPUT_MERGE_PATCH, INPUT_BYTES, INPUT_OTHER };
+enum input_content { INPUT_JSON, INPUT_MERGE_PATCH, INPUT_BYTES, INPUT_JSON_LINES, INPUT_OTHER };
 /* What the body is by its Content-Type; INPUT_OTHER also without one. */
 enum input_content input_content(const struct input *input);
 

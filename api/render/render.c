@@ -1,5 +1,6 @@
 #include "api/render/render.h"
 
+#include "api/render/render_imports.h"
 #include "api/render/render_issuers.h"
 #include "api/render/render_tasks.h"
 #include "api/render/render_tokens.h"
@@ -362,11 +363,12 @@ bool render_row(struct buffer *text, const struct operation_result *operation, u
         RENDER_DECODED(token_row, render_token(text, &row));
     case ROW_ISSUER:
         RENDER_DECODED(issuer_row, render_issuer(text, &row));
+    case ROW_IMPORT:
+        RENDER_DECODED(import_row, render_import(text, &row));
     case ROW_VALUE: /* Not always JSON: write_render.c. */
     case ROW_SKIPPED:
     case ROW_MISSING:
     case ROW_MAINTAINED:
-    case ROW_IMPORT:
     case ROW_KINDS:
         return false;
     }

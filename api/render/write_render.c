@@ -5,6 +5,7 @@
 
 #include "api/http/problem.h"
 #include "api/render/render.h"
+#include "api/render/render_imports.h"
 #include "api/thread/cluster_warnings.h"
 #include "api/thread/context.h"
 #include "api/thread/node_status.h"
@@ -250,6 +251,9 @@ static void render_failure(const struct request *request, enum write_answer answ
     struct buffer detail = BUFFER_EMPTY;
     char pointer[32] = "";
 
+    if (render_import_refusal(operation, response)) {
+        return;
+    }
     if (answer == WRITE_ANSWER_RESULTS) {
         (void)snprintf(pointer, sizeof(pointer), "/ops/%u/body", result->failed_operation);
     }

@@ -65,6 +65,7 @@
 
 /* Imports. */
 #define LIMIT_IMPORT_RECORDS        500u               /* Of one batch. */
+#define LIMIT_IMPORT_BYTES          (256u << 10)       /* Of its lines, if it has several. */
 #define LIMIT_IMPORT_SEQ            ((1ull << 53) - 1) /* JavaScript keeps whole numbers up to it. */
 #define LIMIT_IMPORT_NAMED_ERASURES 20u                /* That a refusal lists. */
 #define LIMIT_IMPORT_IDLE_MS        (3600ull * 1000)   /* Then it is discarded. */

@@ -69,7 +69,7 @@ uint32_t rates_weigh(const struct command *command)
     for (uint32_t i = 0; i < command->n_operations; i++) {
         enum operation_kind kind = command->operations[i].kind;
 
-        if (ends_task(kind)) {
+        if (ends_task(kind) || kind == OPERATION_IMPORT_PUT) {
             return 0;
         }
         writes += operation_type(kind)->adds ? 1 : 0;

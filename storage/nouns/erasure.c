@@ -15,6 +15,7 @@
 #include "storage/schema/keys.h"
 #include "storage/state/import_progress.h"
 #include "storage/state/item_record.h"
+#include "storage/state/view_walk.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/schedule.h"
 
@@ -325,4 +326,36 @@ enum status erasure_forget(struct execution *execution, uint64_t namespace_id, s
 
     *budget -= *budget > 0 ? 1 : 0;
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+/* --- The list --- */
+
+struct listing {
+    erasure_row_cb cb;
+    void *data;
+};
+
+static enum status take_listed(void *data, struct slice key, struct slice payload, bool *taken)
+{
+    const struct listing *listing = data;
+    struct erasure_row row;
+    enum status status = erasure_row_decode(payload, &row);
+
+    (void)key;
+    *taken = status == STATUS_OK && listing->cb(listing->data, &row);
+    return status;
+}
+
+enum status view_erasures(struct view *view, uint64_t namespace_id, enum list_order order,
+                          struct buffer *position, erasure_row_cb cb, void *data)
+{
+    struct listing listing = {cb, data};
+    const struct view_walk walk = {
+        .prefix = key_prefix_of_id(KEY_ERASURE, namespace_id),
+        .order = order,
+        .take = take_listed,
+        .data = &listing,
+    };
+
+    return view_walk_page(view, &walk, position);
 }

@@ -29,6 +29,10 @@ typedef bool (*erasure_row_cb)(void *data, const struct erasure_row *row);
 MUST_USE enum status erasure_walk(struct txn *txn, uint64_t namespace_id, uint64_t first_id,
                                   erasure_row_cb cb, void *data);
 
+/* One page of them, in the same order; see view.h. */
+MUST_USE enum status view_erasures(struct view *view, uint64_t namespace_id, enum list_order order,
+                                   struct buffer *position, erasure_row_cb cb, void *data);
+
 /* Write the imported @row, whose id is free. If it is unfinished, it begins anew. */
 MUST_USE enum status erasure_import(struct execution *execution, struct erasure_row *row);
 

@@ -328,6 +328,10 @@ export interface components {
             tasks: number;
             schedules: number;
         };
+        ErasurePage: {
+            items: components["schemas"]["Erasure"][];
+            next_cursor: string | null;
+        };
         ErrorFields: {
             /** @description Cut to 128 bytes. */
             type?: string | null;
@@ -380,6 +384,38 @@ export interface components {
         /** @description The epochs of the tasks that the instance works on, by their ids. */
         HeldTasks: {
             [key: string]: number;
+        };
+        Import: {
+            id: string;
+            mode: components["schemas"]["ImportMode"];
+            /** @enum {string} */
+            status: "running" | "done" | "discarded";
+            next_batch: number;
+            /** @description Lines so far. */
+            imported: number;
+            skipped: number;
+            /** @description The lines of the last batch that were left out. */
+            last_skipped: components["schemas"]["ImportSkip"][];
+            /** Format: date-time */
+            started_at: string;
+            /** Format: date-time */
+            updated_at: string;
+        };
+        /** @enum {string} */
+        ImportMode: "create" | "replace" | "merge";
+        ImportRequest: {
+            /** @description The first line of an export. */
+            header: components["schemas"]["JsonObject"];
+            mode: components["schemas"]["ImportMode"];
+            /** @description Agents and schedules arrive paused. */
+            paused?: boolean | null;
+            /** @description Accept that users who were erased since the header's time come back. */
+            with_erased?: boolean | null;
+        };
+        ImportSkip: {
+            line: number;
+            /** @enum {string} */
+            reason: "exists" | "changed" | "expired" | "quota" | "too-large";
         };
         /** @description A running process of an agent. */
         Instance: {
@@ -597,6 +633,8 @@ export interface components {
             /** Format: date-time */
             created_at: string;
             stats?: components["schemas"]["Stats"];
+            /** @description open, read-only or importing; later versions may add modes. Absent below feature level 3. */
+            mode?: string;
         };
         NamespaceFields: {
             metadata?: components["schemas"]["Metadata"] | null;
@@ -614,6 +652,11 @@ export interface components {
         NamespacePatch: {
             metadata?: components["schemas"]["MetadataPatch"] | null;
             quotas?: components["schemas"]["Quotas"] | null;
+            /**
+             * @description A read-only namespace refuses all writes with 503 read-only.
+             * @enum {string}
+             */
+            mode?: "open" | "read-only";
         };
         NewEvent: {
             /** @description Makes the append safe to repeat. Either all events have an id, or none has. */
@@ -782,6 +825,10 @@ export interface components {
             deleted_at?: string;
             /** @description With deleted, for the right admin: the name of the token or issuer that deleted it, or (erasure). */
             deleted_by?: string | null;
+            /** @description In a batch of an import: the line that was refused. */
+            line?: number;
+            /** @description With erased-since: how many erasures the import would undo. */
+            erasures?: number;
         };
         ProblemType: {
             type: string;
