@@ -23,6 +23,7 @@ libapi_a_SOURCES = \
 	api/admin/archives.c \
 	api/admin/cluster.c \
 	api/admin/credentials.c \
+	api/admin/export.c \
 	api/admin/handlers.h \
 	api/admin/images.c api/admin/images.h \
 	api/admin/imports.c \

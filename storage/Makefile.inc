@@ -158,6 +158,7 @@ libstorage_a_SOURCES = \
 	storage/snapshot/image_file.c storage/snapshot/image_file.h \
 	storage/snapshot/image_import.c storage/snapshot/image_import.h \
 	storage/snapshot/image_spool.c storage/snapshot/image_spool.h \
+	storage/snapshot/image_spool_export.c \
 	storage/snapshot/image_spool_make.c \
 	storage/snapshot/image_spool_private.h \
 	storage/state/change.c storage/state/change.h \

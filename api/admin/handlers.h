@@ -30,6 +30,9 @@ void import_delete(struct request *request);
 void import_batch_put(struct request *request);
 void import_end_post(struct request *request);
 
+/* export.c */
+void export_get(struct request *request);
+
 /* members.c */
 void members_post(struct request *request);
 void member_patch(struct request *request);

@@ -7,6 +7,7 @@
 #include "api/admin/images.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "api/thread/context.h"
@@ -14,8 +15,6 @@
 #include "api/input/ranges.h"
 #include "api/render/render.h"
 #include "base/core/memory.h"
-
-#define IMAGE_TYPE "application/octet-stream"
 
 /* --- The body --- */
 
@@ -70,17 +69,36 @@ static struct slice tag_of(const struct image_spool *spool)
     return slice_of_string(image_spool_tag(spool));
 }
 
+static const char *noun_of(const struct image_spool *spool)
+{
+    return image_spool_is_export(spool) ? "export" : "snapshot";
+}
+
+static const char *content_type_of(const struct image_spool *spool)
+{
+    if (!image_spool_is_export(spool)) {
+        return "application/octet-stream";
+    }
+    return image_spool_is_compressed_export(spool) ? "application/zstd" : "application/x-ndjson";
+}
+
 static void add_headers(struct response *response, const struct image_spool *spool)
 {
     const struct image_facts *facts = image_spool_facts(spool);
 
     response->is_cacheable = true;
-    response->content_type = IMAGE_TYPE;
+    response->content_type = content_type_of(spool);
     response_header(response, "ETag", "\"%s\"", image_spool_tag(spool));
     response_header(response, "Cache-Control", "no-cache");
     response_header(response, "Accept-Ranges", "bytes");
-    response_header(response, "Content-Disposition",
-                    "attachment; filename=\"holdfast-%" PRIu64 ".image\"", facts->state.revision);
+    if (image_spool_is_export(spool)) {
+        response_header(response, "Content-Disposition", "attachment; filename=\"%s\"",
+                        image_spool_source(spool));
+    } else {
+        response_header(response, "Content-Disposition",
+                        "attachment; filename=\"holdfast-%" PRIu64 ".image\"",
+                        facts->state.revision);
+    }
     render_revision(response, facts->state.revision);
 }
 
@@ -112,7 +130,7 @@ static void answer_part(struct request *request, struct image_spool *spool)
 
     if (range.kind == RANGE_UNSATISFIABLE) {
         problem_begin(&response, PROBLEM_RANGE_NOT_SATISFIABLE,
-                      "the snapshot has only %" PRIu64 " bytes", size);
+                      "the %s has only %" PRIu64 " bytes", noun_of(spool), size);
         problem_end(&response);
         response_header(&response, "Content-Range", "bytes */%" PRIu64, size);
         image_spool_release(spool);
@@ -139,7 +157,7 @@ static void answer(struct request *request, struct image_spool *spool)
 
     if (request_header(request, "if-match", &list) && !tag_is_listed(list, tag_of(spool), false)) {
         problem_begin(&response, PROBLEM_PRECONDITION_FAILED,
-                      "the snapshot with the ETag in If-Match no longer exists");
+                      "the %s with the ETag in If-Match no longer exists", noun_of(spool));
         problem_number(&response, "revision", image_spool_facts(spool)->state.revision);
         problem_end(&response);
     } else if (request_header(request, "if-none-match", &list) &&
@@ -153,7 +171,8 @@ static void answer(struct request *request, struct image_spool *spool)
     request_respond(request, &response);
 }
 
-static void answer_failure(struct request *request, enum status status, const struct error *error)
+static void answer_failure(struct request *request, const char *noun, enum status status,
+                           const struct error *error)
 {
     switch (status) {
     case STATUS_DISK_FULL:
@@ -172,10 +191,10 @@ static void answer_failure(struct request *request, enum status status, const st
     case STATUS_IO: /* Of a network or a server, mostly; a disk that fails ends the node. */
     case STATUS_TIMEOUT:
     case STATUS_PERMISSION:
-        request_fail(request, PROBLEM_NOT_READY, "could not read the snapshot: %s", error->text);
+        request_fail(request, PROBLEM_NOT_READY, "could not read the %s: %s", noun, error->text);
         break;
     default:
-        request_fail(request, PROBLEM_INTERNAL, "could not write the snapshot: %s", error->text);
+        request_fail(request, PROBLEM_INTERNAL, "could not write the %s: %s", noun, error->text);
     }
 }
 
@@ -188,7 +207,8 @@ static void finish(struct images_waiting *waiting)
     if (waiting->asked.status == STATUS_OK) {
         answer(request, waiting->asked.spool);
     } else {
-        answer_failure(request, waiting->asked.status, &waiting->asked.error);
+        answer_failure(request, image_spools_noun(waiting->spools), waiting->asked.status,
+                       &waiting->asked.error);
     }
 }
 
@@ -245,6 +265,34 @@ void images_ask(struct images_waiting *waiting)
     }
     request->thread->outstanding++;
     request->on_gone = on_gone;
+}
+
+static bool copy_cluster_id(struct node *node, char cluster_id[IMAGE_CLUSTER_BYTES + 1])
+{
+    struct node_status *status = memory_new(sizeof *status); /* Large for a stack. */
+    bool is_formed;
+
+    node_status(node, status);
+    is_formed = status->cluster_id[0] != '\0';
+    memcpy(cluster_id, status->cluster_id, IMAGE_CLUSTER_BYTES + 1);
+    free(status);
+    return is_formed;
+}
+
+void images_ask_of_state(struct request *request, struct image_spools *spools, const char *source,
+                         const struct view *view)
+{
+    struct images_waiting *waiting = images_wait_for(request, spools);
+
+    (void)snprintf(waiting->asked.source, sizeof waiting->asked.source, "%s", source); /* Fits. */
+    waiting->asked.min_index = view->state->applied_index;
+    if (copy_cluster_id(request->thread->node, waiting->asked.cluster_id)) {
+        images_ask(waiting);
+    } else {
+        request_fail(
+            request, PROBLEM_NOT_READY,
+            "this node does not belong to a cluster yet; /readyz says what it is waiting for");
+    }
 }
 
 bool images_answer_named(struct request *request, struct image_spools *spools, const char *source)

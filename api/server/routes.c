@@ -75,6 +75,7 @@ const struct route routes[] = {
      .get = {instance_get, RIGHT_READ},
      .put = {instance_put, RIGHT_WRITE},
      .delete = {instance_delete, RIGHT_WRITE}},
+    {.pattern = NS "/export", .get = {export_get, RIGHT_BACKUP}},
     {.pattern = NS "/stats", .get = {stats_get, RIGHT_READ}},
     {.pattern = NS "/users/{u}", .delete = {user_delete, RIGHT_WRITE}},
     {.pattern = NS "/erasures/{id}", .get = {erasure_get, RIGHT_READ}},

@@ -604,6 +604,11 @@ struct totals *node_totals(struct node *node)
     return node->storage.totals;
 }
 
+struct image_spools *node_exports(struct node *node)
+{
+    return node->storage.exports;
+}
+
 struct image_spools *node_spools(struct node *node)
 {
     return node->storage.spools;

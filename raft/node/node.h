@@ -105,6 +105,8 @@ struct mirror *node_mirror(struct node *node);
 struct totals *node_totals(struct node *node);
 /* Images of the state, in files; the node's too. */
 struct image_spools *node_spools(struct node *node);
+/* The same for exports of namespaces. */
+struct image_spools *node_exports(struct node *node);
 /* The keys of the cluster, which may come and change at any time; NULL: options.authority was. The
  * node's too. */
 struct authority_file *node_authority(struct node *node);

@@ -33,10 +33,10 @@ static enum status open_journal(struct node_storage *storage, struct error *erro
     return journal_open(&options, &storage->journal, error);
 }
 
-/* Images are made where the state lies. */
+/* Images and exports are made where the state lies. */
 static enum status open_spools(struct node_storage *storage, struct error *error)
 {
-    const struct image_spools_options options = {
+    struct image_spools_options options = {
         .store = storage->store,
         .directory = identity_images_directory(storage->options.directory),
         .reserve_bytes = reserve_bytes(storage),
@@ -44,8 +44,11 @@ static enum status open_spools(struct node_storage *storage, struct error *error
         .data = storage->options.data,
         .is_urgent = storage->options.is_urgent,
     };
+    enum status status = image_spools_open(&options, &storage->spools, error);
 
-    return image_spools_open(&options, &storage->spools, error);
+    options.has_exports = true;
+    options.is_urgent = NULL; /* No member waits for them. */
+    return status == STATUS_OK ? image_spools_open(&options, &storage->exports, error) : status;
 }
 
 enum status node_storage_open(struct node_storage *storage,
@@ -164,6 +167,7 @@ void node_storage_stop(struct node_storage *storage)
 void node_storage_close(struct node_storage *storage)
 {
     node_storage_stop(storage);
+    image_spools_close(storage->exports);
     image_spools_close(storage->spools);
     totals_close(storage->totals);
     mirror_close(storage->mirror);

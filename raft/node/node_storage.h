@@ -43,6 +43,7 @@ struct node_storage {
     struct rates *rates;
     struct applier *applier;
     struct image_spools *spools;
+    struct image_spools *exports; /* Of namespaces. */
     struct archive *archive; /* Or NULL. */
     struct mirror *mirror;   /* Or NULL. */
     struct totals *totals;

@@ -7,7 +7,8 @@
  *   read-own:NS                     the same, but only to read and follow them
  *   monitor                         metrics, the state of the cluster, the lists of namespaces and
  *                                   backups
- *   backup                          snapshots, and the list and contents of backups: all data
+ *   backup                          snapshots, exports, and the list and contents of backups: all
+ *                                   data
  *   admin                           everything
  *
  * To write includes to read. */

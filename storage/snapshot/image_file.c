@@ -144,14 +144,22 @@ static enum status read_header(struct image_file *file, struct error *error)
     return status;
 }
 
+struct image_file *image_file_of_bytes(int fd, const char *name, uint64_t bytes)
+{
+    struct image_file *file = memory_new_zeroed(1, sizeof *file);
+
+    file->fd = fd;
+    file->name = memory_copy_string(name);
+    file->bytes = bytes;
+    return file;
+}
+
 enum status image_file_of(int fd, const char *name, struct image_file **file, struct error *error)
 {
-    struct image_file *opened = memory_new_zeroed(1, sizeof *opened);
+    struct image_file *opened = image_file_of_bytes(fd, name, 0);
     enum status status = STATUS_OK;
     struct stat facts;
 
-    opened->fd = fd;
-    opened->name = memory_copy_string(name);
     if (fstat(fd, &facts) != 0) {
         status = error_set(error, status_from_errno(errno), "could not get the size of \"%s\": %s",
                            name, strerror(errno));

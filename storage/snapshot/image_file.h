@@ -17,6 +17,9 @@ MUST_USE enum status image_file_open(const char *path, struct image_file **file,
 MUST_USE enum status image_file_of(int fd, const char *name, struct image_file **file,
                                    struct error *error);
 
+/* A file of @bytes that is no image, and has no pieces: for image_file_read(). Takes @fd. */
+struct image_file *image_file_of_bytes(int fd, const char *name, uint64_t bytes);
+
 /* As the header says. */
 const struct image_facts *image_file_facts(const struct image_file *file);
 /* Of all kinds: those of a whole image are 0 to the last one. */

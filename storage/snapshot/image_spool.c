@@ -151,8 +151,8 @@ static enum status make_room(struct image_spools *spools, struct error *error)
     bury(spools);
     while (spools->n_spools >= spools->options.max_files) {
         if (!drop_oldest_unused(spools)) {
-            return error_set(error, STATUS_BUSY, "%u snapshots are being read already",
-                             spools->n_spools);
+            return error_set(error, STATUS_BUSY, "%u %ss are being read already", spools->n_spools,
+                             image_spools_noun(spools));
         }
     }
     /* An image is hardly ever larger than the state. One that is not wanted goes before that. */
@@ -205,8 +205,11 @@ static void answer_all(struct image_spools *spools, const char *source, enum sta
 
 static bool is_fresh(const struct image_spool *spool, const struct image_spool_request *request)
 {
-    if (request->source[0] != '\0' || spool->source[0] != '\0') {
-        return strcmp(spool->source, request->source) == 0;
+    if (strcmp(spool->source, request->source) != 0) {
+        return false;
+    }
+    if (spool->source[0] != '\0' && !image_spool_is_export(spool)) {
+        return true; /* What is fetched never changes. */
     }
     return spool->facts.state.applied_index >= request->min_index &&
            strcmp(spool->facts.cluster_id, request->cluster_id) == 0;
@@ -267,7 +270,9 @@ static void serve(struct image_spools *spools)
     if (status == STATUS_OK && spool != NULL) {
         publish(spools, spool);
     } else if (status != STATUS_OK && status != STATUS_CANCELED) {
-        log_warn("image", "could not %s%s: %s", source[0] == '\0' ? "export the state" : "fetch ",
+        const char *action = spools->options.has_exports ? "export " : "fetch ";
+
+        log_warn("image", "could not %s%s: %s", source[0] == '\0' ? "export the state" : action,
                  source, error.text);
         answer_all(spools, whom, status, &error);
     }
@@ -278,7 +283,10 @@ static void *run(void *data)
     struct image_spools *spools = data;
     struct error closed;
 
-    if (spools->options.fetch == NULL) {
+    if (spools->options.has_exports) {
+        thread_set_name("exports");
+        thread_give_way();
+    } else if (spools->options.fetch == NULL) {
         /* It holds a read transaction, and a member may wait for it: only its rate slows it. */
         thread_set_name("images");
     } else {
@@ -305,7 +313,7 @@ static void *run(void *data)
 
 /* --- Life --- */
 
-static enum status prepare_directory(const char *path, struct error *error)
+static enum status prepare_directory(const char *path, const char *prefix, struct error *error)
 {
     const struct dirent *entry;
     DIR *directory;
@@ -317,7 +325,7 @@ static enum status prepare_directory(const char *path, struct error *error)
     }
     directory = opendir(path);
     while (directory != NULL && rv == 0 && (entry = readdir(directory)) != NULL) {
-        if (strncmp(entry->d_name, IMAGE_SPOOL_PREFIX, strlen(IMAGE_SPOOL_PREFIX)) == 0) {
+        if (strncmp(entry->d_name, prefix, strlen(prefix)) == 0) {
             rv = unlinkat(dirfd(directory), entry->d_name, 0);
         }
     }
@@ -346,7 +354,8 @@ static void set_default(unsigned *value, unsigned otherwise)
 enum status image_spools_open(const struct image_spools_options *options,
                               struct image_spools **spools, struct error *error)
 {
-    enum status status = prepare_directory(options->directory, error);
+    const char *prefix = options->has_exports ? "export-" : "image-";
+    enum status status = prepare_directory(options->directory, prefix, error);
     struct image_spools *opened;
 
     if (status != STATUS_OK) {
@@ -355,6 +364,7 @@ enum status image_spools_open(const struct image_spools_options *options,
     opened = memory_new_zeroed(1, sizeof *opened);
     opened->options = *options;
     opened->directory = memory_copy_string(options->directory);
+    opened->prefix = prefix;
     set_default(&opened->options.max_files, LIMIT_SPOOL_FILES);
     set_default(&opened->options.keep_ms, LIMIT_SPOOL_KEEP_MS);
     set_default(&opened->options.max_age_ms, LIMIT_SPOOL_AGE_MS);
@@ -365,7 +375,7 @@ enum status image_spools_open(const struct image_spools_options *options,
     queue_init(&opened->list);
     queue_init(&opened->dead);
     init_locks(opened);
-    status = thread_start(&opened->thread, "snapshot", run, opened, error);
+    status = thread_start(&opened->thread, image_spools_noun(opened), run, opened, error);
     if (status != STATUS_OK) {
         release_spools(opened);
         return status;
@@ -433,7 +443,8 @@ bool image_spools_request(struct image_spools *spools, struct image_spool_reques
         request->status = error_set(&request->error, STATUS_CLOSED, "the node is shutting down");
     } else if (spools->n_requests >= LIMIT_SPOOL_REQUESTS) {
         request->status = error_set(&request->error, STATUS_BUSY,
-                                    "too many requests wait for a snapshot on this node");
+                                    "too many requests wait for %s on this node",
+                                    spools->options.has_exports ? "an export" : "a snapshot");
     } else {
         queue_push(&spools->requests, &request->message.link);
         spools->n_requests++;
@@ -494,7 +505,22 @@ struct image_spool *image_spools_find_index(struct image_spools *spools, uint64_
     return find(spools, "", NULL, index);
 }
 
+const char *image_spools_noun(const struct image_spools *spools)
+{
+    return spools->options.has_exports ? "export" : "snapshot";
+}
+
 /* --- One image --- */
+
+bool image_spool_is_export(const struct image_spool *spool)
+{
+    return spool->spools->options.has_exports;
+}
+
+const char *image_spool_source(const struct image_spool *spool)
+{
+    return spool->source;
+}
 
 const char *image_spool_tag(const struct image_spool *spool)
 {
@@ -521,7 +547,8 @@ static enum status check_age(struct image_spool *spool, struct error *error)
     /* The sweep may be held up by a long export. */
     if (atomic_load(&spool->is_too_old) ||
         clock_ms() - spool->made_ms > spool->spools->options.max_age_ms) {
-        return error_set(error, STATUS_CLOSED, "the snapshot has expired");
+        return error_set(error, STATUS_CLOSED, "the %s has expired",
+                         image_spools_noun(spool->spools));
     }
     return STATUS_OK;
 }

@@ -1,7 +1,8 @@
 /* Images in files, for all who want to send one: of this node's state, or fetched from elsewhere.
  * They are made by a thread of their own, one at a time, shared by everybody whom one is fresh
  * enough for, and removed when nobody has used it for a while. Their number, their age and the disk
- * space that they may take are bounded.
+ * space that they may take are bounded. Exports of namespaces are kept in the same way, by spools of
+ * their own, so that a member that needs an image never waits for one.
  *
  * Any thread, but for opening and closing. Waits for a disk only where it says so. */
 #ifndef HOLDFAST_STORAGE_IMAGE_SPOOL_H
@@ -19,6 +20,7 @@ struct image_spools_options {
     struct store *store;
     const char *directory;  /* Made if it is missing. What an earlier process left is removed. */
     uint64_t reserve_bytes; /* Free space of the file system that no image may take. */
+    bool has_exports;       /* Of namespaces, in place of images. They may share a directory. */
     /* 0: the defaults, LIMIT_SPOOL_... */
     unsigned max_files;
     unsigned keep_ms;          /* Since it was used last. */
@@ -43,17 +45,21 @@ void image_spools_close(struct image_spools *spools); /* Accepts NULL. */
 /* With NUL. */
 #define IMAGE_SOURCE_BYTES 640
 
+/* The source that names the export of the namespace @name, plain or with zstd. */
+void image_spool_export_source(struct slice name, bool is_compressed,
+                               char source[IMAGE_SOURCE_BYTES]);
+
 /* Ask for an image. Zero it and set the first part. */
 struct image_spool_request {
     struct message message; /* Its deliver() is the caller's. */
     struct mailbox *home;
-    char source[IMAGE_SOURCE_BYTES];          /* For fetch(); "": of the state, ... */
+    char source[IMAGE_SOURCE_BYTES];          /* For fetch(). Or "" or an export: of the state ... */
     char cluster_id[IMAGE_CLUSTER_BYTES + 1]; /* ... of this cluster, ... */
     uint64_t min_index; /* ... of this index, which this node has executed, or a later one. */
     /* Filled in: STATUS_OK and @spool, a reference that the caller gives back; or why not, with the
      * story in @error. STATUS_DISK_FULL: there is no room. STATUS_BUSY: too many images are in use,
      * or too many requests wait. STATUS_CANCELED, STATUS_CLOSED, STATUS_IO, STATUS_CORRUPT; those
-     * of fetch(). */
+     * of fetch() and of export_namespace(). */
     enum status status;
     struct image_spool *spool;
     struct error error;
@@ -72,6 +78,14 @@ struct image_spool *image_spools_find(struct image_spools *spools, const char *s
 
 /* The same for the image of this node's state at @index. */
 struct image_spool *image_spools_find_index(struct image_spools *spools, uint64_t index);
+
+/* What messages call the files: "snapshot" or "export". */
+const char *image_spools_noun(const struct image_spools *spools);
+
+/* An export has no pieces. Its source is a name for its file. */
+bool image_spool_is_export(const struct image_spool *spool);
+bool image_spool_is_compressed_export(const struct image_spool *spool);
+const char *image_spool_source(const struct image_spool *spool);
 
 /* Of the image: its revision and the first half of its digest. */
 #define IMAGE_TAG_BYTES 64

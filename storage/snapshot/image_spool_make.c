@@ -12,7 +12,6 @@
 #include "base/os/files.h"
 #include "base/os/log.h"
 #include "base/core/memory.h"
-#include "base/core/pace.h"
 #include "storage/snapshot/image_export.h"
 
 #define MAX_WAIT_MS 100u /* Until it is looked again whether there is any hurry. */
@@ -37,18 +36,13 @@ uint64_t image_spools_spare_bytes(const struct image_spools *spools)
                : 0;
 }
 
-struct making {
-    struct image_spools *spools;
-    struct pace pace;
-};
-
 static bool is_urgent(const struct image_spools *spools)
 {
     return spools->options.is_urgent != NULL && spools->options.is_urgent(spools->options.data);
 }
 
 /* Wait until the rate allows more; not when the node is shutting down. */
-static void keep_pace(struct making *making, uint64_t bytes)
+static void keep_pace(struct image_making *making, uint64_t bytes)
 {
     struct image_spools *spools = making->spools;
 
@@ -67,31 +61,36 @@ static void keep_pace(struct making *making, uint64_t bytes)
     image_spools_unlock(spools);
 }
 
-static enum status on_progress(void *data, const struct image_facts *facts, uint64_t bytes,
-                               struct error *error)
+enum status image_making_advance(struct image_making *making, uint64_t bytes, struct error *error)
 {
-    struct making *making = data;
     struct image_spools *spools = making->spools;
 
-    (void)facts;
     keep_pace(making, bytes);
     if (atomic_load(&spools->is_closing)) {
         return error_set(error, STATUS_CANCELED, "the node is shutting down");
     }
     if (image_spools_spare_bytes(spools) == 0) {
         return error_set(error, STATUS_DISK_FULL,
-                         "not enough free space for a snapshot in \"%s\": %llu MiB must stay free",
+                         "not enough free space for %s in \"%s\": %llu MiB must stay free",
+                         spools->options.has_exports ? "an export" : "a snapshot",
                          spools->directory,
                          (unsigned long long)(spools->options.reserve_bytes >> 20));
     }
     return STATUS_OK;
 }
 
+static enum status on_progress(void *data, const struct image_facts *facts, uint64_t bytes,
+                               struct error *error)
+{
+    (void)facts;
+    return image_making_advance(data, bytes, error);
+}
+
 static char *make_path(struct image_spools *spools)
 {
     struct buffer path = BUFFER_EMPTY;
 
-    buffer_append_format(&path, "%s/" IMAGE_SPOOL_PREFIX "%llu", spools->directory,
+    buffer_append_format(&path, "%s/%s%llu", spools->directory, spools->prefix,
                          (unsigned long long)spools->next_number++);
     buffer_append_byte(&path, 0);
     return (char *)path.data; /* From malloc, as buffers are. */
@@ -121,8 +120,8 @@ static enum status export_state(struct image_spools *spools, struct image_spool 
                                 struct error *error)
 {
     char cluster_id[IMAGE_CLUSTER_BYTES + 1];
-    struct making making = {.spools = spools,
-                            .pace = pace_of(spools->options.bytes_per_second, clock_ms())};
+    struct image_making making = {.spools = spools,
+                                  .pace = pace_of(spools->options.bytes_per_second, clock_ms())};
     struct image_export options = {.store = spools->options.store,
                                    .cluster_id = cluster_id,
                                    .on_progress = on_progress,
@@ -134,10 +133,16 @@ static enum status export_state(struct image_spools *spools, struct image_spool 
     if (options.fd < 0) {
         return error->status;
     }
-    status = image_export(&options, &spool->facts, &spool->totals, error);
+    status = spools->options.has_exports
+                 ? image_spool_write_export(&making, spool, options.fd, error)
+                 : image_export(&options, &spool->facts, &spool->totals, error);
     if (status != STATUS_OK) {
         (void)close(options.fd); /* The first failure is the one to tell. */
         return status;
+    }
+    if (spools->options.has_exports) {
+        spool->file = image_file_of_bytes(options.fd, spool->path, spool->totals.file_bytes);
+        return STATUS_OK;
     }
     return image_file_of(options.fd, spool->path, &spool->file, error);
 }
@@ -196,7 +201,7 @@ enum status image_spool_make(struct image_spools *spools, struct image_spool *sp
                              struct error *error)
 {
     uint64_t started_ns = clock_ns();
-    bool is_fetched = spool->source[0] != '\0';
+    bool is_fetched = spool->source[0] != '\0' && !spools->options.has_exports;
     enum status status =
         is_fetched ? fetch(spools, spool, error) : export_state(spools, spool, error);
 
@@ -212,8 +217,9 @@ enum status image_spool_make(struct image_spools *spools, struct image_spool *sp
     }
     write_tag(spool);
     log_info("image",
-             "%s revision=%" PRIu64 " index=%" PRIu64 " bytes=%" PRIu64 " duration_ms=%" PRIu64,
-             is_fetched ? "fetched" : "exported", spool->facts.state.revision,
+             "%s%s%s revision=%" PRIu64 " index=%" PRIu64 " bytes=%" PRIu64 " duration_ms=%" PRIu64,
+             is_fetched ? "fetched" : "exported", spools->options.has_exports ? " file=" : "",
+             spools->options.has_exports ? spool->source : "", spool->facts.state.revision,
              spool->facts.state.applied_index, spool->totals.file_bytes,
              (clock_ns() - started_ns) / 1000000);
     return STATUS_OK;

@@ -4,10 +4,9 @@
 
 #include <pthread.h>
 
+#include "base/core/pace.h"
 #include "storage/snapshot/image_file.h"
 #include "storage/snapshot/image_spool.h"
-
-#define IMAGE_SPOOL_PREFIX "image-"
 
 struct image_spool {
     struct link link; /* In spools->list, if is_listed; in spools->dead, if nobody has it. */
@@ -28,6 +27,7 @@ struct image_spool {
 struct image_spools {
     struct image_spools_options options;
     char *directory;
+    const char *prefix; /* Of the names of their files. */
     pthread_t thread;
 
     pthread_mutex_t mutex; /* Guards what follows, and the counts of each spool. */
@@ -63,5 +63,21 @@ MUST_USE enum status image_spool_make(struct image_spools *spools, struct image_
                                       struct error *error);
 /* Remove its file, and forget it. */
 void image_spool_release_file(struct image_spool *spool);
+
+struct image_making {
+    struct image_spools *spools;
+    struct pace pace;
+};
+
+/* @bytes more were read: wait for the rate. STATUS_CANCELED, STATUS_DISK_FULL: give up. */
+MUST_USE enum status image_making_advance(struct image_making *making, uint64_t bytes,
+                                          struct error *error);
+
+/* image_spool_export.c. Likewise. */
+
+/* Write the export that @spool names to @fd, and set its facts and totals. */
+MUST_USE enum status image_spool_write_export(struct image_making *making,
+                                              struct image_spool *spool, int fd,
+                                              struct error *error);
 
 #endif
