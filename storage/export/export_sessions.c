@@ -62,8 +62,13 @@ static enum status add_event(struct session_walk *session, const struct event_ro
                                    .event = {.session_id = session->row.id, .row = *row}};
     struct waiting_id waiting = {.size = row->id.size};
     const struct event_id *known = &waiting.known;
-    enum status status = export_walk_add(session->walk, &record);
+    enum status status;
 
+    /* The file shows what came before an event, unless that was trimmed. */
+    if (row->seq != session->row.first_seq || row->prev_seq == row->seq - 1) {
+        record.event.row.prev_seq = 0;
+    }
+    status = export_walk_add(session->walk, &record);
     if (status != STATUS_OK || row->id.size == 0) {
         return status;
     }

@@ -5,7 +5,7 @@
 #define FIELD_BASE struct import_record
 
 #define FIELD_SEQ(field, member, ...)                                                              \
-    FIELD(field, FORM_NUMBER, member, .most = ((UINT64_C(1) << 53) - 1), __VA_ARGS__)
+    FIELD(field, FORM_NUMBER, member, .most = LIMIT_IMPORT_SEQ, __VA_ARGS__)
 
 /* --- Hashes: 16 hexadecimal digits for each of their numbers --- */
 
@@ -85,6 +85,7 @@ static const struct export_field event_fields[] = {
     FIELD_KIND,
     FIELD_OWN_ID("session_id", event.session_id),
     FIELD_SEQ("seq", event.row.seq, .least = 1),
+    FIELD_SEQ("prev_seq", event.row.prev_seq, .flags = FIELD_IS_RARE),
     FIELD_ID("id", event.row.id),
     FIELD("type", FORM_TEXT, event.row.type, .rule = &export_rule_label,
           .flags = FIELD_IS_REQUIRED),
@@ -95,12 +96,15 @@ static const struct export_field event_fields[] = {
 
 _Static_assert(LIMIT_TYPE_BYTES == LIMIT_ID_BYTES, "the type of an event is checked as a label");
 
-/* Its data may be null, but has to be there. */
 static bool finish_event(const struct export_object *object, struct import_record *record)
 {
+    if (record->event.row.prev_seq != 0 && record->event.row.prev_seq >= record->event.row.seq) {
+        return export_refuse(object, "prev_seq", "must be below seq");
+    }
     if (record->event.row.data.size > 0) {
         return true;
     }
+    /* The data may be null, but it has to be there. */
     record->event.row.data = slice_of_string("null");
     return export_object_has(object, "data") || export_refuse(object, "data", "is required");
 }

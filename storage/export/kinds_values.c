@@ -277,7 +277,9 @@ static bool finish_answer(const struct export_object *object, struct import_reco
         return export_refuse(object, "stored_base64", "is larger than %u bytes",
                              LIMIT_COMMAND_BYTES);
     }
-    return answer->stored.size == 0 || idempotency_decode(answer->stored, &stored) == STATUS_OK ||
+    return answer->stored.size == 0 ||
+           (idempotency_decode(answer->stored, &stored) == STATUS_OK &&
+            idempotency_is_readable(&stored)) ||
            export_refuse(object, "stored_base64", "is not a stored answer that this version reads");
 }
 
