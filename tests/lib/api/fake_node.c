@@ -55,6 +55,7 @@ struct node *fake_node_new(void)
 void fake_node_free(struct node *node)
 {
     fake_node_release(node);
+    image_spools_close(node->exports);
     image_spools_close(node->spools);
     drafts_close(node->drafts);
     free(node->drafts);
@@ -66,7 +67,7 @@ void fake_node_free(struct node *node)
 
 void fake_node_reopen(struct node *node)
 {
-    CHECK(node->spools == NULL);
+    CHECK(node->spools == NULL && node->exports == NULL);
     state_flush(node->state);
     state_reopen(node->state);
     machine_watch(node->state->machine, on_command, node->rates);
@@ -333,17 +334,34 @@ struct authority_file *node_authority(struct node *node)
     return node->authority;
 }
 
-struct image_spools *node_spools(struct node *node)
+static struct image_spools *open_spools(const struct node *node, bool has_exports)
 {
+    struct image_spools_options options = node->spools_options;
+    struct image_spools *spools;
     char directory[128];
 
+    (void)snprintf(directory, sizeof(directory), "%s/images", node->state->directory);
+    options.store = node->state->store;
+    options.directory = directory;
+    options.has_exports = has_exports;
+    CHECK(image_spools_open(&options, &spools, NULL) == STATUS_OK);
+    return spools;
+}
+
+struct image_spools *node_spools(struct node *node)
+{
     if (node->spools == NULL) {
-        (void)snprintf(directory, sizeof(directory), "%s/images", node->state->directory);
-        node->spools_options.store = node->state->store;
-        node->spools_options.directory = directory;
-        CHECK(image_spools_open(&node->spools_options, &node->spools, NULL) == STATUS_OK);
+        node->spools = open_spools(node, false);
     }
     return node->spools;
+}
+
+struct image_spools *node_exports(struct node *node)
+{
+    if (node->exports == NULL) {
+        node->exports = open_spools(node, true);
+    }
+    return node->exports;
 }
 
 struct store *node_store(struct node *node)

@@ -17,6 +17,7 @@ struct node {
     uint64_t renewed_lease; /* The last one. */
     struct state_fixture *state;
     struct image_spools *spools;                /* Made when they are asked for. */
+    struct image_spools *exports;               /* Likewise. */
     struct image_spools_options spools_options; /* For that; store and directory are set there. */
     struct archive *archive;                    /* The test's; NULL: there is none. */
     struct rates *rates;
