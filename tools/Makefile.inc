@@ -62,6 +62,7 @@ libtools_a_SOURCES = \
 	tools/cli/cli_help.c \
 	tools/cli/cli_options.c tools/cli/cli_options.h \
 	tools/cli/cli_run.c tools/cli/cli_run.h \
+	tools/cli/cli_save.c tools/cli/cli_save.h \
 	tools/client/authorization.c tools/client/authorization.h \
 	tools/client/cli_client.c tools/client/cli_client.h \
 	tools/client/cli_download.c tools/client/cli_download.h \
@@ -92,6 +93,7 @@ libtools_a_SOURCES = \
 	tools/commands/cli_user.c \
 	tools/commands/issuer_keys.c tools/commands/issuer_keys.h \
 	tools/commands/issuer_name.c tools/commands/issuer_name.h \
+	tools/tenant/cli_export.c \
 	tools/tenant/cli_import.c \
 	tools/tenant/cli_restore.c \
 	tools/tenant/cli_tenant_commands.h \

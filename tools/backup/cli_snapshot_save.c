@@ -2,153 +2,86 @@
  *
  * A file is verified when it is whole, and only then takes its place. A stream gets each part as
  * soon as that was checked. */
-#include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "base/os/files.h"
 #include "tools/backup/cli_backup_commands.h"
 #include "tools/backup/cli_snapshot.h"
-#include "tools/client/cli_download.h"
-#include "tools/client/output_file.h"
+#include "tools/cli/cli_save.h"
 
-#define FIRST_BYTE_MS (10u * 60 * 1000)
-#define STANDSTILL_MS (60u * 1000)
-
-struct save {
-    struct output_file file;
+struct saving {
+    struct cli_save save;
     struct snapshot_contents contents;
     struct snapshot_stream stream;
-    struct progress progress;
+    bool has_stream;
 };
 
-static void on_received(void *data, uint64_t done, uint64_t of)
+static struct snapshot_stream *stream_of(struct saving *saving)
 {
-    struct save *save = data;
-
-    progress_show(&save->progress, done, of);
-}
-
-static void on_retry(void *data, const char *why)
-{
-    struct save *save = data;
-
-    progress_say(&save->progress, "retrying: %s", why);
+    if (!saving->has_stream) {
+        snapshot_stream_begin(&saving->stream, &saving->contents, saving->save.name,
+                              saving->save.file.fd);
+        saving->has_stream = true;
+    }
+    return &saving->stream;
 }
 
 static enum status take(void *data, struct slice bytes, struct error *error)
 {
-    struct save *save = data;
-
-    return snapshot_stream_take(&save->stream, bytes, error);
-}
-
-static enum cli_exit receive(struct cli *cli, struct save *save)
-{
-    struct client_request request = {.method = "GET"};
-    struct download download = {
-        .endpoints = &cli->options->endpoints,
-        .file = cli->options->operands[0],
-        .fd = save->file.fd,
-        .take = save->file.is_stream ? take : NULL,
-        .first_byte_ms = FIRST_BYTE_MS,
-        .standstill_ms = STANDSTILL_MS,
-        .refused_ms = cli->options->timeout_ms,
-        .on_progress = on_received,
-        .on_retry = on_retry,
-        .data = save,
-    };
-    enum cli_exit code;
-
-    if (cli_given(cli->options, CLI_TIMEOUT)) {
-        download.first_byte_ms = cli->options->timeout_ms;
-        download.standstill_ms = cli->options->timeout_ms;
-    }
-    buffer_append_string(&request.path, "/v1/snapshot");
-    cli_add_flags(cli, &request);
-    buffer_append_byte(&request.path, 0);
-    download.path = (const char *)request.path.data;
-    download.subject = &request.subject;
-    progress_begin(&save->progress, "receiving");
-    progress_say(&save->progress, "waiting until the node has written the snapshot");
-    code = download_run(&download, &cli->error);
-    progress_end(&save->progress);
-    client_request_close(&request);
-    return code;
+    return snapshot_stream_take(stream_of(data), bytes, error);
 }
 
 /* Read again what the disk has. */
-static enum cli_exit verify_file(struct cli *cli, struct save *save)
+static enum status verify_file(struct saving *saving, struct error *error)
 {
-    const char *name = cli->options->operands[0];
-    int fd = fcntl(save->file.fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    int fd = fcntl(saving->save.file.fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
     struct image_file *image;
     enum status status;
 
     if (fd < 0) {
-        (void)files_error("read", name, &cli->error);
-        return CLI_FAILURE;
+        return files_error("read", saving->save.name, error);
     }
-    status = image_file_of(fd, name, &image, &cli->error);
+    status = image_file_of(fd, saving->save.name, &image, error);
     if (status == STATUS_OK) {
-        status = snapshot_read(image, &save->contents, &cli->error);
+        status = snapshot_read(image, &saving->contents, error);
         image_file_close(image);
     }
-    return status == STATUS_OK ? CLI_OK : CLI_FAILURE;
+    return status;
 }
 
-static enum cli_exit save_file(struct cli *cli, struct save *save)
+static enum status verify(void *data, struct error *error)
 {
-    enum cli_exit code = receive(cli, save);
+    struct saving *saving = data;
 
-    return code == CLI_OK ? verify_file(cli, save) : code;
-}
-
-static enum cli_exit save_stream(struct cli *cli, struct save *save)
-{
-    enum cli_exit code;
-
-    snapshot_stream_begin(&save->stream, &save->contents, cli->options->operands[0], save->file.fd);
-    code = receive(cli, save);
-    if (code == CLI_OK && snapshot_stream_finish(&save->stream, &cli->error) != STATUS_OK) {
-        code = CLI_FAILURE;
-    }
-    snapshot_stream_close(&save->stream);
-    return code;
-}
-
-/* Beside a snapshot on standard output there is only standard error. */
-static void print_saved(struct cli *cli, const struct save *save)
-{
-    struct buffer text = BUFFER_EMPTY;
-
-    snapshot_append_summary(cli, cli->options->operands[0], &save->contents, "saved and verified",
-                            save->file.is_stdout ? &text : &cli->out);
-    (void)fwrite(text.data, 1, text.size, stderr);
-    buffer_close(&text);
+    return saving->save.file.is_stream ? snapshot_stream_finish(stream_of(saving), error)
+                                       : verify_file(saving, error);
 }
 
 static enum cli_exit run_snapshot_save(struct cli *cli)
 {
-    struct save save = {.contents.members = NULL};
-    enum status status = output_file_open(cli->options->operands[0], &save.file, &cli->error);
+    struct client_request request = {.method = "GET"};
+    struct saving saving = {
+        .save = {.name = cli->options->operands[0],
+                 .noun = "snapshot",
+                 .take = take,
+                 .verify = verify,
+                 .data = &saving},
+    };
+    struct buffer summary = BUFFER_EMPTY;
     enum cli_exit code;
 
-    if (status != STATUS_OK) {
-        return status == STATUS_INVALID ? CLI_USAGE
-               : status == STATUS_BUSY  ? CLI_CONFLICT
-                                        : CLI_FAILURE;
+    buffer_append_string(&request.path, "/v1/snapshot");
+    code = cli_save_run(cli, &request, &saving.save);
+    if (saving.has_stream) {
+        snapshot_stream_close(&saving.stream);
     }
-    code = save.file.is_stream ? save_stream(cli, &save) : save_file(cli, &save);
-    if (code == CLI_OK && output_file_finish(&save.file, &cli->error) != STATUS_OK) {
-        code = CLI_FAILURE;
-    }
-    output_file_close(&save.file);
     if (code == CLI_OK) {
-        print_saved(cli, &save);
+        snapshot_append_summary(cli, saving.save.name, &saving.contents, "saved and verified",
+                                &summary);
+        cli_save_print(cli, &saving.save, &summary);
     }
-    snapshot_contents_close(&save.contents);
+    snapshot_contents_close(&saving.contents);
     return code;
 }
 

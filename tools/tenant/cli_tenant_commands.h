@@ -4,6 +4,7 @@
 
 #include "tools/cli/cli_command.h"
 
+extern const struct cli_command cli_export_commands[];
 extern const struct cli_command cli_import_commands[];
 extern const struct cli_command cli_restore_commands[];
 
