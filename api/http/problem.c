@@ -29,6 +29,8 @@ static unsigned retry_after_ms(enum problem problem)
     switch (problem) {
     case PROBLEM_RATE_LIMITED:
     case PROBLEM_NOT_READY:
+    case PROBLEM_READ_ONLY:
+    case PROBLEM_IMPORTING:
         return 1000;
     case PROBLEM_NO_LEADER:
         return 300;

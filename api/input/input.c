@@ -21,6 +21,7 @@ void input_init(struct input *input, struct request *request)
     input->request = request;
     input->arena.chunks = NULL;
     input->refusal.has_op = false;
+    input->refusal.line = 0;
     input->is_operation = false;
     input->pointer[0] = '\0';
     input->headers = NULL;
@@ -28,6 +29,8 @@ void input_init(struct input *input, struct request *request)
     input->has_bytes = false;
     input->bytes = slice_of(NULL, 0);
     input->feature_level = FEATURE_LEVEL_FIRST;
+    input->may_create_namespace = false;
+    input->ignores_key = false;
     input->document = NULL;
 }
 
