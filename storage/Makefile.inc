@@ -220,6 +220,11 @@ unit_tests += \
 	tests/unit/storage/archive/s3/test_s3_refusals \
 	tests/unit/storage/archive/s3/test_sigv4 \
 	tests/unit/storage/archive/s3/test_xml \
+	tests/unit/storage/import/test_import_objects \
+	tests/unit/storage/import/test_import_records \
+	tests/unit/storage/import/test_import_round_trip \
+	tests/unit/storage/import/test_import_steps \
+	tests/unit/storage/import/test_import_tasks \
 	tests/unit/storage/json/test_document \
 	tests/unit/storage/json/test_jsontext \
 	tests/unit/storage/json/test_outline \

@@ -67,6 +67,7 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/servers/rgw_server.c tests/lib/servers/rgw_server.h \
 	tests/lib/storage/event_fixture.c tests/lib/storage/event_fixture.h \
 	tests/lib/storage/execution_fixture.c tests/lib/storage/execution_fixture.h \
+	tests/lib/storage/import_fixture.c tests/lib/storage/import_fixture.h \
 	tests/lib/storage/log_model.c tests/lib/storage/log_model.h \
 	tests/lib/storage/state.c tests/lib/storage/state.h \
 	tests/lib/storage/state_work.c tests/lib/storage/state_work.h \
@@ -125,6 +126,7 @@ endif
 unit_tests += \
 	tests/unit/formats/test_golden_files \
 	tests/unit/formats/test_golden_image \
+	tests/unit/formats/test_golden_imports \
 	tests/unit/formats/test_golden_log \
 	tests/unit/formats/test_golden_numbers \
 	tests/unit/formats/test_golden_results \

@@ -10,6 +10,8 @@
 #include "raft/model/frame.h"
 #include "storage/archive/repository/object.h"
 #include "storage/schema/entry.h"
+#include "storage/schema/import/record.h"
+#include "storage/schema/import/rows.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/tasks/result.h"
 #include "storage/snapshot/image.h"
@@ -79,6 +81,7 @@ static const struct number row_kinds[] = {
     NUMBER(ROW_TASKS),     NUMBER(ROW_TASK),       NUMBER(ROW_RETRIED),
     NUMBER(ROW_CLAIMED),   NUMBER(ROW_SCHEDULE),   NUMBER(ROW_ERASURE),
     NUMBER(ROW_TOKEN),     NUMBER(ROW_ISSUER),     NUMBER(ROW_BULK),
+    NUMBER(ROW_IMPORT),
 };
 
 static const struct number change_actions[] = {
@@ -131,6 +134,7 @@ static const struct number key_kinds[] = {
     NUMBER(KEY_ISSUERS),
     NUMBER(KEY_ORDERED_EVENT_ID),
     NUMBER(KEY_JUMP),
+    NUMBER(KEY_IMPORT),
 };
 
 static const struct number task_attributes[] = {
@@ -199,10 +203,47 @@ static const struct number erasure_stages[] = {
     NUMBER(ERASURE_ITEMS),     NUMBER(ERASURE_EVENTS),
 };
 
+static const struct number import_kinds[] = {
+    NUMBER(IMPORT_AGENT),
+    NUMBER(IMPORT_SESSION),
+    NUMBER(IMPORT_EVENT),
+    NUMBER(IMPORT_EVENT_ID),
+    NUMBER(IMPORT_ITEM),
+    NUMBER(IMPORT_TASK),
+    NUMBER(IMPORT_SCHEDULE),
+    NUMBER(IMPORT_ERASURE),
+    NUMBER(IMPORT_DELETED_SESSION),
+    NUMBER(IMPORT_ANSWER),
+};
+
+static const struct number import_modes[] = {
+    NUMBER(IMPORT_CREATE),
+    NUMBER(IMPORT_REPLACE),
+    NUMBER(IMPORT_MERGE),
+};
+
+static const struct number import_statuses[] = {
+    NUMBER(IMPORT_RUNNING),
+    NUMBER(IMPORT_DONE),
+    NUMBER(IMPORT_DISCARDED_BY_REQUEST),
+    NUMBER(IMPORT_DISCARDED_IDLE),
+    NUMBER(IMPORT_DISCARDED_BY_ERASURE),
+};
+
+static const struct number import_skips[] = {
+    NUMBER(IMPORT_SKIP_NONE),
+    NUMBER(IMPORT_SKIP_EXISTS),
+    NUMBER(IMPORT_SKIP_CHANGED),
+    NUMBER(IMPORT_SKIP_EXPIRED),
+    NUMBER(IMPORT_SKIP_QUOTA),
+    NUMBER(IMPORT_SKIP_TOO_LARGE),
+};
+
 static const struct number due_kinds[] = {
     NUMBER(DUE_ITEM),        NUMBER(DUE_SESSION), NUMBER(DUE_TOMBSTONE),
     NUMBER(DUE_IDEMPOTENCY), NUMBER(DUE_TASK),    NUMBER(DUE_INSTANCE),
     NUMBER(DUE_ERASURE),     NUMBER(DUE_TOKEN),   NUMBER(DUE_PARTS),
+    NUMBER(DUE_IMPORT),      NUMBER(DUE_PARKED),
 };
 
 static const struct number purge_kinds[] = {
@@ -363,6 +404,10 @@ static const struct {
     ALL(index_sorts, INDEX_SORTS),
     ALL(erasure_stages, ERASURE_STAGES),
     ALL(namespace_modes, NAMESPACE_MODES),
+    SOME(import_kinds),
+    ALL(import_modes, IMPORT_MODES),
+    ALL(import_statuses, IMPORT_STATUSES),
+    ALL(import_skips, IMPORT_SKIPS),
     SOME(due_kinds),
     SOME(purge_kinds),
     SOME(image_kinds),

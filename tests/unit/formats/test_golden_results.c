@@ -76,6 +76,7 @@ static void result_with_each_kind_of_row(void **state)
     static const enum row_kind of_erasures = ROW_ERASURE;
     static const enum row_kind of_tokens = ROW_TOKEN;
     static const enum row_kind of_issuers = ROW_ISSUER;
+    static const enum row_kind of_bulk = ROW_BULK;
     struct operation_result operations[ROW_KINDS];
 
     (void)state;
@@ -92,7 +93,8 @@ static void result_with_each_kind_of_row(void **state)
     check("rows-erasures", &operations[of_schedules + 1], of_erasures - of_schedules, false);
     check("rows-tokens", &operations[of_erasures + 1], of_tokens - of_erasures, false);
     check("rows-issuers", &operations[of_tokens + 1], of_issuers - of_tokens, false);
-    check("rows-bulk", &operations[of_issuers + 1], ROW_KINDS - of_issuers - 1, false);
+    check("rows-bulk", &operations[of_issuers + 1], of_bulk - of_issuers, false);
+    check("rows-imports", &operations[of_bulk + 1], ROW_KINDS - of_bulk - 1, false);
 }
 
 int main(void)
