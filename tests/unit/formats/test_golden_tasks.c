@@ -256,7 +256,7 @@ static void rows(void **state)
     check_retried_row("retried_row", (struct retried_row){1, true});
     check_claimed_row("claimed_row", (struct claimed_row){1});
     check_schedule_row("schedule_row", (struct schedule_row){TEXT("s"), TEXT("@daily"), TEXT("UTC"),
-                                                             TEXT("task"), true, 1, 2, 3, 4});
+                                                             TEXT("task"), true, 1, 2, 3, 4, false});
 }
 
 static void lists_of_results(void **state)
