@@ -49,7 +49,7 @@ static enum status check_erasures(struct execution *execution,
                                   struct operation_result *result)
 {
     struct erased erased = {.begin = begin, .ids = &execution->row};
-    enum status status = erasure_walk(execution->txn, namespace_id, 0, note_erasure, &erased);
+    enum status status = erasure_walk(execution->txn, namespace_id, note_erasure, &erased);
 
     if (erased.n > 0) {
         result->outcome = OUTCOME_ERASED_SINCE;

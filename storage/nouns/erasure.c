@@ -62,11 +62,9 @@ enum status view_erasure(struct view *view, uint64_t namespace_id, uint64_t id,
     return erasure_read(view->txn, namespace_id, id, row);
 }
 
-enum status erasure_walk(struct txn *txn, uint64_t namespace_id, uint64_t first_id,
-                         erasure_row_cb cb, void *data)
+enum status erasure_walk(struct txn *txn, uint64_t namespace_id, erasure_row_cb cb, void *data)
 {
     struct key prefix = key_prefix_of_id(KEY_ERASURE, namespace_id);
-    struct key first = key_of(namespace_id, first_id);
     struct erasure_row row;
     struct cursor *cursor;
     struct slice payload;
@@ -77,7 +75,7 @@ enum status erasure_walk(struct txn *txn, uint64_t namespace_id, uint64_t first_
         return status;
     }
     cursor_limit(cursor, key_slice(&prefix));
-    status = cursor_seek(cursor, key_slice(&first), &found, &payload);
+    status = cursor_seek(cursor, key_slice(&prefix), &found, &payload);
     while (status == STATUS_OK) {
         status = erasure_row_decode(payload, &row);
         if (status != STATUS_OK || !cb(data, &row)) {
@@ -283,10 +281,9 @@ static enum status finish(struct execution *execution, struct erasure_row *row, 
     row->user_id = slice_of(NULL, 0);
     row->purged_at_ms = at_ms;
     status = write_row(execution, row);
-    return status == STATUS_OK
-               ? expiry_set(execution->txn, DUE_ERASURE, execution->ns.id, id_text(row->id, text),
-                            0, at_ms + LIMIT_ERASURE_MS)
-               : status;
+    return status == STATUS_OK ? expiry_set(execution->txn, DUE_ERASURE, execution->ns.id,
+                                            id_text(row->id, text), 0, at_ms + LIMIT_ERASURE_MS)
+                               : status;
 }
 
 enum status erasure_import(struct execution *execution, struct erasure_row *row)

@@ -23,11 +23,11 @@ MUST_USE enum status view_erasure(struct view *view, uint64_t namespace_id, uint
 MUST_USE enum status erasure_read(struct txn *txn, uint64_t namespace_id, uint64_t id,
                                   struct erasure_row *row);
 
-/* Call @cb for the erasures of a namespace until it returns false. They come in the order of their
- * ids as text, from @first_id on; 0: all. Any thread. */
+/* Call @cb for the erasures of a namespace until it returns false. Unlike a page of a list, it
+ * needs no view and has no limit. Any thread. */
 typedef bool (*erasure_row_cb)(void *data, const struct erasure_row *row);
-MUST_USE enum status erasure_walk(struct txn *txn, uint64_t namespace_id, uint64_t first_id,
-                                  erasure_row_cb cb, void *data);
+MUST_USE enum status erasure_walk(struct txn *txn, uint64_t namespace_id, erasure_row_cb cb,
+                                  void *data);
 
 /* One page of them, in the same order; see view.h. */
 MUST_USE enum status view_erasures(struct view *view, uint64_t namespace_id, enum list_order order,

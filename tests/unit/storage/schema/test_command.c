@@ -591,7 +591,8 @@ static void only_what_makes_the_state_grow_adds(void **state)
                     kind == OPERATION_SESSION_PATCH || kind == OPERATION_EVENTS_APPEND ||
                     kind == OPERATION_NAMESPACE_PUT || kind == OPERATION_NAMESPACE_PATCH ||
                     kind == OPERATION_AGENT_PUT || kind == OPERATION_TASKS_CREATE ||
-                    kind == OPERATION_SCHEDULE_PUT || kind == OPERATION_SCHEDULE_PATCH;
+                    kind == OPERATION_SCHEDULE_PUT || kind == OPERATION_SCHEDULE_PATCH ||
+                    kind == OPERATION_IMPORT_BEGIN || kind == OPERATION_IMPORT_PUT;
 
         bool reads = kind == OPERATION_ITEM_GET || kind == OPERATION_SESSION_GET;
 
