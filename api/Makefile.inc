@@ -231,6 +231,7 @@ unit_tests += \
 	tests/unit/api/activity/test_rate_steps \
 	tests/unit/api/activity/test_recorder \
 	tests/unit/api/admin/test_archives_api \
+	tests/unit/api/admin/test_imports_api \
 	tests/unit/api/admin/test_issuers_api \
 	tests/unit/api/admin/test_members_api \
 	tests/unit/api/admin/test_snapshot_api \
@@ -239,6 +240,7 @@ unit_tests += \
 	tests/unit/api/data/test_items_api \
 	tests/unit/api/data/test_limits_api \
 	tests/unit/api/data/test_namespaces_api \
+	tests/unit/api/data/test_read_only \
 	tests/unit/api/data/test_restored_twice \
 	tests/unit/api/data/test_sessions_api \
 	tests/unit/api/data/test_transactions_api \
@@ -274,6 +276,7 @@ unit_tests += \
 	tests/unit/api/server/test_server_streams \
 	tests/unit/api/server/test_server_streams_tls \
 	tests/unit/api/server/test_server_tls \
+	tests/unit/api/streams/test_after_import \
 	tests/unit/api/streams/test_change_feed \
 	tests/unit/api/streams/test_drafts_api \
 	tests/unit/api/streams/test_event_stream \
@@ -308,6 +311,8 @@ tests_unit_api_access_test_own_sessions_SOURCES = tests/unit/api/access/test_own
 tests_unit_api_access_test_scope_SOURCES = tests/unit/api/access/test_scope.c $(FAKE_NODE)
 tests_unit_api_activity_test_audit_SOURCES = tests/unit/api/activity/test_audit.c $(FAKE_NODE)
 tests_unit_api_admin_test_archives_api_SOURCES = tests/unit/api/admin/test_archives_api.c $(FAKE_NODE)
+tests_unit_api_admin_test_imports_api_SOURCES = tests/unit/api/admin/test_imports_api.c $(FAKE_NODE) \
+	tests/lib/api/import_requests.c tests/lib/api/import_requests.h
 tests_unit_api_admin_test_issuers_api_SOURCES = tests/unit/api/admin/test_issuers_api.c $(FAKE_NODE)
 tests_unit_api_admin_test_members_api_SOURCES = \
 	tests/unit/api/admin/test_members_api.c $(TEST_AUTHORITY) $(FAKE_NODE)
@@ -317,6 +322,7 @@ tests_unit_api_data_test_erasures_api_SOURCES = tests/unit/api/data/test_erasure
 tests_unit_api_data_test_items_api_SOURCES = tests/unit/api/data/test_items_api.c $(FAKE_NODE)
 tests_unit_api_data_test_limits_api_SOURCES = tests/unit/api/data/test_limits_api.c $(FAKE_NODE)
 tests_unit_api_data_test_namespaces_api_SOURCES = tests/unit/api/data/test_namespaces_api.c $(FAKE_NODE)
+tests_unit_api_data_test_read_only_SOURCES = tests/unit/api/data/test_read_only.c $(FAKE_NODE)
 tests_unit_api_data_test_restored_twice_SOURCES = tests/unit/api/data/test_restored_twice.c $(FAKE_NODE)
 tests_unit_api_data_test_sessions_api_SOURCES = tests/unit/api/data/test_sessions_api.c $(FAKE_NODE)
 tests_unit_api_data_test_transactions_api_SOURCES = tests/unit/api/data/test_transactions_api.c $(FAKE_NODE)
@@ -359,6 +365,8 @@ tests_unit_api_server_test_server_streams_SOURCES = \
 tests_unit_api_server_test_server_streams_tls_SOURCES = \
 	$(tests_unit_api_server_test_server_streams_SOURCES) $(SECURE_COVER)
 tests_unit_api_server_test_server_tls_SOURCES = $(tests_unit_api_server_test_server_SOURCES) $(SECURE_COVER)
+tests_unit_api_streams_test_after_import_SOURCES = tests/unit/api/streams/test_after_import.c $(FAKE_NODE) \
+	tests/lib/api/import_requests.c tests/lib/api/import_requests.h
 tests_unit_api_streams_test_change_feed_SOURCES = tests/unit/api/streams/test_change_feed.c $(FAKE_NODE)
 tests_unit_api_streams_test_drafts_api_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=draft_was_appended
 tests_unit_api_streams_test_drafts_api_SOURCES = tests/unit/api/streams/test_drafts_api.c $(FAKE_NODE)

@@ -13,6 +13,8 @@
 
 #include "base/core/limits.h"
 #include "storage/archive/mirror/mirror_walk.h"
+#include "storage/schema/feature.h"
+#include "storage/schema/import/record.h"
 #include "storage/state/change.h"
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/archive/mirror_model.h"
@@ -437,6 +439,57 @@ static void a_walk_takes_long_logs_in_parts(void **state)
     check_model(f);
 }
 
+/* Import a session with events that are older than every position of the mirror. */
+static void import_old_session(struct fixture *f, enum import_mode mode, uint64_t n_events)
+{
+    const struct slice id = slice_of_string("imported");
+    struct operation operation = {
+        OPERATION_IMPORT_BEGIN,
+        .import_begin = {slice_of_string("default"), mode, .with_erased = true, .is_foreign = true}};
+    struct import_record record = {
+        IMPORT_EVENT,
+        .event = {id, {.type = id, .data = slice_of_string("1"), .created_at_ms = 1000}}};
+    struct buffer records = BUFFER_EMPTY;
+    struct state_answer answer = state_operate(f->state, &operation);
+    uint64_t import_id = answer.result.revision;
+
+    assert_int_equal(answer.first.outcome, OUTCOME_CREATED);
+    while (record.event.row.seq++ < n_events) {
+        import_record_encode(&record, &records);
+    }
+    record = (struct import_record){IMPORT_SESSION, .session = {.id = id}};
+    record.replaces = mode == IMPORT_MERGE ? import_id - 2 : 0;
+    import_record_encode(&record, &records);
+    operation =
+        (struct operation){OPERATION_IMPORT_PUT, .import = {import_id, 1, buffer_slice(&records)}};
+    assert_int_equal(state_operate(f->state, &operation).first.outcome, OUTCOME_OK);
+    operation = (struct operation){OPERATION_IMPORT_END, .import = {.id = import_id}};
+    assert_int_equal(state_operate(f->state, &operation).first.outcome, OUTCOME_OK);
+    buffer_close(&records);
+}
+
+static void rounds_follow_a_jump_and_read_imported_logs_whole(void **state)
+{
+    struct fixture *f = *state;
+    struct operation raise = {OPERATION_FEATURE_RAISE, .feature_level = FEATURE_LEVEL};
+
+    state_work(f->state, &f->random, 100);
+    (void)state_operate(f->state, &raise);
+    catch_up(f);
+    f->limits.revisions = 3;
+
+    import_old_session(f, IMPORT_REPLACE, 5);
+    run_round(f);
+    check_model(f);
+    assert_true(f->position.revision > STATE_START_MS);
+
+    f->model.n_events = 0;
+    import_old_session(f, IMPORT_MERGE, 3);
+    run_round(f);
+    check_model(f);
+    assert_int_equal(f->model.n_events, 3);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -452,6 +505,7 @@ int main(void)
         TEST(events_of_the_same_time_are_all_there),
         TEST(a_session_that_is_made_anew_loses_its_events),
         TEST(a_namespace_that_is_made_anew_is_empty),
+        TEST(rounds_follow_a_jump_and_read_imported_logs_whole),
         TEST(changes_that_are_not_there_any_more_are_told),
         TEST(a_position_behind_the_state_is_told),
         TEST(a_walk_gives_the_state),
