@@ -151,6 +151,7 @@ cluster_tests = \
 	tests/cluster/api/test_https \
 	tests/cluster/api/test_large_requests \
 	tests/cluster/api/test_lost_workers \
+	tests/cluster/api/test_move \
 	tests/cluster/api/test_polls \
 	tests/cluster/api/test_quotas \
 	tests/cluster/api/test_rates \
@@ -187,6 +188,7 @@ EXTRA_DIST += tests/cluster/README.md
 
 tests_cluster_api_test_cut_off_SOURCES = tests/cluster/api/test_cut_off.c $(CLIENT) $(STREAM_CLIENT)
 tests_cluster_api_test_drafts_SOURCES = tests/cluster/api/test_drafts.c $(CLIENT) $(STREAM_CLIENT)
+tests_cluster_api_test_move_SOURCES = tests/cluster/api/test_move.c $(CLIENT) $(STREAM_CLIENT)
 tests_cluster_api_test_users_SOURCES = tests/cluster/api/test_users.c $(CLIENT) $(STREAM_CLIENT)
 tests_cluster_backup_test_mirror_SOURCES = \
 	tests/cluster/backup/test_mirror.c tests/lib/archive/mirror_rows_node.c
@@ -243,6 +245,7 @@ manual_scripts = \
 deploy_scripts = \
 	tests/deploy/test_alerts \
 	tests/deploy/test_chart \
+	tests/deploy/test_cluster_maps \
 	tests/deploy/test_image \
 	tests/deploy/test_package \
 	tests/deploy/test_package_on_debian_13 \

@@ -82,6 +82,14 @@ static const char *const pages[PROBLEMS] = {
     [PROBLEM_MEMBER_REFUSED] = "The membership change was refused, because it would put the "
                                "cluster at risk or cannot work. Nothing was changed. \"detail\" "
                                "says why, and \"reason\" is a fixed word for programs.",
+    [PROBLEM_IMPORT_CONFLICT] =
+        "The import cannot begin or continue: the namespace exists, another import is running, the "
+        "batch is not the next one, or the import has ended. \"detail\" says which. Nothing was "
+        "written.",
+    [PROBLEM_ERASED_SINCE] =
+        "The import would bring back users who were erased since the file was made. \"detail\" "
+        "names the erasures. To import the file anyway, set \"with_erased\", and erase these users "
+        "again afterwards.",
     [PROBLEM_DELETED] = "The session was deleted less than a day ago. Its id cannot be used again "
                         "for a day after the deletion, so that a client that has not heard of the "
                         "deletion does not recreate the session by mistake. Use another id.",

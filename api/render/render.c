@@ -129,13 +129,13 @@ void render_namespace(struct buffer *text, const struct namespace_row *row, unsi
     static const char *const modes[NAMESPACE_MODES] = {"open", "read-only", "importing"};
 
     member_text(text, "{\"name\":", row->name);
-    if (level >= FEATURE_LEVEL_IMPORTS || row->mode != NAMESPACE_OPEN) {
-        member_text(text, ",\"mode\":", slice_of_string(modes[row->mode]));
-    }
     render_member_number(text, ",\"revision\":", row->revision);
     member_json(text, ",\"metadata\":", row->metadata);
     render_quotas(text, row->quotas);
     member_time(text, ",\"created_at\":", row->created_at_ms);
+    if (level >= FEATURE_LEVEL_IMPORTS || row->mode != NAMESPACE_OPEN) {
+        member_text(text, ",\"mode\":", slice_of_string(modes[row->mode]));
+    }
     buffer_append_byte(text, '}');
 }
 

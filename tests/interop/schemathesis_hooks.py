@@ -13,6 +13,7 @@ CONDITIONS = ("If-Match", "If-None-Match", "Session-Epoch", "Task-Epoch", "Idemp
 # These operations need exactly one of two parameters, which a schema cannot say.
 EXCLUSIVE_PARAMETERS = {"deleteEvents": {"after_seq": 0}, "touchItem": {"add": 1}}
 KEY = {"kty": "OKP", "crv": "Ed25519", "x": "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}
+HEADER = {"kind": "header", "format": 1}
 
 http = requests.Session()
 http.trust_env = False
@@ -42,6 +43,8 @@ def avoid_waits_and_refusals(query, body):
         for name, value in body["quotas"].items():
             if is_between(value, 1, 2**40) and not isinstance(value, bool | str):
                 body["quotas"][name] = value + 2**40
+    if body.get("mode") == "read-only":
+        body["mode"] = "open"
     if isinstance(body.get("peer_address"), str):
         body["peer_address"] = UNUSED_ADDRESS
 
@@ -95,6 +98,13 @@ def create_target(case, query, body):
         body["epoch"] = send("POST", f"{base}/sessions/x/claim", claim)["epoch"]
     elif "/erasures/" in case.path:
         target["id"] = send("DELETE", f"{base}/users/nobody")["id"]
+    elif case.path.endswith("/import") and case.method == "POST":
+        body.update(header=HEADER, mode="merge")
+    elif "/import" in case.path:
+        target["id"] = send("POST", f"{base}/import", {"header": HEADER, "mode": "merge"})["id"]
+        target["n"] = 1
+        if case.method == "PUT":
+            case.body = b'{"kind":"item","key":"y","value_text":"1"}'
     elif case.path.endswith("{a}") and case.method == "DELETE":
         target["a"] = "idle"
     return target

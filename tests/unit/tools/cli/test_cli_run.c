@@ -394,6 +394,26 @@ static void a_namespace_is_made_listed_and_deleted(void **state)
     assert_string_equal(f->cli.error.text, "namespace \"blue\" does not exist");
 }
 
+static void the_mode_of_a_namespace_is_set_and_shown(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, JSON, "{\"name\":\"blue\",\"mode\":\"read-only\"}"},
+        {STUB_ANSWER, 200, JSON, "{\"name\":\"blue\",\"mode\":\"importing\"}"},
+        {STUB_ANSWER, 200, JSON,
+         "{\"items\":[{\"name\":\"blue\",\"mode\":\"importing\"}],\"next_cursor\":null}"},
+        STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, "namespace", "patch", "blue", "--mode", "read-only", NULL), CLI_OK);
+    cli_assert_request(server, 0, "PATCH /v1/namespaces/blue HTTP/1.1\r\n",
+                       "{\"mode\":\"read-only\"}");
+    assert_int_equal(cli_call(f, "namespace", "get", "blue", NULL), CLI_OK);
+    assert_non_null(strstr(cli_output(f), "importing"));
+    assert_int_equal(cli_call(f, "namespace", "list", NULL), CLI_OK);
+    assert_non_null(strstr(cli_output(f), "blue  importing"));
+}
+
 static void a_namespace_is_shown_with_what_it_holds(void **state)
 {
     static const struct stub_step script[] = {
@@ -602,6 +622,7 @@ int main(void)
         TEST(a_delete_says_what_was_deleted),
         TEST(an_answer_that_is_not_json_is_a_failure),
         TEST(a_namespace_is_made_listed_and_deleted),
+        TEST(the_mode_of_a_namespace_is_set_and_shown),
         TEST(a_namespace_is_shown_with_what_it_holds),
         TEST(quotas_are_given_as_people_write_them),
         TEST(what_begins_alike_is_deleted_to_the_end),

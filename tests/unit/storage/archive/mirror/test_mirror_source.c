@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "base/core/limits.h"
+#include "storage/archive/mirror/mirror_transaction.h"
 #include "storage/archive/mirror/mirror_walk.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/import/record.h"
@@ -468,6 +469,19 @@ static void import_old_session(struct fixture *f, enum import_mode mode, uint64_
     buffer_close(&records);
 }
 
+static uint64_t lag_of(struct fixture *f)
+{
+    struct mirror_transaction transaction = {.store = f->state->store};
+    uint64_t lag;
+
+    state_commit(f->state);
+    mirror_transaction_open(&transaction);
+    assert_int_equal(mirror_transaction_look(&transaction, &f->state->error), STATUS_OK);
+    lag = mirror_transaction_lag(&transaction, f->position.revision);
+    mirror_transaction_close(&transaction);
+    return lag;
+}
+
 static void rounds_follow_a_jump_and_read_imported_logs_whole(void **state)
 {
     struct fixture *f = *state;
@@ -479,6 +493,7 @@ static void rounds_follow_a_jump_and_read_imported_logs_whole(void **state)
     f->limits.revisions = 3;
 
     import_old_session(f, IMPORT_REPLACE, 5);
+    assert_int_equal(lag_of(f), 3);
     run_round(f);
     check_model(f);
     assert_true(f->position.revision > STATE_START_MS);
