@@ -78,7 +78,8 @@ static void numbers_that_contradict_the_events_are_repaired(void **state)
 
 static void an_imported_log_can_be_rewound_and_trimmed(void **state)
 {
-    struct operation cut = {OPERATION_EVENTS_DELETE, .trim = {slice_of_string("s"), true, 6}};
+    struct operation cut = {OPERATION_EVENTS_DELETE,
+                            .trim = {slice_of_string("s"), true, .seq = 6}};
     struct import_fixture *f = *state;
 
     import_whole(f, IMPORT_CREATE,
@@ -417,8 +418,8 @@ static void make_answer(enum outcome outcome, struct buffer *stored)
 static void an_answer_is_kept_for_a_day_at_most(void **state)
 {
     struct import_fixture *f = *state;
-    struct import_record record = {IMPORT_ANSWER,
-                                   .answer = {slice_of_string("key"), f->state->now_ms}};
+    struct import_record record = {
+        IMPORT_ANSWER, .answer = {slice_of_string("key"), .expires_at_ms = f->state->now_ms}};
     struct buffer stored = BUFFER_EMPTY;
 
     import_begin(f, IMPORT_CREATE);

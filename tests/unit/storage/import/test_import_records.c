@@ -27,7 +27,7 @@ static struct import_record valid(enum import_kind kind)
         {IMPORT_TASK,
          .task.row = {.id = TEXT("t"), .agent_id = TEXT("a"), .parallel = 1, .max_attempts = 1}},
         {IMPORT_SCHEDULE, .schedule = {TEXT("s"), TEXT("@daily"), .task = buffer_slice(&template)}},
-        {IMPORT_ERASURE, .erasure = {1, TEXT("u")}},
+        {IMPORT_ERASURE, .erasure = {.id = 1, .user_id = TEXT("u")}},
         {IMPORT_DELETED_SESSION, .deleted_session = {.id = TEXT("s")}},
         {IMPORT_ANSWER, .answer = {.key = TEXT("k")}},
     };

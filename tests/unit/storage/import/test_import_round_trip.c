@@ -19,7 +19,8 @@
 
 static struct operation append_of(struct new_event *events, uint32_t n)
 {
-    return (struct operation){OPERATION_EVENTS_APPEND, .append = {TEXT("log"), n, events}};
+    return (struct operation){OPERATION_EVENTS_APPEND,
+                              .append = {TEXT("log"), n, .events = events}};
 }
 
 static struct new_event pair[] = {
@@ -33,8 +34,8 @@ static struct new_event pair[] = {
 
 static void cut_log(struct import_fixture *f, bool is_rewind, uint64_t seq)
 {
-    import_do(f,
-              (struct operation){OPERATION_EVENTS_DELETE, .trim = {TEXT("log"), is_rewind, seq}});
+    import_do(f, (struct operation){OPERATION_EVENTS_DELETE,
+                                    .trim = {TEXT("log"), is_rewind, .seq = seq}});
 }
 
 static void append_with_id(struct import_fixture *f, const char *id)
@@ -57,7 +58,8 @@ static void write_sessions(struct import_fixture *f)
     };
 
     append_with_id(f, UUID(1));
-    import_do(f, (struct operation){OPERATION_SESSION_PUT, .session = {TEXT("doc"), fields}});
+    import_do(
+        f, (struct operation){OPERATION_SESSION_PUT, .session = {TEXT("doc"), .fields = fields}});
     append_with_id(f, UUID(2));
     import_do(f, append_of(pair, 2));
     append_with_id(f, "rewound");
@@ -95,7 +97,8 @@ static void work(struct import_fixture *f, uint64_t epoch, enum operation_kind k
 {
     struct polled polled;
 
-    import_do(f, (struct operation){OPERATION_POLL, .poll = {TEXT("a"), TEXT("w"), epoch, 1}});
+    import_do(f,
+              (struct operation){OPERATION_POLL, .poll = {TEXT("a"), TEXT("w"), epoch, .take = 1}});
     assert_true(polled_next(&f->answer.first.row, &polled));
     f->state->now_ms++;
     import_do(f, (struct operation){kind, .task = {.id = polled.id,
