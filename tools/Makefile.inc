@@ -143,7 +143,9 @@ unit_tests += \
 	tests/unit/tools/commands/test_cli_members \
 	tests/unit/tools/commands/test_cli_status \
 	tests/unit/tools/commands/test_cli_tls \
-	tests/unit/tools/commands/test_cli_token
+	tests/unit/tools/commands/test_cli_token \
+	tests/unit/tools/tenant/test_export_file \
+	tests/unit/tools/tenant/test_name_set
 unit_scripts += \
 	tests/unit/tools/test_check_execution \
 	tests/unit/tools/test_check_includes \

@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "base/net/authority_file.h"
+#include "storage/schema/feature.h"
 #include "tests/lib/base/command_line.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
@@ -470,6 +471,30 @@ static void assert_same_names_told(struct fixture *f)
     }
 }
 
+/* Node 1 has the same state as the archive at @url, which gives it the namespace once more. */
+static void assert_namespace_comes_back(struct fixture *f, const char *url)
+{
+    const struct cluster_node *node = &f->load->cluster.nodes[1];
+    struct http_client client = cluster_client(node);
+    struct answer before = {0};
+    struct answer after = {0};
+
+    expect_metric_soon(node, "holdfast_feature_level", FEATURE_LEVEL);
+    assert_true(command_line_run(&f->new,
+                                 "namespace restore released '%s' --as again -e 127.0.0.1:%u", url,
+                                 node->api_port));
+    expect(&before, &client, 200, "GET", "/v1/namespaces/released/stats", NULL, NULL);
+    expect(&after, &client, 200, "GET", "/v1/namespaces/again/stats", NULL, NULL);
+    assert_true(answer_integer(&before, "events") > 0 && answer_integer(&before, "items") > 0);
+    assert_true(json_equal(answer_member(&before, "sessions"), answer_member(&after, "sessions")));
+    assert_int_equal(answer_integer(&before, "events"), answer_integer(&after, "events"));
+    assert_int_equal(answer_integer(&before, "items"), answer_integer(&after, "items"));
+    assert_int_equal(answer_integer(&before, "bytes"), answer_integer(&after, "bytes"));
+    answer_close(&before);
+    answer_close(&after);
+    http_client_close(&client);
+}
+
 static void its_snapshot_and_its_archive_are_restored(void **state)
 {
     struct fixture *f = *state;
@@ -496,6 +521,7 @@ static void its_snapshot_and_its_archive_are_restored(void **state)
     sample_data_check(&f->data, &cluster->nodes[1]);
     assert_host_rule_is_kept(&cluster->nodes[0]);
     assert_host_rule_is_kept(&cluster->nodes[1]);
+    assert_namespace_comes_back(f, source);
     f->load->passed = true;
 }
 

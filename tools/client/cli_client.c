@@ -121,6 +121,7 @@ static struct client_answer take_answer(struct exchange_answer *from)
                               sizeof answer.content_type);
     (void)exchange_copy_field(from, "Holdfast-Expires-At", answer.expires_at,
                               sizeof answer.expires_at);
+    (void)exchange_copy_field(from, "Holdfast-Revision", answer.revision, sizeof answer.revision);
     (void)exchange_copy_field(from, "ETag", answer.etag, sizeof answer.etag);
     strip_quotes(answer.etag);
     return answer;

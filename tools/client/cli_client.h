@@ -29,6 +29,7 @@ struct client_answer {
     char etag[64]; /* Without quotes; empty: none. */
     char content_type[160];
     char expires_at[64];
+    char revision[24]; /* Holdfast-Revision; empty: none. */
     struct buffer body;
 };
 

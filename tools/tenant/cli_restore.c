@@ -36,7 +36,7 @@ static enum cli_exit print_source(struct cli *cli, const struct export_header *h
                  (int)header->name.size, (const char *)header->name.data, ns);
     }
     text_time(header->time_ms, time_text);
-    if (!cli->options->as_json) {
+    if (!cli->options->as_json && header->revision != 0) {
         buffer_append_format(&cli->out, "source: revision %" PRIu64 ", %s\n", header->revision,
                              time_text);
     }
@@ -122,6 +122,9 @@ static enum cli_exit run_restore(struct cli *cli)
             : import_target_check(cli, ns, is_partial(cli->options) ? TARGET_EXISTING : TARGET_ANY,
                                   NULL);
 
+    if (code == CLI_OK && is_partial(cli->options)) {
+        code = import_target_check_idle(cli, ns);
+    }
     if (code == CLI_OK) {
         code = restore_source_open(cli, ns, &file);
     }

@@ -23,6 +23,26 @@ enum cli_exit import_target_check(struct cli *cli, const char *ns, enum import_t
                : CLI_OK;
 }
 
+enum cli_exit import_target_check_idle(struct cli *cli, const char *ns)
+{
+    struct client_request request = importer_request(cli, "GET", ns, "/import");
+    json_t *import;
+    enum cli_exit code = cli_send_for_json(cli, &request, &import, NULL);
+
+    if (code != CLI_OK) {
+        return code == CLI_NOT_FOUND ? CLI_OK : code;
+    }
+    if (strcmp(cli_text_of(import, "status"), "running") == 0) {
+        code =
+            cli_fail(cli, CLI_CONFLICT,
+                     "another import into namespace \"%s\" is running, with its last step at %s: "
+                     "wait for its end, or run holdfast namespace cancel-import %s",
+                     ns, cli_text_of(import, "updated_at"), ns);
+    }
+    json_decref(import);
+    return code;
+}
+
 struct erasures {
     uint64_t since_ms;
     bool is_partial;
@@ -51,7 +71,7 @@ static enum cli_exit find_erasures(struct cli *cli, const char *ns, struct erasu
     json_t *page = NULL;
 
     do {
-        struct client_request request = importer_request(cli, "GET", ns, "/erasures?limit=1000");
+        struct client_request request = importer_request(cli, "GET", ns, "/erasures");
 
         if (page != NULL) {
             cli_add_query(&request, "cursor", cli_text_of(page, "next_cursor"));

@@ -178,7 +178,7 @@ static enum status add_line(struct run *run, struct slice line, struct error *er
 {
     enum status status = STATUS_OK;
 
-    if (run->n_lines == LIMIT_IMPORT_RECORDS || run->batch.size + line.size > LIMIT_ENTRY_BYTES) {
+    if (run->n_lines == LIMIT_IMPORT_RECORDS || run->batch.size + line.size > LIMIT_IMPORT_BYTES) {
         status = send_batch(run, error);
     }
     buffer_append_slice(&run->batch, line);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "base/core/limits.h"
 #include "base/text/percent.h"
 #include "tools/tenant/importer.h"
 
@@ -120,8 +121,8 @@ static enum cli_exit hash_live_events(struct cli *cli, const char *ns, const cha
         enum cli_exit code;
         json_t *page;
 
-        buffer_append_format(&request.path, "/events?order=asc&limit=1000&after_seq=%" PRIu64,
-                             event.seq);
+        buffer_append_format(&request.path, "/events?order=asc&limit=%u&after_seq=%" PRIu64,
+                             LIMIT_PAGE_ROWS, event.seq);
         code = cli_send_for_json(cli, &request, &page, NULL);
         if (code != CLI_OK) {
             return code;

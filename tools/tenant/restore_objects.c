@@ -138,14 +138,17 @@ static enum status compare_record(void *data, const struct import_record *record
 static enum cli_exit read_revision(struct plan *plan)
 {
     struct client_request request = importer_request(plan->cli, "GET", plan->ns, "/items?limit=1");
-    json_t *page;
-    const enum cli_exit code = cli_send_for_json(plan->cli, &request, &page, NULL);
+    struct client_answer answer;
+    const enum cli_exit code = cli_send(plan->cli, &request, &answer);
 
-    if (code == CLI_OK) {
-        plan->revision = (uint64_t)cli_number_of(page, "revision");
-        json_decref(page);
+    if (code != CLI_OK) {
+        return code;
     }
-    return code;
+    client_answer_close(&answer);
+    return cli_archive_parse_number(answer.revision, &plan->revision)
+               ? CLI_OK
+               : cli_fail(plan->cli, CLI_FAILURE,
+                          "the response has no Holdfast-Revision: does a proxy remove it?");
 }
 
 /* The cluster may know when the session was deleted, which is the time to go back before. */
