@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# tools/bench-compare export
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+cli() { "$build/holdfast" -e "$holdfast_endpoints" "$@" >&2; }
+
+# Append the p99 of writes to $work/p99, for one period after the other, while process $1 runs.
+write_beside() {
+    while [ -e "/proc/$1" ]; do write_p99 "$seconds" >>"$work/p99"; done
+}
+
+# The highest anonymous memory of the three nodes, in KiB.
+nodes_kib() { for node in 1 2 3; do anonymous_kib "${pids[$node]}"; done | sort -n | tail -n 1; }
+
+# measure_command NAME COMMAND...: print a row for it. The first row is the usual state.
+measure_command() {
+    local begin command writer took now own=0 nodes=0
+    : >"$work/p99"
+    begin=$(date +%s%N)
+    "${@:2}" >&2 &
+    command=$!
+    write_beside $command &
+    writer=$!
+    while kill -0 $command 2>/dev/null; do
+        now=$(anonymous_kib $command)
+        [ "${now:-0}" -le "$own" ] || own=$now
+        now=$(nodes_kib)
+        [ "$now" -le "$nodes" ] || nodes=$now
+        sleep 0.2
+    done
+    took=$(milliseconds "$begin")
+    wait $command || die "$1 failed"
+    wait $writer || die 'the writer failed'
+    printf '| %s | %.1f s | %s MB | %s MB | %.1f ms | %.1f ms |\n' "$1" "$(awk "BEGIN {print $took / 1000}")" $((own / 1024)) \
+        $((nodes / 1024)) "$(median <"$work/p99")" "$(sort -g "$work/p99" | tail -n 1)"
+}
+
+stat_of() { curl -sf -m 5 "http://127.0.0.1:${api[1]}/v1/namespaces/$1/stats" | sed "s/.*\"$2\":\([0-9]*\).*/\1/"; }
+
+run_export() {
+    local session revision file=$work/big.jsonl.zst
+    local -a holdfast
+    archive="file://$work/archive?shared"
+    start_fresh holdfast
+    holdfast=("$build/holdfast" -e "$holdfast_endpoints")
+    describe_machine
+    cli namespace create big
+    say "writing $sessions sessions"
+    "$build/holdfast-bench" --endpoint "$holdfast_endpoints" --namespace big --workload turns \
+        --sessions "$sessions" --fill --duration 0 --connections 8 >&2
+    cli archive now --timeout 1h
+    end_nodes TERM # What filling took in memory is not the usual amount.
+    start_nodes holdfast
+    printf '\nA namespace with %s sessions, %s events and %s MB; the state has %s MB on disk.\n' "$sessions" \
+        "$(stat_of big events)" $(($(stat_of big bytes) / 1000000)) $(($(stat -c %s "$work/holdfast/n1/state/data.mdb") / 1000000))
+    printf '\n| under %s writes/s of another tenant | time | holdfast | a node | their p99: median of %s s periods | worst period |\n' \
+        "$rate" "$seconds"
+    printf '| --- | --- | --- | --- | --- | --- |\n'
+    write_p99 "$seconds" >/dev/null # Until flushes come as they will.
+    measure_command 'nothing else' sleep $((6 * seconds))
+    measure_command export "${holdfast[@]}" namespace export big "$file"
+
+    session=$("${holdfast[@]}" -n big session list --limit 1 -o json | sed 's/^{"items":\[{"id":"\([^"]*\)".*/\1/')
+    revision=$(curl -sfi -m 5 "http://127.0.0.1:${api[1]}/v1/namespaces/big" | sed -n 's/^Holdfast-Revision: \([0-9]*\).*/\1/p')
+    cli -n big session delete "$session"
+    sleep 12 # The next incremental backup is made.
+    measure_command 'restore of one session' "${holdfast[@]}" namespace restore big "$archive" --to-revision "$revision" \
+        --work-dir "$work" --session "$session" --yes
+
+    measure_command import "${holdfast[@]}" namespace import copy "$file" --work-dir "$work"
+    [ "$(stat_of big bytes)" = "$(stat_of copy bytes)" ] || die 'the copy has another size'
+    printf '\nThe file has %s MB. Memory is the peak of RssAnon.\n' $(($(stat -c %s "$file") / 1000000))
+    end_nodes TERM
+}
