@@ -164,6 +164,7 @@ cluster_tests = \
 	tests/cluster/backup/test_mirror \
 	tests/cluster/backup/test_mirror_roles \
 	tests/cluster/backup/test_mirror_tables \
+	tests/cluster/backup/test_namespace_restore \
 	tests/cluster/backup/test_postgres \
 	tests/cluster/backup/test_snapshot \
 	tests/cluster/nodes/test_bootstrap \
@@ -236,6 +237,7 @@ manual_scripts = \
 	tests/manual/test_manual \
 	tests/manual/test_manual_archive \
 	tests/manual/test_manual_cli \
+	tests/manual/test_manual_export \
 	tests/manual/test_manual_postgres \
 	tests/manual/test_manual_security \
 	tests/manual/test_manual_workers \
