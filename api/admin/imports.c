@@ -1,4 +1,5 @@
-/* Imports: the handlers turn lines of an export into the operations that storage/import executes. */
+/* Imports: the handlers turn lines of an export into the operations that storage/import executes.
+ */
 #include <stdio.h>
 
 #include "api/admin/handlers.h"

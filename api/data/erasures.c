@@ -66,60 +66,33 @@ void erasure_get(struct request *request)
 
 /* --- The list --- */
 
-struct erasure_list {
-    struct page_query query;
-    struct page page;
-    uint64_t forget_after_ms;
-};
-
-static enum status read_list(struct input *input, void *data)
-{
-    struct erasure_list *list = data;
-    struct cursor_filters filters = {0};
-
-    cursor_filters_add(&filters, slice_of_string("erasures"));
-    cursor_filters_add(&filters, input->request->ns);
-    return page_query_unfiltered(input, ORDER_ASC, &filters, &list->query);
-}
-
 static bool add_row(void *data, const struct erasure_row *row)
 {
-    struct erasure_list *list = data;
+    struct page *page = data;
 
-    if (!page_begin_row(&list->page)) {
+    if (!page_begin_row(page)) {
         return false;
     }
-    render_erasure(&list->page.response.body, row, list->forget_after_ms);
-    return page_end_row(&list->page);
+    render_erasure(&page->response.body, row,
+                   archives_forget_after_ms(page->request->thread->node));
+    return page_end_row(page);
 }
 
-static void answer_list(struct request *request, struct view *view, void *data)
+static enum status walk(struct view *view, uint64_t namespace_id, struct page_query *query,
+                        struct page *page)
 {
-    struct erasure_list *list = data;
-    struct namespace_row ns;
-    enum status status;
-
-    if (!page_namespace(request, view, &ns)) {
-        return;
-    }
-    list->forget_after_ms = archives_forget_after_ms(request->thread->node);
-    page_begin(&list->page, &list->query);
-    status = view_erasures(view, ns.id, list->query.order, &list->query.position, add_row, list);
-    if (page_end(&list->page, &list->query, request, view, status)) {
-        page_respond(&list->page, request, view);
-    }
+    return view_erasures(view, namespace_id, query->order, &query->position, add_row, page);
 }
 
 static void run_list(struct request *request, struct view *view)
 {
-    struct erasure_list list = {0};
-    const struct page_list page_list = {.run = run_list,
-                                        .read = read_list,
-                                        .answer = answer_list,
-                                        .query = &list.query,
-                                        .list = &list};
+    static const struct plain_list list = {.run = run_list,
+                                           .name = "erasures",
+                                           .order = ORDER_ASC,
+                                           .is_in_namespace = true,
+                                           .walk = walk};
 
-    page_run_list(request, view, &page_list);
+    page_run_plain(request, view, &list);
 }
 
 void erasures_list(struct request *request)

@@ -257,6 +257,7 @@ static void answer_plain(struct request *request, struct view *view, void *data)
         return;
     }
     page_begin(&plain->page, &plain->query);
+    plain->page.request = request;
     status = plain->list->walk(view, ns.id, &plain->query, &plain->page);
     if (page_end(&plain->page, &plain->query, request, view, status)) {
         page_respond(&plain->page, request, view);

@@ -30,6 +30,7 @@ MUST_USE enum status page_query_unfiltered(struct input *input, enum list_order 
 /* A page under construction, in the body of a response. */
 struct page {
     struct response response;
+    const struct request *request; /* Only in a plain_list. */
     unsigned limit;
     unsigned n_rows;
     size_t row_offset;

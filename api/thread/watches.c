@@ -200,8 +200,8 @@ static enum status tell_of_task(struct watches *watches, struct view *view,
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-static enum status tell_of_change(struct watches *watches, struct view *view,
-                                  uint64_t revision, const struct change *change)
+static enum status tell_of_change(struct watches *watches, struct view *view, uint64_t revision,
+                                  const struct change *change)
 {
     struct watch_news news = {.cause = WATCH_CHANGE, .revision = revision, .change = change};
 

@@ -33,7 +33,7 @@ struct poll {
     struct deadline deadline;
     struct poll_holdings *holdings; /* While it waits. */
     bool has_gone;                  /* Through the log, for a task that was seen. */
-    bool is_orphaned; /* Its namespace was deleted or replaced while it waited. */
+    bool is_orphaned;               /* Its namespace was deleted or replaced while it waited. */
 };
 
 /* Let it wait until there is something, or its time is over; @view has shown nothing. No task

@@ -161,7 +161,8 @@ static void add_row_with_mode(struct table *table, const json_t *row)
 static void print_namespaces(struct cli *cli, const json_t *page)
 {
     static const char *const names[] = {"NAME", "REVISION", "CREATED", "METADATA", NULL};
-    static const char *const with_mode[] = {"NAME", "MODE", "REVISION", "CREATED", "METADATA", NULL};
+    static const char *const with_mode[] = {"NAME",    "MODE",     "REVISION",
+                                            "CREATED", "METADATA", NULL};
     const json_t *rows = json_object_get(page, "items");
 
     for (size_t i = 0; i < json_array_size(rows); i++) {

@@ -294,7 +294,8 @@ static void a_namespace_moves_under_load(void **state)
     stop_clients(f);
     check_writes(f);
     await_last_event(f, &stream);
-    assert_int_equal(check_stream(&stream, last), atomic_load(&f->clients[APPEND_WITH_ID].n_rounds));
+    assert_int_equal(check_stream(&stream, last),
+                     atomic_load(&f->clients[APPEND_WITH_ID].n_rounds));
     f->has_passed = true;
 }
 

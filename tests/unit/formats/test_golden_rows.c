@@ -146,19 +146,21 @@ static void rows_are_as_they_were(void **state)
     (void)state;
     check_namespace_row("namespace_row",
                         (struct namespace_row){TEXT("ns"), 1, 2, 3, TEXT("{}"), .quotas = {0}});
-    check_namespace_row("namespace_row-quotas",
-                        (struct namespace_row){TEXT("ns"), 1, 2, 3, TEXT("{}"), .quotas = {4, 5, 6}});
+    check_namespace_row(
+        "namespace_row-quotas",
+        (struct namespace_row){TEXT("ns"), 1, 2, 3, TEXT("{}"), .quotas = {4, 5, 6}});
     check_namespace_counters("namespace_counters",
                              (struct namespace_counters){1, {2, 3, 4}, 5, 6, 7, .instances = 0});
     check_namespace_counters(
         "namespace_counters-tasks",
         (struct namespace_counters){1, {2, 3, 4}, 5, 6, 7, 8, {9, 10, 11, 12, 13}, 0});
-    check_namespace_row("namespace_row-answers", (struct namespace_row){TEXT("ns"), 1, 2, 3,
-                                                                        TEXT("{}"),
-                                                                        .quotas = {4, 5, 6, 7}});
-    check_namespace_row("namespace_row-imported",
-                        (struct namespace_row){TEXT("ns"), 1, 2, 3, TEXT("{}"), {4, 5, 6, 7},
-                                               NAMESPACE_READ_ONLY, 8, 9});
+    check_namespace_row(
+        "namespace_row-answers",
+        (struct namespace_row){TEXT("ns"), 1, 2, 3, TEXT("{}"), .quotas = {4, 5, 6, 7}});
+    check_namespace_row(
+        "namespace_row-imported",
+        (struct namespace_row){
+            TEXT("ns"), 1, 2, 3, TEXT("{}"), {4, 5, 6, 7}, NAMESPACE_READ_ONLY, 8, 9});
     check_namespace_counters(
         "namespace_counters-answers",
         (struct namespace_counters){1, {2, 3, 4}, 5, 6, 7, 8, {9, 10, 11, 12, 13}, 14});

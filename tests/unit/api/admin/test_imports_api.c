@@ -56,7 +56,8 @@ static void a_bad_beginning_is_refused_with_its_field(void **state)
         {"{\"mode\":\"create\",\"header\":7}", "/header"},
         {"{\"mode\":\"create\",\"header\":" SESSION "}", "/header"},
         {"{\"mode\":\"create\",\"header\":{\"kind\":\"header\",\"format\":2}}", "/header/format"},
-        {"{\"mode\":\"create\",\"header\":{\"kind\":\"header\",\"format\":1,\"namespace\":{\"quotas\""
+        {"{\"mode\":\"create\",\"header\":{\"kind\":\"header\",\"format\":1,\"namespace\":{"
+         "\"quotas\""
          ":{\"max_bytes\":0}}}}",
          "/header/namespace/quotas/max_bytes"},
         {"{\"mode\":\"create\",\"header\":{\"kind\":\"header\",\"format\":1,\"revision\":"
@@ -159,10 +160,10 @@ static enum http_verdict parse_head(const char *request_line, size_t length)
 
 static void only_a_batch_may_have_a_larger_body(void **state)
 {
-    static const char *const others[] = {
-        "POST " SHOP "/import/1/batches/1", "PUT " SHOP "/items/1/batches/1",
-        "PUT " SHOP "/items/import/1/batches/1", "PUT " SHOP "?/import/1/batches/1",
-        "PUT " SHOP "/import"};
+    static const char *const others[] = {"POST " SHOP "/import/1/batches/1",
+                                         "PUT " SHOP "/items/1/batches/1",
+                                         "PUT " SHOP "/items/import/1/batches/1",
+                                         "PUT " SHOP "?/import/1/batches/1", "PUT " SHOP "/import"};
 
     (void)state;
     assert_int_equal(parse_head("PUT " SHOP "/import/1/batches/1", LIMIT_EXPORT_LINE_BYTES),
@@ -212,8 +213,9 @@ static void a_merge_reports_skipped_lines_and_ignores_the_rate(void **state)
     (void)api_expect(f, "PATCH", NS, "", "{\"quotas\":{\"writes_per_s\":1}}", 200, NULL);
     run = import_begin(f, NS, IMPORT_BODY("merge"));
     assert_true(access_is_audited(&f->last->request, &answered));
-    import_send(&run, ITEM("a") ITEM("b"), 200,
-                "\"imported\":1,\"skipped\":1,\"last_skipped\":[{\"line\":2,\"reason\":\"exists\"}]");
+    import_send(
+        &run, ITEM("a") ITEM("b"), 200,
+        "\"imported\":1,\"skipped\":1,\"last_skipped\":[{\"line\":2,\"reason\":\"exists\"}]");
     assert_false(access_is_audited(&f->last->request, &answered));
     for (unsigned i = 0; i < 20; i++) {
         send_sized(&run, 1, 0, 200);

@@ -97,7 +97,8 @@ static void append(struct api_fixture *f, const char *target)
 
 static unsigned long long last_seq(const struct api_fixture *f)
 {
-    return strtoull(strstr(reply_body(f->last), "\"last_seq\":") + strlen("\"last_seq\":"), NULL, 10);
+    return strtoull(strstr(reply_body(f->last), "\"last_seq\":") + strlen("\"last_seq\":"), NULL,
+                    10);
 }
 
 static void other_namespaces_continue_across_jumps(void **state)
@@ -185,8 +186,8 @@ static void no_etag_epoch_cursor_or_position_from_before_is_accepted(void **stat
     (void)api_expect(f, "PUT", NS "/items/b", "", "1", 201, NULL);
     (void)api_expect(f, "PUT", NS "/agents/a/instances/i", "", "{}", 201, "\"epoch\":4,");
     append(f, NS "/sessions/s/events");
-    (void)api_expect(f, "POST", NS "/sessions/s/claim", "", "{\"holder\":\"a/i\",\"holder_epoch\":4}",
-                     200, "\"epoch\":6");
+    (void)api_expect(f, "POST", NS "/sessions/s/claim", "",
+                     "{\"holder\":\"a/i\",\"holder_epoch\":4}", 200, "\"epoch\":6");
     for (unsigned i = 0; i < 2; i++) {
         (void)api_expect(f, "GET", NS "/items?limit=1", "", NULL, 200, NULL);
         before = last_revision(f);
@@ -237,8 +238,8 @@ static void a_merge_shows_in_feeds_and_rewinds_streams(void **state)
 
     append(f, NS "/sessions/s/events");
     append(f, NS "/sessions/s/events");
-    (void)snprintf(lines, sizeof lines, EVENT "{\"kind\":\"session\",\"id\":\"s\",\"replaces\":%llu}",
-                   last_revision(f));
+    (void)snprintf(lines, sizeof lines,
+                   EVENT "{\"kind\":\"session\",\"id\":\"s\",\"replaces\":%llu}", last_revision(f));
     stream = follow(f, NS "/sessions/s/events");
     feed = follow(f, NS "/changes");
 
