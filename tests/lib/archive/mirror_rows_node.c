@@ -115,7 +115,8 @@ static bool take_namespace(struct listing *listing, json_t *row)
     char target[MAX_TARGET];
 
     inside.ns = json_string_value(json_object_get(row, "name"));
-    (void)json_object_del(row, "quotas"); /* The tables do not have them. */
+    (void)json_object_del(row, "quotas"); /* The tables have neither. */
+    (void)json_object_del(row, "mode");
     mirror_rows_put(listing->rows, "namespaces", inside.ns, json_incref(row));
     (void)snprintf(target, sizeof target, "/v1/namespaces/%s/sessions?limit=500", inside.ns);
     if (!list(&inside, target, take_session)) {
