@@ -57,7 +57,7 @@ struct export_field {
     size_t offset;
     uint64_t least;
     uint64_t most;
-    uint64_t otherwise; /* The default of a number or a word. */
+    uint64_t otherwise; /* The default of a number, a word or a boolean. */
     const struct export_text_rule *rule;
     const char *const *words; /* Ends with NULL. */
     const struct export_field *inside;

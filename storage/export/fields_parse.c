@@ -114,7 +114,6 @@ static enum status split(struct export_object *object, struct slice text, struct
     struct jsontext reader;
     struct slice name;
 
-    object->n_members = 0;
     jsontext_begin(&reader, text);
     if (jsontext_peek(&reader) != '{') {
         (void)jsontext_skip(&reader); /* The reader tells what is wrong with it. */
@@ -142,6 +141,7 @@ bool export_object_open(struct export_object *object, struct export_parser *pars
     object->parser = parser;
     object->refusal = refusal;
     object->path[0] = '\0';
+    object->n_members = 0;
     if (text.size > LIMIT_EXPORT_LINE_BYTES) {
         return export_refuse(object, "", "the line is longer than %u bytes",
                              LIMIT_EXPORT_LINE_BYTES);
@@ -159,7 +159,8 @@ bool export_object_enter(struct export_object *object, const struct export_objec
                          const char *name, struct slice value)
 {
     if (value.size == 0 || value.data[0] != '{') {
-        return export_refuse(outer, name, "must be an object");
+        (void)export_refuse(outer, name, "must be an object"); /* Always false. */
+        return false;
     }
     if (!export_object_open(object, outer->parser, value, outer->refusal)) {
         return false;
@@ -358,6 +359,8 @@ static bool set_default(const struct export_object *object, const struct export_
         *(uint64_t *)place = field->otherwise;
     } else if (field->form == FORM_WORD) {
         *(unsigned *)place = (unsigned)field->otherwise;
+    } else if (field->form == FORM_BOOL) {
+        *(bool *)place = field->otherwise != 0;
     } else if (field->form == FORM_DOCUMENT || field->form == FORM_METADATA) {
         *(struct slice *)place = slice_of_string("{}");
     }

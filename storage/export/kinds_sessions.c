@@ -58,7 +58,7 @@ static const struct export_field session_fields[] = {
     FIELD("metadata", FORM_METADATA, session.metadata),
     FIELD("state", FORM_DOCUMENT, session.state, .most = LIMIT_STATE_BYTES),
     FIELD_DURATION("ttl_ms", session.ttl_ms),
-    FIELD("sliding", FORM_BOOL, session.sliding),
+    FIELD("sliding", FORM_BOOL, session.sliding, .otherwise = true),
     FIELD("write_policy", FORM_WORD, session.write_policy, .words = write_policies),
     FIELD_COUNT("revision", session.revision),
     FIELD("updated_revision", FORM_NUMBER, session.updated_revision, .most = INT64_MAX),
