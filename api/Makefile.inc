@@ -231,6 +231,7 @@ unit_tests += \
 	tests/unit/api/activity/test_rate_steps \
 	tests/unit/api/activity/test_recorder \
 	tests/unit/api/admin/test_archives_api \
+	tests/unit/api/admin/test_export_api \
 	tests/unit/api/admin/test_imports_api \
 	tests/unit/api/admin/test_issuers_api \
 	tests/unit/api/admin/test_members_api \
@@ -311,6 +312,7 @@ tests_unit_api_access_test_own_sessions_SOURCES = tests/unit/api/access/test_own
 tests_unit_api_access_test_scope_SOURCES = tests/unit/api/access/test_scope.c $(FAKE_NODE)
 tests_unit_api_activity_test_audit_SOURCES = tests/unit/api/activity/test_audit.c $(FAKE_NODE)
 tests_unit_api_admin_test_archives_api_SOURCES = tests/unit/api/admin/test_archives_api.c $(FAKE_NODE)
+tests_unit_api_admin_test_export_api_SOURCES = tests/unit/api/admin/test_export_api.c $(FAKE_NODE)
 tests_unit_api_admin_test_imports_api_SOURCES = tests/unit/api/admin/test_imports_api.c $(FAKE_NODE) \
 	tests/lib/api/import_requests.c tests/lib/api/import_requests.h
 tests_unit_api_admin_test_issuers_api_SOURCES = tests/unit/api/admin/test_issuers_api.c $(FAKE_NODE)

@@ -220,6 +220,7 @@ unit_tests += \
 	tests/unit/storage/archive/s3/test_s3_refusals \
 	tests/unit/storage/archive/s3/test_sigv4 \
 	tests/unit/storage/archive/s3/test_xml \
+	tests/unit/storage/export/test_export_lines \
 	tests/unit/storage/import/test_import_objects \
 	tests/unit/storage/import/test_import_records \
 	tests/unit/storage/import/test_import_round_trip \

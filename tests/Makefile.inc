@@ -68,6 +68,7 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/storage/event_fixture.c tests/lib/storage/event_fixture.h \
 	tests/lib/storage/execution_fixture.c tests/lib/storage/execution_fixture.h \
 	tests/lib/storage/import_fixture.c tests/lib/storage/import_fixture.h \
+	tests/lib/storage/export_text.c tests/lib/storage/export_text.h \
 	tests/lib/storage/log_model.c tests/lib/storage/log_model.h \
 	tests/lib/storage/state.c tests/lib/storage/state.h \
 	tests/lib/storage/state_work.c tests/lib/storage/state_work.h \
@@ -161,6 +162,7 @@ cluster_tests = \
 	tests/cluster/backup/test_archive \
 	tests/cluster/backup/test_archive_s3 \
 	tests/cluster/backup/test_archive_writers \
+	tests/cluster/backup/test_export \
 	tests/cluster/backup/test_mirror \
 	tests/cluster/backup/test_mirror_roles \
 	tests/cluster/backup/test_mirror_tables \
@@ -191,6 +193,8 @@ tests_cluster_api_test_cut_off_SOURCES = tests/cluster/api/test_cut_off.c $(CLIE
 tests_cluster_api_test_drafts_SOURCES = tests/cluster/api/test_drafts.c $(CLIENT) $(STREAM_CLIENT)
 tests_cluster_api_test_move_SOURCES = tests/cluster/api/test_move.c $(CLIENT) $(STREAM_CLIENT)
 tests_cluster_api_test_users_SOURCES = tests/cluster/api/test_users.c $(CLIENT) $(STREAM_CLIENT)
+tests_cluster_backup_test_export_SOURCES = \
+	tests/cluster/backup/test_export.c tests/lib/archive/mirror_rows_node.c
 tests_cluster_backup_test_mirror_SOURCES = \
 	tests/cluster/backup/test_mirror.c tests/lib/archive/mirror_rows_node.c
 tests_cluster_backup_test_mirror_roles_SOURCES = \
@@ -344,6 +348,7 @@ fuzz_targets = \
 	tests/fuzz/fuzz_cursor \
 	tests/fuzz/fuzz_entry \
 	tests/fuzz/fuzz_event_record \
+	tests/fuzz/fuzz_export \
 	tests/fuzz/fuzz_frame \
 	tests/fuzz/fuzz_http \
 	tests/fuzz/fuzz_image \
@@ -364,6 +369,7 @@ fuzz_targets = \
 EXTRA_PROGRAMS += $(fuzz_targets)
 CLEANFILES += $(fuzz_targets)
 EXTRA_DIST += tests/fuzz/credentials.dict tests/fuzz/input.dict tests/fuzz/jwt.dict tests/fuzz/jwt_keys.dict \
+	tests/fuzz/export.dict tests/fuzz/export.seeds \
 	tests/fuzz/merge.dict tests/fuzz/options.dict tests/fuzz/postgres_url.dict tests/fuzz/run tests/fuzz/s3.dict
 tests_fuzz_fuzz_client_tls_SOURCES = \
 	tests/fuzz/fuzz_client_tls.c tests/lib/base/test_authority.c tests/lib/base/test_authority.h

@@ -144,6 +144,7 @@ unit_tests += \
 	tests/unit/tools/commands/test_cli_status \
 	tests/unit/tools/commands/test_cli_tls \
 	tests/unit/tools/commands/test_cli_token \
+	tests/unit/tools/tenant/test_cli_export \
 	tests/unit/tools/tenant/test_export_file \
 	tests/unit/tools/tenant/test_name_set
 unit_scripts += \

@@ -22,6 +22,7 @@
 #include "tests/lib/api/api_fixture.h"
 #include "tests/lib/api/random_requests.h"
 #include "tests/lib/base/patience.h"
+#include "tests/lib/storage/export_text.h"
 #include "tests/lib/storage/task_fixture.h"
 #include "tests/lib/storage/walked_counters.h"
 
@@ -249,6 +250,16 @@ static void step(struct run *run)
     }
 }
 
+/* Whatever a namespace can hold is exported as lines that parse. */
+static void check_export(struct run *run)
+{
+    struct buffer text = BUFFER_EMPTY;
+
+    export_text_make(run->state, (struct export_options){.name = slice_of_string("default")},
+                     &text);
+    buffer_close(&text);
+}
+
 static void run_seed(struct run *run, uint64_t seed)
 {
     uint64_t before[UINT8_MAX];
@@ -266,6 +277,9 @@ static void run_seed(struct run *run, uint64_t seed)
     count_records(run, before);
     for (unsigned i = 0; i < STEPS; i++) {
         step(run);
+        if (i % (STEPS / 10) == 0) {
+            check_export(run);
+        }
     }
     (void)api_expect(run->f, "GET", "/v1/snapshot", "", NULL, 200, "HOLDFAST");
     empty(run);
