@@ -1,6 +1,6 @@
 # The state, and the archive.
 
-EXTRA_DIST += storage/README.md storage/archive/README.md storage/import/README.md \
+EXTRA_DIST += storage/README.md storage/archive/README.md storage/export/README.md storage/import/README.md \
 	storage/tasks/README.md
 
 libstorage_a_SOURCES = \

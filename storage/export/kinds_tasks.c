@@ -337,6 +337,10 @@ static bool finish_task(const struct export_object *object, struct import_record
 {
     struct task_row *row = &record->task.row;
 
+    if (row->status == TASK_QUEUED && row->attempt == LIMIT_TASK_ATTEMPTS) {
+        return export_refuse(object, "attempt", "must be below %u if the task is queued",
+                             LIMIT_TASK_ATTEMPTS);
+    }
     if (!export_object_has(object, "lane")) {
         row->lane = row->session_id;
     }

@@ -24,6 +24,7 @@ struct run {
     struct buffer session;          /* Its record, which is sent after its events. */
     struct buffer record;
     struct buffer text;
+    bool has_high_seq; /* The numbers of a session may rise past those that a file can hold. */
 };
 
 static void free_state(void)
@@ -98,8 +99,20 @@ static void put(struct run *run, struct buffer *record)
     buffer_clear(record);
 }
 
+static uint64_t highest_seq(const struct import_record *record)
+{
+    if (record->kind == IMPORT_SESSION) {
+        return record->session.last_seq | record->session.next_seq; /* At least the higher one. */
+    }
+    if (record->kind == IMPORT_EVENT) {
+        return record->event.row.seq;
+    }
+    return record->kind == IMPORT_EVENT_ID ? record->event_id.last_seq : 0;
+}
+
 static void take_record(struct run *run, const struct import_record *record)
 {
+    run->has_high_seq = run->has_high_seq || highest_seq(record) > LIMIT_IMPORT_SEQ / 2;
     check_rewritten(record, &run->text);
     if (run->import.id == 0) {
         begin(run, &(struct export_header){.metadata = slice_of_string("{}")});
@@ -117,7 +130,7 @@ static void finish(struct run *run)
     const struct operation end = {.kind = OPERATION_IMPORT_END, .import.id = run->import.id};
 
     put(run, &run->session);
-    if (outcome_is_success(state_operate(state, &end).first.outcome)) {
+    if (outcome_is_success(state_operate(state, &end).first.outcome) && !run->has_high_seq) {
         export_text_make(state, options, &run->text);
     }
     state->now_ms += LATER_MS;
