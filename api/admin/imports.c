@@ -210,9 +210,10 @@ static enum status batch_operation(struct input *input, struct operation *operat
     if (!param_parse_number(input->request->captures[1], &import->batch) || import->batch == 0) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "batch", "batches are numbered from 1");
     }
-    if (input_content(input) != INPUT_JSON_LINES) {
-        return input_refuse(input, PROBLEM_UNSUPPORTED_MEDIA_TYPE, "Content-Type",
-                            "a batch must have the type application/x-ndjson");
+    if (input_content(input) != INPUT_JSON_LINES && input_content(input) != INPUT_BYTES) {
+        return input_refuse(
+            input, PROBLEM_UNSUPPORTED_MEDIA_TYPE, "Content-Type",
+            "a batch must have the type application/x-ndjson or application/octet-stream");
     }
     status = take_lines(input, &records);
     if (status == STATUS_OK && records.size > 0) {

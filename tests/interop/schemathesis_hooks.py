@@ -104,7 +104,7 @@ def create_target(case, query, body):
         target["id"] = send("POST", f"{base}/import", {"header": HEADER, "mode": "merge"})["id"]
         target["n"] = 1
         if case.method == "PUT":
-            case.body = b'{"kind":"item","key":"y","value_text":"1"}'
+            case.body = '{"kind":"item","key":"y","value_text":"1"}'
     elif case.path.endswith("{a}") and case.method == "DELETE":
         target["a"] = "idle"
     return target

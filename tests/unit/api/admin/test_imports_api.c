@@ -110,6 +110,8 @@ static void only_the_last_batch_can_be_repeated_and_no_answer_is_kept(void **sta
                          200, "\"next_batch\":3,\"imported\":2,");
     }
     assert_int_equal(state_count(f->node->state, KEY_IDEMPOTENCY), 0);
+    (void)api_expect(f, "PUT", target, "Content-Type: application/octet-stream\r\n", ITEM("b"), 200,
+                     "\"next_batch\":3,");
     run.next_batch = 1;
     import_send(&run, ITEM("a"), 409, "import-conflict");
     run.next_batch = 4;
