@@ -37,17 +37,28 @@ measure_command() {
 
 stat_of() { curl -sf -m 5 "http://127.0.0.1:${api[1]}/v1/namespaces/$1/stats" | sed "s/.*\"$2\":\([0-9]*\).*/\1/"; }
 
+# An export with sessions of 10 turns: a question of 200 bytes, and an answer of 2 KB.
+print_chats() {
+    "$build/holdfast-bench" --print-text | awk -v sessions="$sessions" '{ text = text $0 } END {
+        print "{\"kind\":\"header\",\"format\":1,\"namespace\":{\"name\":\"big\"}}"
+        for (s = 0; s < sessions; s++) {
+            printf "{\"kind\":\"session\",\"id\":\"s%08d\",\"user_id\":\"u%d\"}\n", s, s / 10
+            for (e = 0; e < 20; e++)
+                printf "{\"kind\":\"event\",\"session_id\":\"s%08d\",\"id\":\"e%d\",\"type\":\"message\",\"data\":\"%s\"}\n",
+                    s, e, substr(text, 1 + int(rand() * (length(text) - 2000)), e % 2 ? 2000 : 200)
+        }
+    }'
+}
+
 run_export() {
-    local session revision file=$work/big.jsonl.zst
+    local session=s00000000 revision file=$work/big.jsonl.zst
     local -a holdfast
     archive="file://$work/archive?shared"
     start_fresh holdfast
     holdfast=("$build/holdfast" -e "$holdfast_endpoints")
     describe_machine
-    cli namespace create big
     say "writing $sessions sessions"
-    "$build/holdfast-bench" --endpoint "$holdfast_endpoints" --namespace big --workload turns \
-        --sessions "$sessions" --fill --duration 0 --connections 8 >&2
+    print_chats | cli namespace import big - --edited --work-dir "$work"
     cli archive now --timeout 1h
     end_nodes TERM # What filling took in memory is not the usual amount.
     start_nodes holdfast
@@ -60,7 +71,6 @@ run_export() {
     measure_command 'nothing else' sleep $((6 * seconds))
     measure_command export "${holdfast[@]}" namespace export big "$file"
 
-    session=$("${holdfast[@]}" -n big session list --limit 1 -o json | sed 's/^{"items":\[{"id":"\([^"]*\)".*/\1/')
     revision=$(curl -sfi -m 5 "http://127.0.0.1:${api[1]}/v1/namespaces/big" | sed -n 's/^Holdfast-Revision: \([0-9]*\).*/\1/p')
     cli -n big session delete "$session"
     sleep 12 # The next incremental backup is made.
