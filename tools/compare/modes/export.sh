@@ -67,7 +67,9 @@ run_export() {
     printf '\n| under %s writes/s of another tenant | time | holdfast | a node | their p99: median of %s s periods | worst period |\n' \
         "$rate" "$seconds"
     printf '| --- | --- | --- | --- | --- | --- |\n'
-    write_p99 "$seconds" >/dev/null # Until flushes come as they will.
+    # A node that has run for a while has filled its log, which it keeps in memory, several times.
+    load_holdfast put 32 40 --rate 2000 --value-size 4K --keys 10000 >/dev/null
+    write_p99 10 >/dev/null
     measure_command 'nothing else' sleep $((6 * seconds))
     measure_command export "${holdfast[@]}" namespace export big "$file"
 
