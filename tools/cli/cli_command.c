@@ -180,6 +180,8 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
                     "accept an export whose end line is wrong or missing"},
     [CLI_WITH_ERASED] = {"with-erased", 0, VALUE_NONE, NULL, SCOPE_LISTED,
                          "continue although data of erased users can come back"},
+    [CLI_FULL_SPEED] = {"full-speed", 0, VALUE_NONE, NULL, SCOPE_LISTED,
+                        "import without pauses for the writes of other tenants"},
 };
 
 const struct cli_command *cli_command_at(const struct cli_command *const *catalog, size_t n)

@@ -108,6 +108,7 @@ enum cli_flag {
     CLI_REPLACE,
     CLI_EDITED,
     CLI_WITH_ERASED,
+    CLI_FULL_SPEED,
     N_CLI_FLAGS
 };
 

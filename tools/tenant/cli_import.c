@@ -77,7 +77,8 @@ const struct cli_command cli_import_commands[] = {
                 "Examples:\n"
                 "  holdfast namespace import shop shop.jsonl.zst\n"
                 "  holdfast namespace import shop repaired.jsonl --replace --edited\n",
-        .flags = CLI_FLAG(REPLACE) | CLI_FLAG(EDITED) | CLI_FLAG(WITH_ERASED) | CLI_FLAG(WORK_DIR),
+        .flags = CLI_FLAG(REPLACE) | CLI_FLAG(EDITED) | CLI_FLAG(WITH_ERASED) |
+                 CLI_FLAG(FULL_SPEED) | CLI_FLAG(WORK_DIR),
         .run = run_import,
     },
     {

@@ -3,14 +3,18 @@
 #include <inttypes.h>
 
 #include "base/core/limits.h"
+#include "base/os/clock.h"
 #include "base/text/percent.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/tenant/interruption.h"
 
-/* The writes of other tenants wait behind a batch. With a quarter of the largest size they wait half
- * as long, and the import is less than a tenth slower. */
+/* The writes of other tenants wait behind a batch. With a quarter of the largest size they wait
+ * half as long, and the import is less than a tenth slower. */
 #define BATCH_LINES (LIMIT_IMPORT_RECORDS / 4)
 #define BATCH_BYTES (LIMIT_IMPORT_BYTES / 4)
+
+#define MS_NS           1000000ull
+#define LONGEST_REST_MS 100u /* A batch that takes longer has waited, as for an election. */
 
 struct run {
     struct importer *importer;
@@ -20,6 +24,7 @@ struct run {
     uint64_t n_batches;
     struct buffer batch;
     size_t n_lines;
+    uint64_t rest_ns;      /* What is left of the last rest. */
     struct buffer session; /* The line that is held back; empty: none. */
     struct buffer rewritten;
 };
@@ -158,9 +163,20 @@ static void count_skipped(struct run *run)
     }
 }
 
+/* Leave the cluster to the other tenants for as long as it was busy with a batch. */
+static void rest(struct run *run, uint64_t busy_ns)
+{
+    if (!cli_given(run->importer->cli->options, CLI_FULL_SPEED)) {
+        run->rest_ns += busy_ns < LONGEST_REST_MS * MS_NS ? busy_ns : LONGEST_REST_MS * MS_NS;
+        clock_sleep_ms(run->rest_ns / MS_NS);
+        run->rest_ns %= MS_NS;
+    }
+}
+
 static enum status send_batch(struct run *run, struct error *error)
 {
     struct client_request request;
+    uint64_t began_ns;
     enum status status = interruption_check(error);
 
     if (status != STATUS_OK || run->n_lines == 0) {
@@ -170,8 +186,10 @@ static enum status send_batch(struct run *run, struct error *error)
     buffer_append_format(&request.path, "/batches/%" PRIu64, ++run->n_batches);
     request.content_type = "application/x-ndjson";
     buffer_append_slice(&request.body, slice_of(run->batch.data, run->batch.size - 1));
+    began_ns = clock_ns();
     status = send_request(run, &request);
     if (status == STATUS_OK) {
+        rest(run, clock_ns() - began_ns);
         count_skipped(run);
     }
     buffer_clear(&run->batch);

@@ -58,7 +58,7 @@ run_export() {
     holdfast=("$build/holdfast" -e "$holdfast_endpoints")
     describe_machine
     say "writing $sessions sessions"
-    print_chats | cli namespace import big - --edited --work-dir "$work"
+    print_chats | cli namespace import big - --edited --full-speed --work-dir "$work"
     cli archive now --timeout 1h
     end_nodes TERM # What filling took in memory is not the usual amount.
     start_nodes holdfast
@@ -80,6 +80,7 @@ run_export() {
         --work-dir "$work" --session "$session" --yes
 
     measure_command import "${holdfast[@]}" namespace import copy "$file" --work-dir "$work"
+    measure_command 'import --full-speed' "${holdfast[@]}" namespace import fast "$file" --work-dir "$work" --full-speed
     [ "$(stat_of big bytes)" = "$(stat_of copy bytes)" ] || die 'the copy has another size'
     printf '\nThe file has %s MB. Memory is the peak of RssAnon.\n' $(($(stat -c %s "$file") / 1000000))
     end_nodes TERM
