@@ -9,6 +9,7 @@ libbase_a_SOURCES = \
 	base/core/check.c base/core/check.h \
 	base/core/error.c base/core/error.h \
 	base/core/heap.c base/core/heap.h \
+	base/core/incident.c base/core/incident.h \
 	base/core/limits.h \
 	base/core/memory.c base/core/memory.h \
 	base/core/mutation.c base/core/mutation.h \

@@ -5,7 +5,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/core/incident.h"
 #include "base/core/shortage.h"
+
+static void report_incident(const char *file, int line, const char *fact)
+{
+    char message[256];
+
+    (void)snprintf(message, sizeof message, "%s:%d: this must hold: %s", file, line, fact);
+    incident_report(INCIDENT_FATAL, "check", message, NULL);
+}
 
 void check_failed(const char *file, int line, const char *fact)
 {
@@ -16,5 +25,6 @@ void check_failed(const char *file, int line, const char *fact)
     if (is_out_of_memory) { /* Some library calls fail for no other reason. */
         shortage_exit("an allocation failed");
     }
+    report_incident(file, line, fact);
     abort();
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/core/check.h"
+#include "base/core/incident.h"
 
 static const char *const texts[] = {
 #define STATUS_TEXT(number, name, text) [STATUS_##name] = (text),
@@ -49,34 +50,68 @@ enum status status_from_errno(int number)
     }
 }
 
-enum status error_set(struct error *error, enum status status, const char *format, ...)
+enum status error_set_list(struct error *error, enum status status, const char *format,
+                           va_list args)
 {
-    va_list args;
-
     if (error == NULL) {
         return status;
     }
     error->status = status;
-    va_start(args, format);
+    incident_redact(error->summary, sizeof error->summary, format, args);
     (void)vsnprintf(error->text, sizeof error->text, format, args); /* Cut is fine. */
+    return status;
+}
+
+enum status error_set(struct error *error, enum status status, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    (void)error_set_list(error, status, format, args); /* It returns @status. */
     va_end(args);
     return status;
 }
 
+static void append_cause(char *text, size_t size, const char *cause)
+{
+    size_t used = strlen(text);
+
+    (void)snprintf(text + used, size - used, ": %s", cause); /* Cut is fine. */
+}
+
 enum status error_prefix(struct error *error, const char *format, ...)
 {
-    char old[ERROR_MAX_TEXT];
-    size_t used;
+    struct error old;
     va_list args;
 
     if (error == NULL) {
         return STATUS_IO;
     }
-    memcpy(old, error->text, sizeof old);
+    old = *error;
     va_start(args, format);
-    (void)vsnprintf(error->text, sizeof error->text, format, args); /* Cut is fine. */
+    (void)error_set_list(error, old.status, format, args); /* The status stays. */
     va_end(args);
-    used = strlen(error->text);
-    (void)snprintf(error->text + used, sizeof error->text - used, ": %s", old);
+    append_cause(error->text, sizeof error->text, old.text);
+    if (error->summary[0] != '\0') {
+        append_cause(error->summary, sizeof error->summary, old.summary);
+    }
     return error->status;
+}
+
+/* The summary is a copy, since the error may be gone when somebody asks for it. */
+static _Thread_local struct {
+    const char *text;
+    char summary[ERROR_MAX_SUMMARY];
+} quoted;
+
+const char *error_quote(const struct error *error)
+{
+    quoted.text = error->text;
+    memcpy(quoted.summary, error->summary, sizeof quoted.summary);
+    return error->text;
+}
+
+const char *error_quoted_summary(const char *text)
+{
+    return text == quoted.text && quoted.summary[0] != '\0' ? quoted.summary : NULL;
 }

@@ -6,6 +6,8 @@
 #ifndef HOLDFAST_BASE_ERROR_H
 #define HOLDFAST_BASE_ERROR_H
 
+#include <stdarg.h>
+
 #define MUST_USE __attribute__((warn_unused_result))
 
 /* One list yields the enum and its texts. Sent: never change or reuse a number. */
@@ -42,11 +44,14 @@ const char *status_text(enum status status);
 /* The status that stands for an errno (positive) value. */
 enum status status_from_errno(int number);
 
-#define ERROR_MAX_TEXT 512
+#define ERROR_MAX_TEXT    512
+#define ERROR_MAX_SUMMARY 256
 
 struct error {
     enum status status;
     char text[ERROR_MAX_TEXT]; /* Ends with NUL; longer text is cut. */
+    /* The text without what may be confidential. Empty unless incidents are observed (incident.h). */
+    char summary[ERROR_MAX_SUMMARY];
 };
 
 /* Write the sentence into @error, which may be NULL, and give back @status.
@@ -54,10 +59,19 @@ struct error {
  * Say what could not be done, to what, and why: "could not open store "x": disk full". */
 enum status error_set(struct error *error, enum status status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+enum status error_set_list(struct error *error, enum status status, const char *format,
+                           va_list args) __attribute__((format(printf, 3, 0)));
 
 /* Put words and ": " in front of what @error says already. Gives back its status, or
  * STATUS_IO if @error is NULL. */
 enum status error_prefix(struct error *error, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* The text of @error, as an argument of log_error() or of error_set() for another error. Unlike
+ * error->text, it lets the summary of the new message include that of @error. */
+const char *error_quote(const struct error *error);
+
+/* The summary of @text, if this thread's last error_quote() returned it; otherwise NULL. */
+const char *error_quoted_summary(const char *text);
 
 #endif

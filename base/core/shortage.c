@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/core/check.h"
+#include "base/core/incident.h"
 
 /* The most that a thread's stack takes, with its guard page. */
 #define STACK_BYTES (9u << 20)
@@ -98,6 +99,7 @@ void shortage_exit(const char *failure)
 {
     struct shortage cause = shortage_of_memory();
 
+    incident_report(INCIDENT_FATAL, "memory", cause.text, NULL);
     if (report != NULL) {
         report(failure, cause.text);
     } else {

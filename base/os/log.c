@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/core/incident.h"
 #include "base/core/shortage.h"
 #include "base/os/clock.h"
 #include "base/text/timestamp.h"
@@ -262,6 +263,9 @@ void log_write(enum log_level level, const char *subject, const char *format, ..
         return;
     }
     va_start(args, format);
+    if (level == LOG_ERROR) {
+        incident_report_line(subject, format, args);
+    }
     (void)vsnprintf(message, sizeof message, format, args); /* Cut is fine. */
     va_end(args);
     tell_of_dropped();

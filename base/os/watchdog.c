@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/core/check.h"
+#include "base/core/incident.h"
 #include "base/core/queue.h"
 #include "base/core/shortage.h"
 #include "base/os/backtrace.h"
@@ -111,6 +112,15 @@ static void exit_later(void)
     _exit(stuck_exit_status);
 }
 
+static void report_incident(const struct watched *watched, const char *backtrace)
+{
+    char message[64];
+
+    (void)snprintf(message, sizeof message, "the %s thread is stuck", watched->name); /* It fits. */
+    incident_report(watched->action == WATCHDOG_EXIT ? INCIDENT_FATAL : INCIDENT_ERROR, "watchdog",
+                    message, backtrace);
+}
+
 /* The backtrace comes first: it starts exit_later(), and logging may block. */
 static void report(const struct watched *watched)
 {
@@ -124,6 +134,7 @@ static void report(const struct watched *watched)
 
     backtrace_of(watched->thread, exits ? exit_later : NULL, message + size,
                  sizeof message - (size_t)size);
+    report_incident(watched, message + size);
     log_write_without_lock(LOG_ERROR, "watchdog", message);
     if (exits) {
         _exit(stuck_exit_status);

@@ -1,0 +1,47 @@
+/* Errors and abnormal exits, for an error tracker (daemon/sentry).
+ *
+ * The text of an incident leaves the machine, so it never contains client data or secrets. Until
+ * an observer is set, these functions have no effect. Any thread; they allocate nothing. */
+#ifndef HOLDFAST_BASE_INCIDENT_H
+#define HOLDFAST_BASE_INCIDENT_H
+
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum incident_kind {
+    INCIDENT_ERROR, /* The process continues. */
+    INCIDENT_FATAL  /* The process is about to exit. Allowed in a signal handler. */
+};
+
+struct incident_observer {
+    /* See incident_redact(). */
+    void (*redact)(char *text, size_t size, const char *format, va_list arguments);
+    /* See incident_report(). */
+    void (*report)(enum incident_kind kind, const char *subject, const char *message,
+                   const char *backtrace);
+};
+
+/* Call it before other threads start. @observer is borrowed until the process ends. */
+void incident_observe(const struct incident_observer *observer);
+bool incident_is_observed(void);
+
+/* Like vsnprintf(), but without the arguments that may be confidential. The text is empty if there
+ * is no observer. The caller can still use @arguments afterwards. */
+void incident_redact(char *text, size_t size, const char *format, va_list arguments);
+
+/* @message is the same for all repeats of one cause. @backtrace may be NULL. All is borrowed. */
+void incident_report(enum incident_kind kind, const char *subject, const char *message,
+                     const char *backtrace);
+
+/* Redact a log line of level error, and report it. */
+void incident_report_line(const char *subject, const char *format, va_list arguments);
+
+/* What the observer did with incidents, for /metrics. */
+enum incident_outcome { INCIDENT_SENT, INCIDENT_DROPPED, INCIDENT_N_OUTCOMES };
+
+void incident_count(enum incident_outcome outcome, uint64_t n);
+uint64_t incident_total(enum incident_outcome outcome);
+
+#endif
