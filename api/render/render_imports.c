@@ -65,6 +65,12 @@ bool render_import_refusal(const struct operation_result *operation, struct resp
         problem_begin(response, PROBLEM_INVALID_FIELD, "%.*s", size, text);
         render_place(operation, response);
         break;
+    case OUTCOME_OLD_CURSOR:
+        problem_begin(
+            response, PROBLEM_INVALID_FIELD,
+            "the namespace was imported since this cursor was given: start again without it");
+        problem_text(response, "field", slice_of_string("/cursor"));
+        break;
     default:
         return false;
     }

@@ -228,7 +228,8 @@ void render_bulk(struct buffer *text, const struct bulk_row *row)
     if (row->next != 0) {
         wire_put_u64(&position, row->next);
         cursor_encode(buffer_slice(&position),
-                      render_bulk_hash(row->agent_id, row->action, row->status), 0, &cursor);
+                      render_bulk_hash(row->agent_id, row->action, row->status),
+                      row->imported_revision, &cursor);
     }
     render_member_number(text, leads[row->action], row->changed);
     render_member_bool(text, ",\"more\":", row->next != 0);

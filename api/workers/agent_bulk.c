@@ -57,13 +57,12 @@ static enum status take_cursor(const struct place *place, struct bulk_operation 
     uint64_t hash = render_bulk_hash(bulk->agent_id, bulk->action, bulk->status);
     struct buffer position = BUFFER_EMPTY;
     enum status status = STATUS_INVALID;
-    uint64_t imported_revision;
 
     if (cursor == NULL) {
         return STATUS_OK;
     }
-    if (json_is_string(cursor) &&
-        cursor_decode(place_string(cursor), hash, &position, &imported_revision) == STATUS_OK) {
+    if (json_is_string(cursor) && cursor_decode(place_string(cursor), hash, &position,
+                                                &bulk->imported_revision) == STATUS_OK) {
         struct wire_reader reader = wire_reader_of(buffer_slice(&position));
 
         bulk->from = wire_get_u64(&reader);

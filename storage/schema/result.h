@@ -43,7 +43,8 @@
     X(30, IMPORT_CONFLICT, 409, "import-conflict") /* text: the detail */                          \
     X(31, ERASED_SINCE, 409, "erased-since") /* number: how many; text: the first ids */           \
     /* number: its line in the batch, 0 for the header; text: a sentence, the field first */       \
-    X(32, INVALID_RECORD, 400, "invalid-field")
+    X(32, INVALID_RECORD, 400, "invalid-field")                                                    \
+    X(33, OLD_CURSOR, 400, "invalid-field")
 
 enum outcome {
 #define OUTCOME_ENUM(number, name, status, problem) OUTCOME_##name = (number),

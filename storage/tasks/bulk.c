@@ -108,10 +108,16 @@ enum status execute_agent_bulk(struct execution *execution, const struct operati
                                struct operation_result *result)
 {
     const struct bulk_operation *given = &operation->bulk;
-    struct bulk_row step = {
-        .agent_id = given->agent_id, .action = given->action, .status = given->status};
+    struct bulk_row step = {.agent_id = given->agent_id,
+                            .action = given->action,
+                            .status = given->status,
+                            .imported_revision = execution->ns.imported_revision};
     enum status status;
 
+    if (given->from != 0 && given->imported_revision != step.imported_revision) {
+        result->outcome = OUTCOME_OLD_CURSOR;
+        return STATUS_OK;
+    }
     if (!find_agent(execution, operation, given->agent_id, result, &status)) {
         return status;
     }

@@ -103,6 +103,8 @@ static void get_agent(struct decoder *decoder, struct operation *operation)
 
 const struct operation_body operation_body_agent = {put_agent, get_agent, NULL};
 
+enum { BULK_HAS_TYPE = 1, BULK_HAS_IMPORT = 2, BULK_FLAGS = 4 };
+
 static void put_bulk(struct buffer *buffer, const struct operation *operation)
 {
     const struct bulk_operation *bulk = &operation->bulk;
@@ -110,10 +112,14 @@ static void put_bulk(struct buffer *buffer, const struct operation *operation)
     wire_put_bytes(buffer, bulk->agent_id);
     wire_put_u8(buffer, (uint8_t)bulk->action);
     wire_put_u8(buffer, (uint8_t)bulk->status);
-    wire_put_u8(buffer, bulk->has_type ? 1 : 0);
+    wire_put_u8(buffer, (uint8_t)((bulk->has_type ? BULK_HAS_TYPE : 0) |
+                                  (bulk->imported_revision != 0 ? BULK_HAS_IMPORT : 0)));
     wire_put_bytes(buffer, bulk->type);
     wire_put_u64(buffer, bulk->max_revision);
     wire_put_u64(buffer, bulk->from);
+    if (bulk->imported_revision != 0) {
+        wire_put_u64(buffer, bulk->imported_revision);
+    }
 }
 
 static bool applies_to(enum bulk_action action, enum task_status status)
@@ -127,16 +133,23 @@ static bool applies_to(enum bulk_action action, enum task_status status)
 static void get_bulk(struct decoder *decoder, struct operation *operation)
 {
     struct bulk_operation *bulk = &operation->bulk;
+    unsigned flags;
 
     bulk->agent_id = get_id(decoder);
     bulk->action = (enum bulk_action)decoder_get_known(decoder, BULK_ACTIONS, "unknown action");
     bulk->status = (enum task_status)decoder_get_known(decoder, TASK_STATUSES, "unknown status");
     decoder_require(decoder, applies_to(bulk->action, bulk->status),
                     "the action does not apply to tasks with this status");
-    bulk->has_type = decoder_get_known(decoder, 2, "unknown flag of an action") == 1;
+    flags = decoder_get_known(decoder, BULK_FLAGS, "unknown flag of an action");
+    bulk->has_type = (flags & BULK_HAS_TYPE) != 0;
     bulk->type = get_optional_label(decoder);
     bulk->max_revision = wire_get_u64(&decoder->reader);
     bulk->from = wire_get_u64(&decoder->reader);
+    bulk->imported_revision = 0;
+    if ((flags & BULK_HAS_IMPORT) != 0) {
+        bulk->imported_revision = wire_get_u64(&decoder->reader);
+        decoder_require(decoder, bulk->imported_revision != 0, "the revision of an import is 0");
+    }
 }
 
 const struct operation_body operation_body_bulk = {put_bulk, get_bulk, NULL};

@@ -95,6 +95,7 @@ struct bulk_operation {
     struct slice type;     /* CANCEL: of the task; else of its error. Empty: those without one. */
     uint64_t max_revision; /* Tasks that changed later are left alone. */
     uint64_t from;         /* The object id at which to continue. */
+    uint64_t imported_revision; /* With @from: what the namespace had when that id was given. */
 };
 
 /* If the task's lane has an unfinished one. Stored in the log: never change or reuse a number. */

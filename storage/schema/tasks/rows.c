@@ -127,6 +127,7 @@ static const struct row_field bulk_row_fields[] = {
     ROW_ENUM(bulk_row, status, TASK_STATUSES),
     ROW_FIELD(bulk_row, changed),
     ROW_FIELD(bulk_row, next),
+    ROW_FIELD_SINCE(2, bulk_row, imported_revision),
 };
 
 DEFINE_ROW_CODEC(agent_row)

@@ -154,7 +154,8 @@ struct bulk_row {
     enum bulk_action action;
     enum task_status status;
     uint64_t changed;
-    uint64_t next; /* The object id at which to continue; 0: no task is left. */
+    uint64_t next;              /* The object id at which to continue; 0: no task is left. */
+    uint64_t imported_revision; /* Of the namespace: an import gives tasks other object ids. */
 };
 
 ROW_CODEC(agent_row);

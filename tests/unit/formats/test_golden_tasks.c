@@ -42,7 +42,8 @@ static void operations_on_agents_and_instances(void **state)
                                             .max_starts_per_minute = 4,
                                             .has_manual = true,
                                             .is_manual = true};
-    const struct bulk_operation bulk = {TEXT("a"), BULK_PURGE, TASK_FAILED, true, TEXT("e"), 5, 6};
+    const struct bulk_operation bulk = {TEXT("a"), BULK_PURGE, TASK_FAILED, true,
+                                        TEXT("e"), 5,          6,           0};
     const struct agent_operation paused = {.id = TEXT("a"), .has_pause = true, .pause_ms = 3};
     const struct instance_operation instance = {TEXT("a"), TEXT("i"),    1,
                                                 2000,      TEXT("ws:h"), TEXT("{\"m\":\"1\"}")};
@@ -62,6 +63,11 @@ static void operations_on_agents_and_instances(void **state)
     check_operation("agent_patch-limited", "ns",
                     (struct operation){OPERATION_AGENT_PATCH, .agent = limited});
     check_operation("agent_bulk", "ns", (struct operation){OPERATION_AGENT_BULK, .bulk = bulk});
+    check_operation("agent_bulk-after_import", "ns",
+                    (struct operation){OPERATION_AGENT_BULK, .bulk = {.agent_id = TEXT("a"),
+                                                                      .status = TASK_FAILED,
+                                                                      .from = 1,
+                                                                      .imported_revision = 2}});
     check_operation("instance_register", "ns",
                     (struct operation){OPERATION_INSTANCE_REGISTER, .instance = instance});
     check_operation("instance_leave", "ns",
@@ -244,7 +250,9 @@ static void rows(void **state)
         (struct task_row){.id = TEXT("t1"), .attempts_bytes = 1, .revision_before_bulk = 2});
     check_attempt_row("attempt_row",
                       (struct attempt_row){1, TEXT("i"), 2, 3, TEXT("error"), TEXT("message")});
-    check_bulk_row("bulk_row", (struct bulk_row){TEXT("a"), BULK_PURGE, TASK_FAILED, 4, 5});
+    check_bulk_row("bulk_row", (struct bulk_row){TEXT("a"), BULK_PURGE, TASK_FAILED, 4, 5, 0});
+    check_bulk_row("bulk_row_after_import",
+                   (struct bulk_row){TEXT("a"), BULK_PURGE, TASK_FAILED, 4, 5, 6});
     check_instance_row("instance_row", (struct instance_row){TEXT("i"), TEXT("a"), 1, 2,
                                                              TEXT("ws:h"), TEXT("{}"), 3, 4});
     check_lease_row("lease_row", (struct lease_row){1, TEXT("a"), TEXT("i"), 2});
@@ -255,8 +263,9 @@ static void rows(void **state)
     check_lane_row("lane_row-advanced", (struct lane_row){1, 2, 3, 4, TEXT("t1"), 5});
     check_retried_row("retried_row", (struct retried_row){1, true});
     check_claimed_row("claimed_row", (struct claimed_row){1});
-    check_schedule_row("schedule_row", (struct schedule_row){TEXT("s"), TEXT("@daily"), TEXT("UTC"),
-                                                             TEXT("task"), true, 1, 2, 3, 4, false});
+    check_schedule_row("schedule_row",
+                       (struct schedule_row){TEXT("s"), TEXT("@daily"), TEXT("UTC"), TEXT("task"),
+                                             true, 1, 2, 3, 4, false});
 }
 
 static void lists_of_results(void **state)

@@ -208,6 +208,36 @@ static void no_etag_epoch_cursor_or_position_from_before_is_accepted(void **stat
     api_refuses(f, "POST", NS "/agents/a/instances/i/poll", "", "{\"epoch\":4}", "not-found", NULL);
 }
 
+#define CANCEL NS "/agents/a/cancel"
+
+/* Cancel a part of many tasks, and write the body that continues to @body. */
+static void begin_to_cancel(struct api_fixture *f, char body[200])
+{
+    char *cursor;
+
+    for (unsigned i = 0; i <= LIMIT_BULK_CHANGED_TASKS; i++) {
+        (void)api_expect(f, "POST", NS "/tasks", "", "{\"tasks\":[{\"agent_id\":\"a\"}]}", 201,
+                         NULL);
+    }
+    (void)api_expect(f, "POST", CANCEL, "", "{\"max_revision\":9000000000000000}", 200, NULL);
+    cursor = api_next_cursor(f);
+    assert_non_null(cursor);
+    (void)snprintf(body, 200, "{\"max_revision\":9000000000000000,\"cursor\":\"%s\"}", cursor);
+    free(cursor);
+}
+
+static void an_action_on_many_tasks_does_not_continue_across_an_import(void **state)
+{
+    struct api_fixture *f = *state;
+    char body[200];
+
+    begin_to_cancel(f, body);
+    import_all(f, NS, IMPORT_BODY("replace"), CONTENTS);
+    api_refuses(f, "POST", CANCEL, "", body, "invalid-field", "/cursor");
+    begin_to_cancel(f, body);
+    (void)api_expect(f, "POST", CANCEL, "", body, 200, "\"cancelled\":1,");
+}
+
 static void no_seq_comes_twice_after_a_replace(void **state)
 {
     struct api_fixture *f = *state;
@@ -262,6 +292,7 @@ int main(void)
         TEST(deleting_a_namespace_ends_its_streams_feeds_and_polls),
         TEST(replacing_a_namespace_ends_its_streams_feeds_and_polls),
         TEST(no_etag_epoch_cursor_or_position_from_before_is_accepted),
+        TEST(an_action_on_many_tasks_does_not_continue_across_an_import),
         TEST(no_seq_comes_twice_after_a_replace),
         TEST(a_merge_shows_in_feeds_and_rewinds_streams),
     };
