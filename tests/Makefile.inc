@@ -144,6 +144,7 @@ cluster_tests = \
 	tests/cluster/api/test_activity \
 	tests/cluster/api/test_api \
 	tests/cluster/api/test_cli_causes \
+	tests/cluster/api/test_check \
 	tests/cluster/api/test_cut_off \
 	tests/cluster/api/test_drafts \
 	tests/cluster/api/test_erasure \

@@ -57,6 +57,8 @@ libtools_a_SOURCES = \
 	tools/bench/bench_turns.c tools/bench/bench_turns.h \
 	tools/bench/bench_work.c tools/bench/bench_work.h \
 	tools/bench/histogram.c tools/bench/histogram.h \
+	tools/check/check_steps.c tools/check/check_steps.h \
+	tools/check/cli_check.c tools/check/cli_check.h \
 	tools/cli/cli_command.c tools/cli/cli_command.h \
 	tools/cli/cli_completion.c tools/cli/cli_completion.h \
 	tools/cli/cli_help.c \
@@ -72,6 +74,7 @@ libtools_a_SOURCES = \
 	tools/client/cli_table.c tools/client/cli_table.h \
 	tools/client/cli_text.c tools/client/cli_text.h \
 	tools/client/endpoint.h \
+	tools/client/interruption.c tools/client/interruption.h \
 	tools/client/node_socket.c tools/client/node_socket.h \
 	tools/client/output_file.c tools/client/output_file.h \
 	tools/commands/cli_access.c tools/commands/cli_access.h \
@@ -102,7 +105,6 @@ libtools_a_SOURCES = \
 	tools/tenant/export_lines.c tools/tenant/export_lines.h \
 	tools/tenant/import_target.c tools/tenant/import_target.h \
 	tools/tenant/importer.c tools/tenant/importer.h \
-	tools/tenant/interruption.c tools/tenant/interruption.h \
 	tools/tenant/live_object.c tools/tenant/live_object.h \
 	tools/tenant/name_set.c tools/tenant/name_set.h \
 	tools/tenant/restore_objects.c tools/tenant/restore_objects.h \

@@ -60,19 +60,19 @@ static void add_field(struct exchange_request *sent, struct name_value *fields, 
     }
 }
 
-/* @answer is written in any case; the caller closes it. */
-static enum attempt attempt_once(struct client *client, const struct client_request *request,
-                                 const char *key, struct exchange_answer *answer,
-                                 struct error *error)
+static unsigned time_left_ms(const struct client *client, uint64_t longest)
 {
-    uint64_t longest = strcmp(request->method, "GET") == 0 ? READ_ATTEMPT_MS : WRITE_ATTEMPT_MS;
     uint64_t now = clock_ms();
     uint64_t left = client->last_ms > now ? client->last_ms - now : 1;
-    struct name_value fields[MAX_FIELDS];
-    struct exchange_request sent = {.method = request->method,
-                                    .fields = fields,
-                                    .timeout_ms = (unsigned)(left < longest ? left : longest),
-                                    .max_body = MAX_BODY_BYTES};
+
+    return (unsigned)(left < longest ? left : longest);
+}
+
+/* Complete @sent, which has its own fields in @fields, and send it to the current node. */
+static enum status send_once(struct client *client, const struct client_request *request,
+                             struct exchange_request *sent, struct name_value *fields,
+                             struct exchange_answer *answer, struct error *error)
+{
     struct buffer url = BUFFER_EMPTY;
     char node[ADDRESS_URL_BYTES];
     enum status status;
@@ -80,24 +80,53 @@ static enum attempt attempt_once(struct client *client, const struct client_requ
     buffer_append_string(&url, address_format_url(current_node(client), node));
     buffer_append_slice(&url, buffer_slice(&request->path));
     buffer_append_byte(&url, '\0');
-    sent.url = (const char *)url.data;
-    add_field(&sent, fields, "User-Agent", "holdfast/" HOLDFAST_VERSION);
-    add_field(&sent, fields, "Authorization",
+    sent->method = request->method;
+    sent->url = (const char *)url.data;
+    sent->fields = fields;
+    sent->max_body = MAX_BODY_BYTES;
+    add_field(sent, fields, "User-Agent", "holdfast/" HOLDFAST_VERSION);
+    add_field(sent, fields, "Authorization",
               authorization_for(client->endpoints, current_node(client)));
-    add_field(&sent, fields, "Content-Type", request->content_type);
-    add_field(&sent, fields, "Idempotency-Key", key);
-    add_field(&sent, fields, "If-Match", request->if_match.data);
-    add_field(&sent, fields, "If-None-Match", request->if_none_match);
+    add_field(sent, fields, "Content-Type", request->content_type);
+    add_field(sent, fields, "If-Match", request->if_match.data);
+    add_field(sent, fields, "If-None-Match", request->if_none_match);
     if (request->content_type != NULL) {
-        sent.body = request->body.size == 0 ? slice_of_string("") : buffer_slice(&request->body);
+        sent->body = request->body.size == 0 ? slice_of_string("") : buffer_slice(&request->body);
     }
-    status = exchange_run(client->exchange, &sent, answer, error);
+    status = exchange_run(client->exchange, sent, answer, error);
     buffer_close(&url);
+    return status;
+}
+
+/* @answer is written in any case; the caller closes it. */
+static enum attempt attempt_once(struct client *client, const struct client_request *request,
+                                 const char *key, struct exchange_answer *answer,
+                                 struct error *error)
+{
+    uint64_t longest = strcmp(request->method, "GET") == 0 ? READ_ATTEMPT_MS : WRITE_ATTEMPT_MS;
+    struct name_value fields[MAX_FIELDS];
+    struct exchange_request sent = {.timeout_ms = time_left_ms(client, longest)};
+    enum status status;
+
+    add_field(&sent, fields, "Idempotency-Key", key);
+    status = send_once(client, request, &sent, fields, answer, error);
     client->n_sent += answer->n_sent;
     if (status == STATUS_OK) {
         return ATTEMPT_ANSWERED;
     }
     return answer->n_sent == 0 ? ATTEMPT_NOT_CONNECTED : ATTEMPT_LOST;
+}
+
+enum status client_stream(struct client *client, const struct client_request *request,
+                          exchange_write_cb take, void *data, struct exchange_answer *answer,
+                          struct error *error)
+{
+    struct name_value fields[MAX_FIELDS];
+    struct exchange_request sent = {
+        .timeout_ms = time_left_ms(client, UINT32_MAX), .write = take, .data = data};
+
+    add_field(&sent, fields, "Accept", "text/event-stream");
+    return send_once(client, request, &sent, fields, answer, error);
 }
 
 /* W/"12" and "12" are 12. */

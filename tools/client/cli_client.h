@@ -7,6 +7,7 @@
 
 #include "base/core/buffer.h"
 #include "base/core/error.h"
+#include "base/net/exchange.h"
 #include "tools/client/cli_problem.h"
 #include "tools/client/endpoint.h"
 
@@ -43,6 +44,12 @@ void client_renew(struct client *client, uint64_t timeout_ms);
  * client_answer_close(); else @error says what happened, and *@answer is untouched. */
 enum cli_exit client_send(struct client *client, const struct client_request *request,
                           struct client_answer *answer, struct error *error);
+
+/* Ask the current node once for an event stream, and pass its bytes to @take until that fails, the
+ * stream ends or the time is over. The results are those of exchange_run(). */
+MUST_USE enum status client_stream(struct client *client, const struct client_request *request,
+                                   exchange_write_cb take, void *data,
+                                   struct exchange_answer *answer, struct error *error);
 
 /* Did the last client_send() reach a node more than once? */
 bool client_sent_again(const struct client *client);

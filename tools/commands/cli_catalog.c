@@ -2,6 +2,7 @@
 
 #include "tools/agents/cli_agent_commands.h"
 #include "tools/backup/cli_backup_commands.h"
+#include "tools/check/cli_check.h"
 #include "tools/cli/cli_completion.h"
 #include "tools/cli/cli_run.h"
 #include "tools/tenant/cli_tenant_commands.h"
@@ -26,15 +27,20 @@ static const struct cli_command version_commands[] = {
 };
 
 const struct cli_command *const cli_catalog[] = {
-    cli_status_commands,       cli_ping_commands,          cli_requests_commands,
-    cli_item_commands,         cli_watch_commands,         cli_session_commands,
-    cli_agent_commands,        cli_agent_bulk_commands,    cli_task_commands,
-    cli_user_commands,         cli_namespace_commands,     cli_export_commands,
-    cli_import_commands,       cli_restore_commands,       cli_token_commands,
-    cli_issuer_commands,       cli_member_list_commands,   cli_member_commands,
-    cli_invite_commands,       cli_leadership_commands,    cli_snapshot_save_commands,
-    cli_snapshot_commands,     cli_archive_commands,       cli_archive_full_commands,
-    cli_archive_prune_commands,cli_archive_copy_commands,  cli_offline_commands,
-    cli_tls_commands,          cli_completion_commands,    version_commands,
-    NULL,
+    cli_status_commands,       cli_ping_commands,
+    cli_check_commands,        cli_requests_commands,
+    cli_item_commands,         cli_watch_commands,
+    cli_session_commands,      cli_agent_commands,
+    cli_agent_bulk_commands,   cli_task_commands,
+    cli_user_commands,         cli_namespace_commands,
+    cli_export_commands,       cli_import_commands,
+    cli_restore_commands,      cli_token_commands,
+    cli_issuer_commands,       cli_member_list_commands,
+    cli_member_commands,       cli_invite_commands,
+    cli_leadership_commands,   cli_snapshot_save_commands,
+    cli_snapshot_commands,     cli_archive_commands,
+    cli_archive_full_commands, cli_archive_prune_commands,
+    cli_archive_copy_commands, cli_offline_commands,
+    cli_tls_commands,          cli_completion_commands,
+    version_commands,          NULL,
 };

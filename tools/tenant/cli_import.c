@@ -1,9 +1,9 @@
 /* holdfast namespace import and cancel-import. */
 #include "tools/backup/cli_archive.h"
+#include "tools/client/interruption.h"
 #include "tools/tenant/cli_tenant_commands.h"
 #include "tools/tenant/import_target.h"
 #include "tools/tenant/importer.h"
-#include "tools/tenant/interruption.h"
 
 static enum cli_exit import_file(struct cli *cli, struct export_file *file)
 {

@@ -4,10 +4,10 @@
 
 #include "base/os/files.h"
 #include "tools/backup/cli_archive.h"
+#include "tools/client/interruption.h"
 #include "tools/tenant/cli_tenant_commands.h"
 #include "tools/tenant/import_target.h"
 #include "tools/tenant/importer.h"
-#include "tools/tenant/interruption.h"
 #include "tools/tenant/restore_objects.h"
 #include "tools/tenant/restore_source.h"
 

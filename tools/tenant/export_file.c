@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 
 #include "base/os/files.h"
-#include "tools/tenant/interruption.h"
+#include "tools/client/interruption.h"
 
 #define COPY_BYTES (64u << 10)
 

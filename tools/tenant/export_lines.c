@@ -12,7 +12,7 @@
 #include "base/core/limits.h"
 #include "base/core/memory.h"
 #include "storage/snapshot/image.h"
-#include "tools/tenant/interruption.h"
+#include "tools/client/interruption.h"
 
 #define PIECE_BYTES     (128u << 10)
 #define SIGNATURE_BYTES 4u

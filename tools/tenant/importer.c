@@ -6,7 +6,7 @@
 #include "base/os/clock.h"
 #include "base/text/percent.h"
 #include "tools/backup/cli_archive.h"
-#include "tools/tenant/interruption.h"
+#include "tools/client/interruption.h"
 
 /* The writes of other tenants wait behind a batch. With a quarter of the largest size they wait
  * half as long, and the import is less than a tenth slower. */

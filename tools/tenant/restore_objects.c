@@ -8,8 +8,8 @@
 #include "base/os/files.h"
 #include "storage/json/document.h"
 #include "tools/backup/cli_archive.h"
+#include "tools/client/interruption.h"
 #include "tools/tenant/importer.h"
-#include "tools/tenant/interruption.h"
 #include "tools/tenant/live_object.h"
 
 struct plan {

@@ -9,7 +9,7 @@
 #include "storage/snapshot/image_file.h"
 #include "storage/snapshot/image_import.h"
 #include "tools/backup/cli_archive.h"
-#include "tools/tenant/interruption.h"
+#include "tools/client/interruption.h"
 
 struct source {
     struct cli *cli;

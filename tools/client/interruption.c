@@ -1,4 +1,4 @@
-#include "tools/tenant/interruption.h"
+#include "tools/client/interruption.h"
 
 #include <signal.h>
 #include <stdatomic.h>
