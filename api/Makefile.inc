@@ -53,6 +53,7 @@ libapi_a_SOURCES = \
 	api/http/problem_pages.c \
 	api/http/request.c api/http/request.h \
 	api/http/response.c api/http/response.h \
+	api/http/traceparent.c api/http/traceparent.h \
 	api/input/conditions.c api/input/conditions.h \
 	api/input/consistency.c api/input/consistency.h \
 	api/input/cursor.c api/input/cursor.h \
@@ -252,6 +253,7 @@ unit_tests += \
 	tests/unit/api/dispatch/test_router \
 	tests/unit/api/http/test_http \
 	tests/unit/api/http/test_problem \
+	tests/unit/api/http/test_traceparent \
 	tests/unit/api/input/test_cursor \
 	tests/unit/api/input/test_invalid_names \
 	tests/unit/api/input/test_params \
@@ -305,7 +307,7 @@ tests_unit_api_access_test_access_SOURCES = tests/unit/api/access/test_access.c 
 tests_unit_api_access_test_cors_SOURCES = tests/unit/api/access/test_cors.c $(FAKE_NODE)
 tests_unit_api_access_test_foreign_pages_SOURCES = tests/unit/api/access/test_foreign_pages.c $(FAKE_NODE)
 tests_unit_api_access_test_token_causes_SOURCES = tests/unit/api/access/test_token_causes.c $(FAKE_NODE)
-tests_unit_api_access_test_token_causes_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=log_write
+tests_unit_api_access_test_token_causes_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=log_write_with_fields
 tests_unit_api_access_test_host_SOURCES = tests/unit/api/access/test_host.c $(FAKE_NODE)
 tests_unit_api_access_test_own_key_SOURCES = tests/unit/api/access/test_own_key.c $(FAKE_NODE)
 tests_unit_api_access_test_own_sessions_SOURCES = tests/unit/api/access/test_own_sessions.c $(FAKE_NODE)

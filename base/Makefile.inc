@@ -35,6 +35,8 @@ libbase_a_SOURCES = \
 	base/os/files.c base/os/files.h \
 	base/os/interposed.c base/os/interposed.h \
 	base/os/log.c base/os/log.h \
+	base/os/log_ecs.c base/os/log_ecs.h \
+	base/os/log_fields.c base/os/log_fields.h \
 	base/os/mailbox.c base/os/mailbox.h \
 	base/os/mounts.c base/os/mounts.h \
 	base/os/saved_text.c base/os/saved_text.h \
@@ -49,6 +51,7 @@ libbase_a_SOURCES = \
 	base/text/cron_field.c \
 	base/text/cron_interval.c \
 	base/text/cron_parser.h \
+	base/text/escape.c base/text/escape.h \
 	base/text/flags.c base/text/flags.h \
 	base/text/grammar.c base/text/grammar.h \
 	base/text/hex.c base/text/hex.h \
@@ -78,6 +81,8 @@ unit_tests += \
 	tests/unit/base/net/test_pem \
 	tests/unit/base/net/test_tls \
 	tests/unit/base/os/test_cron \
+	tests/unit/base/os/test_log_calls \
+	tests/unit/base/os/test_log_ecs \
 	tests/unit/base/os/test_saved_text \
 	tests/unit/base/os/test_usage \
 	tests/unit/base/os/test_zone \

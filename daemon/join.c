@@ -270,17 +270,17 @@ static unsigned try_one(struct join *join, const struct address *member, unsigne
         if (error.status == STATUS_CANCELED) {
             return 0;
         }
-        log_warn("join", "could not ask %s to add this node: %s", text, error.text);
+        log_warn("join", "could not ask {address}%s to add this node: %s", text, error.text);
         return AGAIN_MS;
     }
     if (verdict.status >= 200 && verdict.status < 300) {
-        log_info("join", "%s accepted the request to add this node", text);
+        log_info("join", "{address}%s accepted the request to add this node", text);
         return ACCEPTED_MS;
     }
     if (!is_final(&verdict)) {
         if (strcmp(verdict.detail, join->told) != 0) { /* It is asked twice a second. */
-            log_warn("join", "%s cannot add this node now status=%u: %s", text, verdict.status,
-                     verdict.detail);
+            log_warn("join", "{address}%s cannot add this node now status=%u: %s", text,
+                     verdict.status, verdict.detail);
             memcpy(join->told, verdict.detail, sizeof join->told);
         }
         return AGAIN_MS;

@@ -81,7 +81,7 @@ static void on_bus_error(int number)
 
     (void)number;
     if (pthread_equal(pthread_self(), told_thread)) {
-        log_write_in_handler("holdfastd: " UNREADABLE "\n");
+        log_write_in_handler(LOG_ERROR, UNREADABLE);
         _exit(EXIT_FAILED);
     }
     atomic_store(&is_unreadable, true);
@@ -320,8 +320,8 @@ static int run(const struct options *options, const struct budget *budget, char 
         _exit(EXIT_FAILED); /* Nothing has begun that would have to end. */
     }
     signals_guard_stop(&guard);
-    log_info("daemon", "started version=%s api=%s peer=%s", HOLDFAST_VERSION, options->api_address,
-             options->peer_address);
+    log_info("daemon", "started version=%s api={api_address}%s peer={peer_address}%s",
+             HOLDFAST_VERSION, options->api_address, options->peer_address);
     supervisor_tell(SUPERVISOR_READY); /* With a quorum would be too late: the first node of a
                                           cluster would wait for the others to be started. */
 
@@ -332,7 +332,7 @@ static int run(const struct options *options, const struct budget *budget, char 
     signals_limit_end((unsigned)options->shutdown_delay_s * 1000 + SHUTDOWN_LIMIT_MS);
     supervisor_tell(SUPERVISOR_STOPPING);
     if (options->shutdown_delay_s > 0) {
-        log_info("daemon", "shutting down in %llu s, or with the next signal signal=%d",
+        log_info("daemon", "shutting down in {delay_s}%llu s, or with the next signal signal=%d",
                  (unsigned long long)options->shutdown_delay_s, received);
         node_resign(node);
         if (signals_wait((unsigned)options->shutdown_delay_s, is_over, &process) == 0) {
@@ -370,6 +370,31 @@ static void complain_of_all(const struct options *options)
     }
 }
 
+static void log_warnings(const struct options *options)
+{
+    struct slice warnings = buffer_slice(&options->warnings);
+    struct slice line;
+
+    while (saved_text_next_line(&warnings, &line)) {
+        log_warn("daemon", "%.*s", (int)line.size, (const char *)line.data);
+    }
+}
+
+/* A log collector expects ECS also from a node that does not start. */
+static void report_wrong_settings(const struct options *options, enum options_action action,
+                                  const struct error *error)
+{
+    if (options->log_format != LOG_FORMAT_ECS || action != OPTIONS_RUN) {
+        complain_of_all(options);
+        complain("", slice_of_string(error->text));
+        return;
+    }
+    log_configure(LOG_WARN, LOG_FORMAT_ECS);
+    log_set_node(options->name == NULL ? "" : options->name);
+    log_warnings(options);
+    log_error("daemon", "%s", error->text);
+}
+
 static int check(struct options *options)
 {
     struct error error;
@@ -394,8 +419,6 @@ static int start(struct options *options, char **argv)
 {
     struct error error;
     struct budget budget;
-    struct slice warnings;
-    struct slice line;
     enum status status;
 
     log_configure(options->log_level, options->log_format);
@@ -404,10 +427,7 @@ static int start(struct options *options, char **argv)
     catch_bus_errors();
     budget = resources_prepare();
     status = start_prepare(options, &error);
-    warnings = buffer_slice(&options->warnings);
-    while (saved_text_next_line(&warnings, &line)) {
-        log_warn("daemon", "%.*s", (int)line.size, (const char *)line.data);
-    }
+    log_warnings(options);
     if (status != STATUS_OK) {
         log_error("daemon", "%s", error.text);
         return exit_status_of_error(&error, EXIT_USAGE);
@@ -429,8 +449,7 @@ int main(int argc, char **argv)
 
     files_hold_standard();
     if (options_parse(argc, argv, &options, &action, &error) != STATUS_OK) {
-        complain_of_all(&options);
-        complain("", slice_of_string(error.text));
+        report_wrong_settings(&options, action, &error);
         options_close(&options);
         return EXIT_USAGE;
     }

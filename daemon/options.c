@@ -366,6 +366,32 @@ static enum status parse(int argc, char **argv, struct flags *flags, struct opti
     return status == STATUS_OK ? check_together(options, error) : status;
 }
 
+/* After an error, the caller needs to know how to report it, and what says so may come later than
+ * the mistake. Further errors are ignored here: the first one is reported. */
+static void find_how_to_report(int argc, char **argv, struct options *options,
+                               enum options_action *action)
+{
+    const struct setting *format = setting_find(slice_of_string("log-format"));
+    struct option known[SETTINGS_MAX + 5];
+    char variable[MAX_VARIABLE];
+    const char *text = getenv(variable_of(format->name, variable));
+    int found;
+
+    if (text != NULL && set_without_quotes(format, options, text, NULL) != STATUS_OK) {
+        options->log_format = LOG_FORMAT_AUTO;
+    }
+    list_flags(known);
+    optind = 0;
+    while ((found = getopt_long(argc, argv, ":h", known, NULL)) != -1) {
+        if (found == FLAG_CHECK) {
+            *action = OPTIONS_CHECK;
+        } else if (found > 0 && setting_at((size_t)found - 1) == format &&
+                   setting_set(format, options, optarg, NULL) != STATUS_OK) {
+            options->log_format = LOG_FORMAT_AUTO;
+        }
+    }
+}
+
 enum status options_parse(int argc, char **argv, struct options *options,
                           enum options_action *action, struct error *error)
 {
@@ -374,6 +400,9 @@ enum status options_parse(int argc, char **argv, struct options *options,
 
     for (size_t i = 0; i < SETTINGS_MAX; i++) {
         buffer_close(&flags.values[i]);
+    }
+    if (status != STATUS_OK) {
+        find_how_to_report(argc, argv, options, action);
     }
     return status;
 }

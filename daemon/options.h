@@ -75,7 +75,8 @@ struct options {
 /* Read the settings from the arguments of main(), the environment and the file. The caller ends
  * with options_close(), also after an error, to which the warnings may say more. STATUS_INVALID
  * with what is wrong and where: the flag, the variable, or the file and line. *@action says what
- * the user asked for; with OPTIONS_HELP and OPTIONS_VERSION no other setting is looked at. */
+ * the user asked for; with OPTIONS_HELP and OPTIONS_VERSION no other setting is looked at.
+ * After an error, *@action and the log format are valid, too. */
 MUST_USE enum status options_parse(int argc, char **argv, struct options *options,
                                    enum options_action *action, struct error *error);
 

@@ -49,8 +49,8 @@ static void raise_descriptor_limit(void)
         log_warn("daemon", "could not raise the limit of open files: %s", strerror(errno));
     } else if (limit.rlim_max < FEW_FILES) {
         log_warn("daemon",
-                 "this process may open only %llu files, and each client is one: raise that limit "
-                 "(ulimit -n, LimitNOFILE)",
+                 "this process may open only {limit}%llu files, and each client is one: raise that "
+                 "limit (ulimit -n, LimitNOFILE)",
                  (unsigned long long)limit.rlim_max);
     }
 }
@@ -90,11 +90,12 @@ static void tell_of_budget(uint64_t memory_bytes)
 
     if (memory_bytes < BUDGET_LEAST_BYTES) {
         log_warn("daemon",
-                 "this node can use only %llu MiB of memory, and large requests can need %llu MiB: "
-                 "raise the limit of its container or service, or ulimit -v and ulimit -d",
+                 "this node can use only {memory_mib}%llu MiB of memory, and large requests can "
+                 "need {needed_mib}%llu MiB: raise the limit of its container or service, or "
+                 "ulimit -v and ulimit -d",
                  mib, BUDGET_LEAST_BYTES >> 20);
     } else if (memory_bytes < BUDGET_FULL_BYTES) {
-        log_info("daemon", "queues and buffers are sized for %llu MiB of memory", mib);
+        log_info("daemon", "queues and buffers are sized for {memory_mib}%llu MiB of memory", mib);
     }
 }
 

@@ -149,7 +149,7 @@ static const struct setting settings[] = {
     {"log-level", SETTING_LEVEL, FIELD(log_level), "info", 0, 0, 0, "LEVEL",
      "error, warn, info or debug"},
     {"log-format", SETTING_FORMAT, FIELD(log_format), "auto", 0, 0, 0, "FORMAT",
-     "text, json, or auto: text on a terminal, json elsewhere"},
+     "text, json, ecs (Elastic Common Schema), or auto: text on a terminal, json elsewhere"},
 };
 
 #define N_SETTINGS (sizeof settings / sizeof settings[0])
@@ -353,16 +353,18 @@ static enum status set_switch(bool *place, const char *text, struct error *error
 
 static enum status set_format(enum log_format *place, const char *text, struct error *error)
 {
-    static const char *const names[] = {
-        [LOG_FORMAT_AUTO] = "auto", [LOG_FORMAT_TEXT] = "text", [LOG_FORMAT_JSON] = "json"};
+    static const char *const names[] = {[LOG_FORMAT_AUTO] = "auto",
+                                        [LOG_FORMAT_TEXT] = "text",
+                                        [LOG_FORMAT_JSON] = "json",
+                                        [LOG_FORMAT_ECS] = "ecs"};
 
-    for (int i = LOG_FORMAT_AUTO; i <= LOG_FORMAT_JSON; i++) {
+    for (int i = LOG_FORMAT_AUTO; i <= LOG_FORMAT_ECS; i++) {
         if (strcasecmp(text, names[i]) == 0) {
             *place = (enum log_format)i;
             return STATUS_OK;
         }
     }
-    return error_set(error, STATUS_INVALID, "\"%s\" is not auto, text or json", text);
+    return error_set(error, STATUS_INVALID, "\"%s\" is not auto, text, json or ecs", text);
 }
 
 static enum status set_trimmed(const struct setting *setting, void *place, const char *text,

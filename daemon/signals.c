@@ -103,7 +103,8 @@ int signals_wait(unsigned limit_s, bool (*is_over)(void *data), void *data)
             return number;
         }
         log_info("daemon",
-                 "nothing changes by signal=%d (%s): settings are read when the node starts",
+                 "nothing changes by signal=%d ({signal_name}%s): settings are read when the node "
+                 "starts",
                  number, strsignal(number));
     }
 }
@@ -111,7 +112,7 @@ int signals_wait(unsigned limit_s, bool (*is_over)(void *data), void *data)
 static void on_limit(int number)
 {
     (void)number;
-    log_write_in_handler("holdfastd: a part did not end in time, and was left behind\n");
+    log_write_in_handler(LOG_WARN, "a part did not end in time, and was left behind");
     _exit(EXIT_SUCCESS);
 }
 

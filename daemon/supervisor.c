@@ -65,7 +65,8 @@ void supervisor_tell(const char *state)
     struct error error;
 
     if (name != NULL && name[0] != '\0' && send_to(name, state, &error) != STATUS_OK) {
-        log_warn("daemon", "could not send %s to the socket in NOTIFY_SOCKET, \"%s\": %s", state,
-                 name, error.text);
+        log_warn("daemon",
+                 "could not send {state}%s to the socket in NOTIFY_SOCKET, \"{address}%s\": %s",
+                 state, name, error.text);
     }
 }

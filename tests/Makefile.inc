@@ -23,6 +23,7 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/archive/s3_stub.c tests/lib/archive/s3_stub.h \
 	tests/lib/base/command_line.c tests/lib/base/command_line.h \
 	tests/lib/base/deadline.c tests/lib/base/deadline.h \
+	tests/lib/base/ecs_lines.c tests/lib/base/ecs_lines.h \
 	tests/lib/base/fault.c tests/lib/base/fault.h \
 	tests/lib/base/fstab.c tests/lib/base/fstab.h \
 	tests/lib/base/golden.c tests/lib/base/golden.h \
@@ -173,6 +174,7 @@ cluster_tests = \
 	tests/cluster/nodes/test_bootstrap \
 	tests/cluster/nodes/test_disk \
 	tests/cluster/nodes/test_durability \
+	tests/cluster/nodes/test_ecs_log \
 	tests/cluster/nodes/test_encryption \
 	tests/cluster/nodes/test_feature_level \
 	tests/cluster/nodes/test_invitations \
@@ -232,10 +234,11 @@ interop_programs = \
 interop_scripts = \
 	tests/interop/test_bench_compare \
 	tests/interop/test_generated_clients \
+	tests/interop/test_log_shipper \
 	tests/interop/test_schemathesis \
 	tests/interop/test_stream_libraries \
 	tests/interop/test_tls_clients
-EXTRA_DIST += tests/interop/generated_client.py tests/interop/generated_types.ts \
+EXTRA_DIST += tests/interop/bulk_api.py tests/interop/generated_client.py tests/interop/generated_types.ts \
 	tests/interop/requirements.txt tests/interop/schemathesis.toml tests/interop/schemathesis_hooks.py
 
 manual_scripts = \

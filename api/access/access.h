@@ -47,4 +47,13 @@ bool access_is_audited(const struct request *request, const struct response *res
 void access_audit(const struct request *request, const struct response *response,
                   const char *address);
 
+/* The event.outcome of such a line in the ecs format. */
+static inline struct slice access_outcome(unsigned status)
+{
+    if (status == 504) {
+        return slice_of_string("unknown");
+    }
+    return slice_of_string(status < 400 ? "success" : "failure");
+}
+
 #endif

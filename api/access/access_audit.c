@@ -1,9 +1,11 @@
 /* The lines of the log that say who did what, and who was refused why. */
+#include <arpa/inet.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "api/access/access.h"
 #include "api/access/caller.h"
+#include "api/http/traceparent.h"
 #include "base/os/log.h"
 #include "base/text/percent.h"
 #include "storage/json/jsontext.h"
@@ -70,26 +72,72 @@ static struct slice detail_of(const struct response *response)
     return jsontext_finish(&reader, NULL) == STATUS_OK ? detail : slice_of_string("\"\"");
 }
 
-void access_audit(const struct request *request, const struct response *response,
-                  const char *address)
+/* Empty if the client has no address. */
+static struct slice format_ip(const struct in6_addr *address, char text[INET6_ADDRSTRLEN])
+{
+    bool is_v4 = IN6_IS_ADDR_V4MAPPED(address);
+
+    if (IN6_IS_ADDR_UNSPECIFIED(address) ||
+        inet_ntop(is_v4 ? AF_INET : AF_INET6, address->s6_addr + (is_v4 ? 12 : 0), text,
+                  INET6_ADDRSTRLEN) == NULL) {
+        return slice_of(NULL, 0);
+    }
+    return slice_of_string(text);
+}
+
+static struct slice path_of(const struct request *request)
 {
     const uint8_t *query = memchr(request->target.data, '?', request->target.size);
     size_t size = query == NULL ? request->target.size : (size_t)(query - request->target.data);
-    struct slice detail = is_refusal(response) ? detail_of(response) : slice_of_string("");
-    struct buffer caller = BUFFER_EMPTY;
 
+    return slice_of(request->target.data, size < PATH_BYTES ? size : PATH_BYTES);
+}
+
+static void add_fields(struct log_fields *fields, const struct request *request,
+                       const struct response *response, const char *address)
+{
+    log_fields_add_text(fields, "http.request.id", slice_of_string(request->id));
+    log_fields_add_text(fields, "user.name", slice_of(request->caller, request->caller_size));
+    if (strcmp(address, "-") != 0) {
+        log_fields_add_text(fields, "client.address", slice_of_string(address));
+    }
+    log_fields_add_text(fields, "http.request.method",
+                        slice_of_string(method_name(request->method)));
+    log_fields_add_text(fields, "url.path", path_of(request));
+    log_fields_add_number(fields, "status", response->status);
+    log_fields_add_text(fields, "event.outcome", access_outcome(response->status));
+    log_fields_add_number(fields, "revision", revision_of(response));
+}
+
+void access_audit(const struct request *request, const struct response *response,
+                  const char *address)
+{
+    struct slice path = path_of(request);
+    struct slice detail = is_refusal(response) ? detail_of(response) : slice_of_string("");
+    struct traceparent trace = traceparent_of(request);
+    struct buffer caller = BUFFER_EMPTY;
+    struct buffer decoded = BUFFER_EMPTY;
+    struct log_fields fields = {0};
+    char ip[INET6_ADDRSTRLEN];
+
+    add_fields(&fields, request, response, address);
+    log_fields_add_text(&fields, "client.ip", format_ip(&request->address, ip));
+    if (detail.size > 0 && detail.data[0] == '"') {
+        log_fields_add_text(&fields, "error.message", jsontext_decode(detail, &decoded));
+    }
+    traceparent_add_fields(&trace, &fields);
     /* A user's id may have blanks, which end a word of the line. */
     percent_encode(slice_of(request->caller, request->caller_size), PERCENT_UNRESERVED "/()",
                    &caller);
-    size = size < PATH_BYTES ? size : PATH_BYTES;
-    log_info(
-        "audit",
+    log_write_with_fields(
+        LOG_INFO, "audit", &fields,
         "%s token=%.*s address=%s method=%s path=%.*s status=%u revision=%" PRIu64 "%s%.*s%s%s",
         is_refusal(response) ? "refused a request" : "answered a request",
         caller.size == 0 ? 1 : (int)caller.size, caller.size == 0 ? "-" : (const char *)caller.data,
-        address, method_name(request->method), (int)size, (const char *)request->target.data,
+        address, method_name(request->method), (int)path.size, (const char *)path.data,
         response->status, revision_of(response), detail.size > 0 ? " detail=" : "",
         (int)detail.size, (const char *)detail.data, request->id[0] != '\0' ? " id=" : "",
         request->id);
+    buffer_close(&decoded);
     buffer_close(&caller);
 }

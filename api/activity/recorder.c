@@ -68,6 +68,20 @@ void recorder_append_fields(struct buffer *line, const struct request_record *re
     buffer_append_format(line, " status=%" PRIu64, record->status);
 }
 
+void recorder_add_fields(struct log_fields *fields, const struct request_record *record,
+                         const struct traceparent *trace)
+{
+    static const char *const names[RECORD_TEXTS] = {
+        "http.request.id", "user.name", "http.request.method", "route", "namespace", "event.action",
+        "target",          "detail"};
+
+    for (unsigned i = 0; i < RECORD_TEXTS; i++) {
+        log_fields_add_text(fields, names[i], record->texts[i]);
+    }
+    log_fields_add_number(fields, "status", record->status);
+    traceparent_add_fields(trace, fields);
+}
+
 /* --- Slow requests --- */
 
 static uint64_t clamp(uint64_t value, uint64_t low, uint64_t high)
@@ -91,27 +105,37 @@ static void divide_time(const struct recorder *recorder, const struct request_wa
     waits_ms[WAIT_CLIENT] = waits->client_ms;
 }
 
-static void keep_if_slow(struct recorder *recorder, const struct request_record *record,
-                         uint64_t now_ms)
+static void log_slow(const struct request_record *record, const struct traceparent *trace)
 {
-    const uint64_t *waits_ms = record->waits_ms;
-    struct buffer fields = BUFFER_EMPTY;
+    static const char *const names[RECORD_WAITS] = {"leader_ms", "commit_ms", "execution_ms",
+                                                    "client_ms"};
+    uint64_t duration_ms = request_record_duration_ms(record);
+    struct buffer text = BUFFER_EMPTY;
+    struct log_fields fields = {0};
 
+    recorder_append_fields(&text, record);
+    recorder_add_fields(&fields, record, trace);
+    buffer_append_format(&text, " duration_ms=%" PRIu64, duration_ms);
+    log_fields_add_number(&fields, "duration_ms", duration_ms);
+    for (unsigned i = 0; i < RECORD_WAITS; i++) {
+        buffer_append_format(&text, " %s=%" PRIu64, names[i], record->waits_ms[i]);
+        log_fields_add_number(&fields, names[i], record->waits_ms[i]);
+    }
+    log_write_with_fields(LOG_INFO, "http", &fields, "slow request%.*s", (int)text.size,
+                          (const char *)text.data);
+    buffer_close(&text);
+}
+
+static void keep_if_slow(struct recorder *recorder, const struct request_record *record,
+                         const struct traceparent *trace, uint64_t now_ms)
+{
     if (request_record_duration_ms(record) <= recorder->slow_ms) {
         return;
     }
     activity_keep(recorder->activity, ACTIVITY_SLOW, record);
-    if (!log_limit_allows(&recorder->log_limit, now_ms)) {
-        return;
+    if (log_limit_allows(&recorder->log_limit, now_ms)) {
+        log_slow(record, trace);
     }
-    recorder_append_fields(&fields, record);
-    log_info("http",
-             "slow request%.*s duration_ms=%" PRIu64 " leader_ms=%" PRIu64 " commit_ms=%" PRIu64
-             " execution_ms=%" PRIu64 " client_ms=%" PRIu64,
-             (int)fields.size, (const char *)fields.data, request_record_duration_ms(record),
-             waits_ms[WAIT_LEADER], waits_ms[WAIT_COMMIT], waits_ms[WAIT_EXECUTION],
-             waits_ms[WAIT_CLIENT]);
-    buffer_close(&fields);
 }
 
 void recorder_sent(struct recorder *recorder, struct unsent_record *unsent, uint64_t now_ms)
@@ -124,7 +148,7 @@ void recorder_sent(struct recorder *recorder, struct unsent_record *unsent, uint
     }
     CHECK(request_record_next(&encoded, &record));
     record.waits_ms[WAIT_CLIENT] += now_ms > unsent->answered_ms ? now_ms - unsent->answered_ms : 0;
-    keep_if_slow(recorder, &record, now_ms);
+    keep_if_slow(recorder, &record, &unsent->trace, now_ms);
     buffer_close(&unsent->encoded);
 }
 
@@ -144,19 +168,22 @@ static void check_time(struct recorder *recorder, const struct request *request,
     uint64_t served_ms = (now_ns - request->started_ns) / NS_PER_MS;
     bool is_large = response->body.size > RECORDER_LARGE_BYTES;
     struct request_record record;
+    struct traceparent trace;
 
     if (!is_large && served_ms + request->waits.client_ms <= recorder->slow_ms) {
         return;
     }
     record = recorder_describe(request, response);
+    trace = traceparent_of(request);
     divide_time(recorder, &request->waits, served_ms, record.waits_ms);
     if (!is_large) {
-        keep_if_slow(recorder, &record, now_ns / NS_PER_MS);
+        keep_if_slow(recorder, &record, &trace, now_ns / NS_PER_MS);
         return;
     }
     recorder_sent(recorder, unsent, now_ns / NS_PER_MS);
     request_record_encode(&record, &unsent->encoded);
     unsent->answered_ms = now_ns / NS_PER_MS;
+    unsent->trace = trace;
 }
 
 /* --- Rates --- */

@@ -7,6 +7,7 @@
 
 #include "api/activity/activity.h"
 #include "api/http/request.h"
+#include "api/http/traceparent.h"
 #include "base/os/log.h"
 
 #define RECORDER_SLOW_MS 500U
@@ -29,6 +30,7 @@ struct unsent_record {
     /* Private. */
     struct buffer encoded; /* Empty: there is none. */
     uint64_t answered_ms;
+    struct traceparent trace;
 };
 
 /* Before other threads use @activity. A request is slow if it takes longer than @slow_ms. */
@@ -56,5 +58,8 @@ struct request_record recorder_describe(const struct request *request,
                                         const struct response *response);
 /* Append the texts of @record that are not empty, as " name=value" for a line of the log. */
 void recorder_append_fields(struct buffer *line, const struct request_record *record);
+/* Add the same, and @trace, as fields of the ecs format. They borrow from both. */
+void recorder_add_fields(struct log_fields *fields, const struct request_record *record,
+                         const struct traceparent *trace);
 
 #endif

@@ -35,14 +35,20 @@ static json_t *parse_body(const struct response *response)
     return body->size == 0 ? NULL : json_loadb((const char *)body->data, body->size, 0, NULL);
 }
 
-static void log_and_keep(struct recorder *recorder, const struct request_record *record)
+static void log_and_keep(struct recorder *recorder, const struct request *request,
+                         const struct request_record *record)
 {
-    struct buffer fields = BUFFER_EMPTY;
+    struct traceparent trace = traceparent_of(request);
+    struct buffer text = BUFFER_EMPTY;
+    struct log_fields fields = {0};
 
     activity_keep(recorder->activity, ACTIVITY_AUDITED, record);
-    recorder_append_fields(&fields, record);
-    log_info("audit", "answered a request%.*s", (int)fields.size, (const char *)fields.data);
-    buffer_close(&fields);
+    recorder_append_fields(&text, record);
+    recorder_add_fields(&fields, record, &trace);
+    log_fields_add_text(&fields, "event.outcome", access_outcome((unsigned)record->status));
+    log_write_with_fields(LOG_INFO, "audit", &fields, "answered a request%.*s", (int)text.size,
+                          (const char *)text.data);
+    buffer_close(&text);
 }
 
 static void audit_deletions(struct recorder *recorder, const struct request *request,
@@ -56,7 +62,7 @@ static void audit_deletions(struct recorder *recorder, const struct request *req
         record.texts[RECORD_ACTION] = deletion.action;
         record.texts[RECORD_TARGET] = deletion.target;
         record.texts[RECORD_DETAIL] = deletion.detail;
-        log_and_keep(recorder, &record);
+        log_and_keep(recorder, request, &record);
     }
 }
 
@@ -88,7 +94,7 @@ static void audit_tasks(struct recorder *recorder, const struct request *request
     record.texts[RECORD_ACTION] = slice_of_string(action->action);
     record.texts[RECORD_TARGET] = request->captures[0];
     record.texts[RECORD_DETAIL] = buffer_slice(&detail);
-    log_and_keep(recorder, &record);
+    log_and_keep(recorder, request, &record);
     buffer_close(&detail);
     json_decref(body);
 }

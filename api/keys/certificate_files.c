@@ -100,10 +100,11 @@ static void warn_of_readers(const struct certificate_files *files)
     struct stat facts;
 
     if (stat(files->key_path, &facts) == 0 && (facts.st_mode & S_IRWXO) != 0) {
-        log_warn("tls",
-                 "all users of this machine can read \"%s\", and so pass for this server: run "
-                 "\"chmod o= %s\"",
-                 files->key_path, files->key_path);
+        log_warn(
+            "tls",
+            "all users of this machine can read \"{path}%s\", and so pass for this server: run "
+            "\"chmod o= %s\"",
+            files->key_path, files->key_path);
     }
 }
 
@@ -143,7 +144,7 @@ static enum status look(struct certificate_files *files, struct error *error)
         return status;
     }
     replace(files, &texts, certificate);
-    log_info("tls", "took the certificate in \"%s\"", files->certificate_path);
+    log_info("tls", "took the certificate in \"{path}%s\"", files->certificate_path);
     return STATUS_OK;
 }
 

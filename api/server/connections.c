@@ -201,8 +201,10 @@ static void tell_full(struct connections *connections, bool by_descriptors)
         what = "the limit of open files is too low for more clients: raise it (ulimit -n, "
                "LimitNOFILE)";
     }
-    log_warn("http", "%s; new clients take the place of idle ones, or are refused connections=%u",
-             what, atomic_load_explicit(&shared->open, memory_order_relaxed));
+    log_warn(
+        "http",
+        "{error.message}%s; new clients take the place of idle ones, or are refused connections=%u",
+        what, atomic_load_explicit(&shared->open, memory_order_relaxed));
 }
 
 /* Give @fd the lowest number that is free, which that of a closed connection is. */

@@ -98,8 +98,8 @@ enum status listener_resolve(const char *text, struct listener_addresses *addres
         if ((info->ai_family == AF_INET || info->ai_family == AF_INET6) &&
             !is_known(addresses, info) && !add_address(addresses, info)) {
             log_warn("api",
-                     "\"%s\" has more than %d addresses on this machine, and the node listens only "
-                     "on that many: use 0.0.0.0 or [::] to listen on all",
+                     "\"{address}%s\" has more than {limit}%d addresses on this machine, and the "
+                     "node listens only on that many: use 0.0.0.0 or [::] to listen on all",
                      text, LISTENER_MAX_ADDRESSES);
             break;
         }

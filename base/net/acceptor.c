@@ -27,8 +27,8 @@ static void on_rested(uv_timer_t *rest)
 static void rest(struct acceptor *acceptor, const char *why)
 {
     if (log_limit_allows(&acceptor->limit, uv_now(acceptor->poll.loop))) {
-        log_warn("socket", "could not accept a connection, trying again in %d ms: %s", REST_MS,
-                 why);
+        log_warn("socket", "could not accept a connection, trying again in {delay_ms}%d ms: %s",
+                 REST_MS, why);
     }
     CHECK(uv_poll_stop(&acceptor->poll) == 0);
     CHECK(uv_timer_start(&acceptor->rest, on_rested, REST_MS, 0) == 0);

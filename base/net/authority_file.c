@@ -62,7 +62,7 @@ static void warn_of_readers(const struct authority_file *file)
 {
     if (authority_file_is_exposed(file->path)) {
         log_warn("tls",
-                 "other users of this machine can read \"%s\", and so act as the cluster: "
+                 "other users of this machine can read \"{path}%s\", and so act as the cluster: "
                  "run \"chmod 600 %s\"",
                  file->path, file->path);
     }
@@ -229,7 +229,7 @@ static void give_to_owner(int fd, const char *path)
     }
     if (geteuid() == 0 && stat(directory, &facts) == 0 &&
         fchown(fd, facts.st_uid, facts.st_gid) != 0) {
-        log_warn("tls", "could not give \"%s\" to the owner of its directory: %s", path,
+        log_warn("tls", "could not give \"{path}%s\" to the owner of its directory: %s", path,
                  strerror(errno));
     }
     free(directory);

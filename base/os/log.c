@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdarg.h>
@@ -18,11 +17,11 @@
 #include "base/core/incident.h"
 #include "base/core/shortage.h"
 #include "base/os/clock.h"
+#include "base/os/log_ecs.h"
+#include "base/text/escape.h"
 #include "base/text/timestamp.h"
-#include "base/text/utf8.h"
 
-/* A pipe takes so much at once or not at all. */
-#define MAX_LINE PIPE_BUF
+#define MAX_LINE LOG_LINE_BYTES
 
 static atomic_int threshold = LOG_INFO;
 static atomic_int chosen_format = LOG_FORMAT_AUTO;
@@ -92,12 +91,59 @@ static bool put(const char *line, size_t size)
     return is_written;
 }
 
-void log_write_in_handler(const char *line)
+/* Allowed in a signal handler. */
+static size_t format_ecs(char line[MAX_LINE], enum log_level level, const char *subject,
+                         struct slice message, const struct log_fields *fields)
+{
+    const struct log_ecs_event event = {.wall_ms = clock_wall_ms(),
+                                        .level = level_names[level],
+                                        .node = node_name,
+                                        .subject = subject,
+                                        .message = message,
+                                        .fields = fields};
+
+    return log_ecs_format(&event, line);
+}
+
+/* What was printed to the stream stderr. The caller may hold any lock, and be about to abort(). */
+static ssize_t on_printed(void *cookie, const char *bytes, size_t size)
 {
     int number = errno;
+    const char *end = bytes + size;
+    char line[MAX_LINE];
 
-    (void)write_now(line, strlen(line)); /* There is nobody else to tell. */
+    (void)cookie;
+    while (bytes < end) {
+        const char *feed = memchr(bytes, '\n', (size_t)(end - bytes));
+        struct slice text = slice_of(bytes, (size_t)((feed == NULL ? end : feed) - bytes));
+        bool is_warning = text.size >= 7 && strncasecmp(bytes, "warning", 7) == 0;
+
+        if (text.size > 0 && !write_now(line, format_ecs(line, is_warning ? LOG_WARN : LOG_ERROR,
+                                                         "stderr", text, NULL))) {
+            atomic_fetch_add(&dropped, 1);
+        }
+        bytes = feed == NULL ? end : feed + 1;
+    }
     errno = number;
+    return (ssize_t)size;
+}
+
+/* CHECK, the assertions of libraries and some warnings of libpq bypass the log. In glibc, stderr is
+ * a variable that a program may set. */
+static void wrap_stderr(void)
+{
+    static char buffer[MAX_LINE];
+    static FILE *stream;
+
+    if (stream != NULL) {
+        return;
+    }
+    stream = fopencookie(NULL, "w", (cookie_io_functions_t){.write = on_printed});
+    if (stream == NULL) {
+        shortage_exit("an allocation failed");
+    }
+    (void)setvbuf(stream, buffer, _IOLBF, sizeof buffer); /* It fails only for a wrong mode. */
+    stderr = stream;
 }
 
 static void log_shortage(const char *failure, const char *cause)
@@ -114,6 +160,9 @@ void log_configure(enum log_level level, enum log_format format)
     }
     threshold = (int)level;
     chosen_format = (int)format;
+    if (format == LOG_FORMAT_ECS) {
+        wrap_stderr();
+    }
 }
 
 enum status log_level_parse(const char *text, enum log_level *level)
@@ -159,20 +208,7 @@ static size_t append_escaped(char *line, size_t used, const char *text)
     struct slice rest = slice_of_string(text);
 
     while (rest.size > 0 && used < MAX_LINE - 16) {
-        uint32_t c = 0;
-        size_t size = utf8_decode(rest, &c);
-
-        if (size == 0) {
-            used = append(line, used, "\\ufffd");
-            size = 1;
-        } else if (c < 0x20 || (c >= 0x7f && c < 0xa0)) {
-            used += (size_t)snprintf(line + used, 7, "\\u%04x", c);
-        } else {
-            used = append(line, used, c == '"' || c == '\\' ? "\\" : "");
-            memcpy(line + used, rest.data, size);
-            used += size;
-        }
-        rest = slice_from(rest, size);
+        used += escape_next(&rest, line + used);
     }
     return used;
 }
@@ -216,11 +252,14 @@ static size_t format_text(char *line, const char *when, const char *level, const
 }
 
 static size_t format_line(char line[MAX_LINE], enum log_level level, const char *subject,
-                          const char *message)
+                          const char *message, const struct log_fields *fields)
 {
     char when[TIMESTAMP_BYTES];
     size_t used;
 
+    if (chosen_format == LOG_FORMAT_ECS) {
+        return format_ecs(line, level, subject, slice_of_string(message), fields);
+    }
     timestamp_format(clock_wall_ms(), when);
     if (chosen_format == LOG_FORMAT_TEXT) {
         used = format_text(line, when, level_names[level], subject, message);
@@ -231,56 +270,106 @@ static size_t format_line(char line[MAX_LINE], enum log_level level, const char 
     return used;
 }
 
-static bool write_message(enum log_level level, const char *subject, const char *message)
+static bool write_message(enum log_level level, const char *subject, const char *message,
+                          const struct log_fields *fields)
 {
     char line[MAX_LINE];
 
-    return put(line, format_line(line, level, subject, message));
+    return put(line, format_line(line, level, subject, message, fields));
+}
+
+static bool write_dropped(unsigned count)
+{
+    struct log_fields fields = {0};
+    char message[128];
+
+    (void)snprintf(message, sizeof message,
+                   "lines are missing here, as nobody read standard error count=%u", count);
+    log_fields_add_number(&fields, "count", count);
+    return write_message(LOG_WARN, "log", message, &fields);
 }
 
 /* The place where lines are missing is marked once there is room again. */
 static void tell_of_dropped(void)
 {
     unsigned count = atomic_exchange(&dropped, 0);
-    char message[128];
 
-    if (count == 0) {
-        return;
-    }
-    (void)snprintf(message, sizeof message,
-                   "lines are missing here, as nobody read standard error count=%u", count);
-    if (!write_message(LOG_WARN, "log", message)) {
+    if (count > 0 && !write_dropped(count)) {
         atomic_fetch_add(&dropped, count);
+    }
+}
+
+static void write_formatted(enum log_level level, const char *subject,
+                            const struct log_fields *fields, const char *format, va_list args)
+{
+    char message[MAX_LINE];
+
+    if (level == LOG_ERROR) {
+        incident_report_line(subject, format, args);
+    }
+    (void)vsnprintf(message, sizeof message, format, args); /* Cut is fine. */
+    tell_of_dropped();
+    if (!write_message(level, subject, message, fields)) {
+        atomic_fetch_add(&dropped, 1);
     }
 }
 
 void log_write(enum log_level level, const char *subject, const char *format, ...)
 {
-    char message[MAX_LINE];
+    char plain[LOG_FORMAT_BYTES];
+    struct log_fields fields;
     va_list args;
 
     if (!log_enabled(level)) {
         return;
     }
     va_start(args, format);
-    if (level == LOG_ERROR) {
-        incident_report_line(subject, format, args);
+    fields.n = 0;
+    if (chosen_format == LOG_FORMAT_ECS) {
+        log_fields_add_formatted(&fields, format, args);
     }
-    (void)vsnprintf(message, sizeof message, format, args); /* Cut is fine. */
+    write_formatted(level, subject, &fields, log_fields_plain_format(format, plain), args);
     va_end(args);
-    tell_of_dropped();
-    if (!write_message(level, subject, message)) {
+}
+
+void log_write_with_fields(enum log_level level, const char *subject,
+                           const struct log_fields *fields, const char *format, ...)
+{
+    va_list args;
+
+    if (!log_enabled(level)) {
+        return;
+    }
+    va_start(args, format);
+    write_formatted(level, subject, fields, format, args);
+    va_end(args);
+}
+
+void log_write_without_lock(enum log_level level, const char *subject,
+                            const struct log_fields *fields, const char *message)
+{
+    char line[MAX_LINE];
+
+    if (log_enabled(level) &&
+        !write_now(line, format_line(line, level, subject, message, fields))) {
         atomic_fetch_add(&dropped, 1);
     }
 }
 
-void log_write_without_lock(enum log_level level, const char *subject, const char *message)
+void log_write_in_handler(enum log_level level, const char *message)
 {
+    int number = errno;
     char line[MAX_LINE];
+    size_t used;
 
-    if (log_enabled(level) && !write_now(line, format_line(line, level, subject, message))) {
-        atomic_fetch_add(&dropped, 1);
+    if (chosen_format == LOG_FORMAT_ECS) {
+        used = format_ecs(line, level, "daemon", slice_of_string(message), NULL);
+    } else {
+        used = append(line, append(line, 0, "holdfastd: "), message);
+        line[used++] = '\n';
     }
+    (void)write_now(line, used); /* There is nobody else to tell. */
+    errno = number;
 }
 
 bool log_limit_allows(struct log_limit *limit, uint64_t now_ms)

@@ -12,10 +12,12 @@
 #include "base/core/error.h"
 
 enum log_level { LOG_ERROR, LOG_WARN, LOG_INFO, LOG_DEBUG };
-enum log_format { LOG_FORMAT_AUTO, LOG_FORMAT_TEXT, LOG_FORMAT_JSON };
+enum log_format { LOG_FORMAT_AUTO, LOG_FORMAT_TEXT, LOG_FORMAT_JSON, LOG_FORMAT_ECS };
+
+struct log_fields; /* log_fields.h */
 
 /* Before other threads start. The default is LOG_INFO and LOG_FORMAT_AUTO. From now on, running out
- * of memory is logged, too. */
+ * of memory is logged, too. With LOG_FORMAT_ECS, so is each line that is printed to stderr. */
 void log_configure(enum log_level level, enum log_format format);
 
 /* "error", "warn" or "warning", "info", "debug", in any letter case. STATUS_INVALID for anything
@@ -28,15 +30,23 @@ void log_set_node(const char *name);
 bool log_enabled(enum log_level level);
 
 /* One line. @subject is the room or module ("raft", "store", "http"). The message is a short
- * sentence in lower case without a full stop; facts go into it as name=value. */
+ * sentence in lower case without a full stop; facts go into it as name=value. log_fields.h says how
+ * they become fields of the ecs format. */
 void log_write(enum log_level level, const char *subject, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* The same when another thread may be stuck with any lock. It may wait for a full pipe. */
-void log_write_without_lock(enum log_level level, const char *subject, const char *message);
+/* The same with these @fields in the ecs format, instead of those that @format names. */
+void log_write_with_fields(enum log_level level, const char *subject,
+                           const struct log_fields *fields, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
 
-/* A whole line as it is, from a signal handler. */
-void log_write_in_handler(const char *line);
+/* The same when another thread may be stuck with any lock. It may wait for a full pipe. @fields may
+ * be NULL. */
+void log_write_without_lock(enum log_level level, const char *subject,
+                            const struct log_fields *fields, const char *message);
+
+/* From a signal handler, at any level. It is plain text, except in the ecs format. */
+void log_write_in_handler(enum log_level level, const char *message);
 
 #define log_error(...) log_write(LOG_ERROR, __VA_ARGS__)
 #define log_warn(...)  log_write(LOG_WARN, __VA_ARGS__)

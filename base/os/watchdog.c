@@ -19,6 +19,7 @@
 #include "base/os/backtrace.h"
 #include "base/os/clock.h"
 #include "base/os/log.h"
+#include "base/os/log_fields.h"
 #include "base/os/thread.h"
 
 #define SECOND_NS 1000000000ull
@@ -125,6 +126,7 @@ static void report_incident(const struct watched *watched, const char *backtrace
 static void report(const struct watched *watched)
 {
     bool exits = watched->action == WATCHDOG_EXIT;
+    struct log_fields fields = {0};
     char message[MESSAGE_BYTES];
     int size = snprintf(message, sizeof message,
                         "the %s thread is stuck: it has used %u s of processor time without "
@@ -135,7 +137,9 @@ static void report(const struct watched *watched)
     backtrace_of(watched->thread, exits ? exit_later : NULL, message + size,
                  sizeof message - (size_t)size);
     report_incident(watched, message + size);
-    log_write_without_lock(LOG_ERROR, "watchdog", message);
+    log_fields_add_text(&fields, "thread", slice_of_string(watched->name));
+    log_fields_add_text(&fields, "error.stack_trace", slice_of_string(message + size));
+    log_write_without_lock(LOG_ERROR, "watchdog", &fields, message);
     if (exits) {
         _exit(stuck_exit_status);
     }
@@ -159,7 +163,7 @@ static void sample(struct watched *watched)
         report(watched);
     } else if (was_stuck && !is_stuck(watched)) {
         atomic_fetch_sub(&n_stuck, 1);
-        log_write_without_lock(LOG_INFO, "watchdog", "the stuck thread continues");
+        log_write_without_lock(LOG_INFO, "watchdog", NULL, "the stuck thread continues");
     }
 }
 

@@ -82,7 +82,7 @@ static void watch_checkpoint(struct agreement *agreement)
     }
     if (log_reminder_is_due(&agreement->checkpoint_reminder, is_stuck, agreement->now_ms)) {
         log_warn("raft",
-                 "a log checkpoint has been pending for %" PRIu64
+                 "a log checkpoint has been pending for {pending_s}%" PRIu64
                  " seconds, and the log grows until it is written: check the disk",
                  view->checkpoint_ms / 1000);
     }

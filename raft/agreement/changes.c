@@ -183,7 +183,7 @@ static void replace_lost(struct changes *changes, const struct member_change *ch
         !membership_loses_vote(changes->options.table, lost->id)) {
         operations[1].member.wanted = MEMBER_VOTER;
     }
-    log_warn("cluster", "replacing a lost member by an empty node name=%s", lost->name);
+    log_warn("cluster", "replacing a lost member by an empty node name={member}%s", lost->name);
     changes_propose(changes, operations, 2);
 }
 
@@ -213,7 +213,7 @@ void changes_carry_out(struct changes *changes, const struct member_change *chan
         return;
     }
     changes_operation_of(changes, change, judgement->id, &operation);
-    log_info("cluster", "proposing to %s member=%s", kind_text(change->kind), change->name);
+    log_info("cluster", "proposing to {change}%s member=%s", kind_text(change->kind), change->name);
     changes_propose(changes, &operation, 1);
 }
 

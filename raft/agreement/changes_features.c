@@ -35,8 +35,8 @@ static bool is_delayed(struct changes *changes, unsigned level)
     if (changes->awaited_level != level) {
         changes->awaited_level = level;
         log_info("cluster",
-                 "all members know feature level %u; the cluster will use it when they have known "
-                 "it for %" PRIu64 " s",
+                 "all members know feature level {feature_level}%u; the cluster will use it when "
+                 "they have known it for {delay_s}%" PRIu64 " s",
                  level, delay_ms / 1000);
     }
     return true;
@@ -62,7 +62,9 @@ void changes_raise_level(struct changes *changes)
     if (level == 0 || is_delayed(changes, level)) {
         return;
     }
-    log_info("cluster", "raising the cluster to feature level %u, which all members know", level);
+    log_info("cluster",
+             "raising the cluster to feature level {feature_level}%u, which all members know",
+             level);
     changes->raised_level = level;
     operation.feature_level = (uint8_t)level;
     changes_propose(changes, &operation, 1);

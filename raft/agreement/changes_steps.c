@@ -69,7 +69,7 @@ static void take_step(struct changes *changes, const struct membership_step *ste
     }
     end_quiet(changes);
     if (status == STATUS_OK) {
-        log_info("cluster", "a member %s member=%s index=%" PRIu64, step_text(step),
+        log_info("cluster", "a member {change}%s member=%s index=%" PRIu64, step_text(step),
                  MEMBER_NAME(step->id), changes->options.view->last_index + 1);
     } else if (log_limit_allows(&changes->log, changes->now_ms)) {
         log_warn("cluster", "could not change the configuration of the cluster member=%s: %s",
@@ -127,8 +127,8 @@ static void replace_dead(struct changes *changes)
                               &dead, &successor)) {
         return;
     }
-    log_warn("cluster", "replacing a dead voter by a standby dead=%s standby=%s", MEMBER_NAME(dead),
-             MEMBER_NAME(successor));
+    log_warn("cluster", "replacing a dead voter by a standby dead={member}%s standby=%s",
+             MEMBER_NAME(dead), MEMBER_NAME(successor));
     if (membership_feature_level(changes->options.table) >= REPLACED_FEATURE_LEVEL) {
         demotion.wanted = MEMBER_AUTO; /* See makes_place() in membership.c. */
         demotion.is_forced = true;

@@ -72,7 +72,7 @@ static void note_missing_segment(struct disk *disk)
                     SEGMENT_BYTES >> 20,
                     why == 0 ? "its directory takes no new files" : strerror(why)); /* Kept. */
     if (log_reminder_is_due(&disk->reminder, true, uv_now(disk->options.loop))) {
-        log_warn("raft", "%s; trying again", disk->trouble.text);
+        log_warn("raft", "{error.message}%s; trying again", disk->trouble.text);
     }
 }
 

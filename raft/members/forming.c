@@ -189,8 +189,8 @@ bool forming_asked(struct forming *forming, const struct frame_hello *hello,
         return false;
     }
     if (reply.type == FRAME_REFUSED && log_limit_allows(&forming->limit, now_ms(forming))) {
-        log_warn("cluster", "refused to form a cluster with node=%.*s: %s", (int)hello->name.size,
-                 (const char *)hello->name.data, text.text);
+        log_warn("cluster", "refused to form a cluster with node={member}%.*s: %s",
+                 (int)hello->name.size, (const char *)hello->name.data, text.text);
     }
     return channel_send(channel, &reply) == STATUS_OK;
 }
@@ -207,8 +207,8 @@ static void tell_who_is_missing(struct forming *forming)
     forming->tell_at_ms = now_ms(forming) + TELL_MS;
     bootstrap_describe(forming->bootstrap, &missing);
     if (missing.size > 0 && coordinates(forming)) {
-        log_info("cluster", "waiting for these nodes to form the cluster: %.*s", (int)missing.size,
-                 (const char *)missing.data);
+        log_info("cluster", "waiting for these nodes to form the cluster: {missing}%.*s",
+                 (int)missing.size, (const char *)missing.data);
     } else {
         log_info("cluster",
                  "waiting for the first node of the initial cluster to form the cluster");
@@ -224,7 +224,7 @@ static bool end_if_formed(struct forming *forming)
     }
     if (forming->formed_at_ms == 0) {
         forming->formed_at_ms = now_ms(forming);
-        log_info("cluster", "formed cluster=%s id=%016llx members=%u",
+        log_info("cluster", "formed cluster=%s id={cluster_id}%016llx members=%u",
                  forming_identity(forming)->cluster_id,
                  (unsigned long long)forming_identity(forming)->id,
                  forming_identity(forming)->n_members);

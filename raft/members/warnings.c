@@ -357,13 +357,15 @@ static void tell_end(const struct node_status *status, enum warning_kind kind, u
             continue;
         }
         if (kind == WARNING_DISK) {
-            log_info("cluster", "%s has enough free disk space again", MEMBER_NAME(id));
+            log_info("cluster", "{member}%s has enough free disk space again", MEMBER_NAME(id));
         } else if (kind == WARNING_FALLS_BEHIND) {
-            log_info("cluster", "%s does not fall further behind any more", MEMBER_NAME(id));
+            log_info("cluster", "{member}%s does not fall further behind any more",
+                     MEMBER_NAME(id));
         } else if (kind == WARNING_PLAIN) {
-            log_info("cluster", "%s is not reached without encryption any more", MEMBER_NAME(id));
+            log_info("cluster", "{member}%s is not reached without encryption any more",
+                     MEMBER_NAME(id));
         } else {
-            log_info("cluster", "%s is %s again", MEMBER_NAME(id),
+            log_info("cluster", "{member}%s is %s again", MEMBER_NAME(id),
                      kind == WARNING_SILENT ? "heard" : "reached");
         }
     }

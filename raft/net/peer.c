@@ -80,7 +80,8 @@ static void on_frame_in(void *data, struct channel *channel, const struct frame 
 
     (void)channel;
     if (!is_control(frame->type)) {
-        log_warn("peer", "closed a connection after an unexpected frame peer=%s type=%d",
+        log_warn("peer",
+                 "closed a connection after an unexpected frame peer=%s type={frame_type}%d",
                  MEMBER_NAME(member->id), (int)frame->type);
         drop_in(member);
         return;

@@ -48,7 +48,7 @@ static void refuse(struct guest *guest, const struct error *why)
     if (why->status != STATUS_BUSY &&
         log_limit_allows(&peers->refused_limit, uv_now(peers->loop))) {
         channel_describe(guest->channel, address);
-        log_warn("peer", "refused a connection from=%s: %s", address, why->text);
+        log_warn("peer", "refused a connection from={source.address}%s: %s", address, why->text);
     }
     frame.refused.status = why->status;
     frame.refused.reason = slice_of_string(why->text);
@@ -209,8 +209,8 @@ static void on_broken_guest(void *data, struct channel *channel, const struct er
 
     if (guest->deadline_ms != 0 && log_limit_allows(&peers->refused_limit, uv_now(peers->loop))) {
         channel_describe(channel, address);
-        log_debug("peer", "a connection ended before its handshake from=%s: %s", address,
-                  error->text);
+        log_debug("peer", "a connection ended before its handshake from={source.address}%s: %s",
+                  address, error->text);
     }
     drop_guest(guest, false);
 }
@@ -335,7 +335,8 @@ static void make_room(struct peers *peers)
     if (log_limit_allows(&peers->refused_limit, uv_now(peers->loop))) {
         channel_describe(guest->channel, address);
         log_warn("peer",
-                 "ended a connection without a handshake, as there are too many of them from=%s",
+                 "ended a connection without a handshake, as there are too many of them "
+                 "from={source.address}%s",
                  address);
     }
     drop_guest(guest, false);

@@ -39,7 +39,7 @@ struct presence *presence_open(const char *const paths[])
         int fd = open(paths[i], O_PATH | O_CLOEXEC);
 
         if (fd < 0) {
-            log_warn("node", "could not watch \"%s\": %s", paths[i], strerror(errno));
+            log_warn("node", "could not watch \"{path}%s\": %s", paths[i], strerror(errno));
             continue;
         }
         opened->files[opened->n++] = (struct watched){

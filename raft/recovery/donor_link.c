@@ -111,7 +111,8 @@ static void on_timer(uv_timer_t *timer)
             connect_next(link);
         }
     } else if (silent_ms > link->silence_ms) {
-        log_warn("state", "ended a transfer: received nothing for %" PRIu64 " ms from=%s",
+        log_warn("state",
+                 "ended a transfer: received nothing for {silent_ms}%" PRIu64 " ms from=%s",
                  silent_ms, MEMBER_NAME(link->donor));
         link->options.on_failed(link->options.data);
     }

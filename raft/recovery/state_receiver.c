@@ -132,12 +132,12 @@ static void on_import_failure(struct state_receiver *receiver, const struct erro
     struct error other;
 
     log_error("state", "could not store the state that was received from=%s: %s",
-              MEMBER_NAME(donor_of(receiver)), error->text);
+              MEMBER_NAME(donor_of(receiver)), error_quote(error));
     close_import(receiver);
     give_up(receiver, error->status == STATUS_CORRUPT ? RETRY_MS : DISK_RETRY_MS);
     if (error->status == STATUS_CORRUPT &&
         files_remove_directory(receiver->options.directory, &other) != STATUS_OK) {
-        log_error("state", "%s", other.text);
+        log_error("state", "%s", error_quote(&other));
     }
 }
 
@@ -412,7 +412,8 @@ static void on_frame(void *data, const struct frame *frame)
     } else if (receiver->stage == STAGE_STEPS && frame->type == FRAME_STEPS) {
         on_steps(receiver, &frame->steps);
     } else {
-        log_warn("state", "ended a transfer: received an unexpected frame from=%s type=%d",
+        log_warn("state",
+                 "ended a transfer: received an unexpected frame from=%s type={frame_type}%d",
                  MEMBER_NAME(donor_of(receiver)), (int)frame->type);
         on_failed(receiver);
     }
@@ -463,7 +464,7 @@ static void watch_donors(struct state_receiver *receiver)
                             now_ms(receiver) - receiver->had_donor_ms >= NO_DONOR_MS,
                             now_ms(receiver))) {
         log_warn("state",
-                 "no member can send the state: none that has executed index %" PRIu64
+                 "no member can send the state: none that has executed index {index}%" PRIu64
                  " is connected to this node in both directions",
                  receiver->wanted_index);
     }

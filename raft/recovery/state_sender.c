@@ -152,8 +152,8 @@ static void on_ask(struct guest *guest, const struct frame_state_ask *ask)
         offer(guest);
         return;
     }
-    log_info("state", "a member requests the state peer=%s from=%" PRIu64, MEMBER_NAME(guest->peer),
-             ask->min_index);
+    log_info("state", "a member requests the state peer=%s from={index}%" PRIu64,
+             MEMBER_NAME(guest->peer), ask->min_index);
     guest->is_waiting = true;
     if (image_spools_request(sender->options.spools, request)) {
         on_image(&request->message);
@@ -390,7 +390,8 @@ static void on_frame(void *data, struct channel *channel, const struct frame *fr
     } else if (frame->type == FRAME_STEPS_ASK) {
         on_steps_ask(guest, frame->steps.after);
     } else {
-        log_warn("state", "ended a transfer: received an unexpected frame peer=%s type=%d",
+        log_warn("state",
+                 "ended a transfer: received an unexpected frame peer=%s type={frame_type}%d",
                  MEMBER_NAME(guest->peer), (int)frame->type);
         drop(guest);
     }

@@ -39,7 +39,7 @@ void volume_warn(const char *directory)
         log_warn(
             "store",
             "the data directory is on a network file system, which can damage the state: use a "
-            "local disk type=%s path=\"%s\"",
+            "local disk type={file_system}%s path=\"%s\"",
             name, directory);
     }
 }

@@ -326,8 +326,9 @@ enum status journal_open(const struct journal_options *options, struct journal *
         }
         if (opened->statistics.files > 0 && options->is_on_demand) {
             log_warn("journal",
-                     "this node has no archive, so \"%s\" will be emptied in %u s unless a member "
-                     "needs it: entries that wait there for a repository will not be archived",
+                     "this node has no archive, so \"{file.directory}%s\" will be emptied in "
+                     "{delay_s}%u s unless a member needs it: entries that wait there for a "
+                     "repository will not be archived",
                      options->directory, (unsigned)(options->first_hold_ms / 1000));
         }
         opened->is_trim_due = options->is_on_demand;

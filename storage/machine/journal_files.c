@@ -112,8 +112,8 @@ static void drop_first(struct journal_files *files)
     name_of(&files->list[0], false, name);
     if (unlinkat(files->directory_fd, name, 0) != 0 && errno != ENOENT) {
         /* It comes back with the next start, and is tried again then. */
-        log_warn("journal", "could not remove \"%s/%s\": %s", files->directory, name,
-                 strerror(errno));
+        log_warn("journal", "could not remove \"{file.directory}%s/{file.name}%s\": %s",
+                 files->directory, name, strerror(errno));
     }
     files->bytes -= files->list[0].bytes;
     files->n--;
@@ -281,8 +281,8 @@ static void give_up_unsynced(struct journal_files *files)
     file->seen_bytes = 0;
     file->seen_index = 0;
     if (ftruncate(files->fd, (off_t)files->synced_bytes) != 0) {
-        log_warn("journal", "could not truncate the last file in \"%s\": %s", files->directory,
-                 strerror(errno));
+        log_warn("journal", "could not truncate the last file in \"{file.directory}%s\": %s",
+                 files->directory, strerror(errno));
     }
     files->is_unsynced = false;
 }
@@ -364,8 +364,8 @@ static void end_hold_for_space(struct journal_files *files)
 {
     files->unheld_index = journal_files_last_index(files);
     log_warn("journal",
-             "stopped keeping entries up to %" PRIu64
-             " for a state transfer: not enough free disk space for \"%s\"",
+             "stopped keeping entries up to {index}%" PRIu64
+             " for a state transfer: not enough free disk space for \"{file.directory}%s\"",
              files->unheld_index, files->directory);
 }
 
@@ -384,8 +384,9 @@ static void keep_in_bounds(struct journal_files *files)
         }
         if (first->last_index > files->released_index) {
             log_warn("journal",
-                     "dropped entries up to %" PRIu64
-                     " although some may not be archived: \"%s\" has reached its size limit",
+                     "dropped entries up to {index}%" PRIu64
+                     " although some may not be archived: \"{file.directory}%s\" has reached its "
+                     "size limit",
                      first->last_index, files->directory);
         }
         drop_first(files);
@@ -461,7 +462,8 @@ static enum status append_to_file(struct journal_files *files, const struct run 
             enum status status = files_error("write a file in", files->directory, error);
 
             if (ftruncate(files->fd, (off_t)file->bytes) != 0) {
-                log_warn("journal", "could not truncate the last file in \"%s\": %s",
+                log_warn("journal",
+                         "could not truncate the last file in \"{file.directory}%s\": %s",
                          files->directory, strerror(errno)); /* The next write goes over it. */
             }
             return status;

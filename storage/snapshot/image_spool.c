@@ -272,8 +272,8 @@ static void serve(struct image_spools *spools)
     } else if (status != STATUS_OK && status != STATUS_CANCELED) {
         const char *action = spools->options.has_exports ? "export " : "fetch ";
 
-        log_warn("image", "could not %s%s: %s", source[0] == '\0' ? "export the state" : action,
-                 source, error.text);
+        log_warn("image", "could not %s{source}%s: %s",
+                 source[0] == '\0' ? "export the state" : action, source, error.text);
         answer_all(spools, whom, status, &error);
     }
 }

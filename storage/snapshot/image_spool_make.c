@@ -217,7 +217,8 @@ enum status image_spool_make(struct image_spools *spools, struct image_spool *sp
     }
     write_tag(spool);
     log_info("image",
-             "%s%s%s revision=%" PRIu64 " index=%" PRIu64 " bytes=%" PRIu64 " duration_ms=%" PRIu64,
+             "%s%s{path}%s revision=%" PRIu64 " index=%" PRIu64 " bytes=%" PRIu64
+             " duration_ms=%" PRIu64,
              is_fetched ? "fetched" : "exported", spools->options.has_exports ? " file=" : "",
              spools->options.has_exports ? spool->source : "", spool->facts.state.revision,
              spool->facts.state.applied_index, spool->totals.file_bytes,

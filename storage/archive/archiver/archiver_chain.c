@@ -198,8 +198,8 @@ static enum status take_back(struct archiver *archiver, const char *name,
         return status;
     }
     log_warn("archive",
-             "there is a gap in the archive repository=%s before=%" PRIu64
-             ": the repository has lost its newest backups, and %s",
+             "there is a gap in the archive repository=%s before={before_index}%" PRIu64
+             ": the repository has lost its newest backups, and {error.message}%s",
              archiver->status.url, facts->first_index, error->text);
     add_delta(archiver, facts, bytes);
     archiver_lock(archiver);

@@ -182,7 +182,7 @@ static enum status try_restore(struct archiver *archiver, struct error *error)
                  archiver->status.url, facts.revision, clock_ms() - begun_ms);
     }
     if (files_remove_directory(directory, NULL) != STATUS_OK) {
-        log_warn("archive", "could not remove \"%s\"", directory);
+        log_warn("archive", "could not remove \"{path}%s\"", directory);
     }
     free(directory);
     return status;

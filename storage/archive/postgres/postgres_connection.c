@@ -177,7 +177,7 @@ static void on_notice(void *data, const PGresult *notice)
         return;
     }
     memcpy(connection->warning, warning, sizeof warning);
-    log_warn("archive", "warning of the PostgreSQL server: %s url=%s", warning,
+    log_warn("archive", "warning of the PostgreSQL server: {error.message}%s url=%s", warning,
              connection->url->shown);
 }
 

@@ -21,15 +21,18 @@
 static struct jwt_issuer issuer;
 static char logged[2048];
 
-void __wrap_log_write(enum log_level level, const char *subject, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+void __wrap_log_write_with_fields(enum log_level level, const char *subject,
+                                  const struct log_fields *fields, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
 
-void __wrap_log_write(enum log_level level, const char *subject, const char *format, ...)
+void __wrap_log_write_with_fields(enum log_level level, const char *subject,
+                                  const struct log_fields *fields, const char *format, ...)
 {
     va_list args;
 
     (void)level;
     (void)subject;
+    (void)fields;
     va_start(args, format);
     (void)vsnprintf(logged, sizeof logged, format, args);
     va_end(args);
