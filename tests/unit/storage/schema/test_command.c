@@ -75,7 +75,7 @@ static struct operation make_operation_on_tasks(enum operation_kind kind)
         break;
     case OPERATION_AGENT_BULK:
         operation.bulk =
-            (struct bulk_operation){TEXT("a"), BULK_PURGE, TASK_FAILED, true, TEXT("e"), 1, 2};
+            (struct bulk_operation){TEXT("a"), BULK_PURGE, TASK_FAILED, true, TEXT("e"), 1, 2, 3};
         break;
     case OPERATION_SESSION_CLAIM:
     case OPERATION_SESSION_RELEASE:
