@@ -20,6 +20,7 @@ holdfastd_SOURCES = \
 	daemon/signals.c daemon/signals.h \
 	daemon/start.c daemon/start.h \
 	daemon/supervisor.c daemon/supervisor.h \
+	daemon/temporary.c daemon/temporary.h \
 	$(SETTINGS)
 holdfastd_LDADD = $(ROOMS)
 
@@ -43,4 +44,5 @@ tests_unit_daemon_test_join_SOURCES = tests/unit/daemon/test_join.c daemon/join.
 tests_unit_daemon_test_join_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=exchange_run
 tests_unit_daemon_test_options_SOURCES = tests/unit/daemon/test_options.c $(SETTINGS)
 tests_unit_daemon_test_start_SOURCES = \
-	tests/unit/daemon/test_start.c daemon/encryption.c daemon/start.c $(SETTINGS)
+	tests/unit/daemon/test_start.c daemon/encryption.c daemon/start.c daemon/temporary.c \
+	$(SETTINGS)

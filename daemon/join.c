@@ -133,7 +133,9 @@ static char *make_body(const struct join_options *options)
     if (options->zone != NULL) {
         CHECK(json_object_set_new(body, "zone", json_string(options->zone)) == 0);
     }
-    if (strcmp(options->role, "auto") != 0) {
+    if (options->is_temporary) {
+        CHECK(json_object_set_new(body, "temporary", json_true()) == 0);
+    } else if (strcmp(options->role, "auto") != 0) {
         CHECK(json_object_set_new(body, "role", json_string(options->role)) == 0);
     }
     if (options->replaces_lost && (options->invitation == NULL || has_authority(options))) {
@@ -384,6 +386,33 @@ static void check_cluster(struct join *join)
     } while (n_silent > 0 && rest(join, CHECK_MS));
 }
 
+static bool has_leader(const struct join *join)
+{
+    struct node_status *status = memory_new(sizeof *status);
+    bool is_led;
+
+    node_status(join->options.node, status);
+    is_led = (status->causes & NODE_CAUSE_NO_LEADER) == 0;
+    free(status);
+    return is_led;
+}
+
+/* A leader that does not know this temporary member any more refuses it. */
+static void watch_membership(struct join *join)
+{
+    bool was_led = true;
+
+    for (unsigned i = 0; rest(join, CHECK_MS);) {
+        bool is_led = has_leader(join);
+
+        if (!is_led && !was_led &&
+            try_one(join, &join->members[i++ % join->n_members], REQUEST_MS) == 0) {
+            return;
+        }
+        was_led = is_led;
+    }
+}
+
 static void *run(void *data)
 {
     struct join *join = data;
@@ -397,7 +426,9 @@ static void *run(void *data)
             return NULL;
         }
     }
-    if (!is_closing(join)) {
+    if (join->options.is_temporary) {
+        watch_membership(join);
+    } else if (!is_closing(join)) {
         check_cluster(join);
     }
     return NULL;

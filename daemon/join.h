@@ -2,6 +2,9 @@
  * another until the node is a member. A node that forms a cluster meanwhile is left alone, and one
  * that is a member of another cluster than those that it was told of is refused.
  *
+ * A temporary member asks again whenever it has no leader, as the cluster may have removed and
+ * forgotten it meanwhile.
+ *
  * Repeating the request is safe: the node remembers the id that it was offered. Failures are logged
  * and retried, except those that only an operator can fix: on_refused() is told, and the thread
  * ends. */
@@ -23,6 +26,7 @@ struct join_options {
     const char *role;
     const char *invitation; /* base/net/invitation.h; NULL: none. */
     bool replaces_lost;     /* It takes the place of a lost member of its name. */
+    bool is_temporary;
     struct authority_file *authority; /* The node's; NULL: none. */
     void *data;
     /* Called by the thread, at most once: the cluster will never add this node as it is. */

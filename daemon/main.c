@@ -36,6 +36,7 @@
 #include "daemon/signals.h"
 #include "daemon/start.h"
 #include "daemon/supervisor.h"
+#include "daemon/temporary.h"
 #include "raft/node/node.h"
 #include "storage/schema/feature.h"
 
@@ -60,6 +61,7 @@ enum exit_status {
 struct process {
     pthread_t main_thread;
     struct budget budget;
+    const char *temporary_directory; /* The data directory, with --temporary; else NULL. */
     atomic_bool ending; /* The node said that it cannot go on. */
     enum node_exit why; /* Written before ending is set. */
 };
@@ -106,6 +108,8 @@ static void on_node_exit(void *data, enum node_exit why, const struct error *err
 
     if (why == NODE_EXIT_RELOAD) {
         log_info("daemon", "%s", error->text);
+    } else if (why == NODE_EXIT_REMOVED && process->temporary_directory != NULL) {
+        log_warn("daemon", "this temporary node is not a member any more, and starts again empty");
     } else {
         log_error("daemon", "%s", error->text);
     }
@@ -153,6 +157,8 @@ static enum status open_parts(const struct options *options, struct process *pro
         .target_voters = (unsigned)options->target_voters,
         .replace_dead_ms = options->replace_dead_s * 1000,
         .replace_lost_ms = options->replace_lost_s * 1000,
+        .is_temporary = options->temporary,
+        .remove_temporary_ms = options->remove_temporary_s * 1000,
         .version = HOLDFAST_VERSION,
         .feature_level = FEATURE_LEVEL,
         .shown_level = (unsigned)options->feature_level,
@@ -246,6 +252,7 @@ static enum status open_join(const struct options *options, struct process *proc
         .role = options->role,
         .invitation = options->invitation,
         .replaces_lost = options->replace_lost,
+        .is_temporary = options->temporary,
         .authority = node_authority(node),
         .data = process,
         .on_refused = on_node_exit,
@@ -286,12 +293,35 @@ static bool is_over(void *data)
     return atomic_load(&is_unreadable) || atomic_load(&process->ending);
 }
 
+/* The node has ended, but a temporary member goes on in a new process. */
+static bool starts_over(const struct process *process)
+{
+    return process->temporary_directory != NULL && !atomic_load(&is_unreadable) &&
+           (process->why == NODE_EXIT_RELOAD || process->why == NODE_EXIT_REMOVED);
+}
+
+static void start_temporary_again(const struct process *process, char **argv)
+{
+    struct error error;
+
+    if (process->why == NODE_EXIT_RELOAD &&
+        temporary_keep(process->temporary_directory, &error) != STATUS_OK) {
+        log_error("daemon", "%s", error.text);
+        return;
+    }
+    start_again(argv);
+}
+
 /* Nothing that the node says can be trusted any more; what is in flight stays open for its clients,
  * who ask another node. */
 static void end_at_once(const struct process *process, char **argv)
 {
     if (atomic_load(&is_unreadable)) {
         log_error("daemon", "%s", UNREADABLE);
+        _exit(EXIT_FAILED);
+    }
+    if (starts_over(process)) {
+        start_temporary_again(process, argv);
         _exit(EXIT_FAILED);
     }
     if (process->why == NODE_EXIT_RELOAD) {
@@ -308,9 +338,13 @@ static int run(const struct options *options, const struct budget *budget, char 
     struct join *join = NULL;
     struct node *node;
     struct error error;
+    bool continues = false; /* A temporary member: then it has to leave, even if stopped now. */
     int received;
 
-    if (signals_guard_start(&guard, &error) != STATUS_OK ||
+    process.temporary_directory = options->temporary ? options->data_directory : NULL;
+    if ((options->temporary &&
+         temporary_prepare(options->data_directory, &continues, &error) != STATUS_OK) ||
+        (!continues && signals_guard_start(&guard, &error) != STATUS_OK) ||
         open_parts(options, &process, &node, &server, &error) != STATUS_OK) {
         log_error("daemon", "%s", error.text);
         return exit_status_of_error(&error, EXIT_FAILED);
@@ -319,7 +353,9 @@ static int run(const struct options *options, const struct budget *budget, char 
         log_error("daemon", "%s", error.text);
         _exit(EXIT_FAILED); /* Nothing has begun that would have to end. */
     }
-    signals_guard_stop(&guard);
+    if (!continues) {
+        signals_guard_stop(&guard);
+    }
     log_info("daemon", "started version=%s api={api_address}%s peer={peer_address}%s",
              HOLDFAST_VERSION, options->api_address, options->peer_address);
     supervisor_tell(SUPERVISOR_READY); /* With a quorum would be too late: the first node of a
@@ -335,7 +371,8 @@ static int run(const struct options *options, const struct budget *budget, char 
         log_info("daemon", "shutting down in {delay_s}%llu s, or with the next signal signal=%d",
                  (unsigned long long)options->shutdown_delay_s, received);
         node_resign(node);
-        if (signals_wait((unsigned)options->shutdown_delay_s, is_over, &process) == 0) {
+        if (signals_wait((unsigned)options->shutdown_delay_s, is_over, &process) == 0 &&
+            !starts_over(&process)) {
             end_at_once(&process, argv);
         }
     }

@@ -296,6 +296,30 @@ static enum status check_proxies(const struct options *options, struct error *er
     return status == STATUS_OK ? STATUS_OK : error_prefix(error, "--proxies");
 }
 
+static enum status check_temporary(const struct options *options, struct error *error)
+{
+    if (options->initial_cluster != NULL) {
+        return error_set(error, STATUS_INVALID,
+                         "--temporary cannot be used with --initial-cluster: the nodes that form a "
+                         "cluster vote, so use --join");
+    }
+    if (options->join == NULL) {
+        return error_set(error, STATUS_INVALID,
+                         "--temporary needs --join, with the API addresses of other members");
+    }
+    if (options->replace_lost) {
+        return error_set(error, STATUS_INVALID,
+                         "--temporary cannot be used with --replace-lost: a temporary member never "
+                         "takes the place of a permanent one");
+    }
+    if (strcmp(options->role, "voter") == 0) {
+        return error_set(error, STATUS_INVALID,
+                         "--temporary cannot be used with --role voter: a temporary member never "
+                         "votes");
+    }
+    return STATUS_OK;
+}
+
 static enum status check_together(const struct options *options, struct error *error)
 {
     enum status status;
@@ -306,6 +330,9 @@ static enum status check_together(const struct options *options, struct error *e
     if (strcmp(options->console, "on") != 0 && strcmp(options->console, "off") != 0) {
         return error_set(error, STATUS_INVALID, "--console: \"%s\" is neither on nor off",
                          options->console);
+    }
+    if (options->temporary && check_temporary(options, error) != STATUS_OK) {
+        return STATUS_INVALID;
     }
     if (strcmp(options->role, "auto") != 0 && strcmp(options->role, "standby") != 0) {
         return error_set(error, STATUS_INVALID,

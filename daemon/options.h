@@ -29,11 +29,13 @@ struct options {
     char *join; /* URLs of members' APIs: a list. */
     char *invitation; /* To the cluster of join; NULL: none, or of no use any more. */
     bool replace_lost; /* With join: see docs/operations.md. */
+    bool temporary;    /* The same. */
     char *role;       /* "auto" or "standby": with join. */
     char *zone;
     uint64_t target_voters;
     uint64_t replace_dead_s;
     uint64_t replace_lost_s;
+    uint64_t remove_temporary_s;
     char *authority; /* File with the cluster's keys; NULL: start_prepare() chooses it. */
     bool makes_authority; /* See encryption.h. */
     bool allow_insecure_peers;

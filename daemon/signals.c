@@ -94,6 +94,9 @@ int signals_wait(unsigned limit_s, bool (*is_over)(void *data), void *data)
         int number = wait_until(until_ms);
 
         if (is_over(data)) {
+            if (is_end(number)) {
+                CHECK(kill(getpid(), number) == 0); /* For the process that may follow this one. */
+            }
             return 0;
         }
         if (number == SIGNALS_TIMEOUT) {

@@ -9,6 +9,7 @@
 #include "base/core/memory.h"
 #include "base/net/address.h"
 #include "daemon/encryption.h"
+#include "daemon/temporary.h"
 #include "raft/model/initial_cluster.h"
 #include "storage/archive/archiver/archive.h"
 #include "storage/archive/mirror/mirror.h"
@@ -221,8 +222,21 @@ static enum status check_keys(const struct options *options, struct error *error
     return STATUS_OK;
 }
 
+/* A temporary member often shares its settings with the voters, but keeps no archive or mirror. */
+static void ignore_archive(struct options *options)
+{
+    replace(&options->archive, "none");
+    free(options->archive_key_file);
+    options->archive_key_file = NULL;
+    free(options->mirror);
+    options->mirror = NULL;
+}
+
 static enum status check_archive(struct options *options, struct error *error)
 {
+    if (options->temporary) {
+        ignore_archive(options);
+    }
     if (archive_check(options->archive, error) != STATUS_OK) {
         return error_prefix(error, "--archive");
     }
@@ -247,8 +261,14 @@ static enum status check_certificate(const struct options *options, struct error
 static enum status read_directory(struct options *options, struct identity *identity,
                                   struct error *error)
 {
-    enum status status = identity_inspect(options->data_directory, options->name, identity, error);
+    bool is_marked;
+    enum status status =
+        temporary_check(options->data_directory, options->temporary, &is_marked, error);
 
+    if (status != STATUS_OK || is_marked) {
+        return status; /* What a temporary member has left behind does not count. */
+    }
+    status = identity_inspect(options->data_directory, options->name, identity, error);
     if (status != STATUS_PERMISSION) {
         return status;
     }

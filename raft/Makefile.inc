@@ -22,6 +22,7 @@ libraftroom_a_SOURCES = \
 	raft/agreement/changes_joining.c \
 	raft/agreement/changes_private.h \
 	raft/agreement/changes_steps.c \
+	raft/agreement/changes_temporary.c \
 	raft/log/disk.c raft/log/disk.h \
 	raft/log/loaded.c raft/log/loaded.h \
 	raft/log/log_submitter.c raft/log/log_submitter.h \
@@ -41,6 +42,7 @@ libraftroom_a_SOURCES = \
 	raft/members/membership_replace.c \
 	raft/members/membership_restart.c \
 	raft/members/membership_table.c \
+	raft/members/membership_temporary.c \
 	raft/members/warnings.c raft/members/warnings.h \
 	raft/members/writers.c raft/members/writers.h \
 	raft/model/draft_table.c raft/model/draft_table.h \

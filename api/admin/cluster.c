@@ -12,6 +12,7 @@
 #include "api/thread/reads.h"
 #include "base/core/memory.h"
 #include "storage/machine/totals.h"
+#include "storage/schema/feature.h"
 
 /* The zones of members, which the state knows and the consensus thread does not. */
 struct zones {
@@ -52,6 +53,7 @@ static const char *wanted_name(enum member_wanted wanted)
     case MEMBER_VOTER:
         return "voter";
     case MEMBER_STANDBY:
+    case MEMBER_TEMPORARY:
         return "standby";
     case MEMBER_SPARE:
         return "spare";
@@ -103,6 +105,9 @@ static void append_member(struct buffer *text, const struct node_status *status,
     render_member_text_or_null(
         text, ",\"wanted\":",
         slice_of_string(member->is_leaving ? "removed" : wanted_name(member->wanted)));
+    if (status->feature_level >= FEATURE_LEVEL_TEMPORARY) {
+        render_member_bool(text, ",\"temporary\":", member->is_temporary);
+    }
     render_member_bool(text, ",\"drained\":", member->is_drained);
     render_member_bool(text, ",\"needs_state\":", member->needs_state);
     append_receiving(text, status, &member->receiving);

@@ -59,6 +59,7 @@ static const char *reason_name(enum member_reason reason)
         [MEMBER_REASON_DRAINED] = "drained",
         [MEMBER_REASON_BUSY] = "busy",
         [MEMBER_REASON_RUNNING] = "running",
+        [MEMBER_REASON_TEMPORARY] = "role",
     };
 
     return names[reason];
@@ -302,10 +303,30 @@ static enum status take_invitation(struct input *input, const json_t *object,
     return status;
 }
 
+/* After the role and replace_lost. */
+static enum status take_temporary(struct input *input, const json_t *object,
+                                  struct member_change *change)
+{
+    bool is_temporary = false;
+    enum status status = take_bool(input, object, "temporary", &is_temporary);
+
+    if (status != STATUS_OK || !is_temporary) {
+        return status;
+    }
+    if (change->kind == MEMBER_CHANGE_REPLACE ||
+        (change->wanted != MEMBER_AUTO && change->wanted != MEMBER_STANDBY)) {
+        return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/temporary",
+                                 "a temporary member is always a standby, and cannot replace a "
+                                 "lost member: leave out role and replace_lost");
+    }
+    change->wanted = MEMBER_TEMPORARY;
+    return STATUS_OK;
+}
+
 static enum status read_add(struct input *input, struct member_change *change)
 {
-    static const char *const names[] = {"name", "peer_address", "api_address",  "zone",
-                                        "role", "invitation",   "replace_lost", NULL};
+    static const char *const names[] = {"name",       "peer_address", "api_address", "zone", "role",
+                                        "invitation", "replace_lost", "temporary",   NULL};
     bool replaces_lost = false;
     static const char *const none[] = {NULL};
     const json_t *object;
@@ -340,7 +361,10 @@ static enum status read_add(struct input *input, struct member_change *change)
         change->kind = MEMBER_CHANGE_REPLACE;
         change->invitation[0] = '\0';
     }
-    return status == STATUS_OK ? take_role(input, object, &change->wanted) : status;
+    if (status == STATUS_OK) {
+        status = take_role(input, object, &change->wanted);
+    }
+    return status == STATUS_OK ? take_temporary(input, object, change) : status;
 }
 
 static enum status take_path_name(struct input *input, struct member_change *change)

@@ -132,8 +132,13 @@ static void write_queues(const struct node_status *status, struct buffer *text)
                   status->reads);
 }
 
-static const char *role_label(enum node_role role)
+static const char *role_label(const struct node_member *member)
 {
+    enum node_role role = member->role;
+
+    if (member->is_temporary) {
+        return "temporary";
+    }
     return role == NODE_ROLE_VOTER ? "voter" : role == NODE_ROLE_STANDBY ? "standby" : "spare";
 }
 
@@ -151,7 +156,7 @@ static void write_members(const struct node_status *status, struct buffer *text)
                  "is not short of disk space.");
     for (unsigned i = 0; i < status->n_members; i++) {
         buffer_append_format(text, "holdfast_member_healthy{member=\"%s\",role=\"%s\"} %u\n",
-                             status->members[i].name, role_label(status->members[i].role),
+                             status->members[i].name, role_label(&status->members[i]),
                              status->members[i].healthy ? 1u : 0u);
     }
     metric_begin(text, "holdfast_member_lag", "gauge",

@@ -135,6 +135,7 @@
 #define LIMIT_JOIN_ADDRESSES    16u         /* Members that a new node is told of. */
 #define LIMIT_MEMBERS           15u         /* Members of one cluster, of all roles. */
 #define LIMIT_KNOWN_MEMBERS     29u         /* Itself, 14 in an outdated table, 14 newer ones. */
+#define LIMIT_REMOVED_TEMPORARY 64u         /* Removed temporary members whose ids are kept. */
 #define LIMIT_NAME_BYTES        63u         /* A member's name. */
 #define LIMIT_ADDRESS_BYTES     261u        /* HOST:PORT, with a host name of 255 bytes. */
 #define LIMIT_STATE_KEY_BYTES   511u        /* LMDB's own limit. */

@@ -124,7 +124,7 @@ groups:
       - alert: HoldfastStandbyDown
         expr: |
           min by (job, namespace, member) (
-            holdfast_member_healthy{role!="voter"} and on (job, namespace, instance) holdfast_raft_is_leader == 1) == 0
+            holdfast_member_healthy{role!~"voter|temporary"} and on (job, namespace, instance) holdfast_raft_is_leader == 1) == 0
         for: 15m
         labels:
           severity: ticket

@@ -244,6 +244,9 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
     if (frame->type == FRAME_STATUS || frame->type == FRAME_STATUS_STEPS) {
         roster_hear(&agreement->roster, peer_id, &frame->status, now_ms);
     }
+    if (agreement_on_departure(agreement, peer_id, frame)) {
+        return;
+    }
     if (roster_find(&agreement->roster, peer_id) == NULL) {
         return; /* No member, or not one any more. */
     }
@@ -507,6 +510,7 @@ bool agreement_has_left(const struct agreement *agreement)
     const struct batch *batch = &agreement->batch;
 
     return agreement->is_closing && batch->n_waiting == 0 && batch->n_sent == 0 &&
+           (!agreement->options.is_temporary || agreement->has_departed) &&
            (agreement->view.state != SEAM_LEADER || agreement->handover.is_impossible);
 }
 

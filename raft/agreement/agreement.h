@@ -74,6 +74,8 @@ struct agreement_options {
     uint64_t replace_dead_ms;     /* A voter silent for so long loses its seat; 0: never. */
     uint64_t replace_lost_ms;     /* A member silent for so long may be replaced; 0: 30 s. */
     bool replaces_lost;           /* Not ready without the vote that it is to have. */
+    bool is_temporary;            /* This node is removed when it leaves. */
+    uint64_t remove_temporary_ms; /* So is a temporary member silent for so long; 0: 10 min. */
     uint64_t feature_delay_ms; /* All members know a feature level for so long before it is used. */
     bool is_new_cluster;       /* This node has just formed it: that delay is over. */
     bool begins_closed;           /* In a new cluster, requests without a token may do nothing. */
@@ -138,7 +140,8 @@ void agreement_set_receiving(struct agreement *agreement, const struct state_pro
 MUST_USE bool agreement_met(struct agreement *agreement, const struct frame_hello *hello,
                             bool has_authority, uint64_t random, struct frame *offer,
                             uint64_t now_ms);
-/* It was not reached, or has answered. MEMBER_REASON_NONE: it has stored the offer. */
+/* It was not reached, or has answered. MEMBER_REASON_NONE, MEMBER_REASON_TEMPORARY: it has stored
+ * the offer. */
 void agreement_joined(struct agreement *agreement, enum member_reason why, const char *text,
                       uint64_t now_ms);
 
@@ -162,9 +165,11 @@ unsigned agreement_donors(const struct agreement *agreement, uint64_t ids[LIMIT_
 /* This node will leave soon: leadership is handed over, once, so that it does not go around when
  * all nodes are to leave. */
 void agreement_resign(struct agreement *agreement);
-/* Begin to leave: hand leadership over; nothing new is taken. */
+/* Begin to leave: hand leadership over; nothing new is taken. A temporary member asks to be
+ * removed. */
 void agreement_leave(struct agreement *agreement, uint64_t now_ms);
-/* True when nothing of this node is in flight and it does not lead (or cannot hand over). */
+/* True when nothing of this node is in flight and it does not lead (or cannot hand over); and, of a
+ * temporary member, when its removal is committed. */
 bool agreement_has_left(const struct agreement *agreement);
 
 /* Fill in all that agreement knows (not the members' names and addresses). */

@@ -20,7 +20,7 @@ void agreement_watch_backlog(struct agreement *agreement)
     struct link *oldest = queue_first(&agreement->awaited);
     struct frame frame = {.type = FRAME_BACKLOG};
 
-    if (oldest == NULL) {
+    if (oldest == NULL || agreement->options.is_temporary) {
         return;
     }
     frame.waited_ms =

@@ -5,6 +5,8 @@
 #include "base/core/check.h"
 #include "raft/agreement/agreement_private.h"
 
+#define DEPARTURE_PERIOD_MS 50u
+
 /* --- What the changes need --- */
 
 static uint64_t on_propose(void *data, const struct command *command)
@@ -49,6 +51,7 @@ void agreement_open_members(struct agreement *agreement)
         .target_voters = agreement->options.target_voters,
         .replace_dead_ms = agreement->options.replace_dead_ms,
         .replace_lost_ms = agreement->options.replace_lost_ms,
+        .remove_temporary_ms = agreement->options.remove_temporary_ms,
         .feature_delay_ms = agreement->options.feature_delay_ms,
         .is_new_cluster = agreement->options.is_new_cluster,
         .seam = agreement->seam,
@@ -152,6 +155,53 @@ void agreement_set_table(struct agreement *agreement, const struct membership_ta
     }
 }
 
+/* A temporary member that leaves may still be joining, and then knows neither the members nor the
+ * leader. So it does not use change_requests.h, but asks every node that it is connected to. */
+static void watch_departure(struct agreement *agreement)
+{
+    struct frame frame = {.type = FRAME_CHANGE_ASK};
+
+    if (!agreement->options.is_temporary || !agreement->is_closing || agreement->has_departed ||
+        agreement->now_ms - agreement->departing_ms < DEPARTURE_PERIOD_MS) {
+        return;
+    }
+    agreement->departing_ms = agreement->now_ms;
+    frame.change_ask = (struct frame_change_ask){
+        .kind = MEMBER_CHANGE_REMOVE, .id = agreement->options.self, .wanted = MEMBER_TEMPORARY};
+    for (unsigned i = 0; i < ROSTER_LINKS; i++) {
+        if (agreement->roster.links[i].is_up) {
+            /* A lost request is followed by another. */
+            (void)agreement_send(agreement, agreement->roster.links[i].id, &frame);
+        }
+    }
+}
+
+static void on_departure_request(struct agreement *agreement, uint64_t peer)
+{
+    struct frame frame = {.type = FRAME_CHANGE_ANSWER};
+
+    agreement_observe(agreement);
+    if (changes_depart(&agreement->changes, peer, agreement->now_ms)) {
+        frame.change_answer = (struct frame_change_answer){.verdict = MEMBERSHIP_DONE, .id = peer};
+        (void)agreement_send(agreement, peer, &frame); /* If it is lost, it is asked for again. */
+    }
+}
+
+bool agreement_on_departure(struct agreement *agreement, uint64_t peer, const struct frame *frame)
+{
+    if (frame->type == FRAME_CHANGE_ASK && frame->change_ask.kind == MEMBER_CHANGE_REMOVE &&
+        frame->change_ask.wanted == MEMBER_TEMPORARY && frame->change_ask.id == peer) {
+        on_departure_request(agreement, peer);
+        return true;
+    }
+    if (frame->type == FRAME_CHANGE_ANSWER && agreement->departing_ms != 0 &&
+        frame->change_answer.number == 0 && frame->change_answer.id == agreement->options.self) {
+        agreement->has_departed = true;
+        return true;
+    }
+    return false;
+}
+
 /* This node was removed, and has seen so itself: the others have gone on without it. (One that was
  * given a state, and not yet the log that led to it, may not know yet that it has a role.) */
 static void watch_removal(struct agreement *agreement)
@@ -172,5 +222,6 @@ void agreement_watch_members(struct agreement *agreement)
 {
     changes_tick(&agreement->changes, agreement->now_ms);
     watch_removal(agreement);
+    watch_departure(agreement);
     change_requests_tick(&agreement->change_requests, agreement->now_ms);
 }

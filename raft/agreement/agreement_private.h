@@ -46,6 +46,8 @@ struct agreement {
     uint64_t now_ms;
     bool is_closing;
     bool is_ending; /* options.exit() was called. */
+    bool has_departed;     /* This temporary member has left, and is removed. */
+    uint64_t departing_ms; /* When it last asked for that. */
     bool is_gathering;
     bool is_announcing; /* Others will be told of what is committed, a little later. */
 
@@ -176,5 +178,7 @@ void agreement_on_change_ask(struct agreement *agreement, uint64_t peer,
                              const struct frame_change_ask *ask);
 void agreement_on_change_answer(struct agreement *agreement, uint64_t peer,
                                 const struct frame_change_answer *answer);
+/* Take the request of a temporary member to be removed, or its answer. False: @frame is neither. */
+bool agreement_on_departure(struct agreement *agreement, uint64_t peer, const struct frame *frame);
 
 #endif

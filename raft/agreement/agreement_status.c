@@ -16,12 +16,21 @@ static bool lacks_vote(const struct agreement *agreement)
            (row == NULL || row->wanted == MEMBER_VOTER);
 }
 
+/* libraft lets a node without a vote keep its leader, however long that is silent. */
+static bool has_lost_leader(const struct agreement *agreement)
+{
+    uint64_t limit_ms = ROSTER_FRESH_MS + 2 * (uint64_t)agreement->options.election_timeout_ms;
+
+    return agreement->options.is_temporary &&
+           agreement->now_ms > agreement->view.heard_ms + limit_ms;
+}
+
 static uint32_t causes_of(const struct agreement *agreement)
 {
     const struct seam_view *view = &agreement->view;
     uint32_t causes = 0;
 
-    causes |= view->leader_id == 0 ? NODE_CAUSE_NO_LEADER : 0;
+    causes |= view->leader_id == 0 || has_lost_leader(agreement) ? NODE_CAUSE_NO_LEADER : 0;
     causes |= agreement->has_caught_up ? 0 : NODE_CAUSE_BEHIND;
     causes |= view->needs_state ? NODE_CAUSE_NEEDS_STATE : 0;
     causes |= view->oldest_append_ms >= AGREEMENT_SLOW_DISK_MS ? NODE_CAUSE_SLOW_DISK : 0;
@@ -54,6 +63,7 @@ static void describe_wanted(const struct agreement *agreement, struct node_membe
     const struct membership_row *row = membership_find(table, member->id);
 
     member->is_leaving = membership_find_removed(table, member->id) != NULL;
+    member->is_temporary = membership_is_temporary(table, member->id);
     if (row != NULL) {
         member->wanted = row->wanted;
         member->is_drained = row->is_drained;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "raft/model/member_name.h"
+#include "storage/schema/feature.h"
 
 #define ASK_PERIOD_MS  100u
 #define CHANGE_WAIT_MS 5000u /* Then the asker is told how far it came. */
@@ -155,6 +156,15 @@ void change_requests_add(struct change_requests *requests, struct member_change 
                        "members first",
                        membership_feature_level(requests->options.table),
                        UPDATE_FEATURE_LEVEL); /* Fits. */
+        finish(requests, change, STATUS_PERMISSION);
+    } else if (change->wanted == MEMBER_TEMPORARY &&
+               membership_feature_level(requests->options.table) < FEATURE_LEVEL_TEMPORARY) {
+        change->reason = MEMBER_REASON_BUSY; /* The node waits: the level may be about to rise. */
+        (void)snprintf(change->text, sizeof change->text,
+                       "the cluster uses feature level %u, and temporary members need level %d: "
+                       "upgrade all members, and start them without --feature-level",
+                       membership_feature_level(requests->options.table),
+                       FEATURE_LEVEL_TEMPORARY); /* Fits. */
         finish(requests, change, STATUS_PERMISSION);
     }
 }

@@ -6,15 +6,19 @@
 #include "base/core/check.h"
 #include "base/core/mutation.h"
 
-#define TARGET_VOTERS 3u
+#define TARGET_VOTERS       3u
+#define REMOVE_TEMPORARY_MS (10u * 60 * 1000)
 
 /* --- What the leader knows --- */
 
-/* A leader that was elected just now has no word on how long others were silent before. */
+/* A leader that was elected just now has no word on how long others were silent before; nor has
+ * one whose process stood still. */
 static uint64_t last_sign(const struct changes *changes, const struct roster_peer *peer)
 {
-    return peer->was_heard && peer->heard_ms > changes->elected_ms ? peer->heard_ms
-                                                                   : changes->elected_ms;
+    uint64_t since_ms =
+        changes->awake_ms > changes->elected_ms ? changes->awake_ms : changes->elected_ms;
+
+    return peer->was_heard && peer->heard_ms > since_ms ? peer->heard_ms : since_ms;
 }
 
 static void add_peer(const struct changes *changes, const struct roster_peer *peer,
@@ -27,6 +31,7 @@ static void add_peer(const struct changes *changes, const struct roster_peer *pe
             roster_is_fresh(peer, ROSTER_FRESH_MS, changes->now_ms) && !peer->status.needs_state,
         .needs_state = peer->status.needs_state,
         .was_heard = peer->was_heard,
+        .has_departed = peer->has_departed,
         .silent_ms = changes->now_ms - last_sign(changes, peer),
         .unheard_ms = changes->now_ms - (peer->was_heard ? peer->heard_ms : peer->known_ms),
         .feature_level = peer->status.feature_level,
@@ -249,6 +254,9 @@ void changes_init(struct changes *changes, const struct changes_options *options
     changes->level_age.is_new_cluster = options->is_new_cluster;
     if (options->target_voters == 0) {
         changes->options.target_voters = TARGET_VOTERS;
+    }
+    if (options->remove_temporary_ms == 0) {
+        changes->options.remove_temporary_ms = REMOVE_TEMPORARY_MS;
     }
 }
 

@@ -33,6 +33,7 @@ struct changes_options {
     unsigned target_voters;
     uint64_t replace_dead_ms;
     uint64_t replace_lost_ms;
+    uint64_t remove_temporary_ms;
     uint64_t feature_delay_ms;
     bool is_new_cluster;
     /* Borrowed; the owner keeps them current. */
@@ -60,6 +61,8 @@ struct changes {
     struct changes_options options;
     uint64_t now_ms;
     uint64_t elected_ms;
+    uint64_t ticked_ms;
+    uint64_t awake_ms; /* When this process last continued after it had stood still. */
     bool is_stopped;
     uint64_t sequence; /* Of the bundle with the last command; 0: none. */
     uint64_t index;    /* Where it was committed; 0: not yet. */
@@ -88,6 +91,10 @@ MUST_USE bool changes_handle(struct changes *changes, uint64_t asker,
                              const struct member_change *change,
                              struct membership_judgement *judgement, uint64_t now_ms);
 
+/* The temporary member @id stops. Any node notes that, as it may lead next. True: this node leads,
+ * and the removal is committed. */
+MUST_USE bool changes_depart(struct changes *changes, uint64_t id, uint64_t now_ms);
+
 /* As agreement_met() and agreement_joined(). */
 MUST_USE bool changes_met(struct changes *changes, const struct frame_hello *hello,
                           bool has_authority, uint64_t random, struct frame *offer,
@@ -98,8 +105,8 @@ void changes_joined(struct changes *changes, enum member_reason why, const char 
 /* The bundle @sequence of this node, with any commands, is committed at @index. */
 void changes_committed(struct changes *changes, uint64_t sequence, uint64_t index);
 
-/* Take the next step, replace a dead voter, raise the feature level. On followers too, which keep
- * track of the levels that members know. */
+/* Take the next step, replace a dead voter, remove temporary members, raise the feature level. On
+ * followers too, which keep track of the levels that members know. */
 void changes_tick(struct changes *changes, uint64_t now_ms);
 
 /* The end of a loop turn: take the next step, if all proposals wait for it. */

@@ -14,6 +14,10 @@ static unsigned known_level(const struct changes *changes)
     for (unsigned i = 0; i < changes->options.roster->n_peers; i++) {
         const struct roster_peer *peer = &changes->options.roster->peers[i];
 
+        if (membership_is_temporary(changes->options.table, peer->id) &&
+            !roster_is_fresh(peer, MEMBERSHIP_GONE_MS, changes->now_ms)) {
+            continue;
+        }
         if (!peer->was_heard) {
             return 0;
         }

@@ -93,6 +93,9 @@ static void make_offer(struct changes *changes, uint64_t wall_ms, struct frame *
     offer->join_offer.id = changes->offered_id;
     offer->join_offer.wall_ms = wall_ms;
     for (unsigned i = 0; i < table->n_rows && i < LIMIT_MEMBERS; i++) {
+        if (table->rows[i].wanted == MEMBER_TEMPORARY) {
+            continue; /* The node keeps this list for longer than the state remembers them. */
+        }
         offer->join_offer.members[offer->join_offer.n_members++] = (struct frame_bootstrap_member){
             .id = table->rows[i].id,
             .name = slice_of_string(table->rows[i].name),
@@ -170,6 +173,10 @@ bool changes_met(struct changes *changes, const struct frame_hello *hello, bool 
         return false;
     }
     changes_look(changes, &view);
+    if (row == NULL && changes_make_room(changes, &view)) {
+        end_dial(changes, &judgement); /* It is asked for again. */
+        return false;
+    }
     membership_judge(changes->options.table, &view, &changes->dialled, known_id, &judgement);
     if (judgement.verdict != MEMBERSHIP_MAY) {
         end_dial(changes, &judgement);
@@ -189,8 +196,16 @@ void changes_joined(struct changes *changes, enum member_reason why, const char 
     if (!changes->is_dialling) {
         return;
     }
-    if (why != MEMBER_REASON_NONE) {
+    if (why != MEMBER_REASON_NONE && why != MEMBER_REASON_TEMPORARY) {
         refuse_joiner(changes, why, text);
+        return;
+    }
+    /* A node that deletes its data at each start must never get a vote. */
+    if ((why == MEMBER_REASON_TEMPORARY) != (changes->dialled.wanted == MEMBER_TEMPORARY)) {
+        refuse_joiner(changes, MEMBER_REASON_ROLE,
+                      why == MEMBER_REASON_TEMPORARY
+                          ? "the node was started with --temporary, and adds itself"
+                          : "the node was not started with --temporary");
         return;
     }
     if (changes_may_judge(changes) && !changes_is_proposing(changes)) {

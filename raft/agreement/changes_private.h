@@ -25,6 +25,12 @@ void changes_carry_out(struct changes *changes, const struct member_change *chan
 void changes_begin_dial(struct changes *changes, uint64_t asker, const struct member_change *change,
                         struct membership_judgement *judgement);
 
+/* changes_temporary.c: at each tick, remove the temporary members that have stopped or are silent.
+ */
+void changes_remove_expired(struct changes *changes);
+/* Make room for the new node that was dialled. True: it has to wait, and is asked for again. */
+bool changes_make_room(struct changes *changes, const struct membership_view *view);
+
 /* changes_features.c: at each tick, raise the feature level if it is time. */
 void changes_raise_level(struct changes *changes);
 

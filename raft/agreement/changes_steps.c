@@ -8,6 +8,8 @@
 #define QUIET_PAUSE_MS 1000u /* Between two times that nothing is proposed for a new voter. */
 /* Of members that make place and may vote again: leaders before would leave them their vote. */
 #define REPLACED_FEATURE_LEVEL 2u
+/* Between two ticks: the process has stood still, and could not hear anybody. */
+#define STALL_MS (MEMBERSHIP_GONE_MS / 2)
 
 /* --- Steps --- */
 
@@ -157,6 +159,10 @@ void changes_tick(struct changes *changes, uint64_t now_ms)
     uint64_t limit_ms = 2 * (uint64_t)changes->options.election_timeout_ms;
 
     changes->now_ms = now_ms;
+    if (now_ms - changes->ticked_ms >= STALL_MS) {
+        changes->awake_ms = now_ms;
+    }
+    changes->ticked_ms = now_ms;
     if (changes->is_quiet && changes->now_ms - changes->quiet_ms >= limit_ms) {
         end_quiet(changes);
     }
@@ -165,6 +171,7 @@ void changes_tick(struct changes *changes, uint64_t now_ms)
     }
     step(changes);
     replace_dead(changes);
+    changes_remove_expired(changes);
     changes_raise_level(changes);
     watch_drain(changes);
 }

@@ -7,11 +7,16 @@
 #include "base/core/memory.h"
 #include "raft/model/member_name.h"
 
+/* A node that was met and is not in the table after so many reads (5 minutes) may never be: it
+ * stopped while it joined. If it still runs, it is met again. */
+#define MET_READS 3000u
+
 struct known {
     uint64_t id;
     bool in_table; /* Else it is as the cluster was formed, ... */
     bool is_met;   /* ... or as it said of itself. */
     bool was_removed;
+    uint64_t met_version; /* With is_met: members->version at that time. */
     char name[LIMIT_NAME_BYTES + 1];
     char peer_address[LIMIT_ADDRESS_BYTES + 1];
     char api_address[LIMIT_ADDRESS_BYTES + 1];
@@ -79,13 +84,32 @@ static struct known *find(struct members *members, uint64_t id)
     return NULL;
 }
 
+/* Of those that were only met, the one met longest ago; NULL: there is none. */
+static struct known *find_oldest_met(struct members *members)
+{
+    struct known *oldest = NULL;
+
+    for (unsigned i = 0; i < members->n_known; i++) {
+        struct known *known = &members->known[i];
+
+        if (known->is_met && (oldest == NULL || known->met_version < oldest->met_version)) {
+            oldest = known;
+        }
+    }
+    return oldest;
+}
+
 /* NULL if there are too many. */
 static struct known *find_or_add(struct members *members, uint64_t id)
 {
     struct known *known = find(members, id);
 
-    if (known == NULL && members->n_known < LIMIT_KNOWN_MEMBERS) {
-        known = &members->known[members->n_known++];
+    if (known != NULL) {
+        return known;
+    }
+    known = members->n_known < LIMIT_KNOWN_MEMBERS ? &members->known[members->n_known++]
+                                                   : find_oldest_met(members);
+    if (known != NULL) {
         *known = (struct known){.id = id};
     }
     return known;
@@ -158,14 +182,17 @@ static bool on_removed(void *data, const struct removed_member_row *row)
     return true;
 }
 
-/* Drop those of the table before, and those that formed the cluster and were removed. */
+/* Drop those of the table before, those that formed the cluster and were removed, and those that
+ * were met long ago. */
 static void forget(struct members *members, const struct membership_table *table)
 {
     unsigned n = 0;
 
     for (unsigned i = 0; i < members->n_known; i++) {
-        if (!members->known[i].in_table &&
-            membership_find_removed(table, members->known[i].id) == NULL) {
+        const struct known *known = &members->known[i];
+        bool is_outdated = known->is_met && members->version - known->met_version >= MET_READS;
+
+        if (!known->in_table && !is_outdated && membership_find_removed(table, known->id) == NULL) {
             members->known[n++] = members->known[i];
         }
     }
@@ -325,6 +352,7 @@ bool members_meet(struct members *members, const struct frame_hello *hello)
     }
     if (known != NULL && !known->in_table) {
         known->is_met = known->peer_address[0] == '\0' || known->is_met;
+        known->met_version = members->version;
         copy(hello->name, known->name, sizeof known->name);
         copy(hello->peer_address, known->peer_address, sizeof known->peer_address);
         copy(hello->api_address, known->api_address, sizeof known->api_address);

@@ -76,8 +76,8 @@ bool membership_loses_vote(const struct membership_table *table, uint64_t id)
     if (membership_find_removed(table, id) != NULL) {
         return true;
     }
-    return row != NULL &&
-           (row->wanted == MEMBER_STANDBY || row->wanted == MEMBER_SPARE || makes_place(row));
+    return row != NULL && (row->wanted == MEMBER_STANDBY || row->wanted == MEMBER_SPARE ||
+                           row->wanted == MEMBER_TEMPORARY || makes_place(row));
 }
 
 static bool is_forced(const struct membership_table *table, uint64_t id)
@@ -149,7 +149,8 @@ struct search {
 static bool take(const struct search *search, enum membership_action action, uint64_t id, int role,
                  uint64_t with, uint64_t without)
 {
-    if (!is_safe(search->view, with, without, is_forced(search->table, id))) {
+    if (!is_safe(search->view, with, without,
+                 is_forced(search->table, id) || membership_is_temporary(search->table, id))) {
         return false;
     }
     *search->step = (struct membership_step){.action = action, .id = id, .role = role};
@@ -394,7 +395,11 @@ unsigned membership_next_level(const struct membership_table *table,
     for (unsigned i = 0; i < view->n_members; i++) {
         const struct membership_member *member = &view->members[i];
 
-        if (!member->is_well || member->feature_level == 0) {
+        if (membership_is_gone(table, member)) {
+            continue;
+        }
+        if (member->feature_level == 0 ||
+            (!member->is_well && !membership_is_temporary(table, member->id))) {
             return 0;
         }
         if (member->feature_level < lowest) {

@@ -9,7 +9,7 @@
  * up to the first entry of this term and the last configuration (Ongaro's dissertation, 4.1, asks
  * for less; libraft loses its leader for good with less). The voter that is removed or demoted is
  * exempt, so the replacement of a dead one begins with that. What an operator forces needs a
- * majority only.
+ * majority only, and so do the steps of temporary members, which leave the voters as they are.
  *
  * Requests are judged by the same rules before they are committed, so an operator hears at once
  * what would wait for ever. Pure: all that is known comes in as parameters. */
@@ -38,6 +38,7 @@ struct membership_row {
 struct membership_removed {
     uint64_t id;
     bool is_forced;
+    bool was_temporary;
 };
 
 /* The replicated table as of one state. */
@@ -72,6 +73,7 @@ struct membership_member {
     bool is_well; /* This node, or heard within a second, and its state is complete. */
     bool needs_state;
     bool was_heard;
+    bool has_departed;      /* A temporary member that has said that it stops. */
     unsigned feature_level; /* As it said last; 0: it has not. */
     uint64_t silent_ms;     /* Since it was heard, or since this node leads. */
     uint64_t unheard_ms;    /* Since it was heard, or else since this node knows of it. */
@@ -177,5 +179,33 @@ bool membership_is_lost(const struct membership_table *table, const struct membe
 
 /* May @id be made the leader by hand, or take over? */
 bool membership_may_lead(const struct membership_table *table, uint64_t id);
+
+/* --- Temporary members (membership_temporary.c) --- */
+
+/* One that this leader has not heard for so long is not waited for, and gives way to a new node. */
+#define MEMBERSHIP_GONE_MS 5000u
+
+/* Also if it is being removed. */
+bool membership_is_temporary(const struct membership_table *table, uint64_t id);
+/* Is @member temporary, and has stopped or been silent for MEMBERSHIP_GONE_MS? */
+bool membership_is_gone(const struct membership_table *table,
+                        const struct membership_member *member);
+/* Fill in the temporary members that have stopped or were silent for @limit_ms, and return their
+ * number. */
+unsigned membership_find_expired(const struct membership_table *table,
+                                 const struct membership_view *view, uint64_t limit_ms,
+                                 uint64_t ids[LIMIT_MEMBERS]);
+/* A temporary member that is gone, and has the name, an address or the last place that the new node
+ * of @change needs; 0: none. The new node must have answered at its peer address. */
+uint64_t membership_find_displaced(const struct membership_table *table,
+                                   const struct membership_view *view,
+                                   const struct member_change *change);
+/* Must the new node of @change wait until a temporary member is gone? If so, @text says why. */
+bool membership_waits_for_temporary(const struct membership_table *table,
+                                    const struct member_change *change, char *text, size_t size);
+/* Is a removed temporary member still in the configuration? No node is added meanwhile: it may need
+ * the place, and the state must not forget a member before it is out (storage/nouns/member.c). */
+bool membership_is_temporary_leaving(const struct membership_table *table,
+                                     const struct membership_view *view);
 
 #endif

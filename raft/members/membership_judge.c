@@ -184,6 +184,10 @@ static void judge_add(const struct judgement *judgement)
             return;
         }
     }
+    if (membership_waits_for_temporary(judgement->table, judgement->change, text, sizeof text)) {
+        decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_BUSY, "%s", text);
+        return;
+    }
     for (unsigned i = 0; i < judgement->table->n_rows; i++) {
         row = &judgement->table->rows[i];
         if (strcmp(row->name, judgement->change->name) == 0 &&
@@ -219,7 +223,8 @@ static void judge_add(const struct judgement *judgement)
                judgement->table->n_rows, LIMIT_MEMBERS);
         return;
     }
-    if (keeps_quorum(judgement, 0, lost == NULL ? 0 : lost->id)) {
+    if (judgement->change->wanted == MEMBER_TEMPORARY ||
+        keeps_quorum(judgement, 0, lost == NULL ? 0 : lost->id)) {
         allow(judgement);
     }
 }
@@ -237,7 +242,7 @@ static void judge_remove(const struct judgement *judgement)
         }
         return;
     }
-    if (keeps_quorum(judgement, 0, id)) {
+    if (membership_is_temporary(judgement->table, id) || keeps_quorum(judgement, 0, id)) {
         allow(judgement);
     }
 }
@@ -292,6 +297,12 @@ static void judge_role(const struct judgement *judgement)
     if (row == NULL) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_BUSY,
                "the member is being removed, or has only just joined: try again in a moment");
+        return;
+    }
+    if (row->wanted == MEMBER_TEMPORARY || wanted == MEMBER_TEMPORARY) {
+        decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_ROLE,
+               "a temporary member is always a standby, and only a new node can become one: start "
+               "an empty node with or without --temporary");
         return;
     }
     if (wanted == MEMBER_VOTER && member != NULL && member->role == NODE_ROLE_VOTER &&

@@ -15,6 +15,9 @@ static bool is_changing(const struct membership_table *table,
 {
     const struct membership_row *row = membership_find(table, member->id);
 
+    if (membership_is_temporary(table, member->id)) {
+        return false;
+    }
     return membership_find_removed(table, member->id) != NULL ||
            (row != NULL && row->wanted == MEMBER_VOTER && member->role != NODE_ROLE_VOTER);
 }

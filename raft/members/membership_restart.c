@@ -40,7 +40,7 @@ bool membership_may_restart(const struct membership_table *table,
     for (unsigned i = 0; i < table->n_rows; i++) {
         const struct membership_row *row = &table->rows[i];
 
-        if (row->id != id && row->is_drained) {
+        if (row->id != id && row->is_drained && row->wanted != MEMBER_TEMPORARY) {
             (void)snprintf(text, size,
                            "waiting for %s, which is drained until it is restarted, or until you "
                            "run \"holdfast drain %s --undo\"",

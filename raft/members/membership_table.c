@@ -46,7 +46,9 @@ static bool on_removed(void *data, const struct removed_member_row *row)
 
     table->removed = memory_resize(table->removed, (table->n_removed + 1) * sizeof *table->removed);
     table->removed[table->n_removed++] =
-        (struct membership_removed){.id = row->id, .is_forced = row->is_forced};
+        (struct membership_removed){.id = row->id,
+                                    .is_forced = row->is_forced,
+                                    .was_temporary = row->temporary_number != 0};
     return true;
 }
 

@@ -151,7 +151,7 @@ static void look_at_disk(struct search *search, const struct node_member *member
 
 static void look_at_member(struct search *search, const struct node_member *member)
 {
-    if (member->is_leaving) {
+    if (member->is_leaving || (member->is_temporary && is_silent(search->status, member))) {
         return; /* It is to go. */
     }
     if (is_silent(search->status, member)) {
@@ -257,7 +257,8 @@ static bool find_lacking(const struct node_status *status, enum target_kind kind
     for (unsigned i = 0; i < status->n_members; i++) {
         const struct node_member *member = &status->members[i];
 
-        if (!member->is_leaving && writers_lacks_target(status, member, kind)) {
+        if (!member->is_leaving && !member->is_temporary &&
+            writers_lacks_target(status, member, kind)) {
             append_name(names, size, name_of(member, (char[MEMBER_NAME_BYTES]){0}));
         }
     }

@@ -37,7 +37,7 @@ static enum rank rank_of(const struct node_status *status, const struct node_mem
         return RANK_LEADER;
     }
     if ((member->role != NODE_ROLE_VOTER && member->role != NODE_ROLE_STANDBY) ||
-        member->needs_state) {
+        member->needs_state || member->is_temporary) {
         return RANK_UNABLE;
     }
     if (member->healthy && !member->is_leaving) {

@@ -425,17 +425,21 @@ static enum status refuse_if_damaged(const struct identity_directory *directory,
                             error);
 }
 
-/* Up to the lock. */
-static enum status enter(struct identity_directory *directory, struct error *error)
+static enum status make_and_lock(struct identity_directory *directory, struct error *error)
 {
     enum status status = make_directory(directory->path, error);
 
     if (status == STATUS_OK) {
         status = open_directory(directory, error);
     }
-    if (status == STATUS_OK) {
-        status = take_lock(directory, error);
-    }
+    return status == STATUS_OK ? take_lock(directory, error) : status;
+}
+
+/* Up to the lock. */
+static enum status enter(struct identity_directory *directory, struct error *error)
+{
+    enum status status = make_and_lock(directory, error);
+
     return status == STATUS_OK ? refuse_if_damaged(directory, error) : status;
 }
 
@@ -498,6 +502,20 @@ enum status identity_open(const char *path, const char *name, struct identity_di
         return status;
     }
     *identity = opened->stored;
+    *directory = opened;
+    return STATUS_OK;
+}
+
+enum status identity_lock(const char *path, struct identity_directory **directory,
+                          struct error *error)
+{
+    struct identity_directory *opened = new_directory(path);
+    enum status status = make_and_lock(opened, error);
+
+    if (status != STATUS_OK) {
+        identity_close(opened);
+        return status;
+    }
     *directory = opened;
     return STATUS_OK;
 }
@@ -597,6 +615,10 @@ enum status identity_begin_change(struct identity_directory *directory, const ch
     struct buffer line = BUFFER_EMPTY;
     enum status status;
 
+    /* What an offline command writes must not be deleted by a start with --temporary. */
+    if (unlinkat(directory->fd, IDENTITY_TEMPORARY, 0) != 0 && errno != ENOENT) {
+        return file_error(directory, "remove", IDENTITY_TEMPORARY, error);
+    }
     buffer_append_format(&line, "%s\n%s\n", command, directory->stored.cluster_id);
     status = write_durably(directory, FILE_UNFINISHED, FILE_UNFINISHED ".new", buffer_slice(&line),
                            error);

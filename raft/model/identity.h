@@ -6,6 +6,7 @@
  *   DIR/damaged    there if something in here cannot be trusted any more: refuses to start
  *   DIR/removed    there if this node was removed from its cluster: refuses to start
  *   DIR/unfinished there while an offline command changes the rest: refuses to start
+ *   DIR/temporary  there if it belongs to a temporary member (daemon/temporary.h)
  *   DIR/raft/      the log
  *   DIR/state/     the LMDB environment
  *   DIR/images/    images of it that are being sent
@@ -23,6 +24,7 @@
 
 #define IDENTITY_CLUSTER_BYTES 36 /* A UUID as text. */
 #define IDENTITY_UNFINISHED    "unfinished"
+#define IDENTITY_TEMPORARY     "temporary"
 
 /* Of what is damaged beyond repair. */
 #define IDENTITY_WHAT_TO_DO                                                                        \
@@ -63,6 +65,10 @@ MUST_USE enum status identity_open(const char *path, const char *name,
  * STATUS_INVALID: it cannot be made. STATUS_PERMISSION: this user may not look into it. */
 MUST_USE enum status identity_inspect(const char *path, const char *name, struct identity *identity,
                                       struct error *error);
+
+/* Make the directory if it is missing, and lock it, whatever it holds. Fails as identity_open(). */
+MUST_USE enum status identity_lock(const char *path, struct identity_directory **directory,
+                                   struct error *error);
 
 /* Replace what the directory says, durably. STATUS_MISMATCH: it belongs to another cluster or node
  * already. STATUS_IO, STATUS_DISK_FULL: the old identity still holds; only if it was the last flush

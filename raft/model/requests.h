@@ -141,8 +141,9 @@ enum member_reason {
     MEMBER_REASON_UNHEALTHY = 14,  /* The member itself was not heard of late, or is far behind. */
     MEMBER_REASON_ROLE = 15,       /* The member's role does not allow it. */
     MEMBER_REASON_DRAINED = 16,
-    MEMBER_REASON_BUSY = 17,    /* Another change has to be done first. */
-    MEMBER_REASON_RUNNING = 18, /* The member runs, and says itself where it is reached. */
+    MEMBER_REASON_BUSY = 17,      /* Another change has to be done first. */
+    MEMBER_REASON_RUNNING = 18,   /* The member runs, and says itself where it is reached. */
+    MEMBER_REASON_TEMPORARY = 19, /* The new node accepts, but only as a temporary member. */
     MEMBER_REASONS
 };
 

@@ -90,6 +90,7 @@ struct node_member {
     struct state_progress receiving; /* ... and so far with getting another member's state. */
     bool is_drained;
     bool is_leaving; /* It is being removed. */
+    bool is_temporary;
     enum member_wanted wanted;
     struct member_duties duties;
 };

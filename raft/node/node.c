@@ -46,6 +46,10 @@ void node_exit_with(struct node *node, enum node_exit why, const struct error *e
 {
     struct error told;
 
+    if (why == NODE_EXIT_REMOVED && node->options.is_temporary && atomic_load(&node->is_closing)) {
+        atomic_store(&node->was_removed, true); /* As it has asked. */
+        return;
+    }
     if (atomic_exchange(&node->has_exited, true)) {
         return; /* What follows from the first trouble is none of its own. */
     }
@@ -265,7 +269,13 @@ static void leave(struct node *node)
         }
     }
     if (node->agreement == NULL || agreement_has_left(node->agreement) ||
-        node_now_ms(node) >= node->leave_until_ms) {
+        atomic_load(&node->was_removed)) {
+        uv_stop(&node->loop);
+    } else if (node_now_ms(node) >= node->leave_until_ms) {
+        if (node->options.is_temporary) {
+            log_warn("cluster", "no leader confirmed the removal of this temporary member: it is "
+                                "removed when it has been silent for --remove-temporary-after");
+        }
         uv_stop(&node->loop);
     }
 }

@@ -39,6 +39,8 @@ struct node_options {
     unsigned target_voters;      /* Up to so many are made of those that join. 0: 3. */
     uint64_t replace_dead_ms;    /* A voter silent for so long loses its seat; 0: never. */
     uint64_t replace_lost_ms;    /* A new node may replace a member silent for so long. 0: 30 s. */
+    bool is_temporary;           /* It joins as a temporary member, and node_close() has it removed. */
+    uint64_t remove_temporary_ms; /* So is a temporary member silent for so long. 0: 10 min. */
     uint64_t checkpoint_bytes;   /* Of the log between two checkpoints. 0: 64 MiB. */
     unsigned authority_look_ms;  /* Between two reads of the authority. 0: AUTHORITY_LOOK_MS. */
     const char *version;

@@ -43,6 +43,9 @@ static bool on_offer(struct node *node, const struct frame *request, struct chan
     struct identity next;
     struct error error = {.text = ""};
 
+    if (node->is_leaving) {
+        return false; /* It would become a member that never runs. */
+    }
     answer.join_answer.reason = joining_judge(own, node->options.joins && node->forming == NULL,
                                               offer, node_wall_ms(), &next, &error);
     if (answer.join_answer.reason == MEMBER_REASON_NONE && own->stage == IDENTITY_EMPTY) {
@@ -55,6 +58,9 @@ static bool on_offer(struct node *node, const struct frame *request, struct chan
                  next.cluster_id, next.id);
         node->identity = next;
         node->has_accepted = true;
+    }
+    if (answer.join_answer.reason == MEMBER_REASON_NONE && node->options.is_temporary) {
+        answer.join_answer.reason = MEMBER_REASON_TEMPORARY;
     }
     answer.join_answer.text = slice_of_string(error.text);
     return channel_send(channel, &answer) == STATUS_OK;

@@ -91,6 +91,7 @@ struct node {
     atomic_bool owns_drain;      /* See struct watcher_options. */
     atomic_bool has_started_storage;
     atomic_bool has_exited;      /* on_exit() was called. */
+    atomic_bool was_removed;     /* This temporary member was told so while it closes. */
 
     pthread_mutex_t status_mutex;
     struct member_duties duties;

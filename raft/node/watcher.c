@@ -104,6 +104,7 @@ static void encode_announcement(const struct watcher *watcher, bool ends_drain,
         .api_address = self->api_address,
         .zone = self->zone,
         .version = self->version,
+        .wanted = self->wanted,
         .has_restarted = ends_drain,
     };
     command_encode(&command, encoded);

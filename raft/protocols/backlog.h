@@ -7,8 +7,8 @@
  * write less often.
  *
  * A slow member cannot stop the others with this. The delay has a limit, and any number of commands
- * can wait at the same time. A member without clients, or one that is hopelessly behind, delays
- * nobody. Pure. */
+ * can wait at the same time. A member without clients, a temporary one, or one that is hopelessly
+ * behind, delays nobody. Pure. */
 #ifndef HOLDFAST_RAFT_BACKLOG_H
 #define HOLDFAST_RAFT_BACKLOG_H
 

@@ -6,7 +6,9 @@
  * (raft/members/membership.h), so a change that was committed goes on under any later leader.
  *
  * A member that was removed leaves its id for good: a row of the other kind, so that what its
- * process still says of itself makes no member of it again. */
+ * process still says of itself makes no member of it again. Temporary members come and go
+ * without end, so only the last LIMIT_REMOVED_TEMPORARY of them leave such a row. In return, what a
+ * temporary member says of itself never creates a row. */
 #include "storage/nouns/operations.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
@@ -81,6 +83,9 @@ enum status execute_member_put(struct execution *execution, const struct operati
         row.zone = row.zone.size > 0 ? row.zone : old.zone;
     } else if (status != STATUS_NOT_FOUND) {
         return status;
+    } else if (member->wanted == MEMBER_TEMPORARY) {
+        result->outcome = OUTCOME_NOT_FOUND;
+        return STATUS_OK;
     }
     result->outcome = OUTCOME_OK;
     return put_row(execution, &row);
@@ -171,6 +176,67 @@ enum status execute_member_change(struct execution *execution, const struct oper
     return put_row(execution, &row);
 }
 
+/* The removed temporary members that are remembered. */
+struct remembered {
+    unsigned n;
+    uint64_t last_number;
+    uint64_t first_number;
+    uint64_t first_id;
+};
+
+static void note_removed(const struct removed_member_row *row, struct remembered *remembered)
+{
+    if (row->temporary_number == 0) {
+        return;
+    }
+    if (remembered->n++ == 0 || row->temporary_number < remembered->first_number) {
+        remembered->first_number = row->temporary_number;
+        remembered->first_id = row->id;
+    }
+    if (row->temporary_number > remembered->last_number) {
+        remembered->last_number = row->temporary_number;
+    }
+}
+
+static enum status find_remembered(struct execution *execution, struct remembered *remembered)
+{
+    struct key prefix = key_prefix(KEY_REMOVED_MEMBER);
+    struct cursor *cursor;
+    struct slice found;
+    struct slice payload;
+    enum status status = cursor_open(execution->txn, &cursor);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = cursor_seek(cursor, key_slice(&prefix), &found, &payload);
+    while (status == STATUS_OK && slice_starts_with(found, key_slice(&prefix))) {
+        struct removed_member_row row;
+
+        status = removed_member_row_decode(payload, &row);
+        if (status != STATUS_OK) {
+            break;
+        }
+        note_removed(&row, remembered);
+        status = cursor_next(cursor, &found, &payload);
+    }
+    cursor_close(cursor);
+    return status == STATUS_END || status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+/* Make room for one more removed temporary member, and give its @number. */
+static enum status forget_oldest(struct execution *execution, uint64_t *number)
+{
+    struct remembered remembered = {.n = 0};
+    enum status status = find_remembered(execution, &remembered);
+    struct key key = key_removed_member(remembered.first_id);
+
+    *number = remembered.last_number + 1;
+    return status == STATUS_OK && remembered.n >= LIMIT_REMOVED_TEMPORARY
+               ? txn_delete(execution->txn, key_slice(&key))
+               : status;
+}
+
 enum status execute_member_remove(struct execution *execution, const struct operation *operation,
                                   struct operation_result *result)
 {
@@ -179,9 +245,16 @@ enum status execute_member_remove(struct execution *execution, const struct oper
     struct key removed_key = key_removed_member(member->id);
     struct removed_member_row removed = {.id = member->id, .is_forced = member->is_forced};
     struct member_row row = {.id = 0};
-    enum status status = find_row(execution, member->id, &row);
-    bool was_there = status == STATUS_OK;
+    enum status status = member->wanted == MEMBER_TEMPORARY
+                             ? forget_oldest(execution, &removed.temporary_number)
+                             : STATUS_OK;
+    bool was_there;
 
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = find_row(execution, member->id, &row);
+    was_there = status == STATUS_OK;
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
     }

@@ -61,7 +61,8 @@
  * - event ids that are UUIDs of version 7 are stored in the order of time (event_id.h)
  * - compressed events, and shorter records of events and their ids (event_record.h)
  * - nodes catch up from the journals of others after a state transfer (catch_up.h)
- * - modes of namespaces, imports, and jumps of the revision (nouns/namespace.h, change.h) */
+ * - modes of namespaces, imports, and jumps of the revision (nouns/namespace.h, change.h)
+ * - temporary members (nouns/member.c) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 
@@ -171,6 +172,9 @@
 
 /* The first that knows the modes of namespaces, imports, and jumps of the revision. */
 #define FEATURE_LEVEL_IMPORTS 3
+
+/* The first that knows MEMBER_TEMPORARY. */
+#define FEATURE_LEVEL_TEMPORARY 3
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

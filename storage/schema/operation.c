@@ -118,6 +118,10 @@ unsigned operation_feature_level(const struct operation *operation)
     if (operation->kind == OPERATION_ISSUER_PUT || operation->kind == OPERATION_ISSUER_PATCH) {
         level = highest(level, issuer_level(&operation->issuer));
     }
+    if (operation_type(operation->kind)->body == &operation_body_member &&
+        operation->member.wanted == MEMBER_TEMPORARY) {
+        level = highest(level, FEATURE_LEVEL_TEMPORARY);
+    }
     return highest(level, tasks_level(operation));
 }
 

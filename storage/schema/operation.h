@@ -236,7 +236,8 @@ enum member_wanted {
     MEMBER_VOTER = 1,
     MEMBER_STANDBY = 2,
     MEMBER_SPARE = 3,
-    MEMBER_AUTO = 4, /* A standby, and a voter once it has caught up if voters are wanted. */
+    MEMBER_AUTO = 4,      /* A standby, and a voter once it has caught up if voters are wanted. */
+    MEMBER_TEMPORARY = 5, /* A standby that never votes, and is removed when it stops. */
     MEMBER_WANTED_KINDS
 };
 

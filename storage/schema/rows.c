@@ -131,6 +131,7 @@ static const struct row_field removed_member_row_fields[] = {
     ROW_FIELD(removed_member_row, id),           ROW_FIELD(removed_member_row, name),
     ROW_FIELD(removed_member_row, peer_address), ROW_FIELD(removed_member_row, api_address),
     ROW_FIELD(removed_member_row, is_forced),
+    ROW_FIELD_SINCE(2, removed_member_row, temporary_number),
 };
 
 static const struct row_field claimed_row_fields[] = {ROW_FIELD(claimed_row, epoch)};

@@ -140,6 +140,7 @@ struct removed_member_row {
     struct slice peer_address; /* It may have to be reached until it is out of the configuration. */
     struct slice api_address;
     bool is_forced;
+    uint64_t temporary_number; /* Counts the removals of temporary members; 0: it was permanent. */
 };
 
 /* What a claim of a session gave. */

@@ -294,6 +294,10 @@ static enum cli_exit look_at_members(struct cli *cli, struct replacement *replac
                         "\"%s\" is not a member; holdfast member list shows the members. If it was "
                         "already removed, finish with: holdfast member promote %s",
                         replacement->old, replacement->new);
+    } else if (json_is_true(json_object_get(new, "temporary"))) {
+        code = cli_fail(cli, CLI_CONFLICT,
+                        "\"%s\" is a temporary member, which never votes; nothing was changed",
+                        replacement->new);
     }
     json_decref(cluster);
     return code;

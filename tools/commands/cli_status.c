@@ -59,7 +59,8 @@ static void add_state(struct table *table, const json_t *member)
 {
     bool is_leaving = strcmp(text_of(member, "wanted"), "removed") == 0;
 
-    table_add_format(table, "%s%s%s%s", is_true(member, "healthy") ? "healthy" : "NOT HEALTHY",
+    table_add_format(table, "%s%s%s%s%s", is_true(member, "healthy") ? "healthy" : "NOT HEALTHY",
+                     is_true(member, "temporary") ? ", temporary" : "",
                      is_true(member, "needs_state") ? ", needs state transfer" : "",
                      is_true(member, "drained") ? ", drained" : "",
                      is_leaving ? ", being removed" : "");
@@ -355,6 +356,9 @@ static void print_warnings(struct cli *cli, const json_t *cluster)
         bool is_healthy = json_is_true(json_object_get(member, "healthy"));
         bool is_voter = strcmp(text_of(member, "role"), "voter") == 0;
 
+        if (is_true(member, "temporary")) {
+            continue; /* The cluster removes it if it fails. */
+        }
         voters += is_voter ? 1 : 0;
         healthy += is_voter && is_healthy ? 1 : 0;
         if (!is_healthy && begins_with(warnings, text_of(member, "name"))) {
@@ -425,7 +429,8 @@ static bool is_well(const json_t *cluster)
 
     json_array_foreach(json_object_get(cluster, "members"), i, member)
     {
-        if (!is_true(member, "healthy") || is_true(member, "needs_state")) {
+        if (!is_true(member, "temporary") &&
+            (!is_true(member, "healthy") || is_true(member, "needs_state"))) {
             return false;
         }
     }

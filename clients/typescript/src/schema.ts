@@ -572,6 +572,8 @@ export interface components {
              * @enum {string|null}
              */
             wanted: "voter" | "standby" | "spare" | "auto" | "removed" | null;
+            /** @description The member never votes, and is removed when it stops or stays silent. Left out below feature level 3. */
+            temporary?: boolean;
             /** @description The member must not become leader. */
             drained: boolean;
             /** @description The member needs a state transfer: it lacks log entries that the leader no longer has. */
@@ -681,6 +683,8 @@ export interface components {
             invitation?: string | null;
             /** @description Take the place of the member with this name if it was silent for 30 s, all other voters are healthy, and the node has the authority of the cluster. It is sent by nodes with --replace-lost. */
             replace_lost?: boolean;
+            /** @description Add the node as a temporary member. It is sent by nodes with --temporary, and needs feature level 3. */
+            temporary?: boolean;
         };
         NewTask: {
             /** @description A known id creates nothing. Without an id, the server chooses one. */

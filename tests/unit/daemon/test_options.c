@@ -244,6 +244,7 @@ static void waits_and_the_checkpoint_size_have_defaults_and_ranges(void **state)
     static const char *const ranges[][5] = {
         /* The flag, its least and its greatest value, and one beyond each. */
         {"--replace-lost-after", "5", "86400", "4", "86401"},
+        {"--remove-temporary-after", "5", "86400", "4", "86401"},
         {"--receive-timeout", "1", "3600", "0", "3601"},
         {"--send-timeout", "1", "3600", "0", "3601"},
         {"--slow-request", "1", "3600000", "0", "3600001"},
@@ -254,6 +255,7 @@ static void waits_and_the_checkpoint_size_have_defaults_and_ranges(void **state)
 
     assert_int_equal(parse(f, "--name", "n1", NULL), STATUS_OK);
     assert_int_equal(f->options.replace_lost_s, 30);
+    assert_int_equal(f->options.remove_temporary_s, 600);
     assert_int_equal(f->options.receive_timeout_s, 10);
     assert_int_equal(f->options.send_timeout_s, 30);
     assert_int_equal(f->options.reload_interval_s, 10);
@@ -263,6 +265,26 @@ static void waits_and_the_checkpoint_size_have_defaults_and_ranges(void **state)
             assert_int_equal(parse(f, "--name", "n1", ranges[i][0], ranges[i][k], NULL),
                              k <= 2 ? STATUS_OK : STATUS_INVALID);
         }
+    }
+}
+
+static void a_temporary_member_only_joins(void **state)
+{
+    static const char *const refused[][3] = {
+        {"--zone=a", NULL, "--temporary needs --join"},
+        {"--join=h2", "--initial-cluster=n1=h:1", "with --initial-cluster"},
+        {"--join=h2", "--replace-lost", "with --replace-lost"},
+        {"--join=h2", "--role=voter", "never votes"},
+    };
+    struct fixture *f = *state;
+
+    assert_int_equal(parse(f, "--name", "n1", "--temporary", "--join=h2", "--role=standby", NULL),
+                     STATUS_OK);
+    assert_true(f->options.temporary);
+    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++) {
+        assert_int_equal(parse(f, "--name", "n1", "--temporary", refused[i][0], refused[i][1], NULL),
+                         STATUS_INVALID);
+        assert_non_null(strstr(f->error.text, refused[i][2]));
     }
 }
 
@@ -405,6 +427,7 @@ int main(void)
         TEST(what_does_not_fit_together_is_refused),
         TEST(a_flag_without_value_is_true),
         TEST(help_and_version_need_nothing_else),
+        TEST(a_temporary_member_only_joins),
         cmocka_unit_test_setup_teardown(a_list_that_is_given_twice_is_not_cut_silently, setup,
                                         teardown),
     };

@@ -16,6 +16,7 @@
 #include "base/os/clock.h"
 #include "daemon/encryption.h"
 #include "daemon/start.h"
+#include "daemon/temporary.h"
 #include "tests/lib/base/scratch.h"
 
 #define MAX_ARGS 20
@@ -310,6 +311,82 @@ static void more_api_threads_than_are_started_are_warned_of(void **state)
     assert_non_null(strstr((const char *)f->options.warnings.data, "only 64 threads"));
 }
 
+static const char *entry_path(const struct fixture *f, const char *name)
+{
+    static char path[sizeof f->data + 32];
+
+    (void)snprintf(path, sizeof path, "%s/%s", f->data, name);
+    return path;
+}
+
+static void make_entry(const struct fixture *f, const char *name)
+{
+    FILE *file = fopen(entry_path(f, name), "w");
+
+    assert_non_null(file);
+    assert_int_equal(fclose(file), 0);
+}
+
+static bool has_entry(const struct fixture *f, const char *name)
+{
+    return access(entry_path(f, name), F_OK) == 0;
+}
+
+static void the_data_of_a_permanent_member_is_never_deleted(void **state)
+{
+    struct fixture *f = *state;
+    bool continues;
+
+    assert_int_equal(mkdir(f->data, 0700), 0);
+    make_entry(f, "identity");
+    assert_int_equal(prepare(f, "--temporary", "--join", "h2", NULL), STATUS_INVALID);
+    assert_non_null(strstr(f->error.text, "permanent member"));
+    assert_int_equal(temporary_prepare(f->data, &continues, &f->error), STATUS_INVALID);
+    assert_true(has_entry(f, "identity"));
+    assert_false(has_entry(f, "temporary"));
+}
+
+static void a_temporary_member_starts_empty(void **state)
+{
+    struct fixture *f = *state;
+    struct identity_directory *locked;
+    bool continues;
+
+    assert_int_equal(temporary_prepare(f->data, &continues, &f->error), STATUS_OK);
+    assert_int_equal(mkdir(entry_path(f, "state"), 0700), 0);
+    make_entry(f, "state/data.mdb");
+    make_entry(f, "removed");
+    make_entry(f, "notes");
+    assert_int_equal(prepare(f, "--join", "h2", NULL), STATUS_INVALID);
+    assert_non_null(strstr(f->error.text, "set --temporary"));
+    assert_int_equal(prepare(f, "--temporary", "--join", "h2", "--archive", "s3://bucket/a",
+                             "--mirror", "postgres://u@h/d", NULL),
+                     STATUS_OK);
+    assert_string_equal(f->options.archive, "none");
+    assert_null(f->options.mirror);
+
+    /* Not while another process uses it, nor when it restarts with a state that it received. */
+    assert_int_equal(identity_lock(f->data, &locked, &f->error), STATUS_OK);
+    assert_int_equal(temporary_prepare(f->data, &continues, &f->error), STATUS_BUSY);
+    identity_close(locked);
+    assert_int_equal(temporary_keep(f->data, &f->error), STATUS_OK);
+    assert_int_equal(temporary_prepare(f->data, &continues, &f->error), STATUS_OK);
+    assert_true(continues);
+    assert_true(has_entry(f, "state/data.mdb"));
+
+    assert_int_equal(temporary_prepare(f->data, &continues, &f->error), STATUS_OK);
+    assert_false(continues);
+    assert_false(has_entry(f, "state"));
+    assert_false(has_entry(f, "removed"));
+    assert_true(has_entry(f, "notes"));
+
+    /* An offline command makes the directory that of a permanent member. */
+    assert_int_equal(identity_lock(f->data, &locked, &f->error), STATUS_OK);
+    assert_int_equal(identity_begin_change(locked, "holdfast recover", &f->error), STATUS_OK);
+    identity_close(locked);
+    assert_false(has_entry(f, "temporary"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -325,6 +402,8 @@ int main(void)
         TEST(a_node_without_a_cluster_is_warned_of),
         TEST(more_api_threads_than_are_started_are_warned_of),
         TEST(an_archive_that_cannot_be_written_is_warned_of),
+        TEST(the_data_of_a_permanent_member_is_never_deleted),
+        TEST(a_temporary_member_starts_empty),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

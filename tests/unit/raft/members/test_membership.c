@@ -48,7 +48,7 @@ static void add_removed(struct fixture *f, uint64_t id, bool is_forced)
     f->table.removed =
         realloc(f->table.removed, (f->table.n_removed + 1) * sizeof *f->table.removed);
     assert_non_null(f->table.removed);
-    f->table.removed[f->table.n_removed++] = (struct membership_removed){id, is_forced};
+    f->table.removed[f->table.n_removed++] = (struct membership_removed){id, is_forced, false};
 }
 
 /* Three voters, of which 1 leads; nothing is wanted of them. */
@@ -744,6 +744,133 @@ static void the_only_voter_restarts_at_once(void **state)
     assert_verdict(f, MEMBERSHIP_DONE, MEMBER_REASON_NONE, "");
 }
 
+/* --- Temporary members --- */
+
+static struct membership_member *add_temporary(struct fixture *f, uint64_t id, uint64_t silent_ms)
+{
+    struct membership_member *member = add_member(f, id, NODE_ROLE_STANDBY);
+
+    add_row(f, id, MEMBER_TEMPORARY);
+    member->is_well = silent_ms < 1000;
+    member->silent_ms = silent_ms;
+    member->unheard_ms = silent_ms;
+    return member;
+}
+
+static void a_temporary_member_never_votes(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t successor;
+    uint64_t dead;
+
+    add_temporary(f, 4, 0);
+    f->view.target_voters = 5;
+    assert_nothing(f);
+    f->change.is_forced = true;
+    judge(f, MEMBER_CHANGE_ROLE, "n4", MEMBER_VOTER);
+    assert_refused(f, MEMBER_REASON_ROLE, "temporary");
+    judge(f, MEMBER_CHANGE_ROLE, "n4", MEMBER_STANDBY);
+    assert_refused(f, MEMBER_REASON_ROLE, "temporary");
+    judge(f, MEMBER_CHANGE_ROLE, "n3", MEMBER_TEMPORARY);
+    assert_refused(f, MEMBER_REASON_ROLE, "temporary");
+    judge(f, MEMBER_CHANGE_TRANSFER, "n4", MEMBER_AS_IS);
+    assert_refused(f, MEMBER_REASON_ROLE, "not a voter");
+    make_ill(&f->view.members[2]);
+    assert_false(membership_find_dead(&f->table, &f->view, 1, &dead, &successor));
+}
+
+static void temporary_members_come_and_go_with_a_majority(void **state)
+{
+    struct fixture *f = *state;
+
+    make_ill(&f->view.members[2]);
+    judge(f, MEMBER_CHANGE_ADD, "n4", MEMBER_TEMPORARY);
+    assert_allowed(f);
+    add_row(f, 4, MEMBER_TEMPORARY);
+    assert_step(f, MEMBERSHIP_ADD, 4, 0);
+    add_member(f, 4, NODE_ROLE_SPARE);
+    assert_step(f, MEMBERSHIP_ASSIGN, 4, NODE_ROLE_STANDBY);
+    judge(f, MEMBER_CHANGE_REMOVE, "n4", MEMBER_AS_IS);
+    assert_allowed(f);
+    assert_false(membership_is_temporary_leaving(&f->table, &f->view));
+    f->table.n_rows--;
+    add_removed(f, 4, false);
+    f->table.removed[0].was_temporary = true;
+    assert_true(membership_is_temporary_leaving(&f->table, &f->view));
+    assert_step(f, MEMBERSHIP_REMOVE, 4, 0);
+    make_ill(&f->view.members[1]);
+    assert_nothing(f);
+}
+
+static void only_temporary_members_expire(void **state)
+{
+    const uint64_t limit_ms = 600000;
+    struct fixture *f = *state;
+    struct membership_member *member = add_temporary(f, 4, limit_ms - 1);
+    uint64_t ids[LIMIT_MEMBERS];
+
+    add_temporary(f, 5, limit_ms);
+    f->table.rows[4].wanted = MEMBER_STANDBY;
+    assert_int_equal(membership_find_expired(&f->table, &f->view, limit_ms, ids), 0);
+    member->unheard_ms = limit_ms;
+    member->silent_ms = 29999; /* This leader is new, and may have been cut off. */
+    assert_int_equal(membership_find_expired(&f->table, &f->view, limit_ms, ids), 0);
+    member->silent_ms = 30000;
+    assert_int_equal(membership_find_expired(&f->table, &f->view, limit_ms, ids), 1);
+    assert_int_equal(ids[0], 4);
+    member->silent_ms = limit_ms;
+    member->unheard_ms = 0; /* It has just been added. */
+    assert_int_equal(membership_find_expired(&f->table, &f->view, limit_ms, ids), 0);
+    member->has_departed = true;
+    assert_int_equal(membership_find_expired(&f->table, &f->view, limit_ms, ids), 1);
+}
+
+static void a_new_node_displaces_a_temporary_member_that_is_gone(void **state)
+{
+    struct fixture *f = *state;
+    struct membership_member *member = add_temporary(f, 4, MEMBERSHIP_GONE_MS - 1);
+
+    judge_add(f, "n4", "x:1", "x:2");
+    assert_refused(f, MEMBER_REASON_BUSY, "silent for 5 s");
+    assert_int_equal(membership_find_displaced(&f->table, &f->view, &f->change), 0);
+    judge_add(f, "x", "h4:7081", "x:2");
+    assert_int_equal(membership_find_displaced(&f->table, &f->view, &f->change), 4);
+    member->silent_ms = member->unheard_ms = MEMBERSHIP_GONE_MS;
+    judge_add(f, "n4", "x:1", "x:2");
+    assert_int_equal(membership_find_displaced(&f->table, &f->view, &f->change), 4);
+    judge_add(f, "n3", "h3:7081", "h3:7080");
+    assert_int_equal(membership_find_displaced(&f->table, &f->view, &f->change), 0);
+
+    for (uint64_t id = 5; id < LIMIT_MEMBERS; id++) {
+        add_temporary(f, id, 0);
+    }
+    judge_add(f, "x", "x:1", "x:2");
+    assert_allowed(f);
+    assert_int_equal(membership_find_displaced(&f->table, &f->view, &f->change), 0);
+    add_temporary(f, LIMIT_MEMBERS, MEMBERSHIP_GONE_MS + 1);
+    judge_add(f, "x", "x:1", "x:2");
+    assert_refused(f, MEMBER_REASON_BUSY, "when a temporary member stops");
+    assert_int_equal(membership_find_displaced(&f->table, &f->view, &f->change), LIMIT_MEMBERS);
+}
+
+static void a_dead_temporary_member_holds_up_nothing(void **state)
+{
+    struct fixture *f = *state;
+    struct membership_member *member = add_temporary(f, 4, MEMBERSHIP_GONE_MS - 1);
+    char text[ERROR_MAX_TEXT];
+
+    f->table.feature_level = 3;
+    for (unsigned i = 0; i < 3; i++) {
+        f->view.members[i].feature_level = 4;
+    }
+    member->feature_level = 3;
+    assert_int_equal(membership_next_level(&f->table, &f->view), 0);
+    member->silent_ms = member->unheard_ms = MEMBERSHIP_GONE_MS;
+    assert_int_equal(membership_next_level(&f->table, &f->view), 4);
+    f->table.rows[3].is_drained = true;
+    assert_true(membership_may_restart(&f->table, &f->view, 2, text, sizeof text));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -783,6 +910,11 @@ int main(void)
         TEST(somebody_has_to_be_left_to_lead),
         TEST(members_restart_one_after_the_other),
         TEST(the_only_voter_restarts_at_once),
+        TEST(a_temporary_member_never_votes),
+        TEST(temporary_members_come_and_go_with_a_majority),
+        TEST(only_temporary_members_expire),
+        TEST(a_new_node_displaces_a_temporary_member_that_is_gone),
+        TEST(a_dead_temporary_member_holds_up_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "tests/lib/storage/state.h"
 
@@ -219,6 +220,42 @@ static void a_founder_that_was_never_heard_can_be_changed(void **state)
     assert_int_equal(operate(f, unknown), OUTCOME_NOT_FOUND);
 }
 
+static struct operation temporary(enum operation_kind kind, uint64_t id)
+{
+    struct operation operation = member(kind, id, "n1");
+
+    operation.member.wanted = MEMBER_TEMPORARY;
+    return operation;
+}
+
+static void only_the_last_temporary_members_are_remembered(void **state)
+{
+    const uint64_t first = 1000; /* The ids fall, so that their order is not that of the keys. */
+    struct state_fixture *f = *state;
+    struct operation raise = {.kind = OPERATION_FEATURE_RAISE,
+                              .feature_level = FEATURE_LEVEL_TEMPORARY};
+    struct operation add = temporary(OPERATION_MEMBER_ADD, 1);
+
+    assert_int_equal(operation_feature_level(&add), FEATURE_LEVEL_TEMPORARY);
+    assert_int_equal(operate(f, raise), OUTCOME_OK);
+    assert_int_equal(operate(f, member(OPERATION_MEMBER_REMOVE, 1, "n1")), OUTCOME_OK);
+    for (uint64_t i = 0; i <= LIMIT_REMOVED_TEMPORARY; i++) {
+        assert_int_equal(find_removed(f, first).is_there, i > 0);
+        assert_int_equal(operate(f, temporary(OPERATION_MEMBER_ADD, first - i)), OUTCOME_OK);
+        assert_int_equal(operate(f, temporary(OPERATION_MEMBER_PUT, first - i)), OUTCOME_OK);
+        assert_int_equal(find(f, first - i).row.wanted, MEMBER_TEMPORARY);
+        assert_int_equal(operate(f, temporary(OPERATION_MEMBER_REMOVE, first - i)), OUTCOME_OK);
+    }
+    assert_false(find_removed(f, first).is_there);
+    assert_true(find_removed(f, first - 1).is_there);
+    assert_true(find_removed(f, 1).is_there);
+    assert_int_equal(find_removed(f, 1).n, LIMIT_REMOVED_TEMPORARY + 1);
+
+    /* One that was forgotten does not bring itself back. */
+    assert_int_equal(operate(f, temporary(OPERATION_MEMBER_PUT, first)), OUTCOME_NOT_FOUND);
+    assert_int_equal(find(f, first).n, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, state_setup, state_teardown)
 
 int main(void)
@@ -231,6 +268,7 @@ int main(void)
         TEST(an_id_that_was_removed_is_never_used_again),
         TEST(a_removal_may_be_repeated_and_forced),
         TEST(a_founder_that_was_never_heard_can_be_changed),
+        TEST(only_the_last_temporary_members_are_remembered),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

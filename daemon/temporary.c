@@ -1,0 +1,117 @@
+#include "daemon/temporary.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/os/files.h"
+#include "raft/model/identity.h"
+
+#define FILE_MARK        "/" IDENTITY_TEMPORARY
+#define FILE_CONTINUE    "/continue"
+#define OPEN_DIRECTORIES 8
+
+/* What a node writes; see raft/model/identity.h. */
+static const char *const entries[] = {"/identity", "/damaged", "/removed",        "/addresses",
+                                      "/raft",     "/state",   "/state.replaced", "/images",
+                                      "/journal",  "/work",    "/received",       NULL};
+
+static bool exists(const char *directory, const char *entry)
+{
+    char *path = files_join(directory, entry);
+    bool is_there = access(path, F_OK) == 0;
+
+    free(path);
+    return is_there;
+}
+
+enum status temporary_check(const char *directory, bool is_temporary, bool *is_marked,
+                            struct error *error)
+{
+    *is_marked = exists(directory, FILE_MARK);
+    if (*is_marked && !is_temporary) {
+        return error_set(error, STATUS_INVALID,
+                         "data directory \"%s\" belongs to a temporary member: set --temporary, or "
+                         "use an empty directory for a permanent member",
+                         directory);
+    }
+    for (size_t i = 0; is_temporary && !*is_marked && entries[i] != NULL; i++) {
+        if (exists(directory, entries[i])) {
+            return error_set(error, STATUS_INVALID,
+                             "--temporary: data directory \"%s\" holds data of a permanent member "
+                             "(\"%s\"), which would be deleted: use an empty directory",
+                             directory, entries[i] + 1);
+        }
+    }
+    return STATUS_OK;
+}
+
+static enum status create(const char *directory, const char *entry, struct error *error)
+{
+    char *path = files_join(directory, entry);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    enum status status = fd < 0 || close(fd) != 0 ? files_error("create", path, error)
+                                                  : files_sync_parent(path, error);
+
+    free(path);
+    return status;
+}
+
+static int remove_one(const char *path, const struct stat *facts, int kind, struct FTW *place)
+{
+    (void)facts;
+    (void)kind;
+    (void)place;
+    return remove(path);
+}
+
+static enum status remove_entry(const char *directory, const char *entry, struct error *error)
+{
+    char *path = files_join(directory, entry);
+    enum status status = STATUS_OK;
+
+    if (nftw(path, remove_one, OPEN_DIRECTORIES, FTW_DEPTH | FTW_PHYS) != 0 && errno != ENOENT) {
+        status = files_error("remove", path, error);
+    }
+    free(path);
+    return status;
+}
+
+static enum status prepare_locked(const char *directory, bool *continues, struct error *error)
+{
+    bool is_marked;
+    enum status status = temporary_check(directory, true, &is_marked, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    *continues = is_marked && exists(directory, FILE_CONTINUE);
+    if (!is_marked) {
+        return create(directory, FILE_MARK, error);
+    }
+    status = remove_entry(directory, FILE_CONTINUE, error);
+    for (size_t i = 0; status == STATUS_OK && !*continues && entries[i] != NULL; i++) {
+        status = remove_entry(directory, entries[i], error);
+    }
+    return status;
+}
+
+enum status temporary_prepare(const char *directory, bool *continues, struct error *error)
+{
+    struct identity_directory *locked;
+    enum status status = identity_lock(directory, &locked, error);
+
+    if (status == STATUS_OK) {
+        status = prepare_locked(directory, continues, error);
+        identity_close(locked);
+    }
+    return status;
+}
+
+enum status temporary_keep(const char *directory, struct error *error)
+{
+    return create(directory, FILE_CONTINUE, error);
+}
