@@ -187,6 +187,7 @@ cluster_tests = \
 	tests/cluster/nodes/test_run_nodes \
 	tests/cluster/nodes/test_scrub \
 	tests/cluster/nodes/test_shutdown \
+	tests/cluster/nodes/test_temporary \
 	tests/cluster/nodes/test_state_transfer \
 	tests/cluster/nodes/test_voters \
 	tests/cluster/nodes/test_watchdog
@@ -290,7 +291,8 @@ unit_tests += \
 	tests/sim/test_lost_disks \
 	tests/sim/test_restarts \
 	tests/sim/test_seam \
-	tests/sim/test_sim
+	tests/sim/test_sim \
+	tests/sim/test_temporary
 
 tests_sim_libsim_a_SOURCES = \
 	tests/sim/bounds.c \
@@ -310,7 +312,8 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/node.c \
 	tests/sim/run.c tests/sim/run.h \
 	tests/sim/sim.c tests/sim/sim.h \
-	tests/sim/sim_io.c tests/sim/sim_io.h
+	tests/sim/sim_io.c tests/sim/sim_io.h \
+	tests/sim/temporary.c
 EXTRA_DIST += tests/sim/README.md tests/sim/mutations
 EXTRA_PROGRAMS += tests/sim/sim
 CLEANFILES += tests/sim/sim
@@ -323,6 +326,7 @@ tests_sim_test_lost_disks_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_restarts_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_seam_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_sim_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_temporary_LDADD = tests/sim/libsim.a $(LDADD)
 
 # Random simulated clusters for SIM_SECONDS, on all cores.
 SIM_SECONDS = 60

@@ -150,6 +150,18 @@ static void check_single_leader(struct node *node, uint64_t term)
                term);
 }
 
+static uint64_t sum_of_voters(const struct node *node)
+{
+    struct seam_configuration configuration;
+    uint64_t sum = 0;
+
+    seam_configuration(node->seam, &configuration);
+    for (unsigned i = 0; i < configuration.n_members; i++) {
+        sum += configuration.members[i].role == NODE_ROLE_VOTER ? configuration.members[i].id : 0;
+    }
+    return sum;
+}
+
 void checks_view(struct node *node, const struct seam_view *view)
 {
     struct cluster *cluster = node->cluster;
@@ -162,6 +174,7 @@ void checks_view(struct node *node, const struct seam_view *view)
     if (view->state != SEAM_LEADER) {
         return;
     }
+    node->led_voters = node->cluster->options.has_temporary ? sum_of_voters(node) : 0;
     node->led_index =
         view->own_index > view->configuration_index ? view->own_index : view->configuration_index;
     SIM_EXPECT(cluster->sim, !view->needs_state, "node %u leads without its state", node->number);
@@ -201,18 +214,27 @@ void checks_configuration(struct node *node, const struct raft_configuration *co
     struct cluster *cluster = node->cluster;
     unsigned n_voters = 0;
     unsigned n_stored = 0;
+    uint64_t voters = 0;
+    bool needs_all;
 
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
 
         if (server->role == RAFT_VOTER) {
+            const struct node *voter = node_of(cluster, server->id);
+
+            SIM_EXPECT(cluster->sim, voter == NULL || !temporary_is_slot(cluster, voter->number),
+                       "node %u gives a temporary member a vote", node->number);
+            voters += server->id;
             n_voters++;
             n_stored += has_stored(cluster, server->id, node->led_index) ? 1 : 0;
         }
     }
     cluster->counts.configurations++;
-    SIM_EXPECT(cluster->sim,
-               n_stored > n_voters / 2 && (n_stored == n_voters || churn_is_forced(cluster)),
+    /* Temporary members come and go with a majority, and the voters stay the same. */
+    needs_all = !churn_is_forced(cluster) &&
+                (!cluster->options.has_temporary || voters != node->led_voters);
+    SIM_EXPECT(cluster->sim, n_stored > n_voters / 2 && (n_stored == n_voters || !needs_all),
                "node %u changes the voters, but %u of %u lack index %" PRIu64, node->number,
                n_voters - n_stored, n_voters, node->led_index);
 }
@@ -237,6 +259,7 @@ void cluster_check_converged(struct cluster *cluster, uint64_t index)
     struct seam_view view;
 
     churn_check_level(cluster);
+    temporary_check_gone(cluster);
     for (unsigned i = 0; i < MAX_NODES; i++) {
         if (cluster->nodes[i].is_alive) {
             seam_view(cluster->nodes[i].seam, &view);

@@ -35,6 +35,7 @@ struct churn {
     struct member_event *events;
     size_t n_events;
     bool is_over;
+    bool was_asked_out[MAX_NODES]; /* Somebody asked to remove or replace a member in this slot. */
     struct member_change last; /* As it was answered. */
     enum status answers[MAX_NODES]; /* Of the last change of each slot. */
     uint64_t n_done;
@@ -50,6 +51,25 @@ static bool is_replacement(const struct member_event *event)
     return event->kind == OPERATION_MEMBER_CHANGE && event->wanted == MEMBER_VOTER &&
            event[-1].kind == OPERATION_MEMBER_CHANGE && event[-1].index == event->index &&
            (event[-1].wanted == MEMBER_STANDBY || event[-1].wanted == MEMBER_AUTO);
+}
+
+/* A member is temporary for all its life or never, and no other is removed unless somebody asks. */
+static void check_temporary(const struct churn *churn, const struct member_event *event)
+{
+    const struct cluster *cluster = churn->cluster;
+    unsigned slot;
+
+    if (event->name[0] == '\0') {
+        return;
+    }
+    slot = (unsigned)strtoul(event->name + 1, NULL, 10);
+    SIM_EXPECT(cluster->sim,
+               (event->wanted == MEMBER_TEMPORARY) == temporary_is_slot(cluster, slot),
+               "%s is given the role %d", event->name, (int)event->wanted);
+    SIM_EXPECT(cluster->sim,
+               event->kind != OPERATION_MEMBER_REMOVE || temporary_is_slot(cluster, slot) ||
+                   churn->was_asked_out[slot],
+               "the permanent member %s is removed, which nobody asked for", event->name);
 }
 
 void churn_command(struct cluster *cluster, uint64_t index, const struct operation *operation)
@@ -83,6 +103,7 @@ void churn_command(struct cluster *cluster, uint64_t index, const struct operati
     (void)snprintf(event->api_address, sizeof event->api_address, "%.*s",
                    (int)member->api_address.size,
                    member->api_address.size == 0 ? "" : (const char *)member->api_address.data);
+    check_temporary(churn, event);
     cluster->counts.replaced += churn->n_events > 1 && is_replacement(event) ? 1 : 0;
 }
 
@@ -121,7 +142,9 @@ static void add_removed(struct membership_table *table, const struct member_even
         table->removed =
             memory_resize(table->removed, (table->n_removed + 1) * sizeof *table->removed);
         table->removed[table->n_removed++] =
-            (struct membership_removed){.id = event->id, .is_forced = event->is_forced};
+            (struct membership_removed){.id = event->id,
+                                        .is_forced = event->is_forced,
+                                        .was_temporary = event->wanted == MEMBER_TEMPORARY};
     }
     if (row != NULL) {
         *row = table->rows[--table->n_rows];
@@ -191,6 +214,23 @@ void churn_tick(struct node *node)
     free(table);
 }
 
+bool churn_has_row(const struct cluster *cluster, uint64_t id)
+{
+    int leader = cluster_leader(cluster);
+    struct membership_table *table;
+    bool has_row;
+
+    if (leader < 0) {
+        return false;
+    }
+    table = memory_new(sizeof *table);
+    table_at(cluster->churn, cluster->nodes[leader].executor.now.applied, table);
+    has_row = membership_find(table, id) != NULL;
+    membership_table_close(table);
+    free(table);
+    return has_row;
+}
+
 /* --- Joining --- */
 
 struct visit {
@@ -232,7 +272,11 @@ static void visit(struct node *leader, struct node *joiner, uint64_t now_ms)
         sim_once_in(leader->cluster->sim, 5)) { /* The answer is lost. */
         agreement_joined(leader->agreement, MEMBER_REASON_UNREACHABLE, "lost", now_ms);
     } else {
-        agreement_joined(leader->agreement, MEMBER_REASON_NONE, "", now_ms);
+        agreement_joined(leader->agreement,
+                         temporary_is_slot(leader->cluster, joiner->number)
+                             ? MEMBER_REASON_TEMPORARY
+                             : MEMBER_REASON_NONE,
+                         "", now_ms);
     }
 }
 
@@ -248,7 +292,9 @@ static void on_visit(void *data)
         leader->owner.epoch != v->leader_epoch) {
         return;
     }
-    if (!can_talk(leader, joiner) || (joiner->is_accepted && !joiner->is_alive)) {
+    if (!can_talk(leader, joiner) || (joiner->is_accepted && !joiner->is_alive) ||
+        joiner->stopped_ms != 0 ||
+        (temporary_is_slot(cluster, v->slot) && cluster->churn->is_over)) {
         agreement_joined(leader->agreement, MEMBER_REASON_UNREACHABLE, "not there", now_ms);
     } else {
         visit(leader, joiner, now_ms);
@@ -327,6 +373,15 @@ static void draw_change(struct cluster *cluster, struct member_change *change)
     }
 }
 
+static void request(struct node *node, struct member_change *change)
+{
+    if (change->kind == MEMBER_CHANGE_REMOVE || change->kind == MEMBER_CHANGE_REPLACE) {
+        node->cluster->churn->was_asked_out[strtoul(change->name + 1, NULL, 10)] = true;
+    }
+    agreement_request(node->agreement, &change->base, sim_now_ms(node->cluster->sim));
+    node_turn(node);
+}
+
 void cluster_ask_change(struct cluster *cluster, unsigned via, const struct member_change *change)
 {
     struct node *node = &cluster->nodes[via];
@@ -340,8 +395,7 @@ void cluster_ask_change(struct cluster *cluster, unsigned via, const struct memb
     if (copy->name[0] != '\0') {
         cluster->churn->answers[strtoul(copy->name + 1, NULL, 10)] = STATUS_BUSY;
     }
-    agreement_request(node->agreement, &copy->base, sim_now_ms(cluster->sim));
-    node_turn(node);
+    request(node, copy);
 }
 
 const struct member_change *cluster_change(const struct cluster *cluster)
@@ -359,14 +413,13 @@ static void ask(struct cluster *cluster)
     struct node *node = &cluster->nodes[sim_between(cluster->sim, 0, cluster->options.n_nodes - 1)];
     struct member_change *change;
 
-    if (!node->is_alive || cluster->churn->is_over) {
+    if (!node->is_alive || cluster->churn->is_over || cluster->options.has_no_operators) {
         return;
     }
     change = memory_new_zeroed(1, sizeof *change);
     draw_change(cluster, change);
     change->base.kind = NODE_REQUEST_CHANGE;
-    agreement_request(node->agreement, &change->base, sim_now_ms(cluster->sim));
-    node_turn(node);
+    request(node, change);
 }
 
 static void after(struct cluster *cluster, unsigned ms, sim_event_cb cb)
@@ -418,6 +471,7 @@ static void wipe(struct node *node)
     }
     node->is_absent = true;
     node->is_accepted = false;
+    node->stopped_ms = 0;
     if (node->cluster->options.has_upgrades) {
         node->feature_level = sim_between(node->cluster->sim, node->feature_level, FEATURE_LEVEL);
     }
@@ -431,6 +485,7 @@ static void wipe(struct node *node)
 void churn_retire(struct node *node)
 {
     sim_trace(node->cluster->sim, "node %u learns that it was removed", node->number);
+    node->cluster->counts.departed += node->stopped_ms != 0 ? 1 : 0;
     wipe(node);
 }
 
@@ -564,6 +619,11 @@ void cluster_end_churn(struct cluster *cluster)
     }
 }
 
+bool churn_is_over(const struct cluster *cluster)
+{
+    return cluster->churn->is_over;
+}
+
 uint64_t churn_done(const struct cluster *cluster)
 {
     return cluster->churn == NULL ? 0 : cluster->churn->n_done;
@@ -577,6 +637,9 @@ void churn_open(struct cluster *cluster)
     cluster->churn->cluster = cluster;
     after(cluster, sim_between(cluster->sim, 50, SLOWEST_MS), on_ask);
     after(cluster, LOOK_MS, on_look);
+    if (cluster->options.has_temporary) {
+        temporary_open(cluster);
+    }
 }
 
 void churn_close(struct cluster *cluster)

@@ -36,6 +36,8 @@ struct cluster_options {
     bool has_no_transfer;     /* Nobody is given a state that it lacks. */
     bool has_invited_joiners; /* Those who join do not have the keys of the cluster. */
     uint64_t replace_dead_ms; /* A dead voter makes place for a standby after so long; 0: never. */
+    bool has_temporary;       /* With churn: the last three slots are for temporary members. */
+    bool has_no_operators;    /* With churn: nobody else asks for changes. */
     unsigned value_bytes;     /* Half of the commands are so large; 0: few are large. */
 };
 
@@ -159,6 +161,8 @@ struct cluster_counts {
     uint64_t given;          /* Tasks, to workers. */
     uint64_t completed;      /* Tasks. */
     uint64_t ended_leases;   /* Of the crowd. */
+    uint64_t departed;       /* Temporary members that stopped and left. */
+    uint64_t killed;         /* Those that were killed instead. */
 };
 void cluster_counts(const struct cluster *cluster, struct cluster_counts *counts);
 

@@ -17,6 +17,7 @@
 #define SIM_HEARTBEAT_MS 30u
 #define SIM_ELECTION_MS  150u
 #define WORKERS          3u
+#define SIM_SILENT_MS    6000u /* Then a temporary member is removed. */
 #define WALL_EPOCH_MS    1700000000000ull
 
 /* Maxima that a burst reaches. */
@@ -87,6 +88,9 @@ struct node {
     uint64_t commit_index; /* The highest seen in this life. */
     uint64_t led_term;     /* If it led when it was seen last: the term, else 0; ... */
     uint64_t led_index;    /* ... what every voter has to have before the voters change. */
+    uint64_t led_voters;   /* ... and the sum of their ids. */
+    uint64_t stopped_ms;   /* When this temporary member got SIGTERM; 0: it has not. */
+    uint64_t start_ms;     /* When the next temporary member starts in this slot. */
     uint64_t start_bytes;  /* What the log held when this life began. */
     uint64_t full_term;    /* The term, if too much waited for the executor at the last turn ... */
     uint64_t full_index;   /* ... and the end of the log then. */
@@ -175,6 +179,16 @@ bool churn_gets_entries(const struct cluster *cluster, const struct node *node);
 void churn_check_level(const struct cluster *cluster);
 void churn_describe(struct cluster *cluster);
 uint64_t churn_done(const struct cluster *cluster);
+
+/* Is the member @id in the leader's table? Without a leader: false. */
+bool churn_has_row(const struct cluster *cluster, uint64_t id);
+bool churn_is_over(const struct cluster *cluster);
+
+/* temporary.c */
+void temporary_open(struct cluster *cluster);
+bool temporary_is_slot(const struct cluster *cluster, unsigned slot);
+/* All is well for a while, and all have stopped: none is a member. */
+void temporary_check_gone(const struct cluster *cluster);
 
 /* clients.c */
 void clients_start(struct node *node);

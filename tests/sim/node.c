@@ -199,6 +199,8 @@ static void open_agreement(struct node *node)
         .free_disk_floor_bytes = FREE_FLOOR,
         .election_timeout_ms = SIM_ELECTION_MS,
         .replace_dead_ms = node->cluster->options.replace_dead_ms,
+        .is_temporary = temporary_is_slot(node->cluster, node->number),
+        .remove_temporary_ms = SIM_SILENT_MS,
         .pending_commands = SIM_PENDING_COMMANDS,
         .pending_bytes = SIM_PENDING_BYTES,
         .unexecuted_bytes = SIM_APPLY_BYTES,

@@ -208,6 +208,12 @@ bool run_seed(struct run *run)
         options.has_upgrades = false;
         options.feature_level = FEATURE_LEVEL;
     }
+    if (options.has_churn && run->seed % 3 == 0) {
+        options.has_temporary = true;
+        options.n_founders = options.n_founders > 4 ? 3 : options.n_founders;
+        options.has_upgrades = false;
+        options.feature_level = FEATURE_LEVEL;
+    }
     faults_draw(&faults, run->seed, options.n_nodes, FAULTS_MS);
     for (unsigned i = 0; i < faults.n; i++) {
         faults.fault[i].is_off =
@@ -254,7 +260,8 @@ void run_print_counts(const struct cluster_counts *counts)
         "maintenance steps, %llu logs cut off, %llu states compared, %llu histories checked, "
         "%llu changes of members, %llu configurations, %llu dead voters replaced, %llu feature "
         "levels raised, %llu commands "
-        "above the level, %llu tasks given out, %llu completed\n",
+        "above the level, %llu tasks given out, %llu completed, %llu temporary members left, %llu "
+        "were killed\n",
         (unsigned long long)counts->acknowledged, (unsigned long long)counts->refused,
         (unsigned long long)counts->uncertain, (unsigned long long)counts->reads,
         (unsigned long long)counts->failed_reads, (unsigned long long)counts->elections,
@@ -265,5 +272,6 @@ void run_print_counts(const struct cluster_counts *counts)
         (unsigned long long)counts->changes, (unsigned long long)counts->configurations,
         (unsigned long long)counts->replaced, (unsigned long long)counts->raised,
         (unsigned long long)counts->unsupported, (unsigned long long)counts->given,
-        (unsigned long long)counts->completed);
+        (unsigned long long)counts->completed, (unsigned long long)counts->departed,
+        (unsigned long long)counts->killed);
 }
