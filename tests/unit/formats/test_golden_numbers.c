@@ -69,7 +69,7 @@ static const struct number write_policies[] = {
 
 static const struct number members_wanted[] = {
     NUMBER(MEMBER_AS_IS), NUMBER(MEMBER_VOTER), NUMBER(MEMBER_STANDBY),
-    NUMBER(MEMBER_SPARE), NUMBER(MEMBER_AUTO),
+    NUMBER(MEMBER_SPARE), NUMBER(MEMBER_AUTO),  NUMBER(MEMBER_TEMPORARY),
 };
 
 static const struct number row_kinds[] = {
@@ -336,7 +336,7 @@ static const struct number member_reasons[] = {
     NUMBER(MEMBER_REASON_QUORUM),        NUMBER(MEMBER_REASON_INCOMPLETE),
     NUMBER(MEMBER_REASON_UNHEALTHY),     NUMBER(MEMBER_REASON_ROLE),
     NUMBER(MEMBER_REASON_DRAINED),       NUMBER(MEMBER_REASON_BUSY),
-    NUMBER(MEMBER_REASON_RUNNING),
+    NUMBER(MEMBER_REASON_RUNNING),       NUMBER(MEMBER_REASON_TEMPORARY),
 };
 
 static const struct number membership_verdicts[] = {

@@ -184,7 +184,10 @@ static void rows_are_as_they_were(void **state)
                      (struct member_row){.id = 1, .wanted = MEMBER_AUTO, .is_forced = true});
     check_removed_member_row(
         "removed_member_row",
-        (struct removed_member_row){1, TEXT("n1"), TEXT("h:1"), TEXT("h:2"), true});
+        (struct removed_member_row){1, TEXT("n1"), TEXT("h:1"), TEXT("h:2"), true, 0});
+    check_removed_member_row(
+        "removed_member_row-temporary",
+        (struct removed_member_row){1, TEXT("n1"), TEXT("h:1"), TEXT("h:2"), false, 2});
     check_origin_row("origin_row", (struct origin_row){.revision = 1, .numbers_above = 2});
     check_erasure_row("erasure_row", (struct erasure_row){1, TEXT("user"), ERASURE_TASKS,
                                                           TEXT("key"), 2, 3, 4, 5, 6, 7});

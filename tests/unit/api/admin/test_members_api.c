@@ -32,6 +32,16 @@ static void a_new_member_is_asked_for_as_it_was_said(void **state)
 
     (void)api_expect(f, "POST", MEMBERS, "",
                      "{\"name\":\"n4\",\"peer_address\":\"h:1\",\"api_address\":\"h:2\","
+                     "\"temporary\":true}",
+                     201, "\"done\":true");
+    assert_int_equal(f->node->asked.wanted, MEMBER_TEMPORARY);
+    (void)api_expect(f, "POST", MEMBERS, "",
+                     "{\"name\":\"n4\",\"peer_address\":\"h:1\",\"api_address\":\"h:2\","
+                     "\"temporary\":true,\"role\":\"voter\"}",
+                     400, "always a standby");
+
+    (void)api_expect(f, "POST", MEMBERS, "",
+                     "{\"name\":\"n4\",\"peer_address\":\"h:1\",\"api_address\":\"h:2\","
                      "\"zone\":\"z\",\"role\":\"standby\"}",
                      201, NULL);
     assert_string_equal(f->node->asked.zone, "z");
