@@ -17,9 +17,8 @@
 #include "base/core/check.h"
 #include "base/os/clock.h"
 
-#define MOST_FRAMES 48u
-#define WAIT_MS     2000u
-#define POLL_MS     5u
+#define WAIT_MS 2000u
+#define POLL_MS 5u
 
 enum stage { IDLE, ASKED, WALKING, DONE };
 
@@ -28,34 +27,39 @@ static struct {
     atomic_int stage;
     pthread_t thread;
     void (*then)(void);
-    unsigned n_frames;
-    uintptr_t frames[MOST_FRAMES];
+    struct backtrace stack;
 } trace;
+
+struct walk {
+    struct backtrace *stack;
+    bool is_past_handler;
+};
 
 static _Unwind_Reason_Code on_frame(struct _Unwind_Context *context, void *data)
 {
-    bool *is_past_handler = data;
+    struct walk *walk = data;
+    struct backtrace *stack = walk->stack;
     int was_interrupted = 0;
     uintptr_t address = _Unwind_GetIPInfo(context, &was_interrupted);
 
-    if (was_interrupted && !*is_past_handler) {
-        *is_past_handler = true;
-        trace.n_frames = 0; /* Those were the frames of the signal handler. */
+    if (was_interrupted && !walk->is_past_handler) {
+        walk->is_past_handler = true;
+        stack->n_frames = 0; /* Those were the frames of the signal handler. */
     }
-    if (address == 0 || trace.n_frames == MOST_FRAMES) {
+    if (address == 0 || stack->n_frames == BACKTRACE_MOST_FRAMES) {
         return _URC_END_OF_STACK;
     }
     /* A return address is after its call, perhaps in the next line or function. */
-    trace.frames[trace.n_frames++] = was_interrupted ? address : address - 1;
+    stack->frames[stack->n_frames++] = was_interrupted ? address : address - 1;
     return _URC_NO_REASON;
 }
 
-static void walk(void)
+void backtrace_walk(struct backtrace *stack)
 {
-    bool is_past_handler = false;
+    struct walk walk = {.stack = stack};
 
-    trace.n_frames = 0;
-    (void)_Unwind_Backtrace(on_frame, &is_past_handler); /* The frames before an error are good. */
+    stack->n_frames = 0;
+    (void)_Unwind_Backtrace(on_frame, &walk); /* The frames before an error are good. */
 }
 
 static void on_signal(int number)
@@ -70,7 +74,7 @@ static void on_signal(int number)
         return; /* It is late, or from another process. */
     }
     then = trace.then;
-    walk();
+    backtrace_walk(&trace.stack);
     atomic_store(&trace.stage, DONE);
     if (then != NULL) {
         then();
@@ -82,7 +86,7 @@ void backtrace_prepare(void)
 {
     const struct sigaction action = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
 
-    walk(); /* The unwinder initializes itself at its first use, which a handler must not do. */
+    backtrace_walk(&trace.stack); /* The first use, which must not be in a handler. */
     CHECK(sigaction(SIGRTMIN, &action, NULL) == 0);
 }
 
@@ -130,10 +134,10 @@ void backtrace_of(pthread_t thread, void (*then)(void), char *text, size_t size)
         return;
     }
     text[0] = '\0';
-    for (unsigned i = 0; i < trace.n_frames && used + 1 < size; i++) {
+    for (unsigned i = 0; i < trace.stack.n_frames && used + 1 < size; i++) {
         if (i > 0) {
             text[used++] = ' ';
         }
-        used += (size_t)format_frame(trace.frames[i], text + used, size - used);
+        used += (size_t)format_frame(trace.stack.frames[i], text + used, size - used);
     }
 }

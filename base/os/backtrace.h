@@ -1,9 +1,21 @@
-/* The call stack of another thread of this process, as text for the log. */
+/* The call stack of a thread of this process. */
 #ifndef HOLDFAST_BASE_BACKTRACE_H
 #define HOLDFAST_BASE_BACKTRACE_H
 
 #include <pthread.h>
 #include <stddef.h>
+#include <stdint.h>
+
+#define BACKTRACE_MOST_FRAMES 48u
+
+struct backtrace {
+    unsigned n_frames;
+    uintptr_t frames[BACKTRACE_MOST_FRAMES]; /* The innermost first. */
+};
+
+/* The stack of the calling thread. In a signal handler, it begins at the interrupted instruction.
+ * The first call of a process must not be in a handler, as the unwinder initializes itself then. */
+void backtrace_walk(struct backtrace *stack);
 
 /* Once, before backtrace_of(). It takes the signal SIGRTMIN. */
 void backtrace_prepare(void);
