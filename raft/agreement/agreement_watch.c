@@ -52,7 +52,7 @@ static void watch_writes(struct agreement *agreement)
         trouble = agreement->options.disk_trouble(agreement->options.data);
         error_set(&error, trouble == NULL ? STATUS_IO : trouble->status,
                   "a write to the log has been pending for %" PRIu64 " seconds: %s", age_ms / 1000,
-                  trouble == NULL ? "the disk does not respond" : trouble->text);
+                  trouble == NULL ? "the disk does not respond" : error_quote(trouble));
         agreement_exit(agreement, NODE_EXIT_RESTART, &error);
         return;
     }

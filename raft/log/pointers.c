@@ -150,7 +150,7 @@ static enum status check_snapshot(int directory, const char *path, const struct 
     status = pointers_check_meta(buffer_slice(&bytes), &why);
     if (status != STATUS_OK) {
         status = error_set(error, status, "the log checkpoint \"%s/%s\" is damaged: %s" ADVICE,
-                           path, name, why.text);
+                           path, name, error_quote(&why));
     }
 out:
     buffer_close(&bytes);

@@ -320,7 +320,7 @@ static enum status refuse_if_marked(const struct identity_directory *directory, 
     }
     /* Without a free descriptor, say, open() fails whether the file is there or not. */
     if (status != STATUS_OK && faccessat(directory->fd, file, F_OK, 0) != 0) {
-        status = error_set(error, status, "%s", read_error.text);
+        status = error_set(error, status, "%s", error_quote(&read_error));
         goto out;
     }
     if (status != STATUS_OK) {

@@ -64,7 +64,7 @@ void node_exit_with(struct node *node, enum node_exit why, const struct error *e
     if (identity_mark_damaged(node->directory, error->text) != STATUS_OK) {
         log_error("node", "could not mark the data directory as damaged");
     }
-    (void)error_set(&told, STATUS_CORRUPT, "%.300s: " IDENTITY_WHAT_TO_DO, error->text);
+    (void)error_set(&told, STATUS_CORRUPT, "%.300s: " IDENTITY_WHAT_TO_DO, error_quote(error));
     node->options.on_exit(node->options.data, why, &told);
 }
 

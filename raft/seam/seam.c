@@ -56,16 +56,14 @@ void seam_fail(struct seam *seam, enum status status, const char *format, ...)
 {
     struct error error;
     va_list arguments;
-    char text[ERROR_MAX_TEXT];
 
     if (seam->failed) {
         return;
     }
     seam->failed = true;
     va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments); /* Longer text is cut. */
+    error_set_list(&error, status, format, arguments);
     va_end(arguments);
-    error_set(&error, status, "%s", text);
     if (seam->options.on_fatal != NULL) {
         seam->options.on_fatal(seam->options.data, &error);
     }
@@ -376,7 +374,7 @@ enum status seam_start(struct seam *seam, struct error *error)
     rv = raft_start(&seam->raft);
     seam->start_error = NULL;
     if (story.status != STATUS_OK) {
-        return error_set(error, story.status, "%s", story.text);
+        return error_set(error, story.status, "%s", error_quote(&story));
     }
     if (rv != 0) {
         return tell_unusable(seam, rv, "load", error);

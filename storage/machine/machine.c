@@ -576,7 +576,7 @@ static enum status execute_bytes(struct machine *machine, const struct entry *en
                          reason.text);
     }
     if (status != STATUS_OK) {
-        return error_set(error, status, "%s", reason.text);
+        return error_set(error, status, "%s", error_quote(&reason));
     }
     status = execute_command(machine, entry, &command);
     command_close(&command);
