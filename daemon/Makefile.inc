@@ -1,7 +1,7 @@
 # holdfastd.
 
 sbin_PROGRAMS = holdfastd
-EXTRA_DIST += daemon/README.md
+EXTRA_DIST += daemon/README.md daemon/sentry/README.md
 
 # Also tested by themselves: no library has them.
 SETTINGS = \
@@ -9,7 +9,17 @@ SETTINGS = \
 	daemon/config_text.c daemon/config_text.h \
 	daemon/config_value.c daemon/config_value.h \
 	daemon/options.c daemon/options.h \
+	daemon/sentry/dsn.c daemon/sentry/dsn.h \
 	daemon/setting.c daemon/setting.h
+SENTRY_PARTS = \
+	daemon/sentry/backlog.c daemon/sentry/backlog.h \
+	daemon/sentry/crash.c daemon/sentry/crash.h \
+	daemon/sentry/exit_file.c daemon/sentry/exit_file.h \
+	daemon/sentry/line.c daemon/sentry/line.h \
+	daemon/sentry/rate_limit.c daemon/sentry/rate_limit.h \
+	daemon/sentry/redact.c daemon/sentry/redact.h \
+	daemon/sentry/report.c daemon/sentry/report.h \
+	daemon/sentry/segments.c daemon/sentry/segments.h
 
 holdfastd_SOURCES = \
 	daemon/encryption.c daemon/encryption.h \
@@ -17,11 +27,13 @@ holdfastd_SOURCES = \
 	daemon/main.c \
 	daemon/options_help.c \
 	daemon/resources.c daemon/resources.h \
+	daemon/sentry/sender.c daemon/sentry/sender.h \
+	daemon/sentry/sentry.c daemon/sentry/sentry.h \
 	daemon/signals.c daemon/signals.h \
 	daemon/start.c daemon/start.h \
 	daemon/supervisor.c daemon/supervisor.h \
 	daemon/temporary.c daemon/temporary.h \
-	$(SETTINGS)
+	$(SENTRY_PARTS) $(SETTINGS)
 holdfastd_LDADD = $(ROOMS)
 
 # --- tests ------------------------------------------------------------------------------------------
@@ -30,6 +42,9 @@ unit_tests += \
 	tests/unit/daemon/test_config_file \
 	tests/unit/daemon/test_join \
 	tests/unit/daemon/test_options \
+	tests/unit/daemon/test_sentry_exits \
+	tests/unit/daemon/test_sentry_reports \
+	tests/unit/daemon/test_sentry_settings \
 	tests/unit/daemon/test_start
 
 # The daemon as a later program: it knows one feature level more.
@@ -43,6 +58,9 @@ tests_unit_daemon_test_config_file_SOURCES = tests/unit/daemon/test_config_file.
 tests_unit_daemon_test_join_SOURCES = tests/unit/daemon/test_join.c daemon/join.c $(TEST_AUTHORITY)
 tests_unit_daemon_test_join_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=exchange_run
 tests_unit_daemon_test_options_SOURCES = tests/unit/daemon/test_options.c $(SETTINGS)
+tests_unit_daemon_test_sentry_exits_SOURCES = tests/unit/daemon/test_sentry_exits.c $(SENTRY_PARTS)
+tests_unit_daemon_test_sentry_reports_SOURCES = tests/unit/daemon/test_sentry_reports.c $(SENTRY_PARTS)
+tests_unit_daemon_test_sentry_settings_SOURCES = tests/unit/daemon/test_sentry_settings.c $(SETTINGS)
 tests_unit_daemon_test_start_SOURCES = \
 	tests/unit/daemon/test_start.c daemon/encryption.c daemon/start.c daemon/temporary.c \
 	$(SETTINGS)

@@ -25,6 +25,7 @@
 #include "api/server/server.h"
 #include "base/net/authority_file.h"
 #include "base/core/check.h"
+#include "base/core/incident.h"
 #include "base/os/files.h"
 #include "base/os/log.h"
 #include "base/os/saved_text.h"
@@ -33,6 +34,7 @@
 #include "daemon/join.h"
 #include "daemon/options.h"
 #include "daemon/resources.h"
+#include "daemon/sentry/sentry.h"
 #include "daemon/signals.h"
 #include "daemon/start.h"
 #include "daemon/supervisor.h"
@@ -82,6 +84,7 @@ static void on_bus_error(int number)
     const struct timespec rest = {.tv_sec = 1};
 
     (void)number;
+    incident_report(INCIDENT_FATAL, "exit", UNREADABLE, NULL);
     if (pthread_equal(pthread_self(), told_thread)) {
         log_write_in_handler(LOG_ERROR, UNREADABLE);
         _exit(EXIT_FAILED);
@@ -101,25 +104,6 @@ static void catch_bus_errors(void)
     CHECK(sigaction(SIGBUS, &action, NULL) == 0);
 }
 
-/* Any thread of the node. */
-static void on_node_exit(void *data, enum node_exit why, const struct error *error)
-{
-    struct process *process = data;
-
-    if (why == NODE_EXIT_RELOAD) {
-        log_info("daemon", "%s", error->text);
-    } else if (why == NODE_EXIT_REMOVED && process->temporary_directory != NULL) {
-        log_warn("daemon", "this temporary node is not a member any more, and starts again empty");
-    } else {
-        log_error("daemon", "%s", error->text);
-    }
-    if (!atomic_load(&process->ending)) {
-        process->why = why;
-        atomic_store(&process->ending, true);
-    }
-    CHECK(pthread_kill(process->main_thread, SIGUSR1) == 0);
-}
-
 static int exit_status_of(enum node_exit why)
 {
     switch (why) {
@@ -136,6 +120,33 @@ static int exit_status_of(enum node_exit why)
         return EXIT_FAILED;
     }
     return EXIT_FAILED;
+}
+
+/* Report why the process will exit. Returns @exit_status. */
+static int fail(int exit_status, const struct error *error)
+{
+    sentry_note_failure(exit_status, error);
+    log_error("daemon", "%s", error_quote(error));
+    return exit_status;
+}
+
+/* Any thread of the node. */
+static void on_node_exit(void *data, enum node_exit why, const struct error *error)
+{
+    struct process *process = data;
+
+    if (why == NODE_EXIT_RELOAD) {
+        log_info("daemon", "%s", error->text);
+    } else if (why == NODE_EXIT_REMOVED && process->temporary_directory != NULL) {
+        log_warn("daemon", "this temporary node is not a member any more, and starts again empty");
+    } else {
+        (void)fail(exit_status_of(why), error); /* The main thread exits. */
+    }
+    if (!atomic_load(&process->ending)) {
+        process->why = why;
+        atomic_store(&process->ending, true);
+    }
+    CHECK(pthread_kill(process->main_thread, SIGUSR1) == 0);
 }
 
 static enum status open_parts(const struct options *options, struct process *process,
@@ -212,6 +223,7 @@ static enum status open_parts(const struct options *options, struct process *pro
     if (status != STATUS_OK) {
         return status;
     }
+    sentry_use_directory();
     resources_keep_memory(&process->budget);
     authority_file_note(options->data_directory, options->authority);
     local_socket = files_join(options->data_directory, "/api.sock");
@@ -231,8 +243,13 @@ static enum status open_parts(const struct options *options, struct process *pro
  * with it; its threads end. Returns if that failed. */
 static void start_again(char **argv)
 {
+    const char *cause;
+
+    sentry_note_stop();
     (void)execv("/proc/self/exe", argv);
-    log_error("daemon", "could not restart the process: %s", strerror(errno));
+    cause = strerror(errno);
+    incident_report(INCIDENT_FATAL, "exit", "could not restart the process", NULL);
+    log_error("daemon", "could not restart the process: %s", cause);
 }
 
 /* A node that joins asks the members that it was told of, or remembers. */
@@ -306,7 +323,7 @@ static void start_temporary_again(const struct process *process, char **argv)
 
     if (process->why == NODE_EXIT_RELOAD &&
         temporary_keep(process->temporary_directory, &error) != STATUS_OK) {
-        log_error("daemon", "%s", error.text);
+        (void)fail(EXIT_FAILED, &error); /* The caller exits. */
         return;
     }
     start_again(argv);
@@ -327,6 +344,9 @@ static void end_at_once(const struct process *process, char **argv)
     if (process->why == NODE_EXIT_RELOAD) {
         start_again(argv);
     }
+    if (process->why != NODE_EXIT_DAMAGED) { /* It must not serve, and its next start reports. */
+        sentry_await_earlier();
+    }
     _exit(exit_status_of(process->why));
 }
 
@@ -346,11 +366,10 @@ static int run(const struct options *options, const struct budget *budget, char 
          temporary_prepare(options->data_directory, &continues, &error) != STATUS_OK) ||
         (!continues && signals_guard_start(&guard, &error) != STATUS_OK) ||
         open_parts(options, &process, &node, &server, &error) != STATUS_OK) {
-        log_error("daemon", "%s", error.text);
-        return exit_status_of_error(&error, EXIT_FAILED);
+        return fail(exit_status_of_error(&error, EXIT_FAILED), &error);
     }
     if (open_join(options, &process, node, &join, &error) != STATUS_OK) {
-        log_error("daemon", "%s", error.text);
+        sentry_exit(fail(EXIT_FAILED, &error));
         _exit(EXIT_FAILED); /* Nothing has begun that would have to end. */
     }
     if (!continues) {
@@ -376,6 +395,7 @@ static int run(const struct options *options, const struct budget *budget, char 
             end_at_once(&process, argv);
         }
     }
+    sentry_note_stop();
     log_info("daemon", "shutting down signal=%d", received);
     signals_limit_end(SHUTDOWN_LIMIT_MS);
     join_close(join);
@@ -461,18 +481,18 @@ static int start(struct options *options, char **argv)
     log_configure(options->log_level, options->log_format);
     log_set_node(options->name);
     signals_block();
+    sentry_init(options);
     catch_bus_errors();
     budget = resources_prepare();
+    sentry_start();
     status = start_prepare(options, &error);
     log_warnings(options);
     if (status != STATUS_OK) {
-        log_error("daemon", "%s", error.text);
-        return exit_status_of_error(&error, EXIT_USAGE);
+        return fail(exit_status_of_error(&error, EXIT_USAGE), &error);
     }
     if (encryption_make_authority(options, &error) != STATUS_OK ||
         watchdog_start(EXIT_STUCK, &error) != STATUS_OK) {
-        log_error("daemon", "%s", error.text);
-        return exit_status_of_error(&error, EXIT_FAILED);
+        return fail(exit_status_of_error(&error, EXIT_FAILED), &error);
     }
     return run(options, &budget, argv);
 }
@@ -503,6 +523,7 @@ int main(int argc, char **argv)
     case OPTIONS_RUN:
     default:
         result = start(&options, argv);
+        sentry_exit(result);
         break;
     }
     options_close(&options);

@@ -21,8 +21,11 @@
 #include "base/core/check.h"
 #include "base/text/flags.h"
 #include "base/os/saved_text.h"
+#include "base/text/utf8.h"
 #include "daemon/config_file.h"
 #include "daemon/setting.h"
+
+#define MAX_ENVIRONMENT_BYTES 64u
 
 static void set_defaults(struct options *options)
 {
@@ -320,6 +323,21 @@ static enum status check_temporary(const struct options *options, struct error *
     return STATUS_OK;
 }
 
+/* Sentry's own rules. The value is not shown, as it may be a DSN in the wrong place. */
+static enum status check_environment(const char *name, struct error *error)
+{
+    struct slice text = slice_of_string(name);
+
+    if (text.size > MAX_ENVIRONMENT_BYTES || !utf8_is_valid(text) ||
+        strpbrk(name, "/ \t\r\n\f") != NULL || strcmp(name, "None") == 0) {
+        return error_set(error, STATUS_INVALID,
+                         "--sentry-environment: Sentry accepts up to %u bytes of UTF-8 without "
+                         "spaces or \"/\", and not \"None\"",
+                         MAX_ENVIRONMENT_BYTES);
+    }
+    return STATUS_OK;
+}
+
 static enum status check_together(const struct options *options, struct error *error)
 {
     enum status status;
@@ -359,8 +377,22 @@ static enum status check_together(const struct options *options, struct error *e
     if (server_names_parse(options->tls_names, &(struct server_names){0}, error) != STATUS_OK) {
         return error_prefix(error, "--tls-names");
     }
+    if (check_environment(options->sentry_environment, error) != STATUS_OK) {
+        return STATUS_INVALID;
+    }
     status = check_origins(options, error);
     return status == STATUS_OK ? check_proxies(options, error) : status;
+}
+
+/* A message about a mistyped flag quotes its value, which may be a URL with a key or password. */
+static void hide_credentials(struct error *error)
+{
+    char *scheme_end = error == NULL ? NULL : strstr(error->text, "://");
+    const char *at = scheme_end == NULL ? NULL : strrchr(scheme_end, '@');
+
+    for (char *c = at == NULL ? NULL : scheme_end + strlen("://"); c != at; c++) {
+        *c = '*';
+    }
 }
 
 static enum status parse(int argc, char **argv, struct flags *flags, struct options *options,
@@ -371,6 +403,7 @@ static enum status parse(int argc, char **argv, struct flags *flags, struct opti
     set_defaults(options);
     status = read_flags(argc, argv, flags, error);
     if (status != STATUS_OK) {
+        hide_credentials(error);
         return status;
     }
     *action = flags->action;

@@ -69,6 +69,8 @@ struct options {
     uint64_t transfer_rate_bytes; /* Per second. */
     uint64_t feature_level;       /* 0: what the program knows. */
     uint64_t feature_delay_s;
+    char *sentry_dsn; /* NULL: nothing is reported. */
+    char *sentry_environment;
     enum log_level log_level;
     enum log_format log_format;
     struct buffer warnings; /* A line for each thing that may not be meant. */

@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "base/core/check.h"
+#include "base/core/incident.h"
 #include "base/core/memory.h"
 #include "base/core/shortage.h"
 #include "base/os/log.h"
@@ -132,6 +133,7 @@ void resources_keep_memory(const struct budget *budget)
 static void on_pool_abort(int number)
 {
     (void)number;
+    incident_report(INCIDENT_FATAL, "exit", "could not start the thread pool", NULL);
     log_error("daemon", "could not start the thread pool: %s", shortage_of_threads().text);
     _exit(EXIT_FAILURE);
 }
@@ -153,6 +155,7 @@ static void start_thread_pool(void)
     int rv = shortage_limit(RLIMIT_NOFILE) < LEAST_FILES ? UV_EMFILE : uv_loop_init(&loop);
 
     if (rv != 0) {
+        incident_report(INCIDENT_FATAL, "exit", "could not create an event loop", NULL);
         log_error("daemon", "could not create an event loop: %s", uv_strerror(rv));
         _exit(EXIT_FAILURE);
     }

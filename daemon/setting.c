@@ -9,9 +9,11 @@
 #include "base/core/memory.h"
 #include "base/net/address.h"
 #include "base/os/files.h"
+#include "base/os/saved_text.h"
 #include "base/text/grammar.h"
 #include "base/text/quantity.h"
 #include "base/text/suggestion.h"
+#include "daemon/sentry/dsn.h"
 #include "storage/schema/feature.h"
 
 #define MAX_VALUE     4096
@@ -151,6 +153,10 @@ static const struct setting settings[] = {
      "time for which all members must have known new features before the cluster uses them, so "
      "that "
      "you can go back to an earlier version until then (the leader's value counts)"},
+    {"sentry-dsn", SETTING_DSN, FIELD(sentry_dsn), NULL, 0, 0, 0, "DSN",
+     "Sentry project to which errors and crashes are reported: https://KEY@HOST/PROJECT_ID"},
+    {"sentry-environment", SETTING_TEXT, FIELD(sentry_environment), "production", 0, 0, 0, "NAME",
+     "environment of the events that are sent to Sentry"},
     {"log-level", SETTING_LEVEL, FIELD(log_level), "info", 0, 0, 0, "LEVEL",
      "error, warn, info or debug"},
     {"log-format", SETTING_FORMAT, FIELD(log_format), "auto", 0, 0, 0, "FORMAT",
@@ -287,6 +293,26 @@ static enum status set_urls(char **place, const char *text, struct error *error)
     return status;
 }
 
+/* A DSN is often pasted with the quotation marks of a code sample. */
+static enum status set_dsn(char **place, const char *text, struct error *error)
+{
+    char *unquoted = saved_text_unquote(text);
+    struct slice value = slice_trim(slice_of_string(unquoted));
+    enum status status = STATUS_OK;
+    struct dsn ignored;
+
+    memmove(unquoted, value.data, value.size);
+    unquoted[value.size] = '\0';
+    if (value.size == 0) {
+        free(*place);
+        *place = NULL;
+    } else if ((status = dsn_parse(unquoted, &ignored, error)) == STATUS_OK) {
+        replace_text(place, unquoted);
+    }
+    free(unquoted);
+    return status;
+}
+
 static enum status refuse_range(const struct setting *setting, const char *text,
                                 struct error *error)
 {
@@ -388,6 +414,8 @@ static enum status set_trimmed(const struct setting *setting, void *place, const
         return set_name(place, text, error);
     case SETTING_ADDRESS:
         return set_address(place, text, (uint16_t)setting->least, error);
+    case SETTING_DSN:
+        return set_dsn(place, text, error);
     case SETTING_URLS:
         return set_urls(place, text, error);
     case SETTING_COUNT:
@@ -431,7 +459,7 @@ enum status setting_set(const struct setting *setting, struct options *options, 
     while (size > 0 && is_around(setting, text[size - 1])) {
         size--;
     }
-    if (size == 0) {
+    if (size == 0 && setting->kind != SETTING_DSN) {
         return error_set(error, STATUS_INVALID, "the value is empty");
     }
     memcpy(trimmed, text, size);

@@ -21,6 +21,7 @@ enum setting_kind {
     SETTING_NAME,
     SETTING_ADDRESS,
     SETTING_NODES, /* NAME=HOST:PORT of several, see raft/members/bootstrap.h. */
+    SETTING_DSN,   /* Of Sentry. An empty one unsets it. */
     SETTING_URLS,  /* Of members' APIs. */
     SETTING_COUNT,
     SETTING_DURATION,

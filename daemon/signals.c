@@ -14,6 +14,7 @@
 #include "base/os/clock.h"
 #include "base/os/log.h"
 #include "base/os/thread.h"
+#include "daemon/sentry/sentry.h"
 
 static sigset_t awaited;
 static atomic_bool is_guarded;
@@ -47,6 +48,7 @@ static void *guard(void *data)
         CHECK(sigwait(&awaited, &number) == 0);
         if (is_end(number)) {
             log_info("daemon", "ended while starting signal=%d", number);
+            sentry_note_stop();
             _exit(EXIT_SUCCESS); /* A thread that looks up a name cannot be ended. */
         }
     }

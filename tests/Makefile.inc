@@ -186,6 +186,7 @@ cluster_tests = \
 	tests/cluster/nodes/test_restarts \
 	tests/cluster/nodes/test_run_nodes \
 	tests/cluster/nodes/test_scrub \
+	tests/cluster/nodes/test_sentry \
 	tests/cluster/nodes/test_shutdown \
 	tests/cluster/nodes/test_temporary \
 	tests/cluster/nodes/test_state_transfer \
@@ -234,12 +235,14 @@ interop_programs = \
 	tests/interop/test_user_pages
 interop_scripts = \
 	tests/interop/test_bench_compare \
+	tests/interop/test_bugsink \
 	tests/interop/test_generated_clients \
 	tests/interop/test_log_shipper \
 	tests/interop/test_schemathesis \
 	tests/interop/test_stream_libraries \
 	tests/interop/test_tls_clients
 EXTRA_DIST += tests/interop/bulk_api.py tests/interop/generated_client.py tests/interop/generated_types.ts \
+	tests/interop/requirements-bugsink.txt \
 	tests/interop/requirements.txt tests/interop/schemathesis.toml tests/interop/schemathesis_hooks.py
 
 manual_scripts = \

@@ -1,5 +1,6 @@
 /* The metrics of the process, with the names that all programs give them. */
 #include "api/metrics/metrics_node.h"
+#include "base/core/incident.h"
 #include "base/os/usage.h"
 
 void metrics_write_process(uint64_t started_ms, struct buffer *text)
@@ -23,4 +24,13 @@ void metrics_write_process(uint64_t started_ms, struct buffer *text)
                   "Memory that this process may use: the limit of its control group (container, "
                   "service), or the memory of the machine.",
                   usage_memory_limit_bytes(""));
+    if (incident_is_observed()) {
+        metric_number(text, "holdfast_sentry_sent_total", "counter",
+                      "Errors and abnormal exits that Sentry has accepted.",
+                      incident_total(INCIDENT_SENT));
+        metric_number(text, "holdfast_sentry_dropped_total", "counter",
+                      "Errors and abnormal exits that were dropped because of a full queue, a rate "
+                      "limit, or a server that rejected them.",
+                      incident_total(INCIDENT_DROPPED));
+    }
 }

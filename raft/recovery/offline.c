@@ -458,6 +458,7 @@ enum status offline_recover(const char *path, struct offline_made *made, struct 
 static bool is_nobodys(const char *name)
 {
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lock") == 0 ||
+           strcmp(name, "exit-reports") == 0 || /* daemon/sentry/exit_file.h */
            strcmp(name, "lost+found") == 0; /* An empty file system has that. */
 }
 
