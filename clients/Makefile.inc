@@ -52,5 +52,5 @@ clients_tests = \
 
 # Without what npm and the compiler have put there.
 dist-hook:
-	cd $(top_srcdir) && find clients examples tests/console \( -name node_modules -o -name dist -o -name __pycache__ \) -prune -o \
-		-type f ! -name '*.tgz' ! -name '*.log' ! -name '*.trs' -print | tar -cf - -T - | tar -xf - --skip-old-files -C '$(abs_builddir)/$(distdir)'
+	into=$$(cd '$(distdir)' && pwd) && cd $(top_srcdir) && find clients examples tests/console \( -name node_modules -o -name dist -o -name __pycache__ \) -prune -o \
+		-type f ! -name '*.tgz' ! -name '*.log' ! -name '*.trs' -print | tar -cf - -T - | tar -xf - --skip-old-files -C "$$into"
