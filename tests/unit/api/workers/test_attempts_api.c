@@ -258,7 +258,10 @@ static void a_waiting_poll_hears_that_its_namespace_is_deleted(void **state)
     assert_false(reply->is_done);
     (void)api_expect(f, "DELETE", "/v1/namespaces/n", "", NULL, 204, NULL);
 
-    expect_answer(f, reply, "namespace-not-found");
+    /* Not an error yet: the namespace may have moved, or be replaced by one of the same name. */
+    expect_answer(f, reply, "\"tasks\":[]");
+    post(f, poll, "{\"epoch\":3,\"holding\":{\"t\":5},\"wait_ms\":5000}", 404,
+         "namespace-not-found");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
