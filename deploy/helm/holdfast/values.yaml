@@ -30,3 +30,17 @@ resources:
   requests:
     cpu: 250m
     memory: 512Mi
+
+# Temporary standbys whose number follows their processor load. They help reads and streams, not writes. Each keeps a copy
+# of the state on the disk of its machine, up to storage.size. The autoscaler needs the metrics server of Kubernetes.
+standbys:
+  enabled: false
+  min: 1
+  max: 7
+  cpuPercent: 70        # of requests.cpu
+  resources:            # what differs from the resources of the voters
+    requests:
+      cpu: "1"
+
+# The namespace of Holdfast in which "helm test" writes.
+testNamespace: default

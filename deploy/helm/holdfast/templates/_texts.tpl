@@ -3,6 +3,11 @@ app.kubernetes.io/name: holdfast
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{- define "holdfast.standby-labels" -}}
+{{ include "holdfast.labels" . }}
+app.kubernetes.io/component: standby
+{{- end }}
+
 {{- define "holdfast.no-image" }}
 
 "image" is missing: build Holdfast's in a clone of its repository, and push it to your registry.

@@ -6,5 +6,4 @@ metadata:
   labels: {{- include "holdfast.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
-  selector:
-    matchLabels: {{- include "holdfast.labels" . | nindent 6 }}
+  selector: {{- include "holdfast.voters" . | nindent 4 }}

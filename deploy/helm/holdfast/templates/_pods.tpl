@@ -1,0 +1,111 @@
+{{/* What all pods of the chart have. */}}
+{{- define "holdfast.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false # They would look like settings: HOLDFAST_PORT.
+terminationGracePeriodSeconds: 60
+securityContext:
+  runAsNonRoot: true
+  {{- if not .Values.userFromPlatform }}
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  {{- end }}
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+{{- end }}
+
+{{/* Of all containers. */}}
+{{- define "holdfast.restrictions" -}}
+securityContext:
+  readOnlyRootFilesystem: true
+  allowPrivilegeEscalation: false
+  capabilities:
+    drop: [ALL]
+{{- end }}
+
+{{/* The variables that voters and standbys share. */}}
+{{- define "holdfast.settings" -}}
+- name: HOLDFAST_NAME
+  valueFrom:
+    fieldRef:
+      fieldPath: metadata.name
+- name: HOLDFAST_AUTHORITY
+  value: /etc/holdfast/authority.pem
+# Clients do not tell a node the address that they use, and Java no name without a dot.
+- name: HOLDFAST_TLS_NAMES
+  value: {{ prepend (.Values.tlsNames | default list) .Release.Name | join "," | quote }}
+{{- $urls := list }}
+{{- range $i := until (int .Values.voters) }}
+{{- $urls = append $urls (printf "http://%s-%d.%s-peers:7080" $.Release.Name $i $.Release.Name) }}
+{{- end }}
+- name: HOLDFAST_JOIN
+  value: {{ join "," $urls | quote }}
+- name: HOLDFAST_METRICS_ADDRESS
+  value: 0.0.0.0:7082
+# Until services have noticed that the pod ends.
+- name: HOLDFAST_SHUTDOWN_DELAY
+  value: 5s
+{{- end }}
+
+{{/* The rest of what their containers share. */}}
+{{- define "holdfast.node" -}}
+{{ include "holdfast.restrictions" . }}
+{{- with .Values.settingsSecret }}
+envFrom:
+  - secretRef:
+      name: {{ . | quote }}
+{{- end }}
+ports:
+  - name: api
+    containerPort: 7080
+  - name: peers
+    containerPort: 7081
+  - name: metrics
+    containerPort: 7082
+# A node checks its log before it listens, which may take long on a slow volume: up to an hour.
+startupProbe:
+  httpGet:
+    path: /livez
+    port: api
+  periodSeconds: 2
+  timeoutSeconds: 2
+  failureThreshold: 1800
+# An election must not leave the service without pods.
+readinessProbe:
+  httpGet:
+    path: /readyz
+    port: api
+  periodSeconds: 3
+  failureThreshold: 5
+livenessProbe:
+  httpGet:
+    path: /livez
+    port: api
+  periodSeconds: 10
+  timeoutSeconds: 5
+  failureThreshold: 12
+volumeMounts:
+  - name: data
+    mountPath: /var/lib/holdfast
+  - name: authority # As a directory: nodes see when the key is replaced.
+    mountPath: /etc/holdfast
+    readOnly: true
+{{- end }}
+
+{{/* The volume with the key of the cluster. */}}
+{{- define "holdfast.authority" -}}
+- name: authority
+  secret:
+    secretName: {{ .Values.authoritySecret | quote }}
+    defaultMode: 0440
+{{- end }}
+
+{{/* Selects the voters. Standbys have their labels too, so that the services include them. */}}
+{{- define "holdfast.voters" -}}
+matchLabels: {{- include "holdfast.labels" . | nindent 2 }}
+matchExpressions:
+  - key: app.kubernetes.io/component
+    operator: NotIn
+    values: [standby]
+{{- end }}

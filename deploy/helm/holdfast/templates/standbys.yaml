@@ -1,0 +1,82 @@
+{{- if (.Values.standbys).enabled }}
+{{- $name := printf "%s-standby" .Release.Name }}
+{{- $standbys := .Values.standbys }}
+{{- $resources := mergeOverwrite (deepCopy .Values.resources) $standbys.resources }}
+{{- if gt (int $standbys.min) (int $standbys.max) }}{{ fail "standbys.min is above standbys.max" }}{{ end }}
+{{- if gt (add .Values.voters $standbys.max) 14 }}
+{{- fail "voters and standbys.max are more than 14 together: a cluster has at most 15 members, and an upgrade adds one" }}
+{{- end }}
+{{- if not (dig "requests" "cpu" "" $resources) }}
+{{- fail "standbys.resources.requests.cpu is missing: the autoscaler compares the load with it" }}
+{{- end }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  labels: {{- include "holdfast.standby-labels" . | nindent 4 }}
+# The autoscaler sets replicas.
+spec:
+  strategy:
+    rollingUpdate:
+      maxSurge: 1
+      maxUnavailable: 0
+  progressDeadlineSeconds: 21600 # A new pod receives the whole state.
+  selector:
+    matchLabels: {{- include "holdfast.standby-labels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "holdfast.standby-labels" . | nindent 8 }}
+    spec:
+      {{- include "holdfast.pod" . | nindent 6 }}
+      containers:
+        - name: holdfast
+          image: {{ .Values.image | quote }}
+          env:
+            {{- include "holdfast.settings" . | nindent 12 }}
+            - name: HOLDFAST_TEMPORARY
+              value: "true"
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            - name: HOLDFAST_API_ADVERTISE
+              value: $(POD_IP):7080
+            - name: HOLDFAST_PEER_ADVERTISE
+              value: $(POD_IP):7081
+          resources: {{- toYaml $resources | nindent 12 }}
+          {{- include "holdfast.node" . | nindent 10 }}
+      volumes:
+        - name: data
+          emptyDir:
+            sizeLimit: {{ .Values.storage.size }}
+        {{- include "holdfast.authority" . | nindent 8 }}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata:
+  name: {{ $name }}
+  labels: {{- include "holdfast.standby-labels" . | nindent 4 }}
+spec:
+  scaleTargetRef:
+    apiVersion: apps/v1
+    kind: Deployment
+    name: {{ $name }}
+  minReplicas: {{ $standbys.min }}
+  maxReplicas: {{ $standbys.max }}
+  metrics:
+    - type: Resource
+      resource:
+        name: cpu
+        target:
+          type: Utilization
+          averageUtilization: {{ $standbys.cpuPercent }}
+  # Each new pod costs a transfer of the whole state.
+  behavior:
+    {{- range list "scaleUp" "scaleDown" }}
+    {{ . }}:
+      policies:
+        - type: Pods
+          value: 1
+          periodSeconds: 300
+    {{- end }}
+{{- end }}
