@@ -39,8 +39,9 @@ bool members_is_drained(struct members *members, uint64_t id);
 bool members_was_removed(struct members *members, uint64_t id);
 
 /* One of this cluster that is not known here has said who it is: this node's table may be behind,
- * and who it is may lead. Known from now on, until the table says more. False: it was removed, or
- * there are too many. */
+ * and who it is may lead. Known from now on, until the table says more, or for 5 minutes. If there
+ * is no room, it replaces the node that was met first. False: it was removed, or there are too many
+ * and none of them was only met. */
 bool members_meet(struct members *members, const struct frame_hello *hello);
 
 /* The address of member @id; false if it is unknown. */

@@ -89,28 +89,71 @@ static void a_configuration_from_before_the_table_removes_nobody(void **state)
     assert_true(members_was_removed(f->members, 2));
 }
 
-/* All other members of a full cluster were replaced while this node was away. */
-static void a_node_with_a_full_and_outdated_table_accepts_all_new_members(void **state)
+static void read_table(struct fixture *f)
 {
-    struct fixture *f = *state;
-    struct frame_hello hello = {.name = slice_of_string("new"),
-                                .peer_address = slice_of_string("new:7081")};
-    uint64_t ids[LIMIT_KNOWN_MEMBERS];
+    assert_int_equal(members_read(f->members, &f->state->view, f->state->store, &f->state->error),
+                     STATUS_OK);
+}
+
+static bool meet(struct fixture *f, uint64_t id)
+{
+    const struct frame_hello hello = {
+        .id = id, .name = slice_of_string("new"), .peer_address = slice_of_string("new:7081")};
+
+    return members_meet(f->members, &hello);
+}
+
+static bool is_known(struct fixture *f, uint64_t id)
+{
+    char address[LIMIT_ADDRESS_BYTES + 1];
+
+    return members_address(f->members, id, address);
+}
+
+/* Members 1 to LIMIT_MEMBERS are in the table. Then as many are met as replace all but one. */
+static void fill(struct fixture *f)
+{
     char address[32];
 
     for (unsigned id = 1; id <= LIMIT_MEMBERS; id++) {
         (void)snprintf(address, sizeof address, "n%u:7081", id);
         operate(f, OPERATION_MEMBER_ADD, id, address);
     }
-    assert_int_equal(members_read(f->members, &f->state->view, f->state->store, &f->state->error),
-                     STATUS_OK);
-
-    for (hello.id = LIMIT_MEMBERS + 1; hello.id < 2 * LIMIT_MEMBERS; hello.id++) {
-        assert_true(members_meet(f->members, &hello));
+    for (unsigned id = LIMIT_MEMBERS + 1; id <= LIMIT_KNOWN_MEMBERS; id++) {
+        read_table(f);
+        assert_true(meet(f, id));
     }
+}
 
-    assert_false(members_meet(f->members, &hello));
+/* All other members of a full cluster were replaced while this node was away. */
+static void a_node_with_a_full_and_outdated_table_accepts_all_new_members(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t ids[LIMIT_KNOWN_MEMBERS];
+
+    fill(f);
+    for (unsigned id = 1; id < 2 * LIMIT_MEMBERS; id++) {
+        assert_true(is_known(f, id));
+    }
     assert_int_equal(members_others(f->members, 1, ids), 2 * (LIMIT_MEMBERS - 1));
+}
+
+/* Temporary members that stop while they join never reach the table. They must not keep out a
+ * leader that comes later, nor push out a member of the table. */
+static void one_node_too_many_replaces_the_one_that_was_met_first(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t ids[LIMIT_KNOWN_MEMBERS];
+
+    fill(f);
+    for (unsigned n = 1; n <= 2 * LIMIT_MEMBERS; n++) {
+        read_table(f);
+        assert_true(meet(f, LIMIT_KNOWN_MEMBERS + n));
+        for (unsigned id = 1; id <= LIMIT_KNOWN_MEMBERS + n; id++) {
+            assert_int_equal(is_known(f, id), id <= LIMIT_MEMBERS || id > LIMIT_MEMBERS + n);
+        }
+        assert_int_equal(members_others(f->members, 1, ids), LIMIT_KNOWN_MEMBERS - 1);
+    }
 }
 
 int main(void)
@@ -122,6 +165,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(
             a_node_with_a_full_and_outdated_table_accepts_all_new_members, setup, teardown),
+        cmocka_unit_test_setup_teardown(one_node_too_many_replaces_the_one_that_was_met_first,
+                                        setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
