@@ -150,18 +150,6 @@ static void check_single_leader(struct node *node, uint64_t term)
                term);
 }
 
-static uint64_t sum_of_voters(const struct node *node)
-{
-    struct seam_configuration configuration;
-    uint64_t sum = 0;
-
-    seam_configuration(node->seam, &configuration);
-    for (unsigned i = 0; i < configuration.n_members; i++) {
-        sum += configuration.members[i].role == NODE_ROLE_VOTER ? configuration.members[i].id : 0;
-    }
-    return sum;
-}
-
 void checks_view(struct node *node, const struct seam_view *view)
 {
     struct cluster *cluster = node->cluster;
@@ -174,7 +162,7 @@ void checks_view(struct node *node, const struct seam_view *view)
     if (view->state != SEAM_LEADER) {
         return;
     }
-    node->led_voters = node->cluster->options.has_temporary ? sum_of_voters(node) : 0;
+    seam_configuration(node->seam, &node->led_configuration);
     node->led_index =
         view->own_index > view->configuration_index ? view->own_index : view->configuration_index;
     SIM_EXPECT(cluster->sim, !view->needs_state, "node %u leads without its state", node->number);
@@ -205,6 +193,41 @@ static bool has_stored(struct cluster *cluster, uint64_t id, uint64_t index)
     return node == NULL || node->is_lost || node->disk.start + node->disk.n_entries > index;
 }
 
+static int role_in(const struct raft_configuration *configuration, uint64_t id)
+{
+    for (unsigned i = 0; i < configuration->n; i++) {
+        int role = configuration->servers[i].role;
+
+        if (configuration->servers[i].id == id) {
+            return role == RAFT_VOTER     ? NODE_ROLE_VOTER
+                   : role == RAFT_STANDBY ? NODE_ROLE_STANDBY
+                                          : NODE_ROLE_SPARE;
+        }
+    }
+    return NODE_ROLE_NONE;
+}
+
+/* Does @next have the same permanent members as the last configuration, in the same roles? */
+static bool changes_only_temporary(const struct node *node, const struct raft_configuration *next)
+{
+    const struct seam_configuration *last = &node->led_configuration;
+    unsigned n_last = 0;
+    unsigned n_next = 0;
+
+    for (unsigned i = 0; i < last->n_members; i++) {
+        if (!churn_is_temporary(node->cluster, last->members[i].id)) {
+            if (role_in(next, last->members[i].id) != last->members[i].role) {
+                return false;
+            }
+            n_last++;
+        }
+    }
+    for (unsigned i = 0; i < next->n; i++) {
+        n_next += churn_is_temporary(node->cluster, next->servers[i].id) ? 0 : 1;
+    }
+    return node->cluster->options.has_temporary && n_next == n_last;
+}
+
 /* A leader changes the voters only when each of the new ones has the last configuration, and
  * something of the leader's term; if an operator insists, when a majority of them has. Else those
  * who elect the next leader may not be those who decide what it needs (docs/libraft.md, rule 10).
@@ -214,26 +237,21 @@ void checks_configuration(struct node *node, const struct raft_configuration *co
     struct cluster *cluster = node->cluster;
     unsigned n_voters = 0;
     unsigned n_stored = 0;
-    uint64_t voters = 0;
     bool needs_all;
 
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
 
         if (server->role == RAFT_VOTER) {
-            const struct node *voter = node_of(cluster, server->id);
-
-            SIM_EXPECT(cluster->sim, voter == NULL || !temporary_is_slot(cluster, voter->number),
+            SIM_EXPECT(cluster->sim, !churn_is_temporary(cluster, server->id),
                        "node %u gives a temporary member a vote", node->number);
-            voters += server->id;
             n_voters++;
             n_stored += has_stored(cluster, server->id, node->led_index) ? 1 : 0;
         }
     }
     cluster->counts.configurations++;
-    /* Temporary members come and go with a majority, and the voters stay the same. */
-    needs_all = !churn_is_forced(cluster) &&
-                (!cluster->options.has_temporary || voters != node->led_voters);
+    /* A majority is enough for a step that concerns only a temporary member. */
+    needs_all = !churn_is_forced(cluster) && !changes_only_temporary(node, configuration);
     SIM_EXPECT(cluster->sim, n_stored > n_voters / 2 && (n_stored == n_voters || !needs_all),
                "node %u changes the voters, but %u of %u lack index %" PRIu64, node->number,
                n_voters - n_stored, n_voters, node->led_index);

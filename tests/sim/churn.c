@@ -119,6 +119,18 @@ bool churn_is_forced(const struct cluster *cluster)
     return false;
 }
 
+bool churn_is_temporary(const struct cluster *cluster, uint64_t id)
+{
+    const struct churn *churn = cluster->churn;
+
+    for (size_t i = 0; churn != NULL && i < churn->n_events; i++) {
+        if (churn->events[i].id == id && churn->events[i].wanted == MEMBER_TEMPORARY) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct membership_row *row_of(struct membership_table *table, uint64_t id)
 {
     return (struct membership_row *)membership_find(table, id);

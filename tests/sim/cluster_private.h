@@ -88,7 +88,7 @@ struct node {
     uint64_t commit_index; /* The highest seen in this life. */
     uint64_t led_term;     /* If it led when it was seen last: the term, else 0; ... */
     uint64_t led_index;    /* ... what every voter has to have before the voters change. */
-    uint64_t led_voters;   /* ... and the sum of their ids. */
+    struct seam_configuration led_configuration; /* ... and its configuration. */
     uint64_t stopped_ms;   /* When this temporary member got SIGTERM; 0: it has not. */
     uint64_t start_ms;     /* When the next temporary member starts in this slot. */
     uint64_t start_bytes;  /* What the log held when this life began. */
@@ -182,6 +182,8 @@ uint64_t churn_done(const struct cluster *cluster);
 
 /* Is the member @id in the leader's table? Without a leader: false. */
 bool churn_has_row(const struct cluster *cluster, uint64_t id);
+/* Was @id added as a temporary member? Also if it is gone since. */
+bool churn_is_temporary(const struct cluster *cluster, uint64_t id);
 bool churn_is_over(const struct cluster *cluster);
 
 /* temporary.c */
