@@ -158,6 +158,9 @@ void checks_view(struct node *node, const struct seam_view *view)
                "node %u: committed goes back from %" PRIu64 " to %" PRIu64, node->number,
                node->commit_index, view->commit_index);
     node->commit_index = view->commit_index;
+    if (view->state == SEAM_LEADER && view->term != node->led_term) {
+        node->elected_ms = sim_now_ms(cluster->sim);
+    }
     node->led_term = view->state == SEAM_LEADER ? view->term : 0;
     if (view->state != SEAM_LEADER) {
         return;

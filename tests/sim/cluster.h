@@ -67,6 +67,8 @@ enum status cluster_answer(const struct cluster *cluster, unsigned slot);
 void cluster_lose_disk(struct cluster *cluster, unsigned node);
 /* Nobody asks for changes of members any more; what is agreed upon goes on. */
 void cluster_end_churn(struct cluster *cluster);
+/* Run until no temporary member is left, or one leader has led for long enough to remove all. */
+void cluster_wait_for_temporary(struct cluster *cluster);
 
 /* Let time pass. */
 void cluster_run(struct cluster *cluster, uint64_t ms);

@@ -89,6 +89,7 @@ struct node {
     uint64_t led_term;     /* If it led when it was seen last: the term, else 0; ... */
     uint64_t led_index;    /* ... what every voter has to have before the voters change. */
     struct seam_configuration led_configuration; /* ... and its configuration. */
+    uint64_t elected_ms;   /* When it last began to lead. */
     uint64_t stopped_ms;   /* When this temporary member got SIGTERM; 0: it has not. */
     uint64_t start_ms;     /* When the next temporary member starts in this slot. */
     uint64_t start_bytes;  /* What the log held when this life began. */

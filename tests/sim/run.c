@@ -174,6 +174,7 @@ static void run_cluster(struct run *run, struct sim *sim, struct cluster *cluste
     slow_leader(sim, cluster);
     cluster_quiet(cluster, true);
     run_on(sim, cluster, 0, SETTLE_MS);
+    cluster_wait_for_temporary(cluster);
     settled = cluster_highest(cluster); /* Things go on falling due. */
     run_on(sim, cluster, 0, SETTLE_MS / 2);
     if (has_majority(cluster, -1)) {

@@ -9,6 +9,9 @@
 #define LOOK_MS  50U
 #define LEAVE_MS 2000U /* As in raft/node/node.c. */
 
+#define REMOVAL_MS       1000U  /* For the command and the configurations without them. */
+#define STEADY_LEADER_MS 60000U /* Within this time, some leader stays for long enough. */
+
 bool temporary_is_slot(const struct cluster *cluster, unsigned slot)
 {
     return cluster->options.has_temporary && slot + SLOTS >= cluster->options.n_nodes;
@@ -94,18 +97,50 @@ void temporary_open(struct cluster *cluster)
     sim_at(cluster->sim, sim_now_ms(cluster->sim) + LOOK_MS, NULL, on_look, event);
 }
 
+/* A temporary member in the configuration of @leader; 0: none. */
+static uint64_t find_left(const struct cluster *cluster, unsigned leader)
+{
+    struct node_status status = {.n_members = 0};
+
+    cluster_status(cluster, leader, &status);
+    for (unsigned i = 0; i < status.n_members; i++) {
+        if (status.members[i].is_temporary) {
+            return status.members[i].id;
+        }
+    }
+    return 0;
+}
+
+/* Each new leader first listens for SIM_SILENT_MS. Leaders change without faults too: a message
+ * can take longer than the election timeout, and the leader of two voters then steps down. */
+void cluster_wait_for_temporary(struct cluster *cluster)
+{
+    struct sim *sim = cluster->sim;
+    uint64_t limit_ms = sim_now_ms(sim) + STEADY_LEADER_MS;
+
+    while (cluster->options.has_temporary && !sim_has_failed(sim)) {
+        int leader = cluster_leader(cluster);
+
+        if (leader >= 0 &&
+            (find_left(cluster, (unsigned)leader) == 0 ||
+             sim_now_ms(sim) - cluster->nodes[leader].elected_ms >= SIM_SILENT_MS + REMOVAL_MS)) {
+            return;
+        }
+        SIM_EXPECT(sim, sim_now_ms(sim) < limit_ms, "%s",
+                   "no leader stays for long enough to remove the temporary members");
+        cluster_run(cluster, 10);
+    }
+}
+
 void temporary_check_gone(const struct cluster *cluster)
 {
     int leader = cluster_leader(cluster);
-    struct node_status status = {.n_members = 0};
+    uint64_t id;
 
     if (!cluster->options.has_temporary || leader < 0) {
         return;
     }
-    cluster_status(cluster, (unsigned)leader, &status);
-    for (unsigned i = 0; i < status.n_members; i++) {
-        SIM_EXPECT(cluster->sim, !status.members[i].is_temporary,
-                   "the temporary member %016llx is left behind",
-                   (unsigned long long)status.members[i].id);
-    }
+    id = find_left(cluster, (unsigned)leader);
+    SIM_EXPECT(cluster->sim, id == 0, "the temporary member %016llx is left behind",
+               (unsigned long long)id);
 }

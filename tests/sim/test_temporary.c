@@ -35,7 +35,7 @@ static void they_come_and_go_under_random_faults(void **state)
     assert_true(sum.killed > 0);
 }
 
-static void they_come_and_go_while_a_voter_is_dead(void **state)
+static struct sim_fixture open_three_voters(void)
 {
     const struct cluster_options options = {.n_nodes = 6,
                                             .n_founders = 3,
@@ -46,7 +46,13 @@ static void they_come_and_go_while_a_voter_is_dead(void **state)
                                             .replace_dead_ms = 1000,
                                             .client_period_ms = 100,
                                             .snapshot_threshold_bytes = MANY_BYTES};
-    struct sim_fixture f = sim_fixture_open_with(&options);
+
+    return sim_fixture_open_with(&options);
+}
+
+static void they_come_and_go_while_a_voter_is_dead(void **state)
+{
+    struct sim_fixture f = open_three_voters();
     struct node_status status = {.n_members = 0};
     struct cluster_counts before;
     struct cluster_counts after;
@@ -71,11 +77,49 @@ static void they_come_and_go_while_a_voter_is_dead(void **state)
     sim_fixture_close(&f);
 }
 
+static unsigned count_members(const struct cluster *cluster)
+{
+    struct node_status status = {.n_members = 0};
+
+    assert_true(cluster_leader(cluster) >= 0);
+    cluster_status(cluster, (unsigned)cluster_leader(cluster), &status);
+    return status.n_members;
+}
+
+/* A new leader may have been cut off from them, so it listens before it removes any (seed 189). */
+static void killed_ones_stay_until_one_leader_has_listened_for_long_enough(void **state)
+{
+    struct sim_fixture f = open_three_voters();
+
+    (void)state;
+    for (unsigned i = 0; cluster_leader(f.cluster) < 0 || count_members(f.cluster) < 6; i++) {
+        assert_true(i < 600);
+        cluster_run(f.cluster, 100);
+    }
+    cluster_end_churn(f.cluster);
+    for (unsigned slot = 3; slot < 6; slot++) {
+        cluster_lose_disk(f.cluster, slot);
+    }
+    for (unsigned i = 0; i < 5; i++) {
+        unsigned leader = (unsigned)cluster_leader(f.cluster);
+
+        cluster_crash(f.cluster, leader);
+        cluster_run(f.cluster, 1000);
+        cluster_restart(f.cluster, leader);
+        cluster_run(f.cluster, 2000);
+        assert_int_equal(count_members(f.cluster), 6);
+    }
+    cluster_wait_for_temporary(f.cluster);
+    assert_int_equal(count_members(f.cluster), 3);
+    sim_fixture_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(they_come_and_go_under_random_faults),
         cmocka_unit_test(they_come_and_go_while_a_voter_is_dead),
+        cmocka_unit_test(killed_ones_stay_until_one_leader_has_listened_for_long_enough),
     };
 
     log_configure(LOG_ERROR, LOG_FORMAT_TEXT);
