@@ -376,16 +376,19 @@ fuzz_targets = \
 	tests/fuzz/fuzz_reports \
 	tests/fuzz/fuzz_s3 \
 	tests/fuzz/fuzz_segments \
+	tests/fuzz/fuzz_sentry \
+	tests/fuzz/fuzz_traceparent \
 	tests/fuzz/fuzz_zone
 EXTRA_PROGRAMS += $(fuzz_targets)
 CLEANFILES += $(fuzz_targets)
 EXTRA_DIST += tests/fuzz/credentials.dict tests/fuzz/input.dict tests/fuzz/jwt.dict tests/fuzz/jwt_keys.dict \
-	tests/fuzz/export.dict tests/fuzz/export.seeds \
+	tests/fuzz/export.dict tests/fuzz/export.seeds tests/fuzz/sentry.dict tests/fuzz/traceparent.dict \
 	tests/fuzz/merge.dict tests/fuzz/options.dict tests/fuzz/postgres_url.dict tests/fuzz/run tests/fuzz/s3.dict
 tests_fuzz_fuzz_client_tls_SOURCES = \
 	tests/fuzz/fuzz_client_tls.c tests/lib/base/test_authority.c tests/lib/base/test_authority.h
 tests_fuzz_fuzz_input_SOURCES = tests/fuzz/fuzz_input.c $(FAKE_NODE)
 tests_fuzz_fuzz_options_SOURCES = tests/fuzz/fuzz_options.c $(SETTINGS)
+tests_fuzz_fuzz_sentry_SOURCES = tests/fuzz/fuzz_sentry.c daemon/sentry/dsn.c daemon/sentry/rate_limit.c
 if !HAVE_CMOCKA
 fuzzers:
 	$(AM_V_at)$(NO_CMOCKA)
