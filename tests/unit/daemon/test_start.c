@@ -254,6 +254,7 @@ static void the_manuals_file_is_valid(void **state)
     struct fixture *f = *state;
     FILE *manual = fopen(HOLDFAST_SOURCE "/docs/operations.md", "re");
     char path[SCRATCH_BYTES + 8];
+    char key[SCRATCH_BYTES + 16];
     FILE *file;
     char line[512];
     bool is_inside = false;
@@ -270,7 +271,10 @@ static void the_manuals_file_is_valid(void **state)
     assert_int_equal(fclose(manual), 0);
     assert_int_equal(fclose(file), 0);
 
-    if (prepare(f, "--config", path, NULL) != STATUS_OK) {
+    /* The key that the file names is not on this machine. */
+    (void)snprintf(key, sizeof key, "%s/authority.pem", f->base);
+    make_authority(key);
+    if (prepare(f, "--config", path, "--authority", key, NULL) != STATUS_OK) {
         fail_msg("%s", f->error.text);
     }
     assert_string_equal(f->options.api_address, "10.0.0.1:7080");
