@@ -166,7 +166,7 @@ static void a_reader_that_is_not_there_is_told(void **state)
     await_failure(f, "role \"nobody_1\" does not exist");
 }
 
-/* As docs/archive.md says. */
+/* As docs/mirror.md says. */
 static void a_role_of_least_rights_is_enough_from_day_to_day(void **state)
 {
     struct mirror_fixture *f = *state;
@@ -285,7 +285,7 @@ static void a_database_of_another_encoding_is_refused(void **state)
     await_failure(f, "\"ascii\" has the encoding SQL_ASCII, but a mirror needs UTF8");
     mirror_fixture_end(f);
 
-    mirror_to_database(f, "manual", "ENCODING 'UTF8' LOCALE 'C.UTF-8'"); /* docs/archive.md */
+    mirror_to_database(f, "manual", "ENCODING 'UTF8' LOCALE 'C.UTF-8'"); /* docs/mirror.md */
     mirror_fixture_await(f);
     assert_string_equal(mirror_fixture_status(f).error, "");
 }
