@@ -3,7 +3,7 @@ export type paths = Record<string, never>;
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
-        /** @description A kind of worker, with the number of its instances and of its tasks by status. */
+        /** @description A kind of worker, with its instance count and task counts by status. */
         Agent: components["schemas"]["AgentRow"] & {
             instances: number;
             queued: number;
@@ -15,26 +15,26 @@ export interface components {
             oldest_wait_ms?: number | null;
             /**
              * Format: date-time
-             * @description When one of its tasks last got the status failed. Left out below feature level 3.
+             * @description When a task last reached the status failed. Omitted below feature level 3.
              */
             last_failed_at?: string | null;
         };
         AgentFields: {
             metadata?: components["schemas"]["Metadata"] | null;
-            /** @description How many of its tasks may run at a time. */
+            /** @description The maximum number of tasks that run concurrently. */
             max_running?: number | null;
-            /** @description No task starts for this long. If it is left out, a pause stays. */
+            /** @description No task starts for this long. If omitted, an existing pause continues. */
             pause_ms?: number | null;
-            /** @description How many attempts all its workers together may start per minute. If it is left out, it stays. Needs feature level 3. */
+            /** @description The maximum attempts started per minute, across all workers. Unchanged if omitted. Requires feature level 3. */
             max_starts_per_minute?: number | null;
-            /** @description Its tasks are for people, so GET /v1/agents leaves it out. If it is left out, it stays. Needs feature level 3. */
+            /** @description People handle its tasks, so GET /v1/agents excludes it. Unchanged if omitted. Requires feature level 3. */
             manual?: boolean | null;
         };
         AgentPage: {
             items: components["schemas"]["Agent"][];
             next_cursor: string | null;
         };
-        /** @description The queued and the failed tasks of an agent, in groups. */
+        /** @description An agent's queued and failed tasks, grouped by cause. */
         AgentSummary: {
             revision: number;
             /** Format: date-time */
@@ -46,7 +46,7 @@ export interface components {
             };
             failures: {
                 items: components["schemas"]["FailureGroup"][];
-                /** @description False if it has more than 10000 failed tasks, or more than 100 types of error. */
+                /** @description False if the agent has more than 10000 failed tasks or 100 error types. */
                 complete: boolean;
             };
         };
@@ -59,29 +59,29 @@ export interface components {
                 /** Format: date-time */
                 ended_at: string;
             };
-            /** @description For each of the last 20 minutes, the latest last. */
+            /** @description Counts for the last 20 minutes, oldest first. */
             per_minute: number[];
         };
-        /** @description An agent with its namespace. Its metadata is left empty. */
+        /** @description An agent with its namespace, and empty metadata. */
         RankedAgent: components["schemas"]["Agent"] & {
             namespace: string;
         };
         RankedAgentPage: {
             items: components["schemas"]["RankedAgent"][];
             next_cursor: string | null;
-            /** @description How many were ranked. */
+            /** @description The number of agents ranked. */
             total: number;
-            /** @description How long ago the node chose the rows. */
+            /** @description The age of the ranking. */
             age_ms: number;
         };
-        /** @description In reads of a queued task: why it is not running. */
+        /** @description Why a queued task is not running. Returned only by reads. */
         Waiting: {
             reason: components["schemas"]["WaitingReason"];
             /** @description For blocked and lane: a task that it waits for. */
             task_id?: string;
             /**
              * Format: date-time
-             * @description When the reason ends, if that is known.
+             * @description When the wait ends, if known.
              */
             until?: string;
         };
@@ -90,7 +90,7 @@ export interface components {
             count: number;
             /**
              * Format: date-time
-             * @description The earliest of its tasks.
+             * @description The earliest "until" in the group.
              */
             until?: string;
             oldest: {
@@ -101,16 +101,16 @@ export interface components {
         };
         /** @enum {string} */
         WaitingReason: "blocked" | "lane" | "backoff" | "scheduled" | "paused" | "no-worker" | "max-running" | "rate" | "busy";
-        /** @description A JSON merge patch: a field that is left out stays, and null resets it. */
+        /** @description A JSON merge patch: omitted fields are unchanged, and null resets a field. */
         AgentPatch: {
             metadata?: components["schemas"]["MetadataPatch"] | null;
-            /** @description How many of its tasks may run at a time. */
+            /** @description The maximum number of tasks that run concurrently. */
             max_running?: number | null;
             /** @description No task starts for this long. */
             pause_ms?: number | null;
-            /** @description How many attempts all its workers together may start per minute. If it is left out, it stays. Needs feature level 3. */
+            /** @description The maximum attempts started per minute, across all workers. Unchanged if omitted. Requires feature level 3. */
             max_starts_per_minute?: number | null;
-            /** @description Its tasks are for people, so GET /v1/agents leaves it out. If it is left out, it stays. Needs feature level 3. */
+            /** @description People handle its tasks, so GET /v1/agents excludes it. Unchanged if omitted. Requires feature level 3. */
             manual?: boolean | null;
         };
         /** @description A kind of worker, without its counts. */
@@ -123,9 +123,9 @@ export interface components {
             revision: number;
             /** Format: date-time */
             created_at: string;
-            /** @description Left out below feature level 3. */
+            /** @description Omitted below feature level 3. */
             max_starts_per_minute?: number | null;
-            /** @description Left out below feature level 3. */
+            /** @description Omitted below feature level 3. */
             manual?: boolean;
         };
         Append: {
@@ -169,7 +169,7 @@ export interface components {
             next_cursor: null;
         };
         BackupRequest: {
-            /** @description Of the repository. */
+            /** @description The repository's number. */
             number: number;
             request: number;
         };
@@ -179,18 +179,18 @@ export interface components {
         };
         Caller: {
             name: string | null;
-            /** @description Only of a user. */
+            /** @description Present only for a user's token. */
             user_id?: string | null;
             rights: string[];
-            /** @description Why the token was ignored, or names no user. */
+            /** @description Why the token was ignored, or identifies no user. */
             warning?: string;
         };
         CancelAgentRequest: {
-            /** @description Only tasks of this type. Null or empty: only those without one. */
+            /** @description Only tasks of this type. Null or empty selects tasks without a type. */
             type?: string | null;
-            /** @description Tasks that changed after this revision are left alone. */
+            /** @description Skip tasks that changed after this revision. */
             max_revision: number;
-            /** @description The next_cursor of the previous answer. */
+            /** @description The previous response's next_cursor. */
             cursor?: string | null;
         };
         CancelAgentResult: {
@@ -204,7 +204,7 @@ export interface components {
             /** @enum {string} */
             action: "put" | "delete" | "touch" | "append" | "trim";
         };
-        /** @description What one revision changed. */
+        /** @description The changes in one revision. */
         ChangeFrame: {
             revision: number;
             /** Format: date-time */
@@ -219,7 +219,7 @@ export interface components {
             holder: string;
             /** @description The epoch of its registration. */
             holder_epoch: number;
-            /** @description Also take it from a live owner, if the session still has this epoch. */
+            /** @description Take over from a live owner, if the session still has this epoch. */
             takeover?: number | null;
         };
         Cluster: {
@@ -230,37 +230,37 @@ export interface components {
             revision: number;
             applied_index: number;
             members: components["schemas"]["Member"][];
-            /** @description A sentence for people about each member that needs attention, as the answering node sees it. */
+            /** @description Human-readable messages about members that need attention, from the responding node's view. */
             warnings: string[];
-            /** @description Hash of the answering node's state at its applied_index. Two nodes that show the same index must show the same hash. */
+            /** @description The hash of the responding node's state at applied_index. Nodes at the same index must have the same hash. */
             state_hash: string;
-            /** @description The feature level that the cluster uses; every member's program supports it. */
+            /** @description The feature level that the cluster uses. Every member supports it. */
             feature_level: number;
             /**
-             * @description Where the answering node archives to; local means only on its own disk.
+             * @description Where the responding node archives; local means only on its own disk.
              * @enum {string}
              */
             archive: "none" | "local" | "shared";
-            /** @description How far the cluster's time, by which things expire, is ahead of the clocks of the voters; negative if it is behind. */
+            /** @description How far cluster time, which determines expiry, is ahead of the voters' clocks; negative if behind. */
             clock_offset_ms: number;
-            /** @description The node that archives to what all nodes share; null if nothing is shared. */
+            /** @description The node that writes the shared archive; null if there is none. */
             archived_by: string | null;
-            /** @description Age of the oldest change that is executed but not yet in the answering node's archive. */
+            /** @description Age of the oldest executed change missing from the responding node's archive. */
             archive_lag_ms: number;
-            /** @description Age of the oldest change that is executed but not yet in the mirror. */
+            /** @description Age of the oldest executed change missing from the mirror. */
             mirror_lag_ms: number;
-            /** @description Whether /readyz of the answering node gives 200. */
+            /** @description Whether the responding node's /readyz returns 200. */
             ready: boolean;
         };
         CompleteRequest: {
-            /** @description The epoch that came with the task. */
+            /** @description The epoch delivered with the task. */
             epoch: number;
             /** @description Any JSON value, up to 256 KiB. */
             result?: unknown;
         };
         CompletedTask: {
             id: string;
-            /** @description The epoch that came with the task. */
+            /** @description The epoch delivered with the task. */
             epoch: number;
             /** @description Any JSON value, up to 256 KiB. */
             result?: unknown;
@@ -288,16 +288,16 @@ export interface components {
         Draft: {
             parts: number;
         };
-        /** @description Keep the first "from" parts of the draft, and add these. */
+        /** @description Keep the draft's first "from" parts, and append these. */
         DraftFrame: {
             id: string;
             from: number;
             parts: unknown[];
         };
         DraftRequest: {
-            /** @description How many parts the draft has; 0 begins it anew. Otherwise 409 draft-conflict. */
+            /** @description The draft's current number of parts, or 0 to restart it. Any other value returns 409 draft-conflict. */
             from: number;
-            /** @description Any JSON values. Empty, with from 0: the draft ends. */
+            /** @description Any JSON values. An empty array with from 0 ends the draft. */
             parts: unknown[];
         };
         Erasure: {
@@ -306,20 +306,20 @@ export interface components {
             requested_at: string;
             /**
              * Format: date-time
-             * @description When nothing was left that a request could read; null: it is not done yet.
+             * @description When the last readable data was deleted; null until then.
              */
             purged_at: string | null;
             /**
              * Format: date-time
-             * @description After that, the nodes have no trace of the user in state, logs and journals.
+             * @description Until this time, the nodes' state, logs and journals can contain traces of the user.
              */
             traces_until: string | null;
             /**
              * Format: date-time
-             * @description Until then, the archive can restore a state that has the user; null: there is no archive, or it is not done yet.
+             * @description Until this time, the archive can restore the user's data. Null if there is no archive, or the erasure is unfinished.
              */
             archives_until: string | null;
-            /** @description How many of each. */
+            /** @description The number deleted, by resource type. */
             deleted: components["schemas"]["ErasureCounts"];
         };
         ErasureCounts: {
@@ -333,9 +333,9 @@ export interface components {
             next_cursor: string | null;
         };
         ErrorFields: {
-            /** @description Cut to 128 bytes. */
+            /** @description Truncated to 128 bytes. */
             type?: string | null;
-            /** @description Cut to 2048 bytes. */
+            /** @description Truncated to 2048 bytes. */
             message?: string | null;
         };
         /** @description A record in the log of a session. */
@@ -355,12 +355,12 @@ export interface components {
             last_seq: number;
         };
         FailRequest: {
-            /** @description The epoch that came with the task. */
+            /** @description The epoch delivered with the task. */
             epoch: number;
             error?: components["schemas"]["ErrorFields"] | null;
-            /** @description With false, no further attempt is made. Default: true. */
+            /** @description If false, the task is not retried. Default: true. */
             retry?: boolean | null;
-            /** @description Wait this long instead of the back-off. */
+            /** @description Wait this long instead of the backoff. */
             delay_ms?: number | null;
         };
         FullBackup: {
@@ -381,7 +381,7 @@ export interface components {
             /** Format: date-time */
             verified_at: string | null;
         };
-        /** @description The epochs of the tasks that the instance works on, by their ids. */
+        /** @description The tasks that the instance is working on, as a map from id to epoch. */
         HeldTasks: {
             [key: string]: number;
         };
@@ -391,10 +391,10 @@ export interface components {
             /** @enum {string} */
             status: "running" | "done" | "discarded";
             next_batch: number;
-            /** @description Lines so far. */
+            /** @description The number of lines imported so far. */
             imported: number;
             skipped: number;
-            /** @description The lines of the last batch that were left out. */
+            /** @description The lines skipped in the last batch. */
             last_skipped: components["schemas"]["ImportSkip"][];
             /** Format: date-time */
             started_at: string;
@@ -407,9 +407,9 @@ export interface components {
             /** @description The first line of an export. */
             header: components["schemas"]["JsonObject"];
             mode: components["schemas"]["ImportMode"];
-            /** @description Agents and schedules arrive paused. */
+            /** @description Import agents and schedules paused. */
             paused?: boolean | null;
-            /** @description Accept that users who were erased since the header's time come back. */
+            /** @description Allow restoring users who were erased after the header's time. */
             with_erased?: boolean | null;
         };
         ImportSkip: {
@@ -427,7 +427,7 @@ export interface components {
             metadata: components["schemas"]["Metadata"];
             /** Format: date-time */
             created_at: string;
-            /** @description In reads: the number of its tasks. */
+            /** @description The number of tasks that it holds. Returned only by reads. */
             running?: number;
         };
         InstanceFields: {
@@ -443,24 +443,24 @@ export interface components {
         };
         Issuer: {
             name: string;
-            /** @description What its tokens have as "iss". */
+            /** @description The exact value of the "iss" claim. */
             issuer: string;
-            /** @description What tokens for this app have in the audience claim; with several, any of them. */
+            /** @description The expected value of the audience claim. With several, one must match. */
             audience: string | string[];
-            /** @description The claim with the user's id; "sub" by default. */
+            /** @description The claim that contains the user's id; "sub" by default. */
             subject: string;
             /** @description A JWK set (RFC 7517), or one JWK, of up to 64 KiB. */
             keys: {
                 [key: string]: unknown;
             };
-            /** @description What each user may do. */
+            /** @description What each user can do. */
             rights: string[];
-            /** @description Web pages that may call the API, like https://shop.example.com. */
+            /** @description Origins of web pages that can call the API, such as https://shop.example.com. */
             origins: string[];
             revision: number;
             /** Format: date-time */
             created_at: string;
-            /** @description The claim with the audience, such as client_id or azp. */
+            /** @description The claim that contains the audience, such as client_id or azp. */
             audience_claim: string;
         };
         /**
@@ -482,44 +482,44 @@ export interface components {
          *     }
          */
         IssuerFields: {
-            /** @description What its tokens have as "iss". */
+            /** @description The exact value of the "iss" claim. */
             issuer: string;
-            /** @description What tokens for this app have in the audience claim; with several, any of them. */
+            /** @description The expected value of the audience claim. With several, one must match. */
             audience: string | string[];
-            /** @description The claim with the user's id; "sub" by default. */
+            /** @description The claim that contains the user's id; "sub" by default. */
             subject?: string | null;
             /** @description A JWK set (RFC 7517), or one JWK, of up to 64 KiB. */
             keys: {
                 [key: string]: unknown;
             };
-            /** @description What each user may do. */
+            /** @description What each user can do. */
             rights: string[];
-            /** @description Web pages that may call the API, like https://shop.example.com. */
+            /** @description Origins of web pages that can call the API, such as https://shop.example.com. */
             origins?: string[] | null;
-            /** @description The claim with the audience, such as client_id or azp. Default: "aud". */
+            /** @description The claim that contains the audience, such as client_id or azp. Default: "aud". */
             audience_claim?: string | null;
         };
         IssuerPage: {
             items: components["schemas"]["Issuer"][];
             next_cursor: string | null;
         };
-        /** @description A field that is left out stays. */
+        /** @description Omitted fields are unchanged. */
         IssuerPatch: {
-            /** @description What its tokens have as "iss". */
+            /** @description The exact value of the "iss" claim. */
             issuer?: string;
-            /** @description What tokens for this app have in the audience claim; with several, any of them. */
+            /** @description The expected value of the audience claim. With several, one must match. */
             audience?: string | string[];
-            /** @description The claim with the user's id; "sub" by default. */
+            /** @description The claim that contains the user's id; "sub" by default. */
             subject?: string | null;
             /** @description A JWK set (RFC 7517), or one JWK, of up to 64 KiB. */
             keys?: {
                 [key: string]: unknown;
             };
-            /** @description What each user may do. */
+            /** @description What each user can do. */
             rights?: string[];
-            /** @description Web pages that may call the API, like https://shop.example.com. */
+            /** @description Origins of web pages that can call the API, such as https://shop.example.com. */
             origins?: string[] | null;
-            /** @description The claim with the audience, such as client_id or azp. */
+            /** @description The claim that contains the audience, such as client_id or azp. */
             audience_claim?: string | null;
         };
         ItemPage: {
@@ -539,9 +539,9 @@ export interface components {
             updated_at: string;
             /** Format: date-time */
             expires_at: string | null;
-            /** @description A JSON value, if it was asked for. */
+            /** @description The JSON value, if requested. */
             value?: unknown;
-            /** @description A value of bytes, if it was asked for. */
+            /** @description The binary value, if requested. */
             value_base64?: string;
         };
         /** @description Any JSON object. */
@@ -563,16 +563,16 @@ export interface components {
             match_index: number;
             lag: number;
             last_contact_ms: number | null;
-            /** @description The member answers, can be reached, and is not short of disk space. */
+            /** @description Whether the member is responsive, reachable, and has enough disk space. */
             healthy: boolean;
-            /** @description Free disk space of the member's data directory, as it said last; null if it is not known. */
+            /** @description The last reported free space for the member's data directory; null if unknown. */
             free_disk_bytes: number | null;
             /**
-             * @description The role that the member is about to get; null if its role does not change.
+             * @description The member's pending role; null if no change is pending.
              * @enum {string|null}
              */
             wanted: "voter" | "standby" | "spare" | "auto" | "removed" | null;
-            /** @description The member never votes, and is removed when it stops or stays silent. Left out below feature level 3. */
+            /** @description The member never votes, and is removed when it stops or stays unresponsive. Omitted below feature level 3. */
             temporary?: boolean;
             /** @description The member must not become leader. */
             drained: boolean;
@@ -580,7 +580,7 @@ export interface components {
             needs_state: boolean;
             /** @description Progress of the state transfer to the member; null if there is none. */
             receiving: components["schemas"]["StateTransfer"] | null;
-            /** @description The highest feature level that the member's program supports; null if this node has not heard from it. */
+            /** @description The highest feature level that the member supports; null if this node has not heard from it. */
             feature_level: number | null;
         };
         MemberChange: {
@@ -589,21 +589,21 @@ export interface components {
             done: boolean;
             detail: string | null;
         };
-        /** @description Give either role, drained, or one or both addresses. */
+        /** @description Pass either role, drained, or one or both addresses. */
         MemberPatch: {
             /** @enum {string} */
             role?: "voter" | "standby" | "spare";
             drained?: boolean;
-            /** @description With drained: only if it is the member's turn to restart, as all other voters are healthy and no other member is drained. Else the answer is 202, and nothing has changed: send the request again. */
+            /** @description With drained: drain only if all other voters are healthy and no other member is drained. Otherwise returns 202 and changes nothing: repeat the request. */
             for_restart?: boolean;
-            /** @description Where the other nodes reach a member that was moved. A running member tells this itself. */
+            /** @description The new peer address of a member that has moved. A running member reports this itself. */
             peer_address?: string;
-            /** @description Where clients reach a member that was moved. A running member tells this itself. */
+            /** @description The new client address of a member that has moved. A running member reports this itself. */
             api_address?: string;
             /** @description Make the change even if other voters are down, as long as a majority is healthy. */
             force?: boolean;
         };
-        /** @description Up to 16 pairs of strings. Names have 1 to 64 bytes, and values up to 512. */
+        /** @description Up to 16 string pairs, with keys of 1 to 64 bytes and values of up to 512 bytes. */
         Metadata: {
             [key: string]: string;
         };
@@ -611,10 +611,10 @@ export interface components {
         MetadataPatch: {
             [key: string]: string | null;
         };
-        /** @description The tables in PostgreSQL, as far as this node knows. */
+        /** @description The status of the PostgreSQL mirror, as known to this node. */
         Mirror: {
             url: string;
-            /** @description The node that mirrors; null if this node knows none. */
+            /** @description The node that writes the mirror; null if unknown. */
             mirrored_by: string | null;
             /** @enum {string} */
             activity: "waiting" | "standby" | "idle" | "writing" | "copying" | "failing";
@@ -645,26 +645,26 @@ export interface components {
         NamespacePage: {
             items: components["schemas"]["Namespace"][];
             next_cursor: string | null;
-            /** @description With sort: how many were ranked. */
+            /** @description With sort: the number of namespaces ranked. */
             total?: number;
-            /** @description With sort: how long ago the node chose the rows. */
+            /** @description With sort: the age of the ranking. */
             age_ms?: number;
         };
-        /** @description A JSON merge patch: a field that is left out stays, and null resets it. */
+        /** @description A JSON merge patch: omitted fields are unchanged, and null resets a field. */
         NamespacePatch: {
             metadata?: components["schemas"]["MetadataPatch"] | null;
             quotas?: components["schemas"]["Quotas"] | null;
             /**
-             * @description A read-only namespace refuses all writes with 503 read-only.
+             * @description A read-only namespace rejects all writes with 503 read-only.
              * @enum {string}
              */
             mode?: "open" | "read-only";
         };
         NewEvent: {
-            /** @description Makes the append safe to repeat. Either all events have an id, or none has. */
+            /** @description Makes the append safe to retry. Give an id to all events or to none. */
             id?: string | null;
             type: string;
-            /** @description Any JSON value that fits into the request's 4 MiB. More than 256 KiB needs feature level 3. */
+            /** @description Any JSON value that fits in the 4 MiB request. More than 256 KiB requires feature level 3. */
             data: unknown;
         };
         NewMember: {
@@ -675,19 +675,19 @@ export interface components {
             api_address: string;
             zone?: string | null;
             /**
-             * @description null: the node joins as a standby and becomes a voter when it has caught up, if the cluster has fewer voters than --target-voters.
+             * @description If null, the node joins as a standby, and becomes a voter after catching up if the cluster has fewer than --target-voters.
              * @enum {string|null}
              */
             role?: "voter" | "standby" | "spare" | null;
-            /** @description What a node that was started with --invitation proves that with: END-KEY-HMAC. It is sent by the node itself. */
+            /** @description Proof that the node was started with --invitation, as END-KEY-HMAC. The node sends this itself. */
             invitation?: string | null;
-            /** @description Take the place of the member with this name if it was silent for 30 s, all other voters are healthy, and the node has the authority of the cluster. It is sent by nodes with --replace-lost. */
+            /** @description Replace the member with this name if it has been unresponsive for 30 s, all other voters are healthy, and the node has the cluster's authority. Sent by nodes started with --replace-lost. */
             replace_lost?: boolean;
-            /** @description Add the node as a temporary member. It is sent by nodes with --temporary, and needs feature level 3. */
+            /** @description Add the node as a temporary member. Sent by nodes started with --temporary. Requires feature level 3. */
             temporary?: boolean;
         };
         NewTask: {
-            /** @description A known id creates nothing. Without an id, the server chooses one. */
+            /** @description If the id exists, nothing is created. If omitted, the server generates one. */
             id?: string | null;
             agent_id: string;
             type?: string | null;
@@ -695,31 +695,31 @@ export interface components {
             payload?: unknown;
             session_id?: string | null;
             user_id?: string | null;
-            /** @description Tasks of a lane run in order. If it is left out, the lane is the session_id; null means no lane. */
+            /** @description Tasks in a lane run in order. If omitted, the lane is the session_id; null means no lane. */
             lane?: string | null;
-            /** @description How many tasks of the lane run at a time. Default: 1. */
+            /** @description How many of the lane's tasks can run concurrently. Default: 1. */
             parallel?: number | null;
             /** @description Default: "queue". */
             when_busy?: components["schemas"]["WhenBusy"] | null;
-            /** @description A task that waits for the end of this one. */
+            /** @description The id of a task that waits for this one to finish. */
             blocks?: string | null;
-            /** @description One step counts like an hour of waiting. Default: 0. */
+            /** @description Each step counts as one hour of waiting. Default: 0. */
             priority?: number | null;
             delay_ms?: number | null;
             /**
              * Format: date-time
-             * @description Not before this time.
+             * @description The earliest start time.
              */
             run_at?: string | null;
             /** @description Default: 3. */
             max_attempts?: number | null;
-            /** @description The wait after the first failed attempt. Default: 1000. */
+            /** @description The delay after the first failed attempt. Default: 1000. */
             backoff_ms?: number | null;
-            /** @description The longest time for one attempt. */
+            /** @description The time limit for one attempt. */
             timeout_ms?: number | null;
-            /** @description How long the task is kept after its end. Default: 86400000. */
+            /** @description How long the finished task is kept. Default: 86400000. */
             retention_ms?: number | null;
-            /** @description The longest wait between attempts. It must not be below backoff_ms. */
+            /** @description The maximum delay between attempts. Must be at least backoff_ms. */
             max_backoff_ms?: number | null;
         };
         Operation: {
@@ -733,10 +733,10 @@ export interface components {
             };
             /** @description Any JSON value. */
             body?: unknown;
-            /** @description The value of an item, as bytes. */
+            /** @description A binary item value, in base64. */
             body_base64?: string;
             /**
-             * @description If the conditions do not hold, leave this operation out and execute the others. A Session-Epoch, Task-Epoch or epoch that is not current is never skipped: it fails the transaction with 409 fenced.
+             * @description If the conditions fail, skip this operation and execute the others. An outdated Session-Epoch, Task-Epoch or epoch always fails the transaction with 409 fenced.
              * @enum {string}
              */
             else?: "skip";
@@ -745,15 +745,15 @@ export interface components {
             status: number;
             /** @description Any JSON value. */
             body?: unknown;
-            /** @description The new ETag with its quotes, as for If-Match. */
+            /** @description The new ETag, quoted for use in If-Match. */
             etag?: string;
-            /** @description The value that a GET has read, if it is bytes. */
+            /** @description The value that a GET read, if it is binary. */
             body_base64?: string;
-            /** @description True if the operation was left out, as its conditions did not hold. */
+            /** @description True if the operation was skipped because its conditions failed. */
             skipped?: boolean;
-            /** @description Of a skipped operation: the current revision; null if the document does not exist. */
+            /** @description For a skipped operation: the current revision, or null if the resource does not exist. */
             revision?: number | null;
-            /** @description Of a skipped append: the current end of the log. */
+            /** @description For a skipped append: the log's last sequence number. */
             last_seq?: number;
         };
         PollRequest: {
@@ -763,46 +763,46 @@ export interface components {
             complete?: components["schemas"]["CompletedTask"][] | null;
             /** @description How many more tasks the instance can start. Default: 0. */
             take?: number | null;
-            /** @description How long the response may wait for a task or a stop. Default: 0. */
+            /** @description How long to wait for a task or a stop. Default: 0. */
             wait_ms?: number | null;
         };
         PollResult: {
             /** @description Tasks to start. */
             tasks: components["schemas"]["Task"][];
-            /** @description Tasks to stop, by their ids. */
+            /** @description Tasks to stop, keyed by id. */
             stop: {
                 [key: string]: components["schemas"]["StopReason"];
             };
         };
-        /** @description With mark: nothing that matches has changed up to this revision. With reset: changes were missed, so list again. */
+        /** @description mark: no matching changes up to this revision. reset: changes were missed, so list the resources again. */
         PositionFrame: {
             revision: number;
         };
         /** @description An error (RFC 9457). */
         Problem: {
-            /** @description A path such as /problems/fenced. It never changes, and every node explains it there. */
+            /** @description A path such as /problems/fenced. It never changes, and every node serves an explanation there. */
             type: string;
             title: string;
             status: number;
             detail: string;
-            /** @description What is wrong: a parameter, a header, or a JSON pointer into the body. */
+            /** @description The invalid input: a parameter, a header, or a JSON pointer into the body. */
             field?: string;
             /** @description With precondition-failed: the current revision; null if the resource does not exist. */
             revision?: number | null;
-            /** @description With sequence-conflict: the current end of the log. */
+            /** @description With sequence-conflict: the log's last sequence number. */
             last_seq?: number;
-            /** @description With 429 and 503: when to try again. */
+            /** @description With 429 and 503: how long to wait before retrying. */
             retry_after_ms?: number;
-            /** @description With not-ready: why, as fixed words. */
+            /** @description With not-ready: machine-readable causes. */
             causes?: string[];
-            /** @description In a transaction: the index of the operation that failed. */
+            /** @description In a transaction: the index of the failed operation. */
             op?: number;
-            /** @description Why, as a fixed word. With member-refused: unreachable, name-taken, address-taken, other-cluster, not-joining, version, clock, removed, too-many, last-voter, quorum, incomplete, unhealthy, role, drained, busy, running. With fenced, for a task: no-task, restored, unknown-epoch, taken-over, worker-lost, timeout, requeued, succeeded, failed, cancelled. */
+            /** @description A machine-readable reason. With member-refused: unreachable, name-taken, address-taken, other-cluster, not-joining, version, clock, removed, too-many, last-voter, quorum, incomplete, unhealthy, role, drained, busy, running. With fenced, for a task: no-task, restored, unknown-epoch, taken-over, worker-lost, timeout, requeued, succeeded, failed, cancelled. */
             reason?: string;
-            /** @description With not-ready: a sentence for people about each member that needs attention. */
+            /** @description With not-ready: human-readable messages about members that need attention. */
             details?: string[];
             /**
-             * @description With quota-exceeded: its name.
+             * @description With quota-exceeded: the quota's name.
              * @enum {string}
              */
             quota?: "max_bytes" | "max_tasks" | "max_answer_bytes";
@@ -812,24 +812,24 @@ export interface components {
             used?: number;
             /** @description With fenced and owned: the current epoch. */
             epoch?: number;
-            /** @description With draft-conflict: how many parts the draft has. */
+            /** @description With draft-conflict: the draft's number of parts. */
             parts?: number;
-            /** @description With unauthenticated and forbidden: the right that is missing. */
+            /** @description With unauthenticated and forbidden: the required right. */
             needs?: string;
-            /** @description With busy: the task that is in the way. */
+            /** @description With busy: the conflicting task. */
             task_id?: string;
             /** @description With owned: the owner, as AGENT/INSTANCE. */
             holder?: string;
-            /** @description With owned: the address that the owner has registered. */
+            /** @description With owned: the owner's registered address. */
             address?: string | null;
             /**
              * Format: date-time
              * @description With deleted: when the session was deleted.
              */
             deleted_at?: string;
-            /** @description With deleted, for the right admin: the name of the token or issuer that deleted it, or (erasure). */
+            /** @description With deleted, for admins: the name of the token or issuer that deleted the session, anonymous, or (erasure). */
             deleted_by?: string | null;
-            /** @description In a batch of an import: the line that was refused. */
+            /** @description In an import batch: the rejected line. */
             line?: number;
             /** @description With erased-since: how many erasures the import would undo. */
             erasures?: number;
@@ -841,7 +841,7 @@ export interface components {
             explanation: string;
         };
         ProgressRequest: {
-            /** @description The epoch that came with the task. */
+            /** @description The epoch delivered with the task. */
             epoch: number;
             /** @description Any JSON value, up to 16 KiB. */
             progress?: unknown;
@@ -849,11 +849,11 @@ export interface components {
         PurgeAgentRequest: {
             /** @enum {string} */
             status: "succeeded" | "failed" | "cancelled";
-            /** @description Only tasks whose error has this type. Null or empty: only those without one. */
+            /** @description Only tasks with this error type. Null or empty selects tasks without one. */
             error_type?: string | null;
-            /** @description Tasks that changed after this revision are left alone. */
+            /** @description Skip tasks that changed after this revision. */
             max_revision: number;
-            /** @description The next_cursor of the previous answer. */
+            /** @description The previous response's next_cursor. */
             cursor?: string | null;
         };
         PurgeAgentResult: {
@@ -861,60 +861,60 @@ export interface components {
             more: boolean;
             next_cursor: string | null;
         };
-        /** @description Null: no limit. */
+        /** @description Null means no limit. */
         Quotas: {
-            /** @description Of what the namespace holds, as its statistics count it. */
+            /** @description The limit on bytes in the namespace's statistics. */
             max_bytes?: number | null;
-            /** @description Of unfinished tasks. */
+            /** @description The limit on unfinished tasks. */
             max_tasks?: number | null;
-            /** @description Over all nodes. */
+            /** @description The write rate limit, across all nodes. */
             writes_per_s?: number | null;
-            /** @description Of the answers that are kept for Idempotency-Key. Needs feature level 3. */
+            /** @description The limit on responses stored for idempotency keys. Requires feature level 3. */
             max_answer_bytes?: number | null;
         };
-        /** @description Counts of the whole cluster in one step. */
+        /** @description Cluster-wide counts for one interval. */
         RateStep: {
             /**
              * Format: date-time
-             * @description When the step began.
+             * @description The start of the interval.
              */
             at: string;
             reads: number;
             writes: number;
             /** @description Responses with a status of 500 or above. */
             errors: number;
-            /** @description Responses in each bucket of bounds_ms, and in one more for slower ones. Streams and long polls are left out. */
+            /** @description Response counts for each bucket in bounds_ms, plus one bucket for slower responses. Excludes streams and long polls. */
             response_times: number[];
             tasks_succeeded: number;
             tasks_failed: number;
-            /** @description Who led at the end of the step. */
+            /** @description The leader at the end of the interval. */
             leader: string | null;
         };
-        /** @description What the members have counted since they started. */
+        /** @description Statistics that the members have collected since they started. */
         Rates: {
             step_ms: number;
-            /** @description Upper bounds of the buckets of response time. */
+            /** @description Upper bounds of the response time buckets. */
             bounds_ms: number[];
-            /** @description Steps that have ended, oldest first. */
+            /** @description Completed intervals, oldest first. */
             steps: components["schemas"]["RateStep"][];
-            /** @description Members that are not included: they did not answer within 500 ms, or run an earlier version. */
+            /** @description Members excluded because they did not respond within 500 ms, or run an earlier version. */
             missing: string[];
         };
         /** @description A slow or audited request. */
         RecordedRequest: {
             /** @description Its Holdfast-Request-Id. */
             id: string;
-            /** @description The member that answered it. */
+            /** @description The member that handled it. */
             node: string;
             /**
              * Format: date-time
-             * @description When it was answered.
+             * @description When the response was sent.
              */
             at: string;
             /** @description The name of the token or issuer; null without a valid token. */
             token: string | null;
             method: string;
-            /** @description The pattern of its path. */
+            /** @description The path pattern. */
             route: string | null;
             namespace: string | null;
             status: number;
@@ -925,24 +925,24 @@ export interface components {
             action?: string;
             /** @description With kind=audit: the session, prefix, agent or other name. */
             target?: string | null;
-            /** @description With kind=audit: the cause of a refusal, or a fact such as retried:12. */
+            /** @description With kind=audit: why the request was denied, or a result such as retried:12. */
             detail?: string | null;
         };
-        /** @description What the members remember since they started. */
+        /** @description Requests that the members have recorded since they started. */
         RecordedRequests: {
             items: components["schemas"]["RecordedRequest"][];
-            /** @description Members that are not included: they did not answer within 500 ms, or run an earlier version. */
+            /** @description Members excluded because they did not respond within 500 ms, or run an earlier version. */
             missing: string[];
         };
         /** @description What a slow request waited for. */
         RequestWaits: {
-            /** @description For a leader to be elected, or to confirm a read. */
+            /** @description Waiting for a leader to be elected, or to confirm a read. */
             leader_ms: number;
-            /** @description For a majority to store the write. */
+            /** @description Waiting for a majority to store the write. */
             commit_ms: number;
-            /** @description For this node to execute the log and make the response. */
+            /** @description Waiting for this node to execute the log and build the response. */
             execution_ms: number;
-            /** @description For the client to send the request, or to read a large response. */
+            /** @description Waiting for the client to send the request, or to read a large response. */
             client_ms: number;
         };
         ReadItemsRequest: {
@@ -950,27 +950,27 @@ export interface components {
         };
         ReadItemsResult: {
             items: components["schemas"]["ItemRow"][];
-            /** @description The keys of which there is no item. */
+            /** @description The keys that do not exist. */
             missing: string[];
-            /** @description The keys that did not fit into 16 MiB: ask for them again. */
+            /** @description The keys that did not fit in 16 MiB. Request them again. */
             remaining: string[];
         };
         Readiness: {
             ready: boolean;
-            /** @description Fixed words, to which later versions may add: state-differs, states-split, clock-offset, archive-behind, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, api-open, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
+            /** @description Machine-readable warnings; later versions may add more: state-differs, states-split, clock-offset, archive-behind, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, api-open, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
             warnings?: string[];
-            /** @description A sentence for people about each member, and each certificate, that needs attention. */
+            /** @description Human-readable messages about members and certificates that need attention. */
             details?: string[];
         };
         ReleaseSessionRequest: {
             epoch: number;
         };
         ReleaseTaskRequest: {
-            /** @description The epoch that came with the task. */
+            /** @description The epoch delivered with the task. */
             epoch: number;
             delay_ms?: number | null;
         };
-        /** @description A place that the node archives to. */
+        /** @description A location that the node archives to. */
         Repository: {
             number: number;
             url: string;
@@ -986,9 +986,9 @@ export interface components {
             time: string | null;
             lag_entries: number;
             lag_bytes: number;
-            /** @description Age of the oldest change that is not archived. */
+            /** @description Age of the oldest unarchived change. */
             lag_ms: number;
-            /** @description The estimated time to restore everything. */
+            /** @description The estimated duration of a full restore. */
             restore_ms: number;
             fulls: number;
             deltas: number;
@@ -1001,16 +1001,16 @@ export interface components {
             verified_at: string | null;
             verified_revision: number;
             verify_ms: number;
-            /** @description The last request of archiveNow that is complete. */
+            /** @description The number of the last completed archiveNow request. */
             completed: number;
         };
-        /** @description A body without any of these fields is ignored. The fields need feature level 3. */
+        /** @description A body without any of these fields is ignored. The fields require feature level 3. */
         RetryAgentRequest: {
-            /** @description Only tasks whose error has this type. Null or empty: only those without one. */
+            /** @description Only tasks with this error type. Null or empty selects tasks without one. */
             error_type?: string | null;
-            /** @description Tasks that changed after this revision are left alone. */
+            /** @description Skip tasks that changed after this revision. */
             max_revision?: number | null;
-            /** @description The next_cursor of the previous answer. */
+            /** @description The previous response's next_cursor. */
             cursor?: string | null;
         };
         RetryAgentResult: {
@@ -1020,14 +1020,14 @@ export interface components {
             next_cursor?: string | null;
         };
         RetryTaskRequest: {
-            /** @description A queued task skips its back-off or delay. Needs feature level 3. */
+            /** @description Let a queued task skip its backoff or delay. Requires feature level 3. */
             now?: boolean | null;
         };
-        /** @description Drop all events above this number. */
+        /** @description Discard all events above this number. */
         RewindFrame: {
             after_seq: number;
         };
-        /** @description Creates a task whenever its time has come. */
+        /** @description Creates tasks at recurring times. */
         Schedule: {
             id: string;
             cron: string;
@@ -1041,7 +1041,7 @@ export interface components {
             revision: number;
             /** Format: date-time */
             created_at: string;
-            /** @description A sentence about each thing in cron that may not do what was meant. */
+            /** @description Messages about parts of cron that are valid but probably unintended. */
             warnings: string[];
         };
         /**
@@ -1065,7 +1065,7 @@ export interface components {
              * @example Europe/Berlin
              */
             time_zone?: string | null;
-            /** @description If it is left out or null, a pause stays. Default: false. */
+            /** @description If omitted or null, a paused schedule stays paused. Default: false. */
             paused?: boolean | null;
             task: components["schemas"]["ScheduledTaskFields"];
         };
@@ -1073,7 +1073,7 @@ export interface components {
             items: components["schemas"]["Schedule"][];
             next_cursor: string | null;
         };
-        /** @description A field that is left out stays. The task is replaced as a whole. */
+        /** @description Omitted fields are unchanged. task is replaced, not merged. */
         SchedulePatch: {
             /**
              * @description A cron expression, or @every and a duration.
@@ -1101,7 +1101,7 @@ export interface components {
             backoff_ms: number;
             timeout_ms: number | null;
             retention_ms: number;
-            /** @description Only if it was given. */
+            /** @description Present only if it was set. */
             max_backoff_ms?: number;
         };
         /** @description The task that a schedule creates. */
@@ -1112,23 +1112,23 @@ export interface components {
             payload?: unknown;
             session_id?: string | null;
             user_id?: string | null;
-            /** @description If it is left out, the lane is the id of the schedule; null means no lane. */
+            /** @description If omitted, the lane is the schedule's id; null means no lane. */
             lane?: string | null;
-            /** @description How many tasks of the lane run at a time. Default: 1. */
+            /** @description How many of the lane's tasks can run concurrently. Default: 1. */
             parallel?: number | null;
             /** @description Default: "replace". */
             when_busy?: components["schemas"]["WhenBusy"] | null;
-            /** @description One step counts like an hour of waiting. Default: 0. */
+            /** @description Each step counts as one hour of waiting. Default: 0. */
             priority?: number | null;
             /** @description Default: 3. */
             max_attempts?: number | null;
-            /** @description The wait after the first failed attempt. Default: 1000. */
+            /** @description The delay after the first failed attempt. Default: 1000. */
             backoff_ms?: number | null;
-            /** @description The longest time for one attempt. */
+            /** @description The time limit for one attempt. */
             timeout_ms?: number | null;
-            /** @description How long the task is kept after its end. Default: 86400000. */
+            /** @description How long the finished task is kept. Default: 86400000. */
             retention_ms?: number | null;
-            /** @description The longest wait between attempts. It must not be below backoff_ms. */
+            /** @description The maximum delay between attempts. Must be at least backoff_ms. */
             max_backoff_ms?: number | null;
         };
         /** @description A session with its state. */
@@ -1150,10 +1150,10 @@ export interface components {
             state?: components["schemas"]["JsonObject"] | null;
             /** @description The time until the session expires. */
             ttl_ms?: number | null;
-            /** @description Every write restarts that time. Default: true. */
+            /** @description Whether every write restarts the time-to-live. Default: true. */
             sliding?: boolean | null;
             /**
-             * @description With owner, a write without Session-Epoch is refused. Default: "any".
+             * @description With owner, writes without Session-Epoch are rejected. Default: "any".
              * @enum {string|null}
              */
             write_policy?: "any" | "owner" | null;
@@ -1166,7 +1166,7 @@ export interface components {
             items: components["schemas"]["SessionRow"][];
             next_cursor: string | null;
         };
-        /** @description A JSON merge patch: a field that is left out stays, and null resets it. */
+        /** @description A JSON merge patch: omitted fields are unchanged, and null resets a field. */
         SessionPatch: {
             agent_id?: string | null;
             user_id?: string | null;
@@ -1177,10 +1177,10 @@ export interface components {
             state?: components["schemas"]["JsonObject"] | null;
             /** @description The time until the session expires. */
             ttl_ms?: number | null;
-            /** @description Every write restarts that time. */
+            /** @description Whether every write restarts the time-to-live. */
             sliding?: boolean | null;
             /**
-             * @description With owner, a write without Session-Epoch is refused.
+             * @description With owner, writes without Session-Epoch are rejected.
              * @enum {string|null}
              */
             write_policy?: "any" | "owner" | null;
@@ -1202,7 +1202,7 @@ export interface components {
             event_count: number;
             event_bytes: number;
             epoch: number;
-            /** @description The instance that has claimed the session, as long as its lease lasts. */
+            /** @description The instance that has claimed the session, until its lease expires. */
             owner: components["schemas"]["SessionOwner"] | null;
             /** Format: date-time */
             created_at: string;
@@ -1217,28 +1217,28 @@ export interface components {
             from: string | null;
             bytes: number;
             total_bytes: number;
-            /** @description Speed over the last seconds. */
+            /** @description The rate over the last few seconds. */
             bytes_per_second: number;
-            /** @description Log entries that the member still has to execute from the journal of the sender, after the snapshot; 0 while it receives the snapshot. */
+            /** @description Log entries from the sender's journal that the member must still execute after the snapshot; 0 while it receives the snapshot. */
             missing_steps: number;
         };
-        /** @description What a namespace holds. */
+        /** @description A namespace's statistics. */
         Stats: {
             sessions: components["schemas"]["SessionCounts"];
             events: number;
             items: number;
             bytes: number;
-            /** @description Of the answers that are kept for Idempotency-Key. */
+            /** @description The size of the responses stored for idempotency keys. */
             answer_bytes: number;
             instances: number;
             tasks: components["schemas"]["TaskCounts"];
         };
         /**
-         * @description cancelled: stop the work and end the task. gone: the task has ended, or another instance has it.
+         * @description cancelled: stop the work and end the task. gone: the attempt has ended, or another instance has the task.
          * @enum {string}
          */
         StopReason: "cancelled" | "gone";
-        /** @description A piece of work for an agent. */
+        /** @description A unit of work for an agent. */
         Task: {
             id: string;
             agent_id: string;
@@ -1268,15 +1268,15 @@ export interface components {
             /** Format: date-time */
             ended_at: string | null;
             revision: number;
-            /** @description From createTasks: the id was known, and nothing was created. */
+            /** @description From createTasks: the id already existed, so nothing was created. */
             duplicate?: boolean;
-            /** @description The last attempts that did not succeed, oldest first. Writes do not return it, and lists only with values. Left out below feature level 3. */
+            /** @description The latest unsuccessful attempts, oldest first. Omitted by writes, by lists without values, and below feature level 3. */
             attempts?: components["schemas"]["TaskAttempt"][];
-            /** @description Any JSON value. Writes do not return it, and lists only with values. */
+            /** @description Any JSON value. Omitted by writes, and by lists without values. */
             payload?: unknown;
-            /** @description Any JSON value. Writes do not return it, and lists only with values. */
+            /** @description Any JSON value. Omitted by writes, and by lists without values. */
             progress?: unknown;
-            /** @description Any JSON value. Writes do not return it, and lists only with values. */
+            /** @description Any JSON value. Omitted by writes, and by lists without values. */
             result?: unknown;
             waiting?: components["schemas"]["Waiting"];
         };
@@ -1298,7 +1298,7 @@ export interface components {
             cancelled: number;
         };
         TaskError: {
-            /** @description The worker's, or timeout or worker-lost. */
+            /** @description The type that the worker reported, or timeout or worker-lost. */
             type: string | null;
             message: string | null;
         };
@@ -1322,7 +1322,7 @@ export interface components {
             name: string;
             /** @description read:NAMESPACE, write:NAMESPACE, read, write, write:NAMESPACE/items/PREFIX/, monitor, backup or admin. */
             rights: string[];
-            /** @description The SHA-256 of the token, as hexadecimal digits; of two while one replaces the other. */
+            /** @description The secret's SHA-256 in hexadecimal. Two entries during a rotation. */
             sha256: string[];
             revision: number;
             ttl_ms: number | null;
@@ -1344,7 +1344,7 @@ export interface components {
         TokenFields: {
             /** @description read:NAMESPACE, write:NAMESPACE, read, write, write:NAMESPACE/items/PREFIX/, monitor, backup or admin. */
             rights: string[];
-            /** @description The SHA-256 of the token, as hexadecimal digits; of two while one replaces the other. */
+            /** @description The secret's SHA-256 in hexadecimal. Two entries during a rotation. */
             sha256?: string[];
             ttl_ms?: number | null;
         };
@@ -1352,11 +1352,11 @@ export interface components {
             items: components["schemas"]["Token"][];
             next_cursor: string | null;
         };
-        /** @description A field that is left out stays. */
+        /** @description Omitted fields are unchanged. */
         TokenPatch: {
             /** @description read:NAMESPACE, write:NAMESPACE, read, write, write:NAMESPACE/items/PREFIX/, monitor, backup or admin. */
             rights?: string[];
-            /** @description The SHA-256 of the token, as hexadecimal digits; of two while one replaces the other. */
+            /** @description The secret's SHA-256 in hexadecimal. Two entries during a rotation. */
             sha256?: string[];
             ttl_ms?: number | null;
         };
