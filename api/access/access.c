@@ -80,8 +80,8 @@ static void refuse_right(struct request *request, enum right needed)
     buffer_append_string(&detail, fault->size > 0 ? "; " : "");
     buffer_append_string(
         &detail, is_anonymous
-                     ? "send a token that has the right for this, as \"Authorization: Bearer ...\""
-                     : "the token does not have the right for this");
+                     ? "send a token with the required permission as \"Authorization: Bearer ...\""
+                     : "the token does not have permission for this request");
     buffer_append_byte(&detail, 0);
     refuse(request, is_anonymous ? PROBLEM_UNAUTHENTICATED : PROBLEM_FORBIDDEN, needed,
            (const char *)detail.data);
@@ -101,26 +101,25 @@ static void refuse_caller(struct request *request, enum right needed, enum statu
         break;
     case STATUS_NOT_FOUND:
         refuse(request, PROBLEM_UNAUTHENTICATED, needed,
-               "this token does not exist, or no longer: it has expired, was deleted or replaced, "
-               "or is for another cluster");
+               "the token does not exist: it has expired, was deleted or replaced, or belongs to "
+               "another cluster");
         break;
     case STATUS_INVALID:
         refuse_user(request, needed, why->text);
         break;
     case STATUS_PERMISSION:
         refuse(request, PROBLEM_TLS_REQUIRED, needed,
-               "the token came without encryption, so others may have read it: replace it, and use "
-               "https");
+               "the token was sent without encryption, so others may have read it: replace it, and "
+               "use https");
         break;
     case STATUS_NO_LEADER:
         request_fail(
             request, PROBLEM_NOT_READY,
-            "this node does not have the state of the cluster yet, and so may not know who "
-            "has the right for this");
+            "this node has not received the cluster's state yet, so it cannot check permissions");
         break;
     default:
         request_fail(request, PROBLEM_INTERNAL,
-                     "could not read the rights of the request; see the log of this node");
+                     "could not read the permissions for this request; see this node's log");
         break;
     }
 }

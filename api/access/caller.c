@@ -98,9 +98,10 @@ enum status caller_find_anonymous(struct api_thread *thread, struct view *view,
 static const char *find_fault(const struct user *user, struct error *error)
 {
     if (user->subject.size == 0) {
-        (void)error_set(error, STATUS_PERMISSION, /* Only its text is used. */
-                        "the token names no user: its \"%.*s\" is missing, or not a string",
-                        (int)user->claim.size, (const char *)user->claim.data);
+        (void)error_set(
+            error, STATUS_PERMISSION, /* Only its text is used. */
+            "the token does not identify a user: its \"%.*s\" claim is missing or not a string",
+            (int)user->claim.size, (const char *)user->claim.data);
         return error->text;
     }
     return memchr(user->subject.data, '/', user->subject.size) != NULL
@@ -152,7 +153,8 @@ static enum status find_unknown(const struct request *request, struct view *view
     if (caller_has_token(request)) {
         caller->fault = error->text;
     } else if (request_header(request, "authorization", &value)) {
-        caller->fault = "the header Authorization is ignored, as it is not \"Bearer\" and a token";
+        caller->fault =
+            "the Authorization header was ignored because it is not of the form \"Bearer TOKEN\"";
     }
     return status;
 }

@@ -60,7 +60,7 @@ enum status cors_append_origin(struct slice text, struct buffer *origins, struct
 
     if (!is_origin(origin)) {
         return error_set(error, STATUS_INVALID,
-                         "\"%.*s\" is not an origin, which looks like https://app.example.com",
+                         "\"%.*s\" is not an origin: expected a value like https://app.example.com",
                          (int)text.size, (const char *)text.data);
     }
     for (size_t i = 0; i < origin.size; i++) {

@@ -66,8 +66,9 @@ bool foreign_pages_allow(struct request *request)
     if (request->caller_size > 0 || !is_write(request) || !is_foreign(request)) {
         return true;
     }
-    request_fail(request, PROBLEM_FORBIDDEN,
-                 "a web page of another origin cannot write without a token; if the page and the "
-                 "API have the same origin, the proxy must pass on Host or X-Forwarded-Host");
+    request_fail(
+        request, PROBLEM_FORBIDDEN,
+        "a web page from another origin cannot write without a token; if the page and the API have "
+        "the same origin, the proxy must forward the Host or X-Forwarded-Host header");
     return false;
 }

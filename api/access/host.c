@@ -150,10 +150,10 @@ bool host_allow(struct request *request)
         return true;
     }
     request_fail(request, PROBLEM_FORBIDDEN,
-                 "requests without a token cannot name this machine \"%.*s\", as web pages could "
-                 "do so, too: use localhost, an address, a name in " TABLE
-                 ", or a token; a proxy on this machine may keep the name if the node is started "
-                 "with --proxies 127.0.0.1",
+                 "the host name \"%.*s\" is not allowed without a token, because a web page could "
+                 "use it to reach this machine: use localhost, an IP address, a name in " TABLE
+                 ", or a token; a proxy on this machine may forward the name if the node is "
+                 "started with --proxies 127.0.0.1",
                  (int)(host.size < SHOWN_BYTES ? host.size : SHOWN_BYTES), (const char *)host.data);
     return false;
 }

@@ -65,7 +65,7 @@ enum status proxies_parse(const char *text, struct buffer *proxies, struct error
     while (word_list_next(&list, &word)) {
         if (!read_network(word, &network)) {
             return error_set(error, STATUS_INVALID,
-                             "\"%.*s\" is no IP address, and no network like 10.1.0.0/16",
+                             "\"%.*s\" is not an IP address or a network like 10.1.0.0/16",
                              (int)word.size, (const char *)word.data);
         }
         buffer_append(proxies, &network, sizeof network);

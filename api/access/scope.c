@@ -56,16 +56,16 @@ enum status scope_items(struct input *input, struct slice prefix)
 {
     return has_items(input->request, RIGHT_READ, prefix)
                ? STATUS_OK
-               : refuse(input, "your rights are for items whose keys begin in another way; lists "
-                               "need the parameter prefix");
+               : refuse(input, "your rights cover only items with a different key prefix; lists "
+                               "require the prefix parameter");
 }
 
 enum status scope_sessions(struct input *input, struct slice user_id)
 {
     return is_whole(input->request) || is_own(input->request, user_id)
                ? STATUS_OK
-               : refuse(input, "your rights are for your own sessions: lists of them need the "
-                               "parameter user_id, with your id");
+               : refuse(input, "your rights cover only your own sessions: to list them, set the "
+                               "user_id parameter to your id");
 }
 
 enum status scope_changes(struct input *input, struct slice *prefix, struct slice user_id)
@@ -84,8 +84,8 @@ enum status scope_changes(struct input *input, struct slice *prefix, struct slic
             return STATUS_OK;
         }
     }
-    return refuse(input, "your rights are for a part of the namespace: give it as the parameter "
-                         "prefix, like items/cart/, or your id as user_id");
+    return refuse(input, "your rights cover only part of the namespace: set the prefix parameter "
+                         "to that part, like items/cart/, or user_id to your id");
 }
 
 enum status scope_view_session(const struct request *request, enum right needed, struct view *view,
@@ -130,7 +130,7 @@ enum status scope_preconditions(struct input *input, const struct preconditions 
 {
     return is_whole(input->request) || preconditions->task_id.size == 0
                ? STATUS_OK
-               : refuse(input, "Task-Epoch needs the right to write to the whole namespace");
+               : refuse(input, "Task-Epoch requires permission to write to the entire namespace");
 }
 
 /* The user_id that a session or an item gets. @is_new: without one it gets the default. */
@@ -219,8 +219,9 @@ enum status scope_command(struct input *input, struct command *command)
         enum status status = scope_preconditions(input, &operation->preconditions);
 
         if (status == STATUS_OK && !take_operation(input->request, operation)) {
-            status = refuse(input, "your rights are for another part of the namespace, or user_id "
-                                   "is not yours");
+            status = refuse(
+                input,
+                "your rights cover a different part of the namespace, or user_id is not your id");
         }
         if (status != STATUS_OK) {
             input->refusal.has_op = command->is_transaction;

@@ -155,7 +155,7 @@ void recorder_sent(struct recorder *recorder, struct unsent_record *unsent, uint
 void recorder_log_omitted(struct recorder *recorder)
 {
     if (recorder->log_limit.held_back > 0) {
-        log_info("http", "more requests were slow than are listed count=%u",
+        log_info("http", "more slow requests were not logged count=%u",
                  recorder->log_limit.held_back);
         recorder->log_limit.held_back = 0;
     }

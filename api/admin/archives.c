@@ -227,12 +227,12 @@ static void fail_to_find(struct request *request, const char *other_address)
 {
     if (other_address[0] == '\0') {
         request_fail(request, PROBLEM_NOT_FOUND,
-                     "node %s knows no full backup with this id; GET /v1/archives lists them",
+                     "node %s has no full backup with this id; GET /v1/archives lists the backups",
                      request->thread->name);
     } else {
         request_fail(request, PROBLEM_NOT_FOUND,
-                     "the full backup is in the local archive of another node: ask http://%s; only "
-                     "its content can be fetched from any node",
+                     "the full backup is in the local archive of another node: send the request to "
+                     "http://%s; only its content can be fetched from any node",
                      other_address);
     }
 }

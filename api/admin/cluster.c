@@ -175,17 +175,18 @@ static void warn_of_imports(struct buffer *text, unsigned n, struct node *node, 
         if (view_namespace_name(view, sums->importing[i], &name) == STATUS_OK &&
             view_namespace(view, name, &row) == STATUS_OK && row.mode == NAMESPACE_IMPORTING) {
             add_warning(text, &n);
-            buffer_append_format(text,
-                                 "namespace %.*s is closed until its import has finished; if the "
-                                 "import was abandoned, repeat it with --replace or delete the "
-                                 "namespace\"",
-                                 (int)name.size, (const char *)name.data);
+            buffer_append_format(
+                text,
+                "namespace %.*s is unavailable until its import has finished; if the import was "
+                "abandoned, repeat it with --replace or delete the namespace\"",
+                (int)name.size, (const char *)name.data);
         }
     }
     if (n_importing > TOTALS_IMPORTING) {
         add_warning(text, &n);
-        buffer_append_format(text, "further namespaces that are closed for an import: %" PRIu64 "\"",
-                             n_importing - TOTALS_IMPORTING);
+        buffer_append_format(
+            text, "other namespaces that are unavailable during an import: %" PRIu64 "\"",
+            n_importing - TOTALS_IMPORTING);
     }
     buffer_append_byte(text, ']');
     free(sums);
@@ -233,7 +234,7 @@ static void answer(struct request *request, const struct node_status *status)
 
     if (view == NULL) {
         request_fail(request, PROBLEM_INTERNAL,
-                     "could not open the state for reading; see the log of this node");
+                     "could not open the state for reading; see this node's log");
         return;
     }
     if (view_members(view, add_zone, &zones) == STATUS_OK) {
@@ -241,7 +242,7 @@ static void answer(struct request *request, const struct node_status *status)
         render_revision(&response, view->state->revision);
     } else {
         problem_begin(&response, PROBLEM_INTERNAL,
-                      "could not read a record of the state; see the log of this node");
+                      "could not read a record of the state; see this node's log");
         problem_end(&response);
     }
     reads_view_end(thread->reads);

@@ -26,8 +26,8 @@ static enum status take_token_name(struct input *input, struct slice name,
 {
     if (!grammar_is_node_name(name)) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "name",
-                            "the name of a token must be 1 to %u letters (A-Z, a-z), digits or "
-                            "- _ . and begin with a letter or digit",
+                            "a token name must be 1 to %u letters (A-Z, a-z), digits or - _ . and "
+                            "begin with a letter or digit",
                             LIMIT_NAME_BYTES);
     }
     operation->token.name = name;
@@ -39,8 +39,8 @@ static enum status take_issuer_name(struct input *input, struct slice name,
 {
     if (!grammar_is_namespace(name)) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "name",
-                            "the name of an issuer must be 1 to %u letters (a-z), digits or -, "
-                            "which is not at an end",
+                            "an issuer name must be 1 to %u letters (a-z), digits or -, and not "
+                            "begin or end with -",
                             LIMIT_NAMESPACE_BYTES);
     }
     operation->issuer.name = name;

@@ -291,7 +291,7 @@ void images_ask_of_state(struct request *request, struct image_spools *spools, c
     } else {
         request_fail(
             request, PROBLEM_NOT_READY,
-            "this node does not belong to a cluster yet; /readyz says what it is waiting for");
+            "this node does not belong to a cluster yet; /readyz shows what it is waiting for");
     }
 }
 

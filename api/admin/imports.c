@@ -171,8 +171,8 @@ static enum status take_lines(struct input *input, struct buffer *records)
         size_t size = feed == NULL ? rest.size : (size_t)(feed - rest.data);
 
         status = number > most ? input_refuse(input, PROBLEM_TOO_LARGE, NULL,
-                                              "a batch has at most %u lines and %u KiB, or one "
-                                              "larger line",
+                                              "a batch must have at most %u lines and %u KiB, or "
+                                              "consist of a single larger line",
                                               LIMIT_IMPORT_RECORDS, LIMIT_IMPORT_BYTES >> 10)
                                : take_line(input, &parser, slice_of(rest.data, size), records);
         input->refusal.line = status == STATUS_OK ? 0 : number;
@@ -193,7 +193,7 @@ static enum status take_import(struct input *input, enum operation_kind kind,
     if (status == STATUS_OK &&
         !param_parse_number(input->request->captures[0], &operation->import.id)) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "import",
-                            "the id of an import is the number that POST import returned");
+                            "the import id must be the number that POST import returned");
     }
     return status;
 }
@@ -213,7 +213,7 @@ static enum status batch_operation(struct input *input, struct operation *operat
     if (input_content(input) != INPUT_JSON_LINES && input_content(input) != INPUT_BYTES) {
         return input_refuse(
             input, PROBLEM_UNSUPPORTED_MEDIA_TYPE, "Content-Type",
-            "a batch must have the type application/x-ndjson or application/octet-stream");
+            "the Content-Type of a batch must be application/x-ndjson or application/octet-stream");
     }
     status = take_lines(input, &records);
     if (status == STATUS_OK && records.size > 0) {

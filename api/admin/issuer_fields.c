@@ -54,7 +54,8 @@ static enum status take_audience(const struct place *place, struct text_field *f
     bool is_good = n >= 1 && n <= LIMIT_ISSUER_AUDIENCES;
 
     if (!json_is_array(list)) {
-        return take_claim(place, "audience", "what tokens for this app have in \"aud\"", field);
+        return take_claim(place, "audience", "the \"aud\" claim of this application's tokens",
+                          field);
     }
     for (size_t i = 0; i < n && is_good; i++) {
         is_good = is_claim(json_array_get(list, i));
@@ -118,7 +119,7 @@ static enum status append_right(struct slice word, struct buffer *words, struct 
 static enum status append_origin(struct slice word, struct buffer *words, struct error *error)
 {
     if (slice_equals_string(word, "*")) {
-        return error_set(error, STATUS_INVALID, "name each origin: \"*\" would be any web page");
+        return error_set(error, STATUS_INVALID, "list each origin: \"*\" would allow any web page");
     }
     return cors_append_origin(word, words, error);
 }
@@ -159,10 +160,10 @@ static enum status take_claims(const struct place *place, enum fields_use use,
         bool has_default;
         struct text_field *field;
     } claims[] = {
-        {"issuer", "what its tokens have as \"iss\"", false, &issuer->issuer},
-        {"audience_claim", "the name of the claim with the audience", true,
+        {"issuer", "the \"iss\" claim of the issuer's tokens", false, &issuer->issuer},
+        {"audience_claim", "the name of the claim that contains the audience", true,
          &issuer->audience_claim},
-        {"subject", "the name of the claim with the user's id", true, &issuer->subject},
+        {"subject", "the name of the claim that contains the user's id", true, &issuer->subject},
     };
     enum status status = STATUS_OK;
 

@@ -122,13 +122,13 @@ static void answer(struct request *request, const struct member_change *change)
         return;
     case STATUS_NO_LEADER:
         request_fail(request, PROBLEM_NO_LEADER,
-                     "an election is in progress, or a majority of the voters cannot be reached; "
-                     "this request was not executed");
+                     "an election is in progress, or a majority of the voters is unreachable; this "
+                     "request was not executed");
         return;
     case STATUS_UNCERTAIN:
         request_fail(request, PROBLEM_OUTCOME_UNKNOWN,
-                     "the leader did not confirm the change in time%s%s; send the request again, "
-                     "which never makes the change twice",
+                     "the leader did not confirm the change in time%s%s; retry the request: the "
+                     "change is never applied twice",
                      change->text[0] == '\0' ? "" : ": ", change->text);
         return;
     default:
@@ -282,8 +282,8 @@ static enum status take_invitation(struct input *input, const json_t *object,
     struct authority_file *file = node_authority(input->request->thread->node);
     struct authority *authority = file == NULL ? NULL : authority_file_get(file);
     struct invitation invitation;
-    struct error error = {.text = "this cluster is not encrypted, and invites nobody: start the "
-                                  "node without --invitation"};
+    struct error error = {.text = "this cluster is not encrypted and does not use invitations: "
+                                  "start the node without --invitation"};
     enum status status = take_string(input, object, "invitation", false, proof, sizeof proof);
 
     if (status == STATUS_OK && proof[0] != '\0') {
@@ -316,8 +316,8 @@ static enum status take_temporary(struct input *input, const json_t *object,
     if (change->kind == MEMBER_CHANGE_REPLACE ||
         (change->wanted != MEMBER_AUTO && change->wanted != MEMBER_STANDBY)) {
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/temporary",
-                                 "a temporary member is always a standby, and cannot replace a "
-                                 "lost member: leave out role and replace_lost");
+                                 "a temporary member is always a standby and cannot replace a lost "
+                                 "member: omit role and replace_lost");
     }
     change->wanted = MEMBER_TEMPORARY;
     return STATUS_OK;
@@ -427,12 +427,12 @@ static enum status read_patch(struct input *input, struct member_change *change)
     has_addresses = change->peer_address[0] != '\0' || change->api_address[0] != '\0';
     if (has_drained + has_addresses + (change->wanted != MEMBER_AS_IS) != 1) {
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, "",
-                                 "give either role, drained, or addresses");
+                                 "specify exactly one of role, drained, or addresses");
     }
     if (is_for_restart && !is_drained) {
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/for_restart",
-                                 "for_restart needs \"drained\":true: it drains the member when it "
-                                 "is its turn to restart");
+                                 "for_restart requires \"drained\":true: it drains the member when "
+                                 "its turn to restart comes");
     }
     if (has_addresses) {
         change->kind = MEMBER_CHANGE_UPDATE;

@@ -45,8 +45,8 @@ static enum status take_hashes(const struct place *place, struct text_field *fie
 
     if (!json_is_array(list) || n == 0 || n > TOKEN_HASHES) {
         return place_refuse(place, "sha256",
-                            "sha256 must be a list with the SHA-256 of the token, and while "
-                            "another one replaces it, of both");
+                            "sha256 must be an array with the SHA-256 hash of the token, or with "
+                            "the old and the new hash during a rotation");
     }
     for (size_t i = 0; i < n; i++) {
         const json_t *element = json_array_get(list, i);
@@ -54,12 +54,12 @@ static enum status take_hashes(const struct place *place, struct text_field *fie
         if (!json_is_string(element) ||
             !hex_read(json_string_value(element), hashes[i], TOKEN_HASH_BYTES)) {
             return refuse_at(place, "sha256", i,
-                             "the SHA-256 of a token must be 64 hexadecimal digits; never send the "
-                             "token itself here");
+                             "the SHA-256 hash of a token must be 64 hexadecimal digits; never "
+                             "send the token itself here");
         }
     }
     if (n == 2 && memcmp(hashes[0], hashes[1], TOKEN_HASH_BYTES) == 0) {
-        return place_refuse(place, "sha256", "both are the same");
+        return place_refuse(place, "sha256", "the two hashes must be different");
     }
     *field = (struct text_field){
         FIELD_SET, arena_copy(&place->input->arena, slice_of(hashes, n * TOKEN_HASH_BYTES))};
@@ -71,8 +71,8 @@ static enum status check_anonymous(const struct place *place)
 {
     if (json_array_size(place_get(place, "sha256")) > 0) {
         return place_refuse(place, "sha256",
-                            "\"" TOKEN_ANONYMOUS "\" is for requests without a token, so it has "
-                            "none: choose another name");
+                            "\"" TOKEN_ANONYMOUS "\" applies to requests without a token, so it "
+                            "cannot have a hash: choose another name");
     }
     return place_get(place, "ttl_ms") == NULL
                ? STATUS_OK

@@ -51,7 +51,7 @@ static enum status take_bound(struct input *input, struct trim_operation *trim)
     }
     if (status == STATUS_OK && trim->is_rewind == has_before) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "after_seq",
-                            "give exactly one of after_seq (removes the events after it) and "
+                            "specify exactly one of after_seq (removes the events after it) and "
                             "before_seq (removes the events before it)");
     }
     return status;

@@ -36,8 +36,9 @@ static enum status take_parameters(struct input *input, struct operation *operat
         status = param_name(input, "user_id", &item->user_id.value);
     }
     if (status == STATUS_OK && grammar_is_dot_segment(item->user_id.value)) {
-        return input_refuse(input, PROBLEM_INVALID_FIELD, "user_id",
-                            "user_id must not be . or .., because no path could name it");
+        return input_refuse(
+            input, PROBLEM_INVALID_FIELD, "user_id",
+            "user_id must not be . or .., because these cannot be used in a URL path");
     }
     item->user_id.kind = item->user_id.value.size > 0 ? FIELD_SET : FIELD_ABSENT;
     return status;
@@ -72,7 +73,7 @@ static enum status take_value(struct input *input, struct item_operation *item)
         status = take_json_value(input, item);
     } else {
         return input_refuse(input, PROBLEM_UNSUPPORTED_MEDIA_TYPE, "Content-Type",
-                            "the header Content-Type must be " CONTENT_JSON_TYPE
+                            "the Content-Type header must be " CONTENT_JSON_TYPE
                             ", in UTF-8, or " CONTENT_BYTES_TYPE);
     }
     if (status == STATUS_OK && item->value.size > LIMIT_ITEM_BYTES) {
@@ -138,7 +139,7 @@ static enum status add_operation(struct input *input, struct slice number,
 
     if (status == STATUS_OK && !jsontext_integer(number, &value)) {
         status = input_refuse(input, PROBLEM_INVALID_FIELD, "add",
-                              "add must be a whole number of at most 64 bits, such as 5 or -5");
+                              "add must be an integer of at most 64 bits, such as 5 or -5");
     }
     operation->item.value = number;
     return status == STATUS_OK ? take_parameters(input, operation) : status;
@@ -154,9 +155,9 @@ static enum status touch_operation(struct input *input, struct operation *operat
         status = param_flag(input, "touch", &is_touch);
     }
     if (status == STATUS_OK && !is_touch) {
-        status = input_refuse(
-            input, PROBLEM_INVALID_FIELD, "touch",
-            "POST to an item needs the parameter touch or add; to write a value, use PUT or PATCH");
+        status = input_refuse(input, PROBLEM_INVALID_FIELD, "touch",
+                              "POST to an item requires the touch or add parameter; to write a "
+                              "value, use PUT or PATCH");
     }
     return status == STATUS_OK ? param_ttl(input, &operation->item.ttl) : status;
 }
@@ -198,7 +199,7 @@ static enum status delete_prefix_operation(struct input *input, struct operation
     }
     if (status == STATUS_OK && operation->item.key.size == 0) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "prefix",
-                            "the parameter prefix is missing or empty");
+                            "the prefix parameter is missing or empty");
     }
     return status;
 }
@@ -258,7 +259,7 @@ static void answer_item(struct request *request, struct view *view, const struct
     render_revision(&response, view->state->revision);
     if (if_match->kind != CONDITION_NONE && !condition_matches(if_match, row->revision)) {
         problem_begin(&response, PROBLEM_PRECONDITION_FAILED,
-                      "the item's current revision is not among the ETags in If-Match");
+                      "the item's current revision does not match any ETag in If-Match");
         problem_number(&response, "revision", row->revision);
         problem_end(&response);
         request_respond(request, &response);

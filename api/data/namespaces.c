@@ -161,9 +161,10 @@ static enum status read_list(struct input *input, void *data)
     }
     if (input_parameter(input, "prefix", &list->prefix) &&
         list->prefix.size > LIMIT_NAMESPACE_BYTES) {
-        return input_refuse(input, PROBLEM_INVALID_FIELD, "prefix",
-                            "prefix is longer than the name of a namespace can be (%u bytes)",
-                            LIMIT_NAMESPACE_BYTES);
+        return input_refuse(
+            input, PROBLEM_INVALID_FIELD, "prefix",
+            "prefix is longer than the maximum length of a namespace name (%u bytes)",
+            LIMIT_NAMESPACE_BYTES);
     }
     cursor_filters_add(&filters, slice_of_string("namespaces"));
     cursor_filters_add_number(&filters, list->query.order);
@@ -249,7 +250,7 @@ void namespaces_list(struct request *request)
                input_parameter(&input, "order", &value) ||
                input_parameter(&input, "cursor", &value)) {
         (void)input_refuse(&input, PROBLEM_INVALID_FIELD, "sort",
-                           "sort gives the first %u of all namespaces, so it cannot be combined "
+                           "sort returns the top %u of all namespaces, so it cannot be combined "
                            "with prefix, order or cursor",
                            RANKING_PLACES);
         input_answer_refusal(&input);

@@ -46,11 +46,10 @@ static void refuse_size(struct request *request, uint32_t index)
 {
     struct response response = {0};
 
-    problem_begin(
-        &response, PROBLEM_TOO_LARGE,
-        "the results take more than %u MiB, or the lists go over more than %u MiB: read the "
-        "rest in another transaction",
-        LIMIT_READ_BYTES >> 20, LIMIT_PAGE_SCAN_BYTES >> 20);
+    problem_begin(&response, PROBLEM_TOO_LARGE,
+                  "the results are larger than %u MiB, or the lists scan more than %u MiB: read "
+                  "the rest in another transaction",
+                  LIMIT_READ_BYTES >> 20, LIMIT_PAGE_SCAN_BYTES >> 20);
     problem_number(&response, "op", index);
     problem_end(&response);
     request_respond(request, &response);

@@ -174,8 +174,9 @@ static enum status take_body(struct transaction *transaction, uint32_t index, co
     if (body != NULL || !json_is_string(bytes) ||
         !base64_decode(BASE64_STANDARD, string_of(bytes), &decoded)) {
         buffer_close(&decoded);
-        return refuse(transaction, index, "/body_base64",
-                      "body_base64 must be a string of base64 with padding, and excludes body");
+        return refuse(
+            transaction, index, "/body_base64",
+            "body_base64 must be a padded base64 string, and cannot be combined with body");
     }
     input->has_bytes = true;
     input->bytes = arena_copy(&transaction->input->arena, buffer_slice(&decoded));
@@ -193,7 +194,7 @@ static enum status take_else(struct transaction *transaction, uint32_t index, co
     }
     if (!json_is_string(otherwise) || !slice_equals_string(string_of(otherwise), "skip")) {
         return refuse(transaction, index, "/else",
-                      "else must be \"skip\"; without it, the whole transaction fails");
+                      "else must be \"skip\"; omit it to make the entire transaction fail");
     }
     transaction->operations[index].is_optional = true;
     return STATUS_OK;
@@ -226,12 +227,12 @@ static enum status take_read(struct transaction *transaction, uint32_t index, co
     struct slice value;
 
     if (json_object_size(op) > 2) {
-        return refuse(transaction, index, "", "a GET has only method and path");
+        return refuse(transaction, index, "", "a GET operation can only have method and path");
     }
     if (request_parameter(request, "consistency", &value) ||
         request_parameter(request, "min_revision", &value)) {
         return refuse(transaction, index, "/path",
-                      "consistency and min_revision are parameters of the transaction");
+                      "set consistency and min_revision on the transaction, not on an operation");
     }
     transaction->reads[index] = (struct transaction_read){.request = request, .serve = row->serve};
     return STATUS_OK;
@@ -281,10 +282,10 @@ static enum status take_operation(struct transaction *transaction, uint32_t inde
 
     if (make == NULL) {
         return refuse(transaction, index, "/path",
-                      "a list can only be read in a transaction that has nothing but GET");
+                      "a list can only be read in a transaction that contains only GET operations");
     }
     if (is_get(op) && json_object_size(op) > 2) {
-        return refuse(transaction, index, "", "a GET has only method and path");
+        return refuse(transaction, index, "", "a GET operation can only have method and path");
     }
     status = take_headers(transaction, index, json_object_get(op, "headers"));
     if (status == STATUS_OK) {
@@ -401,7 +402,7 @@ static enum status read_transaction(struct transaction *transaction)
     enum status status = input_allow(input, names);
 
     if (status == STATUS_OK) {
-        status = conditions_refuse_all(input, "put it into the headers of an operation");
+        status = conditions_refuse_all(input, "put it in the headers of an operation");
     }
     if (status == STATUS_OK) {
         status = input_object(input, false, outline, &object);
@@ -412,9 +413,10 @@ static enum status read_transaction(struct transaction *transaction)
     if (status == STATUS_OK && !transaction->is_read_only) {
         for (unsigned i = 0; names[i] != NULL; i++) {
             if (input_parameter(input, names[i], &value)) {
-                return input_refuse(input, PROBLEM_INVALID_FIELD, names[i],
-                                    "only a transaction that has nothing but GET takes %s",
-                                    names[i]);
+                return input_refuse(
+                    input, PROBLEM_INVALID_FIELD, names[i],
+                    "%s is only allowed in a transaction that contains only GET operations",
+                    names[i]);
             }
         }
     }

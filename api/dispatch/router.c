@@ -16,9 +16,8 @@
 #include "base/text/percent.h"
 
 #define BAD_ESCAPE                                                                                 \
-    "invalid percent-encoding: two hexadecimal digits must follow each % of path and query, and "  \
-    "a "                                                                                           \
-    "% itself is written %25"
+    "invalid percent-encoding: each % in the path and query must be followed by two hexadecimal "  \
+    "digits; write a literal % as %25"
 
 struct path {
     struct slice raw;                            /* Without the first slash. */
@@ -261,7 +260,7 @@ const struct route *router_resolve(const struct route *table, struct request *re
     }
     route = find(table, &path, request, &takes_rest);
     if (route == NULL) {
-        (void)fail(failure, PROBLEM_NOT_FOUND, "this API has no such path");
+        (void)fail(failure, PROBLEM_NOT_FOUND, "unknown API path");
         return NULL;
     }
     if (takes_rest && !decode_rest(request, failure)) {
@@ -269,8 +268,8 @@ const struct route *router_resolve(const struct route *table, struct request *re
     }
     if (request->ns.data != NULL && !grammar_is_namespace(request->ns)) {
         (void)fail_field(failure, slice_of_string("namespace"),
-                         "a namespace must be 1 to 63 lower-case letters (a-z), digits or -, and "
-                         "not begin or end with -");
+                         "a namespace name must be 1 to 63 lowercase letters (a-z), digits or -, "
+                         "and not begin or end with -");
         return NULL;
     }
     if (!split_query(request, mark == NULL ? slice_of(NULL, 0) : slice_from(target, path_size + 1),
@@ -366,8 +365,8 @@ static void refuse_coding(struct request *request, struct slice coding)
     struct response response = {0};
 
     problem_begin(&response, PROBLEM_UNSUPPORTED_MEDIA_TYPE,
-                  "the body is encoded (Content-Encoding: %.*s), and nodes do not decode bodies; "
-                  "send it as it is, without this header",
+                  "encoded request bodies are not supported (Content-Encoding: %.*s); send the "
+                  "body unencoded, without this header",
                   (int)coding.size, (const char *)coding.data);
     problem_text(&response, "field", slice_of_string("Content-Encoding"));
     problem_end(&response);
@@ -383,8 +382,9 @@ static bool refuse_part(struct request *request)
     if (request->body.size == 0 || !request_header(request, "content-range", &range)) {
         return false;
     }
-    request_fail_field(request, PROBLEM_INVALID_FIELD, "Content-Range",
-                       "a part of a value cannot be written: send the whole, without this header");
+    request_fail_field(
+        request, PROBLEM_INVALID_FIELD, "Content-Range",
+        "partial writes are not supported: send the complete value, without this header");
     return true;
 }
 

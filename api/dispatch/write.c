@@ -122,8 +122,8 @@ static bool is_acceptable(struct request *request, struct slice encoded)
 
     if (encoded.size > LIMIT_COMMAND_BYTES) {
         request_fail(request, PROBLEM_TOO_LARGE,
-                     "the request takes %zu bytes in the log, and at most %u are allowed; split it "
-                     "into smaller requests",
+                     "the request needs %zu bytes in the log, but the limit is %u; split it into "
+                     "smaller requests",
                      encoded.size, LIMIT_COMMAND_BYTES);
         return false;
     }
@@ -202,9 +202,9 @@ static bool is_in_rate(struct request *request, const struct command *command,
                                    rates_weigh(command), api_now_ms(request->thread), ticket);
 
     if (wait_ms > 0) {
-        late_refusal(request, wait_ms,
-                     "the namespace has used up its quota writes_per_s; this request was not "
-                     "executed");
+        late_refusal(
+            request, wait_ms,
+            "the namespace has exceeded its writes_per_s quota; this request was not executed");
     }
     return wait_ms == 0;
 }
@@ -297,7 +297,7 @@ static void fail_with_unknown_outcome(struct request *request)
     request_fail(
         request, PROBLEM_OUTCOME_UNKNOWN,
         "the cluster did not confirm the write in time, so it may or may not have been executed; "
-        "send it again with the same Idempotency-Key or event ids, which never executes it twice");
+        "retry with the same Idempotency-Key or event ids, so that it is never executed twice");
 }
 
 /* Tell the request what became of its write, for api/activity. @result is empty unless @status is
@@ -343,15 +343,15 @@ static void fail_for_level(struct request *request)
 
         if (member->feature_level != 0 && member->feature_level < FEATURE_LEVEL) {
             request_fail(request, PROBLEM_NOT_READY,
-                         "not all members of the cluster know this request yet; upgrade the "
-                         "others, such as %s, then repeat it",
+                         "not all members of the cluster support this request yet; upgrade the "
+                         "remaining members, such as %s, then retry",
                          member->name);
             return;
         }
     }
     request_fail(request, PROBLEM_NOT_READY,
-                 "the cluster has not enabled this request yet; it does so by itself as soon as all "
-                 "members are healthy and any --feature-delay is over, so repeat the request");
+                 "the cluster has not enabled this request yet; it does so automatically once all "
+                 "members are healthy and any --feature-delay has passed, so retry later");
 }
 
 void write_answer_failure(struct request *request, enum status status)
@@ -359,8 +359,8 @@ void write_answer_failure(struct request *request, enum status status)
     switch (status) {
     case STATUS_NO_LEADER:
         request_fail(request, PROBLEM_NO_LEADER,
-                     "an election is in progress, or a majority of the voters cannot be reached; "
-                     "this request was not executed");
+                     "an election is in progress, or a majority of the voters is unreachable; this "
+                     "request was not executed");
         break;
     case STATUS_BUSY:
         request_fail(request, PROBLEM_OVERLOADED,
@@ -375,8 +375,8 @@ void write_answer_failure(struct request *request, enum status status)
         break;
     case STATUS_NOT_FOUND:
         request_fail(request, PROBLEM_NOT_READY,
-                     "the node still receives the state from another member; this request was not "
-                     "executed: send it to another node");
+                     "the node is still receiving the state from another member; this request was "
+                     "not executed: send it to another node");
         break;
     default:
         fail_with_unknown_outcome(request);

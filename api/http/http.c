@@ -8,8 +8,8 @@
 
 /* People type paths and queries as they speak. */
 #define BAD_TARGET                                                                                 \
-    "path and query must be ASCII without spaces; write other characters percent-encoded, as "     \
-    "UTF-8: a space is %20, and \u00fc is %C3%BC"
+    "the path and query must be ASCII without spaces; percent-encode other characters as UTF-8: "  \
+    "a space is %20, and \u00fc is %C3%BC"
 
 /* What the token rule of RFC 9110, section 5.6.2, allows in a header's name. */
 static const uint8_t is_token[256] = {
@@ -136,7 +136,7 @@ static int on_url(llhttp_t *parser, const char *at, size_t size)
     http->stage = HTTP_STAGE_HEAD;
     span_add(&http->target, offset, size);
     if (http->target.size > LIMIT_TARGET_BYTES) {
-        return fail(http, PROBLEM_URI_TOO_LONG, "path and query are longer than 8 KiB");
+        return fail(http, PROBLEM_URI_TOO_LONG, "the path and query are longer than 8 KiB");
     }
     return 0;
 }
@@ -206,7 +206,7 @@ static int check_request_line(struct http *http)
     if (at < 2 || bytes[at - 1] != ' ' ||
         memchr(start, ' ', (size_t)(bytes + at - start)) != bytes + at - 1) {
         return fail(http, PROBLEM_MALFORMED,
-                    "the request line must be METHOD TARGET HTTP/1.1, with one space between");
+                    "the request line must be METHOD TARGET HTTP/1.1, separated by single spaces");
     }
     if (http->given - at - http->target.size < 11 || memcmp(version, " HTTP/1.", 8) != 0 ||
         (version[8] != '0' && version[8] != '1') || memcmp(version + 9, "\r\n", 2) != 0) {
@@ -240,8 +240,7 @@ static int check_names(struct http *http)
         }
         for (size_t at = name.offset; at < name.offset + name.size; at++) {
             if (!is_token[http->bytes[at]]) {
-                return fail(http, PROBLEM_MALFORMED,
-                            "the name of a header has a character that is not allowed");
+                return fail(http, PROBLEM_MALFORMED, "a header name contains an invalid character");
             }
         }
         for (unsigned s = 0; s < sizeof(singletons) / sizeof(singletons[0]); s++) {
@@ -251,7 +250,7 @@ static int check_names(struct http *http)
             }
             if (seen & (1u << s)) {
                 return fail(http, PROBLEM_MALFORMED,
-                            "a header is repeated that may be sent only once");
+                            "a header that may be sent only once is repeated");
             }
             seen |= 1u << s;
             break;
@@ -297,7 +296,7 @@ static int check_host_and_method(struct http *http)
         return fail(http, PROBLEM_MALFORMED, "the Host header is not valid");
     }
     if (http->parser.method == HTTP_CONNECT) {
-        return fail(http, PROBLEM_MALFORMED, "the method CONNECT is not supported");
+        return fail(http, PROBLEM_MALFORMED, "the CONNECT method is not supported");
     }
     return 0;
 }
@@ -346,7 +345,7 @@ static int check_length(struct http *http)
     http->has_length = http_header(http, http->bytes, "content-length", &value);
     if (has_coding && http->has_length) {
         return fail(http, PROBLEM_MALFORMED,
-                    "Content-Length and Transfer-Encoding exclude each other");
+                    "Content-Length and Transfer-Encoding cannot be used together");
     }
     if (http->has_length) {
         http->length_bytes = http->parser.content_length;
@@ -500,18 +499,18 @@ static const char *detail_of(const llhttp_t *parser)
 
     switch (llhttp_get_errno(parser)) {
     case HPE_INVALID_METHOD:
-        return "the request does not begin with a method of HTTP in capital letters, such as GET";
+        return "the request does not begin with an uppercase HTTP method, such as GET";
     case HPE_INVALID_URL:
         return BAD_TARGET;
     case HPE_INVALID_CONSTANT:
-        return "the request line must be METHOD TARGET HTTP/1.1; a space in path or query is "
-               "percent-encoded: %20";
+        return "the request line must be METHOD TARGET HTTP/1.1; percent-encode a space in the "
+               "path or query as %20";
     case HPE_INVALID_VERSION:
     case HPE_PAUSED_H2_UPGRADE:
         return "only HTTP/1.0 and HTTP/1.1 are supported";
     case HPE_INVALID_HEADER_TOKEN:
-        return "the name of a header may only have ASCII letters, digits and -, and its value no "
-               "control characters";
+        return "a header name may contain only ASCII letters, digits and -, and a header value "
+               "must not contain control characters";
     default:
         return reason == NULL ? "the request is not valid HTTP/1.1" : reason;
     }

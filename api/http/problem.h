@@ -10,9 +10,9 @@
 #define PROBLEM_LIST(X)                                                                            \
     X(MALFORMED, "malformed", 400, "The request is malformed")                                     \
     X(INVALID_FIELD, "invalid-field", 400, "Invalid field or parameter")                           \
-    X(UNAUTHENTICATED, "unauthenticated", 401, "Credentials are missing or wrong")                 \
-    X(FORBIDDEN, "forbidden", 403, "Access is not allowed")                                        \
-    X(TLS_REQUIRED, "tls-required", 403, "Tokens are only taken over an encrypted connection")     \
+    X(UNAUTHENTICATED, "unauthenticated", 401, "Credentials are missing or invalid")               \
+    X(FORBIDDEN, "forbidden", 403, "Permission denied")                                            \
+    X(TLS_REQUIRED, "tls-required", 403, "Tokens require an encrypted connection")                 \
     X(NOT_FOUND, "not-found", 404, "Not found")                                                    \
     X(NAMESPACE_NOT_FOUND, "namespace-not-found", 404, "Namespace not found")                      \
     X(METHOD_NOT_ALLOWED, "method-not-allowed", 405, "Method not allowed")                         \
@@ -20,20 +20,21 @@
     X(SEQUENCE_CONFLICT, "sequence-conflict", 409,                                                 \
       "The session's log does not end at expected_seq")                                            \
     X(EVENT_ID_REUSED, "event-id-reused", 409, "An event id is already used for another event")    \
-    X(DRAFT_CONFLICT, "draft-conflict", 409, "The draft has another number of parts")              \
+    X(DRAFT_CONFLICT, "draft-conflict", 409, "The draft has a different number of parts")          \
     X(OWNED, "owned", 409, "The session is owned by another holder")                               \
     X(FENCED, "fenced", 409, "The epoch or fence is out of date")                                  \
     X(LEASE_LOST, "lease-lost", 409, "The lease has expired")                                      \
-    X(BUSY, "busy", 409, "Other tasks are in the way")                                             \
+    X(BUSY, "busy", 409, "The task conflicts with another task")                                   \
     X(SESSION_CLOSED, "session-closed", 409, "The session is closed")                              \
     X(SESSION_FULL, "session-full", 409, "The session's log is full")                              \
-    X(NOT_JSON, "not-json", 409, "The item does not hold the JSON that is needed")                 \
-    X(PROTECTED, "protected", 409, "It is protected from deletion")                                \
-    X(MEMBER_REFUSED, "member-refused", 409, "The membership change was refused")                  \
-    X(IMPORT_CONFLICT, "import-conflict", 409, "The import cannot take this step")                 \
-    X(ERASED_SINCE, "erased-since", 409, "Users were erased since the time of the file")           \
+    X(NOT_JSON, "not-json", 409, "The item's value has the wrong type")                            \
+    X(PROTECTED, "protected", 409, "The resource is protected from deletion")                      \
+    X(MEMBER_REFUSED, "member-refused", 409, "The membership change was rejected")                 \
+    X(IMPORT_CONFLICT, "import-conflict", 409,                                                     \
+      "The request conflicts with the state of the import")                                        \
+    X(ERASED_SINCE, "erased-since", 409, "The file contains users who were erased later")          \
     X(DELETED, "deleted", 410, "The session was deleted")                                          \
-    X(COMPACTED, "compacted", 410, "The requested changes are no longer kept")                     \
+    X(COMPACTED, "compacted", 410, "The requested changes are no longer available")                \
     X(PRECONDITION_FAILED, "precondition-failed", 412, "A precondition failed")                    \
     X(TOO_LARGE, "too-large", 413, "The body or a field is too large")                             \
     X(URI_TOO_LONG, "uri-too-long", 414, "The request target is too long")                         \
@@ -54,8 +55,8 @@
     X(READ_ONLY, "read-only", 503, "The namespace is read-only")                                   \
     X(IMPORTING, "importing", 503, "The namespace is being imported")                              \
     X(OUTCOME_UNKNOWN, "outcome-unknown", 504, "The outcome of the request is unknown")            \
-    X(QUOTA_EXCEEDED, "quota-exceeded", 507, "A quota is used up")                                 \
-    X(STORAGE_FULL, "storage-full", 507, "A node is short of disk space")
+    X(QUOTA_EXCEEDED, "quota-exceeded", 507, "Quota exceeded")                                     \
+    X(STORAGE_FULL, "storage-full", 507, "A node is low on disk space")
 
 enum problem {
 #define PROBLEM_ENUM(id, name, status, title) PROBLEM_##id,

@@ -76,13 +76,13 @@ const char *request_detail_not_found(const struct request *request)
         return "the session does not exist, or has expired";
     }
     if (strstr(route, "/tasks/") != NULL) {
-        return "the task does not exist, or its retention_ms are over";
+        return "the task does not exist, or its retention_ms has elapsed";
     }
     if (strstr(route, "/instances/") != NULL) {
         return "the instance is not registered, or its lease has ended";
     }
     if (strstr(route, "/agents/") != NULL) {
-        return "the agent does not exist: its first task or instance creates it";
+        return "the agent does not exist: an agent is created with its first task or instance";
     }
     if (strstr(route, "/schedules/") != NULL) {
         return "the schedule does not exist";
@@ -97,7 +97,7 @@ const char *request_detail_not_found(const struct request *request)
         return "nothing was imported into the namespace";
     }
     if (strstr(route, "/erasures/") != NULL) {
-        return "the erasure does not exist; each is remembered for 400 days";
+        return "the erasure does not exist; erasures are recorded for 400 days";
     }
     return "the resource does not exist, or has expired";
 }

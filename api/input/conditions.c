@@ -21,7 +21,7 @@ static enum status refuse_unread(struct input *input, const struct preconditions
     for (size_t i = 0; i < sizeof headers / sizeof *headers; i++) {
         if (!headers[i].is_read && input_header(input, headers[i].name, &value)) {
             return input_refuse(input, PROBLEM_INVALID_FIELD, headers[i].name,
-                                "this request cannot check %s; %s", headers[i].name, advice);
+                                "this request does not support %s; %s", headers[i].name, advice);
         }
     }
     return STATUS_OK;
@@ -33,7 +33,7 @@ enum status conditions_finish(struct input *input, struct operation *operation)
 
     if (status == STATUS_OK) {
         status = refuse_unread(input, &operation->preconditions,
-                               "send that header only with a request about one document or "
+                               "send that header only with a request for a single document or "
                                "session, or use CHECK in a transaction");
     }
     if (operation->preconditions.has_epoch && operation_is_about_tasks(operation->kind) &&

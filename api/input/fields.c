@@ -100,7 +100,8 @@ enum status fields_no_dot_segment(struct input *input, const char *pointer, cons
     }
     (void)snprintf(place, sizeof place, "%s/%s", pointer, name); /* Ours are short. */
     return input_refuse_body(input, PROBLEM_INVALID_FIELD, place,
-                             "%s must not be . or .., because no path could name it", name);
+                             "%s must not be . or .., because these cannot be used in a URL path",
+                             name);
 }
 
 static bool take_whole(const json_t *value, uint64_t *number)
@@ -384,12 +385,12 @@ static enum status check_event_ids(struct input *input, const struct append_oper
         (void)snprintf(place, sizeof(place), "/events/%u/id", i);
         if ((id.size > 0) != (append->events[0].id.size > 0)) {
             return input_refuse_body(input, PROBLEM_INVALID_FIELD, place,
-                                     "give an id to all events of the request, or to none");
+                                     "either all events in the request must have an id, or none");
         }
         for (uint32_t k = 0; k < i && id.size > 0; k++) {
             if (slice_equals(id, append->events[k].id)) {
                 return input_refuse_body(input, PROBLEM_INVALID_FIELD, place,
-                                         "another event of the request has the same id");
+                                         "another event in the request has the same id");
             }
         }
     }
@@ -427,7 +428,7 @@ static enum status take_number(struct input *input, const json_t *object, const 
     }
     if (!take_whole(value, number)) {
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, place,
-                                 "%s must be a whole number, 0 or higher", name);
+                                 "%s must be a non-negative integer", name);
     }
     return STATUS_OK;
 }
@@ -507,7 +508,7 @@ static enum status take_quota(struct input *input, const json_t *quotas, enum qu
     if (!json_is_null(value) &&
         (!take_whole(value, &ns->quotas[quota]) || ns->quotas[quota] == 0)) {
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, place,
-                                 "%s must be a whole number from 1 on, or null for no limit",
+                                 "%s must be a positive integer, or null for no limit",
                                  quota_name(quota));
     }
     ns->given_quotas |= (uint8_t)(1u << quota);
@@ -557,7 +558,7 @@ static enum status take_mode(struct input *input, const json_t *object, enum fie
     }
     if (use == FIELDS_PUT) {
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/mode",
-                                 "PUT leaves the mode as it is; set it with PATCH");
+                                 "PUT cannot change the mode; set it with PATCH");
     }
     if (!slice_equals_string(name, "open") && !slice_equals_string(name, "read-only")) {
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/mode",

@@ -255,10 +255,10 @@ static enum status operation_text(struct input *input, struct slice *text)
     if (input->has_bytes) {
         return input_refuse_body(
             input, PROBLEM_INVALID_FIELD, "_base64",
-            "the operation needs a JSON body; body_base64 is for PUT of an item only");
+            "the operation requires a JSON body; body_base64 is only for PUT of an item");
     }
     if (input->body.size == 0) {
-        return input_refuse_body(input, PROBLEM_INVALID_FIELD, "", "the operation needs a body");
+        return input_refuse_body(input, PROBLEM_INVALID_FIELD, "", "the operation requires a body");
     }
     *text = input->body;
     return STATUS_OK;
@@ -275,7 +275,7 @@ static enum status take_body(struct input *input, struct slice *text)
     }
     if (content != INPUT_JSON && !(is_patch && content == INPUT_MERGE_PATCH)) {
         return input_refuse(input, PROBLEM_UNSUPPORTED_MEDIA_TYPE, "Content-Type",
-                            "the header Content-Type must be application/json%s, in UTF-8",
+                            "the Content-Type header must be application/json%s, in UTF-8",
                             is_patch ? " or application/merge-patch+json" : "");
     }
     if (input->request->body.size == 0) {

@@ -73,8 +73,7 @@ enum status param_number(struct input *input, const char *name, uint64_t min, ui
     }
     if (!jsontext_whole(text, &is_negative, &value) || is_negative || value < min || value > max) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, name,
-                            "%s must be a whole number from %" PRIu64 " to %" PRIu64, name, min,
-                            max);
+                            "%s must be an integer from %" PRIu64 " to %" PRIu64, name, min, max);
     }
     *number = value;
     return STATUS_OK;
@@ -282,8 +281,8 @@ enum status param_session_epoch(struct input *input, struct preconditions *preco
     preconditions->has_epoch = input_header(input, "Session-Epoch", &text);
     if (preconditions->has_epoch && !param_parse_number(text, &preconditions->epoch)) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "Session-Epoch",
-                            "Session-Epoch must be a whole number: the epoch that claiming the "
-                            "session gave, or 0 if nobody has claimed it yet");
+                            "Session-Epoch must be an integer: the epoch returned when the session "
+                            "was claimed, or 0 if it has never been claimed");
     }
     return STATUS_OK;
 }
@@ -318,7 +317,7 @@ enum status param_idempotency_key(struct input *input, struct slice *key)
     }
     if (!grammar_is_idempotency_key(text)) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "Idempotency-Key",
-                            "Idempotency-Key must be 1 to %u characters of printable ASCII",
+                            "Idempotency-Key must be 1 to %u printable ASCII characters",
                             LIMIT_IDEMPOTENCY_KEY_BYTES);
     }
     *key = text;

@@ -39,8 +39,8 @@ enum status place_number(const struct place *place, const char *name, uint64_t l
     }
     if (!json_is_integer(value) || json_integer_value(value) < 0 ||
         (uint64_t)json_integer_value(value) < least || (uint64_t)json_integer_value(value) > most) {
-        (void)snprintf(detail, sizeof detail,
-                       "%s must be a whole number from %" PRIu64 " to %" PRIu64, name, least, most);
+        (void)snprintf(detail, sizeof detail, "%s must be an integer from %" PRIu64 " to %" PRIu64,
+                       name, least, most);
         return place_refuse(place, name, detail);
     }
     *number = (uint64_t)json_integer_value(value);
@@ -100,8 +100,8 @@ enum status place_label(const struct place *place, const char *name, struct slic
         return STATUS_OK;
     }
     if (!json_is_string(value) || !grammar_is_label(place_string(value))) {
-        return place_refuse(place, name,
-                            "it must be a string of 1 to 128 bytes without control characters");
+        return place_refuse(
+            place, name, "the value must be a string of 1 to 128 bytes without control characters");
     }
     *label = place_string(value);
     return STATUS_OK;

@@ -14,7 +14,7 @@ static enum status refuse_list(const struct place *place, const struct words_rul
 static enum status take_word(const struct place *place, const struct words_rule *rule, size_t index,
                              const json_t *element, struct buffer *words)
 {
-    struct error error = {.text = "it must be a string"};
+    struct error error = {.text = "each element must be a string"};
     char name[32];
 
     buffer_append_string(words, index == 0 ? "" : " ");
@@ -41,7 +41,7 @@ enum status words_take(const struct place *place, const struct words_rule *rule,
         status = take_word(place, rule, i, json_array_get(list, i), &text);
     }
     if (status == STATUS_OK && text.size > rule->most_bytes) {
-        (void)snprintf(detail, sizeof detail, "%s may have %zu bytes in total", rule->name,
+        (void)snprintf(detail, sizeof detail, "%s must be at most %zu bytes in total", rule->name,
                        rule->most_bytes); /* Fits. */
         status = place_refuse(place, rule->name, detail);
     }

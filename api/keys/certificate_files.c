@@ -100,11 +100,10 @@ static void warn_of_readers(const struct certificate_files *files)
     struct stat facts;
 
     if (stat(files->key_path, &facts) == 0 && (facts.st_mode & S_IRWXO) != 0) {
-        log_warn(
-            "tls",
-            "all users of this machine can read \"{path}%s\", and so pass for this server: run "
-            "\"chmod o= %s\"",
-            files->key_path, files->key_path);
+        log_warn("tls",
+                 "all users of this machine can read \"{path}%s\" and use it to impersonate this "
+                 "server: run \"chmod o= %s\"",
+                 files->key_path, files->key_path);
     }
 }
 
@@ -144,7 +143,7 @@ static enum status look(struct certificate_files *files, struct error *error)
         return status;
     }
     replace(files, &texts, certificate);
-    log_info("tls", "took the certificate in \"{path}%s\"", files->certificate_path);
+    log_info("tls", "loaded the certificate from \"{path}%s\"", files->certificate_path);
     return STATUS_OK;
 }
 
@@ -157,7 +156,7 @@ static void set_reason(struct certificate_files *files, const char *why)
     (void)snprintf(files->why, sizeof files->why, "%s", why); /* Fits. */
     CHECK(pthread_mutex_unlock(&files->mutex) == 0);
     if (is_new && why[0] != '\0') {
-        log_warn("tls", "clients get the last certificate that was good: %s", why);
+        log_warn("tls", "still serving the last valid certificate: %s", why);
     }
 }
 

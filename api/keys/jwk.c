@@ -167,12 +167,12 @@ static const char *read_rsa(const json_t *object, struct jwk *key)
     const char *reason = NULL;
 
     if (modulus == NULL || exponent == NULL) {
-        reason = "its \"n\" or \"e\" is missing or not in base64url";
+        reason = "its \"n\" or \"e\" is missing or not valid base64url";
     } else if (BN_num_bits(modulus) < MIN_RSA_BITS || BN_num_bits(modulus) > MAX_RSA_BITS) {
-        reason = "RSA keys need 2048 to 8192 bits";
+        reason = "RSA keys must have 2048 to 8192 bits";
     } else if (!BN_is_odd(exponent) || BN_is_one(exponent) ||
                BN_num_bytes(exponent) > MAX_E_BYTES) {
-        reason = "its \"e\" is not the exponent of an RSA key"; /* With 1, anybody can sign. */
+        reason = "its \"e\" is not a valid RSA exponent"; /* With 1, anybody can sign. */
     } else {
         OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
 
@@ -203,7 +203,7 @@ static const char *read_ecdsa(const json_t *object, struct jwk *key)
 
     if (!read_coordinate(object, "x", point + 1, size) ||
         !read_coordinate(object, "y", point + 1 + size, size)) {
-        return "its \"x\" or \"y\" is missing, too long for its curve, or not in base64url";
+        return "its \"x\" or \"y\" is missing, too long for its curve, or not valid base64url";
     }
     builder = OSSL_PARAM_BLD_new();
     CHECK(builder != NULL);
@@ -267,11 +267,11 @@ static const char *read_purpose(const json_t *object, struct jwk *key)
         return "its \"use\" is not \"sig\"";
     }
     if (operations != NULL && !has_operation(operations, "verify")) {
-        return "its \"key_ops\" lack \"verify\"";
+        return "its \"key_ops\" does not include \"verify\"";
     }
     key->algorithm = find_algorithm(key->curve, text_of(algorithm));
     if (algorithm != NULL && key->algorithm == NULL) {
-        return "its \"alg\" does not fit the key, or is none of " JWK_ALGORITHMS;
+        return "its \"alg\" does not match the key, or is not one of " JWK_ALGORITHMS;
     }
     return NULL;
 }
@@ -284,7 +284,7 @@ const char *jwk_read(const json_t *object, struct jwk *key)
 
     ERR_clear_error();
     if (reason == NULL && read.key == NULL) {
-        reason = "its numbers are not those of a key";
+        reason = "its parameters do not form a valid key";
     }
     if (reason == NULL) {
         reason = read_purpose(object, &read);

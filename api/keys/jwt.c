@@ -50,7 +50,7 @@ static enum status read_object(struct slice part, const char *what, json_t **obj
 
     if (!base64_decode(BASE64_URL, part, &json)) {
         buffer_close(&json); /* Empty, but it has memory. */
-        return error_set(error, STATUS_INVALID, "its %s is not in base64url", what);
+        return error_set(error, STATUS_INVALID, "its %s is not valid base64url", what);
     }
     /* Claims that are not used may hold any JSON, such as numbers beyond 64 bits. */
     status = outline_parse_all(buffer_slice(&json), NULL, object, error);
@@ -75,7 +75,7 @@ enum status jwt_read(struct slice text, struct jwt *jwt, struct error *error)
     if (!cut_part(&rest, &header) || !cut_part(&rest, &claims) ||
         memchr(rest.data, '.', rest.size) != NULL) {
         return error_set(error, STATUS_INVALID,
-                         "it does not have three parts, so it is opaque, encrypted or cut off");
+                         "it does not have three parts, so it is opaque, encrypted or truncated");
     }
     read.text = slice_of(text.data, header.size + 1 + claims.size);
     status = read_object(header, "header", &read.header, error);
@@ -83,7 +83,7 @@ enum status jwt_read(struct slice text, struct jwt *jwt, struct error *error)
         status = read_object(claims, "payload", &read.claims, error);
     }
     if (status == STATUS_OK && !base64_decode(BASE64_URL, rest, &read.signature)) {
-        status = error_set(error, STATUS_INVALID, "its signature is not in base64url");
+        status = error_set(error, STATUS_INVALID, "its signature is not valid base64url");
     }
     if (status != STATUS_OK) {
         jwt_close(&read);
@@ -163,7 +163,7 @@ static enum status check_times(const struct jwt *jwt, uint64_t now_ms, uint64_t 
     uint64_t begins_at_ms = 0;
 
     if (!read_time(json_object_get(jwt->claims, "exp"), expires_at_ms)) {
-        return error_set(error, STATUS_PERMISSION, "it has no \"exp\", or not as a number");
+        return error_set(error, STATUS_PERMISSION, "its \"exp\" is missing or not a number");
     }
     if (not_before != NULL && !read_time(not_before, &begins_at_ms)) {
         return error_set(error, STATUS_PERMISSION, "its \"nbf\" is not a number");
@@ -172,10 +172,9 @@ static enum status check_times(const struct jwt *jwt, uint64_t now_ms, uint64_t 
         return error_set(error, STATUS_PERMISSION, "it has expired: get a new one");
     }
     if (begins_at_ms > now_ms + JWT_GRACE_MS) {
-        return error_set(
-            error, STATUS_PERMISSION,
-            "it is not valid yet: the clock of the issuer is ahead of the cluster's, or "
-            "it is meant for later");
+        return error_set(error, STATUS_PERMISSION,
+                         "it is not valid yet: the issuer's clock is ahead of the cluster's, or "
+                         "the token is meant for later use");
     }
     return STATUS_OK;
 }
@@ -204,8 +203,8 @@ static enum status check_purpose(const struct jwt *jwt, struct error *error)
     }
     if (jwt_has_claim(jwt, slice_of_string("cnf"))) {
         return error_set(error, STATUS_PERMISSION,
-                         "its \"cnf\" binds it to a key of the client (DPoP or mutual TLS), which "
-                         "nodes cannot check: send a plain bearer token");
+                         "its \"cnf\" binds it to a client key (DPoP or mutual TLS), which nodes "
+                         "cannot verify: send a plain bearer token");
     }
     return STATUS_OK;
 }
@@ -218,7 +217,7 @@ enum status jwt_check(const struct jwt *jwt, uint64_t now_ms, uint64_t *expires_
 
     if (json_object_get(jwt->header, "crit") != NULL) {
         return error_set(error, STATUS_PERMISSION,
-                         "its header has \"crit\", and no extension is known");
+                         "its header has \"crit\", but no extensions are supported");
     }
     status = check_purpose(jwt, error);
     if (status == STATUS_OK) {

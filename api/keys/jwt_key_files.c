@@ -115,8 +115,9 @@ static enum status add_key(struct conversion *conversion, const EVP_PKEY *key, c
     json_t *jwk = key == NULL ? NULL : describe_key(key);
 
     if (jwk == NULL) {
-        return error_set(error, STATUS_INVALID,
-                         "it has a key that is damaged, or not of RSA, " JWK_CURVES);
+        return error_set(
+            error, STATUS_INVALID,
+            "it contains a key that is damaged, or whose type is not RSA, " JWK_CURVES);
     }
     if (id != NULL) {
         CHECK(json_object_set_new(jwk, "kid", json_string_nocheck(id)) == 0);
@@ -148,7 +149,7 @@ static enum status add_certificate(struct conversion *conversion, struct slice d
     enum status status = STATUS_OK;
 
     if (certificate == NULL) {
-        return error_set(error, STATUS_INVALID, "it has a certificate that is damaged");
+        return error_set(error, STATUS_INVALID, "it contains a damaged certificate");
     }
     if (!is_authority(conversion, certificate)) {
         status = add_key(conversion, X509_get0_pubkey(certificate), id, error);
@@ -174,9 +175,10 @@ static enum status add_block(struct conversion *conversion, const char *name, st
                              const char *id, struct error *error)
 {
     if (strstr(name, "PRIVATE KEY") != NULL) {
-        return error_set(error, STATUS_INVALID,
-                         "it has a private key. Give only the public one, as from \"openssl pkey "
-                         "-pubout\"; if others may have seen this one, replace it");
+        return error_set(
+            error, STATUS_INVALID,
+            "it contains a private key. Provide only the public key, for example from \"openssl "
+            "pkey -pubout\"; if others may have seen the private key, replace it");
     }
     if (strcmp(name, PEM_STRING_X509) == 0 || strcmp(name, PEM_STRING_X509_OLD) == 0) {
         return add_certificate(conversion, der, id, error);
@@ -253,8 +255,8 @@ static enum status read_json(struct conversion *conversion, struct slice file, s
     }
     if (json_object_get(document, "jwks_uri") != NULL) {
         status = error_set(error, STATUS_INVALID,
-                           "this is the configuration of an issuer: its keys are at the address in "
-                           "\"jwks_uri\"");
+                           "this is an issuer's OpenID configuration, not its keys: they are at "
+                           "the URL in \"jwks_uri\"");
     } else if (json_object_get(document, "keys") != NULL ||
                json_object_get(document, "kty") != NULL) {
         buffer_append_slice(json, file);

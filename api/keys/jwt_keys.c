@@ -32,11 +32,10 @@ static enum status read_keys(const json_t *list, struct jwt_keys *keys, struct e
         const char *reason = part == NULL ? jwk_read(jwk, &key) : NULL;
 
         if (part != NULL) {
-            return error_set(
-                error, STATUS_INVALID,
-                "key %zu is secret: it has the member \"%s\". Give only public keys; if "
-                "others may have seen this one, replace it",
-                i + 1, part);
+            return error_set(error, STATUS_INVALID,
+                             "key %zu is a secret key: it has the member \"%s\". Provide only "
+                             "public keys; if others may have seen this key, replace it",
+                             i + 1, part);
         }
         if (reason != NULL) {
             first = first_reason == NULL ? i : first;
@@ -51,12 +50,11 @@ static enum status read_keys(const json_t *list, struct jwt_keys *keys, struct e
     if (keys->n > 0) {
         return STATUS_OK;
     }
-    return first_reason == NULL
-               ? error_set(error, STATUS_INVALID,
-                           "there is no key in \"keys\": if the issuer signs with a shared secret "
-                           "(HS256), switch it to a key pair")
-               : error_set(error, STATUS_INVALID, "no key can be used: of key %zu, %s", first + 1,
-                           first_reason);
+    return first_reason == NULL ? error_set(error, STATUS_INVALID,
+                                            "\"keys\" is empty: if the issuer signs with a shared "
+                                            "secret (HS256), switch it to a key pair")
+                                : error_set(error, STATUS_INVALID, "no key is usable; key %zu: %s",
+                                            first + 1, first_reason);
 }
 
 enum status jwt_keys_parse(struct slice json, struct jwt_keys **keys, struct error *error)
@@ -79,7 +77,7 @@ enum status jwt_keys_parse(struct slice json, struct jwt_keys **keys, struct err
     status = json_is_array(list)
                  ? read_keys(list, read, error)
                  : error_set(error, STATUS_INVALID,
-                             "this is no JWK set: an object with a list of \"keys\"");
+                             "not a JWK set: expected an object with a \"keys\" array");
     json_decref(list);
     json_decref(document);
     if (status != STATUS_OK) {
@@ -113,11 +111,11 @@ static enum status refuse(const struct jwt_signature *signature, unsigned n_mean
 {
     if (n_meant == 0) {
         return error_set(error, STATUS_PERMISSION,
-                         "its \"kid\" is that of no key of the issuer: if the issuer has new keys, "
-                         "set them here, too");
+                         "its \"kid\" does not match any of the issuer's keys: if the issuer has "
+                         "new keys, update them in the cluster too");
     }
     if (n_fitting == 0) {
-        return error_set(error, STATUS_PERMISSION, "its \"alg\" does not fit the issuer's key");
+        return error_set(error, STATUS_PERMISSION, "its \"alg\" does not match the issuer's key");
     }
     if (n_fitting > MAX_TRIES && !signature->has_key_id) {
         return error_set(error, STATUS_PERMISSION,
@@ -128,7 +126,7 @@ static enum status refuse(const struct jwt_signature *signature, unsigned n_mean
                          "the issuer has too many keys to try them all: give each key its own "
                          "\"kid\"");
     }
-    return error_set(error, STATUS_PERMISSION, "its signature is wrong");
+    return error_set(error, STATUS_PERMISSION, "its signature is not valid");
 }
 
 enum status jwt_keys_verify(const struct jwt_keys *keys, const struct jwt_signature *signature,
@@ -140,8 +138,8 @@ enum status jwt_keys_verify(const struct jwt_keys *keys, const struct jwt_signat
 
     if (!jwk_knows(signature->algorithm)) {
         return error_set(error, STATUS_PERMISSION,
-                         "its \"alg\" does not fit any public key: " JWK_ALGORITHMS
-                         " can be used, but no shared secret (HS256)");
+                         "its \"alg\" is not a supported public-key algorithm: " JWK_ALGORITHMS
+                         " are supported, but shared secrets (HS256) are not");
     }
     for (unsigned i = 0; i < keys->n; i++) {
         const struct jwk *key = &keys->keys[i];

@@ -143,12 +143,11 @@ static enum status refuse_audience(const struct jwt *jwt, const struct known_iss
 {
     struct slice claim = buffer_slice(&issuer->audience_claim);
 
-    return error_set(error, STATUS_PERMISSION, "its \"%.*s\" %s", (int)claim.size,
-                     (const char *)claim.data,
-                     jwt_has_claim(jwt, claim)
-                         ? "is not an audience that was set for its issuer"
-                         : "is missing: if another claim names the app, such as client_id or azp, "
-                           "set it as the issuer's audience_claim");
+    return error_set(
+        error, STATUS_PERMISSION, "its \"%.*s\" %s", (int)claim.size, (const char *)claim.data,
+        jwt_has_claim(jwt, claim) ? "is not an audience configured for its issuer"
+                                  : "is missing: if another claim identifies the application, such "
+                                    "as client_id or azp, set it as the issuer's audience_claim");
 }
 
 /* The message repeats what the sender wrote, and does not tell which issuers there are. */
@@ -158,11 +157,11 @@ static enum status refuse_issuer(const struct jwt *jwt, struct error *error)
 
     jwt_append_claim(jwt, slice_of_string("iss"), &name);
     if (name.size == 0) {
-        return error_set(error, STATUS_NOT_FOUND, "it has no \"iss\", which names its issuer");
+        return error_set(error, STATUS_NOT_FOUND, "it has no \"iss\" claim to identify its issuer");
     }
     (void)error_set(error, STATUS_NOT_FOUND, /* Returned below. */
-                    "its \"iss\" is \"%.*s\", and the cluster has no such issuer: every character "
-                    "counts, also a slash at the end",
+                    "its \"iss\" is \"%.*s\", and the cluster has no such issuer: the value must "
+                    "match exactly, including any trailing slash",
                     (int)(name.size < SHOWN_BYTES ? name.size : SHOWN_BYTES),
                     (const char *)name.data);
     buffer_close(&name);

@@ -12,7 +12,7 @@
 
 #define BUCKETS 1024u
 #define REFUSED 64u
-#define REFUSAL "this token is refused: "
+#define REFUSAL "the token was rejected: "
 
 /* One that was good. */
 struct known_token {
@@ -135,7 +135,7 @@ static enum status verify_signature(struct user_tokens *tokens, const struct que
     }
     keys = known_issuer_keys(issuer, question->view);
     if (keys == NULL) {
-        return error_set(error, STATUS_PERMISSION, "this node can use none of its issuer's keys");
+        return error_set(error, STATUS_PERMISSION, "this node cannot use any of its issuer's keys");
     }
     status = jwt_verify(jwt, keys, error);
     if (status != STATUS_OK) {
@@ -154,9 +154,10 @@ static enum status read_subject(const struct jwt *jwt, const struct known_issuer
     if (subject->size == 0 || grammar_is_label(buffer_slice(subject))) {
         return STATUS_OK;
     }
-    return error_set(error, STATUS_PERMISSION,
-                     "its \"%.*s\" is no user id: 1 to 128 bytes without control characters",
-                     (int)issuer->subject.size, (const char *)issuer->subject.data);
+    return error_set(
+        error, STATUS_PERMISSION,
+        "its \"%.*s\" is not a valid user id: expected 1 to 128 bytes without control characters",
+        (int)issuer->subject.size, (const char *)issuer->subject.data);
 }
 
 static enum status judge(struct user_tokens *tokens, const struct question *question,
@@ -189,7 +190,7 @@ static enum status verify(struct user_tokens *tokens, const struct question *que
     enum status status;
 
     if (jwt_read(question->text, &jwt, error) != STATUS_OK) {
-        (void)error_prefix(error, "it is no signed JWT, and does not begin with holdfast_");
+        (void)error_prefix(error, "it is not a signed JWT, and does not begin with holdfast_");
         return STATUS_NOT_FOUND;
     }
     memcpy(made.hash, question->hash, sizeof made.hash);

@@ -160,7 +160,7 @@ static void write_request_counts(const struct metrics_sources *sources, struct b
     const struct metrics *first = sources->threads[0];
 
     metric_begin(text, "holdfast_http_requests_total", "counter",
-                 "Requests answered, by route, method and HTTP status.");
+                 "HTTP requests completed, by route, method and status.");
     for (unsigned row = 0; row <= first->n_routes; row++) {
         for (enum method method = 0; method < METHODS; method++) {
             for (size_t s = 0; s < N_STATUSES; s++) {
@@ -213,9 +213,10 @@ static void write_histogram(const struct metrics_sources *sources, unsigned row,
 
 static void write_histograms(const struct metrics_sources *sources, struct buffer *text)
 {
-    metric_begin(text, "holdfast_http_request_duration_seconds", "histogram",
-                 "Time from the last byte of a request to its answer, by route and method. Long "
-                 "polls, streams and snapshots are not in it.");
+    metric_begin(
+        text, "holdfast_http_request_duration_seconds", "histogram",
+        "Time from the last byte of a request to its response, by route and method. Long polls, "
+        "streams and snapshots are counted in holdfast_http_requests_total, but not timed.");
     for (unsigned row = 0; row <= sources->threads[0]->n_routes; row++) {
         for (enum method method = 0; method < METHODS; method++) {
             write_histogram(sources, row, method, text);
@@ -229,7 +230,8 @@ static void write_certificate(struct certificates *certificates, struct buffer *
 
     if (certificates_end_s(certificates, &end_s)) {
         metric_begin(text, "holdfast_certificate_expiry_seconds", "gauge",
-                     "Time until the certificate in --tls-cert expires; negative if it has.");
+                     "Time until the certificate in --tls-cert expires; negative if it has "
+                     "expired. Only with --tls-cert.");
         buffer_append_format(text, "holdfast_certificate_expiry_seconds %lld\n",
                              (long long)(end_s - (int64_t)(clock_wall_ms() / 1000)));
     }
@@ -242,14 +244,15 @@ void metrics_write(const struct metrics_sources *sources, struct buffer *text)
     buffer_append_format(text, "holdfast_build_info{version=\"%s\"} 1\n", sources->version);
     write_request_counts(sources, text);
     write_histograms(sources, text);
-    metric_number(text, "holdfast_http_connections", "gauge", "Client connections that are open.",
+    metric_number(text, "holdfast_http_connections", "gauge",
+                  "Open client connections; compare with holdfast_http_connections_limit.",
                   sum(sources, offsetof(struct metrics, connections)));
     metric_number(text, "holdfast_http_connections_limit", "gauge",
-                  "Client connections that this node takes, by --max-connections and the limit of "
-                  "open files.",
+                  "Maximum number of client connections, as set by --max-connections and the open "
+                  "file limit.",
                   sources->connections_limit);
     metric_number(text, "holdfast_streams", "gauge",
-                  "Event streams and change feeds that clients follow on this node.",
+                  "Open event streams and change feeds on this node.",
                   sum(sources, offsetof(struct metrics, streams)));
     metric_number(text, "holdfast_http_connections_total", "counter",
                   "Client connections accepted.",

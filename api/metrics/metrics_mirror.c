@@ -29,7 +29,7 @@ static void write_rows(struct buffer *text, const struct mirror_status *status)
     static const char name[] = "holdfast_mirror_rows_total";
 
     metric_begin(text, name, "counter",
-                 "Rows that this node has written to the mirror or deleted there, by table.");
+                 "Rows that this node has written to or deleted from the mirror, by table.");
     buffer_append_format(text, "%s{table=\"sessions\"} %llu\n", name,
                          (unsigned long long)status->sessions);
     buffer_append_format(text, "%s{table=\"events\"} %llu\n", name,
@@ -56,19 +56,20 @@ void metrics_write_mirror(struct node *node, struct buffer *text)
     write_value(text, "holdfast_mirror_revision", "gauge", "Last revision in the mirror.",
                 status.revision);
     write_value(text, "holdfast_mirror_exact", "gauge",
-                "1 if the mirror's tables are exactly the state at holdfast_mirror_revision, 0 if "
-                "they also have some later changes.",
+                "1 if the mirror's tables match the state at holdfast_mirror_revision exactly; 0 "
+                "if they also contain some later changes.",
                 status.is_exact ? 1 : 0);
     write_value(text, "holdfast_mirror_lag_revisions", "gauge",
-                "Revisions that the mirror does not have yet.", status.lag_revisions);
+                "Revisions that are not in the mirror yet.", status.lag_revisions);
     metric_begin(text, "holdfast_mirror_lag_seconds", "gauge",
-                 "Age of the oldest change that the mirror does not have yet.");
+                 "Age of the oldest change that is not in the mirror yet.");
     buffer_append_format(text, "holdfast_mirror_lag_seconds %.3f\n", (double)status.lag_ms / 1000);
     write_value(text, "holdfast_mirror_transactions_total", "counter",
                 "Transactions that this node has committed to the mirror.", status.transactions);
     write_rows(text, &status);
     write_value(text, "holdfast_mirror_copies_total", "counter",
-                "Times that this node has copied the whole state to the mirror.", status.copies);
+                "Number of times that this node has copied the complete state to the mirror.",
+                status.copies);
     write_value(text, "holdfast_mirror_failures_total", "counter",
-                "Attempts to write to the mirror that failed.", status.failures);
+                "Failed attempts to write to the mirror.", status.failures);
 }

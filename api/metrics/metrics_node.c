@@ -42,7 +42,8 @@ static uint64_t difference(uint64_t high, uint64_t low)
 static void write_raft(const struct node_status *status, struct buffer *text)
 {
     metric_number(text, "holdfast_ready", "gauge",
-                  "1 if this node can serve all requests, like /readyz.", status->causes == 0);
+                  "1 if this node can serve all requests, as reported by /readyz.",
+                  status->causes == 0);
     metric_number(text, "holdfast_raft_term", "gauge", "Current Raft term.", status->term);
     metric_number(text, "holdfast_raft_is_leader", "gauge", "1 if this node is the leader.",
                   status->state == NODE_LEADER);
@@ -55,42 +56,44 @@ static void write_raft(const struct node_status *status, struct buffer *text)
     metric_number(text, "holdfast_raft_commit_index", "gauge",
                   "Highest log index that this node knows to be committed.", status->commit_index);
     metric_number(text, "holdfast_raft_applied_index", "gauge",
-                  "Highest log index that this node has executed.", status->applied_index);
+                  "Highest log index that this node has applied.", status->applied_index);
     metric_number(text, "holdfast_raft_apply_lag", "gauge",
-                  "Committed log entries that this node has not executed yet.",
+                  "Committed log entries that this node has not applied yet.",
                   difference(status->commit_index, status->applied_index));
     metric_number(text, "holdfast_state_compared_index", "gauge",
-                  "Newest log index at which a majority of the voters is known to have the same "
+                  "Highest log index at which a majority of the voters is known to have the same "
                   "state as this node.",
                   status->compared_index);
     metric_number(
         text, "holdfast_states_split", "gauge",
         "1 if the voters' states differ and no majority of the voters has the same state.",
         (status->warnings & NODE_WARNING_STATES_SPLIT) != 0);
-    metric_number(text, "holdfast_raft_snapshots_total", "counter",
-                  "Log checkpoints taken by this node, behind which the log can be cut.",
-                  status->snapshots);
-    metric_number(text, "holdfast_state_received_bytes", "gauge",
-                  "Bytes received so far of the state transfer to this node; 0 if there is none.",
-                  status->receiving.bytes);
+    metric_number(
+        text, "holdfast_raft_snapshots_total", "counter",
+        "Log checkpoints taken by this node. The log can be truncated up to a checkpoint.",
+        status->snapshots);
+    metric_number(
+        text, "holdfast_state_received_bytes", "gauge",
+        "Bytes received so far in the state transfer to this node; 0 if none is in progress.",
+        status->receiving.bytes);
     metric_number(text, "holdfast_state_receiving_bytes", "gauge",
-                  "Total bytes of the state transfer to this node; 0 if there is none.",
+                  "Total size of the state transfer to this node; 0 if none is in progress.",
                   status->receiving.total_bytes);
     metric_number(text, "holdfast_state_missing_steps", "gauge",
-                  "Steps that this node still has to execute from the journal of another member "
-                  "after a state transfer; 0 if it is not doing that.",
+                  "Steps that this node must still replay from another member's journal after a "
+                  "state transfer; 0 if it is not replaying.",
                   status->receiving.missing_steps);
     metric_number(text, "holdfast_feature_level", "gauge",
-                  "Feature level of the cluster, which rises when every member's program supports "
-                  "a higher one.",
+                  "Feature level of the cluster, which rises once all members run a version that "
+                  "supports a higher level.",
                   status->feature_level);
-    metric_begin(text, "holdfast_clock_offset_seconds", "gauge",
-                 "How far the cluster's time is ahead of the clocks of the voters; negative if it "
-                 "is behind them.");
+    metric_begin(
+        text, "holdfast_clock_offset_seconds", "gauge",
+        "How far the cluster's time is ahead of the voters' clocks; negative if it is behind.");
     buffer_append_format(text, "holdfast_clock_offset_seconds %.3f\n",
                          (double)status->clock_offset_ms / 1000);
     metric_number(text, "holdfast_state_receivers", "gauge",
-                  "Members that receive the state from this node at the moment.",
+                  "Members that are currently receiving the state from this node.",
                   status->state_receivers);
     metric_number(text, "holdfast_state_sent_bytes_total", "counter",
                   "Bytes of state transfers that this node has sent to other members.",
@@ -112,13 +115,13 @@ static void write_queues(const struct node_status *status, struct buffer *text)
                   "Bundles of writes that this node has sent to the leader.",
                   status->forwarded_bundles);
     metric_number(text, "holdfast_resubmitted_bundles_total", "counter",
-                  "Bundles of writes that this node has sent again after a leader was lost.",
+                  "Bundles of writes that this node has resent after losing the leader.",
                   status->resubmitted_bundles);
     metric_number(text, "holdfast_proposed_entries_total", "counter",
                   "Log entries that this node has proposed as leader.", status->entries_proposed);
     metric_number(text, "holdfast_proposed_commands_total", "counter",
-                  "Commands that this node has proposed as leader; divided by "
-                  "holdfast_proposed_entries_total, the commands per log entry.",
+                  "Commands that this node has proposed as leader. Divide by "
+                  "holdfast_proposed_entries_total to get the commands per log entry.",
                   status->commands_proposed);
     metric_number(text, "holdfast_proposed_bytes_total", "counter",
                   "Bytes of the log entries that this node has proposed as leader.",
@@ -127,9 +130,10 @@ static void write_queues(const struct node_status *status, struct buffer *text)
         text, "holdfast_read_rounds_total", "counter",
         "ReadIndex rounds, each of which confirms the leader for a batch of linearizable reads.",
         status->read_rounds);
-    metric_number(text, "holdfast_reads_total", "counter",
-                  "Linearizable reads; divided by holdfast_read_rounds_total, the reads per round.",
-                  status->reads);
+    metric_number(
+        text, "holdfast_reads_total", "counter",
+        "Linearizable reads. Divide by holdfast_read_rounds_total to get the reads per round.",
+        status->reads);
 }
 
 static const char *role_label(const struct node_member *member)
@@ -152,15 +156,16 @@ static void write_members(const struct node_status *status, struct buffer *text)
                              status->members[i].name, status->members[i].state_differs ? 1u : 0u);
     }
     metric_begin(text, "holdfast_member_healthy", "gauge",
-                 "1 if this node has heard from the member within the last second and the member "
-                 "is not short of disk space.");
+                 "1 if this node has received a message from the member within the last second and "
+                 "the member is not low on disk space. Use the leader's values: a node that is cut "
+                 "off reports all others as unhealthy.");
     for (unsigned i = 0; i < status->n_members; i++) {
         buffer_append_format(text, "holdfast_member_healthy{member=\"%s\",role=\"%s\"} %u\n",
                              status->members[i].name, role_label(&status->members[i]),
                              status->members[i].healthy ? 1u : 0u);
     }
     metric_begin(text, "holdfast_member_lag", "gauge",
-                 "Log entries by which the member's log is behind this node's commit index.");
+                 "Number of log entries by which the member is behind this node's commit index.");
     for (unsigned i = 0; i < status->n_members; i++) {
         buffer_append_format(
             text, "holdfast_member_lag{member=\"%s\"} %llu\n", status->members[i].name,
@@ -171,50 +176,50 @@ static void write_members(const struct node_status *status, struct buffer *text)
 static void write_applier(const struct applier_statistics *applier, struct buffer *text)
 {
     metric_number(text, "holdfast_executed_entries_total", "counter",
-                  "Log entries that this node has executed.", applier->entries);
-    metric_number(text, "holdfast_executed_commands_total", "counter",
-                  "Commands that this node has executed: writes of clients, and the cluster's own.",
-                  applier->commands);
+                  "Log entries that this node has applied.", applier->entries);
+    metric_number(
+        text, "holdfast_executed_commands_total", "counter",
+        "Commands that this node has applied: client writes and the cluster's internal commands.",
+        applier->commands);
     metric_number(text, "holdfast_apply_queue_entries", "gauge",
-                  "Committed log entries that wait for execution on this node.",
+                  "Committed log entries that are waiting to be applied on this node.",
                   applier->queued_entries);
     metric_number(text, "holdfast_apply_queue_bytes", "gauge",
-                  "Bytes of the committed log entries that wait for execution on this node.",
+                  "Bytes of the committed log entries that are waiting to be applied on this node.",
                   applier->queued_bytes);
-    metric_time(text, "holdfast_store_flush_seconds",
-                "Time to flush changes of the state to disk (LMDB).", applier->flushes,
-                applier->flush_nanoseconds);
+    metric_time(text, "holdfast_store_flush_seconds", "Time to flush state changes to disk (LMDB).",
+                applier->flushes, applier->flush_nanoseconds);
     metric_number(text, "holdfast_scrubs_total", "counter",
-                  "Scrubs (checks of the whole state on disk) that found nothing wrong.",
+                  "Scrubs (checks of the complete state on disk) that found no errors.",
                   applier->scrubs);
-    metric_number(text, "holdfast_scrub_records", "gauge", "Records that the last scrub has read.",
+    metric_number(text, "holdfast_scrub_records", "gauge", "Records read by the last scrub.",
                   applier->scrub_records);
     metric_seconds(text, "holdfast_scrub_seconds", "Duration of the last scrub.",
                    applier->scrub_nanoseconds);
     metric_seconds(
         text, "holdfast_scrub_age_seconds",
-        "Time since the last scrub ended; before the first one, since this node started.",
+        "Time since the last scrub finished or, before the first scrub, since this node started.",
         applier->scrub_age_nanoseconds);
 }
 
 static void write_images(const struct image_spools_statistics *images, struct buffer *text)
 {
     metric_time(text, "holdfast_image_export_seconds",
-                "Time to write a snapshot to a file of this node.", images->exports,
+                "Time to write a snapshot to a file on this node.", images->exports,
                 images->export_nanoseconds);
     metric_number(text, "holdfast_image_export_failures_total", "counter",
                   "Snapshots that this node could not write.", images->failures);
     metric_number(text, "holdfast_image_export_bytes_total", "counter",
                   "Bytes of the snapshots that this node has written.", images->exported_bytes);
     metric_number(text, "holdfast_image_shared_total", "counter",
-                  "Requests for a snapshot that were answered with one made for another request.",
+                  "Snapshot requests that were served with a snapshot created for another request.",
                   images->shared);
-    metric_number(text, "holdfast_image_files", "gauge", "Snapshots in files of this node.",
+    metric_number(text, "holdfast_image_files", "gauge", "Snapshot files on this node.",
                   images->files);
     metric_number(text, "holdfast_image_file_bytes", "gauge",
-                  "Bytes of the snapshots in files of this node.", images->file_bytes);
-    metric_number(text, "holdfast_image_waiting", "gauge", "Requests that wait for a snapshot.",
-                  images->waiting);
+                  "Total size of the snapshot files on this node.", images->file_bytes);
+    metric_number(text, "holdfast_image_waiting", "gauge",
+                  "Requests that are waiting for a snapshot.", images->waiting);
 }
 
 void metrics_write_node(struct node *node, struct buffer *text)
@@ -229,7 +234,7 @@ void metrics_write_node(struct node *node, struct buffer *text)
     write_members(&status, text);
     metric_number(
         text, "holdfast_storage_full", "gauge",
-        "1 if a voter is short of disk space, so that the cluster refuses writes that add data.",
+        "1 if a voter is low on disk space, so that the cluster rejects writes that add data.",
         status.storage_full);
     applier_statistics(node_applier(node), &applier);
     write_applier(&applier, text);
@@ -253,19 +258,20 @@ void metrics_write_store(struct store *store, struct buffer *text)
     metric_number(text, "holdfast_store_used_bytes", "gauge",
                   "Bytes of the state file that are in use.", statistics.used_bytes);
     metric_number(text, "holdfast_store_unflushed_bytes", "gauge",
-                  "Bytes of memory that hold changes which are not yet in the state file.",
+                  "Bytes of memory used by changes that are not in the state file yet.",
                   statistics.unflushed_bytes);
     metric_number(text, "holdfast_store_map_bytes", "gauge",
                   "Bytes of address space reserved for the state file.", statistics.map_size_bytes);
     if (statistics.free_disk_bytes != UINT64_MAX) {
         metric_number(text, "holdfast_store_free_disk_bytes", "gauge",
-                      "Free bytes of the file system with the data directory.",
+                      "Free space on the file system of the data directory; compare with "
+                      "holdfast_store_disk_bytes.",
                       statistics.free_disk_bytes);
         metric_number(text, "holdfast_store_disk_bytes", "gauge",
-                      "Size of the file system with the data directory.", statistics.disk_bytes);
+                      "Size of the file system of the data directory.", statistics.disk_bytes);
     }
     metric_number(text, "holdfast_store_records", "gauge", "Records in the state file.",
                   statistics.records);
-    metric_number(text, "holdfast_store_readers", "gauge",
-                  "Threads that hold a reader slot of LMDB.", statistics.readers);
+    metric_number(text, "holdfast_store_readers", "gauge", "Threads that hold an LMDB reader slot.",
+                  statistics.readers);
 }

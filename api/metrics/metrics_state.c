@@ -26,7 +26,7 @@ void metrics_write_tasks_ended(const struct applier_statistics *applier, struct 
         {TASK_SUCCEEDED, "succeeded"}, {TASK_FAILED, "failed"}, {TASK_CANCELLED, "cancelled"}};
 
     metric_begin(text, "holdfast_tasks_finished_total", "counter",
-                 "Tasks that have ended while this node was running, by outcome. Each node counts "
+                 "Tasks that have finished since this node started, by outcome. Each node counts "
                  "all tasks of the cluster.");
     write_by_name(text, "holdfast_tasks_finished_total", "outcome", outcomes,
                   sizeof outcomes / sizeof outcomes[0], applier->tasks_ended);
@@ -46,24 +46,22 @@ void metrics_write_totals(struct totals *totals, struct buffer *text)
     if (totals == NULL || !totals_get(totals, &sums)) {
         return;
     }
-    metric_begin(text, "holdfast_sessions", "gauge", "Sessions of all namespaces, by status.");
+    metric_begin(text, "holdfast_sessions", "gauge", "Sessions in all namespaces, by status.");
     write_by_name(text, "holdfast_sessions", "status", sessions,
                   sizeof sessions / sizeof sessions[0], sums.sessions_by_status);
-    metric_begin(text, "holdfast_tasks", "gauge",
-                 "Tasks of all namespaces that are stored, by status.");
+    metric_begin(text, "holdfast_tasks", "gauge", "Stored tasks in all namespaces, by status.");
     write_by_name(text, "holdfast_tasks", "status", tasks, sizeof tasks / sizeof tasks[0],
                   sums.tasks_by_status);
     metric_begin(text, "holdfast_tasks_oldest_wait_seconds", "gauge",
-                 "For how long a task has been ready without a worker that takes it; 0 if none "
-                 "is. Agents that are paused or manual are left out.");
+                 "Longest time that a ready task has been waiting for a worker; 0 if none is "
+                 "waiting. Covers all agents in all namespaces, except paused and manual agents.");
     buffer_append_format(text, "holdfast_tasks_oldest_wait_seconds %.3f\n",
                          (double)sums.longest_wait_ms / 1000);
     metric_number(text, "holdfast_answer_bytes", "gauge",
-                  "Bytes of the answers that all namespaces keep for Idempotency-Key.",
+                  "Bytes of the responses stored for Idempotency-Key, in all namespaces.",
                   sums.answer_bytes);
     metric_begin(text, "holdfast_quota_used_ratio", "gauge",
-                 "Used part of the max_bytes, max_tasks or max_answer_bytes that is the fullest of "
-                 "all namespaces; "
-                 "0 if there is no such quota.");
+                 "Used fraction of the fullest max_bytes, max_tasks or max_answer_bytes quota of "
+                 "any namespace; 0 if no such quota is set.");
     buffer_append_format(text, "holdfast_quota_used_ratio %.4f\n", sums.quota_used);
 }

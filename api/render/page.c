@@ -26,7 +26,7 @@ enum status page_query_cursor(struct input *input, struct page_query *query)
         cursor_decode(text, query->filters_hash, &query->position, &query->imported_revision) !=
             STATUS_OK) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "cursor",
-                            "this cursor is damaged, or belongs to a list with other filters");
+                            "this cursor is damaged, or belongs to a list with different filters");
     }
     return STATUS_OK;
 }
@@ -144,7 +144,7 @@ void page_respond_row(struct request *request, const struct view *view, uint64_t
         *response = (struct response){0};
         render_revision(response, view->state->revision);
         problem_begin(response, PROBLEM_PRECONDITION_FAILED,
-                      "the current revision is not among the ETags in If-Match");
+                      "the current revision does not match any ETag in If-Match");
         problem_number(response, "revision", revision);
         problem_end(response);
     }
@@ -160,7 +160,7 @@ static void fail_deleted(struct request *request, struct view *view)
 
     render_revision(&response, view->state->revision);
     problem_begin(&response, PROBLEM_DELETED,
-                  "the session's id can be used again a day after the deletion");
+                  "the session's id can be reused a day after the deletion");
     if (view_namespace(view, request->ns, &ns) == STATUS_OK &&
         tombstone_find(view->txn, ns.id, request->captures[0], view->state->time_ms,
                        &deletion) == STATUS_OK) {
@@ -181,11 +181,11 @@ void page_fail(struct request *request, struct view *view, enum status status)
         break;
     case STATUS_INVALID:
         fail_with(request, view, PROBLEM_INVALID_FIELD,
-                  "this cursor is no longer valid; start the list again without it");
+                  "this cursor is no longer valid; restart the list without it");
         break;
     default:
         fail_with(request, view, PROBLEM_INTERNAL,
-                  "could not read a record of the state; see the log of this node");
+                  "could not read a record of the state; see this node's log");
         break;
     }
 }
@@ -202,9 +202,9 @@ static enum status check_import(struct input *input, struct view *view, struct p
         return STATUS_OK;
     }
     if (query->position.size > 0 && query->imported_revision != ns.imported_revision) {
-        return input_refuse(input, PROBLEM_INVALID_FIELD, "cursor",
-                            "the namespace was imported after this cursor was made; start the list "
-                            "again without it");
+        return input_refuse(
+            input, PROBLEM_INVALID_FIELD, "cursor",
+            "the namespace was imported after this cursor was issued; restart the list without it");
     }
     query->imported_revision = ns.imported_revision;
     return STATUS_OK;

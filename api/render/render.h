@@ -27,7 +27,7 @@ static inline void render_reopen(struct buffer *text)
 }
 
 #define RENDER_DETAIL_IMPORTING                                                                    \
-    "the namespace is closed until its import has finished; this request was not executed"
+    "the namespace is unavailable until its import has finished; this request was not executed"
 
 /* @level is the cluster's feature level. */
 void render_namespace(struct buffer *text, const struct namespace_row *row, unsigned level);

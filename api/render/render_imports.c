@@ -55,7 +55,7 @@ bool render_import_refusal(const struct operation_result *operation, struct resp
         break;
     case OUTCOME_ERASED_SINCE:
         problem_begin(response, PROBLEM_ERASED_SINCE,
-                      "the import would bring back users who were erased since the file's time; "
+                      "the import would restore users who were erased after the file was created; "
                       "the erasures are %.*s%s",
                       size, text,
                       operation->number > LIMIT_IMPORT_NAMED_ERASURES ? " and others" : "");
@@ -68,7 +68,7 @@ bool render_import_refusal(const struct operation_result *operation, struct resp
     case OUTCOME_OLD_CURSOR:
         problem_begin(
             response, PROBLEM_INVALID_FIELD,
-            "the namespace was imported since this cursor was given: start again without it");
+            "the namespace was imported after this cursor was issued; start again without it");
         problem_text(response, "field", slice_of_string("/cursor"));
         break;
     default:

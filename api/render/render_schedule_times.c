@@ -42,11 +42,11 @@ void render_schedule_times(struct buffer *text, const struct schedule_row *row)
 
     cron_find_warnings(row->cron, &warnings);
     if (status == STATUS_END) {
-        buffer_append_string(&warnings, "this schedule will never create a task: no day in the "
-                                        "future matches its day, month and year\n");
+        buffer_append_string(&warnings, "this schedule will never create a task: no future date "
+                                        "matches its day, month and year\n");
     } else if (status == STATUS_NOT_FOUND) {
-        buffer_append_string(&warnings, "this node does not know the time zone: install or update "
-                                        "the package tzdata on all nodes\n");
+        buffer_append_string(&warnings, "the time zone is unknown on this node: install or update "
+                                        "the tzdata package on all nodes\n");
     }
     render_member_time_or_null(text, ",\"next_at\":", row->is_paused ? 0 : next_ms);
     render_member_time_or_null(text, ",\"last_at\":", row->last_at_ms);

@@ -16,14 +16,15 @@
 static const char *detail_of_field(struct slice pointer)
 {
     if (slice_equals_string(pointer, "/sha256")) {
-        return "another token has this secret: delete that token first, or make a new secret";
+        return "another token has the same secret: delete that token first, or generate a new "
+               "secret";
     }
     if (slice_equals_string(pointer, "/audience")) {
-        return "another entry has this issuer with this audience: change or delete that entry";
+        return "another entry has the same issuer and audience: change or delete that entry";
     }
     if (slice_starts_with(pointer, slice_of_string("/tasks/"))) {
-        return "the task that blocks names does not exist; create it in the same request, before "
-               "the tasks that block it";
+        return "the task named in blocks does not exist; create it in the same request, before the "
+               "tasks that block it";
     }
     return "the field would not be valid after this write";
 }
@@ -34,13 +35,14 @@ static const char *detail_of_fence(struct slice reason)
     static const char *const details[FENCE_REASONS] = {
         [FENCE_NO_TASK] = "the task does not exist; it may have been removed or erased",
         [FENCE_RESTORED] = "the epoch is from before the cluster was restored",
-        [FENCE_UNKNOWN_EPOCH] = "the task has never had this epoch; send the one that came with "
-                                "the task, not that of the instance",
-        [FENCE_TAKEN_OVER] = "the epoch is out of date: the task was given to a worker since",
-        [FENCE_WORKER_LOST] = "the task has failed: its worker was lost in the last attempt; poll "
-                              "more often, or register with a longer ttl_ms",
-        [FENCE_TIMEOUT] = "the attempt is over: it took longer than timeout_ms",
-        [FENCE_REQUEUED] = "the attempt is over, and the task is queued again",
+        [FENCE_UNKNOWN_EPOCH] = "the task has never had this epoch; send the epoch that came with "
+                                "the task, not the instance's epoch",
+        [FENCE_TAKEN_OVER] =
+            "the epoch is out of date: the task has since been assigned to a worker again",
+        [FENCE_WORKER_LOST] = "the task has failed: its worker was lost during the last attempt; "
+                              "poll more often, or register with a longer ttl_ms",
+        [FENCE_TIMEOUT] = "the attempt has ended: it took longer than timeout_ms",
+        [FENCE_REQUEUED] = "the attempt has ended, and the task is queued again",
         [FENCE_SUCCEEDED] = "the task has already succeeded",
         [FENCE_FAILED] = "the task has already failed",
         [FENCE_CANCELLED] = "the task was cancelled",
@@ -52,7 +54,8 @@ static const char *detail_of_fence(struct slice reason)
         }
     }
     return "the epoch in the request is not the current one: another process has claimed the "
-           "session or registered the instance, the session is gone, or the cluster was restored";
+           "session or registered the instance, the session no longer exists, or the cluster was "
+           "restored";
 }
 
 /* What a client may need beyond the name of the problem. */
@@ -67,43 +70,44 @@ static const char *detail_of(const struct request *request,
     case OUTCOME_NAMESPACE_NOT_FOUND:
         return "the namespace does not exist; create it with PUT /v1/namespaces/NAME";
     case OUTCOME_FORBIDDEN:
-        return "this session id is not available; let POST sessions choose one";
+        return "this session id is not available; use POST sessions to have one generated";
     case OUTCOME_SEQUENCE_CONFLICT:
         return "another client has appended or removed events; last_seq is the current end of the "
                "log";
     case OUTCOME_EVENT_ID_REUSED:
-        return "the log already has some of these events, or has their ids with other contents";
+        return "the log already contains some of these events, or events with the same ids and "
+               "different contents";
     case OUTCOME_SESSION_CLOSED:
-        return "a closed session accepts no events; to reopen it, set its status with PATCH";
+        return "events cannot be appended to a closed session; to reopen it, set its status with "
+               "PATCH";
     case OUTCOME_SESSION_FULL:
-        return "the log has the maximum number of events or bytes; remove old events with DELETE "
-               "and before_seq";
+        return "the log has reached the maximum number of events or bytes; remove old events with "
+               "DELETE and before_seq";
     case OUTCOME_NOT_JSON:
-        return "the item holds bytes, or with ?add no whole number; PUT replaces its value";
+        return "the item's value is binary, or is not an integer as ?add requires; use PUT to "
+               "replace it";
     case OUTCOME_PROTECTED:
-        return "the namespace \"default\" and the token \"anonymous\" cannot be deleted, nor an "
-               "agent "
-               "that has tasks or instances";
+        return "cannot delete the namespace \"default\", the token \"anonymous\", or an agent that "
+               "has tasks or instances";
     case OUTCOME_DELETED:
-        return "the session's id can be used again a day after the deletion";
+        return "the session's id can be reused a day after the deletion";
     case OUTCOME_PRECONDITION_FAILED:
         return "the condition in If-Match or If-None-Match is not met; revision is the current one";
     case OUTCOME_TOO_LARGE:
-        return "the value would be larger than allowed after this write, or the transaction reads "
-               "or changes too many large values";
+        return "the value would be too large after this write, or the transaction reads or changes "
+               "too many large values";
     case OUTCOME_IDEMPOTENCY_KEY_REUSED:
-        return "use a new Idempotency-Key for each new request; a key can be used again after a "
-               "day";
+        return "use a new Idempotency-Key for each new request; a key can be reused after a day";
     case OUTCOME_BUSY:
         return operation->number == BUSY_BLOCKED
-                   ? "the task that blocks names may have started; it must be created in the same "
+                   ? "the task named in blocks may have started; it must be created in the same "
                      "request, or still be blocked by another task"
-                   : "the lane has an unfinished task, which task_id names";
+                   : "the lane has an unfinished task; see task_id";
     case OUTCOME_FENCED:
         return detail_of_fence(operation->text);
     case OUTCOME_OWNED:
-        return "another live instance owns the session; send the client to address, or if nobody "
-               "answers there, claim again with this epoch as takeover";
+        return "another live instance owns the session; send the client to address, or if that "
+               "does not respond, claim again with this epoch as takeover";
     case OUTCOME_LEASE_LOST:
         return "the holder is not registered with this holder_epoch, or its lease has ended; poll "
                "first, or register again";
@@ -113,15 +117,15 @@ static const char *detail_of(const struct request *request,
     case OUTCOME_DEFERRED:
         return "too many writes of large values are waiting; this request was not executed";
     case OUTCOME_OUTDATED:
-        return "the feature level of the cluster rose during this request, which was not executed; "
-               "send it again";
+        return "the cluster's feature level was raised during this request, which was not "
+               "executed; retry it";
     case OUTCOME_READ_ONLY:
-        return "the namespace is read-only, usually because it moves to another cluster; this "
-               "request was not executed";
+        return "the namespace is read-only, usually because it is being moved to another cluster; "
+               "this request was not executed";
     case OUTCOME_IMPORTING:
         return RENDER_DETAIL_IMPORTING;
     default:
-        return "could not execute the operation; see the log of this node";
+        return "could not execute the operation; see this node's log";
     }
 }
 
@@ -167,19 +171,17 @@ static void explain_quota(const struct operation_result *operation, struct buffe
 
     if (slice_equals_string(exceeded.quota, ISSUER_QUOTA)) {
         buffer_append_format(detail,
-                             "the cluster has %llu issuers, and can have no more: delete one",
+                             "the cluster already has the maximum of %llu issuers: delete one",
                              (unsigned long long)exceeded.used);
         return;
     }
     buffer_append_slice(detail, exceeded.quota);
-    buffer_append_format(detail,
-                         " is %llu, and %llu are used; %s, or raise the quota with PATCH of the "
-                         "namespace",
-                         (unsigned long long)exceeded.limit, (unsigned long long)exceeded.used,
-                         slice_equals_string(exceeded.quota, quota_name(QUOTA_ANSWER_BYTES))
-                             ? "answers for an Idempotency-Key are kept for a day: wait until "
-                               "some have expired"
-                             : "delete something or end tasks");
+    buffer_append_format(
+        detail, " is %llu, and %llu are used; %s, or raise the quota with PATCH on the namespace",
+        (unsigned long long)exceeded.limit, (unsigned long long)exceeded.used,
+        slice_equals_string(exceeded.quota, quota_name(QUOTA_ANSWER_BYTES))
+            ? "responses for an Idempotency-Key are stored for a day: wait until some have expired"
+            : "delete data or finish tasks");
 }
 
 static void render_quota(const struct operation_result *operation, struct response *response)
@@ -392,9 +394,8 @@ static void render_damaged(struct response *response)
 {
     response_close(response);
     *response = (struct response){0};
-    problem_begin(
-        response, PROBLEM_INTERNAL,
-        "the write was executed, but its result could not be read; see the log of this node");
+    problem_begin(response, PROBLEM_INTERNAL,
+                  "the write was executed, but its result could not be read; see this node's log");
     problem_end(response);
 }
 

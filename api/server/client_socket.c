@@ -144,7 +144,7 @@ static void give_end(struct client_socket *socket, int why)
 static void tell_failure(struct client_socket *socket, const struct error *error)
 {
     if (log_limit_allows(&socket->shared->log_limit, uv_now(socket->tcp.loop))) {
-        log_debug("tls", "ended the connection of a client: %s", error->text);
+        log_debug("tls", "closed a client connection: %s", error->text);
     }
 }
 

@@ -481,8 +481,8 @@ static bool parse(struct connection *c)
 
     if (c->is_unwelcome) {
         connection_refuse(c, PROBLEM_OVERLOADED,
-                          "this node has no room for another connection; use another node, or "
-                          "raise --max-connections and the limit of open files");
+                          "this node has reached its connection limit; use another node, or raise "
+                          "--max-connections and the open file limit");
         return true;
     }
     if (c->state == IDLE) {
@@ -523,7 +523,7 @@ void connection_process(struct connection *c)
     if (c->at_end && may_parse(c)) {
         if (c->state == READING) {
             connection_refuse(c, PROBLEM_MALFORMED,
-                              "the connection ended before the request was complete");
+                              "the connection was closed before the request was complete");
         } else {
             connection_end(c);
         }

@@ -146,7 +146,7 @@ void connection_limit_answer(struct connection *c, struct response *response)
     response_close(response);
     *response = (struct response){0};
     problem_begin(response, PROBLEM_OVERLOADED,
-                  "this node is sending too many large answers at the moment");
+                  "this node is sending too many large responses at the moment");
     problem_end(response);
 }
 

@@ -75,9 +75,9 @@ static void check_time(struct connection *c, uint64_t now)
         break;
     case READING:
         if (is_too_slow(c, now)) {
-            connection_refuse(
-                c, PROBLEM_REQUEST_TIMEOUT,
-                "send the headers within 10 s, and the body with at least 4 KiB per second");
+            connection_refuse(c, PROBLEM_REQUEST_TIMEOUT,
+                              "send the headers within 10 s, and the body at a rate of at least 4 "
+                              "KiB per second");
         }
         break;
     case ENDING:
@@ -98,7 +98,7 @@ static void tell_of_unlisted(struct connections *all)
 {
     recorder_log_omitted(&all->recorder);
     if (all->audit_limit.held_back > 0) {
-        log_info("audit", "refused more requests than are listed count=%u",
+        log_info("audit", "more refused requests were not logged count=%u",
                  all->audit_limit.held_back);
         all->audit_limit.held_back = 0;
     }
@@ -190,21 +190,19 @@ static void tell_full(struct connections *connections, bool by_descriptors)
     const struct connections_shared *shared = connections->shared;
     uint64_t now = uv_now(&connections->thread->loop);
     const char *what = connections->local_only
-                           ? "the metrics address has as many clients as it takes"
-                           : "--max-connections is reached";
+                           ? "the metrics address has reached its connection limit"
+                           : "the --max-connections limit is reached";
 
     if (connections->full_told_ms != 0 && now - connections->full_told_ms < FULL_TOLD_MS) {
         return;
     }
     connections->full_told_ms = now;
     if (by_descriptors) {
-        what = "the limit of open files is too low for more clients: raise it (ulimit -n, "
-               "LimitNOFILE)";
+        what = "the open file limit is too low for more clients: raise it (ulimit -n, LimitNOFILE)";
     }
-    log_warn(
-        "http",
-        "{error.message}%s; new clients take the place of idle ones, or are refused connections=%u",
-        what, atomic_load_explicit(&shared->open, memory_order_relaxed));
+    log_warn("http",
+             "{error.message}%s; new connections replace idle ones or are rejected connections=%u",
+             what, atomic_load_explicit(&shared->open, memory_order_relaxed));
 }
 
 /* Give @fd the lowest number that is free, which that of a closed connection is. */

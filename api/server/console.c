@@ -97,7 +97,7 @@ void console_get(struct request *request)
         write_index(&response);
     } else if (!write_file(path, &response)) {
         request_fail(request, PROBLEM_NOT_FOUND,
-                     "the console of this node has no such file; reload the page");
+                     "this node's console has no such file; reload the page");
         return;
     }
     response_header(&response, "Content-Security-Policy", "%s", policy);

@@ -120,8 +120,8 @@ void readyz_get(struct request *request)
     n_causes = causes_of(status.causes, causes);
     if (status.causes & NODE_CAUSE_APPLY_STUCK) {
         problem_begin(&response, PROBLEM_NOT_READY,
-                      "the apply thread of node %s has used more than %u s of processor time for "
-                      "one log entry; the node's log has a backtrace",
+                      "the apply thread of node %s has used more than %u s of CPU time for one log "
+                      "entry; the node's log has a backtrace",
                       request->thread->name, WATCHDOG_LIMIT_S);
     } else {
         problem_begin(&response, PROBLEM_NOT_READY,
@@ -155,7 +155,7 @@ void problem_get(struct request *request)
     bool as_json;
 
     if (problem == PROBLEMS) {
-        request_fail(request, PROBLEM_NOT_FOUND, "there is no problem type with this name");
+        request_fail(request, PROBLEM_NOT_FOUND, "unknown problem type");
         return;
     }
     as_json = accept_compare(request, "text/html") == ACCEPT_PREFERS_JSON;

@@ -99,7 +99,7 @@ enum status listener_resolve(const char *text, struct listener_addresses *addres
             !is_known(addresses, info) && !add_address(addresses, info)) {
             log_warn("api",
                      "\"{address}%s\" has more than {limit}%d addresses on this machine, and the "
-                     "node listens only on that many: use 0.0.0.0 or [::] to listen on all",
+                     "node listens on only that many: use 0.0.0.0 or [::] to listen on all",
                      text, LISTENER_MAX_ADDRESSES);
             break;
         }
@@ -242,7 +242,8 @@ enum status listener_bind_local(const char *path, int *fd, struct error *error)
     int bound;
 
     if (strlen(path) >= sizeof address.sun_path) {
-        return error_set(error, STATUS_TOO_LARGE, "its path has more than %zu characters: \"%s\"",
+        return error_set(error, STATUS_TOO_LARGE,
+                         "the socket path is longer than %zu characters: \"%s\"",
                          sizeof address.sun_path - 1, path);
     }
     memcpy(address.sun_path, path, strlen(path));

@@ -176,7 +176,7 @@ static void on_grace_over(uv_timer_t *timer)
         end(thread);
         return;
     }
-    log_warn("http", "shutting down before all requests were answered connections=%u messages=%u",
+    log_warn("http", "shutting down before all requests were completed connections=%u messages=%u",
              connections_count(&thread->connections), thread->api.outstanding);
     thread->is_given_up = true;
     uv_stop(timer->loop);
@@ -256,9 +256,10 @@ static void listen_locally(struct server_thread *thread, const char *path)
         status = acceptor_open(listener, &thread->api.loop, fd, BACKLOG, on_connection, &error);
     }
     if (status != STATUS_OK) {
-        log_warn("http",
-                 "there is no local socket, by which a lost admin token could be replaced: %s",
-                 error.text);
+        log_warn(
+            "http",
+            "could not create the local socket, which is needed to replace a lost admin token: %s",
+            error.text);
     }
 }
 
@@ -282,7 +283,7 @@ static enum status check_descriptors(const struct server *server, struct error *
     if (usage_descriptors() + LATER_DESCRIPTORS >= server->shared.max_descriptor) {
         return error_set(error, STATUS_IO,
                          "could not serve clients: the node itself has too many open files for its "
-                         "limit; raise that limit (ulimit -n, LimitNOFILE)");
+                         "limit; raise the limit (ulimit -n, LimitNOFILE)");
     }
     return STATUS_OK;
 }

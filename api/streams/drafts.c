@@ -56,9 +56,9 @@ static enum status take_body(struct input *input, struct wanted *wanted)
     from = json_object_get(object, "from");
     if (!json_is_integer(from) || json_integer_value(from) < 0 ||
         json_integer_value(from) > UINT32_MAX) {
-        return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/from",
-                                 "from must be the number of parts that the draft has, or 0 to "
-                                 "begin anew");
+        return input_refuse_body(
+            input, PROBLEM_INVALID_FIELD, "/from",
+            "from must be the number of parts in the draft, or 0 to start over");
     }
     parts = json_object_get(object, "parts");
     wanted->from = (uint32_t)json_integer_value(from);
@@ -66,8 +66,8 @@ static enum status take_body(struct input *input, struct wanted *wanted)
     if (wanted->parts.size == 0 || wanted->parts.data[0] != '[' ||
         (wanted->parts.size == 2 && wanted->from > 0)) {
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/parts",
-                                 "parts must be an array of one or more JSON values; only with "
-                                 "from 0 it may be empty, which ends the draft");
+                                 "parts must be an array of one or more JSON values; it may be "
+                                 "empty only if from is 0, which ends the draft");
     }
     return STATUS_OK;
 }
@@ -119,15 +119,16 @@ static void on_added(struct message *message)
         break;
     case STATUS_MISMATCH:
         problem_begin(&response, PROBLEM_DRAFT_CONFLICT,
-                      "the draft has %" PRIu32 " parts; go on from there", addition->n_parts);
+                      "the draft has %" PRIu32 " parts; continue from there", addition->n_parts);
         problem_number(&response, "parts", addition->n_parts);
         problem_end(&response);
         request_respond(request, &response);
         break;
     case STATUS_TOO_LARGE:
-        request_fail(request, PROBLEM_TOO_LARGE,
-                     "a draft has at most %u KiB; append the event, and go on with another one",
-                     LIMIT_DRAFT_BYTES >> 10);
+        request_fail(
+            request, PROBLEM_TOO_LARGE,
+            "a draft is limited to %u KiB; append the event, and continue with a new draft",
+            LIMIT_DRAFT_BYTES >> 10);
         break;
     default:
         write_answer_failure(request, addition->base.status);

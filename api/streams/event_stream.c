@@ -303,7 +303,8 @@ static enum status read_tasks(struct input *input, bool *wants_unfinished)
 
     *wants_unfinished = input_parameter(input, "tasks", &text);
     if (*wants_unfinished && !slice_equals_string(text, "unfinished")) {
-        return input_refuse(input, PROBLEM_INVALID_FIELD, "tasks", "tasks must be unfinished");
+        return input_refuse(input, PROBLEM_INVALID_FIELD, "tasks",
+                            "the tasks parameter must be \"unfinished\"");
     }
     return STATUS_OK;
 }

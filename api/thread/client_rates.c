@@ -73,8 +73,8 @@ bool client_rates_allow(struct request *request)
     wait_ms = client_rates_admit(request->thread->client_rates, client, request->started_ns);
     if (wait_ms > 0) {
         late_refusal(request, wait_ms,
-                     "this client sends more requests than --client-rate allows; this one was not "
-                     "executed");
+                     "this client is sending more requests than --client-rate allows; this request "
+                     "was not executed");
     }
     return wait_ms == 0;
 }

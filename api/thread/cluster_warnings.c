@@ -50,8 +50,8 @@ void cluster_warnings_full_disk(struct buffer *text, struct node *node)
 {
     struct node_status *status = memory_new(sizeof *status);
     struct warning *list = memory_new(WARNINGS_MAX * sizeof *list);
-    const char *found = "the disk of a voter is nearly full, and the cluster refuses writes that "
-                        "add data";
+    const char *found =
+        "the disk of a voter is nearly full, and the cluster rejects writes that add data";
     unsigned n;
 
     node_status(node, status);

@@ -219,7 +219,7 @@ static void serve_queue(struct reads *reads, struct queue *queue)
 
     if (view == NULL) {
         fail_all(reads, queue, PROBLEM_INTERNAL,
-                 "could not open the state for reading; see the log of this node");
+                 "could not open the state for reading; see this node's log");
         return;
     }
     while ((link = queue_pop(queue)) != NULL) {
@@ -346,11 +346,11 @@ static void on_ticket(struct message *message)
     deadline_disarm(&round->deadline);
     if (ticket->base.status == STATUS_NO_LEADER) {
         end_round(round, PROBLEM_NO_LEADER,
-                  "an election is in progress, or a majority of the voters cannot be reached; "
+                  "an election is in progress, or a majority of the voters is unreachable; "
                   "consistency=stale reads this node's state without a leader");
     } else if (ticket->base.status == STATUS_NOT_FOUND) {
         end_round(round, PROBLEM_NOT_READY,
-                  "the node still receives the state from another member: ask another node");
+                  "the node is still receiving the state from another member: use another node");
     } else if (ticket->base.status != STATUS_OK) {
         end_round(round, PROBLEM_NOT_READY, "the node is shutting down");
     } else {
@@ -398,11 +398,11 @@ static void on_due(struct deadline *deadline)
     }
     if (had_ticket) {
         fail_all(reads, &queue, PROBLEM_REPLICA_BEHIND,
-                 "this node is behind; send the request again, or send it to another node");
+                 "this node is behind; retry on this node or another");
     } else {
-        fail_all(reads, &queue, PROBLEM_NO_LEADER,
-                 "the leader did not confirm in time that the read is up to date; send the request "
-                 "again");
+        fail_all(
+            reads, &queue, PROBLEM_NO_LEADER,
+            "the leader did not confirm in time that the read is up to date; retry the request");
     }
 }
 

@@ -44,8 +44,8 @@ static enum status take_max_revision(const struct place *place, struct bulk_oper
 {
     if (bulk->action != BULK_RETRY && place_get(place, "max_revision") == NULL) {
         return place_refuse(place, "max_revision",
-                            "max_revision is missing: give the revision of the list or summary "
-                            "that showed the tasks");
+                            "max_revision is missing: use the revision of the list or summary that "
+                            "showed the tasks");
     }
     bulk->max_revision = UINT64_MAX;
     return place_number(place, "max_revision", 0, INT64_MAX, &bulk->max_revision);
@@ -72,7 +72,7 @@ static enum status take_cursor(const struct place *place, struct bulk_operation 
     return status == STATUS_OK
                ? STATUS_OK
                : place_refuse(place, "cursor",
-                              "cursor must be the next_cursor of an answer to the same request");
+                              "cursor must be the next_cursor from a response to the same request");
 }
 
 /* @operation has its action, and its status unless the body gives it. */

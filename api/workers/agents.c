@@ -98,7 +98,7 @@ static enum status leave_operation(struct input *input, struct operation *operat
     }
     if (status == STATUS_OK && !is_given) {
         return input_refuse(input, PROBLEM_INVALID_FIELD, "epoch",
-                            "epoch is missing: it came with the registration");
+                            "epoch is missing: send the epoch that the registration returned");
     }
     return status;
 }

@@ -93,7 +93,7 @@ static void refuse_fenced(struct request *request, uint64_t epoch)
     struct response response = {0};
 
     problem_begin(&response, PROBLEM_FENCED,
-                  "another process has registered under this name; this one should end");
+                  "another process has registered under this name; this process should exit");
     problem_number(&response, "epoch", epoch);
     problem_end(&response);
     request_respond(request, &response);

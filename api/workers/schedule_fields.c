@@ -18,7 +18,7 @@ static enum status take_text(const struct place *place, const char *name, struct
         return STATUS_OK;
     }
     if (!json_is_string(value) || json_string_length(value) > LIMIT_SCHEDULE_TIMING_BYTES) {
-        return place_refuse(place, name, "it must be a string of at most 256 bytes");
+        return place_refuse(place, name, "the value must be a string of at most 256 bytes");
     }
     *text = slice_trim(place_string(value));
     return STATUS_OK;
@@ -94,7 +94,7 @@ static enum status take_zone(const struct place *place, struct schedule_operatio
     }
     if (schedule->time_zone.size > 0 && !slice_equals(schedule->time_zone, zone)) {
         return place_refuse(place, "time_zone",
-                            "cron begins with another time zone; give only one of the two");
+                            "cron begins with a different time zone; specify only one of the two");
     }
     schedule->time_zone = zone;
     return STATUS_OK;

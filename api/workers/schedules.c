@@ -12,8 +12,7 @@
 
 static enum status take_id(struct input *input, struct slice *id)
 {
-    static const struct id_kind schedule = {"schedule", "the id of a schedule",
-                                            LIMIT_SCHEDULE_ID_BYTES};
+    static const struct id_kind schedule = {"schedule", "a schedule id", LIMIT_SCHEDULE_ID_BYTES};
 
     return param_id(input, 0, &schedule, id);
 }
@@ -51,7 +50,7 @@ static enum status put_operation(struct input *input, struct operation *operatio
         (operation->schedule.cron.size == 0 || operation->schedule.task.size == 0)) {
         return input_refuse_body(input, PROBLEM_INVALID_FIELD,
                                  operation->schedule.cron.size == 0 ? "/cron" : "/task",
-                                 "a schedule needs cron, which says when, and task");
+                                 "a schedule requires both cron and task");
     }
     return status;
 }

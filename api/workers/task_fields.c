@@ -44,10 +44,9 @@ static enum status take_run_at(const struct place *place, uint64_t *run_at_ms)
         return STATUS_OK;
     }
     if (!json_is_string(value) || !timestamp_parse_signed(json_string_value(value), &ms)) {
-        return place_refuse(
-            place, "run_at",
-            "run_at must be a time with its offset from UTC, like " TIMESTAMP_EXAMPLE
-            "; to a local time, add its offset, like +01:00");
+        return place_refuse(place, "run_at",
+                            "run_at must be a time with a UTC offset, like " TIMESTAMP_EXAMPLE
+                            "; for a local time, append its offset, like +01:00");
     }
     *run_at_ms = ms < 0 ? 0 : (uint64_t)ms;
     return *run_at_ms <= LIMIT_TIME_MS
@@ -172,7 +171,8 @@ enum status task_fields_one(const struct place *place, const char *const *names,
         status = take_names(place, task);
     }
     if (status == STATUS_OK && task->agent_id.size == 0) {
-        return place_refuse(place, "agent_id", "a task needs an agent_id: who is to do it");
+        return place_refuse(place, "agent_id",
+                            "a task requires an agent_id: the agent that should run it");
     }
     if (status == STATUS_OK) {
         status = place_json(place, "payload", LIMIT_TASK_BYTES, &task->payload);
@@ -330,7 +330,8 @@ enum status task_fields_step(struct input *input, const json_t *object, enum ope
         return place_bool(&place, "now", &task->is_now);
     }
     if (place_get(&place, "epoch") == NULL) {
-        return place_refuse(&place, "epoch", "epoch is missing: it came with the task");
+        return place_refuse(&place, "epoch",
+                            "epoch is missing: send the epoch that came with the task");
     }
     status = place_number(&place, "epoch", 0, INT64_MAX, &task->epoch);
     if (status == STATUS_OK && kind == OPERATION_TASK_PROGRESS) {

@@ -119,7 +119,7 @@ static enum status take_one_done(const struct place *place, struct task_operatio
     }
     if (status == STATUS_OK && (done->id.size == 0 || place_get(place, "epoch") == NULL)) {
         return place_refuse(place, done->id.size == 0 ? "id" : "epoch",
-                            "a completed task needs its id, and the epoch that came with it");
+                            "a completed task requires its id and the epoch that came with it");
     }
     if (status == STATUS_OK) {
         status = place_number(place, "epoch", 0, INT64_MAX, &done->epoch);
@@ -163,7 +163,8 @@ enum status worker_fields_poll(struct input *input, const json_t *object,
     enum status status = fields_allow(input, object, "", names);
 
     if (status == STATUS_OK && place_get(&place, "epoch") == NULL) {
-        return place_refuse(&place, "epoch", "epoch is missing: it came with the registration");
+        return place_refuse(&place, "epoch",
+                            "epoch is missing: send the epoch that the registration returned");
     }
     if (status == STATUS_OK) {
         status = place_number(&place, "epoch", 0, INT64_MAX, &poll->epoch);
@@ -193,7 +194,7 @@ static enum status take_holder(const struct place *place, struct claim_operation
     claim->instance_id = end == NULL ? slice_of(NULL, 0) : slice_from(text, size + 1);
     if (!grammar_is_id(claim->agent_id) || !grammar_is_id(claim->instance_id)) {
         return place_refuse(place, "holder",
-                            "holder must be AGENT/INSTANCE: an instance that is registered");
+                            "holder must be a registered instance, in the form AGENT/INSTANCE");
     }
     return STATUS_OK;
 }
@@ -209,8 +210,9 @@ enum status worker_fields_claim(struct input *input, const json_t *object,
         status = take_holder(&place, claim);
     }
     if (status == STATUS_OK && place_get(&place, "holder_epoch") == NULL) {
-        return place_refuse(&place, "holder_epoch",
-                            "give the epoch that the instance got when it was registered");
+        return place_refuse(
+            &place, "holder_epoch",
+            "holder_epoch is missing: send the epoch that the instance's registration returned");
     }
     if (status == STATUS_OK) {
         status = place_number(&place, "holder_epoch", 0, INT64_MAX, &claim->holder_epoch);
@@ -228,7 +230,9 @@ enum status worker_fields_unclaim(struct input *input, const json_t *object,
     enum status status = fields_allow(input, object, "", names);
 
     if (status == STATUS_OK && place_get(&place, "epoch") == NULL) {
-        return place_refuse(&place, "epoch", "give the epoch that claiming the session gave");
+        return place_refuse(
+            &place, "epoch",
+            "epoch is missing: send the epoch returned when the session was claimed");
     }
     return status == STATUS_OK ? place_number(&place, "epoch", 0, INT64_MAX, &claim->epoch)
                                : status;

@@ -135,7 +135,7 @@ static enum status split(struct export_object *object, struct slice text, struct
 bool export_object_open(struct export_object *object, struct export_parser *parser,
                         struct slice text, struct export_refusal *refusal)
 {
-    static const char first_line[] = "not JSON at line 1, ";
+    static const char first_line[] = "invalid JSON at line 1, ";
     struct error error;
 
     object->parser = parser;
@@ -151,7 +151,7 @@ bool export_object_open(struct export_object *object, struct export_parser *pars
     }
     /* The caller knows the number of the line. */
     return strncmp(error.text, first_line, sizeof first_line - 1) == 0
-               ? export_refuse(object, "", "not JSON at %s", error.text + sizeof first_line - 1)
+               ? export_refuse(object, "", "invalid JSON at %s", error.text + sizeof first_line - 1)
                : export_refuse(object, "", "%s", error.text);
 }
 

@@ -68,8 +68,8 @@ enum status document_parse(struct slice text, json_t **value, struct error *erro
                         JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_ANY, &problem);
     leave_plain_locale(locale);
     if (parsed == NULL) {
-        return error_set(error, STATUS_INVALID, "not JSON at line %d, column %d: %s", problem.line,
-                         problem.column, problem.text);
+        return error_set(error, STATUS_INVALID, "invalid JSON at line %d, column %d: %s",
+                         problem.line, problem.column, problem.text);
     }
     *value = parsed;
     return STATUS_OK;

@@ -9,7 +9,7 @@
 #include "base/text/utf8.h"
 #include "storage/json/document.h"
 
-#define TOO_DEEP "too many levels"
+#define TOO_DEEP "nested too deeply"
 
 static void refuse(struct jsontext *reader, size_t at, const char *refusal)
 {
@@ -74,7 +74,7 @@ static size_t skip_escape(struct jsontext *reader, size_t at)
     if (letter == 'u') {
         for (size_t i = 2; i < 6; i++) {
             if (!is_hex(byte_at(reader, at + i))) {
-                refuse(reader, at, "\\u needs four hexadecimal digits");
+                refuse(reader, at, "\\u must be followed by four hexadecimal digits");
                 return 0;
             }
         }
@@ -82,7 +82,7 @@ static size_t skip_escape(struct jsontext *reader, size_t at)
         return 6;
     }
     if (letter == 0 || strchr("\"\\/bfnrt", letter) == NULL) {
-        refuse(reader, at, "unknown escape in a string");
+        refuse(reader, at, "unknown escape sequence in a string");
         return 0;
     }
     reader->n_loose += letter == '/' ? 1 : 0;
@@ -105,7 +105,7 @@ static size_t skip_special(struct jsontext *reader, size_t at)
     }
     size = utf8_decode(slice_from(reader->text, at), &character);
     if (size == 0) {
-        refuse(reader, at, "not UTF-8: send the text in this encoding");
+        refuse(reader, at, "invalid UTF-8: the text must be encoded as UTF-8");
     }
     return size;
 }
@@ -157,14 +157,14 @@ static void skip_string(struct jsontext *reader)
         }
         at += size;
     }
-    refuse(reader, first, "the string has no end");
+    refuse(reader, first, "unterminated string");
 }
 
 /* At least one digit. */
 static size_t skip_digits(struct jsontext *reader, size_t at)
 {
     if (!is_digit(byte_at(reader, at))) {
-        refuse(reader, at, "a digit is missing");
+        refuse(reader, at, "expected a digit");
     }
     while (is_digit(byte_at(reader, at))) {
         at++;
@@ -179,7 +179,7 @@ static void skip_number(struct jsontext *reader)
 
     at = skip_digits(reader, at);
     if (at > first + 1 && reader->text.data[first] == '0') {
-        refuse(reader, first, "a number must not begin with 0");
+        refuse(reader, first, "a number must not have a leading zero");
     }
     if (byte_at(reader, at) == '.') {
         at = skip_digits(reader, at + 1);
@@ -199,7 +199,7 @@ static void skip_word(struct jsontext *reader, const char *word)
     if (slice_starts_with(slice_from(reader->text, reader->at), slice_of_string(word))) {
         reader->at += strlen(word);
     } else {
-        refuse(reader, reader->at, "unknown word: only true, false and null are values");
+        refuse(reader, reader->at, "unknown literal: expected true, false or null");
     }
 }
 
@@ -209,18 +209,18 @@ static const char *why_no_value(const struct jsontext *reader)
     uint8_t c = byte_at(reader, reader->at);
 
     if (reader->at == reader->text.size) {
-        return "the text ends where a value is missing";
+        return "unexpected end of input: expected a value";
     }
     if (c == 'N' || c == 'I') {
-        return "NaN and Infinity are not JSON: send null, or a string";
+        return "NaN and Infinity are not valid JSON: send null or a string";
     }
     if (c == '\'') {
-        return "strings need double quotes";
+        return "strings must be in double quotes";
     }
     if (reader->at == 0 && (c == 0 || c == 0xfe || c == 0xff)) {
-        return "it seems to be UTF-16: send the text as UTF-8";
+        return "the text appears to be UTF-16: send it as UTF-8";
     }
-    return "a value is missing";
+    return "expected a value";
 }
 
 /* --- Names --- */
@@ -297,7 +297,7 @@ static void check_names(struct jsontext *reader, size_t first)
     size_t n = (reader->names.size - first) / sizeof(uint64_t);
 
     if (n > 1 && has_name_twice(&reader->names, first, n)) {
-        refuse(reader, reader->at, "the object that ends here has a name twice");
+        refuse(reader, reader->at, "duplicate key in the object that ends here");
     }
     reader->names.size = first;
 }
@@ -325,7 +325,7 @@ static void take_name(struct jsontext *reader, struct slice *name)
     size_t first;
 
     if (jsontext_peek(reader) != '"') {
-        refuse(reader, reader->at, "a name in double quotes is missing");
+        refuse(reader, reader->at, "expected a key in double quotes");
         return;
     }
     first = reader->at;
@@ -338,7 +338,7 @@ static void take_name(struct jsontext *reader, struct slice *name)
     if (jsontext_peek(reader) == ':') {
         reader->at++;
     } else {
-        refuse(reader, reader->at, "a colon is missing");
+        refuse(reader, reader->at, "expected a colon");
     }
 }
 
@@ -360,7 +360,7 @@ bool jsontext_next(struct jsontext *reader, struct jsontext_inside *inside, stru
     if (inside->has_begun) {
         if (c != ',') {
             refuse(reader, reader->at,
-                   inside->end == '}' ? "a comma or } is missing" : "a comma or ] is missing");
+                   inside->end == '}' ? "expected a comma or }" : "expected a comma or ]");
             return false;
         }
         reader->at++;
@@ -502,7 +502,7 @@ static enum status explain(const struct jsontext *reader, struct error *error)
         line += is_line ? 1 : 0;
         column = is_line ? 1 : column + ((reader->text.data[i] & 0xc0) != 0x80 ? 1 : 0);
     }
-    return error_set(error, STATUS_INVALID, "not JSON at line %u, column %u: %s", line, column,
+    return error_set(error, STATUS_INVALID, "invalid JSON at line %u, column %u: %s", line, column,
                      reader->refusal);
 }
 
@@ -510,7 +510,7 @@ enum status jsontext_finish(struct jsontext *reader, struct error *error)
 {
     (void)jsontext_peek(reader); /* White space may follow. */
     if (reader->at < reader->text.size) {
-        refuse(reader, reader->at, "something follows behind the value");
+        refuse(reader, reader->at, "unexpected text after the value");
     }
     buffer_close(&reader->names);
     return reader->refusal == NULL ? STATUS_OK : explain(reader, error);

@@ -365,7 +365,7 @@ static void the_log_has_a_line_for_each_change_and_read_of_all_data(void **state
         expect(&f->answer, &client, 401, "GET", TOKEN, "Authorization: Bearer holdfast_0\r\n",
                NULL);
     }
-    expect_log_soon(&f->cluster.nodes[0], "refused more requests than are listed count=");
+    expect_log_soon(&f->cluster.nodes[0], "more refused requests were not logged count=");
     assert_in_range(count_lines(f, "refused a request .*status=401"), 1, 99);
     http_client_close(&client);
     f->passed = true;

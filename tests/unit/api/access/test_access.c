@@ -216,7 +216,7 @@ static void put_issuer(struct api_fixture *f, const struct jwt_issuer *issuer)
     fake_node_operate(f->node, &put);
 }
 
-/* It costs more than other requests to tell that a signature is wrong. */
+/* It costs more than other requests to tell that a signature is not valid. */
 static void who_tries_tokens_of_users_has_to_wait(void **state)
 {
     static const char claims[] = "{\"iss\":\"https://id.invalid\",\"aud\":\"shop\",\"exp\":9e9}";
@@ -236,7 +236,7 @@ static void who_tries_tokens_of_users_has_to_wait(void **state)
     assert_false(reply->is_done);
     api_finish(f, reply);
     assert_int_equal(reply->status, 401);
-    assert_non_null(strstr(reply_body(reply), "signature is wrong"));
+    assert_non_null(strstr(reply_body(reply), "signature is not valid"));
     api_free(reply);
     jwt_issuer_close(&other);
     jwt_issuer_close(&issuer);

@@ -103,10 +103,10 @@ static void each_refusal_names_its_cause(void **state)
         {"{\"aud\":\"web\"}", 401, "has no \\\"iss"},
         {"{" ISS "\"aud\":\"tv\"}", 401, "aud\\\" is not an audience"},
         {"{" ISS "\"client_id\":\"web\"}", 401, "aud\\\" is missing"},
-        {"{" ISS "\"aud\":\"web\"}", 403, "sub\\\" is missing"},
+        {"{" ISS "\"aud\":\"web\"}", 403, "sub\\\" claim is missing"},
         {"{" ISS "\"aud\":\"web\",\"cnf\":{}}", 401, "cnf"},
         {"{\"iss\":\"https://id.invalid\",\"aud\":\"web\",\"exp\":1}", 401, "expired"},
-        {"{" ISS "\"sub\":\"a\",\"sub\":\"b\"}", 401, "twice"},
+        {"{" ISS "\"sub\":\"a\",\"sub\":\"b\"}", 401, "duplicate key"},
     };
     struct api_fixture *f = *state;
 
@@ -114,7 +114,7 @@ static void each_refusal_names_its_cause(void **state)
         expect_cause(f, header_for(tokens[i].claims), tokens[i].status, tokens[i].cause);
     }
     expect_cause(f, "Authorization: Bearer 0123456789abcdef\r\n", 401, "opaque");
-    expect_cause(f, "Authorization: holdfast_0123456789abcdef\r\n", 401, "is ignored");
+    expect_cause(f, "Authorization: holdfast_0123456789abcdef\r\n", 401, "was ignored");
     expect_cause(f, "Authorization: Bearer holdfast_0123456789abcdef\r\n", 401, "expired");
     as_admin(f, "DELETE", USERS, NULL);
     expect_cause(f, header_for("{" ISS "\"aud\":\"web\"}"), 401, "has no issuer");
@@ -127,7 +127,7 @@ static void the_cause_is_also_named_if_other_rights_remain(void **state)
 
     as_admin(f, "PATCH", USERS, "{\"rights\":[\"own:default\",\"write:default/items/board/\"]}");
     as_admin(f, "PUT", "/v1/tokens/anonymous", "{\"rights\":[\"write:default/items/board/\"]}");
-    expect_cause(f, header_for("{" ISS "\"aud\":\"web\"}"), 403, "sub\\\" is missing");
+    expect_cause(f, header_for("{" ISS "\"aud\":\"web\"}"), 403, "sub\\\" claim is missing");
     expect_cause(f, header_for(foreign), 403, "no such issuer");
     (void)api_expect(f, "PUT", NS "/items/board/a", header_for(foreign), "1", 201, NULL);
     (void)api_expect(f, "GET", "/v1/whoami", header_for(foreign), NULL, 200, "no such issuer");

@@ -270,10 +270,12 @@ static void the_cluster_warns_of_closed_namespaces(void **state)
     assert_int_equal(totals_open(f->node->state->store, &f->node->totals, &error), STATUS_OK);
     assert_true(await_condition(has_sums, f->node->totals));
 
-    (void)api_expect(f, "GET", "/v1/cluster", "", NULL, 200, "\"namespace shop is closed until");
-    assert_non_null(strstr(reply_body(f->last), "closed for an import: 1\"]"));
+    (void)api_expect(f, "GET", "/v1/cluster", "", NULL, 200,
+                     "\"namespace shop is unavailable until");
+    assert_non_null(strstr(reply_body(f->last), "unavailable during an import: 1\"]"));
     import_all(f, SHOP, IMPORT_BODY("replace"), ITEM("a"));
-    (void)api_expect(f, "GET", "/v1/cluster", "", NULL, 200, "\"namespace shop0 is closed until");
+    (void)api_expect(f, "GET", "/v1/cluster", "", NULL, 200,
+                     "\"namespace shop0 is unavailable until");
     assert_null(strstr(reply_body(f->last), "namespace shop is"));
     totals_close(f->node->totals);
     f->node->totals = NULL;

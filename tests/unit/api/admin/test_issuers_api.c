@@ -179,7 +179,7 @@ static void what_belongs_to_another_entry_is_refused(void **state)
     (void)api_expect(f, "PUT", USERS, "", WHOLE, 201, NULL);
 
     (void)api_expect(f, "PUT", "/v1/issuers/other", "", WHOLE, 400,
-                     "another entry has this issuer with this audience");
+                     "another entry has the same issuer and audience");
     assert_non_null(strstr(reply_body(f->last), "\"field\":\"/audience\""));
 }
 
@@ -196,7 +196,7 @@ static void there_is_an_end_to_how_many_there_can_be(void **state)
         (void)api_expect(f, "PUT", path, "", body, i < LIMIT_ISSUERS ? 201 : 507, NULL);
     }
 
-    assert_non_null(strstr(reply_body(f->last), "the cluster has 256 issuers"));
+    assert_non_null(strstr(reply_body(f->last), "the maximum of 256 issuers"));
     assert_non_null(
         strstr(reply_body(f->last), "\"quota\":\"issuers\",\"limit\":256,\"used\":256"));
 }

@@ -101,7 +101,8 @@ static void a_secret_of_another_token_is_refused(void **state)
 
     (void)api_expect(f, "PUT", WEB, "", body, 201, NULL);
 
-    (void)api_expect(f, "PUT", "/v1/tokens/other", "", body, 400, "another token has this secret");
+    (void)api_expect(f, "PUT", "/v1/tokens/other", "", body, 400,
+                     "another token has the same secret");
     assert_non_null(strstr(reply_body(f->last), "\"field\":\"/sha256\""));
 }
 

@@ -241,7 +241,7 @@ static void a_target_that_is_not_encoded_is_told_how(void **state)
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         assert_int_equal(feed_string(&http, texts[i], 1, &message), HTTP_BAD);
         assert_int_equal(http.problem, PROBLEM_MALFORMED);
-        assert_non_null(strstr(http.detail, "percent-encoded"));
+        assert_non_null(strstr(http.detail, "percent-encode"));
     }
     buffer_close(&message);
 }

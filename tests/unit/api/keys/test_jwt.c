@@ -94,7 +94,7 @@ static void each_algorithm_is_verified(void **state)
         assert_int_equal(verify_at(&f, token, NOW_S), STATUS_OK);
         changed = strdup(token);
         changed[strlen(changed) - 10] = changed[strlen(changed) - 10] == 'A' ? 'B' : 'A';
-        expect_refused(&f, changed, STATUS_PERMISSION, "signature is wrong");
+        expect_refused(&f, changed, STATUS_PERMISSION, "signature is not valid");
         free(changed);
         close_fixture(&f);
     }
@@ -148,9 +148,9 @@ static void the_key_and_not_the_header_decides_how_it_is_signed(void **state)
     unsigned size;
 
     expect_refused(f, jwt_issuer_sign_with(&f->issuer, "{\"alg\":\"none\"}", CLAIMS),
-                   STATUS_PERMISSION, "\"alg\" does not fit");
+                   STATUS_PERMISSION, "\"alg\" is not a supported");
     expect_refused(f, jwt_issuer_sign_with(&f->issuer, "{\"alg\":\"RS256\"}", CLAIMS),
-                   STATUS_PERMISSION, "\"alg\" does not fit");
+                   STATUS_PERMISSION, "\"alg\" does not match");
     expect_refused(f, jwt_issuer_sign_with(&f->issuer, "{\"kid\":\"k1\"}", CLAIMS),
                    STATUS_PERMISSION, "no \"alg\"");
 
@@ -159,7 +159,7 @@ static void the_key_and_not_the_header_decides_how_it_is_signed(void **state)
     buffer_append_byte(&token, '.');
     base64_encode(BASE64_URL, slice_of_string(CLAIMS), &token);
     buffer_append(&token, ".", 2);
-    expect_refused(f, (const char *)token.data, STATUS_PERMISSION, "\"alg\" does not fit");
+    expect_refused(f, (const char *)token.data, STATUS_PERMISSION, "\"alg\" is not a supported");
 
     /* What everybody knows is no secret to sign with. */
     buffer_clear(&token);
@@ -171,7 +171,7 @@ static void the_key_and_not_the_header_decides_how_it_is_signed(void **state)
     buffer_append_byte(&token, '.');
     base64_encode(BASE64_URL, slice_of(code, size), &token);
     buffer_append_byte(&token, 0);
-    expect_refused(f, (const char *)token.data, STATUS_PERMISSION, "\"alg\" does not fit");
+    expect_refused(f, (const char *)token.data, STATUS_PERMISSION, "\"alg\" is not a supported");
     buffer_close(&token);
     free(public_key);
 }
@@ -183,7 +183,7 @@ static void the_key_that_it_names_must_be_there(void **state)
 
     expect_refused(f,
                    jwt_issuer_sign_with(&f->issuer, "{\"alg\":\"ES256\",\"kid\":\"k2\"}", CLAIMS),
-                   STATUS_PERMISSION, "\"kid\" is that of no key");
+                   STATUS_PERMISSION, "\"kid\" does not match any");
     expect_refused(f, jwt_issuer_sign_with(&f->issuer, "{\"alg\":\"ES256\",\"kid\":1}", CLAIMS),
                    STATUS_PERMISSION, "\"kid\" is not a string");
     assert_int_equal(
@@ -191,7 +191,7 @@ static void the_key_that_it_names_must_be_there(void **state)
         STATUS_OK);
 
     jwt_issuer_open(&other, "ES256", "k1");
-    expect_refused(f, jwt_issuer_sign(&other, CLAIMS), STATUS_PERMISSION, "signature is wrong");
+    expect_refused(f, jwt_issuer_sign(&other, CLAIMS), STATUS_PERMISSION, "signature is not valid");
     jwt_issuer_close(&other);
 }
 
@@ -211,7 +211,7 @@ static void a_signature_of_es256_is_not_in_der(void **state)
     buffer_append(&der, token, (size_t)(dot + 1 - token));
     base64_encode(BASE64_URL, slice_of(signature, size), &der);
     buffer_append_byte(&der, 0);
-    expect_refused(f, (const char *)der.data, STATUS_PERMISSION, "signature is wrong");
+    expect_refused(f, (const char *)der.data, STATUS_PERMISSION, "signature is not valid");
     buffer_close(&der);
     EVP_MD_CTX_free(context);
     free(token);
@@ -237,9 +237,9 @@ static void its_times_are_numbers(void **state)
         const char *claims;
         const char *why;
     } wrong[] = {
-        {"{\"iss\":\"a\"}", "no \"exp\""},
-        {"{\"exp\":null}", "no \"exp\""},
-        {"{\"exp\":\"1800000600\"}", "no \"exp\""},
+        {"{\"iss\":\"a\"}", "\"exp\" is missing or not a number"},
+        {"{\"exp\":null}", "\"exp\" is missing or not a number"},
+        {"{\"exp\":\"1800000600\"}", "\"exp\" is missing or not a number"},
         {"{\"exp\":-1}", "expired"},
         {"{\"exp\":0}", "expired"},
         {"{\"exp\":1800000600,\"nbf\":\"1\"}", "\"nbf\" is not a number"},
@@ -273,13 +273,13 @@ static void what_could_be_read_in_two_ways_is_refused(void **state)
 
     expect_refused(f,
                    jwt_issuer_sign(&f->issuer, "{\"exp\":1800000600,\"sub\":\"a\",\"sub\":\"b\"}"),
-                   STATUS_INVALID, "twice");
+                   STATUS_INVALID, "duplicate key");
     expect_refused(
         f, jwt_issuer_sign(&f->issuer, "{\"exp\":1800000600,\"sub\":\"a\",\"s\\u0075b\":\"b\"}"),
-        STATUS_INVALID, "twice");
+        STATUS_INVALID, "duplicate key");
     expect_refused(f,
                    jwt_issuer_sign_with(&f->issuer, "{\"alg\":\"ES256\",\"alg\":\"none\"}", CLAIMS),
-                   STATUS_INVALID, "twice");
+                   STATUS_INVALID, "duplicate key");
     expect_refused(f, jwt_issuer_sign(&f->issuer, "[1]"), STATUS_INVALID, "not a JSON object");
     expect_refused(f, jwt_issuer_sign(&f->issuer, "{\"exp\":1800000600}x"), STATUS_INVALID, "JSON");
 }
@@ -335,7 +335,7 @@ static void an_rsa_key_that_names_an_algorithm_is_only_for_that_one(void **state
     assert_int_equal(jwt_keys_parse(slice_of_string(key), &f.keys, NULL), STATUS_OK);
     assert_int_equal(verify_at(&f, jwt_issuer_sign(&f.issuer, CLAIMS), NOW_S), STATUS_OK);
     f.issuer.algorithm = "RS256";
-    expect_refused(&f, jwt_issuer_sign(&f.issuer, CLAIMS), STATUS_PERMISSION, "does not fit");
+    expect_refused(&f, jwt_issuer_sign(&f.issuer, CLAIMS), STATUS_PERMISSION, "does not match");
     close_fixture(&f);
 }
 

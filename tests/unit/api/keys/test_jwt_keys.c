@@ -153,20 +153,21 @@ static void keys_are_read_as_issuers_serve_them(void **state)
 static void secret_keys_are_refused_with_all_that_is_beside_them(void **state)
 {
     (void)state;
-    expect_refused("{\"keys\":[{" P256 "},{" ED25519 ",\"d\":\"AA\"}]}", "key 2 is secret");
-    expect_refused("{\"keys\":[{" P256 "},{\"kty\":\"oct\",\"k\":\"AA\"}]}", "key 2 is secret");
+    expect_refused("{\"keys\":[{" P256 "},{" ED25519 ",\"d\":\"AA\"}]}", "key 2 is a secret key");
+    expect_refused("{\"keys\":[{" P256 "},{\"kty\":\"oct\",\"k\":\"AA\"}]}",
+                   "key 2 is a secret key");
 }
 
 static void what_is_no_set_says_why(void **state)
 {
     (void)state;
     expect_refused("", "JSON");
-    expect_refused("[]", "no JWK set");
-    expect_refused("{}", "no JWK set");
-    expect_refused("{\"keys\":{}}", "no JWK set");
-    expect_refused("{\"keys\":[]}", "no key in");
-    expect_refused("{\"keys\":[],\"keys\":[]}", "twice");
-    expect_refused("{\"keys\":[{\"kty\":\"DSA\"}]}", "of key 1, its \"kty\"");
+    expect_refused("[]", "not a JWK set");
+    expect_refused("{}", "not a JWK set");
+    expect_refused("{\"keys\":{}}", "not a JWK set");
+    expect_refused("{\"keys\":[]}", "\"keys\" is empty");
+    expect_refused("{\"keys\":[],\"keys\":[]}", "duplicate key");
+    expect_refused("{\"keys\":[{\"kty\":\"DSA\"}]}", "key 1: its \"kty\"");
 }
 
 static void keys_that_are_weak_or_damaged_are_refused(void **state)
@@ -189,7 +190,7 @@ static void keys_that_are_weak_or_damaged_are_refused(void **state)
     expect_refused(
         "{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU\","
         "\"y\":\"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU\"}",
-        "not those of a key");
+        "do not form a valid key");
 }
 
 /* --- Files --- */

@@ -197,7 +197,7 @@ static void a_token_is_forgotten_when_its_issuer_changes(void **state)
     expect_refused(f, token, "\"aud\"");
     jwt_issuer_open(&other, "ES256", "k1");
     put(f, "users", "shop", "sub", "own:shop", other.keys);
-    expect_refused(f, token, "signature is wrong");
+    expect_refused(f, token, "signature is not valid");
     delete_issuer(f, "users");
     put(f, "users", "shop", "sub", "own:shop", f->issuer.keys);
     expect_user(f, token, "users", "ann", "own:shop");
@@ -258,7 +258,7 @@ static void bad_tokens_do_not_push_good_ones_out(void **state)
         (void)snprintf(claims, sizeof claims,
                        "{\"iss\":\"" ISS "\",\"aud\":\"shop\",\"sub\":\"%u\",\"exp\":%llu}", i,
                        EXP_S);
-        expect_refused(f, jwt_issuer_sign(&other, claims), "signature is wrong");
+        expect_refused(f, jwt_issuer_sign(&other, claims), "signature is not valid");
     }
     f->n_verified = 0;
     expect_user(f, token, "users", "ann", "own:shop");
@@ -314,8 +314,8 @@ static void a_token_that_names_nobody_is_good(void **state)
     expect_user(f, jwt_issuer_sign(&f->issuer, claims), "users", "", "read:shop");
     memset(long_name, 'a', sizeof long_name);
     long_name[129] = '\0';
-    expect_refused(f, sign(f, "\"shop\"", long_name), "\"sub\" is no user id");
-    expect_refused(f, sign(f, "\"shop\"", "a\\u0000b"), "\"sub\" is no user id");
+    expect_refused(f, sign(f, "\"shop\"", long_name), "\"sub\" is not a valid user id");
+    expect_refused(f, sign(f, "\"shop\"", "a\\u0000b"), "\"sub\" is not a valid user id");
 }
 
 static void keys_that_this_program_cannot_read_let_nobody_in(void **state)
@@ -323,7 +323,7 @@ static void keys_that_this_program_cannot_read_let_nobody_in(void **state)
     struct fixture *f = *state;
 
     put(f, "users", "shop", "sub", "own:shop", "{\"keys\":[]}");
-    expect_refused(f, sign(f, "\"shop\"", "ann"), "none of its issuer's keys");
+    expect_refused(f, sign(f, "\"shop\"", "ann"), "cannot use any of its issuer's keys");
 }
 
 int main(void)

@@ -120,7 +120,7 @@ static void an_upgrade_is_advised_only_if_a_member_needs_one(void **state)
     status->members[1] = (struct node_member){.name = "n2"};
     expect_put(f, "\"cron\":\"@daily\"", 503, "has not enabled this request yet");
     status->members[1].feature_level = FEATURE_LEVEL_FIRST;
-    expect_put(f, "\"cron\":\"@daily\"", 503, "upgrade the others, such as n2");
+    expect_put(f, "\"cron\":\"@daily\"", 503, "upgrade the remaining members, such as n2");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)

@@ -82,7 +82,7 @@ static void any_byte_is_seen_at_any_place_of_a_string(void **state)
             assert_int_equal(is_json(slice_of(text, sizeof text)), is_ordinary);
         }
     }
-    assert_refused("\"sixteen letters, and no end", "the string has no end");
+    assert_refused("\"sixteen letters, and no end", "unterminated string");
 }
 
 /* JavaScript cuts strings between the two halves of an emoji, and writes the half as an escape. */
@@ -119,25 +119,25 @@ static void a_byte_order_mark_is_taken_off(void **state)
 static void a_refusal_names_the_place_and_the_reason(void **state)
 {
     (void)state;
-    assert_refused("", "line 1, column 1: the text ends where a value is missing");
-    assert_refused("{\n\"\xc3\xbc\": nul}", "line 2, column 6: unknown word");
-    assert_refused("[NaN]", "NaN and Infinity are not JSON");
-    assert_refused("{'a':1}", "a name in double quotes is missing");
+    assert_refused("", "line 1, column 1: unexpected end of input: expected a value");
+    assert_refused("{\n\"\xc3\xbc\": nul}", "line 2, column 6: unknown literal");
+    assert_refused("[NaN]", "NaN and Infinity are not valid JSON");
+    assert_refused("{'a':1}", "expected a key in double quotes");
     assert_refused("'a'", "double quotes");
     assert_refused("\xff\xfe{", "UTF-16");
-    assert_refused("\"\xfc\"", "column 2: not UTF-8");
-    assert_refused("\"\xed\xa0\x80\"", "not UTF-8");
+    assert_refused("\"\xfc\"", "column 2: invalid UTF-8");
+    assert_refused("\"\xed\xa0\x80\"", "invalid UTF-8");
     assert_refused("\"a\nb\"", "control character");
-    assert_refused("[1] x", "column 5: something follows");
-    assert_refused("{\"a\" 1}", "a colon is missing");
-    assert_refused("[1 2]", "a comma or ] is missing");
-    assert_refused("{\"a\":1,}", "a name in double quotes is missing");
-    assert_refused("[1,]", "a value is missing");
-    assert_refused("01", "must not begin with 0");
-    assert_refused("1.", "a digit is missing");
+    assert_refused("[1] x", "column 5: unexpected text after the value");
+    assert_refused("{\"a\" 1}", "expected a colon");
+    assert_refused("[1 2]", "expected a comma or ]");
+    assert_refused("{\"a\":1,}", "expected a key in double quotes");
+    assert_refused("[1,]", "expected a value");
+    assert_refused("01", "must not have a leading zero");
+    assert_refused("1.", "expected a digit");
     assert_refused("\"\\x\"", "unknown escape");
     assert_refused("\"\\u12g4\"", "four hexadecimal digits");
-    assert_refused("\"abc", "the string has no end");
+    assert_refused("\"abc", "unterminated string");
 }
 
 static void what_is_refused_has_no_compact_form(void **state)
@@ -158,8 +158,8 @@ static void no_object_has_a_name_twice(void **state)
 
     (void)state;
     assert_refused("{\"a\":1,\"b\":{\"a\":1},\"a\":2}",
-                   "column 25: the object that ends here has a name");
-    assert_refused("[{\"ab\":1,\"a\\u0062\":2}]", "has a name twice");
+                   "column 25: duplicate key in the object that ends here");
+    assert_refused("[{\"ab\":1,\"a\\u0062\":2}]", "duplicate key");
     assert_true(is_json(slice_of_string("[{\"a\":{\"a\":1}},{\"a\":1}]")));
     for (unsigned i = 0; i < 1000; i++) {
         buffer_append_format(&many, "%s\"%u\":1", i == 0 ? "{" : ",", i);

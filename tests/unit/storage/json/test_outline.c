@@ -97,13 +97,13 @@ static void what_no_type_holds_is_left_to_the_reader(void **state)
 static void what_is_not_json_is_refused(void **state)
 {
     (void)state;
-    assert_refused("{\"rows\":[{\"n\":1,\"\\u006e\":2}]}", "has a name twice");
-    assert_refused("{\"n\":{\"a\":1,\"a\":2}}", "has a name twice");
-    assert_refused("{\"rows\":[{\"data\":{\"x\":}}]}", "line 1, column 23: a value is missing");
-    assert_refused("{\"n\":[1,{\"x\":}]}", "line 1, column 14: a value is missing");
-    assert_refused("{\"rows\":[1,]}", "a value is missing");
-    assert_refused("{} {}", "something follows");
-    assert_refused("", "the text ends where a value is missing");
+    assert_refused("{\"rows\":[{\"n\":1,\"\\u006e\":2}]}", "duplicate key");
+    assert_refused("{\"n\":{\"a\":1,\"a\":2}}", "duplicate key");
+    assert_refused("{\"rows\":[{\"data\":{\"x\":}}]}", "line 1, column 23: expected a value");
+    assert_refused("{\"n\":[1,{\"x\":}]}", "line 1, column 14: expected a value");
+    assert_refused("{\"rows\":[1,]}", "expected a value");
+    assert_refused("{} {}", "unexpected text after the value");
+    assert_refused("", "unexpected end of input: expected a value");
 }
 
 static void assert_built(const char *text, const char *expected)
@@ -125,7 +125,7 @@ static void one_member_more_than_allowed_is_built(void **state)
     assert_built("{\"rows\":[{\"data\":[1],\"n\":1},2,3,4,5]}",
                  "{\"rows\":[{\"data\":[1],\"n\":1},2,3]}");
     assert_built("{\"map\":{\"a\":1,\"b\":2,\"c\":3}}", "{\"map\":{\"a\":1,\"b\":2}}");
-    assert_refused("{\"rows\":[1,2,3,4,{\"a\":1,\"a\":2}]}", "has a name twice");
+    assert_refused("{\"rows\":[1,2,3,4,{\"a\":1,\"a\":2}]}", "duplicate key");
 }
 
 static void nothing_is_built_inside_of_what_is_unknown_or_mistyped(void **state)

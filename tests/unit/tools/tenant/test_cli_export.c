@@ -86,7 +86,7 @@ static void a_damaged_export_replaces_nothing(void **state)
         {HEADER "{\"kind\":\"other\"}\n" END_OF(2) "\n", "the checksum does not match"},
         {HEADER ITEM END_OF(3) "\n", "the checksum does not match"},
         {WHOLE ITEM, "a line follows the end line"},
-        {"<html>\n", "not JSON"},
+        {"<html>\n", "invalid JSON"},
     };
     const size_t n = sizeof cases / sizeof *cases;
     struct stub_step script[2 * sizeof cases / sizeof *cases + 1];
