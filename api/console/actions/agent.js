@@ -78,12 +78,12 @@ export function taskButtons(ns, task) {
 		confirmAction({
 			title: `Cancel the task ${id}`,
 			ns,
-			text: [status === 'running' ? 'Its worker is told to stop, and has 30 s to end it.' : 'It ends at once.', ' You can retry it later.'],
+			text: [status === 'running' ? 'Its worker is asked to stop it within 30 s.' : 'It is cancelled immediately.', ' You can retry it later.'],
 			verb: 'Cancel task',
 			command: () => command(ns, 'task cancel', [id]),
 			async run() {
 				const after = await write('POST', pathIn(ns, 'tasks', id, 'cancel'))
-				return after.status === 'running' ? `The worker of ${id} is told to stop.` : `${id} has the status ${after.status}.`
+				return after.status === 'running' ? `The worker of ${id} was asked to stop.` : `${id} has the status ${after.status}.`
 			}
 		})
 	return h(

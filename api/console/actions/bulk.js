@@ -5,7 +5,7 @@ import { hasLevel3 } from './agent.js'
 
 const KINDS = {
 	retry: { verb: 'Retry', past: 'Retried', member: 'retried', text: 'They start over with all their attempts.' },
-	cancel: { verb: 'Cancel', past: 'Cancelled', member: 'cancelled', text: 'They end at once. Running tasks continue.' },
+	cancel: { verb: 'Cancel', past: 'Cancelled', member: 'cancelled', text: 'They are cancelled immediately. Running tasks continue.' },
 	purge: {
 		verb: 'Delete',
 		past: 'Deleted',

@@ -11,7 +11,7 @@ export function quotasOf({ quotas, stats }) {
 		{ name: 'max_bytes', label: 'Size', limit: quotas.max_bytes, used: stats?.bytes, format: bytes },
 		{ name: 'max_tasks', label: 'Unfinished tasks', limit: quotas.max_tasks, used: unfinished, format: number },
 		{ name: 'writes_per_s', label: 'Writes per second', limit: quotas.writes_per_s, used: undefined, format: number },
-		{ name: 'max_answer_bytes', label: 'Stored answers', limit: quotas.max_answer_bytes, used: stats?.answer_bytes, format: bytes }
+		{ name: 'max_answer_bytes', label: 'Stored responses', limit: quotas.max_answer_bytes, used: stats?.answer_bytes, format: bytes }
 	].map(it => ({ ...it, fraction: it.limit == null || it.used === undefined ? null : it.limit ? it.used / it.limit : 1 }))
 }
 
@@ -35,7 +35,7 @@ function confirmQuotas(namespace, level) {
 	confirmAction({
 		title: `Change the quotas of ${ns}`,
 		ns,
-		text: 'At a quota, writes that add data are refused. Write sizes as 512K, 64M or 10G.',
+		text: 'Once a quota is reached, writes that add data are rejected. Enter sizes like 512K, 64M or 10G.',
 		fields: quotas.map(({ name, label, used, format }) =>
 			field([label, used !== undefined && muted(` · ${format(used)} in use`)], {
 				name,

@@ -8,7 +8,7 @@ export const deleteSessionButton = (ns, { id, revision, event_count }) =>
 		confirmAction({
 			title: `Delete the session ${id}`,
 			ns,
-			text: `Its state and its ${count(event_count, 'event')} are deleted. Its id is then refused for a day.`,
+			text: `Its state and its ${count(event_count, 'event')} are deleted. Its id cannot be reused for a day.`,
 			typed: id,
 			verb: 'Delete session',
 			command: () => command(ns, 'session delete', [id], { 'if-match': revision }),
@@ -25,7 +25,7 @@ export const deleteItemButton = (ns, { key, revision }) =>
 		confirmAction({
 			title: `Delete the item ${key}`,
 			ns,
-			text: 'This cannot be undone. If the item has changed in the meantime, it stays.',
+			text: 'This cannot be undone. If the item has changed in the meantime, it is not deleted.',
 			typed: key,
 			verb: 'Delete item',
 			command: () => command(ns, 'delete', [key], { 'if-match': revision }),

@@ -11,7 +11,7 @@ const WRITE_DEADLINE_MS = 15_000
 export class Failure extends Error {
 	/** @param {number} status @param {Problem} problem */
 	constructor(status, problem) {
-		super(sentence(problem.detail ?? problem.title ?? `The answer had the status ${status}`))
+		super(sentence(problem.detail ?? problem.title ?? `The response had status ${status}`))
 		this.status = status
 		this.problem = problem
 		this.type = problem.type?.split('/').pop()
@@ -26,7 +26,7 @@ export function asFailure(error) {
 }
 
 /** @template T @param {Promise<T>} step */
-export const connected = step => step.catch(() => Promise.reject(new Failure(0, { detail: 'The node does not answer' })))
+export const connected = step => step.catch(() => Promise.reject(new Failure(0, { detail: 'The node is not responding' })))
 
 /** @param {number} ms */
 export const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
@@ -60,7 +60,7 @@ export async function bodyOf(response) {
 	try {
 		return text ? parseAnswer(text) : null
 	} catch {
-		throw new Failure(response.status, { detail: 'The answer is not JSON. Check the proxy in front of the node' })
+		throw new Failure(response.status, { detail: 'The response is not JSON. Check the proxy in front of the node' })
 	}
 }
 

@@ -64,7 +64,7 @@ export function list(title, reading, layout) {
 	const { items = [], next_cursor: next } = reading.data ?? {}
 	const { rows, news } = steady(reading.key, items, layout.id, reading.changes, true)
 	const first = cursor && h('a.button', { href: linkWith({ cursor: null }) }, 'First page')
-	const onward = next && h('a.button', { href: linkWith({ cursor: next }) }, rows.length ? 'Next page' : 'Search on')
+	const onward = next && h('a.button', { href: linkWith({ cursor: next }) }, rows.length ? 'Next page' : 'Keep searching')
 	const nothing = next ? empty('No match so far', 'A node examines a limited number of rows for each page.') : layout.none
 	return card(
 		title,

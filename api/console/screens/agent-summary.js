@@ -43,7 +43,7 @@ function waitingCard({ ns, params }, agent, reading) {
 	]
 	return card(
 		title, news,
-		loaded(reading, ({ waiting }) => [rows.length > 0 ? groups() : h('p.loading', 'No task waits.'), !waiting.complete && incomplete()])
+		loaded(reading, ({ waiting }) => [rows.length > 0 ? groups() : h('p.loading', 'No tasks are waiting.'), !waiting.complete && incomplete()])
 	)
 }
 

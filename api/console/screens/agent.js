@@ -87,7 +87,7 @@ export function agentScreen(route) {
 	const main = [
 		heading(id, agent && settingsOf(agent), tools),
 		loaded(reading, agent => [
-			switcher('tabs', 'Parts of the agent', [
+			switcher('tabs', 'Agent sections', [
 				choice('Summary', ''),
 				...statuses.map(it => choice([STATUSES[it][1], ' ', muted(number(agent[it]))], it)),
 				choice('Schedules', 'schedules')

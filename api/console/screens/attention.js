@@ -9,14 +9,14 @@ import { consoleLink, isSilent } from './members.js'
 const MAX_OF_A_KIND = 5
 const NEW_FAILURE_MS = 20 * 60_000
 /** @type {Values} */
-const QUOTA_NOUNS = { max_bytes: '', max_tasks: ' unfinished tasks', max_answer_bytes: ' for stored answers' }
+const QUOTA_NOUNS = { max_bytes: '', max_tasks: ' unfinished tasks', max_answer_bytes: ' for stored responses' }
 
 /** @param {Cluster} cluster @returns {Concern[]} */
 function ofCluster(cluster) {
 	const { name, members, warnings } = cluster
 	const silent = health.state === 'stale' ? members.filter(it => isSilent(it, cluster)) : []
-	const others = warnings.filter(text => !silent.some(it => text.startsWith(`${it.name} has not been heard`)))
-	const advice = ` is not heard. Start it. If it runs, ${name} is cut off, and the cluster may be working.`
+	const others = warnings.filter(text => !silent.some(it => text.startsWith(`${it.name} is unreachable`)))
+	const advice = ` is unreachable. Start it. If it is running, ${name} is cut off, and the cluster may be working.`
 	return [
 		...silent.map(it => ({ id: it.name, tone: 'bad', text: [h('b', it.name), advice], remedy: consoleLink(it) })),
 		...others.map(text => ({ id: text.replace(/\b\d+/g, ''), tone: 'warn', text: sentence(text) }))
@@ -28,7 +28,7 @@ function ofWaiting({ namespace: ns, id, instances, queued, oldest_wait_ms, pause
 	if (instances > 0 || isAhead(paused_until)) return []
 	const text = [
 		h('b', `${ns} / ${id}`),
-		` has no worker. ${count(queued, 'task waits', 'tasks wait')}, the oldest for ${roughly(oldest_wait_ms ?? 0)}.`
+		` has no worker. ${count(queued, 'task is waiting', 'tasks are waiting')}, the oldest for ${roughly(oldest_wait_ms ?? 0)}.`
 	]
 	return [{ id: `wait ${ns} ${id}`, tone: 'bad', text, remedy: link('agents', { ns, id }, 'Open the agent') }]
 }
@@ -44,7 +44,7 @@ function ofFailing({ namespace: ns, id, failed, last_failed_at }) {
 const ofQuotas = (namespace, cluster) =>
 	quotasOf(namespace).flatMap(({ name, fraction, limit, format }) => {
 		if (fraction === null || fraction <= QUOTA_WARNING) return []
-		const use = ` uses ${percent(fraction)} of its ${format(limit ?? 0)}${QUOTA_NOUNS[name]}. At the quota, its writes are refused.`
+		const use = ` uses ${percent(fraction)} of its ${format(limit ?? 0)}${QUOTA_NOUNS[name]}. At the quota, its writes are rejected.`
 		const remedy = quotaButton(namespace, cluster, 'Change the quota', 'link')
 		return [{ id: `${name} ${namespace.name}`, tone: fraction < 1 ? 'warn' : 'bad', text: [h('b', namespace.name), use], remedy }]
 	})

@@ -39,9 +39,9 @@ function open(screen) {
 
 	openDialog('Choose a namespace', () =>
 		h(
-			'form', { oninput, onsubmit: submitTo(submit) }, field('Name, or its beginning', { name: 'name' }),
+			'form', { oninput, onsubmit: submitTo(submit) }, field('Name or prefix', { name: 'name' }),
 			loaded(offers(prefix), ({ items, next_cursor }) => [
-				items.length > 0 ? h('ul.offers', items.map(offer)) : h('p.muted', may('monitor') ? 'No match.' : 'Type the whole name.'),
+				items.length > 0 ? h('ul.offers', items.map(offer)) : h('p.muted', may('monitor') ? 'No match.' : 'Type the full name.'),
 				next_cursor && h('p.muted', 'There are more. Type to narrow the list.')
 			]),
 			h('div.tools', button('Close', closeDialog), h('button.primary', 'Open'))

@@ -28,6 +28,6 @@ export function findScreen({ ns, params: { q = '' } }) {
 					'ul.offers',
 					matches.map(([text, href]) => h('li', h('a', { href }, text)))
 				)
-			: empty(`${ns} has no session, task or item with this id`, 'The whole id is needed. Check the namespace, too.')
+			: empty(`${ns} has no session, task or item with this id`, 'Enter the full id. Check the namespace, too.')
 	return { main: [heading('Search', h('code', q)), card('Matches', null, loaded({ data: isComplete || undefined, failure }, found))] }
 }

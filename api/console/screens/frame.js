@@ -39,7 +39,7 @@ function sidebar(screens, current, ns) {
 		name !== 'find' &&
 		h('a', { href: linkTo(name, { ns: right === 'read' && ns }), 'aria-current': name === current.name && 'page' }, icon(name), title)
 	return h(
-		'nav.sidebar', { 'aria-label': 'Screens' }, button('Skip to the contents', focusHeading, 'skip'),
+		'nav.sidebar', { 'aria-label': 'Screens' }, button('Skip to content', focusHeading, 'skip'),
 		h('p.brand', icon('anchor'), 'Holdfast'),
 		h('div.entries', screens.filter(it => it.right !== 'read').map(entry)),
 		chooser(ns, current.right === 'read' && current.name !== 'find' ? current.name : 'agents'),
@@ -57,7 +57,7 @@ function connection(cluster) {
 	return h(
 		'button.connection', { type: 'button', onclick: togglePause },
 		isPaused ? dot('warn', 'Paused') : dot(tone, text), icon(isPaused ? 'play' : 'pause'),
-		h('span.unseen', isPaused ? 'Continue updates' : 'Pause updates')
+		h('span.unseen', isPaused ? 'Resume updates' : 'Pause updates')
 	)
 }
 
@@ -71,7 +71,7 @@ function outage(cluster, screen) {
 		const tools = h(
 			'div.tools', button('Reload', () => location.reload()), others
 		)
-		return callout('bad', `${node} does not answer`, h('p', `The contents are ${age} old. The other members may be working.`, hint), tools)
+		return callout('bad', `${node} is not responding`, h('p', `The contents are ${age} old. The other members may be working.`, hint), tools)
 	}
 	if (health.state === 'live' || screen.name === 'overview') return null
 	const title = health.causes.includes('no-leader') ? `${node} has no leader` : `${node} is not ready (${health.causes.join(', ')})`

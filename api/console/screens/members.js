@@ -15,7 +15,7 @@ export const consoleLink = ({ name, api_address }) =>
 
 /** @param {Member} member @param {Cluster} cluster */
 function stateOf(member, cluster) {
-	if (isSilent(member, cluster)) return dot('bad', 'Not heard')
+	if (isSilent(member, cluster)) return dot('bad', 'Unreachable')
 	if (member.needs_state) return dot('warn', 'Needs the state')
 	if (!member.healthy) return dot('warn', 'Not healthy')
 	return member.drained ? dot('warn', 'Drained') : dot('good', 'Healthy')

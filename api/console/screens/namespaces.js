@@ -33,7 +33,7 @@ export function namespacesScreen({ params: { sort, prefix, cursor } }) {
 				['Name', it => link('agents', { ns: it.name }, it.name)],
 				['Size', use('max_bytes'), 'number'],
 				['Unfinished tasks', use('max_tasks'), 'number'],
-				['Stored answers', use('max_answer_bytes'), 'number'],
+				['Stored responses', use('max_answer_bytes'), 'number'],
 				['Write limit', ({ quotas }) => (quotas.writes_per_s == null ? '–' : `${number(quotas.writes_per_s)}/s`), 'number'],
 				['Action', it => quotaButton(it, cluster, 'Quotas…'), 'action']
 			],

@@ -27,9 +27,9 @@ function verdict(cluster) {
 	const reserve = healthy > needed ? `${healthy - needed === 1 ? 'one' : healthy - needed} may fail` : 'none may fail'
 	const detail = `${healthy} of ${count(voters.length, 'voter is', 'voters are')} healthy, so ${reserve}. ${cluster.archive === 'none' ? 'There is no archive' : `The ${cluster.archive} archive is ${lag}`}.`
 
-	if (members.some(it => !it.healthy)) return ['warn', 'The cluster works, but not all members are healthy', detail]
+	if (members.some(it => !it.healthy)) return ['warn', 'The cluster is working, but not all members are healthy', detail]
 	return warnings.length > 0
-		? ['warn', `The cluster works, with ${count(warnings.length, 'warning')}`, detail]
+		? ['warn', `The cluster is working, with ${count(warnings.length, 'warning')}`, detail]
 		: ['good', 'The cluster is healthy', detail]
 }
 
@@ -42,7 +42,7 @@ function largestCard(reading) {
 	const columns = [
 		['Name', it => link('agents', { ns: it.name }, it.name)],
 		['Size', it => bytes(it.stats?.bytes ?? 0), 'number'],
-		['Of its quota', it => meter(quotasOf(it)[0].fraction) ?? muted('no quota'), 'number']
+		['Quota used', it => meter(quotasOf(it)[0].fraction) ?? muted('no quota'), 'number']
 	]
 	const all = link('namespaces', { sort: 'bytes' }, `All ${reading.data?.total ? number(reading.data.total) : ''}`)
 	return card(

@@ -34,7 +34,7 @@ function leaderChanges({ steps }) {
 
 /** @param {Rates} rates @param {Series[]} series @param {(value: number) => string} format */
 function figure(rates, series, format = number) {
-	if (rates.steps.length === 0) return h('p.loading', 'The first values come within 20 s.')
+	if (rates.steps.length === 0) return h('p.loading', 'The first values appear within 20 s.')
 	const present = (/** @type {Series} */ { tone, name, values }) => {
 		const last = values.at(-1)
 		const [amount, unit] = last == null ? ['–'] : format(last).split('\u00a0')
@@ -84,7 +84,7 @@ export function rateCards(minutes) {
 		'div.charts',
 		card('Requests per second', null, loaded(reading, requests)),
 		card('Response time', may('admin') && link('requests', {}, 'Slow requests'), loaded(reading, responseTimes)),
-		card('Tasks ended per minute', null, loaded(reading, tasks)),
-		missing && h('p.muted', `The charts lack the requests of ${missing}.`)
+		card('Tasks finished per minute', null, loaded(reading, tasks)),
+		missing && h('p.muted', `The charts are missing the requests of ${missing}.`)
 	)
 }

@@ -91,8 +91,8 @@ function events({ ns, params }, { id, first_seq }, readings) {
 /** @param {Route} route @param {Problem} problem */
 function deletion({ params }, { deleted_at, deleted_by }) {
 	const title = `This session was deleted${deleted_at ? ` at ${clock(deleted_at)} UTC` : ''}${deleted_by ? ` by ${deleted_by}` : ''}`
-	const more = may('admin') ? link('requests', { kind: 'audit', q: params.id }, 'See the request') : 'The right admin shows who deleted it.'
-	return callout('warn', title, 'Its id is refused for a day after the deletion. ', more)
+	const more = may('admin') ? link('requests', { kind: 'audit', q: params.id }, 'See the request') : 'With the admin right you can see who deleted it.'
+	return callout('warn', title, 'Its id cannot be reused for a day after the deletion. ', more)
 }
 
 /** @param {Route} route */
@@ -109,10 +109,10 @@ export function sessionScreen(route) {
 	const main = [
 		heading(
 			[id, ' ', sessionBadge(session)],
-			`${count(session.event_count, 'event')} · ${bytes(session.event_bytes)} · began ${ago(session.created_at)}`,
+			`${count(session.event_count, 'event')} · ${bytes(session.event_bytes)} · created ${ago(session.created_at)}`,
 			h(
 				'form.jump', { onsubmit: submitTo(({ at }) => jump(at)) },
-				field('Go to event', { name: 'at', type: 'number', min: 1, placeholder: 'Go to no.' })
+				field('Go to event', { name: 'at', type: 'number', min: 1, placeholder: 'Go to #' })
 			),
 			switcher('segments', 'View', [
 				['Conversation', { view: null }, view !== 'json'],

@@ -12,13 +12,13 @@ export const STATUSES = {
 
 /** @type {Record<string, [tone: string, name: string, explanation: string]>} */
 const REASONS = {
-	blocked: ['violet', 'Blocked', 'Another task has to end first.'],
-	lane: ['info', 'Behind another task', 'An earlier task of the same session or lane runs or waits.'],
+	blocked: ['violet', 'Blocked', 'Another task must finish first.'],
+	lane: ['info', 'Behind another task', 'An earlier task of the same session or lane is running or waiting.'],
 	backoff: ['bad', 'Between attempts', 'The last attempt failed.'],
 	scheduled: ['grey', 'Not due yet', 'The start is set to a later time.'],
 	paused: ['warn', 'Paused', 'The agent is paused.'],
 	'no-worker': ['bad', 'No worker', 'No worker of this agent is alive. Start one.'],
-	'max-running': ['warn', 'At the limit', 'As many tasks run as the agent allows.'],
+	'max-running': ['warn', 'At the limit', 'The agent is running as many tasks as it allows.'],
 	rate: ['teal', 'At the rate limit', 'The agent allows no more starts at the moment.'],
 	busy: ['good', 'Workers are busy', 'No worker has asked for more tasks yet.']
 }

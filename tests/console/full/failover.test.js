@@ -126,7 +126,7 @@ test('with a leader again, the page reads linearizably and enables actions', asy
 
 test('when its node is gone, the contents stay, with their age and links to the other members', async () => {
   await cluster.stopNode(nodes[0])
-  await shows(page, 'n1 does not answer')
+  await shows(page, 'n1 is not responding')
   await shows(page, /The contents are .* old/)
   await shows(page, '100000000000000000001')
   await buttonOf(page, 'Reload').waitFor()

@@ -93,14 +93,14 @@ test('an empty page with a cursor offers to search on', async () => {
     await api('PUT', `${NS}/schedules/s${100 + i}`, { cron: '0 9 29 2 *', task: { agent_id } })
   }
   await load('agents?ns=default&id=bot&tab=schedules')
-  await page.getByRole('link', { name: 'Search on' }).click()
+  await page.getByRole('link', { name: 'Keep searching' }).click()
   await shows(page, 's150')
 })
 
 test('the chooser asks by prefix', async () => {
   await load('items?ns=default')
   await page.getByRole('button', { name: 'Namespace:' }).click()
-  await page.getByLabel('Name, or its beginning').fill('tenant-987')
+  await page.getByLabel('Name or prefix').fill('tenant-987')
   await page.getByRole('link', { name: 'tenant-9876' }).click()
   await shows(page, 'tenant-9876 has no items yet')
 })

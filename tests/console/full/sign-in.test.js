@@ -65,7 +65,7 @@ test('after tls-required, the page links to itself with https://', async () => {
   const plain = await openPage(browser, link.replace('https:', 'http:'))
   await plain.getByLabel('Token').fill(cluster.token)
   // A node gives this answer only to other machines, as at the end of a tunnel.
-  const json = { type: '/problems/tls-required', detail: 'the token came without encryption' }
+  const json = { type: '/problems/tls-required', detail: 'the token was sent without encryption' }
   await plain.route('**/v1/whoami', (route) =>
     route.fulfill({ status: 403, contentType: 'application/problem+json', json }),
   )

@@ -54,7 +54,7 @@ for (const [name, id, stop, resume] of [
     'a paused page',
     'paused',
     () => page.getByText('Live from').click(),
-    () => page.getByRole('button', { name: 'Continue updates' }).click(),
+    () => page.getByRole('button', { name: 'Resume updates' }).click(),
   ],
 ]) {
   test(`${name} holds no stream and asks nothing, and catches up afterwards`, async () => {

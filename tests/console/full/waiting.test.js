@@ -58,7 +58,7 @@ const REASONS = [
   [
     'max-running',
     'At the limit',
-    'As many tasks run as',
+    'running as many tasks as',
     (it) =>
       it
         .set({ max_running: 1 })
