@@ -17,6 +17,7 @@ EXTRA_DIST += \
 	tools/dev \
 	tools/free-ports.sh \
 	tools/lint \
+	tools/metrics-reference \
 	tools/run-compose \
 	tools/run-example \
 	tools/run-nodes \
@@ -152,7 +153,14 @@ unit_tests += \
 unit_scripts += \
 	tests/unit/tools/test_check_execution \
 	tests/unit/tools/test_check_includes \
-	tests/unit/tools/test_dev
+	tests/unit/tools/test_dev \
+	tests/unit/tools/test_metrics_reference
+
+reference: reference-metrics
+reference-metrics:
+	$(AM_V_GEN)$(top_srcdir)/tools/metrics-reference $(top_srcdir) >metrics.md.tmp
+	$(AM_V_at)mv metrics.md.tmp $(top_srcdir)/docs/metrics.md
+.PHONY: reference reference-metrics
 
 # Tests of time limits.
 STOPPED_CLOCK = $(AM_LDFLAGS) -Wl,--wrap=clock_ms,--wrap=clock_sleep_ms,--wrap=exchange_run

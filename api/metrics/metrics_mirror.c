@@ -26,15 +26,14 @@ static void write_value(struct buffer *text, const char *name, const char *type,
 
 static void write_rows(struct buffer *text, const struct mirror_status *status)
 {
-    static const char name[] = "holdfast_mirror_rows_total";
-
-    metric_begin(text, name, "counter",
-                 "Rows that this node has written to or deleted from the mirror, by table.");
-    buffer_append_format(text, "%s{table=\"sessions\"} %llu\n", name,
+    metric_begin(text, "holdfast_mirror_rows_total", "counter",
+                 "Rows that this node has written to or deleted from the mirror, by table: "
+                 "sessions, events or items.");
+    buffer_append_format(text, "holdfast_mirror_rows_total{table=\"sessions\"} %llu\n",
                          (unsigned long long)status->sessions);
-    buffer_append_format(text, "%s{table=\"events\"} %llu\n", name,
+    buffer_append_format(text, "holdfast_mirror_rows_total{table=\"events\"} %llu\n",
                          (unsigned long long)status->events);
-    buffer_append_format(text, "%s{table=\"items\"} %llu\n", name,
+    buffer_append_format(text, "holdfast_mirror_rows_total{table=\"items\"} %llu\n",
                          (unsigned long long)status->items);
 }
 

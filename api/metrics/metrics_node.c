@@ -2,9 +2,9 @@
 
 #include "base/os/log.h"
 #include "raft/node/node.h"
+#include "storage/kv/store.h"
 #include "storage/machine/applier.h"
 #include "storage/snapshot/image_spool.h"
-#include "storage/kv/store.h"
 
 void metric_begin(struct buffer *text, const char *name, const char *type, const char *help)
 {
@@ -155,10 +155,11 @@ static void write_members(const struct node_status *status, struct buffer *text)
         buffer_append_format(text, "holdfast_member_state_differs{member=\"%s\"} %u\n",
                              status->members[i].name, status->members[i].state_differs ? 1u : 0u);
     }
-    metric_begin(text, "holdfast_member_healthy", "gauge",
-                 "1 if this node has received a message from the member within the last second and "
-                 "the member is not low on disk space. Use the leader's values: a node that is cut "
-                 "off reports all others as unhealthy.");
+    metric_begin(
+        text, "holdfast_member_healthy", "gauge",
+        "1 if this node has received a message from the member within the last second and "
+        "the member is not low on disk space. Use the leader's values: a node that is cut "
+        "off reports all others as unhealthy. The role is voter, standby, spare or temporary.");
     for (unsigned i = 0; i < status->n_members; i++) {
         buffer_append_format(text, "holdfast_member_healthy{member=\"%s\",role=\"%s\"} %u\n",
                              status->members[i].name, role_label(&status->members[i]),

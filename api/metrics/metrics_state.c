@@ -26,7 +26,8 @@ void metrics_write_tasks_ended(const struct applier_statistics *applier, struct 
         {TASK_SUCCEEDED, "succeeded"}, {TASK_FAILED, "failed"}, {TASK_CANCELLED, "cancelled"}};
 
     metric_begin(text, "holdfast_tasks_finished_total", "counter",
-                 "Tasks that have finished since this node started, by outcome. Each node counts "
+                 "Tasks that have finished since this node started, by outcome: succeeded, failed "
+                 "or cancelled. Each node counts "
                  "all tasks of the cluster.");
     write_by_name(text, "holdfast_tasks_finished_total", "outcome", outcomes,
                   sizeof outcomes / sizeof outcomes[0], applier->tasks_ended);
@@ -46,10 +47,13 @@ void metrics_write_totals(struct totals *totals, struct buffer *text)
     if (totals == NULL || !totals_get(totals, &sums)) {
         return;
     }
-    metric_begin(text, "holdfast_sessions", "gauge", "Sessions in all namespaces, by status.");
+    metric_begin(text, "holdfast_sessions", "gauge",
+                 "Sessions in all namespaces, by status: active, paused or closed.");
     write_by_name(text, "holdfast_sessions", "status", sessions,
                   sizeof sessions / sizeof sessions[0], sums.sessions_by_status);
-    metric_begin(text, "holdfast_tasks", "gauge", "Stored tasks in all namespaces, by status.");
+    metric_begin(text, "holdfast_tasks", "gauge",
+                 "Stored tasks in all namespaces, by status: queued, running, succeeded, failed or "
+                 "cancelled.");
     write_by_name(text, "holdfast_tasks", "status", tasks, sizeof tasks / sizeof tasks[0],
                   sums.tasks_by_status);
     metric_begin(text, "holdfast_tasks_oldest_wait_seconds", "gauge",
