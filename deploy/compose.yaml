@@ -1,4 +1,4 @@
-# Three nodes on one machine, to try Holdfast. Whoever can use this machine can read and change everything in them.
+# Three nodes on one machine, for trying out Holdfast. Any user of this machine can read and change all their data.
 #
 #   docker compose -f deploy/compose.yaml up -d
 #   curl http://127.0.0.1:7080/v1/cluster
@@ -8,10 +8,10 @@ x-node: &node
   pull_policy: never
   environment:
     HOLDFAST_INITIAL_CLUSTER: n1=n1:7081,n2=n2:7081,n3=n3:7081
-    # A node whose volume was lost gets its data from the others.
+    # A node whose volume was lost recovers its data from the others.
     HOLDFAST_JOIN: http://n1:7080,http://n2:7080,http://n3:7080
     HOLDFAST_REPLACE_LOST: "true"
-    # Nobody else is in their network.
+    # Only these nodes are on the Compose network.
     HOLDFAST_ALLOW_INSECURE_PEERS: "true"
   read_only: true
   restart: unless-stopped

@@ -1,21 +1,21 @@
 # Alerts for Holdfast.
 #
-# In prometheus.yml, with the --metrics-address or the API's address of each node:
+# In prometheus.yml, with the --metrics-address or API address of each node:
 #
 #   rule_files: [holdfast.rules.yml]
 #   scrape_configs:
 #     - job_name: holdfast
 #       static_configs: [{targets: ['10.0.0.1:7080', '10.0.0.2:7080', '10.0.0.3:7080']}]
 #
-# The name of the job has to contain "holdfast", so that an alert can tell that no node is there. Clusters are told apart
-# by job and, in Kubernetes, by namespace. severity: page wakes somebody, ticket can wait until morning.
-# Each runbook_url leads into docs/runbooks.md: put the address in front at which your team reads that page.
+# The job name must contain "holdfast" so that an alert can detect that all nodes are absent. Clusters are distinguished
+# by job and, in Kubernetes, by namespace. Severity "page" needs immediate attention; "ticket" can wait until morning.
+# Each runbook_url points to docs/runbooks.md: prefix it with the URL where your team reads that page.
 groups:
   - name: holdfast
     rules:
-      # --- Somebody has to wake up ------------------------------------------------------------------
+      # --- Page: act immediately --------------------------------------------------------------------
 
-      # Before a cluster has formed, its log is empty: nobody uses it yet.
+      # Before a cluster has formed, its log is empty and it has no clients yet.
       - alert: HoldfastDown
         expr: |
           (
@@ -28,7 +28,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: No node has a leader, or none can be reached, so clients cannot write.
+          summary: No node has a leader, or all nodes are unreachable, so clients cannot write.
           runbook_url: docs/runbooks.md#holdfastdown
 
       - alert: HoldfastRefusesWrites
@@ -36,10 +36,10 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: The disk of a voter is full, so writes that add data are refused.
+          summary: The disk of a voter is full, so writes that add data are rejected.
           runbook_url: docs/runbooks.md#holdfastrefuseswrites
 
-      # Health checks of balancers are not under /v1/. A 507 is a full disk or quota, which have their own alerts.
+      # Load balancer health checks are not under /v1/. A 507 means a full disk or quota; both have their own alerts.
       - alert: HoldfastErrors
         expr: |
           sum by (job, namespace) (rate(holdfast_http_requests_total{route=~"/v1/.*", status=~"5..", status!="507"}[5m]))
@@ -49,7 +49,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the requests fail.'
+          summary: '{{ $value | humanizePercentage }} of requests are failing.'
           runbook_url: docs/runbooks.md#holdfasterrors
 
       - alert: HoldfastSlow
@@ -61,7 +61,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: One of 20 requests takes {{ $value | humanizeDuration }} or longer.
+          summary: 5% of requests take {{ $value | humanizeDuration }} or longer.
           runbook_url: docs/runbooks.md#holdfastslow
 
       - alert: HoldfastStatesDiffer
@@ -72,7 +72,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: Nodes have different data, and do not agree on who is right.
+          summary: Nodes have different data and disagree about which state is correct.
           runbook_url: docs/runbooks.md#holdfaststatesdiffer
 
       - alert: HoldfastStartedOver
@@ -92,12 +92,12 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: The archive lacks the last {{ $value | humanizeDuration }}, which would be lost with the disks.
+          summary: The archive is missing the last {{ $value | humanizeDuration }} of writes, which would be lost if all disks failed.
           runbook_url: docs/runbooks.md#holdfastarchivebehind
 
-      # --- It can wait until morning ----------------------------------------------------------------
+      # --- Ticket: not urgent -----------------------------------------------------------------------
 
-      # Nodes that have just started have had no time for a test restore.
+      # Nodes that have just started have not had time for a test restore.
       - alert: HoldfastArchiveUnproven
         expr: |
           time() - max by (job, namespace, repository) (holdfast_archive_verified_timestamp_seconds) > 2 * 86400
@@ -109,7 +109,7 @@ groups:
           summary: No test restore from the archive has succeeded for two days.
           runbook_url: docs/runbooks.md#holdfastarchiveunproven
 
-      # The leader is asked: a node that is cut off calls all others unhealthy.
+      # Uses the leader's view, because a partitioned node reports all others as unhealthy.
       - alert: HoldfastMemberDown
         expr: |
           min by (job, namespace, member) (
@@ -118,7 +118,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: '{{ $labels.member }} is down or cut off. The cluster stands one failure less.'
+          summary: '{{ $labels.member }} is down or unreachable. The cluster tolerates one failure fewer.'
           runbook_url: docs/runbooks.md#holdfastmemberdown
 
       - alert: HoldfastStandbyDown
@@ -129,10 +129,10 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: The standby {{ $labels.member }} is down or cut off.
+          summary: The standby {{ $labels.member }} is down or unreachable.
           runbook_url: docs/runbooks.md#holdfaststandbydown
 
-      # A rolling restart has one for each node.
+      # A rolling restart causes one leader change per node.
       - alert: HoldfastElections
         expr: max by (job, namespace) (increase(holdfast_raft_leader_changes_total[15m])) > 7
         labels:
@@ -156,7 +156,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the memory that it may use.'
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit.'
           runbook_url: docs/runbooks.md#holdfastmemory
 
       - alert: HoldfastConnections
@@ -165,7 +165,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: '{{ $labels.instance }} has as many clients as it takes.'
+          summary: '{{ $labels.instance }} is at or near its client connection limit.'
           runbook_url: docs/runbooks.md#holdfastconnections
 
       - alert: HoldfastCertificate
@@ -174,7 +174,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: The certificate for clients expires in {{ $value | humanizeDuration }}.
+          summary: The TLS certificate presented to clients expires in {{ $value | humanizeDuration }}.
           runbook_url: docs/runbooks.md#holdfastcertificate
 
       - alert: HoldfastClock
@@ -183,7 +183,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: The clocks of the nodes and the time of the cluster differ by {{ $value | humanizeDuration }}.
+          summary: The node clocks and the cluster time differ by {{ $value | humanizeDuration }}.
           runbook_url: docs/runbooks.md#holdfastclock
 
       - alert: HoldfastQuota
@@ -215,5 +215,5 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the tasks fail.'
+          summary: '{{ $value | humanizePercentage }} of tasks are failing.'
           runbook_url: docs/runbooks.md#holdfasttasksfail

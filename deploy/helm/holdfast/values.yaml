@@ -1,46 +1,46 @@
-# docs/kubernetes.md has the commands for all of this.
+# See docs/kubernetes.md for the commands that go with these values.
 
-# The image that deploy/Containerfile builds, in a registry that your machines can reach.
+# Image built from deploy/Containerfile, in a registry that your Kubernetes nodes can reach.
 image: ""
 
-# The Secret with the key of the cluster, authority.pem.
+# Name of the Secret that contains the cluster key, authority.pem.
 authoritySecret: ""
 
-# A Secret with further settings of holdfastd, as variables such as HOLDFAST_ARCHIVE, and keys for its archive.
+# Name of a Secret with additional holdfastd settings (environment variables such as HOLDFAST_ARCHIVE) and archive keys.
 settingsSecret: ""
 
-# Leave the user and group ids (65532) out of the pods, for platforms that assign them, such as OpenShift.
+# Omit the user and group ids (65532) from the pods, for platforms that assign them, such as OpenShift.
 userFromPlatform: false
 
-# Further addresses, and names without a dot, by which clients reach the cluster with https, such as the address of a
-# LoadBalancer. The name of the service and localhost always work.
+# Additional addresses, and host names without a dot, that clients use to reach the cluster over HTTPS, such as the
+# address of a LoadBalancer. The service name and localhost always work.
 tlsNames: []
 
-# Nodes with a vote: 3, 5 or 7. Remove members before you lower it.
+# Number of voters: 3, 5 or 7. Remove members before you lower it.
 voters: 3
 
-# The volume of each node. This cannot be changed later, but volumes can grow.
+# Volume for each node. These values cannot be changed after installation, but you can expand the volumes.
 storage:
   size: 20Gi
-  class: ""             # empty: the default of your platform. Local disks are best, and NFS damages the state
+  class: ""             # empty: the default storage class. Local disks are best; NFS corrupts the state
 
-# What each node is sure to have. A node sizes its buffers for limits.memory, which must be at least 512Mi. Without that
-# limit, large requests can take up to about 2Gi.
+# Resources for each node. A node sizes its buffers to fit limits.memory, which must be at least 512Mi. Without that
+# limit, large requests can use up to about 2Gi.
 resources:
   requests:
     cpu: 250m
     memory: 512Mi
 
-# Temporary standbys whose number follows their processor load. They help reads and streams, not writes. Each keeps a copy
-# of the state on the disk of its machine, up to storage.size. The autoscaler needs the metrics server of Kubernetes.
+# Temporary standbys, autoscaled by CPU usage. They add capacity for reads and streams, not for writes. Each stores a copy
+# of the state on its machine's disk, up to storage.size. The autoscaler requires the Kubernetes Metrics Server.
 standbys:
   enabled: false
   min: 1
   max: 7
-  cpuPercent: 70        # of requests.cpu
-  resources:            # what differs from the resources of the voters
+  cpuPercent: 70        # target, as a percentage of requests.cpu
+  resources:            # overrides for the voters' resources
     requests:
       cpu: "1"
 
-# The namespace of Holdfast in which "helm test" writes.
+# Holdfast namespace that "helm test" writes to.
 testNamespace: default

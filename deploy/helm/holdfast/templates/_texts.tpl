@@ -10,7 +10,7 @@ app.kubernetes.io/component: standby
 
 {{- define "holdfast.no-image" }}
 
-"image" is missing: build Holdfast's in a clone of its repository, and push it to your registry.
+"image" is missing: build the image in a clone of the Holdfast repository and push it to your registry.
 
     docker build -f deploy/Containerfile -t REGISTRY/holdfast:1 .
     docker push REGISTRY/holdfast:1
@@ -20,7 +20,7 @@ Then add --set image=REGISTRY/holdfast:1
 
 {{- define "holdfast.no-authority" }}
 
-"authoritySecret" is missing: the cluster needs a key, which encrypts all connections. Make it once:
+"authoritySecret" is missing: the cluster needs a key to encrypt its connections. Create it once:
 
     docker run --rm --entrypoint /usr/bin/holdfast {{ .Values.image }} tls new - >authority.pem
     kubectl create secret generic {{ .Release.Name }}-authority -n {{ .Release.Namespace }} --from-file authority.pem

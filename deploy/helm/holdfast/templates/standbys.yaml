@@ -2,12 +2,12 @@
 {{- $name := printf "%s-standby" .Release.Name }}
 {{- $standbys := .Values.standbys }}
 {{- $resources := mergeOverwrite (deepCopy .Values.resources) $standbys.resources }}
-{{- if gt (int $standbys.min) (int $standbys.max) }}{{ fail "standbys.min is above standbys.max" }}{{ end }}
+{{- if gt (int $standbys.min) (int $standbys.max) }}{{ fail "standbys.min must not be greater than standbys.max" }}{{ end }}
 {{- if gt (add .Values.voters $standbys.max) 14 }}
-{{- fail "voters and standbys.max are more than 14 together: a cluster has at most 15 members, and an upgrade adds one" }}
+{{- fail "voters plus standbys.max must not exceed 14: a cluster has at most 15 members, and an upgrade adds one" }}
 {{- end }}
 {{- if not (dig "requests" "cpu" "" $resources) }}
-{{- fail "standbys.resources.requests.cpu is missing: the autoscaler compares the load with it" }}
+{{- fail "standbys.resources.requests.cpu is missing: the autoscaler needs it to calculate CPU utilization" }}
 {{- end }}
 apiVersion: apps/v1
 kind: Deployment
