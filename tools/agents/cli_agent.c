@@ -108,14 +108,15 @@ static enum status check_list(const struct cli_options *options, struct error *e
 
     if (!cli_given(options, CLI_ALL_NAMESPACES)) {
         return sort == NULL ? STATUS_OK
-                            : error_set(error, STATUS_INVALID, "--sort needs --all-namespaces");
+                            : error_set(error, STATUS_INVALID, "--sort requires --all-namespaces");
     }
     if (sort != NULL && strcmp(sort, "wait") != 0 && strcmp(sort, "failure") != 0) {
-        return error_set(error, STATUS_INVALID, "--sort: agents are sorted by wait or failure");
+        return error_set(error, STATUS_INVALID,
+                         "--sort: agents can be sorted only by wait or failure");
     }
     for (size_t i = 0; i < sizeof of_one_namespace / sizeof *of_one_namespace; i++) {
         if (cli_given(options, of_one_namespace[i])) {
-            return error_set(error, STATUS_INVALID, "--all-namespaces excludes --%s",
+            return error_set(error, STATUS_INVALID, "--all-namespaces cannot be used with --%s",
                              cli_flags[of_one_namespace[i]].name);
         }
     }
@@ -207,16 +208,16 @@ static enum cli_exit run_set(struct cli *cli)
 static enum status check_set(const struct cli_options *options, struct error *error)
 {
     if (cli_given(options, CLI_PAUSE) && cli_given(options, CLI_RESUME)) {
-        return error_set(error, STATUS_INVALID, "--pause and --resume exclude each other");
+        return error_set(error, STATUS_INVALID, "--pause and --resume cannot be used together");
     }
     for (int flag = 0; flag < N_CLI_FLAGS; flag++) {
         if ((options->command->flags >> flag & 1) != 0 && cli_given(options, (enum cli_flag)flag)) {
             return STATUS_OK;
         }
     }
-    return error_set(error, STATUS_INVALID,
-                     "\"set\" needs --pause, --resume, --max-running, --max-starts-per-minute or "
-                     "--manual");
+    return error_set(
+        error, STATUS_INVALID,
+        "\"set\" requires --pause, --resume, --max-running, --max-starts-per-minute or --manual");
 }
 
 static enum cli_exit run_delete(struct cli *cli)
@@ -232,9 +233,9 @@ const struct cli_command cli_agent_commands[] = {
         .name = "list",
         .operands = "",
         .summary = "list agents with their instances and tasks",
-        .text = "--all-namespaces needs the right monitor, and shows up to 100 agents that are not "
-                "manual: those whose tasks have waited longest, or with --sort failure those "
-                "whose tasks failed last.\n"
+        .text = "--all-namespaces requires the monitor right and shows up to 100 agents, excluding "
+                "manual ones: those whose tasks have waited longest or, with --sort failure, those "
+                "with the most recent failures.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast agent list\n"
@@ -249,7 +250,7 @@ const struct cli_command cli_agent_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "show an agent, and why its tasks wait or failed",
+        .summary = "show an agent and why its tasks wait or fail",
         .text = "Examples:\n"
                 "  holdfast agent get coder\n"
                 "  holdfast agent get coder -o json | jq .queued\n",
@@ -262,7 +263,7 @@ const struct cli_command cli_agent_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "list the workers of an agent that are alive",
+        .summary = "list an agent's live workers",
         .text = "Examples:\n"
                 "  holdfast agent instances coder\n",
         .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS,
@@ -274,8 +275,8 @@ const struct cli_command cli_agent_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "pause an agent, or limit its tasks",
-        .text = "Settings that are not named stay as they are. Running tasks continue.\n"
+        .summary = "pause an agent or set its limits",
+        .text = "Settings that you do not specify are unchanged. Running tasks continue.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast agent set coder --pause 15m\n"
@@ -291,7 +292,7 @@ const struct cli_command cli_agent_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "delete an agent that has no tasks and no instances",
+        .summary = "delete an agent that has no tasks or instances",
         .text = "Examples:\n"
                 "  holdfast agent delete coder\n",
         .run = run_delete,

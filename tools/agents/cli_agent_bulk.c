@@ -39,8 +39,8 @@ static enum cli_exit repeat(struct cli *cli, const struct action *action, json_t
         if (body != NULL && json_object_set(body, "cursor", cursor) != 0) {
             json_decref(answer);
             return cli_fail(cli, CLI_FAILURE,
-                            "a node of an earlier version ignored the selection, and has %s tasks "
-                            "of any type (%" JSON_INTEGER_FORMAT " in all)",
+                            "a node running an older version ignored the filter and %s tasks of "
+                            "all types (%" JSON_INTEGER_FORMAT " in total)",
                             action->counter, n);
         }
         json_decref(answer);
@@ -76,8 +76,9 @@ static enum cli_exit find_revision(struct cli *cli, json_int_t *revision)
         return code;
     }
     json_decref(answer);
-    return cli_fail(cli, CLI_FAILURE,
-                    "the node runs an earlier version, which cannot do this; nothing was changed");
+    return cli_fail(
+        cli, CLI_FAILURE,
+        "the node runs an older version that does not support this; nothing was changed");
 }
 
 static enum cli_exit run_selection(struct cli *cli, const struct action *action)
@@ -107,7 +108,7 @@ static enum cli_exit run_selection(struct cli *cli, const struct action *action)
 
 static enum cli_exit run_retry(struct cli *cli)
 {
-    static const struct action retry = {"/retry", "retried", "failed tasks start over"};
+    static const struct action retry = {"/retry", "retried", "failed tasks were requeued"};
 
     /* Without a selection, the request is one that all versions know. */
     return cli_given(cli->options, CLI_ERROR) || cli_given(cli->options, CLI_MAX_REVISION)
@@ -136,7 +137,7 @@ static enum status check_purge(const struct cli_options *options, struct error *
     if (status == NULL || (strcmp(status, "succeeded") != 0 && strcmp(status, "failed") != 0 &&
                            strcmp(status, "cancelled") != 0)) {
         return error_set(error, STATUS_INVALID,
-                         "\"purge\" needs --status succeeded, failed or cancelled");
+                         "\"purge\" requires --status succeeded, failed or cancelled");
     }
     return STATUS_OK;
 }
@@ -148,7 +149,7 @@ const struct cli_command cli_agent_bulk_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "let the failed tasks of an agent start over",
+        .summary = "retry an agent's failed tasks",
         .text = "Examples:\n"
                 "  holdfast agent retry coder\n"
                 "  holdfast agent retry coder --error RateLimitError\n",
@@ -161,11 +162,12 @@ const struct cli_command cli_agent_bulk_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "cancel the queued tasks of an agent",
-        .text = "Running tasks continue, and tasks that are created meanwhile stay.\n"
-                "\n"
-                "Examples:\n"
-                "  holdfast agent cancel coder --type review\n",
+        .summary = "cancel an agent's queued tasks",
+        .text =
+            "Running tasks continue, and tasks created while the command runs are not cancelled.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast agent cancel coder --type review\n",
         .flags = CLI_FLAG(TYPE) | CLI_FLAG(MAX_REVISION),
         .run = run_cancel,
     },
@@ -175,9 +177,9 @@ const struct cli_command cli_agent_bulk_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "delete the ended tasks of an agent that have one status",
-        .text = "Their ids can then be used again. A task stays if it blocks one that has not "
-                "ended. The command also works when a quota or the disk is full.\n"
+        .summary = "delete an agent's finished tasks by status",
+        .text = "The ids of deleted tasks can be reused. A task is kept if it blocks an unfinished "
+                "task. The command works even when a quota is exhausted or the disk is full.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast agent purge coder --status failed --error timeout\n",

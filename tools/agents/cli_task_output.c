@@ -30,15 +30,16 @@ void cli_print_tasks(struct cli *cli, const json_t *rows)
 static const char *explain(const char *reason)
 {
     static const char *const reasons[][2] = {
-        {"blocked", "tasks that block it have not ended"},
+        {"blocked", "the tasks that block it have not finished"},
         {"lane", "another task is ahead of it in its lane"},
-        {"backoff", "an attempt failed, and its back-off is not over"},
-        {"scheduled", "its time has not come"},
+        {"backoff", "an attempt failed and its backoff has not elapsed"},
+        {"scheduled", "it is scheduled for later"},
         {"paused", "its agent is paused"},
-        {"no-worker", "no worker of its agent is alive"},
-        {"max-running", "its agent already runs as many tasks as max_running allows"},
-        {"rate", "its agent starts no more tasks than max_starts_per_minute allows"},
-        {"busy", "no worker has asked for it yet: they are busy, or other tasks come first"},
+        {"no-worker", "its agent has no live workers"},
+        {"max-running", "its agent has reached max_running"},
+        {"rate", "its agent has reached max_starts_per_minute"},
+        {"busy",
+         "no worker has claimed it yet: the workers are busy, or other tasks are ahead of it"},
     };
 
     for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++) {
@@ -46,7 +47,7 @@ static const char *explain(const char *reason)
             return reasons[i][1];
         }
     }
-    return "of a reason that this version does not know";
+    return "of a reason that this version does not recognize";
 }
 
 /* Nothing if @object has no such text. */
@@ -68,7 +69,7 @@ static void print_waiting(struct cli *cli, const json_t *waiting)
     if (reason == NULL) {
         return;
     }
-    buffer_append_format(&cli->out, "\nThe task waits because %s", explain(reason));
+    buffer_append_format(&cli->out, "\nThe task is waiting because %s", explain(reason));
     print_member(cli, " (", waiting, "reason");
     print_member(cli, ", task ", waiting, "task_id");
     print_member(cli, ", until ", waiting, "until");
@@ -85,7 +86,7 @@ static void print_attempts(struct cli *cli, const json_t *attempts)
     if (json_array_size(attempts) == 0) {
         return;
     }
-    buffer_append_string(&cli->out, "\nAttempts that did not succeed:\n");
+    buffer_append_string(&cli->out, "\nUnsuccessful attempts:\n");
     table_init(&table, names);
     table.ends_with_text = true;
     for (size_t i = 0; i < json_array_size(attempts); i++) {
@@ -149,7 +150,7 @@ static void print_groups(struct cli *cli, const char *title, const json_t *part,
         return;
     }
     buffer_append_format(&cli->out, "\n%s%s:\n", title,
-                         is_partial ? " (there are more than were counted here)" : "");
+                         is_partial ? " (not all were counted)" : "");
     table_init(&table, names);
     table.ends_with_text = true;
     for (size_t i = 0; i < json_array_size(groups); i++) {

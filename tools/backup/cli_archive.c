@@ -64,10 +64,8 @@ static void on_damage(void *data, const char *why)
     struct cli_archive *archive = data;
 
     progress_end(&archive->progress);
-    (void)fprintf(
-        stderr,
-        "holdfast: warning: %s; using the incremental backups that it was merged from instead\n",
-        why);
+    (void)fprintf(stderr, "holdfast: warning: %s; using the original incremental backups instead\n",
+                  why);
 }
 
 static enum cli_exit open_keys(struct cli *cli, struct cli_archive *archive)
@@ -107,7 +105,7 @@ enum cli_exit cli_archive_begin(struct cli *cli, const char *url, struct cli_arc
         !timestamp_parse(values[CLI_TO_TIME], &options->to_time_ms)) {
         return cli_fail(
             cli, CLI_USAGE,
-            "--to-time: \"%s\" is not a time with its offset from UTC, like " TIMESTAMP_EXAMPLE,
+            "--to-time: \"%s\" must be a timestamp with a UTC offset, such as " TIMESTAMP_EXAMPLE,
             values[CLI_TO_TIME]);
     }
     code = open_keys(cli, archive);
@@ -130,15 +128,14 @@ enum cli_exit cli_archive_check_file(struct cli *cli, const char *path)
 
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
         if (cli_given(cli->options, flags[i])) {
-            return cli_fail(cli, CLI_USAGE,
-                            "--%s only works with the URL of an archive, and \"%s\" is a file",
+            return cli_fail(cli, CLI_USAGE, "--%s requires an archive URL, but \"%s\" is a file",
                             cli_flags[flags[i]].name, path);
         }
     }
     if (stat(path, &there) == 0 && S_ISDIR(there.st_mode)) {
         char *absolute = realpath(path, NULL);
 
-        code = cli_fail(cli, CLI_USAGE, "\"%s\" is a directory: an archive is named file://%s",
+        code = cli_fail(cli, CLI_USAGE, "\"%s\" is a directory: specify an archive as file://%s",
                         path, absolute == NULL ? path : absolute);
         free(absolute);
     }
@@ -283,7 +280,7 @@ static void print_notes(struct cli *cli, const json_t *answer)
     {
         if (strcmp(text_of(one, "activity"), "standby") == 0 &&
             text_of(one, "archived_by")[0] != '\0') {
-            buffer_append_format(&cli->out, "repository %" PRIu64 ": node %s archives to it\n",
+            buffer_append_format(&cli->out, "repository %" PRIu64 ": written by node %s\n",
                                  number_of(one, "number"), text_of(one, "archived_by"));
         }
         is_all_local = is_all_local && json_is_true(json_object_get(one, "local"));
@@ -298,9 +295,9 @@ static void print_notes(struct cli *cli, const json_t *answer)
         buffer_append_string(&cli->out,
                              "This node has no archive: it was started with --archive none.\n");
     } else if (is_all_local) {
-        buffer_append_string(&cli->out,
-                             "note: this archive is only on the node's own disk, and is lost "
-                             "with it\n");
+        buffer_append_string(
+            &cli->out,
+            "note: this archive is only on the node's own disk, and is lost if that disk fails\n");
     }
 }
 
@@ -503,15 +500,15 @@ static enum cli_exit give_up(struct cli *cli, const json_t *asked, json_t *answe
     {
         if (code == CLI_OK && text_of(one, "error")[0] != '\0') {
             code = cli_fail(cli, CLI_UNAVAILABLE,
-                            "the backup is not complete, and node %s tries again: %s", node,
+                            "the backup is not complete, and node %s is retrying: %s", node,
                             text_of(one, "error"));
         }
     }
     json_decref(answer);
     return code != CLI_OK ? code
                           : cli_fail(cli, CLI_UNAVAILABLE,
-                                     "the backup is not complete yet: node %s continues with it; "
-                                     "holdfast archive list shows its progress",
+                                     "the backup is not complete yet: node %s is still working on "
+                                     "it; holdfast archive list shows its progress",
                                      node);
 }
 
@@ -532,16 +529,15 @@ static enum cli_exit await(struct cli *cli, const json_t *asked, json_t **answer
         }
         json_decref(last);
         if (code != CLI_OK) {
-            (void)error_prefix(&cli->error, "the backup was started, but its result is not known");
+            (void)error_prefix(&cli->error, "the backup was started, but its result is unknown");
             return code;
         }
         if (strcmp(text_of(*answer, "node"), text_of(asked, "node")) != 0) {
             json_decref(*answer);
-            return cli_fail(
-                cli, CLI_FAILURE,
-                "lost contact with node %s, which is making the backup; to see whether it is "
-                "complete, run holdfast archive list with the endpoint of that node",
-                text_of(asked, "node"));
+            return cli_fail(cli, CLI_FAILURE,
+                            "lost contact with node %s, which is creating the backup; to check "
+                            "whether it is complete, run holdfast archive list against that node",
+                            text_of(asked, "node"));
         }
         if (is_completed(asked, *answer)) {
             return CLI_OK;
@@ -659,9 +655,9 @@ const struct cli_command cli_archive_commands[] = {
         .name = "list",
         .operands = "[URL]",
         .most_operands = 1,
-        .summary = "show the archive's repositories and full backups",
-        .text = "Without a URL, asks a node for its repositories and how far behind they are. With "
-                "a URL, reads that repository directly, which works without a cluster.\n"
+        .summary = "list archive repositories and full backups",
+        .text = "Without a URL, queries a node for its repositories and their lag. With a URL, "
+                "reads that repository directly, which works without a cluster.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast archive list\n"
@@ -674,8 +670,9 @@ const struct cli_command cli_archive_commands[] = {
         .group = "archive",
         .name = "now",
         .operands = "",
-        .summary = "archive all up to now, and make a full backup",
-        .text = "Asks one node, and waits until each of its repositories has the full backup.\n"
+        .summary = "archive all changes and create a full backup",
+        .text = "Sends the request to one node and waits until each of its repositories has the "
+                "full backup.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast archive now --timeout 10m\n",
@@ -687,10 +684,10 @@ const struct cli_command cli_archive_commands[] = {
         .operands = "URL",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "check an archive by restoring it",
-        .text = "Restores the archive like \"holdfast restore\", but to a temporary directory that "
-                "is deleted again. After each step, the state is checked against the hash that it "
-                "had then.\n"
+        .summary = "verify an archive with a test restore",
+        .text = "Restores the archive as \"holdfast restore\" does, but into a temporary directory "
+                "that is deleted afterward. After each step, the state is checked against the "
+                "recorded state hash.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast archive verify file:///var/lib/holdfast/archive && echo good\n",

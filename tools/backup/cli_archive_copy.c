@@ -26,7 +26,7 @@ static void print_copied(struct cli *cli, const struct copy_totals *totals)
                          totals->copied_objects, totals->objects);
     progress_append_bytes(&cli->out, totals->copied_bytes);
     buffer_append_string(&cli->out, totals->copied_objects < totals->objects
-                                        ? "; the other repository already had the rest\n"
+                                        ? "; the destination already had the rest\n"
                                         : "\n");
 }
 
@@ -84,9 +84,9 @@ const struct cli_command cli_archive_copy_commands[] = {
         .least_operands = 2,
         .most_operands = 2,
         .summary = "copy an archive to another repository",
-        .text = "Copies only what the other repository does not have yet, so you can run it "
-                "regularly, or again after an interruption. An encrypted archive is copied as it "
-                "is, without its keys.\n"
+        .text = "Copies only the objects that are missing from the destination, so you can run it "
+                "regularly or rerun it after an interruption. An encrypted archive is copied as "
+                "is; its keys are not needed.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast archive copy file:///mnt/archive 's3://second?region=eu-north-1'\n",

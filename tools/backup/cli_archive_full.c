@@ -56,8 +56,7 @@ static enum cli_exit find_full(struct cli *cli, struct repository *repository,
             cli, search->n == 0 ? CLI_NOT_FOUND : CLI_CONFLICT,
             search->n == 0
                 ? "there is no full backup \"%s\" in %s; holdfast archive list URL shows them"
-                : "there are several full backups \"%s\" in %s, of different clusters: choose one "
-                  "with --cluster",
+                : "several clusters have a full backup \"%s\" in %s: choose one with --cluster",
             search->id, repository_url(repository));
     }
     return CLI_OK;
@@ -90,9 +89,10 @@ static enum cli_exit change_pin(struct cli *cli, bool is_wanted)
         cli_print_json(cli, json);
         json_decref(json);
     } else if (code == CLI_OK) {
-        buffer_append_format(&cli->out, "%s %s\n", search.directory,
-                             is_wanted ? "is pinned: it stays until you unpin it"
-                                       : "is no longer pinned: it can be removed when it is old");
+        buffer_append_format(
+            &cli->out, "%s %s\n", search.directory,
+            is_wanted ? "is pinned: it is kept until you unpin it"
+                      : "is no longer pinned: it can be removed when its retention expires");
     }
     return code;
 }
@@ -232,7 +232,7 @@ const struct cli_command cli_archive_full_commands[] = {
         .least_operands = 2,
         .most_operands = 2,
         .summary = "describe a full backup",
-        .text = "FULL is the name of the full backup, as \"archive list\" shows it.\n"
+        .text = "FULL is the name of the full backup, as shown by \"archive list\".\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast archive show file:///mnt/archive 00000000000000000700-5d0a61c2\n",
@@ -247,8 +247,8 @@ const struct cli_command cli_archive_full_commands[] = {
         .least_operands = 2,
         .most_operands = 2,
         .summary = "keep a full backup until it is unpinned",
-        .text = "It stays however old it gets. FULL is the name of the full backup, as \"archive "
-                "list\" shows it.\n"
+        .text = "A pinned backup is kept regardless of its age. FULL is the name of the full "
+                "backup, as shown by \"archive list\".\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast archive list file:///mnt/archive\n"
@@ -263,8 +263,8 @@ const struct cli_command cli_archive_full_commands[] = {
         .operands = "URL FULL",
         .least_operands = 2,
         .most_operands = 2,
-        .summary = "let a full backup be removed when it is old",
-        .text = "FULL is the name of the full backup, as \"archive list\" shows it.\n"
+        .summary = "allow a pinned full backup to expire",
+        .text = "FULL is the name of the full backup, as shown by \"archive list\".\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast archive unpin file:///mnt/archive 00000000000000000700-5d0a61c2\n",

@@ -56,14 +56,15 @@ static void print_chain(struct cli *cli, const char *base, const struct counts *
         buffer_append_format(
             out,
             "  %" PRIu64
-            " objects could not be removed: they are locked, or you have no permission\n",
+            " objects could not be removed: they are locked, or permission was denied\n",
             totals->held);
     }
     if (totals->damaged > 0) {
-        buffer_append_format(out,
-                             "  %" PRIu64 " merged backups are damaged, so the incremental ones "
-                             "that they were merged from stay\n",
-                             totals->damaged);
+        buffer_append_format(
+            out,
+            "  %" PRIu64
+            " merged backups are damaged, so their original incremental backups are kept\n",
+            totals->damaged);
     }
 }
 
@@ -113,7 +114,7 @@ static enum cli_exit take_policy(struct cli *cli, struct retention_policy *polic
     if (text != NULL && (quantity_parse_duration(text, QUANTITY_DAY, &ms) != STATUS_OK ||
                          ms % QUANTITY_DAY != 0 || ms == 0 || ms > MAX_DAYS * QUANTITY_DAY)) {
         return cli_fail(cli, CLI_USAGE,
-                        "--retention: \"%s\" is not a whole number of days from 1d to %ud", text,
+                        "--retention: \"%s\" must be a whole number of days from 1d to %ud", text,
                         MAX_DAYS);
     }
     *policy = retention_of_days((unsigned)(ms / QUANTITY_DAY));
@@ -172,16 +173,15 @@ const struct cli_command cli_archive_prune_commands[] = {
         .least_operands = 1,
         .most_operands = 1,
         .summary = "remove old backups from a repository",
-        .text =
-            "Nodes do this themselves in the repositories that they archive to. Use it for "
-            "copies of a repository, and for those of clusters that no longer exist. Everything "
-            "stays that is needed to restore a point of the last --retention days, as do pinned "
-            "full backups, and the newest full backup of each chain with everything after it. "
-            "Without --yes, the command only shows what it would remove.\n"
-            "\n"
-            "Examples:\n"
-            "  holdfast archive prune 's3://second?region=eu-north-1' --retention 90\n"
-            "  holdfast archive prune 's3://second?region=eu-north-1' --retention 90 --yes\n",
+        .text = "Nodes prune the repositories that they archive to automatically. Use this command "
+                "for copies of a repository, and for repositories of clusters that no longer "
+                "exist. It keeps everything needed to restore to any point in the last --retention "
+                "days, all pinned full backups, and the newest full backup of each chain with "
+                "everything after it. Without --yes, the command only shows what it would remove.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast archive prune 's3://second?region=eu-north-1' --retention 90\n"
+                "  holdfast archive prune 's3://second?region=eu-north-1' --retention 90 --yes\n",
         .flags = CLI_FLAG(YES) | CLI_FLAG(CLUSTER) | CLI_FLAG(KEY_FILE) | CLI_FLAG(RETENTION),
         .target = CLI_TARGET_FILES,
         .is_long = true,

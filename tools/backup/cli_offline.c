@@ -131,15 +131,17 @@ static void append_archive(struct buffer *out, const struct cli_options *options
     if (options->n_operands > 0 && is_url(options->operands[0])) {
         append_repository(&flags, options->operands[0], is_shared);
         append_path_flag(&flags, "--archive-key-file", options->values[CLI_KEY_FILE]);
-        buffer_append_string(out, "It archives to its own disk only. To use the repository that it "
-                                  "was restored from, add:\n ");
+        buffer_append_string(out, "The node archives only to its own disk. To use the repository "
+                                  "that it was restored from, add:\n"
+                                  " ");
         text_append_escaped(out, buffer_slice(&flags), TEXT_LINE);
         buffer_append_byte(out, '\n');
         buffer_close(&flags);
     } else {
-        buffer_append_string(out, "Add the other settings that the node had, such as --archive: "
-                                  "without that, it archives\n"
-                                  "to its own disk only.\n");
+        buffer_append_string(
+            out,
+            "Add the node's other previous settings, such as --archive: without that, it archives\n"
+            "only to its own disk.\n");
     }
 }
 
@@ -151,19 +153,18 @@ static void append_authority(struct buffer *out, const char *directory)
 
     if (access(path, F_OK) != 0) {
         text_append_word(&word, path);
-        buffer_append_string(out, "\n"
-                                  "If the old cluster had an authority.pem, this node needs one "
+        buffer_append_string(out, "\nIf the old cluster had an authority.pem, this node needs one "
                                   "for TLS and to invite other\n"
                                   "nodes; backups do not contain it. Copy your saved file here, or "
-                                  "name it with --authority:\n"
+                                  "specify it with --authority:\n"
                                   "  ");
         text_append_escaped(out, buffer_slice(&word), TEXT_LINE);
         buffer_append_string(out, "\nIf it is lost, create a new one as the node's user, and give "
                                   "clients the new ca.pem:\n"
                                   "  holdfast tls new ");
         text_append_escaped(out, buffer_slice(&word), TEXT_LINE);
-        buffer_append_string(out, "\nWith that file, leave out --allow-insecure-peers, and add "
-                                  "nodes with holdfast member invite.\n");
+        buffer_append_string(out, "\nWith that file, omit --allow-insecure-peers and add nodes "
+                                  "with holdfast member invite.\n");
     }
     buffer_close(&word);
     free(path);
@@ -251,9 +252,10 @@ static enum cli_exit refuse_what_is_no_file(struct cli *cli, const char *path)
     struct stat there;
 
     if (stat(path, &there) == 0 && !S_ISREG(there.st_mode)) {
-        return cli_fail(cli, CLI_USAGE,
-                        "\"%s\" is not a regular file: save the snapshot to one, and restore that",
-                        path);
+        return cli_fail(
+            cli, CLI_USAGE,
+            "\"%s\" is not a regular file: save the snapshot to a file and restore from that",
+            path);
     }
     return CLI_OK;
 }
@@ -435,7 +437,7 @@ static enum cli_exit inspect(struct cli *cli)
         survey.directories = &one;
     }
     if (survey.n == 0) {
-        return cli_fail(cli, CLI_USAGE, "give the data directories to inspect");
+        return cli_fail(cli, CLI_USAGE, "specify the data directories to inspect");
     }
     code = look(cli, &survey);
     if (code == CLI_OK) {
@@ -455,11 +457,11 @@ static void append_others(struct buffer *out, const struct offline_facts *facts)
     for (unsigned i = 0; i < facts->members.n; i++) {
         if (facts->members.list[i].id != facts->identity.id) {
             buffer_append_format(out, "%s%s",
-                                 n++ == 0 ? "Recover only if a majority of the voters is lost for "
-                                            "good. The other members of that\n"
-                                            "cluster must never be started again with their old "
-                                            "data: "
-                                          : ", ",
+                                 n++ == 0
+                                     ? "Recover only if a majority of the voters is permanently "
+                                       "lost. The other members of that\n"
+                                       "cluster must never be started again with their old data: "
+                                     : ", ",
                                  facts->members.list[i].name);
         }
     }
@@ -492,20 +494,17 @@ static void print_plan(struct cli *cli, const char *directory, const struct offl
                          facts->n_entries, entries(facts->n_entries), time_text);
     append_others(out, facts);
     if (facts->unfinished.was_removed) {
-        buffer_append_string(
-            out,
-            "warning: this node was removed from its cluster, and has no writes from after that\n");
+        buffer_append_string(out, "warning: this node was removed from its cluster and has no "
+                                  "writes from after its removal\n");
     }
 
-    buffer_append_format(out,
-                         "The new cluster will have the state of this node and the %" PRIu64
-                         " newer %s of its log,\n"
-                         "acknowledged or not. Acknowledged writes are lost if only the logs of "
-                         "the lost nodes had them:\n"
-                         "those after log index %" PRIu64
-                         ". If any of these nodes' data directories can still be read,\n"
-                         "compare them first: holdfast recover --inspect DIR...\n",
-                         facts->n_entries, entries(facts->n_entries), facts->last_index);
+    buffer_append_format(
+        out,
+        "The new cluster will have this node's state and the %" PRIu64 " newer %s in its log,\n"
+        "acknowledged or not. Acknowledged writes after log index %" PRIu64 ", if there are any,\n"
+        "will be lost. If the data directories of other nodes can still be read,\n"
+        "compare them first: holdfast recover --inspect DIR...\n",
+        facts->n_entries, entries(facts->n_entries), facts->last_index);
 }
 
 static enum cli_exit plan(struct cli *cli, const char *directory)
@@ -568,13 +567,13 @@ static enum status check_recover(const struct cli_options *options, struct error
 {
     if (cli_given(options, CLI_INSPECT)) {
         return cli_given(options, CLI_YES)
-                   ? error_set(error, STATUS_INVALID, "--inspect and --yes exclude each other")
+                   ? error_set(error, STATUS_INVALID, "--inspect and --yes cannot be used together")
                    : STATUS_OK;
     }
     if (options->n_operands > 0) {
-        return error_set(
-            error, STATUS_INVALID,
-            "to compare data directories, add --inspect; to recover one, name it with --data-dir");
+        return error_set(error, STATUS_INVALID,
+                         "to compare data directories, add --inspect; to recover one, specify it "
+                         "with --data-dir");
     }
     return check_restore(options, error);
 }
@@ -586,23 +585,21 @@ const struct cli_command cli_offline_commands[] = {
         .least_operands = 1,
         .most_operands = 1,
         .summary = "create a new cluster from a snapshot or archive",
-        .text =
-            "Writes the data directory DIR, which must be empty or not exist. The cluster is a "
-            "new one: it has its own UUID, and its revisions continue far above those of the "
-            "old cluster. Start the first node as the output says, and let the others join it "
-            "with --join. If the restore is interrupted, run it again. Without other addresses, "
-            "the node has 127.0.0.1:7080 for clients and 127.0.0.1:7081 for other nodes.\n"
-            "\n"
-            "An archive is restored to its newest point, or to the last one before or at "
-            "--to-revision or\n"
-            "--to-time. If it ends before that point, nothing is restored, unless you add "
-            "--latest. After each step, the state is checked against the hash that it had "
-            "then.\n"
-            "\n"
-            "Examples:\n"
-            "  holdfast restore backup.image --data-dir /var/lib/holdfast --name n1\n"
-            "  holdfast restore file:///mnt/n1/archive --data-dir /var/lib/holdfast\n"
-            "  holdfast restore file:///mnt/h --data-dir h --to-time 2026-11-29T12:00:00Z\n",
+        .text = "Creates the data directory DIR, which must be empty or not exist. The result is a "
+                "new cluster with its own UUID, whose revisions start far above those of the old "
+                "cluster. Start the first node with the printed command, then add the others with "
+                "--join. If the restore is interrupted, run it again. By default, the node uses "
+                "127.0.0.1:7080 for clients and 127.0.0.1:7081 for other nodes.\n"
+                "\n"
+                "An archive is restored to its latest point, or to the last point at or before "
+                "--to-revision or --to-time. If the archive ends before that target, nothing is "
+                "restored unless you add --latest. After each step, the state is checked against "
+                "the recorded state hash.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast restore backup.image --data-dir /var/lib/holdfast --name n1\n"
+                "  holdfast restore file:///mnt/n1/archive --data-dir /var/lib/holdfast\n"
+                "  holdfast restore file:///mnt/h --data-dir h --to-time 2026-11-29T12:00:00Z\n",
         .flags = CLI_FLAG(DATA_DIR) | CLI_FLAG(NAME) | CLI_FLAG(PEER_ADDRESS) |
                  CLI_FLAG(API_ADDRESS) | CLI_FLAG(TO_REVISION) | CLI_FLAG(TO_TIME) |
                  CLI_FLAG(LATEST) | CLI_FLAG(CLUSTER) | CLI_FLAG(KEY_FILE),
@@ -616,12 +613,12 @@ const struct cli_command cli_offline_commands[] = {
         .operands = "[DIR...]",
         .most_operands = 64,
         .summary = "create a new cluster from a surviving node",
-        .text = "Use it only if a majority of the voters will never come back: writes that only "
-                "they had are lost. The node must not be running. Without --yes, the command only "
-                "shows what the data directory has and which writes could be missing. The new "
-                "cluster has its own UUID; nodes of the old cluster can neither join nor disturb "
-                "it. If several nodes survived, use the data directory that\n"
-                "--inspect marks as the newest.\n"
+        .text = "Use this only if a majority of the voters is permanently lost: writes that only "
+                "those voters had are lost. The node must not be running. Without --yes, the "
+                "command only shows what the data directory contains and which writes could be "
+                "missing. The new cluster has its own UUID, so nodes of the old cluster can "
+                "neither join nor disrupt it. If several nodes survived, use the data directory "
+                "that --inspect marks as the newest.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast recover --inspect /mnt/n1 /mnt/n2       # which one is the newest?\n"

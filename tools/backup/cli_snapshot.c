@@ -222,7 +222,7 @@ const struct cli_command cli_snapshot_commands[] = {
         .operands = "FILE",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "check every byte of a snapshot file",
+        .summary = "verify every byte of a snapshot file",
         .text = "Works without a cluster.\n"
                 "\n"
                 "Examples:\n"
@@ -236,7 +236,7 @@ const struct cli_command cli_snapshot_commands[] = {
         .operands = "FILE",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "describe a snapshot file, and check it",
+        .summary = "describe and verify a snapshot file",
         .text = "Works without a cluster.\n"
                 "\n"
                 "Examples:\n"

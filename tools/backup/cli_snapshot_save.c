@@ -94,20 +94,20 @@ const struct cli_command cli_snapshot_save_commands[] = {
         .operands = "FILE",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "save the whole state to a file, and verify it",
+        .summary = "save the entire state to a file and verify it",
         .text =
-            "The snapshot has every write that was acknowledged before the command began. It is "
-            "written to FILE.partial, verified, and then renamed to FILE. A FILE that is a pipe "
-            "or a device is written to as it is; - is standard output. If the connection "
-            "breaks, the download continues where it was. The node first writes the snapshot to "
-            "its own disk, so the first byte can take a while.\n"
+            "The snapshot contains every write that was acknowledged before the command started. "
+            "It is written to FILE.partial, verified, and then renamed to FILE. If FILE is a pipe "
+            "or a device, it is written directly; - means standard output. If the connection is "
+            "lost, the download resumes. The node first writes the snapshot to its own disk, so "
+            "the first byte can take a while.\n"
             "\n"
-            "--timeout limits the time without progress, not the whole download. Default: 10m "
+            "--timeout limits the time without progress, not the entire download. Default: 10m "
             "until the first byte, then 60s.\n"
             "\n"
             "Examples:\n"
             "  holdfast snapshot save backup.image\n"
-            "  holdfast snapshot save --stale backup.image   # of one node, without a leader\n",
+            "  holdfast snapshot save --stale backup.image   # from one node, without a leader\n",
         .flags = CLI_READ_FLAGS,
         .run = run_snapshot_save,
     },

@@ -18,8 +18,8 @@ static enum status on_record(void *data, struct slice key, struct slice payload,
     if (key.data[0] == KEY_HEADER &&
         feature_level_decode(payload, &contents->feature_level) != STATUS_OK) {
         return error_set(error, STATUS_UNSUPPORTED,
-                         "the snapshot was written by a newer version of Holdfast, and has a "
-                         "format that this one does not know");
+                         "the snapshot was written by a newer version of Holdfast, in a format "
+                         "that this version does not support");
     }
     if (key.data[0] == KEY_MEMBER && member_row_decode(payload, &row) == STATUS_OK) {
         (void)json_array_append_new(
@@ -112,7 +112,7 @@ enum status snapshot_stream_finish(struct snapshot_stream *stream, struct error 
 {
     if (!image_reader_is_done(stream->reader) || stream->bytes.size > 0) {
         return error_set(error, STATUS_CORRUPT, "\"%s\": the snapshot %s", stream->name,
-                         image_reader_is_done(stream->reader) ? "is followed by other bytes"
+                         image_reader_is_done(stream->reader) ? "is followed by unexpected data"
                                                               : "is incomplete");
     }
     end_contents(stream->contents, stream->reader);

@@ -167,7 +167,7 @@ static enum status write_once(struct writer *writer, uint64_t number, uint64_t s
         }
         if (!is_worth_a_retry(status)) {
             return error_set(
-                error, STATUS_INVALID, "a write was refused with HTTP status %u by %s", status,
+                error, STATUS_INVALID, "a write was rejected with HTTP status %u by %s", status,
                 address_format_url(&writer->options->endpoints.list[writer->endpoint], url));
         }
         if (clock_ns() >= end_ns) {
@@ -212,7 +212,7 @@ static enum status write_on(struct writer *writer, struct error *error)
     }
     return status == STATUS_TIMEOUT
                ? error_set(error, STATUS_TIMEOUT,
-                           "the last write was not acknowledged when the time was over")
+                           "the last write was still unacknowledged when the run ended")
                : STATUS_OK;
 }
 

@@ -234,7 +234,7 @@ static void on_fill_checked(uv_timer_t *timer)
     struct load *load = timer->data;
 
     if (load->work.fill_done == load->fill_seen) {
-        fail(load, STATUS_TIMEOUT, "filling makes no progress: does the cluster have a leader?");
+        fail(load, STATUS_TIMEOUT, "--fill is making no progress: does the cluster have a leader?");
         return;
     }
     load->fill_seen = load->work.fill_done;

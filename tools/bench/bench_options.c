@@ -259,9 +259,9 @@ static enum status check_schemes(const struct bench_options *options, enum bench
 {
     for (size_t i = 0; i < options->endpoints.count; i++) {
         if (options->endpoints.list[i].scheme == ADDRESS_HTTPS && action == BENCH_FAILOVER) {
-            return error_set(error, STATUS_INVALID,
-                             "--failover does not encrypt: write http:// for nodes that you reach "
-                             "through a network that you trust");
+            return error_set(
+                error, STATUS_INVALID,
+                "--failover does not support TLS: use http://, and only on a trusted network");
         }
     }
     return STATUS_OK;
@@ -283,11 +283,12 @@ static enum status read_token(struct bench_options *options, struct error *error
 static enum status check_turns(const struct bench_options *options, struct error *error)
 {
     if (options->rate > 0 || options->pipeline > 1) {
-        return error_set(error, STATUS_INVALID, "the workload turns takes no --rate or --pipeline");
+        return error_set(error, STATUS_INVALID,
+                         "the turns workload does not support --rate or --pipeline");
     }
     if (options->duration_ms == 0 && !options->fill) {
         return error_set(error, STATUS_INVALID,
-                         "the workload turns needs --fill, or a --duration above 0");
+                         "the turns workload requires --fill or a --duration greater than 0");
     }
     return STATUS_OK;
 }
@@ -345,73 +346,72 @@ void bench_options_append_fields(const struct bench_options *options, struct buf
 
 const char *bench_options_help(void)
 {
-    return "holdfast-bench measures how many requests per second a cluster answers, and how\n"
-           "fast.\n"
+    return "holdfast-bench measures the throughput and latency of a Holdfast cluster.\n"
            "\n"
            "usage: holdfast-bench [FLAG...]\n"
            "\n"
-           "  --endpoint URL        a node of the cluster; several separated by commas, or\n"
-           "                        with several flags\n"
+           "  --endpoint URL        API address of a node; comma-separated or repeated for\n"
+           "                        several nodes\n"
            "                        [HOLDFAST_ENDPOINTS, else " ENDPOINT_DEFAULT "]\n"
-           "  --ca FILE             for https://: certificates to trust instead of the\n"
+           "  --ca FILE             for https://: CA certificates to trust instead of the\n"
            "                        system's (the cluster's ca.pem)\n"
-           "  --token-file FILE     file with the token to send\n"
+           "  --token-file FILE     read the token from FILE\n"
            "  --workload NAME       append: append an event to a session, which is created\n"
            "                        if necessary\n"
            "                        put: write an item\n"
            "                        get: read an item (linearizable)\n"
-           "                        stale-get: read an item from the local state of the node\n"
-           "                        mixed: 15 % append, 15 % put, 50 % get, 20 % stale-get\n"
-           "                        tasks: workers that take and complete tasks, and as many\n"
-           "                        producers\n"
+           "                        stale-get: read an item from the node's local state\n"
+           "                        mixed: 15% append, 15% put, 50% get, 20% stale-get\n"
+           "                        tasks: workers claim and complete tasks from an equal\n"
+           "                        number of producers\n"
            "                        turns: chat turns of four requests: ask, poll, read the\n"
            "                        session, answer\n"
            "                        [put]\n"
            "  --connections N       number of connections or workers, spread over all\n"
            "                        endpoints [64]\n"
            "  --pipeline N          requests in flight per connection [1]\n"
-           "  --duration TIME       time to measure; a number alone is seconds; 0: only\n"
-           "                        --fill [10s]\n"
-           "  --warmup TIME         load before the measurement; a number alone is seconds\n"
-           "                        [1s]\n"
+           "  --duration TIME       how long to measure, in seconds if no unit is given; 0\n"
+           "                        runs only --fill [10s]\n"
+           "  --warmup TIME         how long to run before measuring, in seconds if no unit\n"
+           "                        is given [1s]\n"
            "  --rate N              open loop: send N requests per second in total. Each is\n"
            "                        timed from when it was due, so waiting for a free\n"
            "                        connection counts as latency\n"
-           "                        [closed loop: send the next request after each answer]\n"
-           "  --value-size SIZE     characters of each value or event [256]\n"
-           "  --keys N              number of items to read and write, at random [1000000]\n"
-           "  --sessions N          number of sessions to append to, at random [10000]\n"
+           "                        [closed loop: send the next request after each response]\n"
+           "  --value-size SIZE     characters per value or event [256]\n"
+           "  --keys N              number of items to read and write at random [1000000]\n"
+           "  --sessions N          number of sessions to append to at random [10000]\n"
            "  --fill                first write all items (put, get), all sessions (append),\n"
            "                        or both (mixed); turns: add sessions with 8 events until\n"
-           "                        the namespace has --sessions\n"
+           "                        the namespace has as many as --sessions\n"
            "  --namespace NAME      namespace to use; it must exist [default]\n"
-           "  --output text|json    format of the result [text]\n"
+           "  --output text|json    output format [text]\n"
            "\n"
            "  --task-retention TIME\n"
-           "                        turns: how long a task is kept after its end [60s]\n"
-           "  --random-keys         turns: idempotency keys are UUIDs of version 4, not 7\n"
-           "  --random-ids          turns: the same for session ids; use it for --fill, too\n"
-           "  --no-event-ids        turns: answers have no event id\n"
-           "  --print-text          print the text from which turns take messages, and exit\n"
+           "                        turns: how long finished tasks are kept [60s]\n"
+           "  --random-keys         turns: use UUIDv4 instead of UUIDv7 idempotency keys\n"
+           "  --random-ids          turns: the same for session ids; also use it with --fill\n"
+           "  --no-event-ids        turns: append answers without an event id\n"
+           "  --print-text          print the source text of the chat messages and exit\n"
            "\n"
-           "  --failover            instead of a workload: write with one client while you\n"
+           "  --failover            instead of a workload, write with one client while you\n"
            "                        stop nodes, and print each pause between acknowledged\n"
            "                        writes as a line of JSON\n"
-           "  --gap TIME            with --failover: shortest pause to print; a number alone\n"
-           "                        is milliseconds [100ms]\n"
+           "  --gap TIME            with --failover: shortest pause to print, in\n"
+           "                        milliseconds if no unit is given [100ms]\n"
            "  --attempt-timeout TIME\n"
-           "                        with --failover: time after which the next node is tried\n"
-           "                        [1000ms]\n"
+           "                        with --failover: how long to wait before trying the next\n"
+           "                        node [1000ms]\n"
            "\n"
-           "  --help, --version     print this help, or the version, and exit\n"
+           "  --help, --version     print this help or the version and exit\n"
            "\n"
            "Examples:\n"
            "  holdfast-bench --workload append --connections 64 --duration 10\n"
            "  holdfast-bench --workload get --fill --keys 100000 --output json\n"
            "  holdfast-bench --failover --duration 30 --endpoint n1:7080,n2:7080,n3:7080\n"
            "\n"
-           "Exit status: 0 success, 1 errors were counted or the benchmark could not run,\n"
-           "2 wrong usage.\n";
+           "Exit status: 0 success, 1 errors occurred or the benchmark could not run,\n"
+           "2 usage error.\n";
 }
 
 void bench_options_close(struct bench_options *options)

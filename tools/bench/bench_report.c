@@ -53,13 +53,13 @@ static void print_errors(const struct bench_result *result)
         }
     }
     if (result->lost > 0) {
-        (void)printf(", %" PRIu64 " on connections that broke", result->lost);
+        (void)printf(", %" PRIu64 " on lost connections", result->lost);
     }
     if (result->unanswered > 0) {
-        (void)printf(", %" PRIu64 " not answered", result->unanswered);
+        (void)printf(", %" PRIu64 " without a response", result->unanswered);
     }
     if (result->bad_responses > 0) {
-        (void)printf(", %" PRIu64 " not valid HTTP", result->bad_responses);
+        (void)printf(", %" PRIu64 " with invalid HTTP", result->bad_responses);
     }
     (void)printf("\n%-10s %" PRIu64 "\n", "reconnects", result->reconnects);
 }
@@ -181,7 +181,7 @@ void bench_report_tasks(const struct bench_options *options,
                      " producers at %zu nodes, %.3g s\n",
                      "workload", options->workload, options->connections, options->connections,
                      options->endpoints.count, (double)options->duration_ms / 1000);
-        (void)printf("%-10s %.0f/s made, taken and completed\n", "rate", rate);
+        (void)printf("%-10s %.0f/s created, claimed and completed\n", "rate", rate);
         print_latency("taken", &result->taken_ns);
         print_latency("made", &result->made_ns);
         (void)printf("%-10s %" PRIu64 "\n", "errors", result->errors);

@@ -190,7 +190,7 @@ static enum status check_counts(const struct run *run, struct counts after)
         return error_set(run->error, STATUS_INVALID,
                          "the namespace has %" PRIu64 " events and %" PRIu64
                          " unfinished tasks, but should have %" PRIu64 " and %" PRIu64
-                         ": does another program write to it?",
+                         ": is another program writing to it?",
                          after.events, after.unfinished_tasks, events,
                          run->before.unfinished_tasks);
     }
@@ -227,7 +227,7 @@ static enum status take_task(struct client *client, struct slice answer)
     }
     if (!bench_answer_id(tasks, "\"id\":\"", client->task.id) ||
         !bench_answer_id(tasks, "\"session_id\":\"", client->task.session_id)) {
-        return refuse_answer(client, "returned no task of a session", answer);
+        return refuse_answer(client, "returned no task with a session", answer);
     }
     client->task.epoch = bench_answer_number(tasks, "\"epoch\":");
     bench_chat_read(chat, &client->task, begin_step(client, READ));
@@ -301,7 +301,7 @@ static bool on_answer(struct bench_connection *wire, unsigned http_status, struc
         return true;
     }
     status = http_status / 100 == 2 ? take_answer(client, body, now_ns)
-                                    : refuse_answer(client, "was refused", body);
+                                    : refuse_answer(client, "was rejected", body);
     if (status != STATUS_OK || (run->n_busy == 0 && run->phase == CHECKING)) {
         end_run(run, status);
     } else if (run->n_busy == 0) {
@@ -332,7 +332,8 @@ static void on_watchdog(uv_timer_t *watchdog)
     if (uv_hrtime() - run->progress_ns > NS_PER_MS * 1000 * STALL_S) {
         end_run(run,
                 error_set(run->error, STATUS_TIMEOUT, "no progress for %d s: %s", STALL_S,
-                          why[0] != '\0' ? why : "do all endpoints work, and is there a leader?"));
+                          why[0] != '\0' ? why
+                                         : "are all endpoints reachable, and is there a leader?"));
     }
 }
 

@@ -46,7 +46,8 @@ static int run_tasks(const struct bench_options *options)
     int exit_code = EXIT_ERRORS;
 
     if (options->duration_ms == 0) {
-        (void)fprintf(stderr, "holdfast-bench: the workload tasks needs a --duration above 0\n");
+        (void)fprintf(stderr,
+                      "holdfast-bench: the tasks workload requires a --duration greater than 0\n");
         free(result);
         return EXIT_USAGE;
     }

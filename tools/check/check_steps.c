@@ -84,7 +84,7 @@ static enum cli_exit step_read(struct check *check)
     if (json_array_size(json_object_get(page, "items")) != 1 ||
         strcmp(cli_text_of(first_of(page, "items"), "type"), "first") != 0) {
         code = cli_fail(&check->cli, CLI_FAILURE,
-                        "the session does not have exactly the event that was written");
+                        "the session does not contain exactly the event that was written");
     }
     json_decref(page);
     return code;
@@ -114,7 +114,7 @@ static enum status take_bytes(void *data, const struct exchange_answer *answer, 
     (void)answer;
     buffer_append_slice(&stream->text, bytes);
     if (stream->text.size > STREAM_BYTES) {
-        return error_set(error, STATUS_TOO_LARGE, "the response is not the stream of the session");
+        return error_set(error, STATUS_TOO_LARGE, "the response is not the session's event stream");
     }
     if (!stream->has_appended && has_event(stream, "\"type\":\"first\"")) {
         stream->has_appended = true;
@@ -134,10 +134,10 @@ static enum cli_exit explain_stream(struct check *check, enum status status,
         problem_append(&reason, answer->status, buffer_slice(&answer->body), NULL);
         code = problem_exit(answer->status);
     } else if (status == STATUS_OK) {
-        buffer_append_string(&reason, "the stream ended before the new event came");
+        buffer_append_string(&reason, "the stream ended before the new event arrived");
     } else if (status == STATUS_TIMEOUT) {
-        buffer_append_string(&reason, "the events did not come in time; if there is a proxy, turn "
-                                      "off its buffering of responses");
+        buffer_append_string(&reason, "timed out waiting for the events; if there is a proxy, "
+                                      "disable its response buffering");
     } else {
         buffer_append_string(&reason, error->text);
     }
@@ -177,7 +177,7 @@ static enum cli_exit take_task(struct check *check, json_int_t *task_epoch)
 
         if (!client_has_time(check->cli.client)) {
             return cli_fail(&check->cli, CLI_UNAVAILABLE,
-                            "the worker did not get its task in time");
+                            "timed out waiting for the worker to receive its task");
         }
         code = send_json(check, instance_request(check, "POST", "/poll"), &poll,
                          "{s:I, s:{}, s:i, s:i}", "epoch", check->epoch, "holding", "take", 1,

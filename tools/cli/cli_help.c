@@ -92,7 +92,7 @@ static void append_common_flags(struct buffer *out)
 static void append_exit_status(struct buffer *out)
 {
     buffer_append_byte(out, '\n');
-    append_text(out, "Exit status: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 conflict or "
+    append_text(out, "Exit status: 0 success, 1 failure, 2 usage error, 3 not found, 4 conflict or "
                      "failed precondition, 5 unavailable or outcome unknown.\n");
 }
 
@@ -116,19 +116,19 @@ static void append_commands(struct buffer *out, const struct cli_command *const 
 
 void cli_append_help(struct buffer *out, const struct cli_command *const *catalog)
 {
-    buffer_append_string(out, "holdfast is the command line of a Holdfast cluster.\n"
+    buffer_append_string(out, "holdfast is the command-line client for a Holdfast cluster.\n"
                               "\n"
                               "usage: holdfast COMMAND [OPERAND...] [FLAG...]\n"
                               "\n");
     append_commands(out, catalog, NULL);
     buffer_append_string(
-        out, "\nFlags of all commands (holdfast COMMAND --help shows its other flags):\n");
+        out, "\nGlobal flags (run holdfast COMMAND --help for the flags of a command):\n");
     append_common_flags(out);
     buffer_append_byte(out, '\n');
     append_text(out,
-                "Every node can serve every command. With several endpoints, holdfast tries the "
-                "next one if a node does not answer or cannot serve the request. A write that is "
-                "retried is executed only once, as all attempts have the same idempotency key.\n"
+                "Any node can serve any command. With several endpoints, holdfast tries the next "
+                "one if a node does not respond or cannot serve the request. A retried write is "
+                "executed only once, because all attempts use the same idempotency key.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast status\n"
@@ -150,7 +150,8 @@ bool cli_append_group_help(struct buffer *out, const struct cli_command *const *
         buffer_clear(out);
         return false;
     }
-    buffer_append_format(out, "\nholdfast %s COMMAND --help explains one of them.\n", group);
+    buffer_append_format(out, "\nRun holdfast %s COMMAND --help for details on a command.\n",
+                         group);
     return true;
 }
 
@@ -172,7 +173,7 @@ void cli_append_command_help(struct buffer *out, const struct cli_command *comma
             append_flag(out, &cli_flags[flag]);
         }
     }
-    buffer_append_string(out, has_own ? "\nFlags of all commands:\n" : "Flags of all commands:\n");
+    buffer_append_string(out, has_own ? "\nGlobal flags:\n" : "Global flags:\n");
     append_common_flags(out);
     append_exit_status(out);
 }

@@ -139,7 +139,8 @@ static enum status add_text(struct cli_texts *texts, enum cli_flag flag, const c
                             struct error *error)
 {
     if (texts->count == CLI_MAX_REPEATS) {
-        return error_set(error, STATUS_INVALID, "--%s is given too often", cli_flags[flag].name);
+        return error_set(error, STATUS_INVALID, "--%s is given too many times",
+                         cli_flags[flag].name);
     }
     texts->list[texts->count++] = text;
     return STATUS_OK;
@@ -180,7 +181,7 @@ static enum status check_quota(enum cli_flag flag, const char *text, struct erro
     }
     return error_set(error, STATUS_INVALID, "--%s: \"%s\" is neither %s nor \"none\"",
                      cli_flags[flag].name, text,
-                     is_size(flag) ? QUANTITY_SIZES : "a number from 1 on");
+                     is_size(flag) ? QUANTITY_SIZES : "a positive integer");
 }
 
 /* These could be taken for lists, and dropping the first value would lock users out. */
@@ -189,10 +190,10 @@ static enum status check_single(const struct cli_options *options, enum cli_flag
 {
     if ((flag == CLI_KEYS || flag == CLI_ISSUER || flag == CLI_AUDIENCE_CLAIM) &&
         cli_given(options, flag) && strcmp(options->values[flag], text) != 0) {
-        return error_set(error, STATUS_INVALID, "--%s is given twice, but takes one value: %s",
-                         cli_flags[flag].name,
-                         flag == CLI_KEYS ? "put all keys into one file"
-                                          : "create one issuer for each");
+        return error_set(
+            error, STATUS_INVALID, "--%s is given twice, but accepts only one value: %s",
+            cli_flags[flag].name,
+            flag == CLI_KEYS ? "put all keys in one file" : "create one issuer for each value");
     }
     return STATUS_OK;
 }
@@ -309,7 +310,7 @@ static enum status refuse_group(const struct cli_command *const *catalog, const 
             add_word(list, command->name);
         }
     }
-    return error_set(error, STATUS_INVALID, "\"%s\" needs a subcommand: %s", group, list);
+    return error_set(error, STATUS_INVALID, "\"%s\" requires a subcommand: %s", group, list);
 }
 
 /* What hands type that are used to other programs. */
@@ -387,7 +388,7 @@ static enum status check_operands(const struct cli_options *options, struct erro
     const struct cli_command *command = options->command;
 
     if (options->n_operands < command->least_operands) {
-        return error_set(error, STATUS_INVALID, "\"%s\" needs %s (try --help)", command->name,
+        return error_set(error, STATUS_INVALID, "\"%s\" requires %s (try --help)", command->name,
                          command->operands);
     }
     if (options->n_operands > command->most_operands) {
@@ -402,18 +403,20 @@ static enum status check_together(const struct cli_options *options, struct erro
     for (int flag = 0; flag < N_CLI_FLAGS; flag++) {
         if (cli_given(options, (enum cli_flag)flag) &&
             !cli_flag_fits((enum cli_flag)flag, options->command)) {
-            return error_set(error, STATUS_INVALID, "--%s is not a flag of \"%s\" (try --help)",
+            return error_set(error, STATUS_INVALID,
+                             "--%s is not a valid flag for \"%s\" (try --help)",
                              cli_flags[flag].name, options->command->name);
         }
     }
     if (cli_given(options, CLI_STALE) && cli_given(options, CLI_MIN_REVISION)) {
-        return error_set(error, STATUS_INVALID, "--stale and --min-revision exclude each other");
+        return error_set(error, STATUS_INVALID,
+                         "--stale and --min-revision cannot be used together");
     }
     if (cli_given(options, CLI_LAST) &&
         (cli_given(options, CLI_ORDER) || cli_given(options, CLI_LIMIT) ||
          cli_given(options, CLI_ALL) || cli_given(options, CLI_CURSOR))) {
         return error_set(error, STATUS_INVALID,
-                         "--last excludes --order, --limit, --cursor and --all");
+                         "--last cannot be used with --order, --limit, --cursor or --all");
     }
     if (cli_given(options, CLI_FOLLOW) &&
         (cli_given(options, CLI_LAST) || cli_given(options, CLI_BEFORE) ||
@@ -440,8 +443,8 @@ static enum status use_socket(struct cli_options *options, const char *directory
 
     if (options->endpoint_texts.count > 1) {
         return error_set(error, STATUS_INVALID,
-                         "--endpoint: the data directory \"%s\" stands for the node on this "
-                         "machine, and cannot be combined with others",
+                         "--endpoint: the data directory \"%s\" refers to the node on this machine "
+                         "and cannot be combined with other endpoints",
                          directory);
     }
     status = node_socket_find(directory, options->socket_path, error);
@@ -540,7 +543,7 @@ enum status cli_options_parse(const struct cli_command *const *catalog, int argc
         *action = CLI_SHOW_HELP;
         return cli_given(options, CLI_HELP)
                    ? STATUS_OK
-                   : error_set(error, STATUS_INVALID, "a command is missing (try --help)");
+                   : error_set(error, STATUS_INVALID, "missing command (try --help)");
     }
     status = find_command(options, error);
     if (cli_given(options, CLI_HELP)) {

@@ -266,8 +266,7 @@ enum cli_exit cli_fetch_list(struct cli *cli, struct client_request *request, js
         }
         if (i == MAX_PAGES) {
             code = cli_fail(cli, CLI_FAILURE,
-                            "--all reads at most %d pages: ask for larger pages with --limit, or "
-                            "for a part of the list",
+                            "--all reads at most %d pages: increase --limit, or narrow the list",
                             MAX_PAGES);
             break;
         }
@@ -371,7 +370,7 @@ static enum cli_exit read_file(struct cli *cli, const char *name, FILE *file, st
         return cli_fail(cli, CLI_FAILURE, "could not read %s: %s", name, strerror(errno));
     }
     if (value->size > LIMIT_BODY_BYTES) {
-        return cli_fail(cli, CLI_USAGE, "%s is larger than 4 MiB, the limit for a request", name);
+        return cli_fail(cli, CLI_USAGE, "%s exceeds the request size limit of 4 MiB", name);
     }
     return CLI_OK;
 }
@@ -434,8 +433,8 @@ enum cli_exit cli_read_json(struct cli *cli, const char *what, const char *text,
             buffer_append_slice(json, read);
         } else {
             code = cli_fail(cli, CLI_USAGE,
-                            "the %s is not JSON (%s): quote text like '\"this\"', or use --string "
-                            "where there is one",
+                            "the %s is not valid JSON (%s): quote text like '\"this\"', or use "
+                            "--string if the command supports it",
                             what, why.text);
         }
     }
@@ -453,7 +452,7 @@ enum cli_exit cli_read_document(struct cli *cli, const char *what, const char *t
     *document = NULL;
     if (code == CLI_OK &&
         outline_parse_all(buffer_slice(&json), outline, document, &why) != STATUS_OK) {
-        code = cli_fail(cli, CLI_USAGE, "the %s cannot be used: %s", what, why.text);
+        code = cli_fail(cli, CLI_USAGE, "the %s is not valid: %s", what, why.text);
     }
     buffer_close(&json);
     return code;
@@ -479,7 +478,7 @@ enum cli_exit cli_add_metadata(struct cli *cli, json_t *document)
         if (end == NULL || end == text ||
             json_object_setn_new(metadata, text, (size_t)(end - text), json_string(end + 1)) != 0) {
             json_decref(metadata);
-            return cli_fail(cli, CLI_USAGE, "--metadata: \"%s\" is not KEY=VALUE in UTF-8", text);
+            return cli_fail(cli, CLI_USAGE, "--metadata: \"%s\" must be KEY=VALUE in UTF-8", text);
         }
     }
     if (given->count > 0) {
@@ -569,7 +568,7 @@ void cli_print_cursor(struct cli *cli, const json_t *page)
     const char *cursor = json_string_value(json_object_get(page, "next_cursor"));
 
     if (cursor != NULL) {
-        buffer_append_string(&cli->out, "there are more rows: add --all, or --cursor ");
+        buffer_append_string(&cli->out, "more rows are available: add --all, or --cursor ");
         text_append_escaped(&cli->out, slice_of_string(cursor), TEXT_LINE);
         buffer_append_byte(&cli->out, '\n');
     }

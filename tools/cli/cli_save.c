@@ -60,7 +60,7 @@ static enum cli_exit receive(struct cli *cli, struct client_request *request, st
     buffer_append_byte(&request->path, 0);
     download.path = (const char *)request->path.data;
     progress_begin(&receiver.progress, "receiving");
-    progress_say(&receiver.progress, "waiting until the node has written the %s", save->noun);
+    progress_say(&receiver.progress, "waiting for the node to write the %s", save->noun);
     code = download_run(&download, &cli->error);
     progress_end(&receiver.progress);
     save->bytes = download.bytes;

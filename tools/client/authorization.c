@@ -25,14 +25,15 @@ static enum status take(struct slice text, const char *source, char value[AUTHOR
     }
     if (line.size != sizeof token - 1 || !slice_starts_with(line, slice_of_string(TOKEN_PREFIX))) {
         return error_set(error, STATUS_INVALID,
-                         "%s has no token: that is " TOKEN_PREFIX " and %u digits, as \"holdfast "
-                         "token create\" prints it",
+                         "%s does not contain a token: expected " TOKEN_PREFIX
+                         " followed by %u digits, as printed by \"holdfast token create\"",
                          source, TOKEN_DIGITS);
     }
     memcpy(token, line.data, line.size);
     token[line.size] = '\0';
     if (!hex_read(token + strlen(TOKEN_PREFIX), secret, sizeof secret)) {
-        return error_set(error, STATUS_INVALID, "%s has a damaged token: copy it again", source);
+        return error_set(error, STATUS_INVALID, "%s contains a corrupted token: copy it again",
+                         source);
     }
     (void)snprintf(value, AUTHORIZATION_BYTES, "Bearer %s", token); /* Fits. */
     return STATUS_OK;
@@ -78,9 +79,9 @@ enum status authorization_read(const char *path, char value[AUTHORIZATION_BYTES]
     if (strncmp(path, TOKEN_PREFIX, strlen(TOKEN_PREFIX)) == 0 &&
         strlen(path) == strlen(TOKEN_PREFIX) + TOKEN_DIGITS) {
         return error_set(error, STATUS_INVALID,
-                         "this is the token itself, which others see among the processes of this "
-                         "machine: put it into a file, or into " VARIABLE ", and replace it if "
-                         "they should not know it (holdfast token rotate)");
+                         "expected a file name, but got a token, which other users can see in the "
+                         "process list: put it in a file or in " VARIABLE
+                         ", and rotate it if it must stay secret (holdfast token rotate)");
     }
     status = saved_text_read(path, MAX_FILE, &text, error);
     if (status != STATUS_OK) {
@@ -116,8 +117,8 @@ enum status authorization_check_private(const struct endpoints *endpoints, struc
 
         if (!is_private(&endpoints->list[i])) {
             return error_set(error, STATUS_INVALID,
-                             "others could read the token on its way to %s, as the connection is "
-                             "not encrypted: write https://",
+                             "the connection to %s is not encrypted, so the token could be "
+                             "intercepted: use https://",
                              address_format_url(&endpoints->list[i], url));
         }
     }

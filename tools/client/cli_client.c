@@ -175,12 +175,12 @@ static uint64_t asked_pause_ms(const struct exchange_answer *answer)
 static const char *advise_on_tls(const struct exchange_answer *answer, const struct error *error)
 {
     if (answer->is_plain) {
-        return "write http:// and leave out --ca and HOLDFAST_CA, or give the node an authority or "
-               "--tls-cert";
+        return "use http:// without --ca and HOLDFAST_CA, or configure the node with an authority "
+               "or --tls-cert";
     }
     return strstr(error->text, "subject name") != NULL
-               ? "if this address leads to the node, add it to the node's --tls-names"
-               : "\"holdfast tls ca\" on a member prints what --ca needs";
+               ? "if this address belongs to the node, add it to the node's --tls-names"
+               : "run \"holdfast tls ca\" on a member to get the certificate for --ca";
 }
 
 static void note_failure(const struct client *client, const struct client_request *request,
@@ -203,12 +203,12 @@ static void note_failure(const struct client *client, const struct client_reques
         if (answer->status == 401 && client->endpoints->authorization != NULL &&
             authorization_for(client->endpoints, current_node(client)) == NULL) {
             buffer_append_string(&failure->reason,
-                                 "; the token was not sent, as others could read it on its way: "
-                                 "name the node with https://");
+                                 "; the token was not sent because the connection is not "
+                                 "encrypted: use an https:// endpoint");
         }
         if (answer->status == 401 && client->endpoints->authorization == NULL) {
             buffer_append_string(&failure->reason,
-                                 "; holdfast takes it from --token-file or HOLDFAST_TOKEN");
+                                 "; pass a token with --token-file or HOLDFAST_TOKEN");
         }
         failure->code = problem_exit(answer->status);
         return;
@@ -219,7 +219,7 @@ static void note_failure(const struct client *client, const struct client_reques
                              : address_format_url(current_node(client), url),
                          is_untrusted       ? "cannot be trusted"
                          : answer->is_plain ? "cannot be used"
-                                            : "does not answer");
+                                            : "does not respond");
     text_append_escaped(&failure->reason, slice_of_string(error->text), TEXT_LINE);
     if (is_untrusted || answer->is_plain) {
         buffer_append_format(&failure->reason, "; %s", advise_on_tls(answer, error));
@@ -275,8 +275,8 @@ static void explain(const struct client *client, const struct client_request *re
         buffer_append_string(text, "; nothing was changed");
     }
     if (client->endpoints->is_default && !failure->was_answered && !retry_may_have_acted(retry)) {
-        buffer_append_string(text, "; if your nodes have other addresses, name them with "
-                                   "--endpoint or in HOLDFAST_ENDPOINTS");
+        buffer_append_string(
+            text, "; if your nodes have different addresses, set --endpoint or HOLDFAST_ENDPOINTS");
     }
     (void)error_set(error, STATUS_IO, "%.*s", (int)text->size, (const char *)text->data);
 }

@@ -77,8 +77,8 @@ static enum status begin_body(struct arrival *arrival, const struct exchange_ans
     }
     if (download->take != NULL && download->bytes > 0) {
         return error_set(error, STATUS_IO,
-                         "the connection broke, and the node no longer has the rest of what was "
-                         "written to \"%s\": begin again",
+                         "the connection was lost, and the node no longer has the rest of the "
+                         "download for \"%s\": run the command again",
                          download->file);
     }
     if (download->take == NULL &&

@@ -137,7 +137,7 @@ static void append_deleted(struct buffer *out, const struct problem_subject *sub
         append_text(out, by);
         buffer_append_byte(out, '"');
     }
-    buffer_append_string(out, ", and its id can be used again a day after the deletion");
+    buffer_append_string(out, "; its id can be reused one day after the deletion");
 }
 
 static void append_unmet(struct buffer *out, const struct problem_subject *subject,
@@ -149,16 +149,16 @@ static void append_unmet(struct buffer *out, const struct problem_subject *subje
     }
     append_subject(out, subject);
     buffer_append_format(out, "%s revision %" JSON_INTEGER_FORMAT,
-                         subject->must_be_new ? " exists already, at" : " was changed: it is at",
+                         subject->must_be_new ? " already exists at" : " was modified: it is at",
                          json_integer_value(revision));
 }
 
 void problem_append_no_leader(struct buffer *out, const struct problem_subject *subject)
 {
-    buffer_append_string(out, "the cluster has no leader: an election is in progress, or a majority "
-                              "of the voters cannot be reached");
+    buffer_append_string(out, "the cluster has no leader: an election is in progress, or a "
+                              "majority of the voters is unreachable");
     if (subject != NULL && subject->may_be_stale) {
-        buffer_append_string(out, "; --stale reads the state of one node without a leader");
+        buffer_append_string(out, "; use --stale to read from one node without a leader");
     }
 }
 
@@ -206,10 +206,10 @@ void problem_append(struct buffer *out, unsigned status, struct slice body,
     const char *detail = json_string_value(json_object_get(problem, "detail"));
 
     if (title == NULL && detail == NULL) {
-        buffer_append_format(out, "the server answered with HTTP status %u", status);
+        buffer_append_format(out, "the server returned HTTP status %u", status);
         buffer_append_string(out, status >= 300 && status <= 400
-                                      ? ", and not as a node would: check the endpoint, and whether "
-                                        "it needs https://"
+                                      ? ", and the response is not from a Holdfast node: check the "
+                                        "endpoint and whether it requires https://"
                                       : "");
     } else if (!append_known(out, problem, subject)) {
         append_text(out, title == NULL ? detail : title);

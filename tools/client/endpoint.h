@@ -83,7 +83,7 @@ MUST_USE static inline enum status endpoints_trust(struct endpoints *endpoints, 
 
         if (endpoints->list[i].scheme == ADDRESS_HTTP && flag != NULL) {
             return error_set(error, STATUS_INVALID,
-                             "--ca: the connection to %s would not be encrypted: write https://",
+                             "--ca: the connection to %s would not be encrypted: use https://",
                              address_format_url(&endpoints->list[i], url));
         }
     }

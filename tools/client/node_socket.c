@@ -30,7 +30,7 @@ enum status node_socket_find(const char *directory, char path[NODE_SOCKET_BYTES]
     bool is_forbidden;
 
     if (strlen(directory) + sizeof NAME > NODE_SOCKET_BYTES) {
-        return error_set(error, STATUS_INVALID, "\"%s\" is too long a path for a socket",
+        return error_set(error, STATUS_INVALID, "the path \"%s\" is too long for a socket",
                          directory);
     }
     (void)snprintf(path, NODE_SOCKET_BYTES, "%s" NAME, directory); /* Fits. */
@@ -40,6 +40,6 @@ enum status node_socket_find(const char *directory, char path[NODE_SOCKET_BYTES]
     is_forbidden = errno == EACCES;
     (void)files_error("connect to", path, &cause); /* Told below. */
     return error_set(error, STATUS_INVALID, "%s: %s", cause.text,
-                     is_forbidden ? "run this with sudo, or as the user of the node"
-                                  : "is this the data directory of a node that runs?");
+                     is_forbidden ? "run this with sudo or as the node's user"
+                                  : "is this the data directory of a running node?");
 }

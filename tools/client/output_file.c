@@ -92,8 +92,8 @@ static enum status take_stream(struct output_file *file, int fd, const char *pat
     if (isatty(fd) == 1) {
         (void)close(fd); /* Nothing was written. */
         return error_set(error, STATUS_INVALID,
-                         "\"%s\" is a terminal, which cannot show this file: redirect the output, "
-                         "or name a file",
+                         "\"%s\" is a terminal, which cannot display this file: redirect the "
+                         "output or specify a file",
                          path);
     }
     (void)signal(SIGPIPE, SIG_IGN); /* Only fails for a signal that there is not. */
@@ -162,9 +162,9 @@ enum status output_file_open(const char *path, struct output_file *file, struct 
         return open_stream(file, path, named, error);
     }
     if (stat(path, &there) == 0 && !S_ISREG(there.st_mode)) {
-        return S_ISDIR(there.st_mode) ? error_set(error, STATUS_INVALID,
-                                                  "\"%s\" is a directory: name a file in it", path)
-                                      : open_stream(file, path, -1, error);
+        return S_ISDIR(there.st_mode)
+                   ? error_set(error, STATUS_INVALID, "\"%s\" is a directory: specify a file", path)
+                   : open_stream(file, path, -1, error);
     }
     file->path = follow_links(path);
     file->partial = files_join(file->path, ".partial");

@@ -40,7 +40,7 @@ static void check_namespace(struct cli *cli, const char *name)
 
     buffer_append_format(&request.path, "/v1/namespaces/%s", name);
     if (cli_send(cli, &request, &answer) == CLI_NOT_FOUND) {
-        cli_warn("namespace \"%s\" does not exist, so the rights for it allow nothing yet: correct "
+        cli_warn("namespace \"%s\" does not exist, so rights for it have no effect yet: correct "
                  "the name, or run \"holdfast namespace create %s\"",
                  name, name);
     }

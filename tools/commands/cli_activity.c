@@ -19,7 +19,7 @@ static void warn_of_missing(const json_t *answer)
 
         text_append_escaped(&text, slice_of(json_string_value(name), json_string_length(name)),
                             TEXT_LINE);
-        cli_warn("%.*s is not included: it did not answer, or runs an earlier version",
+        cli_warn("%.*s is not included: it did not respond, or runs an older version",
                  (int)text.size, (const char *)text.data);
         buffer_close(&text);
     }
@@ -83,11 +83,13 @@ static void print_rates(struct cli *cli, const json_t *rates)
     json_t *step;
 
     if (json_array_size(steps) == 0) {
-        buffer_append_format(&cli->out, "No rates yet: the first come %lld s after a start.\n",
+        buffer_append_format(&cli->out,
+                             "No rates yet: the first are available %lld s after a node starts.\n",
                              (long long)step_s);
         return;
     }
-    buffer_append_format(&cli->out, "Requests and ended tasks in each %lld s; times are UTC.\n\n",
+    buffer_append_format(&cli->out,
+                         "Requests and finished tasks per %lld s interval; times are UTC.\n\n",
                          (long long)step_s);
     table_init(&table, names);
     json_array_foreach(steps, i, step)
@@ -213,7 +215,7 @@ static void print_items(struct cli *cli, const json_t *items, const char *const 
     }
     cli_print_table(cli, &table);
     if (n_rows < n_items) {
-        buffer_append_format(&cli->out, "These are the newest of %zu; --all shows the others.\n",
+        buffer_append_format(&cli->out, "Showing the newest of %zu; use --all to see the rest.\n",
                              n_items);
     }
 }
@@ -243,7 +245,7 @@ static void print_audit(struct cli *cli, const json_t *answer)
         (void)json_array_append(
             strcmp(cli_text_of(item, "action"), "refused") == 0 ? refusals : changes, item);
     }
-    buffer_append_string(&cli->out, "Deletions and administration:\n");
+    buffer_append_string(&cli->out, "Deletions and administrative changes:\n");
     print_items(cli, changes, change_names, add_change);
     buffer_append_string(&cli->out, "\nRefusals:\n");
     print_items(cli, refusals, refusal_names, add_refusal);
@@ -263,7 +265,7 @@ static enum cli_exit run_requests(struct cli *cli)
 static enum status check_requests(const struct cli_options *options, struct error *error)
 {
     if (cli_given(options, CLI_SLOW) == cli_given(options, CLI_AUDIT)) {
-        return error_set(error, STATUS_INVALID, "requests needs either --slow or --audit");
+        return error_set(error, STATUS_INVALID, "requests requires either --slow or --audit");
     }
     return STATUS_OK;
 }
@@ -272,11 +274,11 @@ const struct cli_command cli_requests_commands[] = {
     {
         .name = "requests",
         .operands = "",
-        .summary = "list slow requests, or deletions and refusals",
-        .text = "Shows what all members remember, newest first, and also works without a leader. "
-                "Each node keeps its last 256 slow requests, 256 audited ones and 256 refusals in "
-                "memory; older ones are in its log. A table has the newest 50 unless --all is "
-                "given. Needs the right admin.\n"
+        .summary = "list slow, audited or rejected requests",
+        .text = "Shows recent requests from all members, newest first. Works without a leader. "
+                "Each node keeps its last 256 slow, 256 audited and 256 rejected requests in "
+                "memory; older ones are in its log. Each table shows the newest 50 unless --all is "
+                "given. Requires the admin right.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast requests --slow\n"

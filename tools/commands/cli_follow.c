@@ -101,7 +101,7 @@ static void print_news(struct follower *follower, struct slice data)
         print_line(follower, &line);
         buffer_close(&line);
     } else if (outline_parse_all(data, outline, &news, NULL) != STATUS_OK) {
-        (void)fprintf(stderr, "holdfast: a frame is not the expected JSON\n");
+        (void)fprintf(stderr, "holdfast: a stream frame is not the expected JSON\n");
     } else if (follower->stream == CLI_STREAM_CHANGES) {
         print_revision(follower, news);
     } else {
@@ -206,7 +206,7 @@ static void note_silence(struct follower *follower, const char *node, enum statu
     } else {
         text_append_escaped(&reason, slice_of_string(error->text), TEXT_LINE);
     }
-    (void)fprintf(stderr, "holdfast: no node answers yet; the last one was %s: %.*s\n", node,
+    (void)fprintf(stderr, "holdfast: no node has responded yet; last tried %s: %.*s\n", node,
                   (int)reason.size, (const char *)reason.data);
     buffer_close(&reason);
 }
@@ -326,9 +326,9 @@ const struct cli_command cli_watch_commands[] = {
         .name = "watch",
         .operands = "[PREFIX]",
         .most_operands = 1,
-        .summary = "print what changes, until Ctrl-C",
-        .text = "PREFIX is that of a resource: items/web/, sessions/s1 or tasks/. Contents are not "
-                "shown.\n"
+        .summary = "print changes as they happen, until Ctrl-C",
+        .text = "PREFIX is a resource path prefix, such as items/web/, sessions/s1 or tasks/. "
+                "Contents are not shown.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast watch\n"

@@ -86,8 +86,8 @@ static enum cli_exit find_members(struct cli *cli, struct buffer *urls)
         code = CLI_FAILURE;
     } else if (identity->stage != IDENTITY_MEMBER) {
         code = cli_fail(cli, CLI_NOT_FOUND,
-                        "\"%s\" is not the data directory of a member: run this on the machine of "
-                        "one, or name its directory with -e",
+                        "\"%s\" is not a member's data directory: run this on a member's machine, "
+                        "or specify its data directory with -e",
                         directory);
     } else {
         ask_node(directory, urls);
@@ -158,7 +158,7 @@ static bool is_service(const struct cli *cli)
 static void print_for_service(struct cli *cli, const struct new_node *node, const char *rest)
 {
     buffer_append_format(&cli->out,
-                         "# Run this on the machine of %s, within an hour%s:\n"
+                         "# Run this on the machine of %s within an hour%s:\n"
                          "sudo sed -i '/^# Invitation /,/^invitation /d' " SERVICE_FILE "\n"
                          "sudo tee -a " SERVICE_FILE " >/dev/null <<END\n"
                          "# Invitation of %s\n",
@@ -173,7 +173,7 @@ static void print(struct cli *cli, const struct new_node *node)
 {
     bool is_whole = node->peer.host[0] != '\0' && node->api.host[0] != '\0';
     const char *rest =
-        is_whole ? "" : ". Replace " UNKNOWN " by one at which the other nodes reach it";
+        is_whole ? "" : ". Replace " UNKNOWN " with an address that the other nodes can reach";
     struct buffer start = BUFFER_EMPTY;
     char ends[TEXT_TIME_BYTES];
 
@@ -192,7 +192,8 @@ static void print(struct cli *cli, const struct new_node *node)
         print_for_service(cli, node, rest);
     } else {
         buffer_append_format(&cli->out,
-                             "Start %s with this command on its machine, within an hour%s:\n\n"
+                             "Start %s by running this command on its machine within an hour%s:\n"
+                             "\n"
                              "  %s\n",
                              node->invitation.name, rest, (const char *)start.data);
     }
@@ -251,12 +252,13 @@ const struct cli_command cli_invite_commands[] = {
         .least_operands = 1,
         .most_operands = 1,
         .summary = "print the command that starts a new node",
-        .text = "For clusters with an authority.pem. Run it on the machine of a member, whose data "
-                "directory is given with -e [/var/lib/holdfast]. The command that it prints holds "
-                "an invitation, which lets one node of this name join the cluster within an hour.\n"
-                "\n"
-                "Examples:\n"
-                "  sudo holdfast member invite n2 --peer-address 10.0.0.2\n",
+        .text =
+            "For clusters with an authority.pem. Run this on a member's machine, and specify the "
+            "member's data directory with -e [/var/lib/holdfast]. The printed command contains an "
+            "invitation that lets one node with this name join the cluster within an hour.\n"
+            "\n"
+            "Examples:\n"
+            "  sudo holdfast member invite n2 --peer-address 10.0.0.2\n",
         .flags = CLI_FLAG(PEER_ADDRESS) | CLI_FLAG(API_ADDRESS) | CLI_FLAG(AUTHORITY),
         .target = CLI_TARGET_DIRECTORY,
         .run = run_member_invite,

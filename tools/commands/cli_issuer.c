@@ -48,7 +48,7 @@ static enum cli_exit add_fields(struct cli *cli, json_t *document)
         const char *text = options->values[texts[i].flag];
 
         if (text != NULL && json_object_set_new(document, texts[i].name, json_string(text)) != 0) {
-            return cli_fail(cli, CLI_USAGE, "--%s is not UTF-8", cli_flags[texts[i].flag].name);
+            return cli_fail(cli, CLI_USAGE, "--%s must be UTF-8", cli_flags[texts[i].flag].name);
         }
     }
     if (options->audiences.count > 0) {
@@ -116,17 +116,19 @@ static enum cli_exit add_first_keys(struct cli *cli, json_t *document)
 static enum cli_exit check_new(struct cli *cli, const json_t *document)
 {
     if (json_object_get(document, "audience") == NULL) {
-        return cli_fail(cli, CLI_USAGE,
-                        "--audience is missing: what the tokens for your app have in \"aud\"");
+        return cli_fail(
+            cli, CLI_USAGE,
+            "--audience is missing: specify the \"aud\" claim of the tokens for your app");
     }
     if (json_object_get(document, "keys") == NULL) {
         return cli_fail(cli, CLI_USAGE,
-                        "--keys is missing: a file with the issuer's public keys, or the URL of "
-                        "its configuration, like "
+                        "--keys is missing: specify a file with the issuer's public keys, or the "
+                        "URL of its OpenID configuration, such as "
                         "https://id.example.com/.well-known/openid-configuration");
     }
     if (json_object_get(document, "issuer") == NULL) {
-        return cli_fail(cli, CLI_USAGE, "--issuer is missing: what the tokens have as \"iss\"");
+        return cli_fail(cli, CLI_USAGE,
+                        "--issuer is missing: specify the \"iss\" claim of the tokens");
     }
     return CLI_OK;
 }
@@ -157,7 +159,7 @@ static enum cli_exit run_issuer_create(struct cli *cli)
         cli_access_check_namespaces(cli);
     } else if (code == CLI_CONFLICT) {
         return cli_fail(cli, code,
-                        "issuer \"%s\" exists already: change it with \"holdfast issuer set %s\"",
+                        "issuer \"%s\" already exists: change it with \"holdfast issuer set %s\"",
                         name, name);
     }
     return code;
@@ -199,7 +201,7 @@ static enum cli_exit send_change(struct cli *cli, json_t *change)
 static void print_unchanged(struct cli *cli, json_t *stored)
 {
     if (cli->is_terminal || cli->options->as_json) {
-        cli_access_print(cli, "the keys are the same:", stored);
+        cli_access_print(cli, "the keys are unchanged:", stored);
     } else {
         json_decref(stored);
     }
@@ -237,10 +239,10 @@ static enum cli_exit run_issuer_set(struct cli *cli)
         }
     }
     if (code == CLI_OK) {
-        code =
-            json_object_size(change) > 0
-                ? set(cli, change, &keys)
-                : cli_fail(cli, CLI_USAGE, "nothing to change: give rights, or flags like --keys");
+        code = json_object_size(change) > 0
+                   ? set(cli, change, &keys)
+                   : cli_fail(cli, CLI_USAGE,
+                              "nothing to change: specify rights, or flags such as --keys");
     }
     issuer_keys_close(&keys);
     json_decref(change);
@@ -318,18 +320,17 @@ const struct cli_command cli_issuer_commands[] = {
         .operands = "NAME RIGHT...",
         .least_operands = 2,
         .most_operands = SIZE_MAX,
-        .summary = "let an app's users in",
-        .text =
-            "An app's users send the JSON Web Token that they have from the app's issuer, and "
-            "each can do what the rights say: own:shop is for the user's own sessions, and "
-            "read-own:shop only to read and follow them. Most "
-            "issuers have a configuration that names them and their keys; others need --issuer, "
-            "and a file with their public keys.\n"
-            "\n"
-            "Examples:\n"
-            "  holdfast issuer create users own:shop --audience shop \\\n"
-            "      --keys https://id.example.com/.well-known/openid-configuration\n"
-            "  holdfast issuer create users read --issuer app --audience shop --keys a.pem\n",
+        .summary = "trust a JWT issuer for an app's users",
+        .text = "An app's users authenticate with a JSON Web Token (JWT) from the app's issuer, "
+                "and each user gets the rights given here: own:shop grants access to the user's "
+                "own sessions, and read-own:shop allows only reading and following them. Most "
+                "issuers publish an OpenID configuration with their name and keys. For others, "
+                "specify --issuer and a file with their public keys.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast issuer create users own:shop --audience shop \\\n"
+                "      --keys https://id.example.com/.well-known/openid-configuration\n"
+                "  holdfast issuer create users read --issuer app --audience shop --keys a.pem\n",
         .flags = CLI_FLAG(ISSUER) | CLI_FLAG(AUDIENCE_CLAIM) | CLI_FLAG(AUDIENCE) |
                  CLI_FLAG(SUBJECT) | CLI_FLAG(KEYS) | CLI_FLAG(ORIGINS),
         .run = run_issuer_create,
@@ -338,7 +339,7 @@ const struct cli_command cli_issuer_commands[] = {
         .group = "issuer",
         .name = "list",
         .operands = "",
-        .summary = "list issuers with their rights",
+        .summary = "list issuers and their rights",
         .text = "Examples:\n"
                 "  holdfast issuer list\n",
         .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS,
@@ -362,17 +363,16 @@ const struct cli_command cli_issuer_commands[] = {
         .operands = "NAME [RIGHT...]",
         .least_operands = 1,
         .most_operands = SIZE_MAX,
-        .summary = "change an issuer, or fetch its keys",
-        .text =
-            "What is not given stays. Issuers replace their keys now and then, so run it with "
-            "--keys from a timer, as once an hour. It changes nothing if the keys are the same, "
-            "or cannot be had.\n"
-            "\n"
-            "Examples:\n"
-            "  holdfast issuer set users \\\n"
-            "      --keys https://id.example.com/.well-known/openid-configuration\n"
-            "  holdfast issuer set users own:shop read:catalog\n"
-            "  holdfast issuer set users --origins https://shop.example.com\n",
+        .summary = "update an issuer or refresh its keys",
+        .text = "Settings that you do not specify are unchanged. Issuers rotate their keys, so run "
+                "this command with --keys periodically, for example once an hour. It changes "
+                "nothing if the keys are the same or cannot be fetched.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast issuer set users \\\n"
+                "      --keys https://id.example.com/.well-known/openid-configuration\n"
+                "  holdfast issuer set users own:shop read:catalog\n"
+                "  holdfast issuer set users --origins https://shop.example.com\n",
         .flags = CLI_FLAG(IF_MATCH) | CLI_FLAG(ISSUER) | CLI_FLAG(AUDIENCE_CLAIM) |
                  CLI_FLAG(AUDIENCE) | CLI_FLAG(SUBJECT) | CLI_FLAG(KEYS) | CLI_FLAG(ORIGINS),
         .run = run_issuer_set,
@@ -383,7 +383,7 @@ const struct cli_command cli_issuer_commands[] = {
         .operands = "NAME",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "delete an issuer: its users cannot get in any more",
+        .summary = "delete an issuer and revoke its users' access",
         .text = "Examples:\n"
                 "  holdfast issuer delete users\n",
         .flags = CLI_FLAG(IF_MATCH),

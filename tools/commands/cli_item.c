@@ -66,7 +66,7 @@ static enum cli_exit print_item(struct cli *cli, const struct client_answer *ans
         cli_print_bytes_of_json(cli, buffer_slice(&answer->body));
     } else {
         return cli_fail(cli, CLI_FAILURE,
-                        "the value (%zu bytes) is not JSON and is not shown on a terminal: "
+                        "the value (%zu bytes) is not JSON and is not displayed on a terminal: "
                         "redirect the output to a file, or use -o json",
                         answer->body.size);
     }
@@ -98,8 +98,8 @@ static enum cli_exit check_json(struct cli *cli, struct slice value)
 
     if (jsontext_check(&value, &why) != STATUS_OK) {
         return cli_fail(cli, CLI_USAGE,
-                        "the value is not JSON (%s): use --string for text, or --content-type "
-                        "application/octet-stream",
+                        "the value is not valid JSON (%s): use --string for text, or "
+                        "--content-type application/octet-stream",
                         why.text);
     }
     return CLI_OK;
@@ -188,7 +188,7 @@ static enum cli_exit delete_prefix(struct cli *cli)
     enum cli_exit code = CLI_OK;
 
     if (cli_given(cli->options, CLI_IF_MATCH)) {
-        return cli_fail(cli, CLI_USAGE, "--prefix and --if-match exclude each other");
+        return cli_fail(cli, CLI_USAGE, "--prefix and --if-match cannot be used together");
     }
     while (code == CLI_OK && has_more) {
         struct client_request request = cli_request(cli, "DELETE", "items", NULL);
@@ -264,13 +264,13 @@ const struct cli_command cli_item_commands[] = {
         .most_operands = 1,
         .summary = "print the value of an item",
         .text = "Prints only the value, byte for byte. On a terminal, control characters are "
-                "escaped, and a value that is not JSON is not shown. With -o json you also get the "
-                "key, revision, content type and time of expiry.\n"
+                "escaped and non-JSON values are not displayed. With -o json, the output also "
+                "includes the key, revision, content type and expiry time.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast get settings/theme\n"
                 "  holdfast get avatar.png >avatar.png\n"
-                "  holdfast get --stale settings/theme        # from the local state of one node\n",
+                "  holdfast get --stale settings/theme        # from one node's local state\n",
         .flags = CLI_READ_FLAGS,
         .run = run_get,
     },
@@ -280,16 +280,15 @@ const struct cli_command cli_item_commands[] = {
         .least_operands = 2,
         .most_operands = 2,
         .summary = "write an item",
-        .text =
-            "VALUE is JSON; - reads it from standard input and @FILE from a file. Put -- before "
-            "a KEY or VALUE that begins with a dash.\n"
-            "\n"
-            "Examples:\n"
-            "  holdfast put settings/theme '{\"dark\": true}'\n"
-            "  holdfast put greeting --string 'hello, world'\n"
-            "  holdfast put avatar.png @avatar.png --content-type application/octet-stream\n"
-            "  holdfast put locks/nightly '\"me\"' --if-none-match --ttl 30s   # take a lock\n"
-            "  holdfast put counter 8 --if-match 41      # if unchanged since revision 41\n",
+        .text = "VALUE is JSON; - reads it from standard input and @FILE from a file. Put -- "
+                "before a KEY or VALUE that starts with a dash.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast put settings/theme '{\"dark\": true}'\n"
+                "  holdfast put greeting --string 'hello, world'\n"
+                "  holdfast put avatar.png @avatar.png --content-type application/octet-stream\n"
+                "  holdfast put locks/nightly '\"me\"' --if-none-match --ttl 30s   # take a lock\n"
+                "  holdfast put counter 8 --if-match 41      # if unchanged since revision 41\n",
         .flags = CLI_FLAG(TTL) | CLI_FLAG(IF_MATCH) | CLI_FLAG(IF_NONE_MATCH) |
                  CLI_FLAG(CONTENT_TYPE) | CLI_FLAG(STRING) | CLI_FLAG(USER),
         .run = run_put,
@@ -303,7 +302,7 @@ const struct cli_command cli_item_commands[] = {
         .text = "Examples:\n"
                 "  holdfast delete settings/theme\n"
                 "  holdfast delete locks/nightly --if-match 42  # release your own lock\n"
-                "  holdfast delete --prefix cache/              # all items below cache/\n",
+                "  holdfast delete --prefix cache/              # all items under cache/\n",
         .flags = CLI_FLAG(IF_MATCH) | CLI_FLAG(PREFIX),
         .run = run_delete,
     },
@@ -311,7 +310,7 @@ const struct cli_command cli_item_commands[] = {
         .name = "list",
         .operands = "[PREFIX]",
         .most_operands = 1,
-        .summary = "list items in the order of their keys",
+        .summary = "list items in key order",
         .text = "Examples:\n"
                 "  holdfast list settings/\n"
                 "  holdfast list --all -o json\n",

@@ -103,11 +103,11 @@ static enum cli_exit change(struct cli *cli, struct client_request *request, jso
     }
     if (code == CLI_UNAVAILABLE && is_agreed && cli_given(cli->options, CLI_FOR_RESTART)) {
         code = cli_fail(cli, CLI_UNAVAILABLE,
-                        "the member may not restart yet, and --timeout is over: %s", told);
+                        "timed out waiting until the member can safely restart: %s", told);
     } else if (code == CLI_UNAVAILABLE && is_agreed) {
         code = cli_fail(cli, CLI_UNAVAILABLE,
-                        "the change is committed and will be completed, but not within --timeout: "
-                        "%s; holdfast status shows its progress",
+                        "the change is committed and will complete, but did not finish within "
+                        "--timeout: %s; holdfast status shows its progress",
                         told);
     }
     client_request_close(request);
@@ -142,8 +142,8 @@ static enum cli_exit run_member_add(struct cli *cli)
     if (values[CLI_PEER_ADDRESS] == NULL || values[CLI_API_ADDRESS] == NULL) {
         json_decref(body);
         return cli_fail(cli, CLI_USAGE,
-                        "--peer-address and --api-address are missing: the addresses of the new "
-                        "node, which must be running with --join");
+                        "--peer-address and --api-address are missing: specify the addresses of "
+                        "the new node, which must be running with --join");
     }
     (void)json_object_set_new(body, "name", json_string(operand(cli, 0)));
     (void)json_object_set_new(body, "peer_address", json_string(values[CLI_PEER_ADDRESS]));
@@ -287,7 +287,7 @@ static enum cli_exit look_at_members(struct cli *cli, struct replacement *replac
     if (new == NULL) {
         code = cli_fail(cli, CLI_NOT_FOUND,
                         "\"%s\" is not a member; holdfast member list shows the members, and a new "
-                        "node first has to join (holdfastd --join)",
+                        "node must join first (holdfastd --join)",
                         replacement->new);
     } else if (old == NULL) {
         code = cli_fail(cli, CLI_NOT_FOUND,
@@ -317,7 +317,7 @@ static enum cli_exit wait_until_replaceable(struct cli *cli, struct replacement 
             cli_given(cli->options, CLI_FORCE)) {
             return code;
         }
-        tell_progress("waiting until the new member responds and has the complete state", told);
+        tell_progress("waiting for the new member to respond and receive the complete state", told);
         wait_to_ask_again(cli, begin_ms);
     } while (client_has_time(cli->client));
     return cli_fail(cli, CLI_CONFLICT,
@@ -377,8 +377,8 @@ static enum cli_exit run_member_replace(struct cli *cli)
     code = take_step(cli, &replacement, first, false);
     if (code == CLI_UNAVAILABLE) { /* The step may still happen. */
         (void)error_prefix(&cli->error,
-                           "the replacement is not complete; run this command again, or, if %s is "
-                           "gone by then, \"holdfast member promote %s%s\"",
+                           "the replacement is incomplete; run this command again or, if %s has "
+                           "been removed by then, \"holdfast member promote %s%s\"",
                            replacement.old, replacement.new, force); /* @code is the result. */
     }
     if (code != CLI_OK) {
@@ -387,8 +387,8 @@ static enum cli_exit run_member_replace(struct cli *cli)
     code = take_step(cli, &replacement, first == STEP_PROMOTE ? STEP_REMOVE : STEP_PROMOTE, true);
     if (code != CLI_OK && first == STEP_PROMOTE) {
         (void)error_prefix(&cli->error,
-                           "%s is now a voter, but %s is not removed yet; finish with \"holdfast "
-                           "member remove %s%s\"",
+                           "%s is now a voter, but %s has not been removed yet; finish with "
+                           "\"holdfast member remove %s%s\"",
                            replacement.new, replacement.old, replacement.old, force);
     } else if (code != CLI_OK) {
         (void)error_prefix(&cli->error,
@@ -429,7 +429,7 @@ static enum cli_exit run_transfer(struct cli *cli)
 
         text_append_escaped(&cli->out, slice_of_string(leader == NULL ? "nobody" : leader),
                             TEXT_LINE);
-        buffer_append_string(&cli->out, " leads\n");
+        buffer_append_string(&cli->out, " is the leader\n");
     }
     json_decref(cluster);
     return CLI_OK;
@@ -443,7 +443,7 @@ static enum cli_exit run_drain(struct cli *cli)
     json_t *body;
 
     if (!drains && is_for_restart) {
-        return cli_fail(cli, CLI_USAGE, "give either --for-restart or --undo");
+        return cli_fail(cli, CLI_USAGE, "--for-restart and --undo cannot be used together");
     }
     request = member_request("PATCH", operand(cli, 0));
     body = json_pack("{s:b}", "drained", (int)drains);
@@ -453,8 +453,8 @@ static enum cli_exit run_drain(struct cli *cli)
     cli_set_json(&request, body);
     return change_and_tell(
         cli, &request, operand(cli, 0),
-        is_for_restart ? "is drained, and may restart"
-        : drains       ? "is drained: it will not be the leader until you use --undo or restart it"
+        is_for_restart ? "is drained and can be restarted"
+        : drains       ? "is drained: it will not become leader until you use --undo or restart it"
                        : "can become leader again");
 }
 
@@ -468,15 +468,14 @@ const struct cli_command cli_member_commands[] = {
         .least_operands = 1,
         .most_operands = 1,
         .summary = "add a node to the cluster",
-        .text =
-            "Usually not needed: a node that runs with --join asks the cluster to add it. Use "
-            "this command if that node cannot reach the cluster's API. The node must be running "
-            "with --join; the leader connects to it before anything changes. Without --role, it "
-            "becomes a voter once it has caught up, if the cluster has fewer voters than the "
-            "leader's --target-voters.\n"
-            "\n"
-            "Examples:\n"
-            "  holdfast member add n4 --peer-address h4:7081 --api-address h4:7080\n",
+        .text = "Usually not needed, because a node started with --join asks the cluster to add "
+                "it. Use this command if that node cannot reach the cluster's API. The node must "
+                "be running with --join; the leader connects to it before making any change. "
+                "Without --role, the node becomes a voter once it has caught up, if the cluster "
+                "has fewer voters than the leader's --target-voters.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast member add n4 --peer-address h4:7081 --api-address h4:7080\n",
         .flags = CLI_FLAG(PEER_ADDRESS) | CLI_FLAG(API_ADDRESS) | CLI_FLAG(ZONE) | CLI_FLAG(ROLE),
         .run = run_member_add,
     },
@@ -487,13 +486,13 @@ const struct cli_command cli_member_commands[] = {
         .least_operands = 1,
         .most_operands = 1,
         .summary = "remove a member permanently",
-        .text = "If the member is the leader, it first hands over leadership. The removed node "
-                "stops, and its data directory can no longer be used. A removal that would leave "
-                "too few healthy voters is refused.\n"
+        .text = "If the member is the leader, it transfers leadership first. The removed node "
+                "stops, and its data directory can no longer be used. The removal is rejected if "
+                "it would leave too few healthy voters.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast member remove n3\n"
-                "  holdfast member remove n3 --force   # although another voter is down, too\n",
+                "  holdfast member remove n3 --force   # even if another voter is also down\n",
         .flags = CLI_FLAG(FORCE),
         .run = run_member_remove,
     },
@@ -504,11 +503,12 @@ const struct cli_command cli_member_commands[] = {
         .least_operands = 2,
         .most_operands = 2,
         .summary = "replace a voter with another member",
-        .text = "NEW must already be a member and have caught up. It becomes a voter, and OLD is "
-                "removed permanently: afterwards if OLD is healthy, before if it is not.\n"
-                "\n"
-                "Examples:\n"
-                "  holdfast member replace n3 n4\n",
+        .text =
+            "NEW must already be a member and must have caught up. NEW becomes a voter and OLD is "
+            "removed permanently: after the promotion if OLD is healthy, otherwise before it.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast member replace n3 n4\n",
         .flags = CLI_FLAG(FORCE),
         .run = run_member_replace,
     },
@@ -518,8 +518,8 @@ const struct cli_command cli_member_commands[] = {
         .operands = "NAME",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "make a member a voter",
-        .text = "The member must be healthy. It first receives everything that it lacks.\n"
+        .summary = "promote a member to voter",
+        .text = "The member must be healthy. It catches up before it is promoted.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast member promote n4\n",
@@ -532,11 +532,11 @@ const struct cli_command cli_member_commands[] = {
         .operands = "NAME",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "take away a member's vote",
+        .summary = "demote a voter to standby or spare",
         .text = "A standby still receives all changes; a spare (--role spare) receives nothing.\n"
                 "\n"
                 "Examples:\n"
-                "  holdfast member demote n3      # it is down for long: go on without it\n",
+                "  holdfast member demote n3      # continue without n3 during a long outage\n",
         .flags = CLI_FLAG(ROLE) | CLI_FLAG(FORCE),
         .run = run_member_demote,
     },
@@ -547,9 +547,9 @@ const struct cli_command cli_member_commands[] = {
         .least_operands = 1,
         .most_operands = 1,
         .summary = "change the addresses of a dead member",
-        .text = "A member that runs tells the others its addresses itself: restart it with the new "
-                "ones. This command is for a member that cannot do that, because the others no "
-                "longer find it.\n"
+        .text = "A running member announces its own addresses, so normally you just restart it "
+                "with the new ones. Use this command for a member that cannot do so because the "
+                "other members can no longer reach it.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast member update n3 --peer-address 10.0.0.9:7081\n",
@@ -575,15 +575,14 @@ const struct cli_command cli_leadership_commands[] = {
         .operands = "NAME",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "keep a member from being the leader",
+        .summary = "prevent a member from being the leader",
         .text =
-            "For maintenance of its machine. The member hands over leadership and does not "
-            "become leader again until you use --undo or restart it. It stays a voter and "
-            "serves clients.\n"
+            "Use this before maintenance on the member's machine. The member transfers leadership "
+            "and does not become leader again until you use --undo or restart it. It remains a "
+            "voter and continues to serve clients.\n"
             "\n"
-            "With --for-restart, the command first waits until all other voters are well and no "
-            "other member is drained. So nodes that are restarted by scripts restart one after "
-            "the other.\n"
+            "With --for-restart, the command first waits until all other voters are healthy and no "
+            "other member is drained, so that scripted restarts happen one node at a time.\n"
             "\n"
             "Examples:\n"
             "  holdfast drain n1\n"

@@ -82,7 +82,7 @@ static enum cli_exit run_namespace_patch(struct cli *cli)
     }
     if (json_object_size(document) == 0) {
         json_decref(document);
-        return cli_fail(cli, CLI_USAGE, "nothing to change: give flags like --max-bytes");
+        return cli_fail(cli, CLI_USAGE, "nothing to change: specify flags such as --max-bytes");
     }
     request = cli_resource_request(cli, "PATCH");
     cli_set_json(&request, document);
@@ -215,8 +215,8 @@ static void print_sizes(struct cli *cli, const json_t *page)
 
     cli_resource_print_page(cli, page, names, add_sized_row);
     if (cli_number_of(page, "total") > (json_int_t)n_shown) {
-        buffer_append_format(&cli->out, "the first %zu of %" JSON_INTEGER_FORMAT "\n", n_shown,
-                             cli_number_of(page, "total"));
+        buffer_append_format(&cli->out, "showing the first %zu of %" JSON_INTEGER_FORMAT "\n",
+                             n_shown, cli_number_of(page, "total"));
     }
 }
 
@@ -242,10 +242,9 @@ const struct cli_command cli_namespace_commands[] = {
         .least_operands = 1,
         .most_operands = 1,
         .summary = "create a namespace",
-        .text = "A namespace keeps the items and sessions of one tenant apart from all others. "
-                "\"default\" always exists. If there is one with this name, only its metadata is "
-                "replaced, unless you give\n"
-                "--if-none-match.\n"
+        .text = "A namespace isolates one tenant's items and sessions from those of other tenants. "
+                "The namespace \"default\" always exists. If the namespace already exists, only "
+                "its metadata is replaced, unless you specify --if-none-match.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast namespace create blue --metadata owner=ops --max-bytes 10G\n"
@@ -260,10 +259,9 @@ const struct cli_command cli_namespace_commands[] = {
         .operands = "NAME",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "show a namespace, its quotas and what it holds",
-        .text = "The last rows count what is there: bytes is what max_bytes limits, answer_bytes "
-                "what max_answer_bytes limits, and queued and running tasks are what max_tasks "
-                "limits.\n"
+        .summary = "show a namespace with its quotas and usage",
+        .text = "The last rows show current usage: bytes counts toward max_bytes, answer_bytes "
+                "toward max_answer_bytes, and queued and running tasks toward max_tasks.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast namespace get blue\n"
@@ -275,9 +273,9 @@ const struct cli_command cli_namespace_commands[] = {
         .group = "namespace",
         .name = "list",
         .operands = "",
-        .summary = "list namespaces by name, size or use of their quotas",
-        .text = "With --sort, the list shows what the first 100 namespaces hold. \"quota\" leaves "
-                "out those that have none.\n"
+        .summary = "list namespaces by name, size or quota usage",
+        .text = "With --sort, the list shows the usage of the top 100 namespaces. Sorting by quota "
+                "omits namespaces that have no quota.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast namespace list\n"
@@ -291,9 +289,10 @@ const struct cli_command cli_namespace_commands[] = {
         .operands = "NAME",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "change the quotas, metadata or mode of a namespace",
-        .text = "What is not given stays as it is. A read-only namespace refuses all writes with "
-                "503, which clients repeat until it is open again or has moved.\n"
+        .summary = "update a namespace's quotas, metadata or mode",
+        .text = "Settings that you do not specify are unchanged. A read-only namespace rejects all "
+                "writes with 503, and clients retry them until the namespace is open again or has "
+                "moved.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast namespace patch blue --max-bytes 10G --max-tasks 50000\n"
@@ -310,9 +309,9 @@ const struct cli_command cli_namespace_commands[] = {
         .operands = "NAME",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "delete a namespace with everything in it",
-        .text = "All its items and sessions are gone at once, and can only be had back from the "
-                "archive.\n"
+        .summary = "delete a namespace and all its contents",
+        .text = "All its items and sessions are deleted immediately and can be recovered only from "
+                "the archive.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast namespace delete blue\n",

@@ -112,7 +112,7 @@ static enum cli_exit ping_all(struct cli *cli)
     return n_failed == 0 ? CLI_OK
                          : cli_fail(cli, CLI_UNAVAILABLE, "%zu of %zu endpoints %s %s", n_failed,
                                     endpoints->count, n_failed == 1 ? "is" : "are",
-                                    wants_ready ? "not ready" : "not answering");
+                                    wants_ready ? "not ready" : "not responding");
 }
 
 static enum cli_exit run_ping(struct cli *cli)
@@ -213,7 +213,7 @@ static void ask_node(struct cli *cli, struct roll *roll, size_t i, struct table 
         json_decref(ready.answer);
     }
     add_node(table, address, cluster.answer, roll->names[i],
-             cluster.code != CLI_OK ? "no answer"
+             cluster.code != CLI_OK ? "no response"
              : ready.code == CLI_OK ? "ready"
                                     : "not ready");
     if (ready.code != CLI_OK) {
@@ -277,9 +277,9 @@ const struct cli_command cli_ping_commands[] = {
     {
         .name = "ping",
         .operands = "",
-        .summary = "check whether nodes answer",
-        .text = "Asks every endpoint once. With --ready, a node must also see a leader and have "
-                "caught up. The exit status is 5 if one does not.\n"
+        .summary = "check whether nodes respond",
+        .text = "Contacts each endpoint once. With --ready, each node must also have a leader and "
+                "have caught up. The exit status is 5 if any node fails the check.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast ping\n"

@@ -138,13 +138,15 @@ static enum cli_exit make_patch(struct cli *cli, json_t **patch)
         *patch = json_object();
     }
     if (code == CLI_OK && !json_is_object(*patch)) {
-        code = cli_fail(cli, CLI_USAGE, "the patch is not a JSON object like '{\"status\": null}'");
+        code = cli_fail(cli, CLI_USAGE,
+                        "the patch must be a JSON object, such as '{\"status\": null}'");
     }
     if (code == CLI_OK) {
         code = make_document(cli, *patch);
     }
     if (code == CLI_OK && json_object_size(*patch) == 0) {
-        code = cli_fail(cli, CLI_USAGE, "nothing to change: give a PATCH, or flags like --status");
+        code = cli_fail(cli, CLI_USAGE,
+                        "nothing to change: specify a PATCH, or flags such as --status");
     }
     return code;
 }
@@ -414,7 +416,7 @@ static enum cli_exit run_session_delete(struct cli *cli)
 static enum status check_session_append(const struct cli_options *options, struct error *error)
 {
     if (options->event_ids.count != 0 && options->event_ids.count != options->n_operands - 1) {
-        return error_set(error, STATUS_INVALID, "give --id once for each event, or not at all");
+        return error_set(error, STATUS_INVALID, "specify --id once for each event, or not at all");
     }
     return STATUS_OK;
 }
@@ -426,12 +428,13 @@ const struct cli_command cli_session_commands[] = {
         .operands = "[ID]",
         .most_operands = 1,
         .summary = "create a session",
-        .text = "Without an ID, the server generates one. If a session with this ID exists, its "
-                "document is replaced and its log stays, unless you give --if-none-match.\n"
-                "\n"
-                "Examples:\n"
-                "  holdfast session create --agent support --user u7\n"
-                "  holdfast session create s1 --metadata team=blue --state '{\"n\": 1}'\n",
+        .text =
+            "If you omit ID, the server generates one. If a session with this ID already exists, "
+            "its document is replaced and its log is kept, unless you specify --if-none-match.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast session create --agent support --user u7\n"
+            "  holdfast session create s1 --metadata team=blue --state '{\"n\": 1}'\n",
         .flags = CLI_FLAG(TTL) | CLI_FLAG(IF_MATCH) | CLI_FLAG(IF_NONE_MATCH) | CLI_FLAG(AGENT) |
                  CLI_FLAG(USER) | CLI_FLAG(METADATA) | CLI_FLAG(STATE) | CLI_FLAG(STATUS),
         .run = run_session_create,
@@ -453,7 +456,7 @@ const struct cli_command cli_session_commands[] = {
         .group = "session",
         .name = "list",
         .operands = "",
-        .summary = "list sessions, the newest first",
+        .summary = "list sessions, newest first",
         .text = "Examples:\n"
                 "  holdfast session list --agent support --status active\n"
                 "  holdfast session list --sort updated --limit 10\n",
@@ -467,15 +470,14 @@ const struct cli_command cli_session_commands[] = {
         .operands = "ID [PATCH]",
         .least_operands = 1,
         .most_operands = 2,
-        .summary = "change some fields of a session",
-        .text =
-            "PATCH is a JSON merge patch: null resets a field, and removes a member of state or "
-            "metadata; - reads it from standard input and @FILE from a file. The flags set "
-            "single fields.\n"
-            "\n"
-            "Examples:\n"
-            "  holdfast session patch s1 --status paused\n"
-            "  holdfast session patch s1 '{\"state\": {\"step\": 4}}' --if-match 41\n",
+        .summary = "update fields of a session",
+        .text = "PATCH is a JSON merge patch: null resets a field, or removes a key from state or "
+                "metadata. Use - to read the patch from standard input, or @FILE to read it from a "
+                "file. The flags set individual fields.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast session patch s1 --status paused\n"
+                "  holdfast session patch s1 '{\"state\": {\"step\": 4}}' --if-match 41\n",
         .flags = CLI_FLAG(TTL) | CLI_FLAG(IF_MATCH) | CLI_FLAG(AGENT) | CLI_FLAG(USER) |
                  CLI_FLAG(METADATA) | CLI_FLAG(STATE) | CLI_FLAG(STATUS),
         .run = run_session_patch,
@@ -486,7 +488,7 @@ const struct cli_command cli_session_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "restart the time until a session expires",
+        .summary = "reset a session's expiry timer",
         .text = "Examples:\n"
                 "  holdfast session touch s1\n"
                 "  holdfast session touch s1 --ttl 1h\n",
@@ -500,8 +502,8 @@ const struct cli_command cli_session_commands[] = {
         .least_operands = 2,
         .most_operands = 257,
         .summary = "append events to a session's log",
-        .text = "Each DATA is the JSON of one event; - reads it from standard input and @FILE from "
-                "a file. Either all events are appended, or none.\n"
+        .text = "Each DATA is the JSON data of one event; - reads it from standard input and @FILE "
+                "from a file. The events are appended atomically: all or none.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast session append s1 '{\"role\": \"user\", \"text\": \"hi\"}'\n"

@@ -158,15 +158,15 @@ static void warn_of_health(struct cli *cli, const json_t *cluster, const json_t 
     struct buffer text = BUFFER_EMPTY;
 
     if (!json_is_integer(contact)) {
-        buffer_append_string(&text, "is not healthy: it has not been heard from yet");
+        buffer_append_string(&text, "is not healthy: no heartbeat has been received from it yet");
     } else if (ms >= HEARD_LIMIT_MS) {
         buffer_append_format(
-            &text, "is not healthy: it was last heard from %" JSON_INTEGER_FORMAT " s ago",
+            &text, "is not healthy: its last heartbeat was %" JSON_INTEGER_FORMAT " s ago",
             ms / 1000);
     } else if (json_object_get(cluster, "warnings") == NULL) {
-        buffer_append_string(&text, "is not healthy: it is short of disk space");
+        buffer_append_string(&text, "is not healthy: it is low on disk space");
     } else {
-        buffer_append_string(&text, "is not healthy: it cannot be reached at the moment");
+        buffer_append_string(&text, "is not healthy: it is currently unreachable");
     }
     warn_in_words(cli, member, buffer_slice(&text));
     buffer_close(&text);
@@ -180,17 +180,17 @@ static void warn_of_state(struct cli *cli, const json_t *member)
 
     if (!json_is_object(receiving)) {
         warn(cli, member,
-             "waits for a state transfer, because it lacks log entries that the leader no longer "
-             "has");
+             "is waiting for a state transfer because it needs log entries that the leader no "
+             "longer has");
         return;
     }
     if (number_of(receiving, "missing_steps") > 0) {
         buffer_append_format(&text,
-                             "catches up from the journal of %s: %" JSON_INTEGER_FORMAT
+                             "is catching up from the journal of %s: %" JSON_INTEGER_FORMAT
                              " steps missing, received ",
                              text_of(receiving, "from"), number_of(receiving, "missing_steps"));
     } else {
-        buffer_append_format(&text, "receives the state of %s: ", text_of(receiving, "from"));
+        buffer_append_format(&text, "is receiving the state from %s: ", text_of(receiving, "from"));
     }
     progress_amounts(&text, (uint64_t)number_of(receiving, "bytes"),
                      (uint64_t)number_of(receiving, "total_bytes"),
@@ -225,7 +225,7 @@ static void warn_of_level(struct cli *cli, const json_t *cluster, const json_t *
         return;
     }
     if (level == 0) {
-        buffer_append_string(&text, "has not been heard from");
+        buffer_append_string(&text, "has not sent a heartbeat");
     } else {
         buffer_append_format(&text, "only supports feature level %" JSON_INTEGER_FORMAT, level);
     }
@@ -247,12 +247,12 @@ static void warn_of_changes(struct cli *cli, const json_t *member)
         warn_of_state(cli, member);
     }
     if (strcmp(wanted, "removed") == 0) {
-        warn(cli, member, "is being removed, which waits until the remaining voters are healthy");
+        warn(cli, member, "will be removed once the remaining voters are healthy");
     } else if (strcmp(wanted, "voter") == 0 && strcmp(role, "voter") != 0) {
-        warn(cli, member, "is becoming a voter, which waits until it and all voters are healthy");
+        warn(cli, member, "will become a voter once it and all voters are healthy");
     } else if ((strcmp(wanted, "standby") == 0 || strcmp(wanted, "spare") == 0) &&
                strcmp(role, "voter") == 0) {
-        warn(cli, member, "is losing its vote, which waits until the remaining voters are healthy");
+        warn(cli, member, "will be demoted once the remaining voters are healthy");
     }
 }
 
@@ -271,7 +271,7 @@ static void print_archive(struct cli *cli, const json_t *cluster)
                                                       : where);
     if (archived_by[0] != '\0') {
         cli->out.size--; /* The line goes on. */
-        buffer_append_format(&cli->out, ": node %s writes it\n", archived_by);
+        buffer_append_format(&cli->out, ": written by node %s\n", archived_by);
     }
 }
 
@@ -295,8 +295,8 @@ static void warn_of_clocks(struct cli *cli, const json_t *cluster)
 
     if (llabs(offset_ms) > CLOCK_OFFSET_WARNING_MS) {
         buffer_append_format(&cli->out,
-                             "warning: the cluster's time is %lld s %s the clocks of its nodes, "
-                             "and approaches them slowly\n",
+                             "warning: the cluster time is %lld s %s the nodes' clocks and is "
+                             "slowly converging with them\n",
                              llabs(offset_ms) / 1000, offset_ms > 0 ? "ahead of" : "behind");
     }
 }
@@ -490,7 +490,7 @@ static enum cli_exit run_status(struct cli *cli)
 static enum status check_status(const struct cli_options *options, struct error *error)
 {
     if (cli_given(options, CLI_RATES) && cli_given(options, CLI_WAIT)) {
-        return error_set(error, STATUS_INVALID, "--rates excludes --wait");
+        return error_set(error, STATUS_INVALID, "--rates cannot be used with --wait");
     }
     return STATUS_OK;
 }
@@ -501,12 +501,12 @@ const struct cli_command cli_status_commands[] = {
     {
         .name = "status",
         .operands = "",
-        .summary = "show the members, who leads, and what is wrong",
-        .text = "Asks one node, and also works without a leader. Warnings are written below the "
-                "table. The exit status is 5 if there is no leader. With --all, every endpoint and "
-                "member is asked for what it sees itself, and the exit status is 5 if one is not "
-                "ready. With --rates, it shows the requests and ended tasks of the last 5 minutes "
-                "instead, or with --all of the last hour.\n"
+        .summary = "show the members, the leader and any problems",
+        .text = "Queries one node, and works without a leader. Warnings are printed below the "
+                "table. The exit status is 5 if there is no leader. With --all, the command "
+                "queries every endpoint and member for its own view, and the exit status is 5 if "
+                "any of them is not ready. With --rates, it instead shows requests and finished "
+                "tasks for the last 5 minutes, or for the last hour with --all.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast status\n"
@@ -526,8 +526,8 @@ const struct cli_command cli_member_list_commands[] = {
         .group = "member",
         .name = "list",
         .operands = "",
-        .summary = "show the members",
-        .text = "The same as holdfast status.\n"
+        .summary = "list the members",
+        .text = "Same as holdfast status.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast member list -o json | jq '.members[].name'\n",

@@ -84,7 +84,7 @@ static enum cli_exit make_task(struct cli *cli, const char *agent, const char *p
 
     *task = json_pack("{s:s}", "agent_id", agent);
     if (*task == NULL) {
-        return cli_fail(cli, CLI_USAGE, "the agent's id must be UTF-8");
+        return cli_fail(cli, CLI_USAGE, "the agent id must be UTF-8");
     }
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         if (cli_given(options, texts[i].flag) &&
@@ -168,7 +168,7 @@ static enum cli_exit fetch_task(struct cli *cli, json_t **task, struct buffer *b
         wait_ms = next_wait_ms(end_ms);
         if (wait_ms == 0) {
             return cli_fail(cli, CLI_UNAVAILABLE,
-                            "the task has not ended yet; --timeout says how long to wait");
+                            "the task has not finished yet; use --timeout to wait longer");
         }
     }
 }
@@ -227,12 +227,12 @@ static void explain_cancel(const json_t *task)
 static void explain_retry(const json_t *task)
 {
     if (has_status(task, "queued")) {
-        cli_warn("nothing was changed: the task has not failed for good, and is queued for %s. To "
-                 "skip a back-off or a delay, add --now",
+        cli_warn("nothing was changed: the task has not failed permanently and is queued to run at "
+                 "%s. To skip a backoff or delay, add --now",
                  cli_text_of(task, "run_at"));
     } else if (!has_status(task, "failed") && !has_status(task, "cancelled")) {
-        cli_warn("nothing was changed: only a failed or cancelled task can be retried, and the "
-                 "status of this one is %s",
+        cli_warn("nothing was changed: only failed or cancelled tasks can be retried, and this "
+                 "task's status is %s",
                  cli_text_of(task, "status"));
     }
 }
@@ -245,7 +245,7 @@ static void explain_retry_now(const json_t *task)
         explain_retry(task);
     } else if (reason[0] != '\0' && strcmp(reason, "backoff") != 0 &&
                strcmp(reason, "scheduled") != 0) {
-        cli_warn("the task waits for another reason (%s), which --now does not skip", reason);
+        cli_warn("the task is waiting for another reason (%s), which --now does not skip", reason);
     }
 }
 
@@ -346,7 +346,7 @@ static enum cli_exit run_schedule_delete(struct cli *cli)
 static enum status check_task_create(const struct cli_options *options, struct error *error)
 {
     if (options->event_ids.count > 1) {
-        return error_set(error, STATUS_INVALID, "a task has only one --id");
+        return error_set(error, STATUS_INVALID, "--id can be given only once for a task");
     }
     return STATUS_OK;
 }
@@ -360,7 +360,7 @@ const struct cli_command cli_task_commands[] = {
         .most_operands = 2,
         .summary = "create a task for an agent",
         .text = "PAYLOAD is JSON; - reads it from standard input and @FILE from a file. With --id, "
-                "a task that exists already is not created again.\n"
+                "the task is not created again if it already exists.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast task create greeter '{\"name\": \"Ada\"}' --id hello\n"
@@ -375,12 +375,13 @@ const struct cli_command cli_task_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "show a task, why it waits, and its earlier attempts",
-        .text = "With --wait, the command ends when the task has ended, whatever became of it.\n"
-                "\n"
-                "Examples:\n"
-                "  holdfast task get hello\n"
-                "  holdfast task get hello --wait --timeout 10m\n",
+        .summary = "show a task, its wait reason and past attempts",
+        .text =
+            "With --wait, the command returns when the task has finished, whatever its outcome.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast task get hello\n"
+            "  holdfast task get hello --wait --timeout 10m\n",
         .flags = CLI_READ_FLAGS | CLI_FLAG(WAIT),
         .run = run_task_get,
     },
@@ -388,7 +389,7 @@ const struct cli_command cli_task_commands[] = {
         .group = "task",
         .name = "list",
         .operands = "",
-        .summary = "list tasks, the newest first",
+        .summary = "list tasks, newest first",
         .text = "Examples:\n"
                 "  holdfast task list --agent coder --status failed\n"
                 "  holdfast task list --blocks sum\n",
@@ -403,7 +404,7 @@ const struct cli_command cli_task_commands[] = {
         .least_operands = 1,
         .most_operands = 1,
         .summary = "cancel a task",
-        .text = "A worker that has it is told, and has 30 seconds to end it.\n"
+        .text = "If the task is running, its worker is notified and has 30 seconds to stop it.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast task cancel hello\n",
@@ -415,7 +416,7 @@ const struct cli_command cli_task_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "let a failed or cancelled task start over",
+        .summary = "retry a failed or cancelled task",
         .text = "Examples:\n"
                 "  holdfast task retry hello\n"
                 "  holdfast task retry hello --now\n",
@@ -428,9 +429,9 @@ const struct cli_command cli_task_commands[] = {
         .operands = "ID CRON AGENT [PAYLOAD]",
         .least_operands = 3,
         .most_operands = 4,
-        .summary = "create tasks at certain times",
-        .text = "CRON has the five fields of crontab, or is like \"@every 90s\". A schedule with "
-                "this ID is replaced.\n"
+        .summary = "create tasks on a schedule",
+        .text = "CRON is a five-field crontab expression, or an interval such as \"@every 90s\". "
+                "An existing schedule with this ID is replaced.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast schedule create r '0 9 * * mon-fri' reporter --time-zone Asia/Tokyo\n"
@@ -442,7 +443,7 @@ const struct cli_command cli_task_commands[] = {
         .group = "schedule",
         .name = "list",
         .operands = "",
-        .summary = "list schedules with their next times",
+        .summary = "list schedules and their next run times",
         .text = "Examples:\n"
                 "  holdfast schedule list\n",
         .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS,
@@ -454,7 +455,7 @@ const struct cli_command cli_task_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "keep a schedule from creating tasks",
+        .summary = "pause a schedule",
         .text = "Examples:\n"
                 "  holdfast schedule pause report\n",
         .run = run_schedule_pause,
@@ -465,8 +466,8 @@ const struct cli_command cli_task_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "let a paused schedule go on",
-        .text = "What it missed while it was paused is not made up.\n"
+        .summary = "resume a paused schedule",
+        .text = "Runs that were missed while the schedule was paused are skipped.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast schedule resume report\n",
@@ -478,7 +479,7 @@ const struct cli_command cli_task_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "delete a schedule; its tasks stay",
+        .summary = "delete a schedule but keep its tasks",
         .text = "Examples:\n"
                 "  holdfast schedule delete report\n",
         .run = run_schedule_delete,

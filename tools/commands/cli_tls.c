@@ -43,8 +43,9 @@ enum cli_exit cli_read_authority(struct cli *cli, const char *path, struct autho
     status = authority_file_read(path, authority, &cli->error);
     if (status == STATUS_OK && authority_file_is_exposed(path)) {
         (void)fprintf(stderr,
-                      "holdfast: warning: other users of this machine can read this file, and so "
-                      "act as the cluster; run:\n  chmod 600 %s\n",
+                      "holdfast: warning: other users of this machine can read this file and use "
+                      "it to impersonate the cluster; run:\n"
+                      "  chmod 600 %s\n",
                       path);
     }
     if (!is_given && (status == STATUS_NOT_FOUND || status == STATUS_PERMISSION)) {
@@ -52,9 +53,9 @@ enum cli_exit cli_read_authority(struct cli *cli, const char *path, struct autho
 
         (void)cli_fail(cli, CLI_FAILURE, "%s; %s", cause.text, /* The status follows below. */
                        status == STATUS_PERMISSION
-                           ? "run this with sudo, or as the user of the node"
-                           : "name the data directory of a member with -e. A cluster without "
-                             "this file is not encrypted; after a restore, copy the old cluster's "
+                           ? "run this with sudo or as the node's user"
+                           : "specify a member's data directory with -e. A cluster without this "
+                             "file is not encrypted; after a restore, copy the old cluster's "
                              "authority.pem there, or create one with \"holdfast tls new\"");
     }
     free(own);
@@ -81,20 +82,21 @@ static enum cli_exit run_tls_new(struct cli *cli)
         return CLI_OK;
     }
     if (access(path, F_OK) == 0) {
-        return cli_fail(cli, CLI_CONFLICT,
-                        "\"%s\" exists already, and is never overwritten: if nodes use it, replace "
-                        "its key with \"holdfast tls rotate\"; else choose another name",
-                        path);
+        return cli_fail(
+            cli, CLI_CONFLICT,
+            "\"%s\" already exists and will not be overwritten: if nodes use it, replace its key "
+            "with \"holdfast tls rotate\"; otherwise choose another name",
+            path);
     }
     authority = authority_new();
     code = store(cli, path, authority);
     authority_release(authority);
     if (code == CLI_OK) {
         say(cli, path,
-            " has the key of a cluster. Copy it to every node, as authority.pem in its\n"
-            "data directory, or start the nodes with --authority FILE. Whoever has this file can "
-            "act\n"
-            "as the cluster, so let nobody else read it.\n");
+            " contains the cluster key. Copy it to every node, as authority.pem in its\n"
+            "data directory, or start the nodes with --authority FILE. Keep it secret: anyone who "
+            "has\n"
+            "this file can impersonate the cluster.\n");
     }
     return code;
 }
@@ -125,8 +127,8 @@ static enum cli_exit begin_rotation(struct cli *cli, const char *path,
 
     if (authority_count(authority) > 1) {
         return cli_fail(cli, CLI_CONFLICT,
-                        "\"%s\" has a second key already: once all members have this file, and all "
-                        "clients the new ca.pem, run \"holdfast tls rotate %s --finish\"",
+                        "\"%s\" already has a second key: once all members have this file and all "
+                        "clients have the new ca.pem, run \"holdfast tls rotate %s --finish\"",
                         path, path);
     }
     if (authority_extend(authority, &next, &cli->error) != STATUS_OK) {
@@ -137,9 +139,8 @@ static enum cli_exit begin_rotation(struct cli *cli, const char *path,
     if (code == CLI_OK) {
         say(cli, path,
             " has a second key.\n"
-            "Copy it to all members: they read it within 10 seconds, and say so in their logs. "
-            "Then\n"
-            "copy what \"holdfast tls ca\" prints to all clients. When all have it, run:\n");
+            "Copy it to all members: they reload it within 10 seconds and log that they did. Then\n"
+            "copy the output of \"holdfast tls ca\" to all clients. When they all have it, run:\n");
         buffer_append_string(&cli->out, "  holdfast tls rotate ");
         say(cli, path, " --finish\n");
     }
@@ -166,7 +167,7 @@ static enum cli_exit finish_rotation(struct cli *cli, const char *path,
     if (code == CLI_OK) {
         say(cli, path,
             " has only the new key.\n"
-            "Copy it to all members: those that have it refuse the old key.\n");
+            "Copy it to all members: each member rejects the old key once it has this file.\n");
     }
     return code;
 }
@@ -200,14 +201,14 @@ const struct cli_command cli_tls_commands[] = {
         .operands = "FILE",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "make the key of a new cluster, which encrypts its traffic",
-        .text =
-            "All nodes of a cluster need the same file: authority.pem in their data directory, "
-            "or where holdfastd --authority says. Whoever has it can act as the cluster. A file "
-            "that exists is never overwritten.\n"
-            "\n"
-            "Examples:\n"
-            "  holdfast tls new authority.pem\n",
+        .summary = "generate the TLS key for a new cluster",
+        .text = "The key encrypts the cluster's traffic. All nodes need the same file, either as "
+                "authority.pem in their data directory or at the path given with holdfastd "
+                "--authority. Anyone who has it can impersonate the cluster. An existing file is "
+                "never overwritten.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast tls new authority.pem\n",
         .target = CLI_TARGET_FILES,
         .run = run_tls_new,
     },
@@ -216,10 +217,11 @@ const struct cli_command cli_tls_commands[] = {
         .name = "ca",
         .operands = "[FILE]",
         .most_operands = 1,
-        .summary = "print the certificate by which clients know the cluster",
-        .text = "It is no secret, but copy it to clients in a way that you trust: they believe "
-                "whoever it vouches for. Without FILE, it comes from the member on this machine, "
-                "whose data directory is given with -e [/var/lib/holdfast].\n"
+        .summary = "print the cluster's CA certificate for clients",
+        .text = "The certificate is not secret, but distribute it over a trusted channel, because "
+                "clients trust any server that it vouches for. Without FILE, it is read from the "
+                "member on this machine, whose data directory you specify with -e "
+                "[/var/lib/holdfast].\n"
                 "\n"
                 "Examples:\n"
                 "  sudo holdfast tls ca >ca.pem\n"
@@ -234,10 +236,11 @@ const struct cli_command cli_tls_commands[] = {
         .operands = "FILE",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "replace the key of a cluster, in two steps",
-        .text = "The first step adds a second key to FILE, a copy of the cluster's authority.pem; "
-                "members and clients then accept both. With --finish, the first key is removed. "
-                "Copy the file to all members after each step. Nothing is interrupted.\n"
+        .summary = "rotate the cluster key, in two steps",
+        .text = "The first step adds a second key to FILE, which is a copy of the cluster's "
+                "authority.pem; members and clients then accept both keys. The second step, "
+                "--finish, removes the old key. Copy the file to all members after each step. "
+                "Rotation causes no downtime.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast tls rotate authority.pem\n"

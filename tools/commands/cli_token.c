@@ -47,7 +47,7 @@ static void print_secret(struct cli *cli, const struct secret *secret, json_t *d
     }
     json_decref(document);
     if (cli->is_terminal) {
-        (void)fprintf(stderr, "Keep this token: nobody can show it again.\n");
+        (void)fprintf(stderr, "Save this token: it cannot be shown again.\n");
     }
 }
 
@@ -62,8 +62,8 @@ static enum cli_exit run_token_create(struct cli *cli)
 
     if (strcmp(cli->options->operands[0], ANONYMOUS) == 0) {
         return cli_fail(cli, CLI_USAGE,
-                        "\"" ANONYMOUS "\" stands for requests without a token: change what they "
-                        "may do with \"holdfast token set\"");
+                        "\"" ANONYMOUS "\" represents requests without a token: change their "
+                        "rights with \"holdfast token set\"");
     }
     make_secret(&secret);
     document = json_pack("{s:[s]}", "sha256", secret.sha256);
@@ -83,7 +83,7 @@ static enum cli_exit run_token_create(struct cli *cli)
         const char *name = cli->options->operands[0];
 
         return cli_fail(cli, code,
-                        "token \"%s\" exists already: \"holdfast token rotate %s\" makes a new "
+                        "token \"%s\" already exists: \"holdfast token rotate %s\" generates a new "
                         "secret for it, and \"holdfast token set\" changes its rights",
                         name, name);
     }
@@ -142,8 +142,8 @@ static enum cli_exit begin_rotation(struct cli *cli, json_t *token)
 
     if (json_array_size(hashes) > 1) {
         code = cli_fail(cli, CLI_CONFLICT,
-                        "\"%s\" has a second secret already: end the first one with \"holdfast "
-                        "token rotate %s --finish\", or drop the second with --undo",
+                        "\"%s\" already has a second secret: revoke the old one with \"holdfast "
+                        "token rotate %s --finish\", or the new one with --undo",
                         name, name);
     } else {
         make_secret(&secret);
@@ -190,7 +190,7 @@ static enum cli_exit run_token_rotate(struct cli *cli)
     enum cli_exit code;
 
     if (is_finished && is_undone) {
-        return cli_fail(cli, CLI_USAGE, "--finish and --undo exclude each other");
+        return cli_fail(cli, CLI_USAGE, "--finish and --undo cannot be used together");
     }
     if (strcmp(cli->options->operands[0], ANONYMOUS) == 0) {
         return cli_fail(cli, CLI_USAGE, "\"" ANONYMOUS "\" has no secret");
@@ -252,15 +252,15 @@ const struct cli_command cli_token_commands[] = {
         .least_operands = 2,
         .most_operands = SIZE_MAX,
         .summary = "create a token and print it",
-        .text = "Whoever has the token can do what its rights say: read:shop or write:shop for one "
-                "namespace, read or write for all, monitor, backup, admin, or none. The cluster "
-                "does not know the token itself, so keep what is printed. A token that exists is "
-                "not replaced.\n"
-                "\n"
-                "Examples:\n"
-                "  holdfast token create web write:shop monitor >web.token\n"
-                "  holdfast token create ann admin --ttl 30d\n"
-                "  holdfast status --token-file web.token\n",
+        .text =
+            "The token grants the given rights: read:shop or write:shop for one namespace, read or "
+            "write for all namespaces, monitor, backup, admin, or none. The cluster does not store "
+            "the token itself, so save the output. An existing token is not replaced.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast token create web write:shop monitor >web.token\n"
+            "  holdfast token create ann admin --ttl 30d\n"
+            "  holdfast status --token-file web.token\n",
         .flags = CLI_FLAG(TTL),
         .run = run_token_create,
     },
@@ -268,9 +268,9 @@ const struct cli_command cli_token_commands[] = {
         .group = "token",
         .name = "list",
         .operands = "",
-        .summary = "list tokens with their rights",
-        .text = "The rights of \"anonymous\" are those of requests without a token. If it is not "
-                "there, they may do everything.\n"
+        .summary = "list tokens and their rights",
+        .text = "The rights of \"anonymous\" apply to requests without a token. If it is not "
+                "listed, those requests have full access.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast token list\n",
@@ -283,7 +283,7 @@ const struct cli_command cli_token_commands[] = {
         .operands = "NAME",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "show a token's rights and times",
+        .summary = "show a token's rights and timestamps",
         .text = "Examples:\n"
                 "  holdfast token show web\n",
         .flags = CLI_READ_FLAGS,
@@ -296,7 +296,7 @@ const struct cli_command cli_token_commands[] = {
         .least_operands = 2,
         .most_operands = SIZE_MAX,
         .summary = "replace the rights of a token",
-        .text = "The token itself and the time when it expires stay. \"anonymous\" stands for "
+        .text = "The token's secret and expiry time do not change. \"anonymous\" represents "
                 "requests without a token.\n"
                 "\n"
                 "Examples:\n"
@@ -311,15 +311,14 @@ const struct cli_command cli_token_commands[] = {
         .operands = "NAME",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "replace a token, in two steps",
-        .text =
-            "The first step prints a new token; the old one is still good. Give the new one to "
-            "all who need it, then end the old one with --finish. With --undo, the new one ends "
-            "instead.\n"
-            "\n"
-            "Examples:\n"
-            "  holdfast token rotate web >web.token\n"
-            "  holdfast token rotate web --finish\n",
+        .summary = "rotate a token, in two steps",
+        .text = "The first step prints a new token; the old one remains valid. Distribute the new "
+                "token, then revoke the old one with --finish. To revoke the new token instead, "
+                "use --undo.\n"
+                "\n"
+                "Examples:\n"
+                "  holdfast token rotate web >web.token\n"
+                "  holdfast token rotate web --finish\n",
         .flags = CLI_FLAG(UNDO) | CLI_FLAG(FINISH),
         .run = run_token_rotate,
     },

@@ -37,8 +37,8 @@ static enum cli_exit show_erasure(struct cli *cli, const char *id)
         json_decref(erasure);
         if (!client_has_time(cli->client)) {
             return cli_fail(cli, CLI_UNAVAILABLE,
-                            "the erasure goes on, but is not done within --timeout; to wait for "
-                            "it, run holdfast user erasure %s --wait",
+                            "the erasure is still running and did not finish within --timeout; to "
+                            "wait for it, run holdfast user erasure %s --wait",
                             id);
         }
         clock_sleep_ms(AGAIN_MS);
@@ -78,11 +78,11 @@ const struct cli_command cli_user_commands[] = {
         .operands = "USER",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "delete everything with this user_id",
-        .text = "Sessions, items, tasks and schedules of the namespace that have USER as their "
-                "user_id are deleted in the background. With --wait, the command ends when they "
-                "are. The answer says until when backups have them: after a restore of one from "
-                "before, erase the user again.\n"
+        .summary = "erase all data with this user_id",
+        .text = "Deletes, in the background, all sessions, items, tasks and schedules in the "
+                "namespace whose user_id is USER. With --wait, the command returns when the "
+                "erasure has finished. The output shows until when backups still contain the data; "
+                "if you restore an earlier backup, erase the user again.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast user delete ada@example.org --wait --timeout 10m\n",
@@ -95,8 +95,8 @@ const struct cli_command cli_user_commands[] = {
         .operands = "ID",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "show how far an erasure is",
-        .text = "ID is what holdfast user delete has printed.\n"
+        .summary = "show the progress of an erasure",
+        .text = "ID is the erasure id printed by holdfast user delete.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast user erasure 4711 --wait\n",

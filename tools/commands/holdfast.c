@@ -58,9 +58,10 @@ static enum status check_ca(const struct cli_options *options, struct error *err
         return STATUS_OK;
     }
     if (pem_read_trusted(endpoints->ca_file, &trusted, &cause) != STATUS_OK) {
-        return error_set(error, STATUS_INVALID,
-                         "%s: %s; \"holdfast tls ca\" on a member prints what the file must hold",
-                         cli_given(options, CLI_CA) ? "--ca" : "HOLDFAST_CA", cause.text);
+        return error_set(
+            error, STATUS_INVALID,
+            "%s: %s; run \"holdfast tls ca\" on a member to get the certificate for this file",
+            cli_given(options, CLI_CA) ? "--ca" : "HOLDFAST_CA", cause.text);
     }
     pem_close(&trusted);
     return STATUS_OK;

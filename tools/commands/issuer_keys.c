@@ -47,11 +47,12 @@ static enum cli_exit take_answer(struct cli *cli, const char *url, struct exchan
     struct slice location = exchange_field(answer, "location");
 
     if (answer->status >= 300 && answer->status < 400 && location.size > 0) {
-        return cli_fail(cli, CLI_FAILURE, "%s redirects to %.*s: if you trust that, use it instead",
-                        url, (int)location.size, (const char *)location.data);
+        return cli_fail(cli, CLI_FAILURE,
+                        "%s redirects to %.*s: if you trust that URL, use it instead", url,
+                        (int)location.size, (const char *)location.data);
     }
     if (answer->status != 200) {
-        return cli_fail(cli, CLI_FAILURE, "%s answered with HTTP status %u", url, answer->status);
+        return cli_fail(cli, CLI_FAILURE, "%s returned HTTP status %u", url, answer->status);
     }
     *text = buffer_take(&answer->body);
     return saved_text_decode(text, url, &cli->error) == STATUS_OK ? CLI_OK : CLI_FAILURE;
@@ -74,7 +75,7 @@ static enum cli_exit fetch(struct cli *cli, const char *url, struct buffer *text
 
     if (!begins_with(url, "https://") && !is_local(url)) {
         return cli_fail(cli, CLI_USAGE,
-                        "others could replace the keys on their way from %s: use https://", url);
+                        "the keys from %s could be tampered with in transit: use https://", url);
     }
     client = exchange_open(&options);
     if (exchange_run(client, &request, &answer, &cli->error) == STATUS_OK) {
@@ -136,13 +137,14 @@ static enum cli_exit convert(struct cli *cli, const char *from, struct slice tex
         return CLI_OK;
     }
     if (is_url(from)) {
-        (void)error_prefix(&cli->error,
-                           "%s has no keys that can be used; the issuer's configuration, which "
-                           "names them, usually ends with /.well-known/openid-configuration",
-                           from);
+        (void)error_prefix(
+            &cli->error,
+            "%s has no usable keys; the URL of the issuer's OpenID configuration, which points to "
+            "them, usually ends with /.well-known/openid-configuration",
+            from);
         return CLI_FAILURE;
     }
-    (void)error_prefix(&cli->error, "%s has no keys that can be used",
+    (void)error_prefix(&cli->error, "%s has no usable keys",
                        strcmp(from, "-") == 0 ? "standard input" : from);
     return CLI_USAGE;
 }

@@ -12,8 +12,8 @@ enum cli_exit issuer_name_check(struct cli *cli, const char *name)
         return CLI_OK;
     }
     return cli_fail(cli, CLI_USAGE,
-                    "the issuer \"%s\" is a template that no token has: use the id of your tenant "
-                    "in the URL of the configuration, or in --issuer",
+                    "the issuer \"%s\" is a template that matches no token: use your tenant id in "
+                    "the configuration URL or in --issuer",
                     name);
 }
 
@@ -79,9 +79,8 @@ enum cli_exit issuer_name_compare(struct cli *cli, const char *named, const char
         return is_instance(named, meant)
                    ? CLI_OK
                    : cli_fail(cli, CLI_FAILURE,
-                              "the configuration is that of the issuer \"%s\", not of \"%s\"; "
-                              "nothing was changed. If its keys are the right ones, give its "
-                              "jwks_uri as --keys",
+                              "the configuration belongs to the issuer \"%s\", not \"%s\"; nothing "
+                              "was changed. If its keys are correct, pass its jwks_uri as --keys",
                               named, meant);
     }
     if (issuer_name_check(cli, named) != CLI_OK) {
@@ -91,7 +90,7 @@ enum cli_exit issuer_name_compare(struct cli *cli, const char *named, const char
         return CLI_OK;
     }
     return cli_fail(cli, CLI_FAILURE,
-                    "the configuration at %s names another issuer, \"%s\": if that is the \"iss\" "
-                    "of your tokens, confirm it with --issuer",
+                    "the configuration at %s names a different issuer, \"%s\": if that is the "
+                    "\"iss\" of your tokens, confirm it with --issuer",
                     from, named);
 }

@@ -61,7 +61,7 @@ static void receive(int fd, struct buffer *bytes)
     ssize_t got;
 
     if (poll(&polled, 1, LIMIT_MS) != 1) {
-        stop("nothing came within 10 s");
+        stop("no data received within 10 s");
     }
     got = recv(fd, buffer_reserve(bytes, READ), READ, 0);
     if (got <= 0) {

@@ -139,7 +139,7 @@ static void send_next(struct client *client)
     client->began_ns = clock_ns();
     if (nghttp2_submit_request(client->connection->session, NULL, headers,
                                sizeof headers / sizeof headers[0], &body, client) < 0) {
-        stop("could not make a request");
+        stop("could not create a request");
     }
 }
 
@@ -159,7 +159,7 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
         (value_size != 1 || value[0] != '0')) {
         (void)fprintf(stderr, "bench-etcd: gRPC status %.*s\n", (int)value_size,
                       (const char *)value);
-        stop("etcd refused a request");
+        stop("etcd rejected a request");
     }
     return 0;
 }
@@ -171,7 +171,7 @@ static int on_stream_close(nghttp2_session *session, int32_t stream, uint32_t er
 
     (void)data;
     if (error != NGHTTP2_NO_ERROR) {
-        stop("etcd ended a request");
+        stop("etcd aborted a request");
     }
     if (now_ns < end_ns) {
         histogram_record(&times, now_ns - client->began_ns);
@@ -212,7 +212,7 @@ static void receive(struct connection *connection)
     ssize_t got = recv(connection->fd, bytes, sizeof bytes, 0);
 
     if (got <= 0 || nghttp2_session_mem_recv(connection->session, bytes, (size_t)got) != got) {
-        stop("etcd ended a connection");
+        stop("etcd closed a connection");
     }
     flush(connection);
 }
@@ -265,7 +265,7 @@ static void run(int poller)
         int n = epoll_wait(poller, events, EVENTS, LIMIT_MS);
 
         if (n <= 0) {
-            stop("no answer within 10 s");
+            stop("no response within 10 s");
         }
         for (int i = 0; i < n; i++) {
             receive(events[i].data.ptr);

@@ -73,7 +73,7 @@ static void store(struct slice bytes)
     static size_t offset;
     size_t size = (bytes.size + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
 
-    require(size <= LOG_BYTES, "store so many writes at once");
+    require(size <= LOG_BYTES, "store this many writes at once");
     offset = offset + size > LOG_BYTES ? 0 : offset;
     memcpy(log_blocks, bytes.data, bytes.size);
     require(pwrite(log_fd, log_blocks, size, (off_t)offset) == (ssize_t)size, "write the log");
@@ -219,7 +219,7 @@ static int watch(int fd)
     require(fd >= 0 && fd < MOST_DESCRIPTORS &&
                 setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) == 0 &&
                 epoll_ctl(events, EPOLL_CTL_ADD, fd, &event) == 0,
-            "take a connection");
+            "accept a connection");
     return fd;
 }
 

@@ -46,7 +46,7 @@ static enum status on_line(void *data, const struct export_text *line, struct er
     struct saving *saving = data;
 
     if (saving->has_end) {
-        return error_set(error, STATUS_CORRUPT, "a line follows the end line");
+        return error_set(error, STATUS_CORRUPT, "unexpected data after the end line");
     }
     if (saving->header == NULL) {
         return outline_parse(line->text, NULL, &saving->header, error);
@@ -170,15 +170,15 @@ const struct cli_command cli_export_commands[] = {
         .operands = "NAME FILE",
         .least_operands = 2,
         .most_operands = 2,
-        .summary = "save one namespace to a file in JSON Lines, and verify it",
-        .text = "The export is of one revision, and has every write that was acknowledged before "
-                "the command began. It is compressed with zstd if FILE ends in .zst. It is written "
-                "to FILE.partial, verified, and then renamed to FILE, which only its owner can "
-                "read. - is standard output. If the connection breaks, the download continues "
-                "where it was. The node first writes the export to its own disk, so the first byte "
-                "can take a while. The token needs the right backup.\n"
+        .summary = "export a namespace to a JSON Lines file",
+        .text = "The export is consistent at one revision and contains every write that was "
+                "acknowledged before the command started. It is compressed with zstd if FILE ends "
+                "in .zst. It is written to FILE.partial, verified, and then renamed to FILE, which "
+                "only its owner can read; - means standard output. If the connection is lost, the "
+                "download resumes. The node first writes the export to its own disk, so the first "
+                "byte can take a while. Requires the backup right.\n"
                 "\n"
-                "--timeout limits the time without progress, not the whole download. Default: 10m "
+                "--timeout limits the time without progress, not the entire download. Default: 10m "
                 "until the first byte, then 60s.\n"
                 "\n"
                 "Examples:\n"

@@ -16,8 +16,9 @@ static enum cli_exit import_file(struct cli *cli, struct export_file *file)
     if (status != STATUS_OK) {
         return cli_archive_exit(status);
     }
-    code = import_target_check(cli, importer.ns, replaces ? TARGET_ANY : TARGET_NEW,
-                               "choose another name, or add --replace to delete all that it has");
+    code =
+        import_target_check(cli, importer.ns, replaces ? TARGET_ANY : TARGET_NEW,
+                            "choose another name, or add --replace to delete its current contents");
     if (code != CLI_OK) {
         return code;
     }
@@ -68,11 +69,12 @@ const struct cli_command cli_import_commands[] = {
         .least_operands = 2,
         .most_operands = 2,
         .summary = "create a namespace from an export",
-        .text = "FILE is plain or compressed with zstd; - reads standard input. The whole file is "
-                "checked before anything is changed. Clients get 503 in the namespace until the "
-                "import is complete. --timeout applies to each request.\n"
+        .text = "FILE is uncompressed or compressed with zstd; - reads standard input. The entire "
+                "file is validated before anything is changed. Requests to the namespace return "
+                "503 until the import is complete. --timeout applies to each request.\n"
                 "\n"
-                "--replace deletes what the namespace has now. Only a restore can undo that.\n"
+                "--replace deletes the current contents of the namespace. Only a restore can undo "
+                "that.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast namespace import shop shop.jsonl.zst\n"
@@ -87,10 +89,10 @@ const struct cli_command cli_import_commands[] = {
         .operands = "NAME",
         .least_operands = 1,
         .most_operands = 1,
-        .summary = "stop an import or restore that is running",
-        .text = "Use it after the command that ran the import was killed, or wait until the "
-                "cluster cancels the import after an hour. Sessions and items that are complete "
-                "stay. A namespace that was closed for the import stays closed until you replace "
+        .summary = "cancel a running import or restore",
+        .text = "Use this if the command that ran the import was killed; otherwise the cluster "
+                "cancels the import after an hour. Completely imported sessions and items are "
+                "kept. A namespace that was closed for the import remains closed until you replace "
                 "or delete it.\n"
                 "\n"
                 "Examples:\n"

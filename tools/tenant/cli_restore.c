@@ -56,7 +56,7 @@ static enum cli_exit append_present(struct cli *cli, const char *ns)
     }
     sessions = json_object_get(stats, "sessions");
     buffer_append_format(&cli->out,
-                         "delete  all that %s has now (sessions: %" JSON_INTEGER_FORMAT
+                         "delete  the current contents of %s (sessions: %" JSON_INTEGER_FORMAT
                          ", events: %" JSON_INTEGER_FORMAT ", items: %" JSON_INTEGER_FORMAT ")\n",
                          ns,
                          cli_number_of(sessions, "active") + cli_number_of(sessions, "paused") +
@@ -106,7 +106,8 @@ static enum cli_exit restore_file(struct cli *cli, const char *ns, struct export
     code = is_partial(cli->options) ? restore_objects(cli, ns, file, &needs_yes)
                                     : replace(cli, ns, file, &needs_yes);
     return code == CLI_OK && needs_yes
-               ? cli_fail(cli, CLI_CONFLICT, "nothing was changed; to do this, add --yes")
+               ? cli_fail(cli, CLI_CONFLICT,
+                          "nothing was changed; to apply these changes, add --yes")
                : code;
 }
 
@@ -139,11 +140,11 @@ static enum status check_restore(const struct cli_options *options, struct error
 {
     if (is_partial(options) + cli_given(options, CLI_AS) + cli_given(options, CLI_REPLACE) != 1) {
         return error_set(error, STATUS_INVALID,
-                         "choose one way to restore: --session ID and --items PREFIX, --as NAME, "
-                         "or --replace (try --help)");
+                         "choose one restore mode: --session ID and --items PREFIX, --as NAME, or "
+                         "--replace (try --help)");
     }
     if (cli_given(options, CLI_OVERWRITE) && !is_partial(options)) {
-        return error_set(error, STATUS_INVALID, "--overwrite needs --session or --items");
+        return error_set(error, STATUS_INVALID, "--overwrite requires --session or --items");
     }
     return STATUS_OK;
 }
@@ -155,15 +156,15 @@ const struct cli_command cli_restore_commands[] = {
         .operands = "NAME URL|FILE",
         .least_operands = 2,
         .most_operands = 2,
-        .summary = "get earlier data of one namespace back",
-        .text = "The source is the URL of an archive, a snapshot or an export. An archive or a "
-                "snapshot needs space for the state of the whole cluster in --work-dir.\n"
+        .summary = "restore one namespace from a backup or export",
+        .text = "The source is an archive URL, a snapshot or an export. Restoring from an archive "
+                "or a snapshot needs space for the entire cluster state in --work-dir.\n"
                 "\n"
-                "--session and --items, each any number of times, bring back what is missing now, "
-                "while clients continue. --as creates a copy with paused agents and schedules. "
-                "--replace rolls the whole namespace back.\n"
+                "--session and --items, which can be repeated, restore missing sessions and items "
+                "while the namespace stays online. --as creates a copy with its agents and "
+                "schedules paused. --replace rolls back the entire namespace.\n"
                 "\n"
-                "Except with --as, the command lists what it would do, and writes only with --yes. "
+                "Except with --as, the command only lists what it would do unless you add --yes. "
                 "--timeout applies to each request.\n"
                 "\n"
                 "Examples:\n"

@@ -34,7 +34,7 @@ enum status export_check_parse(struct export_parser *parser, const struct export
     }
     return refuse(error, text->number, refusal.field, "%s%s", refusal.detail,
                   text->is_unfinished && refusal.field[0] == '\0'
-                      ? "; the file ends within this line, so it is probably cut"
+                      ? "; the file ends in the middle of this line, so it is probably truncated"
                       : "");
 }
 
@@ -45,10 +45,9 @@ static enum status refuse_twice(const struct export_check *check, struct error *
     const uint64_t *tags = check->names.twice;
     const enum import_kind first = (enum import_kind)(tags[0] & ((1u << KIND_BITS) - 1));
 
-    return refuse(error, tags[1] >> KIND_BITS,
-                  first == IMPORT_ITEM || first == IMPORT_ANSWER ? "key" : "id",
-                  "the %s in line %" PRIu64 " has the same one", export_kind_name(first),
-                  tags[0] >> KIND_BITS);
+    return refuse(
+        error, tags[1] >> KIND_BITS, first == IMPORT_ITEM || first == IMPORT_ANSWER ? "key" : "id",
+        "duplicate of the %s in line %" PRIu64 "", export_kind_name(first), tags[0] >> KIND_BITS);
 }
 
 /* Append what no other record may have. False: it has nothing of the kind. */
@@ -135,7 +134,7 @@ static enum status check_session_of(const struct export_check *check, uint64_t n
         return STATUS_OK;
     }
     return refuse(error, number, "session_id",
-                  "the line does not follow the line of its session \"%.*s\"", (int)session_id.size,
+                  "the line must follow the line of its session \"%.*s\"", (int)session_id.size,
                   (const char *)session_id.data);
 }
 
@@ -144,18 +143,18 @@ static enum status check_event(struct export_check *check, uint64_t number,
 {
     if (event->seq != 0 && event->seq <= check->seq) {
         return refuse(error, number, "seq",
-                      "%" PRIu64 " is not above %" PRIu64 ", that of the event before", event->seq,
-                      check->seq);
+                      "%" PRIu64 " must be greater than %" PRIu64 ", the seq of the previous event",
+                      event->seq, check->seq);
     }
     check->seq = event->seq == 0 ? check->seq + 1 : event->seq;
     check->log_events++;
     check->log_bytes += event->id.size + event->type.size + event->data.size;
     if (check->log_events > LIMIT_LOG_EVENTS) {
-        return refuse(error, number, "session_id", "a session has at most %u events",
+        return refuse(error, number, "session_id", "a session can have at most %u events",
                       LIMIT_LOG_EVENTS);
     }
     if (check->log_bytes > LIMIT_LOG_BYTES) {
-        return refuse(error, number, "data", "the events of a session have at most %u MiB",
+        return refuse(error, number, "data", "the events of a session can total at most %u MiB",
                       LIMIT_LOG_BYTES >> 20);
     }
     return STATUS_OK;
@@ -167,7 +166,7 @@ static enum status check_record(struct export_check *check, uint64_t number,
     enum status status = STATUS_OK;
 
     if (record->replaces != 0) {
-        return refuse(error, number, "replaces", "a file cannot have this field");
+        return refuse(error, number, "replaces", "this field is not allowed in a file");
     }
     if (record->kind == IMPORT_SESSION) {
         buffer_clear(&check->session_id);
@@ -202,12 +201,13 @@ static enum status check_end(struct export_check *check, const struct export_end
     }
     if (end->lines != sum->lines) {
         return refuse(error, number, "lines",
-                      "the file was changed: it had %" PRIu64 " lines before this one, and has "
-                      "%" PRIu64 "; " EDITED_ADVICE,
+                      "the file was modified: it originally had %" PRIu64
+                      " lines before this one, but now has %" PRIu64 "; " EDITED_ADVICE,
                       end->lines, sum->lines);
     }
-    return refuse(error, number, "sha256",
-                  "the file was changed: the checksum does not fit its lines; " EDITED_ADVICE);
+    return refuse(
+        error, number, "sha256",
+        "the file was modified: the checksum does not match its contents; " EDITED_ADVICE);
 }
 
 enum status export_check_line(struct export_check *check, const struct export_lines *lines,
@@ -218,11 +218,12 @@ enum status export_check_line(struct export_check *check, const struct export_li
     check->last_number = number;
     if (is_first != (line->kind == EXPORT_LINE_HEADER)) {
         return refuse(error, number, "kind", "%s",
-                      is_first ? "the first line must be the header"
-                               : "a file has only one header, and so only one namespace");
+                      is_first
+                          ? "the first line must be the header"
+                          : "a file can contain only one header, and therefore only one namespace");
     }
     if (check->has_end) {
-        return refuse(error, number, "kind", "no line may follow the end line");
+        return refuse(error, number, "kind", "unexpected data after the end line");
     }
     if (line->kind == EXPORT_LINE_END) {
         const struct export_end sum = export_lines_sum(lines);
@@ -241,7 +242,7 @@ enum status export_check_finish(struct export_check *check, struct error *error)
     }
     if (!check->has_end && !check->may_be_edited) {
         return refuse(error, check->last_number, "",
-                      "the file is cut: no end line follows; " EDITED_ADVICE);
+                      "the file is truncated: the end line is missing; " EDITED_ADVICE);
     }
     check->is_edited = check->is_edited || !check->has_end;
     status = name_set_finish(&check->names, error);

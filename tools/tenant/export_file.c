@@ -149,7 +149,7 @@ enum status export_file_each(struct export_file *file, struct progress *progress
     }
     if (status == STATUS_INVALID ||
         (status == STATUS_OK && memcmp(sum.sha256, file->sum.sha256, sizeof sum.sha256) != 0)) {
-        status = error_set(error, STATUS_MISMATCH, "the file has changed since it was checked");
+        status = error_set(error, STATUS_MISMATCH, "the file has changed since it was validated");
     }
     return status == STATUS_OK ? STATUS_OK : error_prefix(error, "%s", shown_name(file));
 }

@@ -44,9 +44,10 @@ static const char *foreign_content(struct slice start)
     } known[] = {
         {"\xff\xfe", "is in UTF-16: save it as UTF-8"},
         {"\xfe\xff", "is in UTF-16: save it as UTF-8"},
-        {"\x1f\x8b", "is compressed with gzip: unpack it first, as only zstd is read directly"},
-        {"PK\x03\x04", "is a ZIP archive: unpack it first"},
-        {IMAGE_MAGIC, "is a snapshot of a cluster: use holdfast namespace restore"},
+        {"\x1f\x8b",
+         "is compressed with gzip: decompress it first, because only zstd is supported"},
+        {"PK\x03\x04", "is a ZIP archive: extract it first"},
+        {IMAGE_MAGIC, "is a cluster snapshot: use holdfast namespace restore"},
     };
 
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
@@ -71,7 +72,7 @@ static enum status check_start(const struct export_lines *lines, struct slice li
 
 static enum status refuse_length(const struct export_lines *lines, struct error *error)
 {
-    return error_set(error, STATUS_INVALID, "line %" PRIu64 ": it is longer than %u MiB",
+    return error_set(error, STATUS_INVALID, "line %" PRIu64 ": the line is longer than %u MiB",
                      lines->number + 1, LIMIT_EXPORT_LINE_BYTES >> 20);
 }
 
@@ -143,7 +144,7 @@ static enum status decompress(struct export_lines *lines, struct slice bytes, st
 
         if (ZSTD_isError(result)) {
             return error_set(error, STATUS_INVALID,
-                             "line %" PRIu64 ": the file cannot be decompressed from here on: %s",
+                             "line %" PRIu64 ": cannot decompress the rest of the file: %s",
                              lines->number + 1, ZSTD_getErrorName(result));
         }
         lines->is_in_frame = result != 0;
@@ -207,7 +208,7 @@ enum status export_lines_finish(struct export_lines *lines, struct error *error)
     }
     if (lines->is_in_frame) {
         return error_set(error, STATUS_INVALID,
-                         "line %" PRIu64 ": the file is cut: its compressed data ends here",
+                         "line %" PRIu64 ": the file is truncated: the compressed data ends here",
                          lines->number + 1);
     }
     return end_line(lines, buffer_slice(&lines->line), true, error);
@@ -224,8 +225,9 @@ enum status export_lines_read(struct export_lines *lines, int fd, struct progres
     ssize_t size;
 
     while (status == STATUS_OK && (size = pread(fd, piece, PIECE_BYTES, (off_t)offset)) != 0) {
-        status = size < 0 ? error_set(error, STATUS_IO, "could not read it: %s", strerror(errno))
-                          : interruption_check(error);
+        status = size < 0
+                     ? error_set(error, STATUS_IO, "could not read the file: %s", strerror(errno))
+                     : interruption_check(error);
         if (status == STATUS_OK) {
             status = export_lines_feed(lines, slice_of(piece, (size_t)size), error);
             offset += (uint64_t)size;

@@ -19,7 +19,7 @@ enum cli_exit import_target_check(struct cli *cli, const char *ns, enum import_t
     }
     json_decref(row);
     return wanted == TARGET_NEW
-               ? cli_fail(cli, CLI_CONFLICT, "namespace \"%s\" exists already: %s", ns, advice)
+               ? cli_fail(cli, CLI_CONFLICT, "namespace \"%s\" already exists: %s", ns, advice)
                : CLI_OK;
 }
 
@@ -33,11 +33,10 @@ enum cli_exit import_target_check_idle(struct cli *cli, const char *ns)
         return code == CLI_NOT_FOUND ? CLI_OK : code;
     }
     if (strcmp(cli_text_of(import, "status"), "running") == 0) {
-        code =
-            cli_fail(cli, CLI_CONFLICT,
-                     "another import into namespace \"%s\" is running, with its last step at %s: "
-                     "wait for its end, or run holdfast namespace cancel-import %s",
-                     ns, cli_text_of(import, "updated_at"), ns);
+        code = cli_fail(cli, CLI_CONFLICT,
+                        "another import into namespace \"%s\" is running (last activity at %s): "
+                        "wait for it to finish, or run holdfast namespace cancel-import %s",
+                        ns, cli_text_of(import, "updated_at"), ns);
     }
     json_decref(import);
     return code;
@@ -100,13 +99,14 @@ enum cli_exit import_target_check_erasures(struct cli *cli, const char *ns, uint
     }
     buffer_append_byte(&found.names, '\0');
     if (code == CLI_OK && found.n > 0 && cli_given(cli->options, CLI_WITH_ERASED)) {
-        cli_warn("data of erased users can come back; erase them again (erasures: %s)",
+        cli_warn("data of erased users may be restored; erase them again (erasures: %s)",
                  (const char *)found.names.data);
     } else if (code == CLI_OK && found.n > 0) {
-        code = cli_fail(cli, CLI_CONFLICT,
-                        "namespace \"%s\" has erased users since then, whose data could come back: "
-                        "add --with-erased, and erase them again afterwards (erasures: %s)",
-                        ns, (const char *)found.names.data);
+        code =
+            cli_fail(cli, CLI_CONFLICT,
+                     "users have since been erased from namespace \"%s\", and their data could be "
+                     "restored: add --with-erased, and erase them again afterward (erasures: %s)",
+                     ns, (const char *)found.names.data);
     }
     buffer_close(&found.names);
     return code;

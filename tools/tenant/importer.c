@@ -92,9 +92,9 @@ static enum status begin(struct run *run, const struct export_file *file)
 static const char *explain(const char *reason)
 {
     static const char *const reasons[][2] = {
-        {"exists", "it was created meanwhile"},
-        {"changed", "it was changed meanwhile"},
-        {"quota", "it does not fit into the quota of the namespace"},
+        {"exists", "it was created in the meantime"},
+        {"changed", "it was modified in the meantime"},
+        {"quota", "it would exceed the namespace's quota"},
         {"too-large", "it is too large"},
     };
 
@@ -134,15 +134,15 @@ static void warn_of(struct run *run, const json_t *skipped)
     progress_end(&run->progress);
     if (export_line_parse(&parser, line_of_batch(run, cli_number_of(skipped, "line")), &line,
                           &refusal) != STATUS_OK) {
-        cli_warn("a record was left out: %s", why);
+        cli_warn("a record was skipped: %s", why);
     } else if (record->kind == IMPORT_SESSION || record->kind == IMPORT_ITEM) {
         const struct slice name =
             record->kind == IMPORT_ITEM ? record->item.key : record->session.id;
 
-        cli_warn("%s \"%.*s\" was left out: %s", export_kind_name(record->kind), (int)name.size,
+        cli_warn("%s \"%.*s\" was skipped: %s", export_kind_name(record->kind), (int)name.size,
                  (const char *)name.data, why);
     } else {
-        cli_warn("a record of the kind %s was left out: %s", export_kind_name(record->kind), why);
+        cli_warn("a record of kind %s was skipped: %s", export_kind_name(record->kind), why);
     }
     export_parser_close(&parser);
 }
@@ -293,10 +293,10 @@ static void give_up(const struct run *run)
         cli_warn("the import could not be discarded: %s", importer->cli->error.text);
     }
     if (strcmp(importer->mode, "merge") == 0) {
-        cli_warn("the restore is incomplete; run the command again for the rest");
+        cli_warn("the restore is incomplete; run the command again to finish it");
     } else {
-        cli_warn("the import is incomplete, so namespace \"%s\" stays closed: import it again with "
-                 "--replace, or delete it",
+        cli_warn("the import is incomplete, so namespace \"%s\" remains closed: import it again "
+                 "with --replace, or delete it",
                  importer->ns);
     }
     importer->cli->error = first;
@@ -345,8 +345,8 @@ enum cli_exit importer_run_whole(struct importer *importer, struct export_file *
         return code;
     }
     if (file->check.is_edited && file->check.counts[IMPORT_ANSWER] > 0) {
-        cli_warn("the file was edited, so its answers were left out: a request that is repeated "
-                 "with its Idempotency-Key is executed again");
+        cli_warn("the file was edited, so its stored responses were skipped: a request that is "
+                 "retried with its Idempotency-Key will be executed again");
     }
     if (importer->cli->options->as_json) {
         print_json(importer, file);
@@ -355,8 +355,7 @@ enum cli_exit importer_run_whole(struct importer *importer, struct export_file *
     buffer_append_format(out, "imported %s: ", importer->ns);
     export_file_append_counts(file, out);
     if (importer->n_expired > 0) {
-        buffer_append_format(out, "; records that have expired and were left out: %" PRIu64,
-                             importer->n_expired);
+        buffer_append_format(out, "; expired records skipped: %" PRIu64, importer->n_expired);
     }
     buffer_append_string(out,
                          importer->is_paused ? "\nIts agents and schedules are paused.\n" : "\n");

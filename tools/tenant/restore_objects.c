@@ -148,7 +148,7 @@ static enum cli_exit read_revision(struct plan *plan)
     return cli_archive_parse_number(answer.revision, &plan->revision)
                ? CLI_OK
                : cli_fail(plan->cli, CLI_FAILURE,
-                          "the response has no Holdfast-Revision: does a proxy remove it?");
+                          "the response has no Holdfast-Revision header: is a proxy removing it?");
 }
 
 /* The cluster may know when the session was deleted, which is the time to go back before. */
@@ -180,7 +180,7 @@ static enum cli_exit check_all_found(struct plan *plan)
     for (size_t i = 0; i < options->item_prefixes.count; i++) {
         if (!plan->was_found[1][i]) {
             return cli_fail(plan->cli, CLI_NOT_FOUND,
-                            "the source has no item whose key begins with \"%s\": choose another "
+                            "the source has no item whose key starts with \"%s\": choose another "
                             "time or source",
                             options->item_prefixes.list[i]);
         }
@@ -250,7 +250,7 @@ static void print_summary(const struct plan *plan, uint64_t n_written)
                          " unchanged; %" PRIu64 " written\n",
                          counts[LIVE_MISSING], counts[LIVE_DIFFERS], counts[LIVE_SAME], n_written);
     if (counts[LIVE_DIFFERS] > 0 && !plan->overwrites) {
-        buffer_append_string(out, "To replace what is different, add --overwrite.\n");
+        buffer_append_string(out, "To replace the ones that differ, add --overwrite.\n");
     }
 }
 
@@ -267,7 +267,7 @@ static enum cli_exit write_all(struct plan *plan, struct export_file *file, uint
     print_summary(plan, n_wanted - n_left_out);
     return n_left_out == 0 ? CLI_OK
                            : cli_fail(plan->cli, CLI_CONFLICT,
-                                      "%" PRIu64 " of %" PRIu64 " sessions and items were left out",
+                                      "%" PRIu64 " of %" PRIu64 " sessions and items were skipped",
                                       n_left_out, n_wanted);
 }
 

@@ -83,12 +83,12 @@ static void a_step_that_does_not_apply_to_a_task_is_explained(void **state)
     (void)state;
     expect(&answer, &clients[0], 201, "POST", TASKS, NULL,
            "{\"tasks\":[{\"id\":\"t\",\"agent_id\":\"a\",\"delay_ms\":3600000}]}");
-    expect_message("hf task retry t", CLI_OK, "skip a back-off or a delay, add --now");
+    expect_message("hf task retry t", CLI_OK, "skip a backoff or delay, add --now");
     expect_message("hf task cancel t && hf task retry t", CLI_OK, NULL);
 
     expect_message("hf task create a --id done", CLI_OK, NULL);
     expect(&answer, &clients[0], 200, "POST", TASKS "/done/complete", NULL, "{\"epoch\":0}");
-    expect_message("hf task retry done", CLI_OK, "status of this one is succeeded");
+    expect_message("hf task retry done", CLI_OK, "task's status is succeeded");
     expect_message("hf task cancel done", CLI_OK, "has already succeeded");
 }
 

@@ -226,7 +226,7 @@ static void what_exceeds_a_quota_is_named(void **state)
 {
     (void)state;
     f.n_unfinished++;
-    run(4, "item \"large\" was left out: it does not fit into the quota",
+    run(4, "item \"large\" was skipped: it would exceed the",
         "$hf namespace create tight; $hf -n tight put large --string $(printf '%02000d' 0); "
         "$hf -n tight put small 1; $hf namespace export tight tight.jsonl; "
         "$hf -n tight delete large; $hf -n tight delete small; "
@@ -270,11 +270,11 @@ static void a_namespace_is_copied_and_rolled_back(void **state)
         "items", "key, doc, updated_at") " AND " SAME_ROWS("tasks", "id, status, payload"));
     call(200, "GET", "/v1/namespaces/then/schedules/daily", NULL);
     assert_true(json_is_true(answer_member(&f.answer, "paused")));
-    run(4, "exists already", "$hf namespace restore shop shop.image --as then");
+    run(4, "already exists", "$hf namespace restore shop shop.image --as then");
     run(3, "namespace \"none\" did not exist", "$hf namespace restore none shop.image --replace");
 
     call(201, "PUT", "/v1/namespaces/shop/items/b", "2");
-    run(4, "delete  all that shop has now (sessions: 1, events: 3, items: 2)",
+    run(4, "delete  the current contents of shop (sessions: 1, events: 3, items: 2)",
         "$hf namespace restore shop shop.image --replace");
     call(200, "GET", "/v1/namespaces/shop/items/b", NULL);
     run(0, "imported shop: 1 session, 3 events, 1 item, 1 agent, 1 task, 1 schedule",
@@ -292,19 +292,20 @@ static void a_refused_file_deletes_nothing(void **state)
     run(0, "",
         "$hf namespace create desk; $hf -n desk put a '\"old\"'; "
         "$hf namespace export desk desk.jsonl; $hf -n desk put kept 1");
-    run(2, "the file is cut", "head -n -1 desk.jsonl | $hf namespace import desk - --replace");
+    run(2, "the file is truncated",
+        "head -n -1 desk.jsonl | $hf namespace import desk - --replace");
     run(2, "field \"sha256\"", "sed s/old/new/ desk.jsonl | $hf namespace import desk - --replace");
     run(2, "line 2, field \"key\"",
         "sed \"2s/\\\"a\\\"/\\\"$(printf '%0385d' 0)\\\"/\" desk.jsonl | "
         "$hf namespace import desk - --replace --edited");
-    run(4, "exists already", "$hf namespace import desk desk.jsonl");
+    run(4, "already exists", "$hf namespace import desk desk.jsonl");
     call(200, "GET", "/v1/namespaces/desk/items/kept", NULL);
 
     run(0, "imported desk: 1 item",
         "{ printf '\\xef\\xbb\\xbf'; sed 's/$/\\r/' desk.jsonl; } >windows.jsonl; "
         "$hf namespace import desk windows.jsonl --replace");
     call(404, "GET", "/v1/namespaces/desk/items/kept", NULL);
-    run(0, "answers were left out",
+    run(0, "responses were skipped",
         "sed s/old/new/ desk.jsonl | $hf namespace import desk - --replace --edited");
     run(0, "\"new\"", "$hf -n desk get a");
     call(200, "GET", "/v1/namespaces/desk/stats", NULL);

@@ -135,8 +135,8 @@ static void one_may_be_killed_and_started_again(void **state)
 
     await(f, "To start n1 again");
     assert_false(find_line(f, "Killed", false, command));
-    assert_true(find_line(f, " leads now", false, command));
-    assert_null(strstr(command, "n1 leads"));
+    assert_true(find_line(f, " is the leader", false, command));
+    assert_null(strstr(command, "n1 is the leader"));
     assert_true(find_line(f, "To start n1 again", true, command));
     assert_true(process_start(&f->again, arguments, NULL, f->log));
     assert_true(command_line_run(&f->cli, "ping --ready --wait -e %s", url + 6));
@@ -166,7 +166,7 @@ static void nobody_leads_when_two_are_killed(void **state)
     await(f, "To start n1 again");
     await(f, "To start n2 again");
     assert_true(find_line(f, "There is no leader", false, line));
-    assert_false(find_line(f, " leads now", false, line));
+    assert_false(find_line(f, " is the leader", false, line));
     f->passed = true;
 }
 

@@ -51,8 +51,8 @@ begin_at_follower() {
 load_holdfast() {
     local line
     line=$("$build/holdfast-bench" --endpoint "$holdfast_endpoints" --workload "$1" --connections "$2" \
-        --duration "$3" --warmup 0 --output json "${@:4}") || die "errors were counted: $line"
-    [[ $line =~ $figures ]] || die "not understood: $line"
+        --duration "$3" --warmup 0 --output json "${@:4}") || die "errors occurred: $line"
+    [[ $line =~ $figures ]] || die "cannot parse: $line"
     echo "${BASH_REMATCH[*]:1}"
 }
 load_floor() { load_holdfast "$@"; }
@@ -85,10 +85,10 @@ limit() {
     for node in 1 2 3; do
         group=$root/$(basename "$work")-n$node
         if [ ! -d "$group" ]; then
-            mkdir "$group" || die 'limits need root, and control groups'
+            mkdir "$group" || die 'limits require root and cgroups'
             groups+=("$group")
         fi
-        echo "$4" >"$group/$file" || die "$file: the system does not take \"$4\""
+        echo "$4" >"$group/$file" || die "$file: the kernel does not accept \"$4\""
         echo "${pids[$node]}" >"$group/cgroup.procs"
     done
 }

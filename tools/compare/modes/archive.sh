@@ -105,7 +105,7 @@ measure_p99() {
         kill $fulls 2>/dev/null || die 'the archive failed'
         wait $fulls 2>/dev/null || true
         while [ "$(archive_field "$1" activity)" = full ]; do sleep 0.1; done
-        say "p99 without, and with a full, round $round of $rounds: $before ms, $during ms"
+        say "p99 without and with a full backup, round $round of $rounds: $before ms, $during ms"
         echo "$before $during"
     done
 }
@@ -172,7 +172,7 @@ run_archive() {
     full_bytes=$(curl -sf "http://127.0.0.1:${api[$node]}/v1/archives" | sed -n 's/.*"items":\[{[^}]*"content_bytes":\([0-9]*\).*/\1/p')
     measure_deltas "$node"
     read -r delta_bytes delta_ms <"$work/deltas"
-    say "writing $sessions events more"
+    say "writing $sessions more events"
     while [ "$writes" -lt "$sessions" ]; do
         "$build/holdfast-bench" --endpoint "$holdfast_endpoints" --workload append --sessions "$sessions" \
             --duration 20 --warmup 0 --connections 64 | tee "$work/more" >&2
@@ -192,12 +192,12 @@ run_archive() {
         $((delta_bytes >> 20)) "$delta_ms" $((delta_bytes / delta_ms / 1000))
     before=$(awk '{print $1}' "$work/p99" | median)
     during=$(awk '{print $2}' "$work/p99" | median)
-    printf '| p99 of %s writes/s without, and during full backups, medians of %s rounds in turns | %.2f ms, %.2f ms: %.1fx |\n' \
+    printf '| p99 of %s writes/s without and during full backups, medians of %s rounds, alternating | %.2f ms, %.2f ms: %.1fx |\n' \
         "$rate" "$rounds" "$before" "$during" "$(awk "BEGIN {print $during / $before}")"
     printf '| restore of the newest full backup, and of %s writes in %s steps after it | %s ms |\n' "$writes" \
         "$(sed -n 's/.*"steps": *\([0-9]*\).*/\1/p' "$work/verify.json")" "$restore_ms"
     losses=
     for round in $(seq "$rounds"); do losses="$losses $(measure_loss "$round")"; done
-    printf '| all nodes killed under 2000 writes/s, %s times: what is lost | %s ms |\n' "$rounds" "${losses# }"
+    printf '| all nodes killed under 2000 writes/s, %s times: writes lost | %s ms |\n' "$rounds" "${losses# }"
     end_nodes KILL
 }

@@ -8,7 +8,7 @@ client=$top/clients/python
 install_checkpointers() {
     python=$top/build-python/bin/python
     [ -x "$top/build-python/bin/pip" ] || python3 -m venv "$top/build-python" ||
-        die 'a virtual environment cannot be made (apt-get install python3-venv)'
+        die 'could not create a virtual environment (apt-get install python3-venv)'
     "$python" -m pip install -q --disable-pip-version-check -r "$client/bench/requirements.txt" >&2
 }
 

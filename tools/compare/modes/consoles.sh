@@ -85,6 +85,6 @@ run_consoles() {
     describe_machine
     printf '\n| %s namespaces | no console | five consoles | ratio |\n| --- | --- | --- | --- |\n' $namespaces
     printf '| chat turns per second | %.0f | %.0f | %.2f |\n' "$(figure "$work/pairs" 1)" "$(figure "$work/pairs" 2)" "$(figure "$work/pairs" 3)"
-    printf '| processor time of the three nodes without load, per second | %s ms | %s ms | |\n' $((idle_without / 1000)) $((idle_with / 1000))
+    printf '| CPU time of the three nodes without load, per second | %s ms | %s ms | |\n' $((idle_without / 1000)) $((idle_with / 1000))
     printf '\nMedians of %s pairs of rounds of %s s. The consoles send %s.\n' "$rounds" "$seconds" "$(head -n 1 "$work/consoles.log")"
 }

@@ -62,7 +62,7 @@ run_delivery() {
         sleep 1
         for node in 1 2 3; do wait_ready $node; done
     done
-    printf '\n| from a write on one node to the message on another, %s rounds in turns | median | p99 |\n| --- | --- | --- |\n' "$rounds"
+    printf '\n| from a write on one node to the message on another, %s rounds, alternating | median | p99 |\n| --- | --- | --- |\n' "$rounds"
     print_delivery 'Holdfast: append an event' "$work/events"
     print_delivery 'Redis: SET, WAIT 1, PUBLISH' "$work/stored"
     print_delivery 'Redis: PUBLISH, which stores nothing' "$work/published"

@@ -81,7 +81,7 @@ run_export() {
 
     measure_command import "${holdfast[@]}" namespace import copy "$file" --work-dir "$work"
     measure_command 'import --full-speed' "${holdfast[@]}" namespace import fast "$file" --work-dir "$work" --full-speed
-    [ "$(stat_of big bytes)" = "$(stat_of copy bytes)" ] || die 'the copy has another size'
+    [ "$(stat_of big bytes)" = "$(stat_of copy bytes)" ] || die 'the copy has a different size'
     printf '\nThe file has %s MB. Memory is the peak of RssAnon.\n' $(($(stat -c %s "$file") / 1000000))
     end_nodes TERM
 }

@@ -59,7 +59,7 @@ run_failover() {
         end_nodes TERM
     done
     describe_machine
-    printf '\n| from the end of the leader to the next acknowledged write, %s times | median | worst |\n| --- | --- | --- |\n' "$kills"
+    printf '\n| from the leader failure to the next acknowledged write, %s times | median | worst |\n| --- | --- | --- |\n' "$kills"
     for way in KILL STOP; do
         for system_now in holdfast etcd; do
             file=$work/failovers.$system_now.$way

@@ -56,7 +56,7 @@ run_feeds() {
     local round i name file
     [ "$seconds" -le 20 ] || die 'a request waits for 30 s at most: use --seconds 20 or less'
     ulimit -n "$(ulimit -Hn)"
-    [ "$(ulimit -n)" -gt $((streams + 1000)) ] || die "$streams requests need a higher limit of open files (ulimit -Hn)"
+    [ "$(ulimit -n)" -gt $((streams + 1000)) ] || die "$streams requests need a higher open file limit (ulimit -Hn)"
     archive=none
     for round in $(seq "$rounds"); do
         say "round $round of $rounds"
@@ -64,7 +64,7 @@ run_feeds() {
         [ -z "$earlier" ] || build=$earlier measure_idlers earlier
     done
     describe_machine
-    printf '\n| processor time of one node per write, without and with %s idle | Holdfast |%s\n' "$streams" "${earlier:+ earlier |}"
+    printf '\n| CPU time of one node per write, without and with %s idle | Holdfast |%s\n' "$streams" "${earlier:+ earlier |}"
     printf '| --- | --- |%s\n' "${earlier:+ --- |}"
     for i in "${!idlers[@]}"; do
         printf '| %s |' "${idlers[i]%|*}"

@@ -41,8 +41,8 @@ run_growth() {
         "$(ratio "$(figure "$work/few.put" 1)" "$(figure "$work/many.put" 1)" 2)"
     printf '| their p99 | %.2f ms | %.2f ms | %s times |\n' "$(figure "$work/few.put" 3)" "$(figure "$work/many.put" 3)" \
         "$(ratio "$(figure "$work/many.put" 3)" "$(figure "$work/few.put" 3)" 2)"
-    printf '| processor time of the three nodes for each | %.0f us | %.0f us | |\n' "$(figure "$work/few.put" 4)" "$(figure "$work/many.put" 4)"
-    printf '| written to the disk for each | %.0f bytes | %.0f bytes | |\n' "$(figure "$work/few.put" 8)" "$(figure "$work/many.put" 8)"
+    printf '| CPU time of the three nodes per request | %.0f us | %.0f us | |\n' "$(figure "$work/few.put" 4)" "$(figure "$work/many.put" 4)"
+    printf '| written to disk per request | %.0f bytes | %.0f bytes | |\n' "$(figure "$work/few.put" 8)" "$(figure "$work/many.put" 8)"
     printf '| linearizable gets | %.0f/s | %.0f/s | %s times fewer |\n' "$(figure "$work/few.get" 1)" "$(figure "$work/many.get" 1)" \
         "$(ratio "$(figure "$work/few.get" 1)" "$(figure "$work/many.get" 1)" 2)"
     printf '| on disk for each value of 256 bytes | %.0f bytes | %.0f bytes | |\n' "$(cat "$work/few.bytes")" "$(cat "$work/many.bytes")"

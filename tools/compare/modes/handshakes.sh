@@ -28,7 +28,7 @@ run_handshakes() {
         say "round $round of $rounds: p99 $(tail -qn 1 "$work/alone" "$work/api" | paste -sd ' ')"
     done
     now=$(term)
-    printf '\n| p99 of %s writes/s, medians of %s rounds of %s s in turns | | |\n| --- | --- | --- |\n' "$rate" "$rounds" "$seconds"
+    printf '\n| p99 of %s writes/s, medians of %s rounds of %s s, alternating | | |\n| --- | --- | --- |\n' "$rate" "$rounds" "$seconds"
     printf '| no strangers | %.2f ms | |\n' "$(median <"$work/alone")"
     printf '| %.0f handshakes per second | %.2f ms | %sx |\n' "$(median <"$work/knocks.api")" "$(median <"$work/api")" \
         "$(ratio "$(median <"$work/api")" "$(median <"$work/alone")" 2)"

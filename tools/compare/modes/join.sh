@@ -60,6 +60,6 @@ run_join() {
         node=$((node + 1))
         printf '| peak of n%s above idle (RssAnon) | %s MB |\n' $node $((kib / 1024))
     done
-    printf '| p99 of writes before, meanwhile | %.2f ms, %.2f ms: %.1fx |\n' "$before" "$during" "$(awk "BEGIN {print $during / $before}")"
+    printf '| p99 of writes before, during | %.2f ms, %.2f ms: %.1fx |\n' "$before" "$during" "$(awk "BEGIN {print $during / $before}")"
     end_nodes TERM
 }

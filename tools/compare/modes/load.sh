@@ -34,7 +34,7 @@ print_load() {
         [ ! -s "$work/$rival.$i" ] || printf ' %s' "$(ratio "$(figure "$work/holdfast.$i" 1)" "$(figure "$work/$rival.$i" 1)" 2)"
         printf ' |\n'
     done
-    printf '\n| each costs the three nodes |'
+    printf '\n| cost per request for the three nodes |'
     printf ' %s | in the kernel | context switches | its load generator |' Holdfast "$rival"
     printf '\n| --- | --- | --- | --- | --- | --- | --- | --- | --- |\n'
     for i in "${!cases[@]}"; do

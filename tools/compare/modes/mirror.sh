@@ -42,9 +42,9 @@ run_mirror() {
     kill $watcher
     wait $watcher 2>/dev/null || true
     for n in "${writers[@]}"; do wait "$n" || die "a writer failed: $(cat "$work/puts" "$work/appends")"; done
-    printf '\n| mirror, %s writes/s (items and events) over %s s, looked at %s times | median | p99 | most |\n| --- | --- | --- | --- |\n' \
+    printf '\n| mirror, %s writes/s (items and events) over %s s, sampled %s times | median | p99 | max |\n| --- | --- | --- | --- |\n' \
         "$rate" "$seconds" "$(wc -l <"$work/ages")"
-    printf '| age of what is in the tables | %.0f ms | %.0f ms | %.0f ms |\n' "$(median <"$work/ages")" \
+    printf '| lag of the tables | %.0f ms | %.0f ms | %.0f ms |\n' "$(median <"$work/ages")" \
         "$(sort -g "$work/ages" | awk '{v[NR] = $1} END {print v[int(NR * 0.99)]}')" "$(worst <"$work/ages")"
     end_nodes TERM
     ask_postgres 'DROP SCHEMA holdfast_mirror CASCADE' 2>/dev/null

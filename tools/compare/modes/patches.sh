@@ -21,7 +21,7 @@ measure_patches() {
     before=$(processor_ms)
     begin=$(date +%s%N)
     status=$(send_file POST transactions patches.json)
-    [ "$status" = 200 ] || [ "$status" = 504 ] || die "the transaction was answered with $status"
+    [ "$status" = 200 ] || [ "$status" = 504 ] || die "the transaction returned $status"
     until is_written PUT items/small small.json; do
         [ "$(milliseconds "$begin")" -lt 600000 ] || die 'the patches were not executed within 10 minutes'
         sleep 0.1
@@ -42,7 +42,7 @@ run_patches() {
         [ -z "$earlier" ] || build=$earlier measure_patches >>"$work/earlier"
     done
     describe_machine
-    printf '\n| 24 patches of an item of 4 MB, medians of %s rounds | time | processor time of a node | its most memory |\n' "$rounds"
+    printf '\n| 24 patches of an item of 4 MB, medians of %s rounds | time | CPU time of a node | its peak memory |\n' "$rounds"
     echo '| --- | --- | --- | --- |'
     for name in Holdfast ${earlier:+earlier}; do
         printf '| %s | %.0f ms | %.0f ms | %.0f MiB |\n' "$name" "$(figure "$work/$name" 1)" "$(figure "$work/$name" 2)" \

@@ -26,6 +26,6 @@ run_purge() {
     during=$(cat "$work/during")
     printf '\n| a namespace of %s sessions is deleted, under %s writes/s to another one | |\n| --- | --- |\n' "$sessions" "$rate"
     printf '| time until it is purged | %s ms |\n' "$took"
-    printf '| p99 of writes before, meanwhile | %.2f ms, %.2f ms: %.1fx |\n' "$before" "$during" "$(awk "BEGIN {print $during / $before}")"
+    printf '| p99 of writes before, during | %.2f ms, %.2f ms: %.1fx |\n' "$before" "$during" "$(awk "BEGIN {print $during / $before}")"
     end_nodes TERM
 }

@@ -34,7 +34,7 @@ run_restart() {
     local round writes attempts
     start_fresh holdfast
     describe_machine
-    printf '\n| rolling restart of three nodes, %s writers | writes | sent again | longest pause of a writer |\n| --- | --- | --- | --- |\n' $writers
+    printf '\n| rolling restart of three nodes, %s writers | writes | retried | longest pause of a writer |\n| --- | --- | --- | --- |\n' $writers
     for round in $(seq "$rounds"); do
         write_with_many &
         round_writers=$!

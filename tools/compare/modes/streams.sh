@@ -51,7 +51,7 @@ measure_streams() {
     memory=$(anonymous_kib "${pids[1]}")
     with=$(write_p99 "$seconds")
     [ "$(open_connections)" -ge "$streams" ] ||
-        say '*** the node has cut off streams that read nothing for 30 s: use less --seconds, or a machine that is less busy ***'
+        say '*** the node closed streams that were not read for 30 s: use a lower --seconds, or a machine that is less busy ***'
     end_streams
     await 'the node did not notice the end of the streams' "$work/n1.log" has_no_streams
     sleep 2
@@ -61,7 +61,7 @@ measure_streams() {
 run_streams() {
     local round kind idle
     ulimit -n "$(ulimit -Hn)"
-    [ "$(ulimit -n)" -gt $((streams + 1000)) ] || die "$streams streams need a higher limit of open files (ulimit -Hn)"
+    [ "$(ulimit -n)" -gt $((streams + 1000)) ] || die "$streams streams need a higher open file limit (ulimit -Hn)"
     archive=none
     start_fresh holdfast
     describe_machine

@@ -89,11 +89,11 @@ run_tasks() {
     holdfast_rate=$(median <"$work/holdfast.rates")
     postgres_rate=$(median <"$work/postgres.rates")
     [ -z "$redis_pid" ] || redis_rate=$(median <"$work/redis.rates" | cut -d. -f1)
-    printf '\n| 64 workers, medians of %s rounds in turns | Holdfast, 3 nodes | PostgreSQL %s, synchronous standby | Redis, one node |\n| --- | --- | --- | --- |\n' \
+    printf '\n| 64 workers, medians of %s rounds, alternating | Holdfast, 3 nodes | PostgreSQL %s, synchronous standby | Redis, one node |\n| --- | --- | --- | --- |\n' \
         "$rounds" "$(postgres_version)"
-    printf '| tasks made, taken and completed per second | %.0f: %.1fx | %.0f | %s |\n' "$holdfast_rate" \
+    printf '| tasks created, claimed and completed per second | %.0f: %.1fx | %.0f | %s |\n' "$holdfast_rate" \
         "$(awk "BEGIN {print $holdfast_rate / $postgres_rate}")" "$postgres_rate" "$redis_rate"
-    printf '| from making to taking at 200/s, median and 99 %% | %.2f ms, %.2f ms | %.2f ms, %.2f ms | - |\n' \
+    printf '| from creation to claim at 200/s, median and p99 | %.2f ms, %.2f ms | %.2f ms, %.2f ms | - |\n' \
         "$(cut -d' ' -f1 "$work/holdfast.delays" | median)" "$(cut -d' ' -f2 "$work/holdfast.delays" | median)" \
         "$(cut -d' ' -f1 "$work/postgres.delays" | median)" "$(cut -d' ' -f2 "$work/postgres.delays" | median)"
 }

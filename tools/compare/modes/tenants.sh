@@ -32,13 +32,13 @@ run_tenants() {
     done
     # Last, as the nodes flush what it has written for a while.
     for round in $(seq "$rounds"); do p99_beside_flood unlimited >>"$work/unlimited"; done
-    printf '\n| p99 of %s writes/s, medians of %s rounds of %s s in turns | | |\n| --- | --- | --- |\n' "$rate" "$rounds" "$seconds"
-    printf '| nobody else writes | %.2f ms | |\n' "$(median <"$work/alone")"
+    printf '\n| p99 of %s writes/s, medians of %s rounds of %s s, alternating | | |\n| --- | --- | --- |\n' "$rate" "$rounds" "$seconds"
+    printf '| no other writers | %.2f ms | |\n' "$(median <"$work/alone")"
     for case_now in limited unlimited; do
         printf '| 64 clients flood another namespace, %s | %.2f ms | %.2fx |\n' \
             "$([ $case_now = limited ] && echo "whose quota is $flood_quota writes/s" || echo 'without a quota')" \
             "$(median <"$work/$case_now")" "$(awk "BEGIN {print $(median <"$work/$case_now") / $(median <"$work/alone")}")"
     done
-    say "writes/s and refusals of the flood, each round: $(paste -sd, "$work/flood.limited")"
+    say "writes/s and rejections of the flood, per round: $(paste -sd, "$work/flood.limited")"
     end_nodes TERM
 }

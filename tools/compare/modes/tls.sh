@@ -40,7 +40,7 @@ run_tls() {
         ways=("${ways[2]}" "${ways[1]}" "${ways[0]}")
     done
     describe_machine
-    printf '\n| encrypted | load | rate | p50 | p99 | processor time of the three nodes for each | of the load generator |\n'
+    printf '\n| encrypted | load | rate | p50 | p99 | CPU time of the three nodes per request | of the load generator |\n'
     printf '| --- | --- | --- | --- | --- | --- | --- |\n'
     for i in "${!cases[@]}"; do
         for way in plain nodes all; do
@@ -55,5 +55,5 @@ run_tls() {
                 "$(figure "$work/$way.$i" 4)" "$(beside_plain "$way" "$i" 4)" "$(figure "$work/$way.$i" 7)"
         done
     done
-    printf '\nMedians of %s rounds of %s s each, in turns, 256-byte values, a million keys.\n' "$rounds" "$seconds"
+    printf '\nMedians of %s rounds of %s s each, alternating, 256-byte values, a million keys.\n' "$rounds" "$seconds"
 }

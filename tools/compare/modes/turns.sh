@@ -58,7 +58,7 @@ load_turns_holdfast() {
     local line
     start_us=$(ticks_us 14 "${pids[@]}")
     line=$(bench_turns --duration "$seconds") || die 'the turns failed'
-    [[ $line =~ \"rate_per_s\":([^,]*).*\"p50\":([^,]*).*\"p99\":([^,]*).*\"turns\":([0-9]*) ]] || die "not understood: $line"
+    [[ $line =~ \"rate_per_s\":([^,]*).*\"p50\":([^,]*).*\"p99\":([^,]*).*\"turns\":([0-9]*) ]] || die "cannot parse: $line"
     echo "${BASH_REMATCH[4]} ${BASH_REMATCH[*]:1:3}"
 }
 
@@ -226,7 +226,7 @@ print_turns() {
     local row column
     local -a formats=('' %.0f '%.1f ms' '%.1f ms' '%.0f us' '%.0f us' '%.1f KB' '%.2f KB' '%.2f KB' '%.2f KB')
     describe_machine
-    printf '\n| system | events before | turns/s | p50 | p99 | processor time of the servers | of the load generator | written | kept '
+    printf '\n| system | events before | turns/s | p50 | p99 | CPU time of the servers | of the load generator | written | kept '
     printf '| file growth | local archive |\n|%s\n' "$(printf ' --- |%.0s' {1..11})"
     for row in "${!row_titles[@]}"; do
         printf '| %s | %s |' "${row_titles[row]}" $((8 * row_sessions[row]))

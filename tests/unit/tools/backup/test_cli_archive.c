@@ -298,9 +298,9 @@ static void only_files_and_urls_are_restored(void **state)
     pipe_path = files_join(directory, "/pipe");
     assert_int_equal(mkfifo(pipe_path, 0600), 0);
     assert_int_equal(restore(f, directory, "--data-dir", "x", NULL), CLI_USAGE);
-    assert_non_null(strstr(f->cli.error.text, "an archive is named file:///"));
+    assert_non_null(strstr(f->cli.error.text, "specify an archive as file:///"));
     assert_int_equal(restore(f, pipe_path, "--data-dir", "x", NULL), CLI_USAGE);
-    assert_non_null(strstr(f->cli.error.text, "not a regular file: save the snapshot to one"));
+    assert_non_null(strstr(f->cli.error.text, "not a regular file: save the snapshot to a file"));
     free(pipe_path);
     scratch_remove(directory);
 }

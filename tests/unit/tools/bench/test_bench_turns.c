@@ -187,7 +187,7 @@ static void a_request_is_repeated_unchanged_until_it_is_answered_or_refused(void
     assert_int_equal(run(f, script, "--duration 1h"), STATUS_INVALID);
 
     assert_string_equal(f->error.text,
-                        "POST /v1/namespaces/default/transactions was refused: fenced?");
+                        "POST /v1/namespaces/default/transactions was rejected: fenced?");
     assert_int_equal(f->result.repeated, 2);
     assert_int_equal(f->result.turns, 0);
     assert_string_equal(stub_server_request(f->server, 2), stub_server_request(f->server, 4));

@@ -168,18 +168,18 @@ static void mistakes_are_told(void **state)
         const char *args[6];
         const char *text;
     } cases[] = {
-        {{NULL}, "a command is missing (try --help)"},
+        {{NULL}, "missing command (try --help)"},
         {{"frob"}, "unknown command \"frob\" (try --help)"},
         {{"session"},
-         "\"session\" needs a subcommand: create, get, list, patch, touch, append, events, delete"},
+         "\"session\" requires a subcommand: create, get, list, patch, touch, append, events, delete"},
         {{"session", "frob"}, "unknown command \"session frob\" (try --help)"},
         {{"statsu"}, "unknown command \"statsu\": did you mean status?"},
         {{"session", "evnts", "s"}, "unknown command \"session evnts\": did you mean events?"},
-        {{"get"}, "\"get\" needs KEY (try --help)"},
+        {{"get"}, "\"get\" requires KEY (try --help)"},
         {{"get", "a", "b"}, "unexpected argument \"b\" (try --help)"},
-        {{"get", "a", "--ttl", "1s"}, "--ttl is not a flag of \"get\" (try --help)"},
+        {{"get", "a", "--ttl", "1s"}, "--ttl is not a valid flag for \"get\" (try --help)"},
         {{"get", "a", "--stale", "--min-revision", "1"},
-         "--stale and --min-revision exclude each other"},
+         "--stale and --min-revision cannot be used together"},
         {{"put", "a", "1", "--ttl", "1y"},
          "--ttl: \"1y\" is not a time like 500ms, 30s, 5m, 2h or 7d"},
         {{"put", "a", "1", "--if-match", "x"}, "--if-match: \"x\" is neither a revision nor *"},
@@ -206,25 +206,25 @@ static void mistakes_are_told(void **state)
          "\".\" "
          "and \"_\""},
         {{"session", "append", "s", "1", "2", "--id=x"},
-         "give --id once for each event, or not at all"},
-        {{"task", "create", "a", "--id=x", "--id=y"}, "a task has only one --id"},
+         "specify --id once for each event, or not at all"},
+        {{"task", "create", "a", "--id=x", "--id=y"}, "--id can be given only once for a task"},
         {{"namespace", "patch", "n", "--max-bytes", "0"},
          "--max-bytes: \"0\" is neither a size like 512K, 64M or 10G nor \"none\""},
         {{"namespace", "patch", "n", "--max-tasks", "1.5"},
-         "--max-tasks: \"1.5\" is neither a number from 1 on nor \"none\""},
-        {{"snapshot"}, "\"snapshot\" needs a subcommand: save, verify, inspect"},
-        {{"snapshot", "save"}, "\"save\" needs FILE (try --help)"},
+         "--max-tasks: \"1.5\" is neither a positive integer nor \"none\""},
+        {{"snapshot"}, "\"snapshot\" requires a subcommand: save, verify, inspect"},
+        {{"snapshot", "save"}, "\"save\" requires FILE (try --help)"},
         {{"snapshot", "verify", "f", "--stale"},
-         "--stale is not a flag of \"verify\" (try --help)"},
+         "--stale is not a valid flag for \"verify\" (try --help)"},
         {{"restore", "f"}, "--data-dir is missing (try --help)"},
         {{"restore", "f", "--data-dir", "d", "--yes"},
-         "--yes is not a flag of \"restore\" (try --help)"},
+         "--yes is not a valid flag for \"restore\" (try --help)"},
         {{"recover"}, "--data-dir is missing (try --help)"},
         {{"recover", "d1"},
-         "to compare data directories, add --inspect; to recover one, name it with --data-dir"},
+         "to compare data directories, add --inspect; to recover one, specify it with --data-dir"},
         {{"recover", "d1", "--data-dir", "d2"},
-         "to compare data directories, add --inspect; to recover one, name it with --data-dir"},
-        {{"recover", "--inspect", "--yes", "d"}, "--inspect and --yes exclude each other"},
+         "to compare data directories, add --inspect; to recover one, specify it with --data-dir"},
+        {{"recover", "--inspect", "--yes", "d"}, "--inspect and --yes cannot be used together"},
     };
     struct fixture *f = *state;
 
@@ -396,10 +396,10 @@ static void a_problem_calls_the_thing_by_its_name(void **state)
 
     (void)state;
     assert_named_problem(&subject, missing, "item \"a\\n\" does not exist");
-    assert_named_problem(&subject, unmet, "item \"a\\n\" was changed: it is at revision 8");
+    assert_named_problem(&subject, unmet, "item \"a\\n\" was modified: it is at revision 8");
     assert_named_problem(&subject, unmet_missing, "item \"a\\n\" does not exist");
     subject.must_be_new = true;
-    assert_named_problem(&subject, unmet, "item \"a\\n\" exists already, at revision 8");
+    assert_named_problem(&subject, unmet, "item \"a\\n\" already exists at revision 8");
     subject = (struct problem_subject){.kind = "session", .name = "s", .ns = "blue"};
     assert_named_problem(&subject, missing, "session \"s\" does not exist in namespace \"blue\"");
     assert_named_problem(
@@ -411,10 +411,10 @@ static void a_problem_calls_the_thing_by_its_name(void **state)
 static void what_is_no_problem_document_is_told_by_its_status(void **state)
 {
     (void)state;
-    assert_problem(502, "<html>bad gateway</html>", "the server answered with HTTP status 502");
-    assert_problem(500, "", "the server answered with HTTP status 500");
-    assert_problem(500, "[1]", "the server answered with HTTP status 500");
-    assert_problem(500, "{\"title\":3}", "the server answered with HTTP status 500");
+    assert_problem(502, "<html>bad gateway</html>", "the server returned HTTP status 502");
+    assert_problem(500, "", "the server returned HTTP status 500");
+    assert_problem(500, "[1]", "the server returned HTTP status 500");
+    assert_problem(500, "{\"title\":3}", "the server returned HTTP status 500");
 }
 
 static void statuses_have_their_exit_status(void **state)

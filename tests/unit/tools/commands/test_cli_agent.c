@@ -128,7 +128,7 @@ static void an_earlier_node_is_not_sent_a_selection(void **state)
     assert_non_null(strstr(f->cli.error.text, "nothing was changed"));
     assert_int_equal(cli_call(f, "agent", "retry", "a", NULL), CLI_OK);
     cli_assert_request(server, 2, "POST " AGENT "/retry" HTTP, "");
-    expect_output(f, "5 failed tasks start over");
+    expect_output(f, "5 failed tasks were requeued");
     assert_int_equal(cli_call(f, "agent", "get", "a", NULL), CLI_OK);
     expect_output(f, "QUEUED");
 }
@@ -186,7 +186,7 @@ static void a_task_says_why_it_waits_and_can_be_made_due(void **state)
     struct stub_server *server = cli_serve(f, script);
 
     assert_int_equal(cli_call(f, "task", "get", "t", NULL), CLI_OK);
-    expect_output(f, "The task waits because an attempt failed");
+    expect_output(f, "The task is waiting because an attempt failed");
     expect_output(f, "it broke");
     assert_int_equal(cli_call(f, "task", "retry", "t", "--now", NULL), CLI_OK);
     cli_assert_request(server, 2, "POST /v1/namespaces/default/tasks/t/retry" HTTP,

@@ -176,7 +176,7 @@ static void it_says_why_no_node_answers(void **state)
     (void)cli_call(f, "session", "events", "s1", "--follow", "-t", "1500ms", NULL);
     stopped_clock_end();
     end_capture(&capture);
-    found = strstr(capture.text, "holdfast: no node answers yet; the last one was http://");
+    found = strstr(capture.text, "holdfast: no node has responded yet; last tried http://");
     assert_non_null(found);
     assert_null(strstr(found + 1, "holdfast: "));
     /* One attempt every 200 ms, to the end. */

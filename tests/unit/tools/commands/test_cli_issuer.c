@@ -141,7 +141,7 @@ static void a_configuration_must_be_that_of_the_issuer(void **state)
 
     assert_int_equal(create_from(f, realm, "/realms/b", NULL), CLI_FAILURE);
     assert_int_equal(create_from(f, realm, "https://id.invalid/realms/a", NULL), CLI_FAILURE);
-    assert_non_null(strstr(f->cli.error.text, "another issuer"));
+    assert_non_null(strstr(f->cli.error.text, "a different issuer"));
     assert_int_equal(create_from(f, realm, "/realms/a", "https://id.invalid"), CLI_FAILURE);
     assert_int_equal(create_from(f, realm, template, "https://other.invalid/42/v2.0"), CLI_FAILURE);
     assert_int_equal(create_from(f, realm, template, template), CLI_USAGE);

@@ -90,7 +90,7 @@ static void what_is_not_done_in_time_is_told_as_committed(void **state)
     stopped_clock_begin(0);
     assert_int_equal(cli_call(f, "member", "promote", "n4", "-t", "700ms", NULL), CLI_UNAVAILABLE);
     stopped_clock_end();
-    assert_non_null(strstr(f->cli.error.text, "the change is committed and will be completed"));
+    assert_non_null(strstr(f->cli.error.text, "the change is committed and will complete"));
     assert_non_null(strstr(f->cli.error.text, "in progress"));
 }
 
@@ -266,7 +266,7 @@ static void transfer_says_who_leads_then(void **state)
 
     assert_int_equal(cli_call(f, "transfer", "--to", "n2", NULL), CLI_OK);
     cli_assert_request(server, 0, "POST /v1/cluster/transfer ", "{\"to\":\"n2\"}");
-    assert_string_equal(cli_output(f), "n2 leads\n");
+    assert_string_equal(cli_output(f), "n2 is the leader\n");
 }
 
 static void drain_can_be_undone(void **state)

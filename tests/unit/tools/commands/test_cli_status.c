@@ -35,23 +35,24 @@ static void status_shows_members_and_warns(void **state)
     assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
 
     assert_memory_equal(stub_server_request(server, 0), "GET /v1/cluster HTTP/1.1\r\n", 26);
-    assert_string_equal(cli_output(f),
-                        "cluster   c\n"
-                        "leader    n1\n"
-                        "term      7\n"
-                        "revision  9\n"
-                        "features  1\n"
-                        "archive   local: only on each node's own disk (see --archive)\n"
-                        "version   1\n"
-                        "asked     n1\n"
-                        "\n"
-                        "NAME     ROLE    STATE        LAG   HEARD      API ADDRESS  PEER ADDRESS\n"
-                        "n1       leader  healthy      0     0 ms ago   h:1          h:2\n"
-                        "n2       voter   healthy      5000  40 ms ago  -            -\n"
-                        "n\\u001b  voter   NOT HEALTHY  1     never      -            -\n"
-                        "warning: n2 lags behind the leader\n"
-                        "warning: n\\u001b is not healthy: it has not been heard from yet\n"
-                        "warning: 2 of 3 voters are healthy: if one more fails, writes stop\n");
+    assert_string_equal(
+        cli_output(f),
+        "cluster   c\n"
+        "leader    n1\n"
+        "term      7\n"
+        "revision  9\n"
+        "features  1\n"
+        "archive   local: only on each node's own disk (see --archive)\n"
+        "version   1\n"
+        "asked     n1\n"
+        "\n"
+        "NAME     ROLE    STATE        LAG   HEARD      API ADDRESS  PEER ADDRESS\n"
+        "n1       leader  healthy      0     0 ms ago   h:1          h:2\n"
+        "n2       voter   healthy      5000  40 ms ago  -            -\n"
+        "n\\u001b  voter   NOT HEALTHY  1     never      -            -\n"
+        "warning: n2 lags behind the leader\n"
+        "warning: n\\u001b is not healthy: no heartbeat has been received from it yet\n"
+        "warning: 2 of 3 voters are healthy: if one more fails, writes stop\n");
 }
 
 static void assert_no_line_is_longer(const char *text, size_t most)
@@ -181,10 +182,9 @@ static void status_says_why_a_member_is_not_healthy(void **state)
 
     (void)cli_serve(f, script);
     assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
+    assert_non_null(strstr(cli_output(f), "warning: n1 is not healthy: it is low on disk space\n"));
     assert_non_null(
-        strstr(cli_output(f), "warning: n1 is not healthy: it is short of disk space\n"));
-    assert_non_null(
-        strstr(cli_output(f), "warning: n2 is not healthy: it was last heard from 5 s ago\n"));
+        strstr(cli_output(f), "warning: n2 is not healthy: its last heartbeat was 5 s ago\n"));
 }
 
 static void status_shows_the_warnings_of_the_node_once(void **state)
@@ -202,8 +202,8 @@ static void status_shows_the_warnings_of_the_node_once(void **state)
     (void)cli_serve(f, script);
     assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "\nwarning: n2 has 100 MiB free, less than 256 MiB\n"
-                                          "warning: n3 is not healthy: it cannot be reached at the "
-                                          "moment\n"));
+                                          "warning: n3 is not healthy: it is currently "
+                                          "unreachable\n"));
     assert_null(strstr(cli_output(f), "n2 is not healthy"));
 }
 
@@ -253,7 +253,7 @@ static void status_names_the_node_that_archives(void **state)
 
     (void)cli_serve(f, script);
     assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
-    assert_non_null(strstr(cli_output(f), "archive   shared: node n2 writes it\n"));
+    assert_non_null(strstr(cli_output(f), "archive   shared: written by node n2\n"));
 }
 
 static void a_backup_that_does_not_end_says_why(void **state)
@@ -285,10 +285,10 @@ static void status_tells_that_the_cluster_s_time_is_not_that_of_the_clocks(void 
 
     (void)cli_serve(f, script);
     assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
-    assert_non_null(strstr(cli_output(f),
-                           "warning: the cluster's time is 3599 s behind the clocks of its nodes"));
+    assert_non_null(
+        strstr(cli_output(f), "warning: the cluster time is 3599 s behind the nodes' clocks"));
     assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
-    assert_non_null(strstr(cli_output(f), "time is 12 s ahead of the clocks"));
+    assert_non_null(strstr(cli_output(f), "time is 12 s ahead of the nodes' clocks"));
     assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_null(strstr(cli_output(f), "clocks"));
 }
@@ -310,10 +310,11 @@ static void status_tells_how_far_a_state_transfer_is(void **state)
 
     (void)cli_serve(f, script);
     assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
-    assert_non_null(strstr(cli_output(f), "warning: n2 receives the state of n1: 10.0 MiB of 100.0 "
-                                          "MiB, 5.0 MiB/s, 18 s left\n"));
+    assert_non_null(strstr(cli_output(f),
+                           "warning: n2 is receiving the state from n1: 10.0 MiB of 100.0 "
+                           "MiB, 5.0 MiB/s, 18 s left\n"));
     assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
-    assert_non_null(strstr(cli_output(f), "warning: n2 catches up from the journal of n1: 7000 "
+    assert_non_null(strstr(cli_output(f), "warning: n2 is catching up from the journal of n1: 7000 "
                                           "steps missing, received 10.0 MiB, 5.0 MiB/s\n"));
 }
 
@@ -334,7 +335,7 @@ static void status_tells_who_holds_the_feature_level(void **state)
                            "warning: n2 only supports feature level 1: the cluster stays at "
                            "feature level 1 until this member is upgraded or removed\n"));
     assert_non_null(strstr(cli_output(f),
-                           "warning: n3 has not been heard from: the cluster stays at "
+                           "warning: n3 has not sent a heartbeat: the cluster stays at "
                            "feature level 1"));
     assert_null(strstr(cli_output(f), "warning: n1"));
 }
@@ -356,8 +357,8 @@ static void status_tells_what_is_agreed_upon_and_not_so_yet(void **state)
     assert_non_null(strstr(cli_output(f), "healthy, drained"));
     assert_non_null(strstr(cli_output(f), "healthy, being removed"));
     assert_non_null(strstr(cli_output(f), "healthy, needs state transfer"));
-    assert_non_null(strstr(cli_output(f), "warning: n2 is being removed"));
-    assert_non_null(strstr(cli_output(f), "warning: n3 is becoming a voter"));
+    assert_non_null(strstr(cli_output(f), "warning: n2 will be removed"));
+    assert_non_null(strstr(cli_output(f), "warning: n3 will become a voter"));
     assert_non_null(strstr(cli_output(f), "warning: 2 voters tolerate no more failures than 1"));
 }
 

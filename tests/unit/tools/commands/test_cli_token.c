@@ -79,7 +79,7 @@ static void a_token_that_exists_is_not_replaced(void **state)
 
     (void)cli_serve(f, script);
     assert_int_equal(cli_call(f, "token", "create", "web", "admin", NULL), CLI_CONFLICT);
-    assert_non_null(strstr(f->cli.error.text, "token \"web\" exists already"));
+    assert_non_null(strstr(f->cli.error.text, "token \"web\" already exists"));
     assert_string_equal(cli_output(f), "");
 }
 
@@ -182,7 +182,7 @@ static void a_token_is_no_argument(void **state)
 
     (void)state;
     assert_int_equal(parse(&options, "localhost", TOKEN, &error), STATUS_INVALID);
-    assert_non_null(strstr(error.text, "put it into a file, or into HOLDFAST_TOKEN"));
+    assert_non_null(strstr(error.text, "put it in a file or in HOLDFAST_TOKEN"));
     assert_null(strstr(error.text, TOKEN));
 }
 

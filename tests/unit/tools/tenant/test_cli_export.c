@@ -85,7 +85,7 @@ static void a_damaged_export_replaces_nothing(void **state)
         {HEADER ITEM, "the end line is missing"},
         {HEADER "{\"kind\":\"other\"}\n" END_OF(2) "\n", "the checksum does not match"},
         {HEADER ITEM END_OF(3) "\n", "the checksum does not match"},
-        {WHOLE ITEM, "a line follows the end line"},
+        {WHOLE ITEM, "unexpected data after the end line"},
         {"<html>\n", "invalid JSON"},
     };
     const size_t n = sizeof cases / sizeof *cases;

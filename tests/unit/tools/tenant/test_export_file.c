@@ -155,7 +155,7 @@ static void a_file_that_is_cut_anywhere_is_refused(void **state)
             compress(f);
         }
         while (--f->text.size >= 4) {
-            assert_refused(f, is_compressed, "cut");
+            assert_refused(f, is_compressed, "truncated");
         }
     }
 }
@@ -165,7 +165,7 @@ static void a_changed_file_needs_the_flag(void **state)
     struct fixture *f = *state;
 
     set_text(f, SAMPLE);
-    assert_refused(f, false, "f: line 4: the file is cut");
+    assert_refused(f, false, "f: line 4: the file is truncated");
     assert_accepted(f, true);
     append_end(f);
     *(char *)memchr(f->text.data, '3', f->text.size) = '4';
@@ -203,7 +203,7 @@ static void lines_that_contradict_each_other_are_refused(void **state)
     set_text(f, HEADER);
     append_end(f);
     buffer_append_string(&f->text, ITEM("k"));
-    assert_refused(f, true, "line 3, field \"kind\": no line may follow");
+    assert_refused(f, true, "line 3, field \"kind\": unexpected data after the end");
 
     set_text(f, HEADER SESSION("a") EVENT("a", ",\"id\":\"e\"") SESSION("b")
                     EVENT("b", ",\"id\":\"e\"") ITEM("a"));
@@ -227,7 +227,7 @@ static void a_line_has_at_most_8_mib(void **state)
         if (more == 0) {
             assert_accepted(f, true);
         } else {
-            assert_refused(f, true, "line 2: it is longer than 8 MiB");
+            assert_refused(f, true, "line 2: the line is longer than 8 MiB");
         }
     }
 }
@@ -242,7 +242,7 @@ static void a_log_has_its_limits(void **state)
     }
     assert_accepted(f, true);
     buffer_append_string(&f->text, EVENT("a", ""));
-    assert_refused(f, true, "line 50005, field \"session_id\": a session has at most 50000");
+    assert_refused(f, true, "line 50005, field \"session_id\": a session can have at most 50000");
 
     for (size_t more = 0; more < 2; more++) {
         set_text(f, HEADER SESSION("a"));
