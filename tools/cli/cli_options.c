@@ -18,6 +18,7 @@
 #define MAX_TIMEOUT_MS     86400000
 #define FIRST_FLAG         256 /* Behind all letters. */
 #define MAX_LIST           160 /* Longer than any list of words here. */
+#define NAME_BYTES         64
 
 enum status cli_parse_time(const char *text, uint64_t *ms)
 {
@@ -383,13 +384,22 @@ static enum status find_command(struct cli_options *options, struct error *error
                           error);
 }
 
+/* The command as it is typed: "task create". */
+static const char *full_name(const struct cli_command *command, char name[NAME_BYTES])
+{
+    (void)snprintf(name, NAME_BYTES, "%s%s%s", command->group == NULL ? "" : command->group,
+                   command->group == NULL ? "" : " ", command->name);
+    return name;
+}
+
 static enum status check_operands(const struct cli_options *options, struct error *error)
 {
     const struct cli_command *command = options->command;
+    char name[NAME_BYTES];
 
     if (options->n_operands < command->least_operands) {
-        return error_set(error, STATUS_INVALID, "\"%s\" requires %s (try --help)", command->name,
-                         command->operands);
+        return error_set(error, STATUS_INVALID, "\"%s\" requires %s (try --help)",
+                         full_name(command, name), command->operands);
     }
     if (options->n_operands > command->most_operands) {
         return error_set(error, STATUS_INVALID, "unexpected argument \"%s\" (try --help)",
@@ -400,12 +410,14 @@ static enum status check_operands(const struct cli_options *options, struct erro
 
 static enum status check_together(const struct cli_options *options, struct error *error)
 {
+    char name[NAME_BYTES];
+
     for (int flag = 0; flag < N_CLI_FLAGS; flag++) {
         if (cli_given(options, (enum cli_flag)flag) &&
             !cli_flag_fits((enum cli_flag)flag, options->command)) {
             return error_set(error, STATUS_INVALID,
                              "--%s is not a valid flag for \"%s\" (try --help)",
-                             cli_flags[flag].name, options->command->name);
+                             cli_flags[flag].name, full_name(options->command, name));
         }
     }
     if (cli_given(options, CLI_STALE) && cli_given(options, CLI_MIN_REVISION)) {

@@ -77,7 +77,7 @@ static enum cli_exit make_task(struct cli *cli, const char *agent, const char *p
     static const struct {
         enum cli_flag flag;
         const char *name;
-    } texts[] = {{CLI_TYPE, "type"}, {CLI_USER, "user_id"}};
+    } texts[] = {{CLI_TYPE, "type"}, {CLI_USER, "user_id"}, {CLI_SESSION, "session_id"}};
     const struct cli_options *options = cli->options;
     struct buffer json = BUFFER_EMPTY;
     enum cli_exit code = CLI_OK;
@@ -348,6 +348,9 @@ static enum status check_task_create(const struct cli_options *options, struct e
     if (options->event_ids.count > 1) {
         return error_set(error, STATUS_INVALID, "--id can be given only once for a task");
     }
+    if (options->sessions.count > 1) {
+        return error_set(error, STATUS_INVALID, "--session can be given only once for a task");
+    }
     return STATUS_OK;
 }
 
@@ -364,8 +367,10 @@ const struct cli_command cli_task_commands[] = {
                 "\n"
                 "Examples:\n"
                 "  holdfast task create greeter '{\"name\": \"Ada\"}' --id hello\n"
+                "  holdfast task create assistant '\"hi\"' --session chat-1\n"
                 "  holdfast task get hello --wait -o json | jq .result\n",
-        .flags = CLI_FLAG(STRING) | CLI_FLAG(USER) | CLI_FLAG(TYPE) | CLI_FLAG(EVENT_ID),
+        .flags = CLI_FLAG(STRING) | CLI_FLAG(USER) | CLI_FLAG(TYPE) | CLI_FLAG(EVENT_ID) |
+                 CLI_FLAG(SESSION),
         .check = check_task_create,
         .run = run_task_create,
     },

@@ -517,6 +517,18 @@ static void a_task_is_waited_for_until_it_has_ended(void **state)
     assert_non_null(strstr(cli_output(f), "1e400"));
 }
 
+static void a_task_is_created_for_a_session(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 201, JSON, "{\"items\":[{\"id\":\"t\",\"status\":\"queued\"}]}"}, STUB_LAST};
+    struct cli_fixture *f = *state;
+    struct stub_server *server = cli_serve(f, script);
+
+    assert_int_equal(cli_call(f, "task", "create", "a", "--session", "chat-1", NULL), CLI_OK);
+    cli_assert_request(server, 0, "POST /v1/namespaces/default/tasks HTTP/1.1\r\n",
+                       "{\"tasks\":[{\"agent_id\":\"a\",\"session_id\":\"chat-1\"}]}");
+}
+
 static void a_user_is_erased_and_waited_for(void **state)
 {
     static const struct stub_step script[] = {
@@ -628,6 +640,7 @@ int main(void)
         TEST(what_begins_alike_is_deleted_to_the_end),
         TEST(parts_of_a_session_are_changed),
         TEST(a_task_is_waited_for_until_it_has_ended),
+        TEST(a_task_is_created_for_a_session),
         TEST(a_user_is_erased_and_waited_for),
         TEST(who_named_no_node_reads_how_to_do_it),
         TEST(a_schedule_says_all_that_was_given),
