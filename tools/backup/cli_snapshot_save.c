@@ -107,7 +107,7 @@ const struct cli_command cli_snapshot_save_commands[] = {
             "\n"
             "Examples:\n"
             "  holdfast snapshot save backup.image\n"
-            "  holdfast snapshot save --stale backup.image   # from one node, without a leader\n",
+            "  holdfast snapshot save --stale backup.image   # works without a leader\n",
         .flags = CLI_READ_FLAGS,
         .run = run_snapshot_save,
     },

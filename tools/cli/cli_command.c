@@ -156,7 +156,7 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
     [CLI_FOR_RESTART] = {"for-restart", 0, VALUE_NONE, NULL, SCOPE_LISTED,
                          "wait until the member can safely restart, up to --timeout"},
     [CLI_TOKEN_FILE] = {"token-file", 0, VALUE_REQUIRED, "FILE", SCOPE_ALL,
-                        "read the token from FILE [else the value of HOLDFAST_TOKEN]"},
+                        "read the token from FILE [HOLDFAST_TOKEN holds the token itself]"},
     [CLI_ISSUER] = {"issuer", 0, VALUE_REQUIRED, "TEXT", SCOPE_LISTED,
                     "expected \"iss\" claim [from the issuer's OpenID configuration]"},
     [CLI_AUDIENCE] =

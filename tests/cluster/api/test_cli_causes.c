@@ -68,7 +68,7 @@ static void https_to_a_plain_node_is_explained(void **state)
     }
     expect_message("hf tls ca -e .", CLI_NOT_FOUND, "is not encrypted");
     expect_message("$program tls new key && $program tls ca key >ca && hf --ca ca status",
-                   CLI_UNAVAILABLE, "plain HTTP, not HTTPS; write http://");
+                   CLI_UNAVAILABLE, "plain HTTP, not HTTPS; use http://");
 }
 
 static void a_backup_token_is_enough_for_a_backup(void **state)
@@ -88,7 +88,7 @@ static void a_step_that_does_not_apply_to_a_task_is_explained(void **state)
 
     expect_message("hf task create a --id done", CLI_OK, NULL);
     expect(&answer, &clients[0], 200, "POST", TASKS "/done/complete", NULL, "{\"epoch\":0}");
-    expect_message("hf task retry done", CLI_OK, "task's status is succeeded");
+    expect_message("hf task retry done", CLI_OK, "status is succeeded");
     expect_message("hf task cancel done", CLI_OK, "has already succeeded");
 }
 

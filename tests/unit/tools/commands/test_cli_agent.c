@@ -146,7 +146,7 @@ static void get_shows_the_summary_as_text(void **state)
 
     (void)cli_serve(f, script);
     assert_int_equal(cli_call(f, "agent", "get", "a", NULL), CLI_OK);
-    expect_output(f, "Queued tasks (there are more");
+    expect_output(f, "Queued tasks (not all were counted");
     expect_output(f, "t7");
     expect_output(f, "Failed tasks:");
     expect_output(f, "(no type)");

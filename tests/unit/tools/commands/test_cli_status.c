@@ -271,7 +271,7 @@ static void a_backup_that_does_not_end_says_why(void **state)
     stopped_clock_begin(0);
     assert_int_equal(cli_call(f, "archive", "now", "-t", "2s", NULL), CLI_UNAVAILABLE);
     stopped_clock_end();
-    assert_non_null(strstr(f->cli.error.text, "n1 tries again: bucket \"b\" does not exist"));
+    assert_non_null(strstr(f->cli.error.text, "n1 is retrying: bucket \"b\" does not exist"));
 }
 
 static void status_tells_that_the_cluster_s_time_is_not_that_of_the_clocks(void **state)

@@ -182,8 +182,10 @@ static void lines_that_contradict_each_other_are_refused(void **state)
     static const char *const files[][2] = {
         {SESSION("a"), "line 1, field \"kind\": the first line"},
         {HEADER HEADER, "line 2, field \"kind\""},
-        {HEADER ITEM("k") "\n" ITEM("j") ITEM("k"), "line 5, field \"key\": the item in line 2"},
-        {HEADER SESSION("a") SESSION("a"), "line 3, field \"id\": the session in line 2"},
+        {HEADER ITEM("k") "\n" ITEM("j") ITEM("k"),
+         "line 5, field \"key\": duplicate of the item in line 2"},
+        {HEADER SESSION("a") SESSION("a"),
+         "line 3, field \"id\": duplicate of the session in line 2"},
         {HEADER SESSION("a") "{\"kind\":\"deleted_session\",\"id\":\"a\"}", "line 3, field \"id\""},
         {HEADER SESSION("a") EVENT("a", ",\"id\":\"e\"") EVENT("a", ",\"id\":\"e\""),
          "line 4, field \"id\""},
