@@ -45,6 +45,7 @@ unit_tests += \
 	tests/unit/daemon/test_sentry_exits \
 	tests/unit/daemon/test_sentry_reports \
 	tests/unit/daemon/test_sentry_settings \
+	tests/unit/daemon/test_settings_page \
 	tests/unit/daemon/test_start
 
 # The daemon as a later program: it knows one feature level more.
@@ -61,6 +62,15 @@ tests_unit_daemon_test_options_SOURCES = tests/unit/daemon/test_options.c $(SETT
 tests_unit_daemon_test_sentry_exits_SOURCES = tests/unit/daemon/test_sentry_exits.c $(SENTRY_PARTS)
 tests_unit_daemon_test_sentry_reports_SOURCES = tests/unit/daemon/test_sentry_reports.c $(SENTRY_PARTS)
 tests_unit_daemon_test_sentry_settings_SOURCES = tests/unit/daemon/test_sentry_settings.c $(SETTINGS)
+tests_unit_daemon_test_settings_page_SOURCES = tests/unit/daemon/test_settings_page.c $(SETTINGS)
 tests_unit_daemon_test_start_SOURCES = \
 	tests/unit/daemon/test_start.c daemon/encryption.c daemon/start.c daemon/temporary.c \
 	$(SETTINGS)
+
+# --- the generated page of the manual ---------------------------------------------------------------
+
+reference: reference-settings
+reference-settings: tests/unit/daemon/test_settings_page
+	$(AM_V_GEN)tests/unit/daemon/test_settings_page --print >settings.md.new && \
+		mv settings.md.new $(top_srcdir)/docs/settings.md
+.PHONY: reference reference-settings

@@ -152,18 +152,18 @@ static enum status refuse_key(struct reader *reader, struct slice key)
     const char *meant = setting_suggest(key);
 
     if (starts_with(reader->rest, "/*")) {
-        return refuse(reader, "the comment that begins here does not end");
+        return refuse(reader, "unterminated comment");
     }
     if (starts_with(reader->rest, ";")) {
-        return refuse(reader, "comments begin with \"#\"");
+        return refuse(reader, "comments must start with \"#\"");
     }
     if (key.size == 0) {
-        return refuse(reader, "the name of a setting is missing");
+        return refuse(reader, "expected the name of a setting");
     }
     if (reader->is_after_comma && meant == NULL) {
         return refuse(reader,
-                      "no such option '%.*s': if it belongs to the list above, put all of that in "
-                      "quotation marks",
+                      "no such option '%.*s': if it belongs to the list above, put the entire list "
+                      "in quotation marks",
                       shown, (const char *)key.data);
     }
     return refuse(reader, "no such option '%.*s'%s%s%s", shown, (const char *)key.data,
@@ -185,14 +185,14 @@ static enum status take_key(struct reader *reader, const struct setting **settin
         i++;
     }
     if (reader->lines[i] != 0) {
-        return refuse(reader, "%s is set a second time, after line %u: remove one of them",
+        return refuse(reader, "%s is already set on line %u: remove one of the two",
                       (*setting)->name, reader->lines[i]);
     }
     reader->lines[i] = reader->line;
     advance(reader, size);
     skip_space(reader);
     if (!starts_with(reader->rest, "=")) {
-        return refuse(reader, "\"=\" is missing after %s", (*setting)->name);
+        return refuse(reader, "expected \"=\" after %s", (*setting)->name);
     }
     advance(reader, 1);
     return STATUS_OK;
@@ -204,8 +204,8 @@ static enum status take_key(struct reader *reader, const struct setting **settin
 static void check_encoding(struct reader *reader, struct slice value)
 {
     if (!utf8_is_valid(value)) {
-        warn(reader, "the value is not UTF-8, as in files that were saved as Windows-1252 or "
-                     "ISO 8859-1; it is used byte for byte");
+        warn(reader, "the value is not valid UTF-8 (the file may have been saved as Windows-1252 "
+                     "or ISO 8859-1); its bytes are used unchanged");
     }
 }
 
@@ -214,7 +214,8 @@ static void warn_of_unset(struct reader *reader, struct slice names)
     while (names.size > 0) {
         const char *name = (const char *)names.data;
 
-        warn(reader, "the variable %.127s is not set, so ${%.127s} is read as nothing", name, name);
+        warn(reader, "the variable %.127s is not set, so ${%.127s} expands to an empty string",
+             name, name);
         names = slice_from(names, strlen(name) + 1);
     }
 }
@@ -271,7 +272,7 @@ static enum status take_quoted(struct reader *reader, const struct setting *sett
     }
     if (size >= text.size ||
         (setting->kind != SETTING_NODES && has_entry(slice_of(text.data, size)))) {
-        return refuse(reader, "the quotation mark that begins here has no second one");
+        return refuse(reader, "unterminated quoted string");
     }
     return set(reader, setting, slice_of(text.data + 1, size - 1),
                quote == '"' ? CONFIG_QUOTES_DOUBLE : CONFIG_QUOTES_SINGLE);
@@ -348,13 +349,13 @@ static enum status take_unquoted(struct reader *reader, const struct setting *se
     value.size -= has_end; /* take_terminator() goes over it. */
     if (setting->kind == SETTING_PATH && (has_comment || has_end)) {
         return refuse(reader,
-                      "%s: put the path in quotation marks, as it is not clear whether the \"%c\" "
-                      "after \"%.*s\" belongs to it",
+                      "%s: put the path in quotation marks, because it is ambiguous whether the "
+                      "\"%c\" after \"%.*s\" is part of it",
                       setting->name, reader->rest.data[value.size], (int)value.size,
                       (const char *)value.data);
     }
     if (has_typographic_quote(value) || memchr(value.data, '"', value.size) != NULL) {
-        return refuse(reader, "%s: put the whole value in plain quotation marks, like \"this\"",
+        return refuse(reader, "%s: put the entire value in plain quotation marks, like \"this\"",
                       setting->name);
     }
     return set(reader, setting, value, CONFIG_QUOTES_NONE);

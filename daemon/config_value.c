@@ -115,7 +115,7 @@ enum status config_value_decode(struct slice text, enum config_quotes quotes, st
             append_variable(slice_of(rest.data + 2, end - 2), value, unset);
             rest = slice_from(rest, end + 1);
         } else if (is_variable && (rest.data == text.data || rest.data[-1] != '\\')) {
-            status = error_set(error, STATUS_INVALID, "\"}\" is missing after \"${\"");
+            status = error_set(error, STATUS_INVALID, "missing \"}\" after \"${\"");
         } else if (quotes != CONFIG_QUOTES_NONE && starts_with(rest, "\\\n")) {
             rest = slice_from(rest, 2);
         } else if (quotes == CONFIG_QUOTES_DOUBLE && rest.data[0] == '\\' && rest.size > 1) {

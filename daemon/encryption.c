@@ -51,8 +51,8 @@ static enum status find_authority(struct options *options, const struct identity
     if (status == STATUS_OK) {
         authority_release(authority);
     } else if (status == STATUS_PERMISSION) {
-        buffer_append_format(&options->warnings, "this user cannot read the authority: %s\n",
-                             error->text);
+        buffer_append_format(&options->warnings,
+                             "the current user cannot read the authority file: %s\n", error->text);
     } else if (status == STATUS_NOT_FOUND && !options->allow_insecure_peers &&
                forms_alone(options, identity)) {
         options->makes_authority = true;
@@ -82,7 +82,7 @@ static enum status check_invitation(struct options *options, const struct identi
     }
     if (options->join == NULL) {
         return error_set(error, STATUS_INVALID,
-                         "--invitation needs --join, too: the API addresses of members");
+                         "--invitation requires --join with the API addresses of existing members");
     }
     return STATUS_OK;
 }
@@ -104,16 +104,16 @@ static enum status refuse_plain(const struct options *options, const struct iden
         return error_set(error, STATUS_PERMISSION,
                          "--peer-address: other machines can reach %s, and there is no key to "
                          "encrypt the connections between nodes: run \"holdfast member invite %s\" "
-                         "on a member, and then what it prints" TRUSTED,
+                         "on a member, then run the command that it prints" TRUSTED,
                          options->peer_address, options->name);
     }
-    return error_set(error, STATUS_PERMISSION,
-                     "--peer-address: other machines can reach %s, and there is no key to encrypt "
-                     "the connections between nodes: make one with \"holdfast tls new "
-                     "authority.pem\", and start all nodes with a copy of it and --authority; or "
-                     "begin with one node in --initial-cluster, which makes the key, and invite "
-                     "the others" TRUSTED,
-                     options->peer_address);
+    return error_set(
+        error, STATUS_PERMISSION,
+        "--peer-address: other machines can reach %s, and there is no key to encrypt the "
+        "connections between nodes: create one with \"holdfast tls new authority.pem\" and pass a "
+        "copy to every node with --authority; or list only one node in --initial-cluster, which "
+        "then creates the key, and invite the others" TRUSTED,
+        options->peer_address);
 }
 
 enum status encryption_prepare(struct options *options, const struct identity *identity,
@@ -161,8 +161,8 @@ enum status encryption_make_authority(const struct options *options, struct erro
     authority_release(authority);
     if (status == STATUS_OK) {
         log_info("tls",
-                 "made the key of a new cluster; to add nodes, run \"holdfast member invite NAME\" "
-                 "on this machine file=%s",
+                 "created the key for a new cluster; to add nodes, run \"holdfast member invite "
+                 "NAME\" on this machine file=%s",
                  options->authority);
     }
     return status;

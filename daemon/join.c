@@ -176,7 +176,7 @@ static enum status ask(struct join *join, const struct address *member, unsigned
     } else if (status == STATUS_IO && answer.was_sent_whole) {
         cause = *error;
         (void)error_set(error, status, /* Returned here. */
-                        "%s; --join needs the address of its API, not the one for other nodes",
+                        "%s; --join requires the member's API address, not its peer address",
                         cause.text);
     }
     exchange_answer_close(&answer);
@@ -288,10 +288,11 @@ static unsigned try_one(struct join *join, const struct address *member, unsigne
         return AGAIN_MS;
     }
     if (verdict.status == 401) { /* What it says is for clients. */
-        (void)snprintf(verdict.detail, sizeof verdict.detail,
-                       "it is closed, and this node was not invited: run \"holdfast member invite "
-                       "%s\" on a member, and then what it prints",
-                       join->options.name);
+        (void)snprintf(
+            verdict.detail, sizeof verdict.detail,
+            "it requires authentication, and this node has no invitation: run \"holdfast member "
+            "invite %s\" on a member, then run the command that it prints",
+            join->options.name);
     }
     (void)error_set(&error, STATUS_PERMISSION, "the cluster refused to add this node: %s",
                     verdict.detail); /* Told below. */
@@ -344,8 +345,8 @@ static void refuse_directory(struct join *join, const char *own, const char *oth
     struct error error;
 
     (void)error_set(&error, STATUS_MISMATCH,
-                    "the data directory belongs to cluster %s, but --join leads to cluster %s: use "
-                    "the right directory, or an empty one to join that cluster",
+                    "the data directory belongs to cluster %s, but --join points to cluster %s: "
+                    "use the correct directory, or an empty one to join that cluster",
                     own, other); /* Told below. */
     join->options.on_refused(join->options.data, NODE_EXIT_REMOVED, &error);
 }

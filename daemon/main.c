@@ -138,7 +138,8 @@ static void on_node_exit(void *data, enum node_exit why, const struct error *err
     if (why == NODE_EXIT_RELOAD) {
         log_info("daemon", "%s", error->text);
     } else if (why == NODE_EXIT_REMOVED && process->temporary_directory != NULL) {
-        log_warn("daemon", "this temporary node is not a member any more, and starts again empty");
+        log_warn("daemon",
+                 "this temporary node is no longer a member; restarting with an empty state");
     } else {
         (void)fail(exit_status_of(why), error); /* The main thread exits. */
     }
@@ -387,7 +388,7 @@ static int run(const struct options *options, const struct budget *budget, char 
     signals_limit_end((unsigned)options->shutdown_delay_s * 1000 + SHUTDOWN_LIMIT_MS);
     supervisor_tell(SUPERVISOR_STOPPING);
     if (options->shutdown_delay_s > 0) {
-        log_info("daemon", "shutting down in {delay_s}%llu s, or with the next signal signal=%d",
+        log_info("daemon", "shutting down in {delay_s}%llu s, or on the next signal signal=%d",
                  (unsigned long long)options->shutdown_delay_s, received);
         node_resign(node);
         if (signals_wait((unsigned)options->shutdown_delay_s, is_over, &process) == 0 &&
@@ -402,7 +403,7 @@ static int run(const struct options *options, const struct budget *budget, char 
     server_drain(server);
     server_close(server, ANSWER_TIMEOUT_MS);
     node_close(node);
-    log_info("daemon", "ended");
+    log_info("daemon", "stopped");
     signals_limit_end(EXIT_LIMIT_MS);
     return EXIT_SUCCESS;
 }
@@ -459,8 +460,8 @@ static int check(struct options *options)
 
     if (options->authority != NULL && authority_file_is_exposed(options->authority)) {
         buffer_append_format(&options->warnings,
-                             "other users of this machine can read \"%s\", and so act as the "
-                             "cluster: run \"chmod 600 %s\"\n",
+                             "other users of this machine can read \"%s\" and use it to "
+                             "impersonate the cluster: run \"chmod 600 %s\"\n",
                              options->authority, options->authority);
     }
     complain_of_all(options);

@@ -8,7 +8,6 @@
  * What can go wrong is always told with the place that the value came from. */
 #include "daemon/options.h"
 
-#include <ctype.h>
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -41,18 +40,6 @@ static void set_defaults(struct options *options)
 
 /* --- The environment --- */
 
-#define MAX_VARIABLE 64
-
-/* HOLDFAST_DATA_DIR for data-dir. */
-static const char *variable_of(const char *name, char variable[MAX_VARIABLE])
-{
-    (void)snprintf(variable, MAX_VARIABLE, SETTING_PREFIX "%s", name); /* Names are short. */
-    for (char *c = variable; *c != '\0'; c++) {
-        *c = *c == '-' ? '_' : (char)toupper((unsigned char)*c);
-    }
-    return variable;
-}
-
 static enum status set_without_quotes(const struct setting *setting, struct options *options,
                                       const char *text, struct error *error)
 {
@@ -67,11 +54,11 @@ static enum status set_without_quotes(const struct setting *setting, struct opti
  * them out. */
 static enum status read_environment(struct options *options, struct error *error)
 {
-    char variable[MAX_VARIABLE];
+    char variable[SETTING_VARIABLE_BYTES];
     const struct setting *setting;
 
     for (size_t i = 0; (setting = setting_at(i)) != NULL; i++) {
-        const char *text = getenv(variable_of(setting->name, variable));
+        const char *text = getenv(setting_variable(setting->name, variable));
 
         if (text != NULL && text[strspn(text, " \t\r\n")] != '\0' &&
             set_without_quotes(setting, options, text, error) != STATUS_OK) {
@@ -83,11 +70,11 @@ static enum status read_environment(struct options *options, struct error *error
 
 static bool is_setting(struct slice variable)
 {
-    char known[MAX_VARIABLE];
+    char known[SETTING_VARIABLE_BYTES];
     const struct setting *setting;
 
     for (size_t i = 0; (setting = setting_at(i)) != NULL; i++) {
-        if (slice_equals_string(variable, variable_of(setting->name, known))) {
+        if (slice_equals_string(variable, setting_variable(setting->name, known))) {
             return true;
         }
     }
@@ -123,7 +110,7 @@ extern char **environ;
 /* A mistyped variable would be as if it were not there. */
 static void warn_of_variables(struct options *options)
 {
-    char meant[MAX_VARIABLE];
+    char meant[SETTING_VARIABLE_BYTES];
 
     for (char **entry = environ; entry != NULL && *entry != NULL; entry++) {
         struct slice variable = slice_of(*entry, strcspn(*entry, "="));
@@ -134,10 +121,11 @@ static void warn_of_variables(struct options *options)
             continue;
         }
         name = setting_suggest(variable);
-        buffer_append_format(&options->warnings, "the variable %.*s is not known%s%s%s\n",
+        buffer_append_format(&options->warnings, "unknown variable %.*s%s%s%s\n",
                              (int)variable.size, (const char *)variable.data,
                              name == NULL ? "" : ": did you mean ",
-                             name == NULL ? "" : variable_of(name, meant), name == NULL ? "" : "?");
+                             name == NULL ? "" : setting_variable(name, meant),
+                             name == NULL ? "" : "?");
     }
 }
 
@@ -263,8 +251,8 @@ static enum status apply_flags(struct options *options, const struct flags *flag
     for (size_t i = 0; (setting = setting_at(i)) != NULL; i++) {
         if (flags->has_dropped[i]) {
             buffer_append_format(&options->warnings,
-                                 "--%s is given several times, and only the last one counts: to "
-                                 "use all, separate them with commas\n",
+                                 "--%s is specified more than once, and only the last value is "
+                                 "used: to use all values, separate them with commas\n",
                                  setting->name);
         }
         if (flags->values[i].size > 0 &&
@@ -303,17 +291,17 @@ static enum status check_temporary(const struct options *options, struct error *
 {
     if (options->initial_cluster != NULL) {
         return error_set(error, STATUS_INVALID,
-                         "--temporary cannot be used with --initial-cluster: the nodes that form a "
-                         "cluster vote, so use --join");
+                         "--temporary cannot be used with --initial-cluster, whose nodes are "
+                         "voters: use --join");
     }
     if (options->join == NULL) {
         return error_set(error, STATUS_INVALID,
-                         "--temporary needs --join, with the API addresses of other members");
+                         "--temporary requires --join with the API addresses of other members");
     }
     if (options->replace_lost) {
         return error_set(error, STATUS_INVALID,
-                         "--temporary cannot be used with --replace-lost: a temporary member never "
-                         "takes the place of a permanent one");
+                         "--temporary cannot be used with --replace-lost: a temporary member "
+                         "cannot replace a permanent one");
     }
     if (strcmp(options->role, "voter") == 0) {
         return error_set(error, STATUS_INVALID,
@@ -346,7 +334,7 @@ static enum status check_together(const struct options *options, struct error *e
         return error_set(error, STATUS_INVALID, "--name is missing: each node needs its own name");
     }
     if (strcmp(options->console, "on") != 0 && strcmp(options->console, "off") != 0) {
-        return error_set(error, STATUS_INVALID, "--console: \"%s\" is neither on nor off",
+        return error_set(error, STATUS_INVALID, "--console: \"%s\" is not on or off",
                          options->console);
     }
     if (options->temporary && check_temporary(options, error) != STATUS_OK) {
@@ -354,13 +342,13 @@ static enum status check_together(const struct options *options, struct error *e
     }
     if (strcmp(options->role, "auto") != 0 && strcmp(options->role, "standby") != 0) {
         return error_set(error, STATUS_INVALID,
-                         "--role: \"%s\" is neither auto nor standby (to make a standby a voter "
-                         "later, run holdfast member promote)",
+                         "--role: \"%s\" is not auto or standby (to make a standby a voter later, "
+                         "run holdfast member promote)",
                          options->role);
     }
     if (options->replace_lost && options->join == NULL) {
         return error_set(error, STATUS_INVALID,
-                         "--replace-lost needs --join, with the API addresses of other members");
+                         "--replace-lost requires --join with the API addresses of other members");
     }
     if (options->election_timeout_ms < 3 * options->heartbeat_ms) {
         return error_set(error, STATUS_INVALID,
@@ -370,7 +358,7 @@ static enum status check_together(const struct options *options, struct error *e
                          (unsigned long long)options->heartbeat_ms);
     }
     if ((options->tls_certificate == NULL) != (options->tls_key == NULL)) {
-        return error_set(error, STATUS_INVALID, "--%s needs --%s, too",
+        return error_set(error, STATUS_INVALID, "--%s requires --%s",
                          options->tls_key == NULL ? "tls-cert" : "tls-key",
                          options->tls_key == NULL ? "tls-key" : "tls-cert");
     }
@@ -433,8 +421,8 @@ static void find_how_to_report(int argc, char **argv, struct options *options,
 {
     const struct setting *format = setting_find(slice_of_string("log-format"));
     struct option known[SETTINGS_MAX + 5];
-    char variable[MAX_VARIABLE];
-    const char *text = getenv(variable_of(format->name, variable));
+    char variable[SETTING_VARIABLE_BYTES];
+    const char *text = getenv(setting_variable(format->name, variable));
     int found;
 
     if (text != NULL && set_without_quotes(format, options, text, NULL) != STATUS_OK) {

@@ -54,31 +54,32 @@ void options_print_help(void)
 {
     const struct setting *setting;
 
-    (void)fputs("holdfastd runs one node of a Holdfast cluster, which keeps the state of agents\n"
+    (void)fputs("holdfastd runs one node of a Holdfast cluster, which stores the state of agents\n"
                 "and sessions on three or more nodes.\n"
                 "\n"
                 "usage: holdfastd --name NAME [FLAG...]\n"
                 "\n"
-                "Three nodes on one machine, each in its own terminal (this is n1):\n"
+                "To run three nodes on one machine, start each in its own terminal. For n1:\n"
                 "  holdfastd --name n1 --data-dir n1 --api-address 127.0.0.1:7080 \\\n"
                 "      --peer-address 127.0.0.1:7081 --initial-cluster \\\n"
                 "      n1=127.0.0.1:7081,n2=127.0.0.1:7181,n3=127.0.0.1:7281\n"
                 "\n"
-                "Each flag can also be set by an environment variable (HOLDFAST_DATA_DIR for\n"
+                "Each flag can also be set with an environment variable (HOLDFAST_DATA_DIR for\n"
                 "--data-dir) or in the configuration file (data-dir = \"/var/lib/holdfast\"). A\n"
                 "flag overrides the variable, and the variable overrides the file.\n"
-                "\n"
-                "A TIME is 500ms, 30s, 5m, 2h or 7d. A number alone is seconds, but milliseconds\n"
-                "for --election-timeout and --heartbeat, and days for --archive-retention. A SIZE\n"
-                "is 512K, 64M or 10G (powers of 1024), or bytes. Lists have commas or blanks\n"
-                "between their parts.\n"
-                "\n"
+                "\n" SETTING_SYNTAX "\n"
                 "Flags, with their defaults in brackets:\n",
                 stdout);
     for (size_t i = 0; (setting = setting_at(i)) != NULL; i++) {
+        const char *title = setting_group_title(setting);
+
+        if (title != NULL) {
+            (void)printf("\n%s flags:\n", title);
+        }
         print_setting(setting);
     }
+    (void)fputs("\nOther flags:\n", stdout);
     print_flag("--config FILE", "read settings from FILE");
-    print_flag("--check-config", "check all that can be checked without the network, and exit");
-    print_flag("--help, --version", "print this, or the version, and exit");
+    print_flag("--check-config", "validate the settings without using the network, and exit");
+    print_flag("--help, --version", "print this help or the version, and exit");
 }

@@ -47,11 +47,11 @@ static void raise_descriptor_limit(void)
     CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
     limit.rlim_cur = limit.rlim_max;
     if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
-        log_warn("daemon", "could not raise the limit of open files: %s", strerror(errno));
+        log_warn("daemon", "could not raise the open file limit: %s", strerror(errno));
     } else if (limit.rlim_max < FEW_FILES) {
         log_warn("daemon",
-                 "this process may open only {limit}%llu files, and each client is one: raise that "
-                 "limit (ulimit -n, LimitNOFILE)",
+                 "the open file limit is only {limit}%llu, and each client connection uses one "
+                 "file: raise the limit (ulimit -n, LimitNOFILE)",
                  (unsigned long long)limit.rlim_max);
     }
 }

@@ -23,149 +23,188 @@ static const struct setting settings[] = {
     {"name", SETTING_NAME, FIELD(name), NULL, 0, 0, 0, "NAME",
      "name of this node in the cluster (required)"},
     {"data-dir", SETTING_PATH, FIELD(data_directory), "/var/lib/holdfast", 0, 0, 0, "DIR",
-     "directory for the log and the state; no other node may use it"},
+     "directory for the log and the state; each node needs its own"},
     {"api-address", SETTING_ADDRESS, FIELD(api_address), "127.0.0.1:7080", 7080, 0, 0, "HOST:PORT",
-     "address on which to serve clients"},
+     "address to listen on for clients"},
     {"api-advertise", SETTING_ADDRESS, FIELD(api_advertise), NULL, 7080, 0, 0, "HOST:PORT",
-     "address at which others reach the API, if it is not --api-address"},
+     "API address to advertise, if it is different from --api-address"},
     {"peer-address", SETTING_ADDRESS, FIELD(peer_address), "127.0.0.1:7081", 7081, 0, 0,
-     "HOST:PORT", "address on which to accept connections from other nodes"},
+     "HOST:PORT", "address to listen on for other nodes"},
     {"peer-advertise", SETTING_ADDRESS, FIELD(peer_advertise), NULL, 7081, 0, 0, "HOST:PORT",
-     "address at which the other nodes reach this one, if it is not --peer-address"},
+     "peer address to advertise, if it is different from --peer-address"},
     {"metrics-address", SETTING_ADDRESS, FIELD(metrics_address), NULL, 7082, 0, 0, "HOST:PORT",
      "additional address for /livez, /readyz and /metrics, served by a separate thread"},
     {"initial-cluster", SETTING_NODES, FIELD(initial_cluster), NULL, 0, 0, 0, "n1=HOST:PORT,n2=...",
-     "forms a new cluster: all its nodes with their peer addresses"},
+     "form a new cluster of these nodes, each with its peer address"},
     {"join", SETTING_URLS, FIELD(join), NULL, 0, 0, 0, "URL,URL...",
-     "joins an existing cluster: the API addresses of one or more of its members"},
+     "join an existing cluster through the API addresses of one or more members"},
     {"invitation", SETTING_TEXT, FIELD(invitation), NULL, 0, 0, 0, "TEXT",
-     "with --join: what a member of an encrypted cluster gave for this node (holdfast member "
-     "invite)"},
+     "with --join: the invitation to an encrypted cluster, as printed by \"holdfast member "
+     "invite\""},
     {"replace-lost", SETTING_SWITCH, FIELD(replace_lost), "false", 0, 0, 0, NULL,
-     "with --join: an empty node takes the place of the member with its name, if that was silent "
-     "for --replace-lost-after and all other voters are healthy; only where nothing else can have "
-     "the name"},
+     "with --join: let an empty node replace the member of the same name, if that member has been "
+     "unreachable for --replace-lost-after and all other voters are healthy; use only on platforms "
+     "that run one process per name"},
     {"replace-lost-after", SETTING_DURATION, FIELD(replace_lost_s), "30s", 5, 86400,
      QUANTITY_SECOND, "TIME",
-     "silence after which a node with --replace-lost may take the place of a member (the leader's "
-     "value counts)"},
+     "how long a member must be unreachable before a node with --replace-lost can replace it (the "
+     "leader's value applies)"},
     {"role", SETTING_WORD, FIELD(role), "auto", 0, 0, 0, "ROLE",
-     "with --join: auto becomes a voter if the cluster needs one (--target-voters), standby never"},
+     "with --join: \"auto\" becomes a voter if the cluster has fewer than --target-voters; "
+     "\"standby\" is never promoted automatically"},
     {"temporary", SETTING_SWITCH, FIELD(temporary), "false", 0, 0, 0, NULL,
-     "with --join: a standby that starts empty, never votes, and leaves the cluster when it stops"},
+     "with --join: run as a standby that starts empty, never votes, and leaves the cluster when it "
+     "stops"},
     {"remove-temporary-after", SETTING_DURATION, FIELD(remove_temporary_s), "10m", 5, 86400,
      QUANTITY_SECOND, "TIME",
-     "silence after which a temporary member is removed (the leader's value counts)"},
+     "how long a temporary member can be unreachable before it is removed (the leader's value "
+     "applies)"},
     {"zone", SETTING_NAME, FIELD(zone), NULL, 0, 0, 0, "ZONE",
-     "failure zone of this node; new voters are spread over the zones"},
+     "failure zone of this node; new voters are spread across zones"},
     {"target-voters", SETTING_COUNT, FIELD(target_voters), "3", 1, 7, 0, "N",
-     "nodes that join become voters until there are N (3, 5 or 7; the same on all nodes)"},
-    {"authority", SETTING_PATH, FIELD(authority), NULL, 0, 0, 0, "FILE",
-     "key of the cluster, the same on all nodes, which encrypts its traffic (made by holdfast tls "
-     "new) [DIR/authority.pem]"},
-    {"allow-insecure-peers", SETTING_SWITCH, FIELD(allow_insecure_peers), "false", 0, 0, 0, NULL,
-     "allows unencrypted connections between nodes on other addresses than loopback"},
+     "joining nodes become voters until the cluster has N (3, 5 or 7; use the same value on all "
+     "nodes)"},
     {"replace-dead-after", SETTING_DURATION, FIELD(replace_dead_s), "5m", 0, 1000000,
      QUANTITY_SECOND, "TIME",
-     "silence after which a standby takes over the vote of a dead voter, as long as all other "
+     "how long a voter can be unreachable before a standby replaces it, provided that all other "
      "voters are healthy (0: never)"},
     {"api-threads", SETTING_COUNT, FIELD(api_threads), "0", 0, 256, 0, "N",
-     "threads that serve clients, up to 64 (0: depends on the number of cores)"},
+     "number of threads that serve clients, up to 64 (0: based on the number of CPU cores)"},
     {"max-connections", SETTING_COUNT, FIELD(max_connections), "65536", 1, 1000000, 0, "N",
      "maximum number of client connections"},
     {"client-rate", SETTING_COUNT, FIELD(client_rate), "0", 0, 1000000000, 0, "N",
-     "requests per second that this node takes from one client, a token or an address; what comes "
-     "beyond is answered with 429 (0: any number)"},
+     "maximum requests per second that this node accepts per token, or per address for clients "
+     "without one; further requests get 429 (0: unlimited)"},
     {"idle-timeout", SETTING_DURATION, FIELD(idle_timeout_s), "3660s", 1, 1000000, QUANTITY_SECOND,
-     "TIME", "time without a request after which the connection of a client is closed"},
+     "TIME", "close a client connection after this long without a request"},
     {"receive-timeout", SETTING_DURATION, FIELD(receive_timeout_s), "10s", 1, 3600, QUANTITY_SECOND,
      "TIME",
-     "time in which a client must send the headers of a request, and after which its body must "
-     "arrive at 4 KiB/s"},
+     "time limit for receiving a request's headers; after this time, the body must arrive at 4 "
+     "KiB/s or faster"},
     {"send-timeout", SETTING_DURATION, FIELD(send_timeout_s), "30s", 1, 3600, QUANTITY_SECOND,
-     "TIME", "time after which a client that reads nothing of a response is disconnected"},
+     "TIME", "disconnect a client that reads no response data for this long"},
     {"slow-request", SETTING_DURATION, FIELD(slow_request_ms), "500ms", 1, 3600000, QUANTITY_MS,
      "TIME",
-     "requests that take longer are logged with what they waited for, except streams and long "
-     "polls"},
+     "log requests that take longer than this, with what they waited for; streams and long polls "
+     "are exempt"},
     {"shutdown-delay", SETTING_DURATION, FIELD(shutdown_delay_s), "0", 0, 3600, QUANTITY_SECOND,
      "TIME",
-     "time for which the node still serves after SIGTERM, while /readyz tells balancers to use the "
-     "others; a second SIGTERM ends it at once"},
+     "how long to keep serving after SIGTERM while /readyz fails, so that load balancers can "
+     "switch to other nodes; a second SIGTERM skips the delay"},
     {"console", SETTING_WORD, FIELD(console), "on", 0, 0, 0, "on|off",
-     "whether to serve the web console at /ui/"},
+     "serve the web console at /ui/"},
     {"cors-origin", SETTING_TEXT, FIELD(cors_origin), NULL, 0, 0, 0, "ORIGIN,...",
-     "pages of these origins may read the API in a browser, such as https://app.example.com (*: "
-     "all "
-     "pages)"},
+     "origins whose web pages may call the API (CORS), such as https://app.example.com (*: any "
+     "origin)"},
     {"proxies", SETTING_TEXT, FIELD(proxies), NULL, 0, 0, 0, "ADDRESS,...",
-     "balancers that end https for this node, such as 10.0.0.5 or 10.1.0.0/16: tokens are taken "
-     "from "
-     "them without encryption"},
+     "trusted proxies that terminate TLS, such as 10.0.0.5 or 10.1.0.0/16; tokens from them are "
+     "accepted over plain HTTP"},
+    {"authority", SETTING_PATH, FIELD(authority), NULL, 0, 0, 0, "FILE",
+     "the cluster's key file, which encrypts its traffic; the same on all nodes (create it with "
+     "\"holdfast tls new\") [DIR/authority.pem]"},
+    {"allow-insecure-peers", SETTING_SWITCH, FIELD(allow_insecure_peers), "false", 0, 0, 0, NULL,
+     "allow unencrypted connections between nodes on non-loopback addresses"},
     {"tls-cert", SETTING_PATH, FIELD(tls_certificate), NULL, 0, 0, 0, "FILE",
-     "certificate for clients that use https:// and a name in it, followed by those that signed it "
-     "(PEM)"},
+     "certificate chain (PEM, server certificate first) for HTTPS clients that request one of its "
+     "names"},
     {"tls-key", SETTING_PATH, FIELD(tls_key), NULL, 0, 0, 0, "FILE",
-     "private key of --tls-cert (PEM, without a password)"},
+     "private key for --tls-cert (PEM, without a password)"},
     {"tls-names", SETTING_TEXT, FIELD(tls_names), NULL, 0, 0, 0, "NAME,...",
-     "further addresses and names for the certificates that the cluster signs: those of a TCP "
-     "balancer or NAT, and names without a dot"},
+     "additional addresses and names for the certificates that the cluster signs: those of a TCP "
+     "load balancer or NAT, and host names without a dot"},
     {"reload-interval", SETTING_DURATION, FIELD(reload_interval_s), "10s", 1, 10, QUANTITY_SECOND,
-     "TIME", "interval at which the files of --authority, --tls-cert and --tls-key are read again"},
+     "TIME", "how often to reload the --authority, --tls-cert and --tls-key files"},
     {"election-timeout", SETTING_DURATION, FIELD(election_timeout_ms), "150ms", 50, 60000,
      QUANTITY_MS, "TIME",
-     "time without a sign of the leader after which another node stands for election"},
+     "how long a node waits without a heartbeat from the leader before it starts an election"},
     {"heartbeat", SETTING_DURATION, FIELD(heartbeat_ms), "30ms", 5, 10000, QUANTITY_MS, "TIME",
-     "interval at which an idle leader shows that it is alive"},
+     "how often an idle leader sends heartbeats"},
     {"checkpoint-size", SETTING_SIZE, FIELD(checkpoint_bytes), "64M", 1u << 20, 64u << 20, 0,
      "SIZE",
-     "amount of the Raft log between two checkpoints, and kept after one; less saves memory, but a "
-     "member that was away needs the whole state sooner"},
+     "amount of Raft log written between checkpoints, and retained after one; a lower value saves "
+     "memory, but a member that was offline needs a full state transfer sooner"},
+    {"transfer-rate", SETTING_SIZE, FIELD(transfer_rate_bytes), "64M", 64u << 10, 1ull << 40, 0,
+     "SIZE",
+     "maximum bytes per second for reading the state for snapshots and for sending it to other "
+     "members"},
     {"free-disk-floor", SETTING_SIZE, FIELD(free_disk_floor_bytes), "256M", 16u << 20, UINT64_MAX,
-     0, "SIZE", "free disk space below which writes that add data are refused"},
+     0, "SIZE", "reject writes that add data when free disk space falls below this"},
     {"scrub-interval", SETTING_DURATION, FIELD(scrub_interval_s), "1h", 0, 2592000, QUANTITY_SECOND,
-     "TIME", "interval at which the whole state on disk is read and checked (0: never)"},
+     "TIME", "how often to read and verify the entire state on disk (0: never)"},
     {"archive", SETTING_TEXT, FIELD(archive), "local", 0, 0, 0, "URL,URL...",
      "repositories to archive to: local (DIR/archive), file:///DIR, s3://BUCKET/..., "
      "postgres://...; or none"},
     {"archive-key-file", SETTING_PATH, FIELD(archive_key_file), NULL, 0, 0, 0, "FILE",
-     "file with lines NAME HEX: the first key encrypts the archive, every key can decrypt it"},
+     "file of \"NAME HEX\" lines: the first key encrypts the archive, and all keys are available "
+     "for decryption"},
     {"archive-interval", SETTING_DURATION, FIELD(archive_interval_s), "10s", 1, 3600,
-     QUANTITY_SECOND, "TIME", "time after which a write is archived at the latest"},
+     QUANTITY_SECOND, "TIME", "maximum delay before a write is archived"},
     {"archive-full-interval", SETTING_DURATION, FIELD(archive_full_interval_s), "1d", 60, 2592000,
-     QUANTITY_SECOND, "TIME", "interval at which a full backup is made at the latest"},
+     QUANTITY_SECOND, "TIME", "maximum time between full backups"},
     {"archive-retention", SETTING_DURATION, FIELD(archive_retention_days), "30d", 1, 3650,
-     QUANTITY_DAY, "TIME", "time of which every point can be restored, in whole days"},
+     QUANTITY_DAY, "TIME", "how far back point-in-time restore reaches, in whole days"},
     {"archive-local-space", SETTING_SIZE, FIELD(archive_local_bytes), "10G", 0, UINT64_MAX, 0,
      "SIZE",
-     "maximum size of DIR/archive, beyond which the oldest backups are removed (0: no maximum)"},
+     "maximum size of DIR/archive; above it, the oldest backups are deleted (0: unlimited)"},
     {"mirror", SETTING_TEXT, FIELD(mirror), NULL, 0, 0, 0, "URL",
-     "database in which to keep the state as SQL tables: "
+     "PostgreSQL database to mirror the state to, as SQL tables: "
      "postgres://USER@HOST/DB?schema=NAME&reader=ROLE"},
-    {"transfer-rate", SETTING_SIZE, FIELD(transfer_rate_bytes), "64M", 64u << 10, 1ull << 40, 0,
-     "SIZE",
-     "maximum rate per second at which the state is read for snapshots, and sent to other members"},
     {"feature-level", SETTING_COUNT, FIELD(feature_level), "0", 0, FEATURE_LEVEL, 0, "N",
-     "keeps the cluster at this feature level, so that you can go back to an earlier version (0: "
-     "no)"},
+     "hold the cluster at this feature level, so that you can downgrade to an earlier version (0: "
+     "no limit)"},
     {"feature-delay", SETTING_DURATION, FIELD(feature_delay_s), "0", 0, 31536000, QUANTITY_SECOND,
      "TIME",
-     "time for which all members must have known new features before the cluster uses them, so "
-     "that "
-     "you can go back to an earlier version until then (the leader's value counts)"},
+     "how long all members must have supported new features before the cluster enables them; until "
+     "then you can downgrade (the leader's value applies)"},
     {"sentry-dsn", SETTING_DSN, FIELD(sentry_dsn), NULL, 0, 0, 0, "DSN",
-     "Sentry project to which errors and crashes are reported: https://KEY@HOST/PROJECT_ID"},
+     "Sentry project to report errors and crashes to: https://KEY@HOST/PROJECT_ID (unset or empty: "
+     "nothing is sent)"},
     {"sentry-environment", SETTING_TEXT, FIELD(sentry_environment), "production", 0, 0, 0, "NAME",
-     "environment of the events that are sent to Sentry"},
+     "environment name for the events sent to Sentry"},
     {"log-level", SETTING_LEVEL, FIELD(log_level), "info", 0, 0, 0, "LEVEL",
      "error, warn, info or debug"},
     {"log-format", SETTING_FORMAT, FIELD(log_format), "auto", 0, 0, 0, "FORMAT",
-     "text, json, ecs (Elastic Common Schema), or auto: text on a terminal, json elsewhere"},
+     "text, json, ecs (Elastic Common Schema), or auto (text on a terminal, json otherwise)"},
 };
 
 #define N_SETTINGS (sizeof settings / sizeof settings[0])
 
 _Static_assert(N_SETTINGS <= SETTINGS_MAX, "the callers' tables are too small");
+
+/* Each group reaches from its first setting to the first one of the next. */
+static const struct {
+    const char *first;
+    const char *title;
+} groups[] = {
+    {"name", "Node"},
+    {"initial-cluster", "Membership"},
+    {"api-threads", "Client"},
+    {"authority", "Encryption"},
+    {"election-timeout", "Replication and storage"},
+    {"archive", "Archive and mirror"},
+    {"feature-level", "Upgrade"},
+    {"sentry-dsn", "Logging and error reporting"},
+};
+
+const char *setting_group_title(const struct setting *setting)
+{
+    for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i++) {
+        if (strcmp(groups[i].first, setting->name) == 0) {
+            return groups[i].title;
+        }
+    }
+    return NULL;
+}
+
+const char *setting_variable(const char *name, char variable[SETTING_VARIABLE_BYTES])
+{
+    /* Names are short. */
+    (void)snprintf(variable, SETTING_VARIABLE_BYTES, SETTING_PREFIX "%s", name);
+    for (char *c = variable; *c != '\0'; c++) {
+        *c = *c == '-' ? '_' : (char)toupper((unsigned char)*c);
+    }
+    return variable;
+}
 
 /* --- Finding them --- */
 
@@ -241,9 +280,8 @@ static enum status set_path(char **place, const char *text, struct error *error)
     enum status status;
 
     if (text[0] == '~' && (text[1] == '/' || text[1] == '\0')) {
-        return error_set(
-            error, STATUS_INVALID,
-            "\"%s\": only a shell knows what \"~\" stands for, so write the whole path", text);
+        return error_set(error, STATUS_INVALID,
+                         "\"%s\": \"~\" is only expanded by a shell; use the full path", text);
     }
     status = files_absolute(text, &absolute, error);
     if (status == STATUS_OK) {
@@ -258,7 +296,7 @@ static enum status set_name(char **place, const char *text, struct error *error)
     if (!grammar_is_node_name(slice_of_string(text))) {
         return error_set(error, STATUS_INVALID,
                          "\"%s\" is not a valid name: use 1 to %u letters, digits, \"-\", \"_\" or "
-                         "\".\", and begin with a letter or digit",
+                         "\".\", starting with a letter or digit",
                          text, LIMIT_NAME_BYTES);
     }
     replace_text(place, text);
@@ -379,7 +417,7 @@ static enum status set_switch(bool *place, const char *text, struct error *error
             return STATUS_OK;
         }
     }
-    return error_set(error, STATUS_INVALID, "\"%s\" is neither true nor false", text);
+    return error_set(error, STATUS_INVALID, "\"%s\" is not true or false", text);
 }
 
 static enum status set_format(enum log_format *place, const char *text, struct error *error)

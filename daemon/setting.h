@@ -11,8 +11,18 @@
 #include "base/core/slice.h"
 #include "daemon/options.h"
 
-#define SETTINGS_MAX   64u /* More than there are. */
-#define SETTING_PREFIX "HOLDFAST_"
+#define SETTINGS_MAX           64u /* More than there are. */
+#define SETTING_PREFIX         "HOLDFAST_"
+#define SETTING_VARIABLE_BYTES 64
+
+/* How values are written, for --help and docs/settings.md. */
+#define SETTING_SYNTAX                                                                             \
+    "A TIME is a duration such as 150ms, 30s, 5m, 2h, 7d or 1h30m. A plain number\n"               \
+    "means seconds, except milliseconds for --election-timeout, --heartbeat and\n"                 \
+    "--slow-request, and days for --archive-retention. A SIZE is a number of bytes,\n"             \
+    "or a value such as 512K, 64M, 10G or 1T (powers of 1024; MB and MiB mean M).\n"               \
+    "Separate list items with commas or spaces. A switch accepts true, false, yes,\n"              \
+    "no, on or off. Relative paths start at the working directory of holdfastd.\n"
 
 enum setting_kind {
     SETTING_TEXT,
@@ -45,6 +55,12 @@ struct setting {
 
 /* The @i-th of the table; NULL behind the last. */
 const struct setting *setting_at(size_t i);
+
+/* The title of the group that begins with @setting; NULL: it continues a group. */
+const char *setting_group_title(const struct setting *setting);
+
+/* HOLDFAST_DATA_DIR for the @name data-dir. Returns @variable. */
+const char *setting_variable(const char *name, char variable[SETTING_VARIABLE_BYTES]);
 
 /* The setting that is called so, in any letter case, with "-" or "_"; NULL: there is none. */
 const struct setting *setting_find(struct slice name);

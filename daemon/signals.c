@@ -47,7 +47,7 @@ static void *guard(void *data)
     while (atomic_load(&is_guarded)) {
         CHECK(sigwait(&awaited, &number) == 0);
         if (is_end(number)) {
-            log_info("daemon", "ended while starting signal=%d", number);
+            log_info("daemon", "stopped during startup signal=%d", number);
             sentry_note_stop();
             _exit(EXIT_SUCCESS); /* A thread that looks up a name cannot be ended. */
         }
@@ -108,16 +108,16 @@ int signals_wait(unsigned limit_s, bool (*is_over)(void *data), void *data)
             return number;
         }
         log_info("daemon",
-                 "nothing changes by signal=%d ({signal_name}%s): settings are read when the node "
-                 "starts",
-                 number, strsignal(number));
+                 "ignoring signal=%d ({signal_name}%s): settings are only read at startup", number,
+                 strsignal(number));
     }
 }
 
 static void on_limit(int number)
 {
     (void)number;
-    log_write_in_handler(LOG_WARN, "a part did not end in time, and was left behind");
+    log_write_in_handler(LOG_WARN,
+                         "a component did not stop in time; exiting without waiting for it");
     _exit(EXIT_SUCCESS);
 }
 

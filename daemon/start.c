@@ -59,16 +59,16 @@ static enum status refuse_unreachable(struct options *options, const struct iden
                                       const char *flag, const char *address, struct error *error)
 {
     if (identity->stage == IDENTITY_MEMBER) {
-        buffer_append_format(&options->warnings,
-                             "others cannot reach this node at %s: set --%s to an address at which "
-                             "they can\n",
-                             address, flag);
+        buffer_append_format(
+            &options->warnings,
+            "this node is not reachable by others at %s: set --%s to a reachable address\n",
+            address, flag);
         return STATUS_OK;
     }
-    return error_set(error, STATUS_INVALID,
-                     "--%s is missing: others cannot reach this node at %s, so set an address at "
-                     "which they can",
-                     flag, address);
+    return error_set(
+        error, STATUS_INVALID,
+        "--%s is missing: this node is not reachable by others at %s, so set a reachable address",
+        flag, address);
 }
 
 /* The initial cluster says how the others reach this node; a directory remembers it. */
@@ -153,7 +153,7 @@ static enum status refuse_same_port(const char *flag, const char *address, const
         !overlap(&a, &b)) {
         return STATUS_OK;
     }
-    return error_set(error, STATUS_INVALID, "--%s and --%s both listen on port %u: set another one",
+    return error_set(error, STATUS_INVALID, "--%s and --%s both use port %u: change one of them",
                      flag, other_flag, a.port);
 }
 
@@ -185,8 +185,8 @@ static enum status check_cluster(struct options *options, const struct identity 
     if (options->initial_cluster == NULL) {
         if (identity->stage == IDENTITY_EMPTY && options->join == NULL) {
             buffer_append_format(&options->warnings,
-                                 "\"%s\" does not belong to a cluster yet: the first start needs "
-                                 "--initial-cluster or --join\n",
+                                 "\"%s\" does not belong to a cluster yet: the first start "
+                                 "requires --initial-cluster or --join\n",
                                  options->data_directory);
         }
         return STATUS_OK;
@@ -272,15 +272,15 @@ static enum status read_directory(struct options *options, struct identity *iden
     if (status != STATUS_PERMISSION) {
         return status;
     }
-    buffer_append_format(&options->warnings, "this user cannot read the data directory: %s\n",
-                         error->text);
+    buffer_append_format(&options->warnings,
+                         "the current user cannot read the data directory: %s\n", error->text);
     return STATUS_OK;
 }
 
 static void warn_of_threads(struct options *options)
 {
     if (options->api_threads > SERVER_MAX_THREADS) {
-        buffer_append_format(&options->warnings, "--api-threads: only %u threads are started\n",
+        buffer_append_format(&options->warnings, "--api-threads: only %u threads will be started\n",
                              SERVER_MAX_THREADS);
     }
 }

@@ -19,10 +19,11 @@ static enum status address_of(const char *name, struct sockaddr_un *address, soc
     size_t length = strlen(name);
 
     if (name[0] != '/' && name[0] != '@') {
-        return error_set(error, STATUS_UNSUPPORTED, "only paths and abstract sockets are known");
+        return error_set(error, STATUS_UNSUPPORTED,
+                         "only paths and abstract sockets are supported");
     }
     if (length >= sizeof address->sun_path) {
-        return error_set(error, STATUS_TOO_LARGE, "the name has more than %zu characters",
+        return error_set(error, STATUS_TOO_LARGE, "the name is longer than %zu characters",
                          sizeof address->sun_path - 1);
     }
     *address = (struct sockaddr_un){.sun_family = AF_UNIX};

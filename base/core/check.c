@@ -12,7 +12,7 @@ static void report_incident(const char *file, int line, const char *fact)
 {
     char message[256];
 
-    (void)snprintf(message, sizeof message, "%s:%d: this must hold: %s", file, line, fact);
+    (void)snprintf(message, sizeof message, "%s:%d: assertion failed: %s", file, line, fact);
     incident_report(INCIDENT_FATAL, "check", message, NULL);
 }
 
@@ -21,7 +21,7 @@ void check_failed(const char *file, int line, const char *fact)
     bool is_out_of_memory = errno == ENOMEM;
 
     /* Unbuffered and without the log: what failed may be the log itself. */
-    (void)fprintf(stderr, "%s:%d: this must hold: %s\n", file, line, fact);
+    (void)fprintf(stderr, "%s:%d: assertion failed: %s\n", file, line, fact);
     if (is_out_of_memory) { /* Some library calls fail for no other reason. */
         shortage_exit("an allocation failed");
     }

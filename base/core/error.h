@@ -14,12 +14,12 @@
 #define STATUS_LIST(X)                                                                             \
     X(0, OK, "ok")                                                                                 \
     X(1, NOT_FOUND, "not found")                                                                   \
-    X(2, EXISTS, "exists already")                                                                 \
+    X(2, EXISTS, "already exists")                                                                 \
     X(3, INVALID, "not valid")                                                                     \
     X(4, TOO_LARGE, "too large")                                                                   \
     X(5, UNSUPPORTED, "not supported")                                                             \
     X(6, CORRUPT, "damaged")                                                                       \
-    X(7, IO, "input or output failed")                                                             \
+    X(7, IO, "I/O error")                                                                          \
     X(8, DISK_FULL, "disk full")                                                                   \
     X(9, PERMISSION, "permission denied")                                                          \
     X(10, BUSY, "busy")                                                                            \
@@ -28,9 +28,9 @@
     X(13, CLOSED, "closed")                                                                        \
     X(14, NO_LEADER, "no leader")                                                                  \
     X(15, UNCERTAIN, "outcome unknown")                                                            \
-    X(16, MISMATCH, "belongs to something else")                                                   \
+    X(16, MISMATCH, "mismatch")                                                                    \
     X(17, END, "end")                                                                              \
-    X(18, ABSENT, "nobody is there")
+    X(18, ABSENT, "nothing is listening")
 
 enum status {
 #define STATUS_ENUM(number, name, text) STATUS_##name = (number),

@@ -67,14 +67,14 @@ static void blame_memory_limit(struct shortage *shortage, uint64_t wanted_bytes)
         return;
     }
     (void)snprintf(shortage->text, sizeof shortage->text,
-                   "this process may use only %llu MiB of %s; raise that limit (%s)",
+                   "this process is limited to %llu MiB of %s; raise the limit (%s)",
                    (unsigned long long)(limit >> 20), is_data ? "data memory" : "virtual memory",
                    is_data ? "ulimit -d, LimitDATA" : "ulimit -v, LimitAS"); /* It fits. */
 }
 
 struct shortage shortage_of_memory(void)
 {
-    struct shortage shortage = {"the system refuses to give this process more memory"};
+    struct shortage shortage = {"the operating system refused to allocate more memory"};
 
     /* Memory may have been released since, so the limit with the least room is the cause. */
     blame_memory_limit(&shortage, UINT64_MAX);
@@ -83,7 +83,7 @@ struct shortage shortage_of_memory(void)
 
 struct shortage shortage_of_threads(void)
 {
-    struct shortage shortage = {"this process may not have more threads; raise that limit "
+    struct shortage shortage = {"this process has reached its thread limit; raise the limit "
                                 "(ulimit -u, TasksMax, or pids.max of its cgroup)"};
 
     blame_memory_limit(&shortage, STACK_BYTES);

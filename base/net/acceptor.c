@@ -27,7 +27,7 @@ static void on_rested(uv_timer_t *rest)
 static void rest(struct acceptor *acceptor, const char *why)
 {
     if (log_limit_allows(&acceptor->limit, uv_now(acceptor->poll.loop))) {
-        log_warn("socket", "could not accept a connection, trying again in {delay_ms}%d ms: %s",
+        log_warn("socket", "could not accept a connection, retrying in {delay_ms}%d ms: %s",
                  REST_MS, why);
     }
     CHECK(uv_poll_stop(&acceptor->poll) == 0);

@@ -28,7 +28,7 @@ static const char *take_scheme(struct slice *text, bool is_url, enum address_sch
     bool has_scheme = text->size > 0 && memmem(text->data, text->size, "://", 3) != NULL;
 
     if (!is_url) {
-        return has_scheme ? "write it without http://" : NULL;
+        return has_scheme ? "omit http://" : NULL;
     }
     if (starts_with_word(*text, http)) {
         *text = slice_from(*text, strlen(http));
@@ -37,13 +37,12 @@ static const char *take_scheme(struct slice *text, bool is_url, enum address_sch
         *text = slice_from(*text, strlen(https));
         *scheme = ADDRESS_HTTPS;
     } else if (has_scheme) {
-        return "only http:// and https:// are possible";
+        return "only http:// and https:// are supported";
     }
     if (text->size > 0 && text->data[text->size - 1] == '/') {
         text->size--;
     }
-    return text->size > 0 && memchr(text->data, '/', text->size) != NULL ? "write it without a path"
-                                                                         : NULL;
+    return text->size > 0 && memchr(text->data, '/', text->size) != NULL ? "omit the path" : NULL;
 }
 
 static const char *copy_host(struct slice host, struct address *address)
@@ -68,7 +67,7 @@ static const char *copy_host(struct slice host, struct address *address)
     }
     return strspn(address->host, NAME_BYTES) == host.size
                ? NULL
-               : "a host has only letters, digits, \"-\", \".\" and \"_\"";
+               : "a host name may contain only letters, digits, \"-\", \".\" and \"_\"";
 }
 
 /* What only looks like a host is refused here: a resolver would take "7080" for 0.0.27.168, and ask
@@ -111,7 +110,7 @@ static const char *take_host(struct slice *text, struct address *address)
     if (end != NULL) {
         host.size = (size_t)(end - host.data);
     } else if (has_bracket) {
-        return "the bracket is not closed";
+        return "the closing bracket is missing";
     }
     *text = slice_from(*text, host.size + (has_bracket ? 2 : 0));
     if (!has_bracket && text->size > 1 && memchr(text->data + 1, ':', text->size - 1) != NULL) {
@@ -158,7 +157,7 @@ enum status address_parse(struct slice text, enum address_kind kind, uint16_t de
     const char *mistake = take_scheme(&rest, kind == ADDRESS_URL, &parsed.scheme);
 
     if (kind == ADDRESS_LISTEN && is_any_in_other_programs(given)) {
-        mistake = "0.0.0.0 stands for all addresses of this machine";
+        mistake = "0.0.0.0 means all addresses of this machine";
     }
     if (mistake == NULL) {
         mistake = take_host(&rest, &parsed);

@@ -214,10 +214,10 @@ enum status authority_extend(const struct authority *authority, struct authority
                              struct error *error)
 {
     if (authority->n == AUTHORITY_KEYS) {
-        return error_set(error, STATUS_INVALID,
-                         "the authority has %u keys already; remove the first one before you add "
-                         "another",
-                         authority->n);
+        return error_set(
+            error, STATUS_INVALID,
+            "the authority already has %u keys; remove the first one before adding another",
+            authority->n);
     }
     *next = new_empty();
     add_old_keys(*next, authority, 0);
@@ -230,7 +230,7 @@ enum status authority_reduce(const struct authority *authority, struct authority
 {
     if (authority->n == 1) {
         return error_set(error, STATUS_INVALID,
-                         "the authority has only one key; add the one that is to replace it first");
+                         "the authority has only one key; add its replacement first");
     }
     *next = new_empty();
     add_old_keys(*next, authority, 1);
@@ -282,7 +282,9 @@ static bool read_one(BIO *keys, BIO *certificates, struct authority *authority, 
         !EVP_PKEY_is_a(key, "EC") || EVP_PKEY_get_bits(key) != 256 || !is_intact(key)) {
         (void)error_set(
             error, STATUS_INVALID,
-            "a key in it has no certificate, is damaged, or is of another kind"); /* Told below. */
+            "one of its keys has no certificate, is damaged, or has an unsupported type"); /* Told
+                                                                                              below.
+                                                                                            */
         EVP_PKEY_free(key);
         X509_free(certificate);
         return false;
@@ -308,8 +310,8 @@ static unsigned count_parts(struct slice pem)
 static enum status refuse(const char *why, struct error *error)
 {
     return error_set(error, STATUS_INVALID,
-                     "this is no whole authority.pem (%s); make one with "
-                     "\"holdfast tls new\", or copy another member's",
+                     "not a complete authority.pem (%s); create one with \"holdfast tls new\", or "
+                     "copy it from another member",
                      why);
 }
 
@@ -336,7 +338,8 @@ static enum status parse_clean(struct slice pem, struct authority **authority, s
                          "authority.pem may have at most %u keys, each with its certificate",
                          AUTHORITY_KEYS);
     }
-    return refuse(why.status == STATUS_OK ? "it holds no key, or a part of one" : why.text, error);
+    return refuse(why.status == STATUS_OK ? "it contains no key, or a truncated one" : why.text,
+                  error);
 }
 
 enum status authority_parse(struct slice pem, struct authority **authority, struct error *error)

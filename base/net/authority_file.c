@@ -62,8 +62,8 @@ static void warn_of_readers(const struct authority_file *file)
 {
     if (authority_file_is_exposed(file->path)) {
         log_warn("tls",
-                 "other users of this machine can read \"{path}%s\", and so act as the cluster: "
-                 "run \"chmod 600 %s\"",
+                 "other users of this machine can read \"{path}%s\" and use it to impersonate the "
+                 "cluster: run \"chmod 600 %s\"",
                  file->path, file->path);
     }
 }
@@ -163,14 +163,14 @@ void authority_file_look(struct authority_file *file)
     bool is_missed = status == STATUS_NOT_FOUND && file->text.size > 0;
 
     if (version != authority_file_version(file)) {
-        log_info("tls", "the authority was replaced keys=%u file=%s",
-                 authority_count(file->authority), file->path);
+        log_info("tls", "reloaded the authority keys=%u file=%s", authority_count(file->authority),
+                 file->path);
     }
     if (status == STATUS_OK || (status == STATUS_NOT_FOUND && !is_missed)) {
         file->is_told = false;
     } else if (!file->is_told) {
         file->is_told = true;
-        log_warn("tls", "the authority stays as it was: %s", error.text);
+        log_warn("tls", "keeping the previous authority: %s", error.text);
     }
 }
 
@@ -197,7 +197,10 @@ void authority_file_note(const char *directory, const char *path)
 
     (void)unlink(note); /* Of the last start, if there is one. */
     if (path != NULL && strcmp(path, usual) != 0 && write_note(note, path, &error) != STATUS_OK) {
-        log_warn("tls", "\"holdfast tls ca\" will need the path of the authority: %s", error.text);
+        log_warn("tls",
+                 "could not record the path of the authority, so \"holdfast tls ca\" will need it "
+                 "as an argument: %s",
+                 error.text);
     }
     free(note);
     free(usual);
@@ -229,8 +232,8 @@ static void give_to_owner(int fd, const char *path)
     }
     if (geteuid() == 0 && stat(directory, &facts) == 0 &&
         fchown(fd, facts.st_uid, facts.st_gid) != 0) {
-        log_warn("tls", "could not give \"{path}%s\" to the owner of its directory: %s", path,
-                 strerror(errno));
+        log_warn("tls", "could not change the owner of \"{path}%s\" to that of its directory: %s",
+                 path, strerror(errno));
     }
     free(directory);
 }

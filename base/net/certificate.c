@@ -96,14 +96,14 @@ static enum status check_pair(const struct certificate *read, struct error *erro
 
     if (read->leaf == NULL) {
         status = error_set(error, STATUS_INVALID,
-                           "the certificate file holds no certificate in PEM format");
+                           "the certificate file contains no certificate in PEM format");
     } else if (read->key == NULL) {
-        status = error_set(error, STATUS_INVALID,
-                           "the key file holds no private key in PEM format, or one with a "
-                           "password");
+        status = error_set(
+            error, STATUS_INVALID,
+            "the key file contains no private key in PEM format, or the key has a password");
     } else if (X509_check_private_key(read->leaf, read->key) != 1) {
         status = error_set(error, STATUS_INVALID,
-                           "the private key is not that of the first certificate in the file");
+                           "the private key does not match the first certificate in the file");
     } else if (ASN1_TIME_check(X509_get0_notAfter(read->leaf)) != 1) {
         status = error_set(error, STATUS_INVALID,
                            "the first certificate in the file has an invalid expiry date");

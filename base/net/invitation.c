@@ -204,11 +204,11 @@ static bool parse(const char *text, struct invitation *invitation)
 static enum status refuse_ended(const struct invitation *invitation, uint64_t now_s,
                                 struct error *error)
 {
-    return error_set(error, STATUS_PERMISSION,
-                     "the invitation of \"%s\" ended %" PRIu64
-                     " minutes ago: make another one on a member with \"holdfast member invite "
-                     "%s\"",
-                     invitation->name, (now_s - invitation->ends_s) / 60, invitation->name);
+    return error_set(
+        error, STATUS_PERMISSION,
+        "the invitation for \"%s\" expired %" PRIu64
+        " minutes ago: create a new one on a member with \"holdfast member invite %s\"",
+        invitation->name, (now_s - invitation->ends_s) / 60, invitation->name);
 }
 
 enum status invitation_read(const char *text, const char *name, uint64_t now_s,
@@ -218,13 +218,13 @@ enum status invitation_read(const char *text, const char *name, uint64_t now_s,
 
     if (!parse(text, &read)) {
         return error_set(error, STATUS_INVALID,
-                         "this is no whole invitation: copy all of what \"holdfast member invite "
-                         "%s\" prints, from \"" INVITATION_PREFIX "\" on",
+                         "the invitation is incomplete: copy the entire text that \"holdfast "
+                         "member invite %s\" prints, starting with \"" INVITATION_PREFIX "\"",
                          name);
     }
     if (strcmp(read.name, name) != 0) {
         return error_set(error, STATUS_INVALID,
-                         "the invitation is for a node named \"%s\", not \"%s\": start this one "
+                         "the invitation is for a node named \"%s\", not \"%s\": start this node "
                          "with --name %s, or run \"holdfast member invite %s\" on a member",
                          read.name, name, read.name, name);
     }
@@ -290,7 +290,7 @@ enum status invitation_verify(const struct authority *authority, const char *pro
 
 refused:
     return error_set(error, STATUS_PERMISSION,
-                     "this cluster has not made the invitation for \"%s\", or has replaced the key "
-                     "that it was made by: run \"holdfast member invite %s\" on a member",
+                     "the invitation for \"%s\" was not issued by this cluster, or the key that "
+                     "issued it has been replaced: run \"holdfast member invite %s\" on a member",
                      name, name);
 }

@@ -177,7 +177,7 @@ enum status lookup_start(uv_loop_t *loop, const struct address *address, void *d
     unlock();
     if (question == NULL) {
         uv_close((uv_handle_t *)&started->async, on_closed);
-        return error_set(error, STATUS_IO, "could not look up host \"%s\": no more threads",
+        return error_set(error, STATUS_IO, "could not look up host \"%s\": cannot start a thread",
                          address->host);
     }
     *lookup = started;

@@ -68,11 +68,11 @@ static const char *copy_block(struct slice *text, struct buffer *clean)
     size_t n = 0;
 
     if (!take_label(text, &label)) {
-        return "is cut off or damaged";
+        return "is truncated or damaged";
     }
     skip_space(text);
     if (take_string(text, ENCRYPTED)) {
-        return "is a private key with a password, which cannot be used";
+        return "is a password-protected private key, which is not supported";
     }
     buffer_append_format(clean, BEGIN "%.*s" DASHES, (int)label.size, (const char *)label.data);
     for (; text->size > 0 && is_base64(text->data[0]); n++) {
@@ -83,7 +83,7 @@ static const char *copy_block(struct slice *text, struct buffer *clean)
     }
     if (n == 0 || n % 4 != 0 || !take_string(text, END) || !take(text, label) ||
         !take_string(text, DASHES)) {
-        return "is cut off or damaged";
+        return "is truncated or damaged";
     }
     buffer_append_format(clean, "\n" END "%.*s" DASHES "\n", (int)label.size,
                          (const char *)label.data);
@@ -136,7 +136,7 @@ enum status pem_clean(struct slice text, struct buffer *clean, struct error *err
         fault = copy_block(&rest, &made);
         if (fault != NULL && lead.size == 0) {
             pem_close(&made);
-            return error_set(error, STATUS_INVALID, "the PEM block that begins in line %zu %s",
+            return error_set(error, STATUS_INVALID, "the PEM block starting on line %zu %s",
                              line_of(text, at), fault);
         }
         made.size = fault == NULL ? made.size : size; /* Else a sentence only mentions BEGIN. */
@@ -205,7 +205,7 @@ enum status pem_read_trusted(const char *path, struct buffer *clean, struct erro
     if (made.size == 0 || memmem(made.data, made.size, end, sizeof end - 1) == NULL) {
         pem_close(&made);
         return error_set(error, STATUS_INVALID, "\"%s\" %s", path,
-                         is_empty ? "is empty" : "has no certificate in PEM format");
+                         is_empty ? "is empty" : "contains no certificate in PEM format");
     }
     *clean = made;
     return STATUS_OK;

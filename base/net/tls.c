@@ -343,7 +343,7 @@ static const char *last_reason(void)
 {
     const char *reason = ERR_reason_error_string(ERR_peek_last_error());
 
-    return reason == NULL ? "no reason was given" : reason;
+    return reason == NULL ? "unknown error" : reason;
 }
 
 /* Why a call gave @result; STATUS_OK: it needs more from the other side. */
@@ -356,14 +356,14 @@ static enum status explain(struct tls *tls, int result, struct error *error)
         return STATUS_OK;
     }
     if (why == SSL_ERROR_ZERO_RETURN) {
-        return error_set(error, STATUS_END, "the other side has closed the connection");
+        return error_set(error, STATUS_END, "the remote side closed the connection");
     }
     tls->is_broken = true;
     reason = last_reason();
     if (!tls->is_ready) {
-        return error_set(error, STATUS_PERMISSION, "no secure connection was made (%s)", reason);
+        return error_set(error, STATUS_PERMISSION, "TLS handshake failed (%s)", reason);
     }
-    return error_set(error, STATUS_CORRUPT, "the secure connection was broken (%s)", reason);
+    return error_set(error, STATUS_CORRUPT, "the TLS connection failed (%s)", reason);
 }
 
 static enum status take_received(struct tls *tls, struct buffer *plain, struct error *error)
@@ -415,8 +415,8 @@ enum status tls_seal(struct tls *tls, struct slice plain, struct buffer *wire, s
     }
     tls->is_broken = true;
     /* OpenSSL writes nothing while it has a part of a handshake message, such as a KeyUpdate. */
-    return error_set(error, STATUS_CORRUPT, "could not write to the secure connection (%s)",
-                     SSL_want_read(tls->ssl) ? "the other side has sent an incomplete TLS message"
+    return error_set(error, STATUS_CORRUPT, "could not write to the TLS connection (%s)",
+                     SSL_want_read(tls->ssl) ? "the remote side sent an incomplete TLS message"
                                              : last_reason());
 }
 

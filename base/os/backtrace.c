@@ -130,7 +130,7 @@ void backtrace_of(pthread_t thread, void (*then)(void), char *text, size_t size)
 
     CHECK(size > 0);
     if (!ask(thread, then)) {
-        (void)snprintf(text, size, "none, as the thread did not answer a signal");
+        (void)snprintf(text, size, "unavailable, because the thread did not respond to a signal");
         return;
     }
     text[0] = '\0';

@@ -37,14 +37,14 @@ static enum status refuse_unknown_zone(struct error *error)
 
     if (open_zone(slice_of_string("Europe/Berlin"), &zone) != STATUS_OK) {
         return error_set(error, STATUS_INVALID,
-                         "this node knows no time zones but UTC and offsets such as +05:30; "
-                         "install the package tzdata on all nodes");
+                         "this node supports only UTC and offsets such as +05:30; install the "
+                         "tzdata package on all nodes to use time zones");
     }
     zone_close(&zone);
     return error_set(error, STATUS_INVALID,
-                     "this node does not know the time zone; use a name like Europe/Berlin or "
-                     "America/Los_Angeles (not an abbreviation like PST), or an offset from -18:00 "
-                     "to +18:00. A new zone needs an update of the package tzdata");
+                     "unknown time zone; use a name like Europe/Berlin or America/Los_Angeles (not "
+                     "an abbreviation like PST), or an offset from -18:00 to +18:00. A new zone "
+                     "requires an update of the tzdata package on this node");
 }
 
 enum status cron_check_zone(struct slice name, struct zone_names *names, struct error *error)
@@ -52,9 +52,9 @@ enum status cron_check_zone(struct slice name, struct zone_names *names, struct 
     struct zone zone;
 
     if (slice_starts_with(name, slice_of_string(LEAP_SECONDS))) {
-        return error_set(error, STATUS_INVALID,
-                         "time zones that count leap seconds are not supported; leave out "
-                         "\"" LEAP_SECONDS "\"");
+        return error_set(
+            error, STATUS_INVALID,
+            "time zones that count leap seconds are not supported; omit \"" LEAP_SECONDS "\"");
     }
     if (slice_equals_string(name, "localtime") || slice_equals_string(name, "posixrules")) {
         return error_set(error, STATUS_INVALID,

@@ -192,10 +192,10 @@ static enum status swap(const char *from, const char *to, const char *old, struc
         return status;
     }
     if (renameat(AT_FDCWD, to, AT_FDCWD, old) != 0 && errno != ENOENT) {
-        return files_error("move away", to, error);
+        return files_error("move aside", to, error);
     }
     if (renameat(AT_FDCWD, from, AT_FDCWD, to) != 0) {
-        status = files_error("move to its place", from, error);
+        status = files_error("move into place", from, error);
         (void)renameat(AT_FDCWD, old, AT_FDCWD,
                        to); /* As it was; if that fails too, files_repair() does it. */
         return status;

@@ -284,7 +284,8 @@ static bool write_dropped(unsigned count)
     char message[128];
 
     (void)snprintf(message, sizeof message,
-                   "lines are missing here, as nobody read standard error count=%u", count);
+                   "log lines were dropped because standard error was not being read count=%u",
+                   count);
     log_fields_add_number(&fields, "count", count);
     return write_message(LOG_WARN, "log", message, &fields);
 }

@@ -47,8 +47,8 @@ enum status mounts_check(const char *path, struct error *error)
            (entry = getmntent_r(table, &storage, line, sizeof line)) != NULL) {
         if (is_at_or_above(entry->mnt_dir, path) && !is_mounted(entry->mnt_dir)) {
             status = error_set(error, STATUS_IO,
-                               "the file system for \"%s\" is not mounted, though " TABLE_OF_ALL
-                               " has it: run mount %s",
+                               "the file system for \"%s\" is not mounted, although " TABLE_OF_ALL
+                               " lists it: run mount %s",
                                entry->mnt_dir, entry->mnt_dir);
         }
     }

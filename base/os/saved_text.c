@@ -134,13 +134,13 @@ enum status saved_text_check(struct slice text, const char *name, struct error *
 
         if (size == 0) {
             return error_set(error, STATUS_INVALID,
-                             "%s is not UTF-8: line %zu has the byte 0x%02x, as in files that were "
-                             "saved as Windows-1252 or ISO 8859-1; " SAVE_AS_UTF8,
+                             "%s is not UTF-8: line %zu contains the byte 0x%02x (the file may "
+                             "have been saved as Windows-1252 or ISO 8859-1); " SAVE_AS_UTF8,
                              name, line, text.data[0]);
         }
         if (c == 0) {
-            return error_set(error, STATUS_INVALID, "%s is not text: line %zu has a NUL byte", name,
-                             line);
+            return error_set(error, STATUS_INVALID, "%s is not text: line %zu contains a NUL byte",
+                             name, line);
         }
         line += c == '\n';
         text = slice_from(text, size);

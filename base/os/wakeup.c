@@ -27,7 +27,8 @@ enum status wakeup_init(struct wakeup *wakeup, uv_loop_t *loop, wakeup_cb on_wok
         if (fd >= 0) {
             (void)close(fd); /* Nothing was written. */
         }
-        return error_set(error, STATUS_IO, "could not make a wake-up handle: %s", uv_strerror(rv));
+        return error_set(error, STATUS_IO, "could not create a wake-up handle: %s",
+                         uv_strerror(rv));
     }
     wakeup->poll.data = wakeup;
     wakeup->fd = fd;

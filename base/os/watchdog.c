@@ -128,11 +128,12 @@ static void report(const struct watched *watched)
     bool exits = watched->action == WATCHDOG_EXIT;
     struct log_fields fields = {0};
     char message[MESSAGE_BYTES];
-    int size = snprintf(message, sizeof message,
-                        "the %s thread is stuck: it has used %u s of processor time without "
-                        "returning to its loop; %s; backtrace: ",
-                        watched->name, WATCHDOG_LIMIT_S,
-                        exits ? "the node exits" : "the node is not ready until it continues");
+    int size =
+        snprintf(message, sizeof message,
+                 "the %s thread is stuck: it has used %u s of CPU time without returning to its "
+                 "event loop; %s; backtrace: ",
+                 watched->name, WATCHDOG_LIMIT_S,
+                 exits ? "the node is exiting" : "the node is not ready until the thread resumes");
 
     backtrace_of(watched->thread, exits ? exit_later : NULL, message + size,
                  sizeof message - (size_t)size);
@@ -163,7 +164,7 @@ static void sample(struct watched *watched)
         report(watched);
     } else if (was_stuck && !is_stuck(watched)) {
         atomic_fetch_sub(&n_stuck, 1);
-        log_write_without_lock(LOG_INFO, "watchdog", NULL, "the stuck thread continues");
+        log_write_without_lock(LOG_INFO, "watchdog", NULL, "the stuck thread has resumed");
     }
 }
 

@@ -85,8 +85,8 @@ static enum status parse_words(struct cron_parser *parser, const struct slice wo
     if (parser->warnings != NULL && parser->numbering == CRON_SUNDAY_IS_1 &&
         parser->has_weekday_number) {
         buffer_append_string(parser->warnings,
-                             "the days of the week are read as in Quartz and EventBridge, where 1 "
-                             "is Sunday; names such as mon-fri mean the same everywhere\n");
+                             "days of the week are interpreted as in Quartz and EventBridge, where "
+                             "1 is Sunday; names such as mon-fri mean the same everywhere\n");
     }
     return STATUS_OK;
 }
@@ -154,14 +154,14 @@ static enum status parse_shorthand(struct cron_parser *parser, struct slice word
             continue;
         }
         if (rest.size > 0) {
-            return error_set(parser->error, STATUS_INVALID, "nothing may follow %s in cron",
+            return error_set(parser->error, STATUS_INVALID, "unexpected text after %s in cron",
                              shorthands[i].name);
         }
         return parse_fields(parser, slice_of_string(shorthands[i].fields));
     }
     return error_set(parser->error, STATUS_INVALID,
-                     "\"%.*s\" is not known; there are @hourly, @daily, @midnight, @weekly, "
-                     "@monthly, @yearly, @annually, and @every with an interval, as in @every 5m",
+                     "unknown macro \"%.*s\"; expected @hourly, @daily, @midnight, @weekly, "
+                     "@monthly, @yearly, @annually, or @every with an interval, as in @every 5m",
                      (int)word.size, (const char *)word.data);
 }
 

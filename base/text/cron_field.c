@@ -248,8 +248,8 @@ static void warn_of_step(const struct item *item, const struct range *range)
                              field->period);
     } else if (!is_of_days && fills_cycle && field->cycle % range->step != 0) {
         buffer_append_format(warnings,
-                             "the step of the %s \"%.*s\" starts again each %s, so the intervals "
-                             "are not equal; for a fixed interval, use @every\n",
+                             "the step of the %s \"%.*s\" restarts each %s, so the intervals are "
+                             "not equal; for a fixed interval, use @every\n",
                              field->name, (int)item->whole.size, (const char *)item->whole.data,
                              field->period);
     }
@@ -264,7 +264,7 @@ static enum status add_range(struct item *item, struct range range, uint64_t set
     range.step = range.is_hashed ? n_values : 1;
     if (cron_take(&item->rest, "/")) {
         if (!cron_take_digits(&item->rest, &range.step) || range.step == 0) {
-            return refuse(item, "the step after / must be a number from 1 on");
+            return refuse(item, "the step after / must be a number of at least 1");
         }
         warn_of_step(item, &range);
     }
@@ -382,7 +382,7 @@ enum status cron_parse_field(struct cron_parser *parser, enum cron_field kind, s
             return status;
         }
         if (item.rest.size > 0) {
-            return refuse(&item, "\"%c\" is not expected there; values are like 5, 1-5, 1,5 or */5",
+            return refuse(&item, "unexpected \"%c\"; expected a value like 5, 1-5, 1,5 or */5",
                           item.rest.data[0]);
         }
         text = slice_from(text, whole.size);

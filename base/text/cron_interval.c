@@ -122,7 +122,8 @@ enum status cron_parse_interval(struct cron_parser *parser, struct slice text)
         return error_set(parser->error, STATUS_INVALID, "an interval must be from 1s to 366d");
     }
     if (cron->every_ms % SECOND_MS != 0) {
-        return error_set(parser->error, STATUS_INVALID, "an interval must be whole seconds");
+        return error_set(parser->error, STATUS_INVALID,
+                         "an interval must be a whole number of seconds");
     }
     return STATUS_OK;
 }

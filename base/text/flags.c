@@ -31,7 +31,7 @@ enum status flags_refuse(int found, int argc, char **argv, const struct option *
     struct suggestion suggestion;
 
     if (found == ':') {
-        return error_set(error, STATUS_INVALID, "%s: a value is missing", word);
+        return error_set(error, STATUS_INVALID, "%s: missing value", word);
     }
     suggestion_start(&suggestion, text);
     for (; known->name != NULL; known++) {
@@ -62,8 +62,8 @@ enum status flags_check_value(char **argv, const struct option *known, struct er
     const char *word = argv[optind - 1];
 
     if (optarg == word && strncmp(word, "--", 2) == 0 && is_known(word + 2, known)) {
-        return error_set(error, STATUS_INVALID, "%s: a value is missing before %s",
-                         argv[optind - 2], word);
+        return error_set(error, STATUS_INVALID, "%s: missing value before %s", argv[optind - 2],
+                         word);
     }
     if (optarg == word + 2 && is_short(word) && is_known(word + 1, known)) {
         return error_set(error, STATUS_INVALID, "unknown flag \"%.*s\": did you mean -%.*s?",

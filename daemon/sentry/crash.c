@@ -72,10 +72,10 @@ static void report(const struct fatal_signal *fatal, bool is_from_outside)
         line_add(&frames, i == 0 ? "" : " ");
         add_frame(&frames, stack.frames[i]);
     }
-    line_add(&message, "the process was ended by ");
+    line_add(&message, "the process was terminated by ");
     line_add(&message, fatal->name);
     if (is_from_outside) {
-        line_add(&message, " from outside");
+        line_add(&message, " (external signal)");
     } else {
         add_culprit(&message, &stack);
     }

@@ -67,7 +67,7 @@ static const char *split(char *text, struct parts *parts)
     } else if (strncasecmp(text, "http://", strlen("http://")) == 0) {
         parts->scheme = "http";
     } else {
-        return "it does not begin with https:// or http://";
+        return "it must start with https:// or http://";
     }
     credentials = text + strlen(parts->scheme) + strlen("://");
     at = strrchr(credentials, '@');
@@ -87,7 +87,7 @@ static const char *check(const struct parts *parts)
         return "the key is missing";
     }
     if (!consists_of(parts->key, KEY_BYTES) || !consists_of(parts->secret, KEY_BYTES)) {
-        return "the key contains a character that is not allowed";
+        return "the key contains an invalid character";
     }
     if (parts->host[0] == '\0') {
         return "the host is missing";
@@ -96,10 +96,10 @@ static const char *check(const struct parts *parts)
         return "the project ID is missing";
     }
     if (!consists_of(parts->project, DIGITS)) {
-        return "the project ID at its end is not a number";
+        return "the project ID at the end is not a number";
     }
     if (!consists_of(parts->prefix, PATH_BYTES)) {
-        return "the path contains a character that is not allowed";
+        return "the path contains an invalid character";
     }
     return NULL;
 }
@@ -121,7 +121,7 @@ enum status dsn_parse(const char *text, struct dsn *dsn, struct error *error)
     }
     if (mistake != NULL) {
         return error_set(error, STATUS_INVALID,
-                         "the DSN is not valid: %s (the form is https://KEY@HOST/PROJECT_ID)",
+                         "the DSN is not valid: %s (expected https://KEY@HOST/PROJECT_ID)",
                          mistake);
     }
     if (address_parse(slice_of_string(parts.host), ADDRESS_REMOTE,

@@ -179,10 +179,10 @@ static void send_current(void)
         is_accepted || answer.status == BAD_REQUEST || answer.status == CONTENT_TOO_LARGE;
 
     if (status == STATUS_OK) {
-        (void)error_set(&error, STATUS_IO, "the server answered with status %u", answer.status);
+        (void)error_set(&error, STATUS_IO, "the server returned status %u", answer.status);
     }
     if (limit_s > 0) {
-        log_warn("sentry", "no reports are sent until Sentry's rate limit ends wait_s=%llu",
+        log_warn("sentry", "reports are paused until Sentry's rate limit expires wait_s=%llu",
                  (unsigned long long)limit_s);
         sender.limit_end_ms = now_ms + limit_s * 1000;
     } else if (log_reminder_is_due(&sender.reminder, !is_accepted, now_ms)) {

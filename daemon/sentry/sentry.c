@@ -21,7 +21,7 @@
 #include "daemon/sentry/sender.h"
 
 #define NO_REASON                                                                                  \
-    "the process ended without recording a reason: it was killed, for example for lack of "        \
+    "the process exited without recording a reason: it was killed, for example for lack of "       \
     "memory, or the machine lost power"
 
 static struct {
@@ -144,7 +144,7 @@ void sentry_start(void)
     struct error error;
 
     if (is_on() && sender_start(&error) != STATUS_OK) {
-        log_warn("sentry", "no reports are sent: %s", error.text);
+        log_warn("sentry", "reporting is disabled: %s", error.text);
     }
 }
 
@@ -153,7 +153,7 @@ void sentry_use_directory(void)
     struct error error;
 
     if (is_on() && !atomic_load(&sentry.has_file) && open_file(&error) != STATUS_OK) {
-        log_warn("sentry", "a crash will not be reported: %s", error.text);
+        log_warn("sentry", "crashes will not be reported: %s", error.text);
     }
 }
 

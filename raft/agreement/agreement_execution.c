@@ -109,10 +109,10 @@ static void on_need_durable(void *data, uint64_t index)
 static void on_needs_state(void *data, uint64_t index)
 {
     (void)data; /* The view says so from now on. */
-    log_info("raft",
-             "this node is too far behind for the leader's log, and needs the state of another "
-             "member index=%" PRIu64,
-             index);
+    log_info(
+        "raft",
+        "this node is too far behind the leader's log and needs a state transfer index=%" PRIu64,
+        index);
 }
 
 static void on_fatal(void *data, const struct error *error)

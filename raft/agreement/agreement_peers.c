@@ -22,11 +22,11 @@ static void on_new_leader(struct agreement *agreement)
     if (view->state == SEAM_LEADER) {
         agreement->elected_ms = agreement->now_ms;
         changes_elected(&agreement->changes, agreement->now_ms);
-        log_info("raft", "this node leads term=%" PRIu64 " last_index=%" PRIu64, view->term,
+        log_info("raft", "this node is the leader term=%" PRIu64 " last_index=%" PRIu64, view->term,
                  view->last_index);
     } else {
-        log_info("raft", "another node leads leader=%s term=%" PRIu64, MEMBER_NAME(view->leader_id),
-                 view->term);
+        log_info("raft", "following a new leader leader=%s term=%" PRIu64,
+                 MEMBER_NAME(view->leader_id), view->term);
     }
 }
 
@@ -237,6 +237,6 @@ void agreement_watch_time(struct agreement *agreement)
     agreement->is_told_of_clocks = true;
     log_warn(
         "raft",
-        "nothing can be written: no recent clock reading from a majority of voters term=%" PRIu64,
+        "writes are unavailable: no recent clock reading from a majority of voters term=%" PRIu64,
         agreement->view.term);
 }

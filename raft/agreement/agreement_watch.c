@@ -37,7 +37,7 @@ static void watch_space(struct agreement *agreement)
     }
     if (is_full != agreement->storage_full) {
         log_warn("raft", "writes that add data are %s",
-                 is_full ? "refused: a voter is short of disk space" : "accepted again");
+                 is_full ? "rejected: a voter is low on disk space" : "accepted again");
     }
     agreement->storage_full = is_full;
 }
@@ -52,7 +52,7 @@ static void watch_writes(struct agreement *agreement)
         trouble = agreement->options.disk_trouble(agreement->options.data);
         error_set(&error, trouble == NULL ? STATUS_IO : trouble->status,
                   "a write to the log has been pending for %" PRIu64 " seconds: %s", age_ms / 1000,
-                  trouble == NULL ? "the disk does not respond" : error_quote(trouble));
+                  trouble == NULL ? "the disk is not responding" : error_quote(trouble));
         agreement_exit(agreement, NODE_EXIT_RESTART, &error);
         return;
     }
@@ -75,7 +75,7 @@ static void watch_checkpoint(struct agreement *agreement)
     if (is_stuck && view->uncut_thresholds >= LONG_LOG) {
         error_set(&error, STATUS_IO,
                   "a log checkpoint has been pending for %" PRIu64
-                  " seconds, and the log has become too long without it: check the disk",
+                  " seconds, and the log has grown too long: check the disk",
                   view->checkpoint_ms / 1000);
         agreement_exit(agreement, NODE_EXIT_RESTART, &error);
         return;
@@ -107,8 +107,7 @@ static void watch_state(struct agreement *agreement, uint64_t passed_ms)
     }
     error_set(
         &error, STATUS_NO_LEADER,
-        "this node needs the state of another member, and had no contact with a leader for %u "
-        "seconds",
+        "this node needs a state transfer, and has had no contact with a leader for %u seconds",
         STATELESS_WAIT_MS / 1000);
     agreement_exit(agreement, NODE_EXIT_RESTART, &error);
 }

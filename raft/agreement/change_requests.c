@@ -86,11 +86,11 @@ static bool knows_request(struct change_requests *requests, struct member_change
         return true;
     }
     change->reason = MEMBER_REASON_VERSION;
-    (void)snprintf(
-        change->text, sizeof change->text,
-        "the leader %s only knows feature level %u, and this needs level %u: upgrade it, "
-        "or start it without --feature-level",
-        MEMBER_NAME(leader->id), leader->status.feature_level, REQUEST_FEATURE_LEVEL); /* Fits. */
+    (void)snprintf(change->text, sizeof change->text,
+                   "the leader %s only supports feature level %u, but this operation requires "
+                   "level %u: upgrade it, or start it without --feature-level",
+                   MEMBER_NAME(leader->id), leader->status.feature_level,
+                   REQUEST_FEATURE_LEVEL); /* Fits. */
     finish(requests, change, STATUS_PERMISSION);
     return false;
 }
@@ -152,8 +152,8 @@ void change_requests_add(struct change_requests *requests, struct member_change 
         membership_feature_level(requests->options.table) < UPDATE_FEATURE_LEVEL) {
         change->reason = MEMBER_REASON_VERSION;
         (void)snprintf(change->text, sizeof change->text,
-                       "the cluster uses feature level %u, and this needs level %u: upgrade all "
-                       "members first",
+                       "the cluster uses feature level %u, but this operation requires level %u: "
+                       "upgrade all members first",
                        membership_feature_level(requests->options.table),
                        UPDATE_FEATURE_LEVEL); /* Fits. */
         finish(requests, change, STATUS_PERMISSION);
@@ -161,7 +161,7 @@ void change_requests_add(struct change_requests *requests, struct member_change 
                membership_feature_level(requests->options.table) < FEATURE_LEVEL_TEMPORARY) {
         change->reason = MEMBER_REASON_BUSY; /* The node waits: the level may be about to rise. */
         (void)snprintf(change->text, sizeof change->text,
-                       "the cluster uses feature level %u, and temporary members need level %d: "
+                       "the cluster uses feature level %u, but temporary members require level %d: "
                        "upgrade all members, and start them without --feature-level",
                        membership_feature_level(requests->options.table),
                        FEATURE_LEVEL_TEMPORARY); /* Fits. */

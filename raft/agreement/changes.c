@@ -188,7 +188,7 @@ static void replace_lost(struct changes *changes, const struct member_change *ch
         !membership_loses_vote(changes->options.table, lost->id)) {
         operations[1].member.wanted = MEMBER_VOTER;
     }
-    log_warn("cluster", "replacing a lost member by an empty node name={member}%s", lost->name);
+    log_warn("cluster", "replacing a lost member with an empty node name={member}%s", lost->name);
     changes_propose(changes, operations, 2);
 }
 

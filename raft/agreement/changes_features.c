@@ -39,8 +39,8 @@ static bool is_delayed(struct changes *changes, unsigned level)
     if (changes->awaited_level != level) {
         changes->awaited_level = level;
         log_info("cluster",
-                 "all members know feature level {feature_level}%u; the cluster will use it when "
-                 "they have known it for {delay_s}%" PRIu64 " s",
+                 "all members support feature level {feature_level}%u; the cluster will enable it "
+                 "once they have supported it for {delay_s}%" PRIu64 " s",
                  level, delay_ms / 1000);
     }
     return true;
@@ -67,7 +67,7 @@ void changes_raise_level(struct changes *changes)
         return;
     }
     log_info("cluster",
-             "raising the cluster to feature level {feature_level}%u, which all members know",
+             "raising the cluster to feature level {feature_level}%u, which all members support",
              level);
     changes->raised_level = level;
     operation.feature_level = (uint8_t)level;

@@ -46,7 +46,7 @@ static bool is_acceptable(struct changes *changes, const struct frame_hello *hel
     if (!slice_equals_string(hello->name, changes->dialled.name)) {
         (void)snprintf(
             text, sizeof text,
-            "the node at %s is called \"%.*s\", not \"%s\": check the name and the address",
+            "the node at %s is named \"%.*s\", not \"%s\": check the name and the address",
             changes->dialled.peer_address, (int)hello->name.size, (const char *)hello->name.data,
             changes->dialled.name);
         refuse_joiner(changes, MEMBER_REASON_NAME_TAKEN, text);
@@ -74,8 +74,8 @@ static bool is_acceptable(struct changes *changes, const struct frame_hello *hel
     }
     if (hello->feature_level < membership_feature_level(changes->options.table)) {
         (void)snprintf(text, sizeof text,
-                       "the cluster uses feature level %u, but the program of \"%s\" only knows "
-                       "levels up to %u: install the version that the other nodes run",
+                       "the cluster uses feature level %u, but \"%s\" only supports levels up to "
+                       "%u: install the version that the other nodes run",
                        membership_feature_level(changes->options.table), changes->dialled.name,
                        hello->feature_level);
         refuse_joiner(changes, MEMBER_REASON_VERSION, text);
@@ -164,7 +164,7 @@ bool changes_met(struct changes *changes, const struct frame_hello *hello, bool 
     if (lost != NULL && lost->id != known_id && !has_authority) {
         refuse_joiner(changes, MEMBER_REASON_NAME_TAKEN,
                       "only a node with the cluster's authority.pem can replace a lost member, and "
-                      "this one has none");
+                      "this node does not have it");
         return false;
     }
     row = membership_find(changes->options.table, known_id);
@@ -204,7 +204,7 @@ void changes_joined(struct changes *changes, enum member_reason why, const char 
     if ((why == MEMBER_REASON_TEMPORARY) != (changes->dialled.wanted == MEMBER_TEMPORARY)) {
         refuse_joiner(changes, MEMBER_REASON_ROLE,
                       why == MEMBER_REASON_TEMPORARY
-                          ? "the node was started with --temporary, and adds itself"
+                          ? "the node was started with --temporary, so it joins by itself"
                           : "the node was not started with --temporary");
         return;
     }

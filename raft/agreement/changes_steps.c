@@ -74,7 +74,7 @@ static void take_step(struct changes *changes, const struct membership_step *ste
         log_info("cluster", "a member {change}%s member=%s index=%" PRIu64, step_text(step),
                  MEMBER_NAME(step->id), changes->options.view->last_index + 1);
     } else if (log_limit_allows(&changes->log, changes->now_ms)) {
-        log_warn("cluster", "could not change the configuration of the cluster member=%s: %s",
+        log_warn("cluster", "could not change the cluster configuration member=%s: %s",
                  MEMBER_NAME(step->id), status_text(status));
     }
 }
@@ -129,7 +129,7 @@ static void replace_dead(struct changes *changes)
                               &dead, &successor)) {
         return;
     }
-    log_warn("cluster", "replacing a dead voter by a standby dead={member}%s standby=%s",
+    log_warn("cluster", "replacing a dead voter with a standby dead={member}%s standby=%s",
              MEMBER_NAME(dead), MEMBER_NAME(successor));
     if (membership_feature_level(changes->options.table) >= REPLACED_FEATURE_LEVEL) {
         demotion.wanted = MEMBER_AUTO; /* See makes_place() in membership.c. */

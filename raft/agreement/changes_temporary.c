@@ -30,10 +30,10 @@ void changes_remove_expired(struct changes *changes)
     n = membership_find_expired(changes->options.table, &view, limit_ms, ids);
     for (unsigned i = 0; i < n; i++) {
         if (membership_find_member(&view, ids[i])->has_departed) {
-            log_info("cluster", "removing a temporary member that stops member=%s",
+            log_info("cluster", "removing a temporary member that is shutting down member=%s",
                      MEMBER_NAME(ids[i]));
         } else {
-            log_warn("cluster", "removing a temporary member that is silent member=%s",
+            log_warn("cluster", "removing a temporary member that is unreachable member=%s",
                      MEMBER_NAME(ids[i]));
         }
     }

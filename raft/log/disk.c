@@ -68,11 +68,10 @@ static void note_missing_segment(struct disk *disk)
     int why = preallocation_error();
 
     (void)error_set(&disk->trouble, why == 0 ? STATUS_IO : status_from_errno(why),
-                    "the next file of the log, of %u MiB, could not be made: %s",
-                    SEGMENT_BYTES >> 20,
-                    why == 0 ? "its directory takes no new files" : strerror(why)); /* Kept. */
+                    "could not create the next log segment (%u MiB): %s", SEGMENT_BYTES >> 20,
+                    why == 0 ? "cannot create files in its directory" : strerror(why)); /* Kept. */
     if (log_reminder_is_due(&disk->reminder, true, uv_now(disk->options.loop))) {
-        log_warn("raft", "{error.message}%s; trying again", disk->trouble.text);
+        log_warn("raft", "{error.message}%s; retrying", disk->trouble.text);
     }
 }
 
@@ -251,8 +250,8 @@ static enum status check_space(const struct disk_options *options, struct error 
     }
     return error_set(error, STATUS_DISK_FULL,
                      "the disk of \"%s\" has %" PRIu64 " MiB free of %" PRIu64
-                     ", and the log needs %u MiB for its next files: free some space, or use a "
-                     "larger disk",
+                     " MiB, but the log needs %u MiB for its next segments: free some space, "
+                     "or use a larger disk",
                      options->directory, space.free_bytes >> 20, space.total_bytes >> 20,
                      LEAST_FREE_BYTES >> 20);
 }
@@ -271,7 +270,7 @@ static enum status check_log(const struct disk_options *options, struct error *e
     segments_drop_unused(options->directory); /* Their space may be needed. */
     if (summary.torn) {
         log_info("raft",
-                 "ignored an incomplete write at the end of the log, as a crash leaves it "
+                 "ignored an incomplete write at the end of the log, which is normal after a crash "
                  "last_index=%" PRIu64,
                  summary.last_index);
     }

@@ -20,8 +20,8 @@
 #define MAX_FILE_NAME   96
 
 #define ADVICE                                                                                     \
-    "; the log of this node cannot be used: move the directory away for analysis, and let the "    \
-    "node join again as a new member"
+    "; this node's log is unusable: move the directory aside for analysis, and let the node join " \
+    "again as a new member"
 
 struct snapshot {
     uint64_t term;
@@ -45,14 +45,14 @@ enum status pointers_check_meta(struct slice bytes, struct error *error)
     /* libraft uses the lower half of the place for the checksum. */
     if (segments_checksum(bytes.data + CHECKED_OFFSET, bytes.size - CHECKED_OFFSET, 0) !=
         (uint32_t)checksum) {
-        return error_set(error, STATUS_CORRUPT, "it has a wrong checksum");
+        return error_set(error, STATUS_CORRUPT, "checksum mismatch");
     }
     if (format == FORMAT) {
         return STATUS_OK;
     }
     /* The checksum does not cover it, so one that is far off is a flipped bit. */
     return error_set(error, format == FORMAT + 1 ? STATUS_UNSUPPORTED : STATUS_CORRUPT,
-                     "it has format %" PRIu64, format);
+                     "unknown format %" PRIu64, format);
 }
 
 /* --- Files --- */

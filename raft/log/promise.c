@@ -78,9 +78,8 @@ static enum status find_newest(struct promises *promises, const uint8_t *bytes, 
     if (n_broken < PLACES) {
         return STATUS_OK;
     }
-    return error_set(
-        error, STATUS_CORRUPT,
-        "\"%s\" is damaged, so it is not known which node got this node's vote: " ADVICE, path);
+    return error_set(error, STATUS_CORRUPT,
+                     "\"%s\" is damaged, so this node's vote is unknown: " ADVICE, path);
 }
 
 /* Its name is not durable yet. */
@@ -162,7 +161,7 @@ enum status promises_check(const struct promises *promises, const struct promise
     }
     return error_set(error, STATUS_CORRUPT,
                      "term %" PRIu64 " and vote %016" PRIx64
-                     " are older than those that this node has confirmed, %" PRIu64
+                     " are older than those that this node has acknowledged, %" PRIu64
                      " and %016" PRIx64,
                      loaded->term, loaded->vote, kept->term, kept->vote);
 }

@@ -32,8 +32,8 @@
 
 /* What to do is the same whatever was found. */
 #define ADVICE                                                                                     \
-    "; the log of this node cannot be used: move the directory away for analysis, and let the "    \
-    "node join again as a new member"
+    "; this node's log is unusable: move the directory aside for analysis, and let the node join " \
+    "again as a new member"
 
 /* --- The checksum --- */
 
@@ -317,7 +317,7 @@ static enum status walk(struct check *check, const struct segment *segment, stru
     *n_entries = 0;
     while (read_batch(slice_from(content, *offset), &batch)) {
         if (batch.first_term < check->summary.last_term) {
-            return corrupt(check, segment, *offset, "a term is lower than the one before it");
+            return corrupt(check, segment, *offset, "a term is lower than the previous one");
         }
         check->summary.last_term = batch.last_term;
         if (check->cb != NULL) {
@@ -346,10 +346,11 @@ static enum status check_closed(struct check *check, const struct segment *segme
         return status;
     }
     if (offset < content.size) {
-        return corrupt(check, segment, offset, "a batch fails its checksum");
+        return corrupt(check, segment, offset, "a batch has a wrong checksum");
     }
     if (n_entries != segment->last - segment->first + 1) {
-        return corrupt(check, segment, offset, "the number of entries differs from the file name");
+        return corrupt(check, segment, offset,
+                       "the number of entries does not match the file name");
     }
     return STATUS_OK;
 }
@@ -382,7 +383,8 @@ static enum status check_open(struct check *check, const struct segment *segment
         return STATUS_OK;
     }
     if (holds_batch(slice_from(content, offset))) {
-        return corrupt(check, segment, offset, "a batch fails its checksum, but valid ones follow");
+        return corrupt(check, segment, offset,
+                       "a batch has a wrong checksum, but valid batches follow it");
     }
     check->summary.torn = true;
     strcpy(check->ended_in, segment->name);
@@ -504,10 +506,11 @@ static enum status place_closed(struct check *check, const struct segment *segme
                          check->directory, segment->name, check->next_index - 1);
     }
     if (check->next_index == 0 && segment->first > check->summary.snapshot_index + 1) {
-        return error_set(check->error, STATUS_CORRUPT,
-                         "\"%s/%s\" is the first file of the log, but entries from index %" PRIu64
-                         " on are missing" ADVICE,
-                         check->directory, segment->name, check->summary.snapshot_index + 1);
+        return error_set(
+            check->error, STATUS_CORRUPT,
+            "\"%s/%s\" is the first file of the log, but the entries starting at index %" PRIu64
+            " are missing" ADVICE,
+            check->directory, segment->name, check->summary.snapshot_index + 1);
     }
     if (check->summary.first_index == 0 || segment->first != check->next_index) {
         check->summary.first_index = segment->first;
@@ -573,7 +576,7 @@ enum status segments_check(const char *directory, uint64_t stored, struct segmen
     if (found.last_index < stored) {
         return error_set(error, STATUS_MISMATCH,
                          "the log in \"%s\" ends at index %" PRIu64
-                         ", but this node had confirmed entries up to %" PRIu64 ADVICE,
+                         ", but this node had acknowledged entries up to %" PRIu64 ADVICE,
                          directory, found.last_index, stored);
     }
     *summary = found;

@@ -62,8 +62,8 @@ static enum status fail(const char *directory, const char *what, int number, str
         return error_set(error, status, "the disk of \"%s\" is full", directory);
     }
     return error_set(error, status == STATUS_IO ? status : STATUS_INVALID,
-                     "the file system of \"%s\" cannot hold the log: it refuses %s (%s); use a "
-                     "local disk with ext4 or XFS",
+                     "the file system of \"%s\" cannot hold the log: it does not allow %s (%s); "
+                     "use a local disk with ext4 or XFS",
                      directory, what, strerror(number));
 }
 
@@ -94,7 +94,7 @@ enum status temporary_file_probe(const char *directory, struct error *error)
     }
     if (access("/proc/self/fd", X_OK) != 0) {
         return error_set(error, STATUS_INVALID,
-                         "/proc is not there, and the log cannot be kept without it: mount it");
+                         "/proc is not mounted, but the log requires it: mount it");
     }
     return fail(directory, "links to open files", number, error);
 }

@@ -54,10 +54,11 @@ static enum status check_pending(const struct bootstrap *bootstrap, struct error
         initial_cluster_is(&bootstrap->list, identity->members, identity->n_members)) {
         return STATUS_OK;
     }
-    return error_set(error, STATUS_MISMATCH,
-                     "this node began to form cluster %s with other nodes than the initial cluster "
-                     "lists: use the same list again, or remove the data directories of all nodes",
-                     identity->cluster_id);
+    return error_set(
+        error, STATUS_MISMATCH,
+        "this node started forming cluster %s with a different list of nodes than "
+        "--initial-cluster: use the original list, or remove the data directories of all nodes",
+        identity->cluster_id);
 }
 
 bool bootstrap_coordinates(const struct bootstrap *bootstrap)
@@ -289,10 +290,10 @@ static enum status refuse_to_form(const struct bootstrap *bootstrap,
 
     if (bootstrap->identity.stage != IDENTITY_EMPTY) {
         return error_set(error, STATUS_MISMATCH,
-                         "node \"%.*s\" %s cluster %.*s, but this node began to form cluster %s: "
-                         "remove the data directory of the node that is wrong",
+                         "node \"%.*s\" %s cluster %.*s, but this node started forming cluster %s: "
+                         "remove the data directory of whichever node is wrong",
                          (int)hello->name.size, (const char *)hello->name.data,
-                         is_member ? "is a member of" : "began to form",
+                         is_member ? "is a member of" : "started forming",
                          (int)hello->cluster_id.size, (const char *)hello->cluster_id.data,
                          bootstrap->identity.cluster_id);
     }
@@ -304,9 +305,9 @@ static enum status refuse_to_form(const struct bootstrap *bootstrap,
                          (int)hello->cluster_id.size, (const char *)hello->cluster_id.data);
     }
     return error_set(error, STATUS_MISMATCH,
-                     "this node has no data, but node \"%.*s\" already began to form cluster %.*s: "
-                     "if this node lost its data meanwhile, remove the data directories of all "
-                     "nodes and start them again",
+                     "this node has no data, but node \"%.*s\" has already started forming cluster "
+                     "%.*s: if this node has lost its data since then, remove the data directories "
+                     "of all nodes and restart them",
                      (int)hello->name.size, (const char *)hello->name.data,
                      (int)hello->cluster_id.size, (const char *)hello->cluster_id.data);
 }
@@ -374,11 +375,11 @@ enum status bootstrap_met(struct bootstrap *bootstrap, unsigned peer,
     enum status status;
 
     if (!slice_equals_string(welcome->name, listed->name)) {
-        return error_set(error, STATUS_INVALID,
-                         "the initial cluster lists %s=%s, but the node at that address is called "
-                         "\"%.*s\"",
-                         listed->name, listed->peer_address, (int)welcome->name.size,
-                         (const char *)welcome->name.data);
+        return error_set(
+            error, STATUS_INVALID,
+            "the initial cluster lists %s=%s, but the node at that address is named \"%.*s\"",
+            listed->name, listed->peer_address, (int)welcome->name.size,
+            (const char *)welcome->name.data);
     }
     status = judge(bootstrap, welcome, error);
     if (status != STATUS_OK) {
@@ -447,7 +448,7 @@ static enum status check_members(const struct bootstrap *bootstrap,
             !slice_equals_string(asked->members[i].name, bootstrap->list.nodes[i].name) ||
             !slice_equals_string(asked->members[i].peer_address,
                                  bootstrap->list.nodes[i].peer_address)) {
-            return refuse_list(text, "the lists differ in a name, an address or their order");
+            return refuse_list(text, "the lists differ in a name, an address or the order");
         }
         for (unsigned j = 0; j < i; j++) {
             if (asked->members[j].id == asked->members[i].id) {
@@ -464,7 +465,7 @@ static enum status check_prepare(const struct bootstrap *bootstrap, const struct
 {
     if (!slice_equals_string(hello->name, bootstrap->list.nodes[0].name) ||
         bootstrap_coordinates(bootstrap)) {
-        return refuse_list(text, "this node's list begins with another node");
+        return refuse_list(text, "this node's list starts with a different node");
     }
     if (asked->cluster_id.size != IDENTITY_CLUSTER_BYTES) {
         return error_set(text, STATUS_INVALID, "the request has no cluster id");

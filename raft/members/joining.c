@@ -72,10 +72,9 @@ enum member_reason joining_judge(const struct identity *own, bool joins,
     }
     if (is_pending &&
         (!slice_equals_string(offer->cluster_id, own->cluster_id) || offer->id != own->id)) {
-        return refuse(
-            text, MEMBER_REASON_OTHER_CLUSTER, STATUS_MISMATCH,
-            "the node already began to join, in another cluster or under another id: remove "
-            "its data directory, and start it again");
+        return refuse(text, MEMBER_REASON_OTHER_CLUSTER, STATUS_MISMATCH,
+                      "the node has already started joining a different cluster, or with a "
+                      "different id: remove its data directory and restart it");
     }
     if (differs_too_much(offer->wall_ms, wall_ms)) {
         (void)error_set(
@@ -151,7 +150,8 @@ static void on_timeout(uv_timer_t *timer)
     struct admission *admission = timer->data;
     struct error error;
 
-    (void)error_set(&error, STATUS_TIMEOUT, "no answer in time"); /* Told by fail(). */
+    (void)error_set(&error, STATUS_TIMEOUT,
+                    "timed out waiting for a response"); /* Told by fail(). */
     fail(admission, MEMBER_REASON_UNREACHABLE, &error);
 }
 
@@ -164,7 +164,7 @@ static void on_frame(void *data, struct channel *channel, const struct frame *fr
     if (frame->type != FRAME_JOIN_ANSWER ||
         !copy_text(frame->join_answer.text, text, sizeof text)) {
         end(admission, MEMBER_REASON_VERSION,
-            "the leader cannot read the node's answer: install the version that the other nodes "
+            "the leader cannot read the node's response: install the version that the other nodes "
             "run");
         return;
     }

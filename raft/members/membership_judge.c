@@ -110,21 +110,21 @@ static bool keeps_quorum(const struct judgement *judgement, uint64_t with, uint6
     count_voters(judgement, with, without, &voters);
     if (voters.n_voters == 0) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_LAST_VOTER,
-               "this is the last voter, and nothing can be written without one: make another "
-               "member a voter first");
+               "this is the last voter, and writes require at least one: promote another member "
+               "first");
         return false;
     }
     if (voters.n_well <= voters.n_voters / 2) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_QUORUM,
-               "only %u of the remaining %u voters would be available, and writes need %u; "
-               "unavailable: %s. Start those again, or remove or demote them first",
+               "only %u of the remaining %u voters would be available, but writes require %u; "
+               "unavailable: %s. Restart them, or remove or demote them first",
                voters.n_well, voters.n_voters, voters.n_voters / 2 + 1, voters.missing);
         return false;
     }
     if (voters.n_well < voters.n_voters && !judgement->change->is_forced) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_QUORUM,
-               "members can only be changed while all voters are available, and these are not: "
-               "%s. Start them again, remove or demote them first, or force the change",
+               "membership changes require all voters to be available; unavailable: %s. Restart "
+               "them, remove or demote them first, or force the change",
                voters.missing);
         return false;
     }
@@ -197,8 +197,8 @@ static void judge_add(const struct judgement *judgement)
         }
         if (strcmp(row->name, judgement->change->name) == 0) {
             decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_NAME_TAKEN,
-                   "there is already a member \"%s\", with the id %016" PRIx64
-                   ": choose another name, or, if that member's data was lost, remove it first "
+                   "member \"%s\" already exists, with id %016" PRIx64
+                   ": choose another name or, if that member's data was lost, remove it first "
                    "(holdfast member remove %s)",
                    row->name, row->id, row->name);
             return;
@@ -206,7 +206,7 @@ static void judge_add(const struct judgement *judgement)
         if (has_address(row, judgement->change)) {
             decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_ADDRESS_TAKEN,
                    "member \"%s\" already has that address (peers: %s, API: %s): give the new node "
-                   "addresses of its own, or remove that member first",
+                   "its own addresses, or remove that member first",
                    row->name, row->peer_address, row->api_address);
             return;
         }
@@ -219,7 +219,7 @@ static void judge_add(const struct judgement *judgement)
     if (lost == NULL && (judgement->table->n_rows >= LIMIT_MEMBERS ||
                          judgement->view->n_members >= LIMIT_MEMBERS)) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_TOO_MANY,
-               "the cluster has %u members, and %u are allowed: remove one first",
+               "the cluster has %u members, and the limit is %u: remove one first",
                judgement->table->n_rows, LIMIT_MEMBERS);
         return;
     }
@@ -270,7 +270,7 @@ static bool can_vote(const struct judgement *judgement, const struct membership_
     if (!member->is_well) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_UNHEALTHY,
                "only an available member can become a voter: %s; if it has just started, try again "
-               "in a moment, else check that it runs and reaches the other nodes",
+               "in a moment, otherwise check that it is running and can reach the other nodes",
                text);
         return false;
     }
@@ -362,8 +362,8 @@ static void judge_update(const struct judgement *judgement)
     }
     if (member != NULL && member->is_well) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_RUNNING,
-               "the member is running, and tells the cluster its addresses itself (peers: %s, API: "
-               "%s): restart it with other ones",
+               "the member is running and advertises its own addresses (peers: %s, API: %s): "
+               "restart it with the new addresses",
                row->peer_address, row->api_address);
         return;
     }
@@ -404,7 +404,7 @@ static void judge_drain(const struct judgement *judgement, bool drains)
     }
     if (drains && !has_other_leader(judgement, row->id)) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_QUORUM,
-               "no other voter could lead: each is unavailable or drained");
+               "no other voter can become leader: all are unavailable or drained");
         return;
     }
     allow(judgement);
@@ -447,7 +447,7 @@ static void judge_transfer_to(const struct judgement *judgement,
     describe(judgement, member, text, sizeof text);
     if (!member->is_well || !membership_has_caught_up(judgement->view, member)) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_UNHEALTHY,
-               "the member cannot lead now: %s", text);
+               "the member cannot become leader now: %s", text);
     } else if (!membership_may_lead(judgement->table, member->id)) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_DRAINED,
                "the member is drained and would hand leadership back: undrain it first (holdfast "
@@ -468,7 +468,7 @@ static void judge_transfer(const struct judgement *judgement)
         judge_transfer_to(judgement, membership_find_member(judgement->view, id));
     } else if (!has_other_leader(judgement, judgement->view->self)) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_QUORUM,
-               "no other voter could lead: each is unavailable or drained");
+               "no other voter can become leader: all are unavailable or drained");
     } else {
         allow(judgement);
     }
@@ -487,7 +487,8 @@ void membership_judge(const struct membership_table *table, const struct members
     if (result->id == 0 && !is_new &&
         (change->kind != MEMBER_CHANGE_TRANSFER || change->name[0] != '\0')) {
         decide(&judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_UNKNOWN,
-               "there is no member \"%s\": holdfast member list shows all members", change->name);
+               "member \"%s\" does not exist: holdfast member list shows all members",
+               change->name);
         return;
     }
     switch (change->kind) {

@@ -43,14 +43,14 @@ bool membership_is_lost(const struct membership_table *table, const struct membe
     char missing[LIMIT_NAME_BYTES + 64];
 
     if (member == NULL) {
-        (void)snprintf(text, size, "the member \"%s\" is just being added", row->name); /* Fits. */
+        (void)snprintf(text, size, "member \"%s\" is still being added", row->name); /* Fits. */
         return false;
     }
     if (member->is_well || member->unheard_ms < lost_ms || member->silent_ms < LED_MS) {
         (void)snprintf(
             text, size,
-            "there is already a member \"%s\", which was added or heard less than %u s ago: a "
-            "new node can only replace it when it has been silent for that long",
+            "member \"%s\" already exists, and was added or last seen less than %u s ago: a new "
+            "node can replace it only after it has been unreachable for that long",
             row->name, (unsigned)(lost_ms / 1000)); /* Fits. */
         return false;
     }

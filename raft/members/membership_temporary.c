@@ -114,16 +114,16 @@ bool membership_waits_for_temporary(const struct membership_table *table,
         has_temporary = has_temporary || row->wanted == MEMBER_TEMPORARY;
         if (row->wanted == MEMBER_TEMPORARY && clashes(row, change)) {
             (void)snprintf(text, size,
-                           "the temporary member \"%s\" has that name or address: the new node "
-                           "takes its place when it has been silent for %u s",
+                           "temporary member \"%s\" has that name or address: the new node will "
+                           "replace it once it has been unreachable for %u s",
                            row->name, MEMBERSHIP_GONE_MS / 1000); /* Fits. */
             return true;
         }
     }
     if (has_temporary && lacks_place(table, change)) {
         (void)snprintf(text, size,
-                       "the cluster has %u members, and no more are allowed: the new node is added "
-                       "when a temporary member stops",
+                       "the cluster has reached its limit of %u members: the new node will be "
+                       "added when a temporary member stops",
                        LIMIT_MEMBERS); /* Fits. */
         return true;
     }

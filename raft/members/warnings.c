@@ -92,19 +92,19 @@ static void look_at_dead_voter(struct search *search, const struct node_member *
 
     if (!search->has_majority) {
         add(search, WARNING_SILENT, member->id,
-            "%s has not been heard for %" PRIu64 " s: start it again%s", name, silent_s, disk);
+            "%s has not been seen for %" PRIu64 " s: restart it%s", name, silent_s, disk);
     } else if (successor != NULL) {
         add(search, WARNING_SILENT, member->id,
-            "%s has not been heard for %" PRIu64
-            " s, and the cluster can lose one voter less: start it again, or %s takes its place "
+            "%s has not been seen for %" PRIu64
+            " s, so the cluster tolerates one failure fewer: restart it, or %s will replace it "
             "after %" PRIu64 " s%s",
             name, silent_s, name_of(successor, (char[MEMBER_NAME_BYTES]){0}),
             search->status->replace_dead_ms / 1000, disk);
     } else {
         add(search, WARNING_SILENT, member->id,
-            "%s has not been heard for %" PRIu64
-            " s, and the cluster can lose one voter less: start it again, or, if it is gone for "
-            "good, remove it (holdfast member remove %s) and add another node%s",
+            "%s has not been seen for %" PRIu64
+            " s, so the cluster tolerates one failure fewer: restart it or, if it is permanently "
+            "lost, remove it (holdfast member remove %s) and add another node%s",
             name, silent_s, name, disk);
     }
 }
@@ -117,13 +117,13 @@ static void look_at_silence(struct search *search, const struct node_member *mem
 
     if (member->unreached_ms == 0) {
         add(search, WARNING_SILENT, member->id,
-            "%s can be reached, but has not reached this node for %" PRIu64
-            " s: check from there that %s is this node's peer address",
+            "%s is reachable, but has not contacted this node for %" PRIu64
+            " s: check that it can reach this node's peer address %s",
             name, silent_s, own_address(status));
     } else if (member->role == NODE_ROLE_VOTER) {
         look_at_dead_voter(search, member);
     } else {
-        add(search, WARNING_SILENT, member->id, "%s has not been heard for %" PRIu64 " s", name,
+        add(search, WARNING_SILENT, member->id, "%s has not been seen for %" PRIu64 " s", name,
             silent_s);
     }
 }
@@ -135,8 +135,8 @@ static void look_at_disk(struct search *search, const struct node_member *member
     uint64_t wanted = member->free_disk_bytes < floor ? floor : floor + floor / 4;
     const char *name = name_of(member, (char[MEMBER_NAME_BYTES]){0});
     const char *effect = member->role == NODE_ROLE_VOTER
-                             ? ": the cluster refuses writes that add data"
-                             : ", and may end when its disk is full";
+                             ? ": the cluster rejects writes that add data"
+                             : ", and may exit when its disk is full";
 
     if (member->free_disk_bytes < wanted) {
         add(search, WARNING_DISK, member->id,
@@ -160,8 +160,8 @@ static void look_at_member(struct search *search, const struct node_member *memb
     }
     if (member->unreached_ms >= PATIENCE_MS) {
         add(search, WARNING_UNREACHED, member->id,
-            "%s is heard, but cannot be reached at its peer address %s: check the address and the "
-            "firewall",
+            "%s is sending messages, but is unreachable at its peer address %s: check the address "
+            "and the firewall",
             name_of(member, (char[MEMBER_NAME_BYTES]){0}), member->peer_address);
     }
     if (member->is_short_of_disk) {
@@ -169,13 +169,13 @@ static void look_at_member(struct search *search, const struct node_member *memb
     }
     if (member->needs_state && member->receiving.is_falling_behind) {
         add(search, WARNING_FALLS_BEHIND, member->id,
-            "%s catches up more slowly than clients write, and lacks %" PRIu64
-            " steps: reduce the writes, or give it a faster disk or processor",
+            "%s is catching up more slowly than clients write, and is %" PRIu64
+            " entries behind: reduce the write load, or give it a faster disk or CPU",
             name_of(member, (char[MEMBER_NAME_BYTES]){0}), member->receiving.missing_steps);
     }
     if (search->status->has_authority && member->link == NODE_LINK_PLAIN) {
         add(search, WARNING_PLAIN, member->id,
-            "%s is reached without encryption: copy authority.pem to its data directory",
+            "the connection to %s is not encrypted: copy authority.pem to its data directory",
             name_of(member, (char[MEMBER_NAME_BYTES]){0}));
     }
 }
@@ -214,13 +214,14 @@ static void look_at_voters(struct search *search)
     search->has_majority = n_heard > n_voters / 2;
     if (n_voters > 0 && !search->has_majority) {
         add(search, WARNING_NO_MAJORITY, 0,
-            "nothing can be written: %u of %u voters are needed, and %u %s heard; not heard: %s. "
-            "Start them again, or if their data is lost for good, see \"holdfast recover\"",
+            "writes are unavailable: %u of %u voters are required, but only %u %s reachable; "
+            "unreachable: %s. Restart them or, if their data is permanently lost, see \"holdfast "
+            "recover\"",
             n_voters / 2 + 1, n_voters, n_heard, n_heard == 1 ? "is" : "are", missing);
     } else if (n_voters > 0 && status->leaderless_ms >= PATIENCE_MS) {
         add(search, WARNING_NO_LEADER, 0,
-            "nothing can be written: there has been no leader for %" PRIu64
-            " s, though %u of %u voters are heard",
+            "writes are unavailable: there has been no leader for %" PRIu64
+            " s, although %u of %u voters are reachable",
             status->leaderless_ms / 1000, n_heard, n_voters);
     }
 }
@@ -238,14 +239,14 @@ static void look_at_states(struct search *search)
     }
     if (status->warnings & NODE_WARNING_STATE_DIFFERS) {
         add(search, WARNING_STATE_DIFFERS, 0,
-            "this node has another state than %s: a majority of the voters decides which one is "
-            "right, and a node that is wrong ends",
+            "this node's state differs from that of %s: the majority of voters decides which state "
+            "is correct, and a node with the wrong state exits",
             names);
     }
     if (status->warnings & NODE_WARNING_STATES_SPLIT) {
         add(search, WARNING_STATES_SPLIT, 0,
-            "the voters have different states, and no majority has the same: compare what they "
-            "show, and replace those that are wrong");
+            "the voters have different states, and no majority agrees: compare their data, and "
+            "replace the nodes that are wrong");
     }
 }
 
@@ -271,14 +272,14 @@ static void look_at_targets(struct search *search)
 
     if (find_lacking(search->status, TARGET_ARCHIVE, names, sizeof names)) {
         add(search, WARNING_ARCHIVES, 0,
-            "a shared archive of another member is missing on %s, which cannot take over writing "
-            "it: give all nodes the same --archive",
+            "another member's shared archive is not configured on %s, which therefore cannot take "
+            "over archiving: use the same --archive on all nodes",
             names);
     }
     if (find_lacking(search->status, TARGET_MIRROR, names, sizeof names)) {
         add(search, WARNING_MIRRORS, 0,
-            "the mirror of another member is missing on %s, which cannot take over writing it: "
-            "give all nodes the same --mirror",
+            "another member's mirror is not configured on %s, which therefore cannot take over "
+            "mirroring: use the same --mirror on all nodes",
             names);
     }
 }
@@ -292,8 +293,8 @@ static void look_at_schedules(struct search *search)
 
         if (member->id == status->leader_id && member->duties.missing_time_zone[0] != '\0') {
             add(search, WARNING_TIME_ZONE, 0,
-                "schedules in the time zone %s create no tasks, because the leader %s does not "
-                "know that zone: install or update the package tzdata there",
+                "schedules in time zone %s are not creating tasks, because the leader %s does not "
+                "know that zone: install or update the tzdata package on it",
                 member->duties.missing_time_zone, name_of(member, (char[MEMBER_NAME_BYTES]){0}));
         }
     }
@@ -303,9 +304,9 @@ static void look_at_api(struct search *search)
 {
     if (search->status->needs_no_token && search->status->is_api_exposed) {
         add(search, WARNING_OPEN, 0,
-            "whoever reaches this node's API may read and delete everything, as it needs no token: "
-            "let only trusted machines reach it, or create tokens for all clients, and then run "
-            "\"holdfast token set anonymous none\"");
+            "the API requires no token, so anyone who can reach this node can read and delete all "
+            "data: restrict access to trusted machines, or create tokens for all clients and then "
+            "run \"holdfast token set anonymous none\"");
     }
 }
 
@@ -360,18 +361,17 @@ static void tell_end(const struct node_status *status, enum warning_kind kind, u
         if (kind == WARNING_DISK) {
             log_info("cluster", "{member}%s has enough free disk space again", MEMBER_NAME(id));
         } else if (kind == WARNING_FALLS_BEHIND) {
-            log_info("cluster", "{member}%s does not fall further behind any more",
-                     MEMBER_NAME(id));
+            log_info("cluster", "{member}%s is no longer falling behind", MEMBER_NAME(id));
         } else if (kind == WARNING_PLAIN) {
-            log_info("cluster", "{member}%s is not reached without encryption any more",
+            log_info("cluster", "{member}%s no longer uses an unencrypted connection",
                      MEMBER_NAME(id));
         } else {
             log_info("cluster", "{member}%s is %s again", MEMBER_NAME(id),
-                     kind == WARNING_SILENT ? "heard" : "reached");
+                     kind == WARNING_SILENT ? "in contact" : "reachable");
         }
     }
     if (kind == WARNING_NO_MAJORITY) {
-        log_info("cluster", "a majority of the voters is heard again");
+        log_info("cluster", "a majority of voters is reachable again");
     }
 }
 

@@ -510,14 +510,14 @@ enum status frame_decode(struct slice bytes, struct frame *frame, struct error *
 
     if (reader->failed || bytes.size > LIMIT_FRAME_BYTES || reader->rest.size != size ||
         size == 0) {
-        return error_set(error, STATUS_CORRUPT, "a frame has a wrong size");
+        return error_set(error, STATUS_CORRUPT, "a frame has an invalid size");
     }
     if (XXH3_64bits(reader->rest.data, reader->rest.size) != checksum) {
-        return error_set(error, STATUS_CORRUPT, "a frame fails its checksum");
+        return error_set(error, STATUS_CORRUPT, "a frame has a wrong checksum");
     }
     type = wire_get_u8(reader);
     if (type == FRAME_NONE || type >= FRAME_TYPES) {
-        return error_set(error, STATUS_UNSUPPORTED, "a frame has the unknown type %u", type);
+        return error_set(error, STATUS_UNSUPPORTED, "a frame has unknown type %u", type);
     }
     decoded.type = type;
     code_fields(&codec, &decoded);

@@ -245,14 +245,15 @@ static enum status parse_identity(const struct identity_directory *directory, st
 
     if (format > FORMAT) {
         status = error_set(error, STATUS_UNSUPPORTED,
-                           "data directory \"%s\" has format %lld of a later version of Holdfast, "
-                           "and this version knows format %d: install the later version",
+                           "data directory \"%s\" has format %lld, written by a newer version of "
+                           "Holdfast; this version supports format %d: install the newer version",
                            directory->path, (long long)format, FORMAT);
     } else if (format != FORMAT || !identity_from_json(root, &parsed)) {
-        status = error_set(error, STATUS_CORRUPT,
-                           "\"%s/" FILE_IDENTITY "\" is damaged, so it is not known which member "
-                           "this node is: " IDENTITY_WHAT_TO_DO,
-                           directory->path);
+        status =
+            error_set(error, STATUS_CORRUPT,
+                      "\"%s/" FILE_IDENTITY
+                      "\" is damaged, so this node's identity is unknown: " IDENTITY_WHAT_TO_DO,
+                      directory->path);
     } else {
         *identity = parsed;
     }
@@ -370,12 +371,11 @@ static enum status check_unfinished(const struct identity_directory *directory, 
     } else if (status == STATUS_OK) {
         parse_unfinished(buffer_slice(&text), &found, unfinished);
         if (!is_any_allowed && (command == NULL || !slice_equals_string(found, command))) {
-            status =
-                error_set(error, STATUS_INVALID,
-                          "data directory \"%s\" is incomplete, as \"%.*s\" was interrupted: run "
-                          "that command again",
-                          directory->path, (int)(found.size < 128 ? found.size : 128),
-                          (const char *)found.data);
+            status = error_set(error, STATUS_INVALID,
+                               "data directory \"%s\" is incomplete because \"%.*s\" was "
+                               "interrupted: run that command again",
+                               directory->path, (int)(found.size < 128 ? found.size : 128),
+                               (const char *)found.data);
         }
     }
     buffer_close(&text);
@@ -421,8 +421,8 @@ static enum status open_directory(struct identity_directory *directory, struct e
 static enum status refuse_if_damaged(const struct identity_directory *directory,
                                      struct error *error)
 {
-    return refuse_if_marked(directory, FILE_DAMAGED, STATUS_CORRUPT, "was found damaged earlier",
-                            error);
+    return refuse_if_marked(directory, FILE_DAMAGED, STATUS_CORRUPT,
+                            "was previously marked as damaged", error);
 }
 
 static enum status make_and_lock(struct identity_directory *directory, struct error *error)
@@ -530,7 +530,7 @@ static enum status check_parent(const char *path, struct error *error)
 
     if (stat(parent, &facts) != 0 || !S_ISDIR(facts.st_mode)) {
         status = error_set(error, STATUS_INVALID,
-                           "data directory \"%s\" cannot be made, as there is no directory \"%s\"",
+                           "cannot create data directory \"%s\": directory \"%s\" does not exist",
                            path, parent);
     }
     free(copy);

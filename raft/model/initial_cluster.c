@@ -79,7 +79,7 @@ static enum status refuse_gaps(struct slice list, struct error *error)
 
         if (is_comma && is_after_comma) {
             return error_set(error, STATUS_INVALID,
-                             "initial cluster: there is a comma without a node before or after it");
+                             "initial cluster: empty entry before or after a comma");
         }
         if (is_comma || !word_list_is_blank(list.data[i])) {
             is_after_comma = is_comma;
@@ -143,7 +143,7 @@ enum status initial_cluster_find_self(const struct initial_cluster *cluster, con
     if (strcmp(found->peer_address, peer_address) != 0) {
         return error_set(error, STATUS_INVALID,
                          "the initial cluster lists this node as %s=%s, but its peer address is "
-                         "%s: both have to be the same",
+                         "%s: the two must match",
                          name, found->peer_address, peer_address);
     }
     *self = (unsigned)(found - cluster->nodes);

@@ -166,7 +166,7 @@ void channel_set_owner(struct channel *channel, const struct channel_events *eve
 static void set_option(int fd, int level, int name, int value)
 {
     if (setsockopt(fd, level, name, &value, sizeof value) != 0) {
-        log_debug("peer", "could not tune a connection: %s", strerror(errno));
+        log_debug("peer", "could not set socket options: %s", strerror(errno));
     }
 }
 
@@ -206,8 +206,7 @@ static enum status next_frame(const struct channel *channel, struct slice bytes,
     if (status != STATUS_OK || *size > channel->frame_limit) {
         return error_set(
             error, STATUS_TOO_LARGE,
-            "received a frame that is too large or not valid: is this the peer address "
-            "of a Holdfast node?");
+            "received an invalid or oversized frame: is this the peer address of a Holdfast node?");
     }
     if (*size > bytes.size) {
         *size = 0;
@@ -545,7 +544,7 @@ enum status channel_send(struct channel *channel, const struct frame *frame)
     if (channel_queued_bytes(channel) <= LIMIT_PEER_QUEUE_BYTES) {
         return STATUS_OK;
     }
-    (void)error_set(&error, STATUS_BUSY, "the other node does not read from the connection");
+    (void)error_set(&error, STATUS_BUSY, "the other node is not reading from the connection");
     break_later(channel, &error);
     return STATUS_BUSY;
 }

@@ -102,7 +102,8 @@ static void on_timeout(uv_timer_t *timer)
         CHECK(uv_timer_start(timer, on_timeout, DIAL_HANDSHAKE_MS, 0) == 0);
         return;
     }
-    (void)error_set(&dial->error, STATUS_TIMEOUT, "no answer in time"); /* Told by fail(). */
+    (void)error_set(&dial->error, STATUS_TIMEOUT,
+                    "timed out waiting for a response"); /* Told by fail(). */
     try_next(dial);
 }
 
@@ -148,7 +149,7 @@ static void on_frame(void *data, struct channel *channel, const struct frame *fr
     }
     if (frame->type != FRAME_WELCOME || frame->hello.protocol != FRAME_PROTOCOL) {
         (void)error_set(&dial->error, STATUS_UNSUPPORTED,
-                        "the other node uses another protocol version"); /* Told by fail(). */
+                        "the other node uses a different protocol version"); /* Told by fail(). */
         fail(dial);
         return;
     }
@@ -229,7 +230,7 @@ static void note_own_address(struct dial *dial)
 {
     if (dial->n == 0) {
         (void)error_set(&dial->error, STATUS_EXISTS,
-                        "this node has that address now"); /* Told by fail(). */
+                        "that address now belongs to this node"); /* Told by fail(). */
     }
 }
 
@@ -305,8 +306,8 @@ static enum status try_one(struct dial *dial, const struct sockaddr *socket)
     status = try_way(dial, socket);
     if (status == STATUS_PERMISSION) {
         (void)error_set(&dial->error, status,
-                        "connections between nodes are not encrypted, and so limited to this "
-                        "machine unless --allow-insecure-peers is set"); /* Returned here. */
+                        "unencrypted connections between nodes are limited to this machine unless "
+                        "--allow-insecure-peers is set"); /* Returned here. */
     }
     return status;
 }
@@ -415,7 +416,7 @@ enum status dial_start(uv_loop_t *loop, const struct dial_options *options, stru
     started->expected_id = options->hello->expected_id;
     started->listener = started->expected_id != 0 ? options->listener : NULL;
     (void)error_set(&started->error, STATUS_NOT_FOUND,
-                    "found no address"); /* Until one is tried. */
+                    "no address found"); /* Until one is tried. */
     frame_encode(&frame, &started->hello);
     size = size > LIMIT_ADDRESS_BYTES ? LIMIT_ADDRESS_BYTES : size;
     memcpy(started->address, options->address, size);

@@ -204,7 +204,7 @@ static void on_dialled(void *data, struct channel *channel, const struct frame_h
     }
     if (channel == NULL && error->status == STATUS_EXISTS) {
         /* Usual while a new node executes the old entries that name its predecessor. */
-        log_debug("peer", "did not connect peer=%s: %s", MEMBER_NAME(member->id), error->text);
+        log_debug("peer", "could not connect peer=%s: %s", MEMBER_NAME(member->id), error->text);
         retry_later(member, RETRY_REFUSED_MS);
         return;
     }
@@ -217,7 +217,7 @@ static void on_dialled(void *data, struct channel *channel, const struct frame_h
     retry_later(member, is_refused && !is_known ? RETRY_REFUSED_MS : RETRY_MS);
     if (is_refused && log_limit_allows(&peers->failed_limit, uv_now(peers->loop))) {
         log_warn("peer", "could not connect to a member peer=%s: %s", MEMBER_NAME(member->id),
-                 channel != NULL ? "another node has that address" : error->text);
+                 channel != NULL ? "a different node has that address" : error->text);
     }
 }
 

@@ -147,21 +147,22 @@ static enum status check_encryption(const struct guest *guest, enum frame_purpos
     if (key[0] != '\0') {
         /* An invitation lets in who brings the authority, and libraft needs a stream of its own. */
         return (invitation_is_identity(key) && purpose != PURPOSE_JOIN) || purpose == PURPOSE_RAFT
-                   ? error_set(why, STATUS_PERMISSION, "this connection is not for that")
+                   ? error_set(why, STATUS_PERMISSION,
+                               "this connection is not authorized for that purpose")
                    : STATUS_OK;
     }
     if (peer_keys_allow_plain(keys, channel_is_loopback(guest->channel))) {
         return STATUS_OK;
     }
     if (peer_keys_exist(keys)) {
-        return error_set(why, STATUS_PERMISSION,
-                         "connections between the nodes of this cluster are encrypted: copy "
-                         "authority.pem from the data directory of a member to the other node's, "
-                         "or start that one with --invitation");
+        return error_set(
+            why, STATUS_PERMISSION,
+            "this cluster encrypts connections between nodes: copy authority.pem from a member's "
+            "data directory to that of the connecting node, or start that node with --invitation");
     }
     return error_set(why, STATUS_PERMISSION,
-                     "connections between nodes are not encrypted, and so limited to this "
-                     "machine unless --allow-insecure-peers is set");
+                     "unencrypted connections between nodes are limited to this machine unless "
+                     "--allow-insecure-peers is set");
 }
 
 static enum status check_hello(const struct guest *guest, const struct frame *frame,
@@ -171,7 +172,7 @@ static enum status check_hello(const struct guest *guest, const struct frame *fr
     struct frame_hello own;
 
     if (frame->type != FRAME_HELLO) {
-        return error_set(why, STATUS_INVALID, "the connection does not begin with a handshake");
+        return error_set(why, STATUS_INVALID, "the connection did not start with a handshake");
     }
     if (frame->hello.protocol != FRAME_PROTOCOL) {
         return error_set(why, STATUS_UNSUPPORTED, "this node uses protocol version %u, not %u",
@@ -209,7 +210,8 @@ static void on_broken_guest(void *data, struct channel *channel, const struct er
 
     if (guest->deadline_ms != 0 && log_limit_allows(&peers->refused_limit, uv_now(peers->loop))) {
         channel_describe(channel, address);
-        log_debug("peer", "a connection ended before its handshake from={source.address}%s: %s",
+        log_debug("peer",
+                  "a connection was closed before its handshake from={source.address}%s: %s",
                   address, error->text);
     }
     drop_guest(guest, false);
@@ -335,7 +337,7 @@ static void make_room(struct peers *peers)
     if (log_limit_allows(&peers->refused_limit, uv_now(peers->loop))) {
         channel_describe(guest->channel, address);
         log_warn("peer",
-                 "ended a connection without a handshake, as there are too many of them "
+                 "closed a connection because too many are waiting for a handshake "
                  "from={source.address}%s",
                  address);
     }

@@ -273,8 +273,9 @@ static void leave(struct node *node)
         uv_stop(&node->loop);
     } else if (node_now_ms(node) >= node->leave_until_ms) {
         if (node->options.is_temporary) {
-            log_warn("cluster", "no leader confirmed the removal of this temporary member: it is "
-                                "removed when it has been silent for --remove-temporary-after");
+            log_warn("cluster",
+                     "no leader confirmed the removal of this temporary member: it will be removed "
+                     "once it has been unreachable for --remove-temporary-after");
         }
         uv_stop(&node->loop);
     }

@@ -43,9 +43,8 @@ static enum status check_settings(const struct node *node, struct error *error)
     if (node->identity.stage == IDENTITY_PENDING && list == NULL) {
         return error_set(
             error, STATUS_INVALID,
-            "the node of data directory \"%s\" began to form a cluster: start it with "
-            "the same --initial-cluster again, or remove the directory to use the node "
-            "for another cluster",
+            "the node in data directory \"%s\" has started forming a cluster: restart it with the "
+            "same --initial-cluster, or remove the directory to use the node in another cluster",
             node->data_directory);
     }
     if (list == NULL && !node->options.joins) {
@@ -116,8 +115,8 @@ enum status node_check_initial_cluster(struct node *node, struct error *error)
     }
     if (status == STATUS_OK && fit == INITIAL_CLUSTER_DIFFERS) {
         log_warn("cluster",
-                 "the initial cluster differs from the members of cluster=%s, and is "
-                 "ignored: it only serves to form a new cluster",
+                 "ignoring the initial cluster, which differs from the members of cluster=%s: it "
+                 "is only used to form a new cluster",
                  identity->cluster_id);
     }
     if (status != STATUS_OK || fit != INITIAL_CLUSTER_FOREIGN) {
@@ -125,7 +124,7 @@ enum status node_check_initial_cluster(struct node *node, struct error *error)
     }
     return error_set(error, STATUS_MISMATCH,
                      "data directory \"%s\" belongs to cluster %s, but the initial cluster lists "
-                     "none of its members: use the right directory, or leave out --initial-cluster",
+                     "none of its members: use the correct directory, or omit --initial-cluster",
                      node->data_directory, identity->cluster_id);
 }
 

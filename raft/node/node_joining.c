@@ -54,7 +54,7 @@ static bool on_offer(struct node *node, const struct frame *request, struct chan
             node_exit_with(node, NODE_EXIT_RESTART, &error);
             return false;
         }
-        log_info("cluster", "this node joins cluster=%s id={cluster_id}%016" PRIx64,
+        log_info("cluster", "this node is joining cluster=%s id={cluster_id}%016" PRIx64,
                  next.cluster_id, next.id);
         node->identity = next;
         node->has_accepted = true;
@@ -130,7 +130,8 @@ static void on_forming_failed(void *data, const struct error *error)
     node->forming = NULL;
     if (copy.status == STATUS_EXISTS && node->options.joins &&
         node->identity.stage == IDENTITY_EMPTY) {
-        log_info("cluster", "the others have formed their cluster; waiting to be added to it");
+        log_info("cluster",
+                 "the other nodes have already formed the cluster; waiting to be added to it");
         return;
     }
     node_exit_with(node, is_lost ? NODE_EXIT_REMOVED : NODE_EXIT_RESTART, &copy);
@@ -208,7 +209,7 @@ enum status node_begin(struct node *node, struct error *error)
         return take_part_again(node, error);
     }
     if (node->identity.stage == IDENTITY_PENDING && node->identity.is_joining) {
-        log_info("cluster", "this node continues to join cluster=%s id={cluster_id}%016" PRIx64,
+        log_info("cluster", "this node resumes joining cluster=%s id={cluster_id}%016" PRIx64,
                  node->identity.cluster_id, node->identity.id);
         return take_part_again(node, error);
     }

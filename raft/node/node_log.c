@@ -25,12 +25,11 @@ static enum status refuse_lost_log(const struct node *node, struct error *error)
     }
     status = segments_check(identity_raft_directory(node->directory), 0, &summary, error);
     if (status == STATUS_OK && summary.last_index == 0) {
-        status =
-            error_set(error, STATUS_MISMATCH,
-                      "the log of this node in \"%s\" is missing, and with it the votes and "
-                      "entries that the node has confirmed: remove the data directory, and let "
-                      "the node join the cluster again as a new member",
-                      identity_raft_directory(node->directory));
+        status = error_set(error, STATUS_MISMATCH,
+                           "this node's log in \"%s\" is missing, including the votes and entries "
+                           "that it has acknowledged: remove the data directory, and let the node "
+                           "join the cluster again as a new member",
+                           identity_raft_directory(node->directory));
     }
     return status;
 }

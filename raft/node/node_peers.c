@@ -116,8 +116,10 @@ static bool on_stranger(void *data, const struct frame_hello *hello)
     if (node->agreement == NULL || !members_meet(node->members, hello)) {
         return false;
     }
-    log_info("peer", "a member connected that this node's member table does not list yet peer=%s",
-             MEMBER_NAME(hello->id));
+    log_info(
+        "peer",
+        "accepted a connection from a member that is not yet in this node's member table peer=%s",
+        MEMBER_NAME(hello->id));
     node_update_peers(node);
     return true;
 }

@@ -55,7 +55,7 @@ static void on_state(void *data, const struct image_facts *facts)
 {
     struct error error;
 
-    error_set(&error, STATUS_OK, "restarting with the state that was received, of index %" PRIu64,
+    error_set(&error, STATUS_OK, "restarting with the received state at index %" PRIu64,
               facts->state.applied_index);
     node_exit_with(data, NODE_EXIT_RELOAD, &error);
 }
@@ -64,8 +64,7 @@ static void on_caught_up(void *data, uint64_t index)
 {
     struct error error;
 
-    error_set(&error, STATUS_OK, "restarting with the state that has caught up to index %" PRIu64,
-              index);
+    error_set(&error, STATUS_OK, "restarting with the state caught up to index %" PRIu64, index);
     node_exit_with(data, NODE_EXIT_RELOAD, &error);
 }
 

@@ -61,9 +61,9 @@ enum status presence_check(const struct presence *presence, struct error *error)
     for (unsigned i = 0; i < presence->n; i++) {
         if (is_gone(&presence->files[i])) {
             return error_set(error, STATUS_NOT_FOUND,
-                             "\"%s\" was removed while this node was running, and what the node "
-                             "has confirmed is lost with it: if the data directory was moved, put "
-                             "it back; if not, remove this member from the cluster, and let the "
+                             "\"%s\" was removed while this node was running, so data that the "
+                             "node has acknowledged is lost: if the data directory was moved, move "
+                             "it back; otherwise remove this member from the cluster, and let the "
                              "node join again with an empty directory",
                              presence->files[i].path);
         }

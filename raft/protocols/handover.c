@@ -109,7 +109,8 @@ void handover_watch_followers(struct handover *handover, uint64_t now_ms)
             continue;
         }
         handover->stuck_ms = now_ms;
-        log_warn("raft", "a follower responds, but its log does not advance peer=%s index=%" PRIu64,
+        log_warn("raft",
+                 "a follower is responding, but its log is not advancing peer=%s index=%" PRIu64,
                  MEMBER_NAME(peer->id), peer->match_index);
         handover_try(handover, now_ms);
     }

@@ -32,7 +32,7 @@ static void note_differences(struct state_check *check)
             log_warn("raft", "the state of a member differs from this node's member=%s",
                      MEMBER_NAME(peer->id));
         } else if (!differs && peer->state_differs) {
-            log_info("raft", "the state of a member equals this node's again member=%s",
+            log_info("raft", "the state of a member matches this node's again member=%s",
                      MEMBER_NAME(peer->id));
         }
         peer->state_differs = differs;
@@ -44,7 +44,7 @@ static void note_split(struct state_check *check, uint64_t index)
     if (index != 0 && !check->is_split) {
         log_error("raft",
                   "voters disagree about the state and there is no majority; compare their state "
-                  "hashes, keep the nodes that are right index=%" PRIu64,
+                  "hashes, and keep the correct nodes index=%" PRIu64,
                   index);
     }
     check->is_split = index != 0;

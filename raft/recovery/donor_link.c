@@ -62,9 +62,9 @@ static void on_dialled(void *data, struct channel *channel, const struct frame_h
 
     link->dial = NULL;
     if (channel == NULL || welcome->id != link->donor) {
-        log_info("state", "could not connect to a member for its state from=%s: %s",
+        log_info("state", "could not connect to a member for a state transfer from=%s: %s",
                  MEMBER_NAME(link->donor),
-                 channel == NULL ? error->text : "another node has that address");
+                 channel == NULL ? error->text : "a different node has that address");
         channel_close(channel);
         link->options.on_failed(link->options.data);
         return;
@@ -91,7 +91,7 @@ static void connect_next(struct donor_link *link)
     hello.expected_id = donor->id;
     link->donor = donor->id;
     if (dial_start(link->options.loop, &options, &link->dial, &error) != STATUS_OK) {
-        log_warn("state", "could not connect to a member for its state from=%s: %s",
+        log_warn("state", "could not connect to a member for a state transfer from=%s: %s",
                  MEMBER_NAME(donor->id), error.text);
         link->dial = NULL;
         link->options.on_failed(link->options.data);
@@ -112,7 +112,7 @@ static void on_timer(uv_timer_t *timer)
         }
     } else if (silent_ms > link->silence_ms) {
         log_warn("state",
-                 "ended a transfer: received nothing for {silent_ms}%" PRIu64 " ms from=%s",
+                 "aborted a transfer: received no data for {silent_ms}%" PRIu64 " ms from=%s",
                  silent_ms, MEMBER_NAME(link->donor));
         link->options.on_failed(link->options.data);
     }

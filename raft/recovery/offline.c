@@ -208,7 +208,7 @@ static enum status open_member(const char *path, const char *command,
     if (status == STATUS_OK && facts->identity.stage != IDENTITY_MEMBER) {
         identity_close(*directory);
         status = error_set(error, STATUS_NOT_FOUND,
-                           "\"%s\" is not the data directory of a member of a cluster", path);
+                           "\"%s\" is not the data directory of a cluster member", path);
     }
     return status;
 }

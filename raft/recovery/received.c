@@ -83,7 +83,7 @@ enum status received_install(const char *received, const char *own, struct error
         return files_remove_directory(received, error);
     }
     log_info("state",
-             "replacing this node's state by the one that was received index=%" PRIu64
+             "replacing this node's state with the received state index=%" PRIu64
              " before={before_index}%" PRIu64,
              from.applied_index, to.applied_index);
     return files_replace(received, own, error);

@@ -131,7 +131,7 @@ static void on_import_failure(struct state_receiver *receiver, const struct erro
 {
     struct error other;
 
-    log_error("state", "could not store the state that was received from=%s: %s",
+    log_error("state", "could not store the received state from=%s: %s",
               MEMBER_NAME(donor_of(receiver)), error_quote(error));
     close_import(receiver);
     give_up(receiver, error->status == STATUS_CORRUPT ? RETRY_MS : DISK_RETRY_MS);
@@ -191,7 +191,7 @@ static void on_piece(struct state_receiver *receiver, const struct frame_state_p
 
     if (!receiver->is_pulling || part->piece != image_import_next(receiver->import) ||
         part->offset != receiver->piece.size || part->size > IMAGE_MAX_PIECE_BYTES) {
-        log_warn("state", "ended a transfer: received data that was not requested from=%s",
+        log_warn("state", "aborted a transfer: received data that was not requested from=%s",
                  MEMBER_NAME(donor_of(receiver)));
         give_up(receiver, RETRY_MS);
         return;
@@ -249,7 +249,7 @@ static void on_offer(struct state_receiver *receiver, const struct frame_state_o
 
     if (receiver->is_pulling || (offer->status == STATUS_OK &&
                                  (!is_new_enough(receiver, offer->index) || offer->pieces == 0))) {
-        log_warn("state", "ended a transfer: received an unusable offer from=%s",
+        log_warn("state", "aborted a transfer: received an unusable offer from=%s",
                  MEMBER_NAME(donor_of(receiver)));
         give_up(receiver, RETRY_MS);
         return;
@@ -322,7 +322,7 @@ static void finish_steps(struct state_receiver *receiver)
 static void replace_state(struct state_receiver *receiver, const char *reason)
 {
     receiver->spoiled_index = catch_up_index(receiver->steps.catch_up);
-    log_warn("state", "could not catch up, and needs another snapshot index=%" PRIu64 ": %s",
+    log_warn("state", "could not catch up; another snapshot is needed index=%" PRIu64 ": %s",
              receiver->spoiled_index, reason);
     receiver->stage = STAGE_IMAGE;
     receiver->n_failures = 0;
@@ -413,7 +413,7 @@ static void on_frame(void *data, const struct frame *frame)
         on_steps(receiver, &frame->steps);
     } else {
         log_warn("state",
-                 "ended a transfer: received an unexpected frame from=%s type={frame_type}%d",
+                 "aborted a transfer: received an unexpected frame from=%s type={frame_type}%d",
                  MEMBER_NAME(donor_of(receiver)), (int)frame->type);
         on_failed(receiver);
     }
@@ -481,10 +481,11 @@ void state_receiver_want(struct state_receiver *receiver, uint64_t wanted_index,
     }
     receiver->wanted_index = wanted_index;
     if (receiver->is_pulling && !is_new_enough(receiver, receiver->offer.index)) {
-        log_info("state",
-                 "the leader's log no longer reaches the state that is being received index=%" PRIu64
-                 " wanted=%" PRIu64,
-                 receiver->offer.index, wanted_index);
+        log_info(
+            "state",
+            "the leader's log no longer reaches back to the state being received index=%" PRIu64
+            " wanted=%" PRIu64,
+            receiver->offer.index, wanted_index);
         give_up(receiver, RETRY_MS);
     }
     donor_link_set_donors(receiver->link, donors, n_donors);

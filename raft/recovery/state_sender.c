@@ -152,7 +152,7 @@ static void on_ask(struct guest *guest, const struct frame_state_ask *ask)
         offer(guest);
         return;
     }
-    log_info("state", "a member requests the state peer=%s from={index}%" PRIu64,
+    log_info("state", "a member requested a state transfer peer=%s from={index}%" PRIu64,
              MEMBER_NAME(guest->peer), ask->min_index);
     guest->is_waiting = true;
     if (image_spools_request(sender->options.spools, request)) {
@@ -186,7 +186,7 @@ static enum status check_continued(const struct state_sender *sender, uint64_t i
     enum status status;
 
     if (sender->options.held_after(sender->options.data) == 0) {
-        return error_set(error, STATUS_NOT_FOUND, "the snapshot of index %" PRIu64 " is too old",
+        return error_set(error, STATUS_NOT_FOUND, "the snapshot at index %" PRIu64 " is too old",
                          index);
     }
     status = read_steps(sender, index, 1, &steps, error);
@@ -202,7 +202,7 @@ static void on_resume(struct guest *guest, const struct frame_state_ask *ask)
     guest->spool = image_spools_find_index(guest->sender->options.spools, ask->index);
     if (guest->spool == NULL) {
         request->status = error_set(&request->error, STATUS_NOT_FOUND,
-                                    "it has no snapshot of index %" PRIu64, ask->index);
+                                    "it has no snapshot at index %" PRIu64, ask->index);
     } else if (ask->index < ask->min_index) {
         request->status = check_continued(guest->sender, ask->index, &request->error);
     } else {
@@ -269,7 +269,7 @@ static bool load(struct guest *guest)
         pay(guest->sender, buffer_slice(&guest->piece));
         return true;
     }
-    log_warn("state", "ended a transfer peer=%s: %s", MEMBER_NAME(guest->peer), error.text);
+    log_warn("state", "aborted a transfer peer=%s: %s", MEMBER_NAME(guest->peer), error.text);
     drop(guest);
     return false;
 }
@@ -340,11 +340,11 @@ static void on_timer(uv_timer_t *timer)
         link = queue_next(&sender->guests, link);
         if (guest->channel != NULL && !guest->is_waiting &&
             uv_now(sender->options.loop) - guest->active_ms > GUEST_SILENCE_MS) {
-            log_warn("state", "ended a transfer: the receiver reads nothing peer=%s",
+            log_warn("state", "aborted a transfer: the receiver is not reading peer=%s",
                      MEMBER_NAME(guest->peer));
             drop(guest);
         } else if (has_old_key(guest)) {
-            log_info("state", "ended a transfer: its key was replaced peer=%s",
+            log_info("state", "aborted a transfer: its key was replaced peer=%s",
                      MEMBER_NAME(guest->peer));
             drop(guest);
         } else {
@@ -360,7 +360,7 @@ static void on_pull(struct guest *guest, const struct frame_state_pull *pull)
 {
     if (guest->spool == NULL || guest->is_waiting || guest->n_pulls == LIMIT_STATE_PULLS ||
         pull->piece >= image_spool_pieces(guest->spool)) {
-        log_warn("state", "ended a transfer: the receiver requested a wrong piece peer=%s",
+        log_warn("state", "aborted a transfer: the receiver requested an invalid piece peer=%s",
                  MEMBER_NAME(guest->peer));
         drop(guest);
         return;
@@ -380,7 +380,7 @@ static void on_frame(void *data, struct channel *channel, const struct frame *fr
     if (frame->type == FRAME_STATE_PULL) {
         on_pull(guest, &frame->state_pull);
     } else if (guest->is_waiting || guest->n_pulls > 0) {
-        log_warn("state", "ended a transfer: the receiver sent a second request peer=%s",
+        log_warn("state", "aborted a transfer: the receiver sent a second request peer=%s",
                  MEMBER_NAME(guest->peer));
         drop(guest);
     } else if (frame->type == FRAME_STATE_ASK) {
@@ -391,7 +391,7 @@ static void on_frame(void *data, struct channel *channel, const struct frame *fr
         on_steps_ask(guest, frame->steps.after);
     } else {
         log_warn("state",
-                 "ended a transfer: received an unexpected frame peer=%s type={frame_type}%d",
+                 "aborted a transfer: received an unexpected frame peer=%s type={frame_type}%d",
                  MEMBER_NAME(guest->peer), (int)frame->type);
         drop(guest);
     }
@@ -402,7 +402,8 @@ static void on_broken(void *data, struct channel *channel, const struct error *e
     struct guest *guest = data;
 
     (void)channel;
-    log_info("state", "a transfer ended peer=%s: %s", MEMBER_NAME(guest->peer), error->text);
+    log_info("state", "a transfer connection was closed peer=%s: %s", MEMBER_NAME(guest->peer),
+             error->text);
     drop(guest);
 }
 

@@ -146,7 +146,7 @@ static enum status decode_pointer(const struct seam *seam, struct slice bytes, u
     }
     if (format != POINTER_FORMAT) {
         return error_set(error, STATUS_UNSUPPORTED,
-                         "the log checkpoint has format %u, which this program does not know",
+                         "the log checkpoint has format %u, which this version does not support",
                          format);
     }
     if (!slice_equals_string(cluster, seam->cluster_id)) {
@@ -221,11 +221,11 @@ static int on_fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buffer)
         return RAFT_MALFORMED;
     }
     if (index > seam->options.state_applied_index) {
-        error_set(seam->start_error, STATUS_MISMATCH,
-                  "the state ends at index %" PRIu64 ", but the log begins after %" PRIu64
-                  ", so entries are missing: remove the data directory and join again as a new "
-                  "member",
-                  seam->options.state_applied_index, index);
+        error_set(
+            seam->start_error, STATUS_MISMATCH,
+            "the state ends at index %" PRIu64 ", but the log starts after %" PRIu64
+            ", so entries are missing: remove the data directory and join again as a new member",
+            seam->options.state_applied_index, index);
         return RAFT_MALFORMED;
     }
     seam->delivered = index;
@@ -356,7 +356,7 @@ enum status seam_bootstrap(struct seam *seam, const struct seam_configuration *c
     }
     raft_configuration_close(&first);
     if (rv != 0) {
-        return error_set(error, seam_status(rv), "could not write the first configuration: %s",
+        return error_set(error, seam_status(rv), "could not write the initial configuration: %s",
                          seam->io->errmsg[0] != '\0' ? seam->io->errmsg : raft_strerror(rv));
     }
     return STATUS_OK;

@@ -135,8 +135,8 @@ static int on_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     }
     if (has_lost_entries(seam, end)) {
         error_set(seam->start_error, STATUS_MISMATCH,
-                  "the log ends at index %llu, but this node had confirmed entries up to %llu: the "
-                  "log is incomplete; remove the data directory and join again as a new member",
+                  "the log ends at index %llu, but this node had acknowledged entries up to %llu: "
+                  "the log is incomplete; remove the data directory and join again as a new member",
                   (unsigned long long)end, (unsigned long long)seam->options.state_stored);
         loaded_release(*snapshot, *entries, *n_entries);
         return RAFT_CORRUPT;

@@ -99,7 +99,7 @@ _Static_assert(LIMIT_TYPE_BYTES == LIMIT_ID_BYTES, "the type of an event is chec
 static bool finish_event(const struct export_object *object, struct import_record *record)
 {
     if (record->event.row.prev_seq != 0 && record->event.row.prev_seq >= record->event.row.seq) {
-        return export_refuse(object, "prev_seq", "must be below seq");
+        return export_refuse(object, "prev_seq", "must be less than seq");
     }
     if (record->event.row.data.size > 0) {
         return true;
@@ -139,10 +139,10 @@ static bool finish_event_id(const struct export_object *object, struct import_re
     id->first_seq = id->first_seq == 0 ? id->seq : id->first_seq;
     id->last_seq = id->last_seq == 0 ? id->seq : id->last_seq;
     if (id->first_seq > id->seq) {
-        return export_refuse(object, "first_seq", "must not be above seq");
+        return export_refuse(object, "first_seq", "must not be greater than seq");
     }
     if (id->last_seq < id->seq) {
-        return export_refuse(object, "last_seq", "must not be below seq");
+        return export_refuse(object, "last_seq", "must not be less than seq");
     }
     id->has_hash = export_object_get(object, "hash").size > 0;
     return parse_hash(object, "hash", id->hash, 2);

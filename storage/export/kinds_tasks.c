@@ -338,7 +338,7 @@ static bool finish_task(const struct export_object *object, struct import_record
     struct task_row *row = &record->task.row;
 
     if (row->status == TASK_QUEUED && row->attempt == LIMIT_TASK_ATTEMPTS) {
-        return export_refuse(object, "attempt", "must be below %u if the task is queued",
+        return export_refuse(object, "attempt", "must be less than %u if the task is queued",
                              LIMIT_TASK_ATTEMPTS);
     }
     if (!export_object_has(object, "lane")) {

@@ -85,7 +85,8 @@ static bool parse_value(const struct export_object *object, struct slice *value,
 
     *name = has_text ? "value_text" : "value_base64";
     if ((has_text && has_base64) || ((has_text || has_base64) && json.size > 0)) {
-        return export_refuse(object, *name, "give only one of value, value_text and value_base64");
+        return export_refuse(object, *name,
+                             "specify only one of value, value_text and value_base64");
     }
     if (has_base64) {
         return export_object_base64(object, *name, value);
@@ -184,7 +185,7 @@ static bool finish_erasure(const struct export_object *object, struct import_rec
     int64_t id;
 
     if (!export_object_string(object, "id", &text) || !jsontext_integer(text, &id) || id < 1) {
-        return export_refuse(object, "id", "must be a string that holds a whole number above 0");
+        return export_refuse(object, "id", "must be a string that contains a positive integer");
     }
     erasure->id = (uint64_t)id;
     if (erasure->purged_at_ms == 0 && erasure->user_id.size == 0) {
@@ -253,7 +254,7 @@ static bool parse_key(const struct export_object *object, struct slice *key)
                              LIMIT_IDEMPOTENCY_KEY_BYTES);
     }
     if (export_object_get(object, "key").size > 0) {
-        return export_refuse(object, "key", "give only one of key and key_base64");
+        return export_refuse(object, "key", "specify only one of key and key_base64");
     }
     return export_object_base64(object, "key_base64", key) &&
            ((key->size > 0 && key->size <= LIMIT_IDEMPOTENCY_KEY_BYTES) ||
@@ -280,7 +281,8 @@ static bool finish_answer(const struct export_object *object, struct import_reco
     return answer->stored.size == 0 ||
            (idempotency_decode(answer->stored, &stored) == STATUS_OK &&
             idempotency_is_readable(&stored)) ||
-           export_refuse(object, "stored_base64", "is not a stored answer that this version reads");
+           export_refuse(object, "stored_base64",
+                         "is not a stored response that this version can read");
 }
 
 const struct export_kind export_kind_answer = {"answer", answer_fields, finish_answer, NULL};

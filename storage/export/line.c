@@ -57,8 +57,8 @@ static const struct export_field quota_fields[] = {
 };
 
 static const struct export_text_rule namespace_rule = {
-    grammar_is_namespace,
-    "a string of 1 to 63 lower-case letters, digits and hyphens, without a hyphen at an end"};
+    grammar_is_namespace, "a string of 1 to 63 lower-case letters, digits and hyphens, without a "
+                          "leading or trailing hyphen"};
 
 static const struct export_field namespace_fields[] = {
     FIELD("name", FORM_TEXT, name, .rule = &namespace_rule),

@@ -67,7 +67,7 @@ static void check_namespace(const struct import_begin_operation *begin,
 {
     if (begin->mode == IMPORT_CREATE && ns->id != 0) {
         refuse(result, OUTCOME_IMPORT_CONFLICT,
-               "the namespace exists; replace it, or import under another name");
+               "the namespace already exists; replace it, or import under another name");
     } else if (begin->mode == IMPORT_MERGE && ns->id == 0) {
         result->outcome = OUTCOME_NAMESPACE_NOT_FOUND;
     } else if (begin->mode == IMPORT_MERGE && ns->mode != NAMESPACE_OPEN) {
@@ -115,7 +115,7 @@ static enum status begin_merge(struct execution *execution,
     }
     if (was.status == IMPORT_RUNNING) {
         refuse(result, OUTCOME_IMPORT_CONFLICT,
-               "another import of the namespace is running; wait for its end, or discard it");
+               "another import of the namespace is running; wait for it to finish, or discard it");
         return STATUS_OK;
     }
     return write_row(execution, begin, false, &was, result);
@@ -131,8 +131,8 @@ static enum status begin_whole(struct execution *execution,
     if (begin->revision > execution->revision &&
         (!begin->is_foreign || begin->revision > origin_time_steps(execution->now_ms))) {
         refuse(result, OUTCOME_INVALID_RECORD,
-               "revision is above those of this cluster, so ETags could repeat; if the source "
-               "was restored a moment ago or the clocks differ, try again later");
+               "revision is higher than this cluster's, so ETags could repeat; if the source was "
+               "just restored or the clocks differ, try again later");
         return STATUS_OK;
     }
     if (begin->is_foreign) {

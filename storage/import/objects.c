@@ -36,7 +36,7 @@ enum status import_item(struct import_batch *batch, const struct import_record *
         .replaces = record->replaces,
         .new_bytes = item_bytes(&row),
         .expires_at_ms = row.expires_at_ms,
-        .duplicate = "key is that of an earlier item",
+        .duplicate = "key duplicates an earlier item",
     };
     struct item_row old;
     enum status status = item_read(execution->txn, execution->ns.id, row.key, &old);
@@ -88,7 +88,7 @@ enum status import_erasure(struct import_batch *batch, const struct erasure_row 
     }
     status = choose_id(batch, &row.id);
     if (status == STATUS_END) {
-        return import_refuse(batch, "id is above the revision of the cluster, or in use");
+        return import_refuse(batch, "id is higher than the cluster's revision, or already in use");
     }
     row.requested_at_ms =
         import_time(batch, row.requested_at_ms != 0 ? row.requested_at_ms : row.purged_at_ms);
@@ -111,7 +111,7 @@ enum status import_answer(struct import_batch *batch, const struct import_answer
     }
     if (idempotency_decode(given->stored, &record) != STATUS_OK ||
         !idempotency_is_readable(&record)) {
-        return import_refuse(batch, "stored is not an answer that this version can read");
+        return import_refuse(batch, "stored is not a response that this version can read");
     }
     execution->work_bytes += given->stored.size;
     if (given->expires_at_ms != 0) {

@@ -9,7 +9,8 @@
 #include "storage/schema/origin.h"
 #include "storage/state/event_id.h"
 
-#define OTHER_SESSION "session_id is not that of the events before it, whose session is missing"
+#define OTHER_SESSION                                                                              \
+    "session_id differs from that of the preceding events, whose session is missing"
 
 static uint64_t highest(uint64_t a, uint64_t b)
 {
@@ -45,7 +46,7 @@ static enum status add_id(struct import_batch *batch, const struct import_event 
     enum status status = event_id_read(batch->execution->txn, object_id, given->row.id, &id);
 
     if (status != STATUS_NOT_FOUND) {
-        return status == STATUS_OK ? import_refuse(batch, "id is that of an earlier event")
+        return status == STATUS_OK ? import_refuse(batch, "id duplicates an earlier event")
                                    : status;
     }
     id = (struct event_id){.seq = seq, .first_seq = seq, .last_seq = seq};
@@ -63,7 +64,7 @@ enum status import_event(struct import_batch *batch, const struct import_event *
         return import_refuse(batch, OTHER_SESSION);
     }
     if (given->row.seq != 0 && given->row.seq < log->next_seq) {
-        return import_refuse(batch, "seq is not above that of the event before it");
+        return import_refuse(batch, "seq must be greater than that of the preceding event");
     }
     log->next_seq = highest(log->next_seq, given->row.seq);
     if (log->event_count == 0) { /* The events before the first one were trimmed. */
@@ -74,7 +75,8 @@ enum status import_event(struct import_batch *batch, const struct import_event *
     event.row.created_at_ms = import_time(batch, given->row.created_at_ms);
     log_advance(log, &event);
     if (log->event_count > LIMIT_LOG_EVENTS || log->event_bytes > LIMIT_LOG_BYTES) {
-        return import_refuse(batch, "data is beyond the events or bytes that a session can hold");
+        return import_refuse(batch,
+                             "data exceeds the number of events or bytes that a session can hold");
     }
     log_write_event(execution, log->object_id, &event);
     execution->work_bytes += given->row.data.size;
@@ -197,7 +199,7 @@ static bool admits(struct import_batch *batch, uint64_t replaces,
         .old_bytes = session_bytes(&object->was),
         .new_bytes = session_bytes(&object->row),
         .expires_at_ms = object->row.expires_at_ms,
-        .duplicate = "id is that of an earlier session",
+        .duplicate = "id duplicates an earlier session",
     };
 
     return import_admits(batch, &write);
@@ -213,7 +215,7 @@ enum status import_session(struct import_batch *batch, const struct import_recor
     enum status status;
 
     if (!open_log(batch, given->id)) {
-        return import_refuse(batch, "id is not the session_id of the events before it");
+        return import_refuse(batch, "id does not match the session_id of the preceding events");
     }
     status = session_load(execution, given->id, &object);
     if (status != STATUS_OK) {
@@ -253,7 +255,7 @@ enum status import_deleted_session(struct import_batch *batch,
         return status;
     }
     if (object.presence == SESSION_PRESENT) {
-        return import_refuse(batch, "id is that of a session which exists");
+        return import_refuse(batch, "id belongs to an existing session");
     }
     if (object.presence == SESSION_DELETED) {
         return import_skip(batch, IMPORT_SKIP_EXISTS);

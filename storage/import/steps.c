@@ -17,11 +17,11 @@ static enum status refuse_ended(struct operation_result *result, const struct im
 {
     static const char *const details[IMPORT_STATUSES] = {
         [IMPORT_RUNNING] = "the import is running",
-        [IMPORT_DONE] = "the import is done",
+        [IMPORT_DONE] = "the import is already done",
         [IMPORT_DISCARDED_BY_REQUEST] = "the import was discarded by a request",
         [IMPORT_DISCARDED_IDLE] = "the import was discarded, because it was idle for an hour",
-        [IMPORT_DISCARDED_BY_ERASURE] =
-            "the import was discarded, because the erasure of a user was requested meanwhile",
+        [IMPORT_DISCARDED_BY_ERASURE] = "the import was discarded, because the erasure of a user "
+                                        "was requested while it was running",
     };
 
     return refuse(result, details[row->status]);
@@ -59,7 +59,7 @@ static bool find_for(struct execution *execution, const struct operation *operat
         return false;
     }
     if (*status == STATUS_OK && row->id != operation->import.id) {
-        *status = refuse(result, "this is not the last import of the namespace");
+        *status = refuse(result, "this is not the latest import of the namespace");
         return false;
     }
     return *status == STATUS_OK;
@@ -73,10 +73,10 @@ static const char *check_kind(const struct import_row *row, enum import_kind kin
     bool is_of_session = kind == IMPORT_SESSION || kind == IMPORT_EVENT || kind == IMPORT_EVENT_ID;
 
     if (row->mode == IMPORT_MERGE && !is_of_session && kind != IMPORT_ITEM) {
-        return "kind cannot be merged; only sessions with their events, and items can";
+        return "kind cannot be merged; only sessions (with their events) and items can";
     }
     if (row->log.object_id != 0 && !is_of_session) {
-        return "kind must be that of the session whose events came before it";
+        return "kind must be session, to complete the preceding events";
     }
     if (row->is_erasing && kind < IMPORT_ERASURE) {
         return "kind must come before the erasures";

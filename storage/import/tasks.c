@@ -29,7 +29,8 @@ enum status import_agent(struct import_batch *batch, const struct agent_row *giv
 
     if (status != STATUS_NOT_FOUND) {
         return status == STATUS_OK
-                   ? import_refuse(batch, "id is that of an earlier agent, or of a task's agent")
+                   ? import_refuse(
+                         batch, "id duplicates an earlier agent, or the agent of an earlier task")
                    : status;
     }
     row = *given;
@@ -170,7 +171,7 @@ enum status import_task(struct import_batch *batch, const struct import_task *gi
     enum status status = task_read(execution->txn, execution->ns.id, given->row.id, &row);
 
     if (status != STATUS_NOT_FOUND) {
-        return status == STATUS_OK ? import_refuse(batch, "id is that of an earlier task") : status;
+        return status == STATUS_OK ? import_refuse(batch, "id duplicates an earlier task") : status;
     }
     row = make_task(batch, &given->row);
     if (expiry_has_passed(row.due_ms, execution->now_ms)) {
@@ -205,7 +206,7 @@ enum status import_schedule(struct import_batch *batch, const struct schedule_ro
     enum status status = schedule_read(execution->txn, execution->ns.id, given->id, &row);
 
     if (status != STATUS_NOT_FOUND) {
-        return status == STATUS_OK ? import_refuse(batch, "id is that of an earlier schedule")
+        return status == STATUS_OK ? import_refuse(batch, "id duplicates an earlier schedule")
                                    : status;
     }
     row = *given;

@@ -40,11 +40,12 @@ void read_ahead_adjust(struct read_ahead *read_ahead, uint64_t file_bytes, uint6
     }
     read_ahead->is_off = is_off;
     if (madvise(read_ahead->map, read_ahead->size, is_off ? MADV_RANDOM : MADV_NORMAL) != 0) {
-        log_warn("store", "could not tell the system how the state is read: %s", strerror(errno));
+        log_warn("store", "could not set the read-ahead advice for the state file: %s",
+                 strerror(errno));
         return;
     }
     log_info("store", "%s state_bytes=%" PRIu64 " memory_bytes=%" PRIu64,
-             is_off ? "the state may not fit into memory: what is seldom read comes from the disk"
-                    : "the state fits into memory",
+             is_off ? "the state may not fit in memory: rarely used data will be read from disk"
+                    : "the state fits in memory",
              file_bytes, memory_bytes);
 }

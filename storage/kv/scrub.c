@@ -70,7 +70,7 @@ static enum status take_record(struct store *store, MDB_val mdb_key, MDB_val val
 
     if (key.size == 0 || key.size > sizeof scrub->position ||
         (scrub->position_size > 0 && slice_compare(key, position_of(scrub)) <= 0)) {
-        store_note_damage(store, "records are not in the order of their keys");
+        store_note_damage(store, "records are not in key order");
         return STATUS_CORRUPT;
     }
     status = store_open_record(store, key, slice_of_val(value), &payload);
@@ -136,7 +136,7 @@ static enum status compare(struct store *store, struct error *error)
     }
     (void)snprintf(what, sizeof what,
                    "its records do not match its state hash at index %" PRIu64
-                   "; a record is missing, or an old one has come back",
+                   "; a record is missing, or an old one has reappeared",
                    state.applied_index);
     store_note_damage(store, what);
     return error_set(error, STATUS_CORRUPT, "%s", what);

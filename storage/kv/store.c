@@ -97,9 +97,9 @@ static int correct(const struct store *store, int rv)
 
 enum status store_fail(struct store *store, int rv, const char *what, struct error *error)
 {
-    struct shortage shortage = {"the state is larger than the addresses that this process may use; "
-                                "start the node again, and if that is not enough, raise the limit "
-                                "of virtual memory (\"ulimit -v\")"};
+    struct shortage shortage = {
+        "the state is larger than the address space available to this process; restart the node "
+        "and, if that does not help, raise the virtual memory limit (\"ulimit -v\")"};
 
     if (rv == ENOMEM) {
         shortage = shortage_of_memory();
@@ -134,7 +134,8 @@ static enum status take_lock(struct store *store, struct error *error)
     }
     status = errno == EWOULDBLOCK ? STATUS_BUSY : status_from_errno(errno);
     status = error_set(error, status, "could not lock \"%s\": %s", path,
-                       status == STATUS_BUSY ? "another process uses the store" : strerror(errno));
+                       status == STATUS_BUSY ? "the store is in use by another process"
+                                             : strerror(errno));
     (void)close(store->lock); /* Nothing was written through it. */
     return status;
 }

@@ -110,12 +110,12 @@ void journal_append(struct journal *journal, const struct step *step)
 static void note_outcome(struct journal *journal, enum status status, const struct error *error)
 {
     if (status != STATUS_OK && !journal->has_failed) {
-        log_warn("journal", "%s will lack the entries that are executed now: %s",
+        log_warn("journal", "%s will miss the entries being executed now: %s",
                  journal->is_on_demand ? "members that receive the state"
                                        : "the archive of this node",
                  error->text);
     } else if (status == STATUS_OK && journal->has_failed) {
-        log_info("journal", "entries are kept %s again",
+        log_info("journal", "journaling %s has resumed",
                  journal->is_on_demand ? "for state transfers" : "for the archive");
     }
     journal->has_failed = status != STATUS_OK;
@@ -327,7 +327,7 @@ enum status journal_open(const struct journal_options *options, struct journal *
         if (opened->statistics.files > 0 && options->is_on_demand) {
             log_warn("journal",
                      "this node has no archive, so \"{file.directory}%s\" will be emptied in "
-                     "{delay_s}%u s unless a member needs it: entries that wait there for a "
+                     "{delay_s}%u s unless a member needs it: entries in it that are waiting for a "
                      "repository will not be archived",
                      options->directory, (unsigned)(options->first_hold_ms / 1000));
         }

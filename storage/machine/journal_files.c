@@ -182,7 +182,7 @@ static enum status add_found(struct journal_files *files, const char *name, stru
         return STATUS_OK;
     }
     if (fstatat(files->directory_fd, name, &facts, AT_SYMLINK_NOFOLLOW) != 0) {
-        return files_error("look into", files->directory, error);
+        return files_error("inspect", files->directory, error);
     }
     file.bytes = (uint64_t)facts.st_size;
     file.last_ms = (uint64_t)facts.st_mtim.tv_sec * 1000;
@@ -233,7 +233,7 @@ enum status journal_files_open(const struct journal_options *options, struct jou
     opened->fd = -1;
     opened->released_index = options->is_on_demand ? UINT64_MAX : 0;
     if (mkdir(options->directory, 0700) != 0 && errno != EEXIST) {
-        status = files_error("make directory", options->directory, error);
+        status = files_error("create directory", options->directory, error);
     }
     opened->directory_fd = open(options->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (status == STATUS_OK && opened->directory_fd < 0) {

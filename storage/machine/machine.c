@@ -153,11 +153,10 @@ enum status machine_open(struct store *store, unsigned feature_level, struct mac
         return status;
     }
     if (m->feature_level > feature_level) {
-        status =
-            error_set(error, STATUS_UNSUPPORTED,
-                      "the cluster of this state is at feature level %u, and this program knows "
-                      "the features up to level %u" FEATURE_WHAT_TO_DO,
-                      m->feature_level, feature_level);
+        status = error_set(error, STATUS_UNSUPPORTED,
+                           "this state is from a cluster at feature level %u, but this version "
+                           "supports only levels up to %u" FEATURE_WHAT_TO_DO,
+                           m->feature_level, feature_level);
         txn_reader_close(m->reader);
         free(m);
         return status;
@@ -200,7 +199,7 @@ static enum status begin(struct machine *machine, struct error *error)
     enum status status;
 
     if (machine->has_failed) {
-        return error_set(error, STATUS_CANCELED, "the state machine has failed before");
+        return error_set(error, STATUS_CANCELED, "the state machine failed earlier");
     }
     if (machine->txn != NULL) {
         return STATUS_OK;
@@ -572,7 +571,7 @@ static enum status execute_bytes(struct machine *machine, const struct entry *en
 
     if (status == STATUS_UNSUPPORTED) {
         return error_set(error, status,
-                         "a later version of Holdfast wrote it (%s)" FEATURE_WHAT_TO_DO,
+                         "it was written by a newer version of Holdfast (%s)" FEATURE_WHAT_TO_DO,
                          reason.text);
     }
     if (status != STATUS_OK) {
@@ -645,8 +644,8 @@ static enum status execute_new(struct machine *machine, const struct executed *e
     }
     if (entry.feature_level > machine->known_level) {
         return error_set(error, STATUS_UNSUPPORTED,
-                         "it needs feature level %u, and this program knows the features up to "
-                         "level %u" FEATURE_WHAT_TO_DO,
+                         "it requires feature level %u, but this version supports only levels up "
+                         "to %u" FEATURE_WHAT_TO_DO,
                          entry.feature_level, machine->known_level);
     }
     status = begin(machine, error);
@@ -689,12 +688,12 @@ enum status machine_execute(struct machine *machine, uint64_t index, uint64_t te
     error = error != NULL ? error : &ignored;
     error->text[0] = '\0';
     if (machine->has_failed) {
-        return error_set(error, STATUS_CANCELED, "the state machine has failed before");
+        return error_set(error, STATUS_CANCELED, "the state machine failed earlier");
     }
     if (index <= machine->state.applied_index) {
         status = check_known(machine, &executed, error);
     } else if (index != machine->state.applied_index + 1) {
-        status = error_set(error, STATUS_CORRUPT, "the entries from %llu on are missing",
+        status = error_set(error, STATUS_CORRUPT, "the entries starting at %llu are missing",
                            (unsigned long long)machine->state.applied_index + 1);
     } else {
         status = execute_new(machine, &executed, entry, &sink, error);
@@ -763,7 +762,7 @@ enum status machine_commit(struct machine *machine, struct error *error)
     enum status status;
 
     if (machine->has_failed) {
-        return error_set(error, STATUS_CANCELED, "the state machine has failed before");
+        return error_set(error, STATUS_CANCELED, "the state machine failed earlier");
     }
     if (machine->txn == NULL) {
         return STATUS_OK;

@@ -157,7 +157,8 @@ static enum status walk_all(struct store *store, struct sum *sum, const atomic_b
         status = walk_page(sum, &position);
         view_end(sum->view);
         if (status != STATUS_OK) {
-            (void)error_set(error, status, "could not add up what the namespaces hold: %s",
+            (void)error_set(error, status,
+                            "could not compute the usage totals of the namespaces: %s",
                             status_text(status));
         } else if (atomic_load(is_stopping)) {
             status = STATUS_CANCELED;

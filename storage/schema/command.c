@@ -79,8 +79,8 @@ static void get_operation(struct decoder *decoder, bool is_in_namespace,
     operation->kind = (enum operation_kind)number;
     operation->is_optional = kind != number;
     decoder_require(decoder, type->is_in_namespace == is_in_namespace,
-                    is_in_namespace ? "an operation that has no namespace was sent to one"
-                                    : "an operation without its namespace");
+                    is_in_namespace ? "an operation that takes no namespace was sent with one"
+                                    : "an operation is missing its namespace");
     preconditions_decode(decoder, &operation->preconditions);
     type->body->decode(decoder, operation);
 }

@@ -145,7 +145,7 @@ static enum status check_bundles(const struct entry *entry, struct error *error)
     }
     if (walk.size > 0 || n != entry->n_bundles) {
         return error_set(error, STATUS_CORRUPT,
-                         "the log entry does not contain the %u bundles that its header names",
+                         "the log entry does not contain the %u bundles that its header declares",
                          entry->n_bundles);
     }
     return STATUS_OK;
@@ -196,9 +196,10 @@ enum status entry_decode(struct slice bytes, struct entry *entry, struct error *
         return error_set(error, STATUS_CORRUPT, "the log entry has no feature level");
     }
     if ((decoded.flags & ~ENTRY_FLAGS_KNOWN) != 0 || group != 0) {
-        return error_set(error, STATUS_UNSUPPORTED,
-                         "a later version of Holdfast wrote the log entry: flags %u, group %u",
-                         decoded.flags, group);
+        return error_set(
+            error, STATUS_UNSUPPORTED,
+            "the log entry was written by a newer version of Holdfast: flags %u, group %u",
+            decoded.flags, group);
     }
     status = check_bundles(&decoded, error);
     if (status != STATUS_OK) {

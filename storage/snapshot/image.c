@@ -102,11 +102,10 @@ static enum status decode_facts(struct slice body, struct image_facts *facts, st
     struct slice cluster_id;
 
     if (format > IMAGE_FORMAT) {
-        return error_set(
-            error, STATUS_UNSUPPORTED,
-            "the snapshot has format %u, which a later version of Holdfast wrote; this "
-            "version reads format %u",
-            format, IMAGE_FORMAT);
+        return error_set(error, STATUS_UNSUPPORTED,
+                         "the snapshot has format %u, written by a newer version of Holdfast; this "
+                         "version reads format %u",
+                         format, IMAGE_FORMAT);
     }
     cluster_id = wire_get_raw(&reader, IMAGE_CLUSTER_BYTES);
     state->revision = wire_get_u64(&reader);
@@ -356,7 +355,7 @@ static enum status check_piece(const struct image_reader *reader, struct slice p
         return status;
     }
     if (piece.size != IMAGE_HEAD_BYTES + head->stored) {
-        return corrupt(reader, error, "does not have the length in its header");
+        return corrupt(reader, error, "does not match the length in its header");
     }
     if ((head->kind == IMAGE_HEADER) != (reader->stage == AT_HEADER) ||
         head->number != reader->next) {
@@ -435,7 +434,7 @@ static enum status read_trailer(struct image_reader *reader, struct slice conten
     struct slice digest = wire_get_raw(&walk, IMAGE_DIGEST_BYTES);
 
     if (wire_done(&walk) != STATUS_OK) {
-        return corrupt(reader, error, "is the trailer, and malformed");
+        return corrupt(reader, error, "is a malformed trailer");
     }
     if (blocks != totals->blocks || records != totals->records ||
         content_bytes != totals->content_bytes ||
@@ -445,8 +444,7 @@ static enum status read_trailer(struct image_reader *reader, struct slice conten
     if (reader->sum[0] != reader->facts.state.hash[0] ||
         reader->sum[1] != reader->facts.state.hash[1]) {
         return error_set(error, STATUS_CORRUPT,
-                         "the records of the image are not the state that its header names: their "
-                         "hash differs");
+                         "the records of the image do not match the state hash in its header");
     }
     return STATUS_OK;
 }
@@ -484,8 +482,8 @@ enum status image_reader_feed(struct image_reader *reader, struct slice piece, i
 
     if (reader->stage == FAILED || reader->stage == AT_END) {
         return error_set(error, STATUS_CORRUPT,
-                         reader->stage == FAILED ? "the snapshot is damaged, as reported before"
-                                                 : "there are bytes after the end of the snapshot");
+                         reader->stage == FAILED ? "the snapshot is damaged, as reported earlier"
+                                                 : "unexpected data after the end of the snapshot");
     }
     status = check_piece(reader, piece, &head, error);
     if (status == STATUS_OK) {

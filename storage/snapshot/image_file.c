@@ -44,8 +44,8 @@ enum status image_file_piece(const struct image_file *file, uint64_t number, str
     size = (size_t)(file->offsets[number + 1] - file->offsets[number]);
     status = image_file_read(file, file->offsets[number], size, bytes, error);
     if (status == STATUS_OK && bytes->size - before != size) {
-        status =
-            error_set(error, STATUS_CORRUPT, "\"%s\" was truncated while it was read", file->name);
+        status = error_set(error, STATUS_CORRUPT, "\"%s\" was truncated while it was being read",
+                           file->name);
     }
     return status;
 }
@@ -119,7 +119,7 @@ static enum status find_pieces(struct image_file *file, struct error *error)
     }
     if (status == STATUS_OK && offset != file->bytes) {
         status = error_set(error, STATUS_CORRUPT,
-                           "\"%s\" has more bytes after the end of the snapshot, at byte %llu",
+                           "\"%s\" has unexpected data after the end of the snapshot, at byte %llu",
                            file->name, (unsigned long long)offset);
     }
     return status;

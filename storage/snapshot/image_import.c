@@ -37,7 +37,7 @@ enum status image_import_open(const char *directory, struct image_import **impor
         status = image_reader_resume(opened->reader, buffer_slice(&position));
         if (status != STATUS_OK) {
             (void)error_set(error, status,
-                            "the unfinished import in \"%s\" cannot be continued: remove it",
+                            "the unfinished import in \"%s\" cannot be resumed: remove it",
                             directory); /* Returned below. */
         }
     }
@@ -112,7 +112,7 @@ enum status image_import_feed(struct image_import *import, struct slice piece, s
     enum status status;
 
     if (import->has_failed) {
-        return error_set(error, STATUS_CANCELED, "the import has failed before");
+        return error_set(error, STATUS_CANCELED, "the import failed earlier");
     }
     status = image_reader_feed(import->reader, piece, on_record, import, error);
     if (status == STATUS_OK) {

@@ -151,7 +151,7 @@ static enum status make_room(struct image_spools *spools, struct error *error)
     bury(spools);
     while (spools->n_spools >= spools->options.max_files) {
         if (!drop_oldest_unused(spools)) {
-            return error_set(error, STATUS_BUSY, "%u %ss are being read already", spools->n_spools,
+            return error_set(error, STATUS_BUSY, "%u %ss are already being read", spools->n_spools,
                              image_spools_noun(spools));
         }
     }
@@ -443,7 +443,7 @@ bool image_spools_request(struct image_spools *spools, struct image_spool_reques
         request->status = error_set(&request->error, STATUS_CLOSED, "the node is shutting down");
     } else if (spools->n_requests >= LIMIT_SPOOL_REQUESTS) {
         request->status = error_set(&request->error, STATUS_BUSY,
-                                    "too many requests wait for %s on this node",
+                                    "too many requests are waiting for %s on this node",
                                     spools->options.has_exports ? "an export" : "a snapshot");
     } else {
         queue_push(&spools->requests, &request->message.link);

@@ -111,7 +111,7 @@ static int make_file(const struct image_spool *spool, struct error *error)
     int fd = open(spool->path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
     if (fd < 0) {
-        (void)files_error("make", spool->path, error); /* Its status is in @error. */
+        (void)files_error("create", spool->path, error); /* Its status is in @error. */
     }
     return fd;
 }

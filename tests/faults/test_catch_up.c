@@ -20,7 +20,7 @@
 #include "tests/lib/load/under_load.h"
 
 #define JOINER  CLUSTER_NODES
-#define REQUEST "a member requests the state peer=n4"
+#define REQUEST "a member requested a state transfer peer=n4"
 
 #define ITEMS      8
 #define ITEM_BYTES (1u << 20)
@@ -227,7 +227,7 @@ static void one_snapshot_is_enough_though_its_sender_is_killed(void **state)
 static void one_snapshot_is_enough_though_the_joiner_is_killed(void **state)
 {
     static const char *const moments[] = {"received the state", "catching up from the journal",
-                                          "has caught up to index"};
+                                          "state caught up to index"};
     struct fixture *f = *state;
     uint64_t random = test_seed();
 

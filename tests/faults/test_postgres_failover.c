@@ -55,7 +55,7 @@ static void a_silent_name_server_is_given_up(void **state)
     assert_int_equal(repository_open(&options, &repository, &error), STATUS_OK);
     assert_int_equal(repository_list(repository, "", "", on_object, NULL, &error), STATUS_IO);
     assert_non_null(strstr(error.text, NO_ANSWER));
-    assert_non_null(strstr(error.text, "no name server answered in time"));
+    assert_non_null(strstr(error.text, "no name server responded in time"));
     repository_close(repository);
 }
 

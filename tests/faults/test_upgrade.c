@@ -410,7 +410,7 @@ static void it_is_encrypted_and_closed_while_clients_write(void **state)
     cluster_give_authority(&f->load->cluster, authority);
     authority_release(authority);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
-        expect_log_soon(&nodes[i], "the authority was replaced");
+        expect_log_soon(&nodes[i], "reloaded the authority");
     }
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f->load, i, NULL); /* From now on it takes no plain connection. */

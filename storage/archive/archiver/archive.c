@@ -62,7 +62,7 @@ void archive_look(const char *urls, struct buffer *warnings)
             repository_open(&(struct repository_options){.url = url}, &repository, &error) ==
                 STATUS_OK) {
             if (repository_look(repository, &error) != STATUS_OK) {
-                buffer_append_format(warnings, "nothing can be archived to %s now: %s\n",
+                buffer_append_format(warnings, "cannot archive to %s at the moment: %s\n",
                                      repository_url(repository), error.text);
             }
             repository_close(repository);
@@ -94,8 +94,8 @@ enum status archive_check(const char *urls, struct error *error)
         free(url);
     }
     return status == STATUS_OK && n == 0 ? error_set(error, STATUS_INVALID,
-                                                     "the list of repositories is empty; to have "
-                                                     "no archive, set it to " ARCHIVE_NONE)
+                                                     "the list of repositories is empty; to "
+                                                     "disable archiving, set it to " ARCHIVE_NONE)
                                          : status;
 }
 
@@ -228,7 +228,7 @@ enum status archive_open(const struct archive_options *options, struct archive *
         status = master_keys_open(options->key_file, &opened->keys, error);
     }
     if (status == STATUS_OK && mkdir(options->work_directory, 0700) != 0 && errno != EEXIST) {
-        status = files_error("make directory", options->work_directory, error);
+        status = files_error("create directory", options->work_directory, error);
     }
     if (status == STATUS_OK) {
         status = open_all(opened, error);

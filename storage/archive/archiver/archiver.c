@@ -218,7 +218,7 @@ static void stand_in_if_needed(struct archiver *archiver)
     if (lag_ms >= most_ms) {
         archiver->stand_in_until_ms = clock_ms() + STAND_IN_FOR_MS;
         log_warn("archive",
-                 "archiving in place of another node, which does not keep up repository=%s "
+                 "taking over archiving from a node that is falling behind repository=%s "
                  "behind_ms=%" PRIu64,
                  archiver->status.url, lag_ms);
     }

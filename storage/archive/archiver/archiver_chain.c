@@ -340,7 +340,7 @@ enum status archiver_make_full(struct archiver *archiver, struct error *error)
         return status;
     }
     log_info("archive",
-             "made a full backup repository=%s index=%" PRIu64 " image_bytes=%" PRIu64
+             "created a full backup repository=%s index=%" PRIu64 " image_bytes=%" PRIu64
              " took_ms=%" PRIu64,
              archiver->status.url, manifest.facts.state.applied_index, manifest.image_bytes,
              clock_ms() - begun_ms);

@@ -50,7 +50,7 @@ void archiver_note_end(struct archiver *archiver)
     archiver->knows_history = false;
     log_warn("archive",
              "the repository has lost its newest backups, after a failover or because an older "
-             "copy was put back: archiving them again repository=%s after=%" PRIu64 " to=%" PRIu64,
+             "copy was restored: archiving them again repository=%s after=%" PRIu64 " to=%" PRIu64,
              archiver->status.url, archiver->known_index, known_index);
     archiver_lock(archiver);
     archiver->status.losses++;

@@ -41,10 +41,10 @@ static void on_damage(void *data, const char *why)
 {
     const struct archiver *archiver = data;
 
-    log_warn("archive",
-             "a merged backup is damaged, so the incremental ones that it was merged from stay "
-             "repository=%s: %s",
-             archiver->status.url, why);
+    log_warn(
+        "archive",
+        "a merged backup is damaged, so its incremental backups are retained repository=%s: %s",
+        archiver->status.url, why);
 }
 
 static enum status remove_planned(struct archiver *archiver, const struct retention_plan *plan,

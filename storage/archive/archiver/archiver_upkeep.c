@@ -77,7 +77,7 @@ static void on_damage(void *data, const char *why)
 {
     const struct archiver *archiver = data;
 
-    log_warn("archive", "the test restore does not use a merged backup repository=%s: %s",
+    log_warn("archive", "the test restore skipped a merged backup repository=%s: %s",
              archiver->status.url, why);
 }
 

@@ -227,7 +227,7 @@ static enum status read_ahead(struct repository *repository, const char *name, u
 
 static enum status refuse(struct repository *repository, struct error *error)
 {
-    return error_set(error, STATUS_UNSUPPORTED, "%s was opened for reading only", repository->url);
+    return error_set(error, STATUS_UNSUPPORTED, "%s was opened read-only", repository->url);
 }
 
 static enum status refuse_create(struct repository *repository, const char *name,

@@ -127,8 +127,8 @@ static enum status refuse(const char *url, const struct exchange_answer *answer,
     json_t *problem = json_loadb((const char *)answer->body.data, answer->body.size, 0, NULL);
     const char *detail = json_string_value(json_object_get(problem, "detail"));
 
-    (void)error_set(error, status_of_answer(answer->status), "%s answered with HTTP status %u: %s",
-                    url, answer->status, detail == NULL ? "no reason" : detail);
+    (void)error_set(error, status_of_answer(answer->status), "%s returned HTTP status %u: %s", url,
+                    answer->status, detail == NULL ? "no reason given" : detail);
     json_decref(problem); /* Accepts NULL. */
     return error->status;
 }

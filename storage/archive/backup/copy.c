@@ -139,7 +139,7 @@ static enum status copy_if_missing(const struct copy_options *options, const str
 
     if (other != NULL && other->bytes != item->bytes) {
         return error_set(error, STATUS_MISMATCH,
-                         "\"%s\" in %s has another size than the same object in %s", item->name,
+                         "\"%s\" in %s differs in size from the same object in %s", item->name,
                          repository_url(options->to), repository_url(options->from));
     }
     if (other == NULL) {

@@ -35,7 +35,7 @@ enum status full_work_file(const char *directory, int *fd, struct error *error)
         free(path);
     }
     if (opened < 0) {
-        return files_error("make a file in", directory, error);
+        return files_error("create a file in", directory, error);
     }
     *fd = opened;
     return STATUS_OK;

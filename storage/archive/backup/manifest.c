@@ -228,7 +228,7 @@ enum status manifest_decode(struct slice bytes, struct manifest *manifest, struc
         status = error_set(error, STATUS_CORRUPT, "the manifest is damaged");
     } else if (json_integer_value(format) != MANIFEST_FORMAT) {
         status = error_set(error, STATUS_UNSUPPORTED,
-                           "the manifest has a format that this version does not know");
+                           "the manifest has a format that this version does not support");
     } else {
         get_all(&fields, &decoded);
         if (fields.failed) {

@@ -42,5 +42,5 @@ enum status repository_open(const struct repository_options *options,
     }
     /* What is wrong with it may be a password, so it is not repeated. */
     return error_set(error, STATUS_INVALID,
-                     "the URL of a repository must begin with file://, s3:// or postgres://");
+                     "the URL of a repository must start with file://, s3:// or postgres://");
 }

@@ -93,8 +93,7 @@ static enum status want_end(const struct restore *restore, const struct catalog 
         return STATUS_OK;
     }
     return error_set(error, STATUS_CORRUPT,
-                     "%s. You can restore what is before it, with --to-revision %" PRIu64
-                     " or lower",
+                     "%s. You can restore an earlier point with --to-revision %" PRIu64 " or lower",
                      catalog->end_damage, catalog->last_revision);
 }
 
@@ -173,15 +172,16 @@ enum status restore_check_reach(const struct restore *restore, uint64_t revision
     timestamp_format(time_ms, end);
     if (options->to_revision != UINT64_MAX && revision < options->to_revision) {
         return error_set(error, STATUS_NOT_FOUND,
-                         "the archive does not have revision %" PRIu64
-                         ": it ends at revision %" PRIu64 ", %s; to restore that, add --latest",
+                         "the archive does not contain revision %" PRIu64
+                         ": it ends at revision %" PRIu64
+                         ", %s; to restore that point, add --latest",
                          options->to_revision, revision, end);
     }
     if (options->to_time_ms != UINT64_MAX && time_ms < options->to_time_ms) {
         timestamp_format(options->to_time_ms, wanted);
         return error_set(error, STATUS_NOT_FOUND,
                          "the archive does not reach %s: it ends at revision %" PRIu64
-                         ", %s by the cluster's clock; to restore that, add --latest",
+                         ", %s by the cluster's clock; to restore that point, add --latest",
                          wanted, revision, end);
     }
     return STATUS_OK;

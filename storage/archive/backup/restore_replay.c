@@ -119,8 +119,8 @@ static enum status check_step(struct restore *restore, const struct step *step, 
         revision != step->revision) {
         return error_set(error, STATUS_CORRUPT,
                          "at log index %" PRIu64
-                         ", the restored state differs from the original one: revision %" PRIu64
-                         " instead of %" PRIu64 ", or another hash",
+                         ", the restored state differs from the original: revision %" PRIu64
+                         " instead of %" PRIu64 ", or a different hash",
                          step->index, revision, step->revision);
     }
     facts->index = step->index;
@@ -237,7 +237,7 @@ static enum status check_end(struct restore *restore, struct error *error)
     if (begins_later(&restore->catalog, index)) {
         return error_set(
             error, STATUS_CORRUPT,
-            "an incremental backup is missing in %slog/: none begins at log index %" PRIu64,
+            "an incremental backup is missing in %slog/: none starts at log index %" PRIu64,
             restore->facts.base, index + 1);
     }
     return restore_check_reach(restore, restore->facts.revision, restore->facts.time_ms, error);

@@ -130,7 +130,7 @@ static void on_copy(void *data)
 {
     struct mirror *mirror = data;
 
-    log_info("mirror", "copying the whole state to the mirror url=%s", mirror->url.shown);
+    log_info("mirror", "initial copy to the mirror started url=%s", mirror->url.shown);
     lock(mirror);
     mirror->status.activity = MIRROR_COPYING;
     unlock(mirror);
@@ -156,7 +156,7 @@ static void count(struct mirror *mirror)
     status->items += wrote ? transaction->written.items : 0;
     unlock(mirror);
     if (wrote && transaction->is_copy) {
-        log_info("mirror", "copied the whole state to the mirror url=%s revision=%" PRIu64,
+        log_info("mirror", "initial copy to the mirror finished url=%s revision=%" PRIu64,
                  mirror->url.shown, position->revision);
     }
 }
@@ -170,8 +170,8 @@ static void succeed(struct mirror *mirror)
     }
     if (mirror->transaction.found_revision < mirror->status.revision) {
         log_warn("mirror",
-                 "the mirror has lost its last changes, after a failover or because an older copy "
-                 "was put back: writing them again url=%s after=%" PRIu64 " to=%" PRIu64,
+                 "the mirror has lost its latest changes, after a failover or because an older "
+                 "copy was restored: writing them again url=%s after=%" PRIu64 " to=%" PRIu64,
                  mirror->url.shown, mirror->transaction.found_revision, mirror->status.revision);
     }
     mirror->n_retries = 0;
@@ -257,7 +257,7 @@ static void look_at_tables(struct mirror *mirror)
         mirror->seen_since_ms = 0;
         log_warn(
             "mirror",
-            "mirroring in place of another node, which does not keep up url=%s revision=%" PRIu64,
+            "taking over mirroring from a node that is falling behind url=%s revision=%" PRIu64,
             mirror->url.shown, revision);
     }
 }
@@ -353,8 +353,9 @@ enum status mirror_check(const char *url, struct error *error)
     enum status status;
 
     if (strncmp(url, "postgres://", 11) != 0 && strncmp(url, "postgresql://", 13) != 0) {
-        return error_set(error, STATUS_INVALID,
-                         "the URL of a mirror must be like postgres://USER@HOST:PORT/DATABASE");
+        return error_set(
+            error, STATUS_INVALID,
+            "the URL of a mirror must have the form postgres://USER@HOST:PORT/DATABASE");
     }
     status = postgres_url_parse(&parsed, url, MIRROR_SCHEMA, error);
     if (status == STATUS_OK) {

@@ -285,13 +285,13 @@ static enum status read_position(const PGresult *result, struct mirror_position 
 {
     *position = (struct mirror_position){.revision = 0};
     if (PQntuples(result) != 1) {
-        return error_set(error, STATUS_CORRUPT, "the table position must have one row");
+        return error_set(error, STATUS_CORRUPT, "table \"position\" must have exactly one row");
     }
     if (PQgetisnull(result, 0, 0)) {
         return STATUS_OK;
     }
     if (PQgetlength(result, 0, 0) != (int)MIRROR_CLUSTER_BYTES || PQgetisnull(result, 0, 3)) {
-        return error_set(error, STATUS_CORRUPT, "the row of the table position has invalid values");
+        return error_set(error, STATUS_CORRUPT, "the row in table \"position\" has invalid values");
     }
     memcpy(position->cluster_id, PQgetvalue(result, 0, 0), MIRROR_CLUSTER_BYTES);
     position->revision = (uint64_t)postgres_number(result, 0, 1);

@@ -164,8 +164,8 @@ static enum status check_cluster(const struct mirror_transaction *transaction,
     return found[0] == '\0' || strcmp(found, transaction->cluster_id) == 0
                ? STATUS_OK
                : error_set(error, STATUS_MISMATCH,
-                           "the schema \"%s\" has the mirror of cluster %s, but this is cluster %s "
-                           "(a restore creates a new cluster): choose another schema with "
+                           "schema \"%s\" contains the mirror of cluster %s, but this is cluster "
+                           "%s (a restore creates a new cluster): choose another schema with "
                            "?schema=NAME, or delete the old mirror with DROP SCHEMA \"%s\" CASCADE",
                            connection->url->schema, found, transaction->cluster_id,
                            connection->url->schema);

@@ -41,8 +41,8 @@ static enum status open_postgres(const struct repository_options *options,
     if (url.reader != NULL) {
         postgres_url_close(&url);
         return error_set(error, STATUS_INVALID,
-                         "the setting \"reader\" in the URL of a PostgreSQL server is only for a "
-                         "mirror, not for an archive");
+                         "the \"reader\" setting in a PostgreSQL URL applies only to a mirror, not "
+                         "to an archive");
     }
     postgres = memory_new_zeroed(1, sizeof *postgres);
     postgres->url = url;

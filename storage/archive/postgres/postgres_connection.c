@@ -84,7 +84,7 @@ static enum status wait_for(struct postgres_connection *connection, short events
         if (n == 0 && clock_ms() >= end_ms) {
             postgres_connection_close(connection);
             connection->remedy = POSTGRES_RETRY;
-            return error_set(error, STATUS_TIMEOUT, "the server did not answer in time");
+            return error_set(error, STATUS_TIMEOUT, "the server did not respond in time");
         }
     }
     if (n < 0) {
@@ -173,11 +173,11 @@ static void on_notice(void *data, const PGresult *notice)
     (void)snprintf(warning, sizeof warning, "%s", words == NULL ? "" : words); /* Cut. */
     if (severity == NULL || strcmp(severity, "WARNING") != 0 ||
         strcmp(warning, connection->warning) == 0) {
-        log_debug("archive", "message of the PostgreSQL server: %s", warning);
+        log_debug("archive", "message from the PostgreSQL server: %s", warning);
         return;
     }
     memcpy(connection->warning, warning, sizeof warning);
-    log_warn("archive", "warning of the PostgreSQL server: {error.message}%s url=%s", warning,
+    log_warn("archive", "warning from the PostgreSQL server: {error.message}%s url=%s", warning,
              connection->url->shown);
 }
 

@@ -67,15 +67,16 @@ static enum status read_version(struct postgres_connection *connection, int64_t 
         return status;
     }
     if (PQntuples(result) != 1) {
-        status = error_set(error, STATUS_CORRUPT, "the table schema_version must have one row");
+        status =
+            error_set(error, STATUS_CORRUPT, "table \"schema_version\" must have exactly one row");
     } else {
         *version = postgres_number(result, 0, 0);
     }
     PQclear(result);
     if (status == STATUS_OK && *version > newest(connection)) {
         status = error_set(error, STATUS_UNSUPPORTED,
-                           "the tables have version %lld and were made by a newer version of "
-                           "Holdfast; this one knows versions up to %lld",
+                           "the tables have version %lld and were created by a newer version of "
+                           "Holdfast; this version supports up to %lld",
                            (long long)*version, (long long)newest(connection));
     }
     return status;

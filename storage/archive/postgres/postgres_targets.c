@@ -119,7 +119,7 @@ static void look_up(struct search *search, const char *host)
         return;
     }
     (void)error_set(&search->error, STATUS_TIMEOUT,
-                    "could not look up host \"%s\": no name server answered in time", host);
+                    "could not look up host \"%s\": no name server responded in time", host);
     strcpy(address.host, host);
     if (lookup_start(&search->loop, &address, search, on_found, &search->lookup, &search->error) ==
         STATUS_OK) {

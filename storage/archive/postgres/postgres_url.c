@@ -14,8 +14,8 @@
 static enum status not_a_url(struct error *error)
 {
     return error_set(error, STATUS_INVALID,
-                     "the URL of the PostgreSQL server (not shown, as it may have a password) must "
-                     "be like postgres://USER@HOST:PORT/DATABASE?SETTING=VALUE. The settings are "
+                     "the PostgreSQL URL (not shown, because it may contain a password) must have "
+                     "the form postgres://USER@HOST:PORT/DATABASE?SETTING=VALUE. The settings are "
                      "those of libpq, schema=NAME and reader=ROLE; characters other than letters "
                      "and digits must be written as %%XX");
 }
@@ -73,8 +73,8 @@ static enum status check_name(const char *what, const char *name, struct error *
                ? STATUS_OK
                : error_set(
                      error, STATUS_INVALID,
-                     "the name of the %s in the URL of the PostgreSQL server must have at most %u "
-                     "lower-case letters, digits or \"_\", and not begin with a digit or \"pg_\"",
+                     "the name of the %s in the PostgreSQL URL must have at most %u lower-case "
+                     "letters, digits or \"_\", and must not start with a digit or \"pg_\"",
                      what, POSTGRES_SCHEMA_BYTES);
 }
 
@@ -163,18 +163,15 @@ static enum status check_hosts(const char *hosts, const char *ports, struct erro
     for (unsigned i = 0; (element = postgres_url_nth(hosts, i)) != NULL; i++) {
         if (address_is_wrong_number(element)) {
             status = error_set(error, STATUS_INVALID,
-                               "the host \"%s\" in the URL of the PostgreSQL server is not a valid "
-                               "IPv4 address",
+                               "the host \"%s\" in the PostgreSQL URL is not a valid IPv4 address",
                                element);
         }
         free(element);
     }
     for (unsigned i = 0; (element = postgres_url_nth(ports, i)) != NULL; i++) {
         if (!is_port(element)) { /* It may be a password that has no host behind it. */
-            status =
-                error_set(error, STATUS_INVALID,
-                          "a port in the URL of the PostgreSQL server is not a number from 1 to "
-                          "65535");
+            status = error_set(error, STATUS_INVALID,
+                               "a port in the PostgreSQL URL is not a number from 1 to 65535");
         }
         free(element);
     }

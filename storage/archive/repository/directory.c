@@ -75,10 +75,9 @@ static enum status open_directory(const struct repository_options *options,
         size--;
     }
     if (root[0] != '/' || size < 2) {
-        return error_set(
-            error, STATUS_INVALID,
-            "\"%s\" is not the URL of a directory: it must be like file:///var/archive",
-            options->url);
+        return error_set(error, STATUS_INVALID,
+                         "\"%s\" is not a directory URL: expected the form file:///var/archive",
+                         options->url);
     }
     directory = memory_new_zeroed(1, sizeof *directory);
     directory->root = memory_copy_string(root);
@@ -144,17 +143,17 @@ static enum status check_place(struct directory *directory, struct error *error)
     }
     directory->was_there = true;
     return error_set(error, STATUS_IO,
-                     "the file system with \"%s\" is gone: mount it again, or restart this node to "
-                     "begin a new archive",
+                     "the file system containing \"%s\" is no longer mounted: mount it again, or "
+                     "restart this node to start a new archive",
                      directory->root);
 }
 
 static enum status refuse_root(const struct directory *directory, struct error *error)
 {
-    return error_set(error, STATUS_IO,
-                     "the directory above \"%s\" does not exist: mount its file system, or create "
-                     "it",
-                     directory->root);
+    return error_set(
+        error, STATUS_IO,
+        "the parent directory of \"%s\" does not exist: mount its file system, or create it",
+        directory->root);
 }
 
 static enum status look(struct repository *repository, struct error *error)
@@ -183,7 +182,7 @@ static enum status make_root(const struct directory *directory, struct error *er
         return STATUS_OK; /* If it is a file, what comes next tells. */
     }
     return errno == ENOENT ? refuse_root(directory, error)
-                           : files_error("make directory", directory->root, error);
+                           : files_error("create directory", directory->root, error);
 }
 
 /* Make the directory @path and those above it up to the root, durably. */
@@ -203,14 +202,14 @@ static enum status make_directories(const struct directory *directory, const cha
         return STATUS_OK; /* If it is a file, what comes next tells. */
     }
     if (errno != ENOENT) {
-        return files_error("make directory", path, error);
+        return files_error("create directory", path, error);
     }
     parent = memory_copy_string(path);
     *strrchr(parent, '/') = '\0';
     status = make_directories(directory, parent, error);
     free(parent);
     if (status == STATUS_OK && mkdir(path, 0700) != 0 && errno != EEXIST) {
-        status = files_error("make directory", path, error);
+        status = files_error("create directory", path, error);
     }
     return status == STATUS_OK ? files_sync_parent(path, error) : status;
 }
@@ -249,7 +248,7 @@ static enum status open_new(const struct directory *directory, char **path, int 
         remove_left_overs(parent);
         opened = mkostemp(wanted, O_CLOEXEC);
         if (opened < 0) {
-            status = files_error("make a file in", parent, error);
+            status = files_error("create a file in", parent, error);
         } else {
             *fd = opened;
             *path = wanted;
@@ -513,7 +512,7 @@ static enum status look_at(struct listing *listing, DIR *opened, const char *nam
 
     if (fstatat(dirfd(opened), entry_name, &facts, AT_SYMLINK_NOFOLLOW) != 0) {
         /* It was removed meanwhile. */
-        return errno == ENOENT ? STATUS_OK : files_error("look at", name, error);
+        return errno == ENOENT ? STATUS_OK : files_error("access", name, error);
     }
     if (S_ISDIR(facts.st_mode)) {
         return may_hold(listing, name) ? walk(listing, name, error) : STATUS_OK;

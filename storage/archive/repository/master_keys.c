@@ -103,11 +103,10 @@ static enum status add_line(struct master_keys *keys, char *line, const char *pa
     line[name_size] = '\0';
     if (!grammar_is_name(slice_of(line, name_size)) || !hex_read(hex, key->key, MASTER_KEY_BYTES)) {
         return error_set(error, STATUS_INVALID,
-                         "%s:%u: a key must be a line with a name and 64 hex digits", path, number);
+                         "%s:%u: expected a key name followed by 64 hex digits", path, number);
     }
     if (find(keys, line) != NULL) {
-        return error_set(error, STATUS_INVALID, "%s:%u: key \"%s\" is given twice", path, number,
-                         line);
+        return error_set(error, STATUS_INVALID, "%s:%u: duplicate key \"%s\"", path, number, line);
     }
     memcpy(key->name, line, name_size + 1);
     keys->n++;
@@ -138,7 +137,7 @@ static enum status read_lines(struct master_keys *keys, struct slice text, const
     }
     OPENSSL_cleanse(copy, sizeof copy);
     if (status == STATUS_OK && keys->n == 0) {
-        status = error_set(error, STATUS_INVALID, "\"%s\" has no key", path);
+        status = error_set(error, STATUS_INVALID, "\"%s\" contains no key", path);
     }
     return status;
 }
@@ -154,9 +153,9 @@ static enum status check_file(const char *path, struct error *error)
         return error_set(error, STATUS_INVALID, "\"%s\" is not a file", path);
     }
     if ((facts.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
-        return error_set(error, STATUS_PERMISSION,
-                         "\"%s\" has keys, but other users have access to it; run chmod 600 on it",
-                         path);
+        return error_set(
+            error, STATUS_PERMISSION,
+            "\"%s\" contains keys, but other users have access to it; run chmod 600 on it", path);
     }
     return STATUS_OK;
 }
@@ -230,7 +229,7 @@ enum status master_keys_unwrap(const struct master_keys *keys, const char *name,
                     slice_of(wrapped + CIPHER_NONCE_BYTES, DATA_KEY_BYTES + CIPHER_TAG_BYTES),
                     data_key) != STATUS_OK) {
         return error_set(error, STATUS_CORRUPT,
-                         "key \"%s\" does not decrypt the object: the key file has another key "
+                         "key \"%s\" does not decrypt the object: the key file has a different key "
                          "with this name, or the object is damaged",
                          name);
     }

@@ -192,7 +192,7 @@ enum status object_writer_add(struct object_writer *writer, struct slice content
     enum status status = STATUS_OK;
 
     if (content.size > OBJECT_CONTENT_BYTES - writer->content_bytes) {
-        return error_set(error, STATUS_TOO_LARGE, "an object of an archive holds at most %u MiB",
+        return error_set(error, STATUS_TOO_LARGE, "an archive object can hold at most %u MiB",
                          OBJECT_CONTENT_BYTES >> 20);
     }
     writer->content_bytes += content.size;
@@ -325,7 +325,7 @@ static enum status read_fields(struct reader *reader, struct slice header, struc
     }
     if (!slice_equals_string(name, reader->reading->name) ||
         kind != (unsigned)reader->reading->kind) {
-        return damaged(reader, "its header is that of another object");
+        return damaged(reader, "its header belongs to another object");
     }
     reader->codec = (enum object_codec)codec;
     reader->sealing.is_encrypted = cipher == 1;
@@ -343,7 +343,7 @@ static enum status read_header(struct reader *reader)
 
     if (status == STATUS_END ||
         (status == STATUS_OK && memcmp(reader->bytes.data, MAGIC, MAGIC_BYTES) != 0)) {
-        return damaged(reader, "it is not an object of a Holdfast archive");
+        return damaged(reader, "it is not a Holdfast archive object");
     }
     if (status != STATUS_OK) {
         return status;
@@ -459,7 +459,7 @@ static enum status check_end(struct reader *reader)
     enum status status = want(reader, 1);
 
     if (status == STATUS_OK) {
-        return damaged(reader, "there are bytes after its end");
+        return damaged(reader, "it has unexpected data after its end");
     }
     if (status != STATUS_END) {
         return status;

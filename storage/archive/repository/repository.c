@@ -55,7 +55,7 @@ static enum status refuse_name(const char *name, struct error *error)
 {
     return error_set(error, STATUS_INVALID,
                      "\"%s\" is not a valid name in a repository: it may have up to %u letters, "
-                     "digits or - _ . /, and no part may be empty or begin with a dot",
+                     "digits or - _ . /, and no part may be empty or start with a dot",
                      name, REPOSITORY_NAME_BYTES);
 }
 
@@ -67,8 +67,8 @@ enum status repository_create(struct repository *repository, const char *name,
     }
     if (content->size_bytes > REPOSITORY_OBJECT_BYTES) {
         return error_set(error, STATUS_TOO_LARGE,
-                         "could not create \"%s\": no object of an archive is larger than %u MiB",
-                         name, REPOSITORY_OBJECT_BYTES >> 20);
+                         "could not create \"%s\": archive objects are limited to %u MiB", name,
+                         REPOSITORY_OBJECT_BYTES >> 20);
     }
     return repository->kind->create(repository, name, content, error);
 }

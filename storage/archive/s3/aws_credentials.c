@@ -59,8 +59,8 @@ static enum status find_in_environment(struct aws_key *key, struct error *error)
     if (!aws_is_plain(access_key) || !aws_is_plain(secret_key) ||
         (token != NULL && !aws_is_plain(token))) {
         return error_set(error, STATUS_PERMISSION,
-                         "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY or AWS_SESSION_TOKEN has a "
-                         "space or another character that keys cannot have");
+                         "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY or AWS_SESSION_TOKEN contains a "
+                         "space or another invalid character");
     }
     *key = (struct aws_key){.access_key = memory_copy_string(access_key),
                             .secret_key = memory_copy_string(secret_key),
@@ -114,8 +114,8 @@ static enum status find(struct aws_credentials *credentials, struct aws_key *key
     }
     if (status == STATUS_NOT_FOUND) {
         status = error_set(error, STATUS_PERMISSION,
-                           "found no AWS keys, neither in the environment (AWS_ACCESS_KEY_ID) nor "
-                           "in the shared credentials file");
+                           "found no AWS keys in the environment (AWS_ACCESS_KEY_ID) or in the "
+                           "shared credentials file");
     }
     return status;
 }

@@ -72,7 +72,7 @@ static enum status ask(struct exchange_client *client, const char *method, const
     if (status == STATUS_OK && answer.status == 200) {
         *body = buffer_take(&answer.body);
     } else if (status == STATUS_OK) {
-        status = error_set(error, STATUS_PERMISSION, "the server answered with HTTP status %u",
+        status = error_set(error, STATUS_PERMISSION, "the server returned HTTP status %u",
                            answer.status);
     }
     aws_close_secret(&answer.body);
@@ -180,7 +180,7 @@ static enum status ask_sts(struct aws_endpoints *endpoints, const char *role, co
     if (!may_ask(host)) {
         return error_set(
             error, STATUS_PERMISSION,
-            "AWS_ENDPOINT_URL_STS must begin with https://, or be an address of this machine");
+            "AWS_ENDPOINT_URL_STS must start with https://, or be an address of this machine");
     }
     (void)buffer_reserve(&url, MAX_TOKEN * 3 + MAX_URL * 4); /* Once, as above. */
     buffer_append_format(&url, "%s/?", host);
@@ -244,8 +244,8 @@ static enum status read_authorization(struct buffer *text, struct error *error)
     for (const char *c = (const char *)text->data; *c != '\0'; c++) {
         if (*c < 0x20 || *c >= 0x7f) {
             return error_set(error, STATUS_PERMISSION,
-                             "the authorization token for the container's AWS credentials has a "
-                             "character that tokens cannot have");
+                             "the authorization token for the container's AWS credentials contains "
+                             "an invalid character");
         }
     }
     return STATUS_OK;
@@ -274,7 +274,7 @@ static enum status find_in_container(struct aws_endpoints *endpoints, struct aws
                    relative != NULL ? relative : full);
     if (!may_ask(url)) {
         return error_set(error, STATUS_PERMISSION,
-                         "AWS_CONTAINER_CREDENTIALS_FULL_URI must begin with https://, or be an "
+                         "AWS_CONTAINER_CREDENTIALS_FULL_URI must start with https://, or be an "
                          "address of this machine");
     }
     status = read_authorization(&token, error);

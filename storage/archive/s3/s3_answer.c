@@ -192,7 +192,7 @@ static const char *find_fault(struct listing *listing)
     if (listing->count == WRONG ||
         (listing->count == PRESENT &&
          listing->n_announced != page->n_objects + listing->n_prefixes)) {
-        return "KeyCount is not the number of names";
+        return "KeyCount does not match the number of names";
     }
     return listing->is_encoded && !decode_names(page) ? "the encoding of a name is invalid" : NULL;
 }
@@ -201,7 +201,7 @@ enum status s3_page_parse(struct slice body, struct s3_page *page, struct error 
 {
     struct s3_page parsed = {0};
     struct listing listing = {.page = &parsed};
-    const char *fault = "the XML is not as expected";
+    const char *fault = "unexpected XML structure";
 
     if (xml_read(body, take_element, &listing)) {
         fault = find_fault(&listing);

@@ -225,10 +225,9 @@ static enum status tell(const struct s3_service *service, struct s3_call *call, 
         return error_set(error, status, "bucket \"%s\" does not exist", service->settings.bucket);
     }
     if (problem->code[0] == '\0') {
-        return error_set(error, status, "the server answered with HTTP status %u",
-                         call->answer.status);
+        return error_set(error, status, "the server returned HTTP status %u", call->answer.status);
     }
-    return error_set(error, status, "the server answered with HTTP status %u, %s%s%s",
+    return error_set(error, status, "the server returned HTTP status %u, %s%s%s",
                      call->answer.status, problem->code, problem->message[0] == '\0' ? "" : ": ",
                      problem->message);
 }

@@ -219,13 +219,13 @@ static enum status find_owner(struct s3_service *service, const struct creation 
                               struct error *error)
 {
     struct s3_call call = {.method = "HEAD", .name = creation->call.name, .max_body = MAX_ANSWER};
-    struct error why = {.text = "the object does not say who created it"};
+    struct error why = {.text = "the object does not record its creator"};
     enum status status = s3_call_run(service, &call, &why);
 
     if (status != STATUS_OK || exchange_field(&call.answer, META_CREATION).size == 0) {
         status = error_set(error, STATUS_UNCERTAIN,
-                           "the first attempt had no answer, and on the second one the object "
-                           "already existed; it is not known which of them created it: %s",
+                           "the first attempt got no response, and the object already existed on "
+                           "the second; it is unknown whether the first attempt created it: %s",
                            why.text);
     } else if (!is_ours(&call.answer, creation)) {
         status = error_set(error, STATUS_EXISTS, "the object already exists");

@@ -232,8 +232,9 @@ static enum status set_host(const struct given *given, struct s3_settings *setti
 
 err_host:
     buffer_close(&text);
-    return error_set(error, STATUS_INVALID,
-                     "the endpoint of an s3:// URL must be like https://HOST or http://HOST:PORT");
+    return error_set(
+        error, STATUS_INVALID,
+        "the endpoint of an s3:// URL must have the form https://HOST or http://HOST:PORT");
 }
 
 /* "30", "30d" and "4 weeks"; 0: anything else. */
@@ -319,7 +320,7 @@ static enum status parse(const char *url, struct given *given, struct s3_setting
 
     if (strchr(url, '@') != NULL) {
         return error_set(error, STATUS_INVALID,
-                         "an s3:// URL must not have keys or a password, nor \"@\"; the keys come "
+                         "an s3:// URL must not contain keys, a password or \"@\"; keys are read "
                          "from the environment or the shared credentials file");
     }
     status = set_place(&at, settings, error);

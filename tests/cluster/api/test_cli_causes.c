@@ -57,7 +57,7 @@ static void an_unusable_ca_file_is_wrong_usage(void **state)
     expect_message("hf --ca missing status", CLI_USAGE, "No such file");
     expect_message(": >empty; hf --ca empty status", CLI_USAGE, "is empty");
     expect_message("echo text >other; export HOLDFAST_CA=other; hf status", CLI_USAGE,
-                   "HOLDFAST_CA: \"other\" has no certificate");
+                   "HOLDFAST_CA: \"other\" contains no certificate");
 }
 
 static void https_to_a_plain_node_is_explained(void **state)

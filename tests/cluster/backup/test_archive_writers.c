@@ -61,7 +61,7 @@ static void each_repository_is_written_by_the_node_that_has_it(void **state)
         (void)snprintf(name, sizeof name, "\"%s\"", node->name);
         expect_soon(node, "archived_by", name);
         expect_metric_reaches(node, "holdfast_archive_index{repository=\"0\"}", 1);
-        expect_log_soon(node, "give all nodes the same --archive");
+        expect_log_soon(node, "use the same --archive on all nodes");
     }
     f->passed = true;
 }

@@ -70,7 +70,7 @@ static void an_open_cluster_is_encrypted_and_its_key_replaced(void **state)
 
     cluster_give_authority(cluster, both);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
-        expect_log_soon(&cluster->nodes[i], "the authority was replaced keys=2");
+        expect_log_soon(&cluster->nodes[i], "reloaded the authority keys=2");
     }
     connections = expect_connections(cluster);
     cluster_give_authority(cluster, second);

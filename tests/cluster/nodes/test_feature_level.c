@@ -189,8 +189,8 @@ static void an_earlier_program_is_not_taken_in(void **state)
     assert_true(cluster_open_more(&f->cluster, 1));
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(process_await(&joiner->process));
-    expect_log_soon(joiner, "the cluster uses feature level 4, but the program of "
-                            "\"n4\" only knows levels up to 3");
+    expect_log_soon(joiner,
+                    "the cluster uses feature level 4, but \"n4\" only supports levels up to 3");
     joiner->daemon = later_program();
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(cluster_wait_node_ready(&f->cluster, JOINER));

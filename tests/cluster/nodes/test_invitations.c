@@ -154,7 +154,7 @@ static void of_two_nodes_with_one_invitation_one_joins(void **state)
     assert_true(await_condition(is_decided, &race));
     assert_true(cluster_wait_node_ready(cluster, race.winner));
     expect_log_soon(&cluster->nodes[race.winner == INVITED ? RIVAL : INVITED],
-                    "there is already a member");
+                    "already exists, with id");
     f->passed = true;
 }
 
@@ -176,7 +176,7 @@ static void a_wrong_invitation_ends_the_start(void **state)
     (void)strcpy(node->name, "n9");
     assert_start_is_refused(f, "the invitation is for a node named");
     f->invitation[strlen(f->invitation) - 1] = '\0';
-    assert_start_is_refused(f, "this is no whole invitation");
+    assert_start_is_refused(f, "the invitation is incomplete");
     f->passed = true;
 }
 

@@ -150,7 +150,7 @@ static void two_lost_at_once_are_left_to_people(void **state)
     expect_log_soon(&f->cluster.nodes[0], "holdfast recover");
     for (unsigned i = 1; i < CLUSTER_NODES; i++) {
         assert_true(process_is_alive(&f->cluster.nodes[i].process));
-        assert_false(cluster_log_has(&f->cluster.nodes[i], "this node joins cluster="));
+        assert_false(cluster_log_has(&f->cluster.nodes[i], "this node is joining cluster="));
     }
     http_response_close(&survivor.response);
     http_client_close(&survivor.client);
@@ -187,7 +187,7 @@ static void an_invitation_pushes_nobody_out(void **state)
     node->extra[2] = invitation + strlen("--invitation ");
     assert_true(cluster_start_node(&f->cluster, 2));
     assert_true(process_await(&node->process));
-    expect_log_soon(node, "there is already a member");
+    expect_log_soon(node, "already exists, with id");
 
     assert_true(remove_tree(node->data_directory));
     assert_int_equal(rename(kept, node->data_directory), 0);

@@ -90,7 +90,7 @@ static void a_node_goes_on_after_a_hangup(void **state)
     struct cluster_node *node = start_alone(f);
 
     assert_true(process_signal(&node->process, SIGHUP));
-    expect_log_soon(node, "nothing changes by signal=1 ");
+    expect_log_soon(node, "ignoring signal=1 ");
     assert_true(cluster_wait_node_ready(&f->cluster, 0));
     assert_ends_when_asked(node);
     f->passed = true;
@@ -143,7 +143,7 @@ static bool tells_what_is_missing(void *data)
     size = read(reader->fd, text, PIPE_BYTES);
     assert_true(size > 0);
     text[size] = '\0';
-    return strstr(text, "lines are missing here") != NULL;
+    return strstr(text, "log lines were dropped") != NULL;
 }
 
 static void a_node_does_not_wait_for_who_reads_its_log(void **state)
@@ -264,7 +264,7 @@ static void the_directory_of_another_cluster_does_not_join(void **state)
 
     assert_true(cluster_start_node(&f->cluster, 1));
     assert_ends(other, 4);
-    expect_log_soon(other, "use the right directory");
+    expect_log_soon(other, "use the correct directory");
 
     /* Nor under the name of another node. */
     memcpy(name, node->name, sizeof name);

@@ -164,7 +164,7 @@ static void a_flipped_bit_where_nobody_reads_stops_its_node(void **state)
     assert_victim_ends_damaged(f, "has a wrong checksum");
     assert_others_go_on(f);
     assert_true(cluster_start_node(&f->cluster, f->victim));
-    assert_victim_ends_damaged(f, "was found damaged earlier");
+    assert_victim_ends_damaged(f, "was previously marked as damaged");
     f->passed = true;
 }
 

@@ -199,7 +199,7 @@ static void a_kill_and_a_signal_are_reported_once_and_a_clean_stop_is_not(void *
     assert_int_equal(WTERMSIG(f.node->process.status), SIGABRT);
     start();
 
-    expect_event(1, "SIGABRT from outside");
+    expect_event(1, "SIGABRT (external signal)");
     expect_metric_soon(f.node, SENT, 1);
     assert_int_equal(stub_server_count(f.server), 2);
     f.passed = true;
@@ -240,7 +240,7 @@ static void a_failed_disk_is_reported_with_its_cause(void **state)
     f.cluster.preload = NULL;
     start();
 
-    expect_event(0, "exit status 1 (input or output failed): could not ");
+    expect_event(0, "exit status 1 (I/O error): could not ");
     f.passed = true;
 }
 
@@ -264,8 +264,10 @@ static void a_node_that_fails_at_every_start_reports_it_without_the_details(void
     }
 
     assert_true(cluster_log_has(f.node, MARKER));
-    expect_event(0, "exit status 3 (damaged): data directory \"...\" was found damaged earlier");
-    expect_event(1, "exit status 3 (damaged): data directory \"...\" was found damaged earlier");
+    expect_event(
+        0, "exit status 3 (damaged): data directory \"...\" was previously marked as damaged");
+    expect_event(
+        1, "exit status 3 (damaged): data directory \"...\" was previously marked as damaged");
     f.passed = true;
 }
 
@@ -292,7 +294,7 @@ static void a_reason_stays_until_a_server_accepts_it(void **state)
     start();
     expect_event(0, KILLED);
     (void)snprintf(id, sizeof id, "%s", field("event_id"));
-    expect_log_soon(f.node, "the server answered with status 503");
+    expect_log_soon(f.node, "the server returned status 503");
     stop();
 
     serve(recovers);
@@ -366,7 +368,7 @@ static void a_silent_server_delays_nothing(void **state)
     http_client_close(&client);
     stop();
 
-    assert_false(cluster_log_has(f.node, "did not end in time"));
+    assert_false(cluster_log_has(f.node, "did not stop in time"));
     assert_false(cluster_log_has(f.node, "could not send a report"));
     f.passed = true;
 }

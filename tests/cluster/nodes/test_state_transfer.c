@@ -33,7 +33,7 @@ static void leave_behind(struct under_load *f, unsigned node)
     under_load_goes_on(f);
     expect_ballast(&f->cluster, f->leader, test_seed());
     assert_true(cluster_start_node(&f->cluster, node));
-    expect_log_soon(&f->cluster.nodes[node], "needs the state of another member");
+    expect_log_soon(&f->cluster.nodes[node], "needs a state transfer");
 }
 
 static void assert_caught_up(struct under_load *f, unsigned node)

@@ -92,7 +92,7 @@ static void they_join_together_never_vote_and_leave_together(void **state)
     expect_soon(&f->cluster.nodes[0], "members[n4].healthy", "false");
     assert_true(run_command(f, "status --wait", "NOT HEALTHY, temporary"));
     start(f, FIRST, FIRST + 1);
-    expect_log_lines_soon(&f->cluster.nodes[FIRST], "this node joins", 2);
+    expect_log_lines_soon(&f->cluster.nodes[FIRST], "this node is joining", 2);
 
     stop(f, FIRST, END);
     for (unsigned i = FIRST; i < END; i++) {
@@ -146,7 +146,7 @@ static void one_that_stops_while_it_joins_is_not_left_behind(void **state)
     member_wait_role(&f->cluster, FIRST, "");
 
     assert_true(cluster_start_node(&f->cluster, FIRST));
-    expect_log_lines_soon(node, "this node joins", 2);
+    expect_log_lines_soon(node, "this node is joining", 2);
     stop(f, FIRST, FIRST + 1);
     member_wait_role(&f->cluster, FIRST, "");
     f->passed = true;
@@ -159,7 +159,7 @@ static void one_waits_for_the_feature_level(void **state)
     f->cluster.nodes[2].extra[0] = "--feature-level=2";
     assert_true(cluster_start(&f->cluster));
     assert_true(cluster_start_node(&f->cluster, FIRST));
-    expect_log_soon(&f->cluster.nodes[FIRST], "temporary members need level 3");
+    expect_log_soon(&f->cluster.nodes[FIRST], "temporary members require level 3");
     expect_soon(&f->cluster.nodes[0], "members[n1].temporary", NULL);
     under_load_stop_node(f, 2);
     f->cluster.nodes[2].extra[0] = NULL;

@@ -93,7 +93,7 @@ static void wrong_requests_change_nothing(void **state)
                    "{\"name\":\"n9\",\"peer_address\":\"127.0.0.1:%u\",\"api_address\":"
                    "\"127.0.0.1:%u\"}",
                    f->cluster.nodes[1].peer_port, port_take());
-    assert_refused(f, 2, "POST", "/v1/cluster/members", body, "name-taken", "is called \"n2\"");
+    assert_refused(f, 2, "POST", "/v1/cluster/members", body, "name-taken", "is named \"n2\"");
     member_wait_role(&f->cluster, 0, "voter");
     member_wait_role(&f->cluster, 1, "voter");
     member_wait_role(&f->cluster, 2, "voter");

@@ -136,7 +136,7 @@ static void a_stuck_apply_thread_makes_the_node_not_ready_until_it_continues(voi
     assert_true(http_send(&writer, slice_of_string("DELETE " ITEM " HTTP/1.1\r\nHost: h\r\n\r\n")));
     expect_log_soon(f->node, "the apply thread is stuck");
     http_client_close(&writer);
-    expect_backtrace(f, "the node is not ready until it continues");
+    expect_backtrace(f, "the node is not ready until the thread resumes");
     expect(&f->answer, &f->client, 503, "GET", "/readyz", NULL, NULL);
     assert_string_equal(answer_string(&f->answer, "causes[0]"), "apply-stuck");
     assert_non_null(strstr(answer_string(&f->answer, "detail"), "apply thread"));

@@ -185,13 +185,13 @@ static void what_could_mean_two_things_is_refused(void **state)
     struct fixture *f = *state;
 
     expect_refused(f, "name = n1\ndata-dir = /srv//x\n",
-                   "2: data-dir: put the path in quotation marks, as it is not clear whether the "
-                   "\"/\" after \"/srv\" belongs to it");
+                   "2: data-dir: put the path in quotation marks, because it is ambiguous whether "
+                   "the \"/\" after \"/srv\" is part of it");
     expect_refused(f, "name = n1\ndata-dir = /srv/x;\n",
-                   "2: data-dir: put the path in quotation marks, as it is not clear whether the "
-                   "\";\" after \"/srv/x\" belongs to it");
+                   "2: data-dir: put the path in quotation marks, because it is ambiguous whether "
+                   "the \";\" after \"/srv/x\" is part of it");
     expect_refused(f, "name = n1\n\nname = n2\n",
-                   "3: name is set a second time, after line 1: remove one of them");
+                   "3: name is already set on line 1: remove one of the two");
 }
 
 static void mistakes_are_told_where_they_are(void **state)
@@ -200,20 +200,20 @@ static void mistakes_are_told_where_they_are(void **state)
         const char *text;
         const char *message;
     } cases[] = {
-        {"name = \"n1\nzone = \"z\"\n", "1: the quotation mark that begins here has no second one"},
-        {"name = n1\nzone = \"z\n", "2: the quotation mark that begins here has no second one"},
+        {"name = \"n1\nzone = \"z\"\n", "1: unterminated quoted string"},
+        {"name = n1\nzone = \"z\n", "2: unterminated quoted string"},
         {"name = \xe2\x80\x9cn1\xe2\x80\x9d\n",
-         "1: name: put the whole value in plain quotation marks, like \"this\""},
-        {"name n1\n", "1: \"=\" is missing after name"},
+         "1: name: put the entire value in plain quotation marks, like \"this\""},
+        {"name n1\n", "1: expected \"=\" after name"},
         {"name: n1\n", "1: no such option 'name:' (did you mean name?)"},
         {"HOLDFAST_NAME=n1\n", "1: no such option 'HOLDFAST_NAME' (did you mean name?)"},
-        {"= n1\n", "1: the name of a setting is missing"},
+        {"= n1\n", "1: expected the name of a setting"},
         {"initial-cluster = n1=h1:1,\n  n2=h2:2\n",
-         "2: no such option 'n2': if it belongs to the list above, put all of that in quotation "
-         "marks"},
-        {"; as in other files\n", "1: comments begin with \"#\""},
-        {"name = n1\n/* it goes on\n", "2: the comment that begins here does not end"},
-        {"name = \"${HOME\"\n", "1: \"}\" is missing after \"${\""},
+         "2: no such option 'n2': if it belongs to the list above, put the entire list in "
+         "quotation marks"},
+        {"; as in other files\n", "1: comments must start with \"#\""},
+        {"name = n1\n/* it goes on\n", "2: unterminated comment"},
+        {"name = \"${HOME\"\n", "1: missing \"}\" after \"${\""},
     };
     struct fixture *f = *state;
 
@@ -228,7 +228,7 @@ static void what_may_not_be_meant_is_warned_of(void **state)
 
     expect(f, "name = n1\narchive = \"file:///m\xfcller\"\n");
     assert_string_equal(f->options.archive, "file:///m\xfcller");
-    assert_true(warns(f, ":2: the value is not UTF-8"));
+    assert_true(warns(f, ":2: the value is not valid UTF-8"));
     assert_int_equal(read_bytes(f, "name = ${NO_SUCH}\n", 18), STATUS_INVALID);
     assert_true(warns(f, ":1: the variable NO_SUCH is not set"));
 }

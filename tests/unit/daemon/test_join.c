@@ -391,7 +391,7 @@ static void a_member_does_not_follow_to_another_cluster(void **state)
     start(f);
     await_refusal(f);
     assert_int_equal(f->why, NODE_EXIT_REMOVED);
-    assert_non_null(strstr(f->error.text, "--join leads to cluster " OTHER_CLUSTER));
+    assert_non_null(strstr(f->error.text, "--join points to cluster " OTHER_CLUSTER));
 }
 
 /* Addresses are given to others; one that still is a member's tells enough. */

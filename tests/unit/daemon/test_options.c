@@ -127,7 +127,7 @@ static void the_console_is_on_or_off(void **state)
     assert_int_equal(parse(f, "--name", "n1", "--console", "off", NULL), STATUS_OK);
     assert_string_equal(f->options.console, "off");
     assert_int_equal(parse(f, "--name", "n1", "--console", "no", NULL), STATUS_INVALID);
-    assert_non_null(strstr(f->error.text, "neither on nor off"));
+    assert_non_null(strstr(f->error.text, "is not on or off"));
 }
 
 static void a_flag_wins_over_a_variable_and_that_over_the_file(void **state)
@@ -184,9 +184,9 @@ static void a_mistake_in_a_flag_or_variable_is_told_by_its_name(void **state)
     assert_int_equal(parse(f, "--nome", "n1", NULL), STATUS_INVALID);
     assert_string_equal(f->error.text, "unknown flag \"--nome\": did you mean --name?");
     assert_int_equal(parse(f, "--name", NULL), STATUS_INVALID);
-    assert_string_equal(f->error.text, "--name: a value is missing");
+    assert_string_equal(f->error.text, "--name: missing value");
     assert_int_equal(parse(f, "--data-dir", "--name", "n1", NULL), STATUS_INVALID);
-    assert_string_equal(f->error.text, "--data-dir: a value is missing before --name");
+    assert_string_equal(f->error.text, "--data-dir: missing value before --name");
     assert_int_equal(parse(f, "--name", "n1", "again", NULL), STATUS_INVALID);
     assert_string_equal(f->error.text, "unexpected argument \"again\" (try --help)");
     assert_int_equal(setenv("HOLDFAST_NAME", "a b", 1), 0);
@@ -271,7 +271,7 @@ static void waits_and_the_checkpoint_size_have_defaults_and_ranges(void **state)
 static void a_temporary_member_only_joins(void **state)
 {
     static const char *const refused[][3] = {
-        {"--zone=a", NULL, "--temporary needs --join"},
+        {"--zone=a", NULL, "--temporary requires --join"},
         {"--join=h2", "--initial-cluster=n1=h:1", "with --initial-cluster"},
         {"--join=h2", "--replace-lost", "with --replace-lost"},
         {"--join=h2", "--role=voter", "never votes"},
@@ -299,7 +299,7 @@ static void paths_become_absolute(void **state)
     assert_int_equal(parse(f, "--name", "n1", "--data-dir", "./n1", NULL), STATUS_OK);
     assert_string_equal(f->options.data_directory, expected);
     assert_int_equal(parse(f, "--name", "n1", "--data-dir", "~/n1", NULL), STATUS_INVALID);
-    assert_non_null(strstr(f->error.text, "write the whole path"));
+    assert_non_null(strstr(f->error.text, "use the full path"));
 }
 
 static void variables_may_be_quoted_or_empty(void **state)
@@ -331,8 +331,8 @@ static void mistyped_variables_are_warned_of(void **state)
     assert_null(f->options.zone);
     buffer_append_byte(&f->options.warnings, '\0');
     warnings = (const char *)f->options.warnings.data;
-    assert_non_null(strstr(warnings, "the variable HOLDFAST_DATADIR is not known: did you mean "
-                                     "HOLDFAST_DATA_DIR?\n"));
+    assert_non_null(
+        strstr(warnings, "unknown variable HOLDFAST_DATADIR: did you mean HOLDFAST_DATA_DIR?\n"));
     assert_null(strstr(warnings, "HOLDFAST_ENDPOINTS"));
     assert_null(strstr(warnings, "HOLDFAST_TOKEN"));
     assert_null(strstr(warnings, "HOLDFAST_PORT_7080_TCP"));

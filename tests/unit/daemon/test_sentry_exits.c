@@ -242,7 +242,7 @@ static void a_failed_check_is_reported_with_its_fact(void **state)
     (void)state;
     assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
     assert_string_equal(earlier[0].subject, "check");
-    assert_non_null(strstr(earlier[0].message, "this must hold: file.fd < 0"));
+    assert_non_null(strstr(earlier[0].message, "assertion failed: file.fd < 0"));
 }
 
 static void a_shortage_of_memory_is_reported(void **state)

@@ -58,8 +58,8 @@ static void a_dsn_works_as_people_paste_it(void **state)
 static void a_malformed_dsn_is_refused_with_its_cause_and_without_its_key(void **state)
 {
     static const char *const cases[][2] = {
-        {KEY "@host/1", "does not begin with https://"},
-        {"ftp://" KEY "@host/1", "does not begin with https://"},
+        {KEY "@host/1", "must start with https://"},
+        {"ftp://" KEY "@host/1", "must start with https://"},
         {"https://" KEY ".host/1", "the key is missing"},
         {"https://:" KEY "@host/1", "the key is missing"},
         {"https://" KEY " x@host/1", "the key contains"},

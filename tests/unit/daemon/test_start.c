@@ -121,21 +121,21 @@ static void what_would_not_start_is_told_before(void **state)
         const char *words;
     } cases[] = {
         {"--initial-cluster", "127.0.0.1:7081", STATUS_INVALID, "is not NAME=HOST:PORT"},
-        {"--initial-cluster", "n1=http://127.0.0.1:7081", STATUS_INVALID, "without http://"},
+        {"--initial-cluster", "n1=http://127.0.0.1:7081", STATUS_INVALID, "omit http://"},
         {"--initial-cluster", "n2=127.0.0.1:7081", STATUS_INVALID, "does not list this node"},
-        {"--initial-cluster", "n1=127.0.0.1:9", STATUS_INVALID, "both have to be the same"},
+        {"--initial-cluster", "n1=127.0.0.1:9", STATUS_INVALID, "the two must match"},
         {"--initial-cluster", "n1=127.0.0.1:7081,n2=10.0.0.2:7081", STATUS_PERMISSION,
          "--allow-insecure-peers"},
         {"--peer-address", "10.0.0.1", STATUS_PERMISSION, "other machines can reach 10.0.0.1:7081"},
         {"--archive", "ftp://h", STATUS_INVALID, "--archive: "},
         {"--archive-key-file", "/nowhere/keys", STATUS_NOT_FOUND, "--archive-key-file: "},
-        {"--invitation", "holdfastjoin_01", STATUS_INVALID, "no whole invitation"},
+        {"--invitation", "holdfastjoin_01", STATUS_INVALID, "the invitation is incomplete"},
         {"--authority", "/nowhere/authority.pem", STATUS_NOT_FOUND, "--authority: could not read"},
-        {"--authority", "/etc/passwd", STATUS_INVALID, "no whole authority.pem"},
+        {"--authority", "/etc/passwd", STATUS_INVALID, "not a complete authority.pem"},
         {"--mirror", "mysql://h", STATUS_INVALID, "--mirror: "},
-        {"--data-dir", "/nowhere/data", STATUS_INVALID, "there is no directory \"/nowhere\""},
-        {"--api-address", "127.0.0.1:7081", STATUS_INVALID, "both listen on port 7081"},
-        {"--metrics-address", "0.0.0.0:7080", STATUS_INVALID, "both listen on port 7080"},
+        {"--data-dir", "/nowhere/data", STATUS_INVALID, "directory \"/nowhere\" does not exist"},
+        {"--api-address", "127.0.0.1:7081", STATUS_INVALID, "both use port 7081"},
+        {"--metrics-address", "0.0.0.0:7080", STATUS_INVALID, "both use port 7080"},
     };
     struct fixture *f = *state;
 
@@ -229,7 +229,7 @@ static void an_invitation_is_for_one_node_and_one_hour(void **state)
                      STATUS_OK);
     assert_non_null(f->options.invitation);
     assert_int_equal(prepare(f, "--invitation", text, NULL), STATUS_INVALID);
-    assert_non_null(strstr(f->error.text, "needs --join"));
+    assert_non_null(strstr(f->error.text, "requires --join"));
 
     invitation_make(authority, "n2", now_s + 60, &invitation);
     invitation_write(&invitation, text);
@@ -238,7 +238,7 @@ static void an_invitation_is_for_one_node_and_one_hour(void **state)
     invitation_make(authority, "n1", now_s - 60, &invitation);
     invitation_write(&invitation, text);
     assert_int_equal(prepare(f, "--join", "h2", "--invitation", text, NULL), STATUS_PERMISSION);
-    assert_non_null(strstr(f->error.text, "ended 1 minutes ago"));
+    assert_non_null(strstr(f->error.text, "expired 1 minutes ago"));
 
     assert_int_equal(mkdir(f->data, 0700), 0);
     (void)snprintf(path, sizeof path, "%s/authority.pem", f->data);
@@ -288,7 +288,7 @@ static void a_node_without_a_cluster_is_warned_of(void **state)
     assert_int_equal(prepare(f, NULL), STATUS_OK);
     buffer_append_byte(&f->options.warnings, '\0');
     assert_non_null(
-        strstr((const char *)f->options.warnings.data, "needs --initial-cluster or --join"));
+        strstr((const char *)f->options.warnings.data, "requires --initial-cluster or --join"));
 }
 
 static void an_archive_that_cannot_be_written_is_warned_of(void **state)
@@ -298,8 +298,9 @@ static void an_archive_that_cannot_be_written_is_warned_of(void **state)
     assert_int_equal(prepare(f, "--archive", "local file:///nowhere/else/archive?shared", NULL),
                      STATUS_OK);
     buffer_append_byte(&f->options.warnings, '\0');
-    assert_non_null(strstr((const char *)f->options.warnings.data,
-                           "file:///nowhere/else/archive?shared now: the directory above"));
+    assert_non_null(
+        strstr((const char *)f->options.warnings.data,
+               "file:///nowhere/else/archive?shared at the moment: the parent directory of"));
 }
 
 static void more_api_threads_than_are_started_are_warned_of(void **state)

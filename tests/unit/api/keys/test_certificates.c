@@ -316,7 +316,7 @@ static void files_that_do_not_match_change_nothing(void **state)
 
     test_certificate_write(f->certificate, NULL, "b.invalid", now_s() + 90 * DAY_S);
     await_warning(f, true, text);
-    assert_non_null(strstr(text, "not that of the first certificate"));
+    assert_non_null(strstr(text, "does not match the first certificate"));
     assert_non_null(strstr(text, f->key));
     assert_true(is_for(f, "", "a.invalid"));
 
@@ -324,7 +324,8 @@ static void files_that_do_not_match_change_nothing(void **state)
     assert_non_null(file);
     assert_int_equal(ftruncate(fileno(file), 100), 0); /* Half of it was copied. */
     assert_int_equal(fclose(file), 0);
-    for (struct patience patience = patience_start(); strstr(text, "line 1 is cut off") == NULL;) {
+    for (struct patience patience = patience_start();
+         strstr(text, "line 1 is truncated") == NULL;) {
         assert_true(patience_is_left(&patience, 0));
         await_warning(f, true, text);
     }

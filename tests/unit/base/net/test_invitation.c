@@ -53,12 +53,12 @@ static void one_that_is_wrong_or_old_or_of_another_name_says_what_to_do(void **s
     invitation_write(&made, text);
     expect_refused(text, "n3", NOW_S, STATUS_INVALID, "--name n2");
     expect_refused(text, "n2", ENDS_S, STATUS_PERMISSION, "holdfast member invite n2");
-    expect_refused("", "n2", NOW_S, STATUS_INVALID, "copy all");
-    expect_refused(INVITATION_PREFIX, "n2", NOW_S, STATUS_INVALID, "copy all");
+    expect_refused("", "n2", NOW_S, STATUS_INVALID, "copy the entire text");
+    expect_refused(INVITATION_PREFIX, "n2", NOW_S, STATUS_INVALID, "copy the entire text");
     text[60] = text[60] == '0' ? '1' : '0';
-    expect_refused(text, "n2", NOW_S, STATUS_INVALID, "copy all");
+    expect_refused(text, "n2", NOW_S, STATUS_INVALID, "copy the entire text");
     text[strlen(text) - 1] = '\0';
-    expect_refused(text, "n2", NOW_S, STATUS_INVALID, "copy all");
+    expect_refused(text, "n2", NOW_S, STATUS_INVALID, "copy the entire text");
     authority_release(authority);
 }
 
@@ -73,10 +73,10 @@ static void a_text_of_any_length_is_refused(void **state)
     invitation_make(authority, "n2", ENDS_S, &made);
     invitation_write(&made, text);
     (void)snprintf(longer, sizeof longer, "%s%0*d", text, (int)INVITATION_TEXT_BYTES, 0);
-    expect_refused(longer, "n2", NOW_S, STATUS_INVALID, "copy all");
+    expect_refused(longer, "n2", NOW_S, STATUS_INVALID, "copy the entire text");
     for (size_t size = strlen(text); size > 0; size--) {
         text[size - 1] = '\0';
-        expect_refused(text, "n2", NOW_S, STATUS_INVALID, "copy all");
+        expect_refused(text, "n2", NOW_S, STATUS_INVALID, "copy the entire text");
     }
     authority_release(authority);
 }

@@ -310,12 +310,12 @@ static void a_refusal_names_its_cause(void **state)
         {"0 9, * * *", "comma"},
         {"H(1-5 * * * *", "parenthesis"},
         {"@reboot", "@reboot is not supported"},
-        {"@sometimes", "is not known"},
+        {"@sometimes", "unknown macro"},
         {"@every 1M", "not a unit"},
         {"@every 1d12", "needs a unit"},
         {"@every 366d1s", "from 1s to 366d"},
         {"@every 999ms", "from 1s to 366d"},
-        {"@every 1.5s", "whole seconds"},
+        {"@every 1.5s", "whole number of seconds"},
     };
 
     (void)state;

@@ -217,7 +217,7 @@ static void a_failed_check_or_assertion_is_an_error_line(void **state)
 {
     (void)state;
     expect_text_field(log_of(fail_check, 1), "log.level", "error");
-    assert_non_null(ecs_lines_find(lines, ": this must hold: getpid() == 0"));
+    assert_non_null(ecs_lines_find(lines, ": assertion failed: getpid() == 0"));
     expect_text_field(log_of(fail_assertion, 1), "log.level", "error");
     assert_non_null(ecs_lines_find(lines, "Assertion `getpid() == 0' failed"));
 }

@@ -75,9 +75,9 @@ static void what_cannot_be_read_is_named(void **state)
     expect_refused(TEXT("\xff\xfe{"), "notes.json is not valid UTF-16: save it as UTF-8");
     expect_refused(TEXT("\xff\xfe\x3d\xd8"), "notes.json is not valid UTF-16: save it as UTF-8");
     expect_refused(TEXT("a\nM\xfcller"),
-                   "notes.json is not UTF-8: line 2 has the byte 0xfc, as in files that were saved "
-                   "as Windows-1252 or ISO 8859-1; save it as UTF-8");
-    expect_refused(TEXT("PK\3\4\0\0"), "notes.json is not text: line 1 has a NUL byte");
+                   "notes.json is not UTF-8: line 2 contains the byte 0xfc (the file may have been "
+                   "saved as Windows-1252 or ISO 8859-1); save it as UTF-8");
+    expect_refused(TEXT("PK\3\4\0\0"), "notes.json is not text: line 1 contains a NUL byte");
 }
 
 static void lines_end_in_any_way(void **state)

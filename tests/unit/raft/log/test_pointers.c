@@ -137,7 +137,7 @@ static void a_damaged_one_is_named_with_what_to_do(void **state)
 
     assert_int_equal(pointers_check(f->directory, &f->error), STATUS_CORRUPT);
     assert_non_null(strstr(f->error.text, "snapshot-1-2-3.meta"));
-    assert_non_null(strstr(f->error.text, "wrong checksum"));
+    assert_non_null(strstr(f->error.text, "checksum mismatch"));
     assert_non_null(strstr(f->error.text, "join again as a new member"));
 }
 

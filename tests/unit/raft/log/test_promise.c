@@ -111,7 +111,7 @@ static void less_than_was_promised_is_refused(void **state)
     assert_int_equal(check(f, 5, 8), STATUS_CORRUPT);
     assert_int_equal(check(f, 4, 9), STATUS_CORRUPT);
     assert_int_equal(check(f, 0, 0), STATUS_CORRUPT);
-    assert_non_null(strstr(f->error.text, "this node has confirmed"));
+    assert_non_null(strstr(f->error.text, "this node has acknowledged"));
 }
 
 /* A crash between libraft's write and the one here. */

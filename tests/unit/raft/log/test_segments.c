@@ -264,7 +264,7 @@ static void a_log_that_ends_before_what_was_stored_is_refused(void **state)
     save_good_log(f);
     assert_int_equal(check(f, 6), STATUS_MISMATCH);
     assert_non_null(
-        strstr(f->error.text, "ends at index 5, but this node had confirmed entries up to 6"));
+        strstr(f->error.text, "ends at index 5, but this node had acknowledged entries up to 6"));
 }
 
 static void every_cut_of_the_last_batch_is_a_torn_end(void **state)

@@ -446,21 +446,21 @@ static void a_member_is_replaced_when_it_is_lost_and_all_others_are_well(void **
     judge_replacement(f, "n4"); /* Nobody has that name. */
     assert_allowed(f);
     judge_replacement(f, "n3");
-    assert_refused(f, MEMBER_REASON_BUSY, "heard less than 30 s ago");
+    assert_refused(f, MEMBER_REASON_BUSY, "last seen less than 30 s ago");
     make_ill(lost);
     lost->unheard_ms = 29999;
     judge_replacement(f, "n3");
-    assert_refused(f, MEMBER_REASON_BUSY, "heard less than 30 s ago");
+    assert_refused(f, MEMBER_REASON_BUSY, "last seen less than 30 s ago");
     lost->unheard_ms = 30000;
     judge_replacement(f, "n3");
     assert_allowed(f);
     lost->silent_ms = 4999; /* A new leader, which may have been cut off itself. */
     judge_replacement(f, "n3");
-    assert_refused(f, MEMBER_REASON_BUSY, "heard less than 30 s ago");
+    assert_refused(f, MEMBER_REASON_BUSY, "last seen less than 30 s ago");
     lost->silent_ms = 5000;
     f->view.lost_ms = 31000;
     judge_replacement(f, "n3");
-    assert_refused(f, MEMBER_REASON_BUSY, "heard less than 31 s ago");
+    assert_refused(f, MEMBER_REASON_BUSY, "last seen less than 31 s ago");
     f->view.lost_ms = 5000;
     lost->unheard_ms = 5000;
     judge_replacement(f, "n3");
@@ -597,7 +597,7 @@ static void one_that_has_just_joined_may_be_promoted(void **state)
     assert_allowed(f);
     make_ill(&f->view.members[2]);
     judge(f, MEMBER_CHANGE_ROLE, "n4", MEMBER_VOTER);
-    assert_refused(f, MEMBER_REASON_QUORUM, "these are not: n3 (no contact for 12 s). Start");
+    assert_refused(f, MEMBER_REASON_QUORUM, "unavailable: n3 (no contact for 12 s). Restart");
 }
 
 static void the_feature_level_is_what_all_know(void **state)
@@ -682,7 +682,7 @@ static void leadership_goes_to_those_that_can_lead(void **state)
     judge(f, MEMBER_CHANGE_TRANSFER, "n3", 0);
     assert_refused(f, MEMBER_REASON_UNHEALTHY, "no contact for 12 s");
     judge(f, MEMBER_CHANGE_TRANSFER, "", 0);
-    assert_refused(f, MEMBER_REASON_QUORUM, "no other voter could lead");
+    assert_refused(f, MEMBER_REASON_QUORUM, "no other voter can become leader");
     f->view.members[2].role = NODE_ROLE_STANDBY;
     judge(f, MEMBER_CHANGE_TRANSFER, "n3", 0);
     assert_refused(f, MEMBER_REASON_ROLE, "not a voter");
@@ -705,7 +705,7 @@ static void somebody_has_to_be_left_to_lead(void **state)
     assert_verdict(f, MEMBERSHIP_DONE, MEMBER_REASON_NONE, "");
     f->table.rows[2].is_drained = true;
     judge(f, MEMBER_CHANGE_DRAIN, "n2", 0);
-    assert_refused(f, MEMBER_REASON_QUORUM, "no other voter could lead");
+    assert_refused(f, MEMBER_REASON_QUORUM, "no other voter can become leader");
     judge(f, MEMBER_CHANGE_UNDRAIN, "n1", 0);
     assert_allowed(f);
 }
@@ -831,7 +831,7 @@ static void a_new_node_displaces_a_temporary_member_that_is_gone(void **state)
     struct membership_member *member = add_temporary(f, 4, MEMBERSHIP_GONE_MS - 1);
 
     judge_add(f, "n4", "x:1", "x:2");
-    assert_refused(f, MEMBER_REASON_BUSY, "silent for 5 s");
+    assert_refused(f, MEMBER_REASON_BUSY, "unreachable for 5 s");
     assert_int_equal(membership_find_displaced(&f->table, &f->view, &f->change), 0);
     judge_add(f, "x", "h4:7081", "x:2");
     assert_int_equal(membership_find_displaced(&f->table, &f->view, &f->change), 4);

@@ -80,8 +80,9 @@ static void a_voter_that_is_short_of_disk_is_named_with_its_space(void **state)
 
     assert_int_equal(f->n, 1);
     assert_int_equal(f->list[0].kind, WARNING_DISK);
-    assert_string_equal(f->list[0].text, "n3 has 100 MiB free, less than 256 MiB: the cluster "
-                                         "refuses writes that add data");
+    assert_string_equal(
+        f->list[0].text,
+        "n3 has 100 MiB free, less than 256 MiB: the cluster rejects writes that add data");
 
     /* The alarm lasts until there is a quarter more. */
     f->status.members[2].free_disk_bytes = 300 * MIB;
@@ -99,7 +100,7 @@ static void a_dead_voter_is_named_and_what_to_do(void **state)
 
     assert_int_equal(f->n, 1);
     assert_int_equal(f->list[0].kind, WARNING_SILENT);
-    assert_non_null(strstr(f->list[0].text, "n3 has not been heard for 75 s"));
+    assert_non_null(strstr(f->list[0].text, "n3 has not been seen for 75 s"));
     assert_non_null(strstr(f->list[0].text, "holdfast member remove n3"));
     assert_non_null(strstr(f->list[0].text, "disk was nearly full"));
 }
@@ -114,7 +115,7 @@ static void a_standby_that_takes_the_place_of_a_dead_voter_is_named(void **state
     kill_member(f, 2, 75000);
     find(f);
     assert_int_equal(f->n, 1);
-    assert_non_null(strstr(f->list[0].text, "n4 takes its place after 300 s"));
+    assert_non_null(strstr(f->list[0].text, "n4 will replace it after 300 s"));
 
     f->status.members[3].wanted = MEMBER_STANDBY;
     find(f);
@@ -152,10 +153,10 @@ static void a_lost_majority_comes_first_with_the_names_of_the_missing(void **sta
 
     assert_int_equal(f->n, 3);
     assert_int_equal(f->list[0].kind, WARNING_NO_MAJORITY);
-    assert_string_equal(f->list[0].text,
-                        "nothing can be written: 2 of 3 voters are needed, and 1 is heard; not "
-                        "heard: n2, n3. Start them again, or if their data is lost for good, see "
-                        "\"holdfast recover\"");
+    assert_string_equal(
+        f->list[0].text,
+        "writes are unavailable: 2 of 3 voters are required, but only 1 is reachable; unreachable: "
+        "n2, n3. Restart them or, if their data is permanently lost, see \"holdfast recover\"");
 }
 
 static void a_missing_leader_is_told_though_all_are_there(void **state)
@@ -180,7 +181,7 @@ static void states_that_differ_are_told_with_whose(void **state)
 
     assert_int_equal(f->n, 1);
     assert_string_equal(warning_code(f->list[0].kind), "state-differs");
-    assert_non_null(strstr(f->list[0].text, "another state than n3"));
+    assert_non_null(strstr(f->list[0].text, "differs from that of n3"));
 }
 
 static void a_member_with_a_wrong_address_is_told_with_it(void **state)
@@ -244,7 +245,7 @@ static void a_member_that_is_reached_without_encryption_is_named(void **state)
     assert_int_equal(f->n, 1);
     assert_int_equal(f->list[0].kind, WARNING_PLAIN);
     assert_int_equal(f->list[0].member, 3);
-    assert_non_null(strstr(f->list[0].text, "n3 is reached without encryption"));
+    assert_non_null(strstr(f->list[0].text, "the connection to n3 is not encrypted"));
 }
 
 static void a_member_that_catches_up_too_slowly_is_named(void **state)
@@ -260,8 +261,9 @@ static void a_member_that_catches_up_too_slowly_is_named(void **state)
     find(f);
     assert_int_equal(f->n, 1);
     assert_string_equal(warning_code(f->list[0].kind), "member-falls-behind");
-    assert_non_null(strstr(f->list[0].text, "n3 catches up more slowly than clients write, and "
-                                            "lacks 7000 steps"));
+    assert_non_null(
+        strstr(f->list[0].text,
+               "n3 is catching up more slowly than clients write, and is 7000 entries behind"));
 }
 
 /* Nobody has to repeat what may be meant so. */

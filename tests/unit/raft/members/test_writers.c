@@ -160,14 +160,14 @@ static void members_that_lack_a_target_are_named(void **state)
     struct node_status *status = *state;
 
     give(status, 1, BUCKET);
-    assert_true(warns(status, "archives-differ", "missing on n2, n3,"));
+    assert_true(warns(status, "archives-differ", "not configured on n2, n3,"));
     assert_false(warns(status, "mirrors-differ", ""));
 
     give(status, 2, BUCKET);
     give(status, 3, BUCKET);
     give(status, 3, TABLES);
     assert_false(warns(status, "archives-differ", ""));
-    assert_true(warns(status, "mirrors-differ", "missing on n1, n2,"));
+    assert_true(warns(status, "mirrors-differ", "not configured on n1, n2,"));
 }
 
 static void every_node_warns_if_the_leader_lacks_a_time_zone(void **state)

@@ -208,7 +208,7 @@ static void a_directory_that_cannot_be_made_is_told(void **state)
 
     (void)snprintf(path, sizeof path, "%s/no/data", f->base);
     assert_int_equal(identity_inspect(path, "n1", &found, &f->error), STATUS_INVALID);
-    assert_non_null(strstr(f->error.text, "there is no directory"));
+    assert_non_null(strstr(f->error.text, "does not exist"));
 }
 
 static void another_name_is_refused(void **state)
@@ -251,7 +251,7 @@ static void a_later_format_is_unsupported(void **state)
     assert_int_equal(mkdir(f->path, 0700), 0);
     write_file(f, "identity", "{\"format\": 2, \"soul\": true}");
     assert_int_equal(open_as(f, "n1"), STATUS_UNSUPPORTED);
-    assert_non_null(strstr(f->error.text, "later version"));
+    assert_non_null(strstr(f->error.text, "newer version"));
 }
 
 /* The file, cut after each byte, and with each of its fields spoilt. */
@@ -480,7 +480,7 @@ static void while_a_command_is_unfinished_no_node_starts(void **state)
     close_it(f);
 
     assert_int_equal(open_as(f, "n1"), STATUS_INVALID);
-    assert_non_null(strstr(f->error.text, "as \"holdfast recover\" was interrupted: run that "
+    assert_non_null(strstr(f->error.text, "because \"holdfast recover\" was interrupted: run that "
                                           "command again"));
     assert_int_equal(open_offline(f, "holdfast restore", &unfinished), STATUS_INVALID);
     assert_int_equal(open_offline(f, "holdfast recover", &unfinished), STATUS_OK);

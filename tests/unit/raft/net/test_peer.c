@@ -245,7 +245,7 @@ static void who_is_not_meant_is_refused(void **state)
     peer_assert_refused(f, &frame, STATUS_NOT_FOUND, "is not a member");
 
     frame = (struct frame){.type = FRAME_STATUS};
-    peer_assert_refused(f, &frame, STATUS_INVALID, "does not begin with a handshake");
+    peer_assert_refused(f, &frame, STATUS_INVALID, "did not start with a handshake");
     assert_int_equal(f->nodes[0].frames, 0);
 }
 

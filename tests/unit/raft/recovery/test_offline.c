@@ -105,7 +105,7 @@ static void what_is_no_node_s_directory_is_told(void **state)
     assert_int_not_equal(access(f->directory, F_OK), 0); /* Nothing was made. */
     assert_int_equal(mkdir(f->directory, 0700), 0);
     assert_int_equal(offline_inspect(f->directory, &f->facts, &f->error), STATUS_NOT_FOUND);
-    assert_non_null(strstr(f->error.text, "is not the data directory of a member"));
+    assert_non_null(strstr(f->error.text, "is not the data directory of a cluster member"));
     assert_int_equal(offline_fixture_recover(f), STATUS_NOT_FOUND);
 }
 
@@ -206,7 +206,7 @@ static void a_log_that_lost_entries_is_not_recovered(void **state)
     (void)snprintf(path, sizeof path, "%s/raft/open-1", f->directory);
     assert_int_equal(unlink(path), 0); /* It ends at 4, and 6 were stored. */
     assert_int_equal(offline_fixture_recover(f), STATUS_MISMATCH);
-    assert_non_null(strstr(f->error.text, "this node had confirmed entries up to"));
+    assert_non_null(strstr(f->error.text, "this node had acknowledged entries up to"));
 }
 
 static void a_damaged_log_is_not_recovered(void **state)

@@ -160,7 +160,7 @@ static void replacing_or_deleting_the_namespace_discards_them(void **state)
     assert_int_equal(count_log_records(f), 0);
     import_lines(f, EVENTS);
     f->row = first;
-    assert_conflict(f, import_try_lines(f, SESSION), "last import");
+    assert_conflict(f, import_try_lines(f, SESSION), "latest import");
 
     import_do(f, (struct operation){OPERATION_NAMESPACE_DELETE,
                                     .ns = {.name = slice_of_string(IMPORT_NAMESPACE)}});

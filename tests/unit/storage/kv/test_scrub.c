@@ -366,7 +366,7 @@ static void a_record_that_was_lost_is_found(void **state)
     fill(f);
     change_file(f, 1234, NULL);
 
-    assert_found(f, "a record is missing, or an old one has come back");
+    assert_found(f, "a record is missing, or an old one has reappeared");
 }
 
 static void a_record_that_came_back_is_found(void **state)
@@ -380,7 +380,7 @@ static void a_record_that_came_back_is_found(void **state)
     flush(f);
     change_file(f, 1234, "value-01234");
 
-    assert_found(f, "a record is missing, or an old one has come back");
+    assert_found(f, "a record is missing, or an old one has reappeared");
 }
 
 static void an_old_record_in_the_place_of_a_new_one_is_found(void **state)
@@ -393,7 +393,7 @@ static void an_old_record_in_the_place_of_a_new_one_is_found(void **state)
     flush(f);
     change_file(f, 1234, "value-01234");
 
-    assert_found(f, "a record is missing, or an old one has come back");
+    assert_found(f, "a record is missing, or an old one has reappeared");
 }
 
 /* It must not go unnoticed into the sum. */

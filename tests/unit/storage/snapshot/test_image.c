@@ -428,7 +428,7 @@ static void every_truncation_is_noticed(void **state)
     assert_int_equal(verify(buffer_slice(&image), &error), STATUS_OK);
     buffer_append_byte(&image, 0);
     assert_int_equal(verify(buffer_slice(&image), &error), STATUS_CORRUPT);
-    assert_non_null(strstr(error.text, "has more bytes after the end"));
+    assert_non_null(strstr(error.text, "has unexpected data after the end"));
     buffer_close(&image);
 }
 
@@ -497,7 +497,7 @@ static void records_that_are_not_the_state_of_the_header_are_noticed(void **stat
     image_writer_finish(writer, &image, &totals);
     image_writer_close(writer);
     assert_int_equal(verify(buffer_slice(&image), &error), STATUS_CORRUPT);
-    assert_non_null(strstr(error.text, "their hash differs"));
+    assert_non_null(strstr(error.text, "do not match the state hash"));
     buffer_close(&image);
 }
 
@@ -545,9 +545,8 @@ static void a_later_format_is_told(void **state)
     assert_int_equal(verify(buffer_slice(&image), &error), STATUS_CORRUPT);
     seal_header(&image);
     assert_int_equal(verify(buffer_slice(&image), &error), STATUS_UNSUPPORTED);
-    assert_string_equal(error.text,
-                        "\"test.image\": the snapshot has format 2, which a later version "
-                        "of Holdfast wrote; this version reads format 1");
+    assert_string_equal(error.text, "\"test.image\": the snapshot has format 2, written by a newer "
+                                    "version of Holdfast; this version reads format 1");
     buffer_close(&image);
 }
 

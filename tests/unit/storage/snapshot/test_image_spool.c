@@ -423,7 +423,7 @@ static void there_are_never_more_than_allowed(void **state)
     assert_false(ask(f, &wanted));
     await(f, &wanted);
     assert_int_equal(wanted.request.status, STATUS_BUSY);
-    assert_string_equal(wanted.request.error.text, "2 snapshots are being read already");
+    assert_string_equal(wanted.request.error.text, "2 snapshots are already being read");
     image_spool_release(spools[0]);
     image_spool_release(get(f));
     image_spool_release(spools[1]);

@@ -187,8 +187,8 @@ static void mistakes_are_told(void **state)
         {{"list", "--limit", "501"}, "--limit: 501 is out of range (1 to 500)"},
         {{"list", "--limit", "1e2"}, "--limit: \"1e2\" is not a number"},
         {{"list", "--order", "up"}, "--order: \"up\" is not one of asc, desc"},
-        {{"list", "--limit"}, "--limit: a value is missing"},
-        {{"list", "--namespace", "--limit", "5"}, "--namespace: a value is missing before --limit"},
+        {{"list", "--limit"}, "--limit: missing value"},
+        {{"list", "--namespace", "--limit", "5"}, "--namespace: missing value before --limit"},
         {{"ls"}, "unknown command \"ls\": did you mean list?"},
         {{"session", "rm", "s"}, "unknown command \"session rm\": did you mean delete?"},
         {{"-endpoint", "http://n1:7080", "status"},
@@ -203,9 +203,8 @@ static void mistakes_are_told(void **state)
          "127.0.0.1:7080"},
         {{"status", "-t", "0"}, "--timeout: \"0\" is not a time like 500ms, 30s, 5m, 2h or 7d"},
         {{"status", "-e", "a_b$"},
-         "endpoint: \"a_b$\" is not http://HOST:PORT: a host has only letters, digits, \"-\", "
-         "\".\" "
-         "and \"_\""},
+         "endpoint: \"a_b$\" is not http://HOST:PORT: a host name may contain only letters, "
+         "digits, \"-\", \".\" and \"_\""},
         {{"session", "append", "s", "1", "2", "--id=x"},
          "specify --id once for each event, or not at all"},
         {{"task", "create", "a", "--id=x", "--id=y"}, "--id can be given only once for a task"},

@@ -255,7 +255,7 @@ static void json_may_come_from_any_editor(void **state)
     }
     assert_int_equal(pwrite(fd, "[\n\"f\xfcr\"]", 8, 0), 8);
     assert_int_equal(cli_call(f, "put", "k", operand, NULL), CLI_USAGE);
-    assert_non_null(strstr(f->cli.error.text, "is not UTF-8: line 2 has the byte 0xfc"));
+    assert_non_null(strstr(f->cli.error.text, "is not UTF-8: line 2 contains the byte 0xfc"));
     assert_int_equal(close(fd), 0);
     assert_int_equal(unlink(path), 0);
 }

@@ -216,7 +216,7 @@ static void what_is_no_whole_key_is_refused(void **state)
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
             write_text(path, cases[i]);
             assert_int_equal(call(f, "tls", "ca", path, NULL), CLI_FAILURE);
-            assert_non_null(strstr(f->cli.error.text, "no whole authority.pem"));
+            assert_non_null(strstr(f->cli.error.text, "not a complete authority.pem"));
             assert_int_equal(call(f, "tls", "rotate", path, NULL), CLI_FAILURE);
         }
     }

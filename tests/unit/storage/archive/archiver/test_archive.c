@@ -118,7 +118,7 @@ static void points_that_are_not_there_are_told(void **state)
     assert_int_equal(archive_fixture_restore(f, 3, UINT64_MAX, &facts), STATUS_NOT_FOUND);
     assert_non_null(strstr(f->error.text, "no complete full backup at or before"));
     assert_int_equal(archive_fixture_restore(f, 1000000, UINT64_MAX, &facts), STATUS_NOT_FOUND);
-    assert_non_null(strstr(f->error.text, "the archive does not have revision 1000000"));
+    assert_non_null(strstr(f->error.text, "the archive does not contain revision 1000000"));
 }
 
 static void an_archive_goes_on_after_a_restart(void **state)

@@ -216,7 +216,7 @@ static void it_is_only_read_from(void **state)
 
     assert_int_equal(repository_remove(ahead, f->objects[0].name, &f->error), STATUS_UNSUPPORTED);
     assert_int_equal(repository_create(ahead, "new", &content, &f->error), STATUS_UNSUPPORTED);
-    assert_non_null(strstr(f->error.text, "for reading only"));
+    assert_non_null(strstr(f->error.text, "read-only"));
     repository_close(ahead);
 }
 

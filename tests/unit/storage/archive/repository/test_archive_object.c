@@ -380,14 +380,14 @@ static void key_files_that_are_wrong_are_told_by_line(void **state)
         const char *text;
         const char *says;
     } files[] = {
-        {"", "has no key"},
-        {"# only this\n", "has no key"},
-        {"a " HEX_A "\nb 1234\n", ":2: a key must"},
-        {"a " HEX_A "00\n", ":1: a key must"},
-        {"a/b " HEX_A "\n", ":1: a key must"},
-        {" " HEX_A "\n", ":1: a key must"},
-        {"a\n", ":1: a key must"},
-        {"a " HEX_A "\n\na " HEX_B "\n", ":3: key \"a\" is given twice"},
+        {"", "contains no key"},
+        {"# only this\n", "contains no key"},
+        {"a " HEX_A "\nb 1234\n", ":2: expected a key name"},
+        {"a " HEX_A "00\n", ":1: expected a key name"},
+        {"a/b " HEX_A "\n", ":1: expected a key name"},
+        {" " HEX_A "\n", ":1: expected a key name"},
+        {"a\n", ":1: expected a key name"},
+        {"a " HEX_A "\n\na " HEX_B "\n", ":3: duplicate key \"a\""},
     };
     struct fixture *f = *state;
     struct buffer longest = BUFFER_EMPTY;

@@ -224,7 +224,7 @@ static void a_container_asks_with_its_token_and_renews_before_the_end(void **sta
     assert_int_equal(get(f, 7200), STATUS_PERMISSION);
     assert_told(
         f,
-        "could not get the container's AWS credentials: the server answered with HTTP status 500");
+        "could not get the container's AWS credentials: the server returned HTTP status 500");
 }
 
 #define STS(secret, end)                                                                           \
@@ -267,7 +267,7 @@ static void a_web_identity_is_shown_to_sts(void **state)
     assert_int_equal(stub_server_count(f->server), 5);
     (void)setenv("AWS_ENDPOINT_URL_STS", "http://keys.invalid", 1);
     assert_int_equal(get(f, 3600), STATUS_PERMISSION);
-    assert_told(f, "must begin with https://, or be an address of this machine");
+    assert_told(f, "must start with https://, or be an address of this machine");
 }
 
 static void tokens_are_not_sent_in_the_clear_to_anywhere(void **state)
@@ -284,7 +284,7 @@ static void tokens_are_not_sent_in_the_clear_to_anywhere(void **state)
     for (size_t i = 0; i < sizeof urls / sizeof urls[0]; i++) {
         (void)setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", urls[i], 1);
         assert_int_equal(get(f, 0), STATUS_PERMISSION);
-        assert_told(f, "must begin with https://, or be an address of this machine");
+        assert_told(f, "must start with https://, or be an address of this machine");
     }
 }
 
@@ -342,7 +342,7 @@ static void an_instance_without_a_role_is_told(void **state)
 
     serve(f, script, "AWS_EC2_METADATA_SERVICE_ENDPOINT", "");
     assert_int_equal(get(f, 0), STATUS_PERMISSION);
-    assert_told(f, "the server answered with HTTP status 404");
+    assert_told(f, "the server returned HTTP status 404");
     assert_int_equal(get(f, 0), STATUS_PERMISSION);
     assert_told(f, "the server sent no valid token");
     assert_int_equal(get(f, 0), STATUS_PERMISSION);

@@ -89,7 +89,7 @@ static void wrong_keys_are_told_and_not_tried_again(void **state)
 
         s3_stub_plan(f->stub, steps, 4);
         assert_int_equal(s3_fixture_put(f, "x"), STATUS_PERMISSION);
-        s3_fixture_assert_told(f, "the server answered with HTTP status 403, ");
+        s3_fixture_assert_told(f, "the server returned HTTP status 403, ");
         assert_int_equal(s3_fixture_get(f, "x"), STATUS_PERMISSION);
         assert_int_equal(s3_fixture_count(f, &n), STATUS_PERMISSION);
         assert_int_equal(repository_remove(f->repository, "x", &f->error), STATUS_PERMISSION);
