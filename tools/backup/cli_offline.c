@@ -94,6 +94,15 @@ static bool is_for_loopback(const char *text)
               address_is_loopback((const struct sockaddr *)&socket))));
 }
 
+static bool has_authority(const char *directory)
+{
+    char *path = files_join(directory, "/authority.pem");
+    bool exists = access(path, F_OK) == 0;
+
+    free(path);
+    return exists;
+}
+
 /* Starts the node as it is typed into a shell. */
 static void append_start(struct buffer *out, const char *directory, const struct offline_made *made)
 {
@@ -104,7 +113,7 @@ static void append_start(struct buffer *out, const char *directory, const struct
     append_path_flag(out, "--data-dir", directory);
     append_flag(out, "--api-address", self->api_address);
     append_flag(out, "--peer-address", self->peer_address);
-    if (!is_for_loopback(self->peer_address)) {
+    if (!is_for_loopback(self->peer_address) && !has_authority(directory)) {
         buffer_append_string(out, " --allow-insecure-peers");
     }
 }
@@ -151,7 +160,7 @@ static void append_authority(struct buffer *out, const char *directory)
     char *path = files_join(directory, "/authority.pem");
     struct buffer word = BUFFER_EMPTY;
 
-    if (access(path, F_OK) != 0) {
+    if (!has_authority(directory)) {
         text_append_word(&word, path);
         buffer_append_string(out, "\nIf the old cluster had an authority.pem, this node needs one "
                                   "for TLS and to invite other\n"
