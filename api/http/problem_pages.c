@@ -72,7 +72,8 @@ static const char *const pages[PROBLEMS] = {
         "can be added because the value is not an integer. Replace the value with PUT.",
     [PROBLEM_PROTECTED] = "The namespace \"default\" always exists and cannot be deleted. Delete "
                           "the sessions and items in it instead. An agent can be deleted once it "
-                          "has no tasks and no live instances.",
+                          "has no tasks and no live instances. The token \"anonymous\" cannot be "
+                          "deleted either; remove its rights instead.",
     [PROBLEM_MEMBER_REFUSED] = "The membership change was rejected because it would put the "
                                "cluster at risk or cannot succeed. Nothing was changed. \"detail\" "
                                "explains why, and \"reason\" is a stable code for programs.",
