@@ -252,6 +252,7 @@ manual_scripts = \
 	tests/manual/test_manual_export \
 	tests/manual/test_manual_postgres \
 	tests/manual/test_manual_security \
+	tests/manual/test_manual_tutorial \
 	tests/manual/test_manual_workers \
 	tests/manual/test_missing_packages \
 	tests/manual/test_runbooks
