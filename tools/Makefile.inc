@@ -12,6 +12,7 @@ EXTRA_DIST += \
 	tools/bench-recovery \
 	tools/check-execution \
 	tools/check-includes \
+	tools/check-links.mjs \
 	tools/build-client \
 	tools/configure-in \
 	tools/dev \
@@ -153,6 +154,7 @@ unit_tests += \
 unit_scripts += \
 	tests/unit/tools/test_check_execution \
 	tests/unit/tools/test_check_includes \
+	tests/unit/tools/test_check_links \
 	tests/unit/tools/test_dev \
 	tests/unit/tools/test_metrics_reference
 
