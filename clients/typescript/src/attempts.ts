@@ -1,6 +1,6 @@
 // The attempts of one call or stream: which endpoint is next, how long it may take, and how long to pause.
 import type { Cluster } from './cluster.js'
-import { InvalidArgument, messageOf } from './errors.js'
+import { InvalidArgument, isUnrouted, messageOf } from './errors.js'
 import { authorizationOf } from './settings.js'
 import { ABORTED, Backoff, TIMED_OUT, now, sleep, within } from './time.js'
 import { isUntrusted, type Exchange, type HttpRequest, type HttpResponse } from './transport.js'
@@ -63,7 +63,7 @@ function parseRetryAfter(text: string | undefined): number | undefined {
 function refusalOf(endpoint: string, response: HttpResponse, body: Uint8Array): Failure {
   const problem = parseProblem(response, body)
   const { status, type, detail, field, retry_after_ms } = problem
-  const where = type === undefined || response.status >= 500 ? ` from ${endpoint}` : ''
+  const where = type === undefined || response.status >= 500 || isUnrouted(problem) ? ` from ${endpoint}` : ''
   return {
     reason: `${status}${type ? ` ${type}` : ''}${where}${detail ? `: ${detail}` : ''}${field ? ` (${field})` : ''}`,
     problem,

@@ -105,9 +105,18 @@ export function classOf({ status, type }: Partial<Problem>): typeof HoldfastErro
   return status === 412 ? PreconditionFailed : HoldfastError
 }
 
-/** A node has said that the resource does not exist. A missing namespace, or a proxy's own 404, is something else. */
+// These 404s have the same type as a missing resource, so only the detail, which varies by release, identifies them.
+const NO_ROUTE = /^(unknown API path|this API has no such path|this port serves only|(the console of )?this node\b)/
+
+/** The request has reached a node, but no resource: the endpoint has a wrong path, such as /ui, or port. */
+export function isUnrouted({ status, detail }: Partial<Pick<Problem, 'status' | 'detail'>>): boolean {
+  return status === 404 && NO_ROUTE.test(detail ?? '')
+}
+
+/** A node has said that the resource does not exist. A missing namespace or route, or a proxy's 404, is different. */
 export function isAbsence(error: unknown): boolean {
-  return error instanceof NotFound && error.type !== undefined && error.type !== 'namespace-not-found'
+  if (!(error instanceof NotFound) || isUnrouted(error)) return false
+  return error.type !== undefined && error.type !== 'namespace-not-found'
 }
 
 /** A 4xx that trying again cannot help. */

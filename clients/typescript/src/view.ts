@@ -17,6 +17,7 @@ export interface Snapshot<Data = unknown, Part = unknown> {
   readonly drafts: readonly { readonly id: string; readonly parts: readonly Part[] }[]
   /** The newest task, all unfinished ones, and those that have changed since the view connected. */
   readonly tasks: readonly TaskChange[]
+  /** False while the view reconnects, and while the session does not exist or belongs to another user. */
   readonly connected: boolean
   /** Why the view has stopped for good, for example because the session was deleted. */
   readonly error: Error | undefined

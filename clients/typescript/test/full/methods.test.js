@@ -211,3 +211,16 @@ testBoth('schedules, the change feed, and other paths', async (hf) => {
   const missing = cluster.client({ namespace: 'missing' })
   await assert.rejects(missing.worker('a', () => {}).done, { type: 'namespace-not-found' })
 })
+
+testBoth('an endpoint with a wrong path is an error, not missing data', async (hf, t) => {
+  await hf.items.put('k', 1)
+  for (const path of ['/v1', '/v1/namespaces/default', '/ui']) {
+    const endpoint = cluster.endpoints[0] + path
+    const wrong = cluster.client({ endpoints: [endpoint], namespace: hf.namespace })
+    const namesEndpoint = (error) => error instanceof NotFound && error.message.includes(` from ${endpoint}: `)
+    await assert.rejects(wrong.items.get('k'), namesEndpoint)
+    const view = wrong.sessions.view('s')
+    t.after(view.subscribe(() => {}))
+    await until(() => namesEndpoint(view.snapshot().error))
+  }
+})
