@@ -156,6 +156,7 @@ unit_scripts += \
 	tests/unit/tools/test_check_includes \
 	tests/unit/tools/test_check_links \
 	tests/unit/tools/test_dev \
+	tests/unit/tools/test_man_page \
 	tests/unit/tools/test_metrics_reference
 
 reference: reference-metrics
