@@ -429,6 +429,7 @@ static enum status list_chain(struct cli *cli, struct repository *repository, co
 
     (void)repository;
     if (!cli->options->as_json) {
+        buffer_append_string(&cli->out, json_array_size(all) > 0 ? "\n" : "");
         print_chain(cli, chain);
     }
     (void)json_array_append_new(all, chain);

@@ -154,26 +154,29 @@ static void append_archive(struct buffer *out, const struct cli_options *options
     }
 }
 
-/* No backup has the key. Without it, a closed cluster can invite no other node. */
-static void append_authority(struct buffer *out, const char *directory)
+/* No backup has the key. Without it, a closed cluster can invite no other node. This note follows
+ * the start command directly, because that command turns encryption off. */
+static void append_authority(struct buffer *out, const char *directory,
+                             const struct offline_made *made)
 {
     char *path = files_join(directory, "/authority.pem");
     struct buffer word = BUFFER_EMPTY;
 
     if (!has_authority(directory)) {
         text_append_word(&word, path);
-        buffer_append_string(out, "\nIf the old cluster had an authority.pem, this node needs one "
-                                  "for TLS and to invite other\n"
-                                  "nodes; backups do not contain it. Copy your saved file here, or "
-                                  "specify it with --authority:\n"
-                                  "  ");
-        text_append_escaped(out, buffer_slice(&word), TEXT_LINE);
-        buffer_append_string(out, "\nIf it is lost, create a new one as the node's user, and give "
+        buffer_append_format(
+            out,
+            "\nThat command starts the node without TLS, because backups do not contain the key.\n"
+            "If the old cluster had an authority.pem, %s --authority FILE,\n"
+            "where FILE is your saved copy.\n",
+            is_for_loopback(made->identity.members[0].peer_address)
+                ? "add"
+                : "replace --allow-insecure-peers with");
+        buffer_append_string(out, "If it is lost, create a new FILE as the node's user, and give "
                                   "clients the new ca.pem:\n"
                                   "  holdfast tls new ");
         text_append_escaped(out, buffer_slice(&word), TEXT_LINE);
-        buffer_append_string(out, "\nWith that file, omit --allow-insecure-peers and add nodes "
-                                  "with holdfast member invite.\n");
+        buffer_append_string(out, "\n\n");
     }
     buffer_close(&word);
     free(path);
@@ -223,12 +226,12 @@ static void print_made(struct cli *cli, const char *directory, const struct offl
                          time_text, made->revision);
     text_append_escaped(out, buffer_slice(&start), TEXT_LINE);
     buffer_append_byte(out, '\n');
+    append_authority(out, directory, made);
     append_archive(out, cli->options, made->was_shared);
     buffer_append_string(out, "\n"
                               "Then start the other nodes with --join and empty data directories. "
                               "The new cluster cannot\n"
                               "use the data directories of the old one.\n");
-    append_authority(out, directory);
     buffer_close(&start);
 }
 
@@ -269,6 +272,19 @@ static enum cli_exit refuse_what_is_no_file(struct cli *cli, const char *path)
     return CLI_OK;
 }
 
+/* Does the file begin like a namespace export: with JSON, or with a zstd frame? */
+static bool looks_like_export(const char *path)
+{
+    FILE *file = fopen(path, "rbe");
+    char start[4] = "";
+
+    if (file != NULL) {
+        (void)!fread(start, 1, sizeof start, file); /* A shorter file leaves zeros. */
+        (void)fclose(file);
+    }
+    return start[0] == '{' || memcmp(start, "\x28\xb5\x2f\xfd", sizeof start) == 0;
+}
+
 static enum cli_exit restore(struct cli *cli, struct offline_restore *options,
                              struct offline_made *made)
 {
@@ -283,6 +299,12 @@ static enum cli_exit restore(struct cli *cli, struct offline_restore *options,
     if (code == CLI_OK && !is_archive) {
         from = strcmp(from, "-") == 0 ? "/dev/stdin" : from;
         code = refuse_what_is_no_file(cli, from);
+    }
+    if (code == CLI_OK && !is_archive && looks_like_export(from)) {
+        code = cli_fail(cli, CLI_FAILURE,
+                        "\"%s\" is not a snapshot: if it is a namespace export, use holdfast "
+                        "namespace import",
+                        from);
     }
     if (code != CLI_OK) {
         cli_archive_close(&archive);

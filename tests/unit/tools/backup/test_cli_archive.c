@@ -314,6 +314,44 @@ static void a_restore_says_how_the_node_gets_its_key(void **state)
     assert_int_equal(restore(f, f->archive->url, "--data-dir", directory, NULL), CLI_OK);
     assert_non_null(strstr(output(f), "If the old cluster had an authority.pem"));
     assert_non_null(strstr(output(f), "holdfast tls new "));
+    assert_null(strstr(output(f), "--allow-insecure-peers"));
+    scratch_remove(directory);
+}
+
+static void a_restore_warns_that_its_command_turns_encryption_off(void **state)
+{
+    struct fixture *f = *state;
+    char directory[SCRATCH_BYTES];
+
+    scratch_directory(directory, "restore");
+    assert_int_equal(restore(f, f->archive->url, "--data-dir", directory, "--peer-address",
+                             "10.0.0.1:7081", NULL),
+                     CLI_OK);
+    assert_non_null(
+        strstr(output(f), " --allow-insecure-peers\n\nThat command starts the node without TLS"));
+    assert_non_null(strstr(output(f), "replace --allow-insecure-peers with --authority FILE"));
+    scratch_remove(directory);
+}
+
+static void an_export_is_not_taken_for_a_damaged_snapshot(void **state)
+{
+    static const char *const starts[] = {"{\"kind\":\"header\"}\n", "\x28\xb5\x2f\xfd"};
+    struct fixture *f = *state;
+    char directory[SCRATCH_BYTES];
+    char *path;
+
+    scratch_directory(directory, "restore");
+    path = files_join(directory, "/export");
+    for (size_t i = 0; i < sizeof starts / sizeof starts[0]; i++) {
+        FILE *file = fopen(path, "w");
+
+        assert_non_null(file);
+        assert_true(fputs(starts[i], file) >= 0);
+        assert_int_equal(fclose(file), 0);
+        assert_int_equal(restore(f, path, "--data-dir", "x", NULL), CLI_FAILURE);
+        assert_non_null(strstr(f->cli.error.text, "use holdfast namespace import"));
+    }
+    free(path);
     scratch_remove(directory);
 }
 
@@ -331,6 +369,8 @@ int main(void)
         TEST(a_server_that_is_silent_is_given_up_in_time),
         TEST(only_files_and_urls_are_restored),
         TEST(a_restore_says_how_the_node_gets_its_key),
+        TEST(a_restore_warns_that_its_command_turns_encryption_off),
+        TEST(an_export_is_not_taken_for_a_damaged_snapshot),
     };
 
     process_limit_test(60);
