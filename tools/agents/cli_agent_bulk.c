@@ -45,6 +45,10 @@ static enum cli_exit repeat(struct cli *cli, const struct action *action, json_t
         }
         json_decref(answer);
     }
+    if (n == 0 && cli_given(cli->options, CLI_ERROR)) {
+        cli_warn("no task matched --error, which is case-sensitive; \"holdfast task list\" shows "
+                 "the error types");
+    }
     if (cli->options->as_json) {
         buffer_append_format(&cli->out, "{\"%s\":%" JSON_INTEGER_FORMAT "}\n", action->counter, n);
     } else {

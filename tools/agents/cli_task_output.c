@@ -4,13 +4,15 @@
 
 void cli_print_tasks(struct cli *cli, const json_t *rows)
 {
-    static const char *const names[] = {"ID",      "AGENT",  "TYPE",   "STATUS", "WAITING",
-                                        "ATTEMPT", "HOLDER", "RUN AT", "ENDED",  NULL};
+    static const char *const names[] = {"ID",    "AGENT",  "TYPE",   "STATUS", "WAITING", "ATTEMPT",
+                                        "ERROR", "HOLDER", "RUN AT", "ENDED",  NULL};
     struct table table;
 
     table_init(&table, names);
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
+        /* A task that succeeded keeps the error of an earlier attempt. */
+        bool has_succeeded = strcmp(cli_text_of(row, "status"), "succeeded") == 0;
 
         cli_add_cell(&table, row, "id");
         cli_add_cell(&table, row, "agent_id");
@@ -18,6 +20,7 @@ void cli_print_tasks(struct cli *cli, const json_t *rows)
         cli_add_cell(&table, row, "status");
         cli_add_cell(&table, json_object_get(row, "waiting"), "reason");
         cli_add_cell(&table, row, "attempt");
+        cli_add_cell(&table, has_succeeded ? NULL : json_object_get(row, "error"), "type");
         cli_add_cell(&table, row, "holder");
         cli_add_time(&table, row, "run_at");
         cli_add_time(&table, row, "ended_at");

@@ -77,8 +77,6 @@ static const struct {
     {CLI_ORDER, {"asc", "desc"}},
     {CLI_SORT, {"created", "updated", "bytes", "quota", "wait", "failure"}},
     {CLI_MODE, {"open", "read-only"}},
-    {CLI_STATUS,
-     {"active", "paused", "closed", "queued", "running", "succeeded", "failed", "cancelled"}},
     {CLI_IF_NONE_MATCH, {"", "*"}},
     {CLI_MANUAL, {"", "true", "false"}},
     {CLI_ROLE, {"voter", "standby", "spare"}},
@@ -109,21 +107,42 @@ static enum status refuse_choice(enum cli_flag flag, const char *const words[MAX
 }
 
 /* Put the word as it is written here into @text, in whatever letter case it was given. */
+static enum status choose(enum cli_flag flag, const char *const words[MAX_CHOICES],
+                          const char **text, struct error *error)
+{
+    for (size_t i = 0; i < MAX_CHOICES && words[i] != NULL; i++) {
+        if (strcasecmp(words[i], *text) == 0) {
+            *text = words[i];
+            return STATUS_OK;
+        }
+    }
+    return refuse_choice(flag, words, *text, error);
+}
+
 static enum status check_choice(enum cli_flag flag, const char **text, struct error *error)
 {
     for (size_t i = 0; i < sizeof choices / sizeof choices[0]; i++) {
-        if (choices[i].flag != flag) {
-            continue;
+        if (choices[i].flag == flag) {
+            return choose(flag, choices[i].words, text, error);
         }
-        for (size_t j = 0; j < MAX_CHOICES && choices[i].words[j] != NULL; j++) {
-            if (strcasecmp(choices[i].words[j], *text) == 0) {
-                *text = choices[i].words[j];
-                return STATUS_OK;
-            }
-        }
-        return refuse_choice(flag, choices[i].words, *text, error);
     }
     return STATUS_OK;
+}
+
+/* The values of --status depend on the command, which is found after the flags are read. */
+static enum status check_status(struct cli_options *options, struct error *error)
+{
+    static const char *const of_session[MAX_CHOICES] = {"active", "paused", "closed"};
+    static const char *const of_task[MAX_CHOICES] = {"queued", "running", "succeeded", "failed",
+                                                     "cancelled"};
+    const struct cli_command *command = options->command;
+    bool is_session = command->group != NULL && strcmp(command->group, "session") == 0;
+
+    if (!cli_given(options, CLI_STATUS) || !cli_flag_fits(CLI_STATUS, command)) {
+        return STATUS_OK;
+    }
+    return choose(CLI_STATUS, is_session ? of_session : of_task, &options->values[CLI_STATUS],
+                  error);
 }
 
 static enum status set_time(enum cli_flag flag, const char *text, uint64_t most, uint64_t *ms,
@@ -564,6 +583,9 @@ enum status cli_options_parse(const struct cli_command *const *catalog, int argc
     }
     if (status == STATUS_OK) {
         status = check_operands(options, error);
+    }
+    if (status == STATUS_OK) {
+        status = check_status(options, error);
     }
     if (status == STATUS_OK) {
         status = check_together(options, error);

@@ -432,10 +432,10 @@ enum cli_exit cli_read_json(struct cli *cli, const char *what, const char *text,
         if (jsontext_check(&read, &why) == STATUS_OK) {
             buffer_append_slice(json, read);
         } else {
-            code = cli_fail(cli, CLI_USAGE,
-                            "the %s is not valid JSON (%s): quote text like '\"this\"', or use "
-                            "--string if the command supports it",
-                            what, why.text);
+            code = cli_fail(
+                cli, CLI_USAGE, "the %s is not valid JSON (%s): quote text like '\"this\"'%s", what,
+                why.text,
+                cli_flag_fits(CLI_STRING, cli->options->command) ? ", or use --string" : "");
         }
     }
     buffer_close(&value);

@@ -105,6 +105,14 @@ static enum cli_exit make_task(struct cli *cli, const char *agent, const char *p
     return code;
 }
 
+static void print_created(struct cli *cli, const json_t *rows)
+{
+    if (json_is_true(json_object_get(json_array_get(rows, 0), "duplicate"))) {
+        cli_warn("nothing was created: a task with this id already exists");
+    }
+    cli_print_tasks(cli, rows);
+}
+
 static enum cli_exit run_task_create(struct cli *cli)
 {
     const struct cli_options *options = cli->options;
@@ -123,7 +131,7 @@ static enum cli_exit run_task_create(struct cli *cli)
     }
     request = cli_request(cli, "POST", "tasks", NULL);
     cli_set_json(&request, json_pack("{s:[o]}", "tasks", task));
-    return cli_show_row(cli, &request, cli_print_tasks);
+    return cli_show_row(cli, &request, print_created);
 }
 
 static bool has_ended(const json_t *task)
@@ -221,6 +229,8 @@ static void explain_cancel(const json_t *task)
 {
     if (has_status(task, "succeeded") || has_status(task, "failed")) {
         cli_warn("nothing was changed: the task has already %s", cli_text_of(task, "status"));
+    } else if (has_status(task, "running")) {
+        cli_warn("the task keeps running until its worker stops it, for at most 30 s");
     }
 }
 
@@ -307,6 +317,19 @@ static enum cli_exit run_schedule_create(struct cli *cli)
     cli_set_json(&request, schedule);
     cli_add_flags(cli, &request);
     return cli_show_row(cli, &request, print_schedules);
+}
+
+static void print_schedule_fields(struct cli *cli, const json_t *rows)
+{
+    cli_print_document(cli, json_array_get(rows, 0));
+}
+
+static enum cli_exit run_schedule_get(struct cli *cli)
+{
+    struct client_request request = cli_request_for(cli, "GET", "schedules/", "");
+
+    cli_add_flags(cli, &request);
+    return cli_show_row(cli, &request, print_schedule_fields);
 }
 
 static enum cli_exit run_schedule_list(struct cli *cli)
@@ -443,6 +466,18 @@ const struct cli_command cli_task_commands[] = {
                 "  holdfast schedule create tidy '@every 10m' janitor '{\"deep\": true}'\n",
         .flags = CLI_FLAG(STRING) | CLI_FLAG(USER) | CLI_FLAG(TYPE) | CLI_FLAG(TIME_ZONE),
         .run = run_schedule_create,
+    },
+    {
+        .group = "schedule",
+        .name = "get",
+        .operands = "ID",
+        .least_operands = 1,
+        .most_operands = 1,
+        .summary = "show a schedule and the task that it creates",
+        .text = "Examples:\n"
+                "  holdfast schedule get report\n",
+        .flags = CLI_READ_FLAGS,
+        .run = run_schedule_get,
     },
     {
         .group = "schedule",

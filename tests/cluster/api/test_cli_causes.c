@@ -12,7 +12,8 @@
 #include "tests/lib/cluster/soon.h"
 #include "tools/client/cli_problem.h"
 
-#define TASKS "/v1/namespaces/default/tasks"
+#define TASKS  "/v1/namespaces/default/tasks"
+#define WORKER "/v1/namespaces/default/agents/c/instances/i"
 
 static struct cluster cluster;
 static struct http_client clients[CLUSTER_NODES];
@@ -92,6 +93,46 @@ static void a_step_that_does_not_apply_to_a_task_is_explained(void **state)
     expect_message("hf task cancel done", CLI_OK, "has already succeeded");
 }
 
+static void a_task_that_is_not_created_is_explained(void **state)
+{
+    (void)state;
+    expect_message("hf task create a --id twice", CLI_OK, NULL);
+    expect_message("hf task create a --id twice", CLI_OK, "a task with this id already exists");
+    expect_message("hf task create a hello", CLI_USAGE, ", or use --string");
+}
+
+static void the_error_of_a_failed_task_can_be_found(void **state)
+{
+    (void)state;
+    expect_message("hf task create b --id broken", CLI_OK, NULL);
+    expect(&answer, &clients[0], 200, "POST", TASKS "/broken/fail", NULL,
+           "{\"epoch\":0,\"retry\":false,\"error\":{\"type\":\"Quota\",\"message\":\"m\"}}");
+    expect_message("hf task list --status FAILED >&2", CLI_OK, "Quota");
+    expect_message("hf agent retry b --error quota", CLI_OK, "no task matched --error");
+    expect_message("hf agent retry b --error Quota", CLI_OK, NULL);
+}
+
+static void cancelling_a_running_task_is_explained(void **state)
+{
+    char poll[64];
+
+    (void)state;
+    expect_message("hf task create c --id slow", CLI_OK, NULL);
+    expect(&answer, &clients[0], 201, "PUT", WORKER, NULL, "{\"ttl_ms\":300000}");
+    (void)snprintf(poll, sizeof poll, "{\"epoch\":%lld,\"holding\":{},\"take\":1}",
+                   (long long)json_integer_value(json_object_get(answer.body, "epoch")));
+    expect(&answer, &clients[0], 200, "POST", WORKER "/poll", NULL, poll);
+    expect_message("hf task cancel slow", CLI_OK, "keeps running until its worker stops it");
+}
+
+static void a_schedule_is_shown_with_its_task(void **state)
+{
+    (void)state;
+    expect_message("hf schedule create nightly @yearly a --string sweep", CLI_OK, NULL);
+    expect_message("hf schedule get nightly >&2", CLI_OK, "sweep");
+    expect_message("hf schedule get daily", CLI_NOT_FOUND, "does not exist");
+}
+
 static void rights_for_a_missing_namespace_get_a_warning(void **state)
 {
     (void)state;
@@ -108,6 +149,10 @@ int main(void)
         cmocka_unit_test(https_to_a_plain_node_is_explained),
         cmocka_unit_test(a_backup_token_is_enough_for_a_backup),
         cmocka_unit_test(a_step_that_does_not_apply_to_a_task_is_explained),
+        cmocka_unit_test(a_task_that_is_not_created_is_explained),
+        cmocka_unit_test(the_error_of_a_failed_task_can_be_found),
+        cmocka_unit_test(cancelling_a_running_task_is_explained),
+        cmocka_unit_test(a_schedule_is_shown_with_its_task),
         cmocka_unit_test(rights_for_a_missing_namespace_get_a_warning),
     };
     int failed;
