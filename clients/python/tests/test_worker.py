@@ -64,6 +64,23 @@ async def test_rule_19_each_worker_has_a_new_name_and_registers_again_after_404(
     assert (await start(fake)).registration.line != first.registration.line
 
 
+async def test_rule_19_a_worker_warns_once_a_minute_while_no_node_serves_it(fake, caplog):
+    Started(fake)
+    warnings = []
+    for _ in range(70):
+        await fake.answer(REGISTER, problem(429, "rate-limited", retry_after_ms=1000))
+        await fake.tick(1000)
+        warnings.append(caplog.text.count("429 rate-limited: d; still trying"))
+    assert [warnings[second] for second in (3, 7, 60, 69)] == [0, 1, 1, 2]
+
+
+async def test_rule_19_a_rejected_worker_names_the_missing_right(fake):
+    worker = Started(fake)
+    await fake.answer(REGISTER, problem(403, "forbidden", needs="write:shop"))
+    with pytest.raises(HoldfastError, match=r"403 forbidden.* \(needs write:shop\)"):
+        await worker.serving
+
+
 @pytest.mark.parametrize(
     "refusal", [FENCED, problem(404, "namespace-not-found"), problem(403, "forbidden")]
 )

@@ -23,6 +23,9 @@ LONGEST_LIMIT_MS = 16_000
 # A node reads so much of a body that it refuses. Then it disconnects, and its 413 may be lost.
 LONGEST_BODY = 16 << 20
 RETRIED = (408, 429, 502, 503, 504)
+# A call without a deadline raises no error during an outage, so it warns after failing this long.
+FIRST_WARNING_MS = 5000
+NEXT_WARNING_MS = 60_000
 
 
 @dataclass(frozen=True)
@@ -98,6 +101,7 @@ class Attempts:
         reason += f" from {self.endpoint}" if problem["type"] is None or status >= 500 else ""
         reason += f": {problem['detail']}" if problem.get("detail") else ""
         reason += f" ({problem['field']})" if problem.get("field") else ""
+        reason += f" (needs {problem['needs']})" if problem.get("needs") else ""
         pause_ms = problem.get("retry_after_ms")
         if not isinstance(pause_ms, int | float):
             pause_ms = _parse_retry_after(headers.get("retry-after", ""))
@@ -179,6 +183,7 @@ class Call(Attempts):
         self._options = options
         self._deadline_ms: float = given(options, "deadline_ms", scope.cluster.deadline_ms)
         self.end = now() + self._deadline_ms + operation.wait_ms
+        self._warn_at: float | None = None
         if len(operation.body or b"") > LONGEST_BODY:
             detail = "the body is larger than 4 MiB"
             problem = {"status": 413, "type": "too-large", "detail": detail}
@@ -238,8 +243,17 @@ class Call(Attempts):
         if len(self._untrusted) == len(self.cluster.endpoints):
             raise self._give_up(failure, "no certificate can be verified, so check the option ca")
         if not has_passed(self.end):
-            logger.info("%s %s: %s; trying again", self.method, self.path, failure.reason)
+            self._log_retry(failure)
         return min(self.move_on(failure), self.end)
+
+    def _log_retry(self, failure: Failure) -> None:
+        if self._warn_at is None:
+            self._warn_at = now() + FIRST_WARNING_MS
+        if self.end == math.inf and has_passed(self._warn_at):
+            self._warn_at = now() + NEXT_WARNING_MS
+            logger.warning("%s %s: %s; still trying", self.method, self.path, failure.reason)
+        else:
+            logger.info("%s %s: %s; trying again", self.method, self.path, failure.reason)
 
     def check_deadline(self, failure: Failure) -> None:
         if self.end != math.inf and has_passed(self.end):

@@ -74,7 +74,7 @@ def fields(shape: Shape, required: Collection[str] = ()) -> Rule:
         for member, inner in value.items():
             if member not in shape:
                 known = ", ".join(shape)
-                raise InvalidArgument(f"{lead}{member}", f"is not known; there are: {known}")
+                raise InvalidArgument(f"{lead}{member}", f"is unknown; expected one of: {known}")
             if member in required or not (inner is None or inner is UNSET):
                 shape[member](inner, lead + member)
         for member in required:

@@ -104,7 +104,7 @@ class Run:
         if self._is_abandoned:
             return
         if error is not None and not is_cancelled and not isinstance(error, Release):
-            logger.error("the handler of the task %s has failed", self.row.id, exc_info=error)
+            logger.error("the handler of task %r failed", self.row.id, exc_info=error)
             await self._fail(error)
             return
         try:
@@ -117,7 +117,7 @@ class Run:
                 end = self.step("complete", result=outcome.result)
             await self._send(transaction_of([*effects, end]) if effects and error is None else end)
         except Exception as refusal:
-            logger.warning("the end of the task %s was refused: %s", self.row.id, refusal)
+            logger.warning("the outcome of task %r was rejected: %s", self.row.id, refusal)
             await self._fail(refusal)
 
     async def _send(self, operation: Operation) -> None:
@@ -132,7 +132,7 @@ class Run:
             texts = {"type": described.type, "message": described.message}
             return {name: text and str(text)[:LONGEST_MESSAGE] for name, text in texts.items()}
         except Exception:
-            logger.exception("the error of the task %s cannot be described", self.row.id)
+            logger.exception("cannot describe the error of task %r", self.row.id)
             return None
 
     async def _fail(self, error: BaseException) -> None:
@@ -151,7 +151,7 @@ class Run:
             except HoldfastError as refusal:
                 if refusal.status in (404, 409):
                     return
-                logger.warning("the task %s has not failed yet: %s", self.row.id, refusal)
+                logger.warning("cannot report the failure of task %r yet: %s", self.row.id, refusal)
                 if refusal.status in (400, 413) and len(forms) > 1:
                     del forms[0]
                     continue
