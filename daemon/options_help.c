@@ -82,4 +82,9 @@ void options_print_help(void)
     print_flag("--config FILE", "read settings from FILE");
     print_flag("--check-config", "validate the settings without using the network, and exit");
     print_flag("--help, --version", "print this help or the version, and exit");
+    (void)fputs("\n"
+                "Exit status: 0 stopped by SIGTERM or SIGINT, 1 failure (see the log), 2 invalid\n"
+                "setting, 3 damaged data directory, 4 removed or in another cluster, 5 later\n"
+                "version needed, 6 stuck thread. A restart does not help after 2 to 5.\n",
+                stdout);
 }
