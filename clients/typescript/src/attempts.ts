@@ -62,10 +62,11 @@ function parseRetryAfter(text: string | undefined): number | undefined {
 
 function refusalOf(endpoint: string, response: HttpResponse, body: Uint8Array): Failure {
   const problem = parseProblem(response, body)
-  const { status, type, detail, field, retry_after_ms } = problem
+  const { status, type, detail, field, needs, retry_after_ms } = problem
   const where = type === undefined || response.status >= 500 || isUnrouted(problem) ? ` from ${endpoint}` : ''
+  const hint = `${field ? ` (${field})` : ''}${needs ? ` (needs ${needs})` : ''}`
   return {
-    reason: `${status}${type ? ` ${type}` : ''}${where}${detail ? `: ${detail}` : ''}${field ? ` (${field})` : ''}`,
+    reason: `${status}${type ? ` ${type}` : ''}${where}${detail ? `: ${detail}` : ''}${hint}`,
     problem,
     isUncertain: status === 502 || status === 504,
     retry_after_ms:

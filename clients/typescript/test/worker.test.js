@@ -58,6 +58,13 @@ for (const refusal of [FENCED, problem(404, 'namespace-not-found'), problem(403,
   })
 }
 
+test('rule 19: a rejected worker names the missing right', async (t) => {
+  const { fake, worker, run } = await startWithTask(t)
+  await fake.answer(POLL, problem(403, 'forbidden', { needs: 'write:shop' }))
+  await assert.rejects(worker.done, /403 forbidden.* \(needs write:shop\)/)
+  run.finish()
+})
+
 test('rule 19: a worker outlasts all other failures', async (t) => {
   const { fake, poll, runs } = await start(t, {}, { endpoints: 1 })
   const failures = [

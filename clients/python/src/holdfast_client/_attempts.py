@@ -10,7 +10,15 @@ from email.utils import mktime_tz, parsedate_tz
 from typing import Any
 
 from ._cluster import Cluster, Scope
-from ._errors import HoldfastError, InvalidArgument, OutcomeUnknown, Unavailable, class_of, logger
+from ._errors import (
+    HoldfastError,
+    InvalidArgument,
+    OutcomeUnknown,
+    Unavailable,
+    class_of,
+    is_unrouted,
+    logger,
+)
 from ._http import TIMEOUTS, Request, describe, is_untrusted
 from ._ids import new_id
 from ._operation import Operation, Options, given, with_query
@@ -98,7 +106,8 @@ class Attempts:
         self.may_be_executed |= self.is_write and status in (502, 504)
         problem = _parse_problem(status, headers, body)
         reason = f"{status} {problem['type'] or ''}".strip()
-        reason += f" from {self.endpoint}" if problem["type"] is None or status >= 500 else ""
+        if problem["type"] is None or status >= 500 or is_unrouted(problem):
+            reason += f" from {self.endpoint}"
         reason += f": {problem['detail']}" if problem.get("detail") else ""
         reason += f" ({problem['field']})" if problem.get("field") else ""
         reason += f" (needs {problem['needs']})" if problem.get("needs") else ""

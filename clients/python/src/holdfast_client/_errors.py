@@ -1,6 +1,7 @@
 """The exceptions of the package."""
 
 import logging
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -83,9 +84,23 @@ def class_of(problem: Mapping[str, Any]) -> type[HoldfastError]:
     return PreconditionFailed if status == 412 else HoldfastError
 
 
+# These 404s have the same type as a missing resource, so only the detail identifies them.
+NO_ROUTE = re.compile(
+    r"unknown API path|this API has no such path|this port serves only"
+    r"|(the console of )?this node\b"
+)
+
+
+def is_unrouted(problem: Mapping[str, Any]) -> bool:
+    """The request reached a node, but no resource: the endpoint has a wrong path or port."""
+    return problem.get("status") == 404 and NO_ROUTE.match(str(problem.get("detail"))) is not None
+
+
 def is_absence(error: BaseException) -> bool:
     """A node has said that the resource does not exist, in a namespace that does."""
-    return isinstance(error, NotFound) and error.type not in (None, "namespace-not-found")
+    if not isinstance(error, NotFound) or is_unrouted(error.problem):
+        return False
+    return error.type not in (None, "namespace-not-found")
 
 
 def is_refusal(error: HoldfastError) -> bool:

@@ -164,3 +164,11 @@ def test_schedules_the_change_feed_and_other_paths(hf):
     assert (hf.request("GET", "/v1/cluster", consistency="stale")).body["leader"] == "n1"
     with pytest.raises(NotFound, match="not-found"):
         hf.request("HEAD", "items/none")
+
+
+@pytest.mark.parametrize("path", ["/v1", "/v1/namespaces/default", "/ui"])
+def test_an_endpoint_with_a_wrong_path_is_an_error_not_missing_data(cluster, path):
+    endpoint = cluster.endpoints[0] + path
+    wrong = cluster.client(endpoints=[endpoint]).as_sync()
+    with pytest.raises(NotFound, match=f" from {endpoint}: "):
+        wrong.items.get("k")
