@@ -32,8 +32,14 @@ static uint64_t first_waiting_ms(const struct archiver *archiver, uint64_t index
 
     if (index > 0 && journal_read(archiver->options.journal, index, 1, &steps, NULL) == STATUS_OK) {
         walk = buffer_slice(&steps);
-        if (step_take(&walk, &step) == STATUS_OK && step.time_ms < journal->last_time_ms) {
-            age_ms += journal->last_time_ms - step.time_ms;
+        if (step_take(&walk, &step) == STATUS_OK) {
+            if (journal->appended_ms == 0) { /* Just opened: last_time_ms is not known yet. */
+                uint64_t wall_ms = clock_wall_ms();
+
+                age_ms = wall_ms > step.time_ms ? wall_ms - step.time_ms : 0;
+            } else if (step.time_ms < journal->last_time_ms) {
+                age_ms += journal->last_time_ms - step.time_ms;
+            }
         }
     }
     buffer_close(&steps);

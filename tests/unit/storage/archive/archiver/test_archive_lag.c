@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "base/os/clock.h"
 #include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/base/deadline.h"
 #include "tests/lib/base/patience.h"
@@ -222,6 +223,32 @@ static void who_was_off_does_not_take_that_for_no_time(void **state)
     await_no_lag(f);
 }
 
+/* A journal that was just opened does not know the time of its last step. */
+static void the_lag_after_a_restart_is_the_age_of_the_first_waiting_step(void **state)
+{
+    struct archive_fixture *f = *state;
+    uint64_t written_ms = clock_wall_ms() - LONG_MS;
+    struct archiver_status status;
+
+    archive_fixture_open_archiver(f);
+    archive_fixture_await_first_full(f);
+    archive_fixture_go_on(f, 5);
+    archive_fixture_catch_up(f);
+    archive_fixture_close_archiver(f);
+    f->state->now_ms = written_ms;
+    write_two(f, 0);
+    journal_close(f->journal);
+    archive_fixture_open_journal(f);
+    f->options.journal = f->journal;
+    atomic_store(&is_slow, true);
+    archive_fixture_open_archiver(f);
+
+    await_lag(f, LONG_MS);
+    archiver_status(f->archiver, &status);
+    assert_true(status.lag_ms <= clock_wall_ms() - written_ms + LONG_MS);
+    await_no_lag(f);
+}
+
 /* What comes after it was asked for is not waited for: something comes all the time. */
 static void what_is_asked_for_ends_while_more_comes(void **state)
 {
@@ -255,6 +282,7 @@ int main(void)
         TEST(who_takes_over_tells_since_when_something_waits),
         TEST(what_is_asked_for_ends_while_more_comes),
         TEST(who_was_off_does_not_take_that_for_no_time),
+        TEST(the_lag_after_a_restart_is_the_age_of_the_first_waiting_step),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
