@@ -16,7 +16,7 @@ async function* remote(messages, signal) {
   if (!response.ok) {
     console.error(await response.text()) // The user sees the error's message, so the details go only to the log.
     const retry = response.status === 429 || response.status >= 500
-    throw new Fail(`the model's server has answered with status ${response.status}`, { retry })
+    throw new Fail(`the model's server returned status ${response.status}`, { retry })
   }
   const events = response.body.pipeThrough(new TextDecoderStream()).pipeThrough(new EventSourceParserStream())
   for await (const { data } of events) {

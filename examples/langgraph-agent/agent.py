@@ -48,7 +48,7 @@ async def call_model(state: MessagesState, config: RunnableConfig) -> dict[str, 
         return {"messages": [await model.ainvoke([system, *state["messages"][-40:]])]}
     except APIStatusError as error:  # The user sees the message; the details go only to the log.
         status = error.status_code
-        message = f"the model's server has answered with status {status}"
+        message = f"the model's server returned status {status}"
         raise Fail(message, retry=status == 429 or status >= 500) from error
 
 

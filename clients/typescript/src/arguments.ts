@@ -23,7 +23,7 @@ function isWellFormed(value: unknown, most_bytes: number): value is string {
   return isText(value) && !/\p{Cs}/u.test(value) && (3 * value.length <= most_bytes || utf8(value).length <= most_bytes)
 }
 
-export const text = rule((value) => isWellFormed(value, Infinity), 'a string without half a surrogate pair')
+export const text = rule((value) => isWellFormed(value, Infinity), 'a string without unpaired surrogates')
 export const anyText = rule(isText, 'a string')
 export const boolean = rule((value) => typeof value === 'boolean', 'true or false')
 export const callback = rule((value) => typeof value === 'function', 'a function')
@@ -93,7 +93,7 @@ export function object(shape: Shape, required: readonly string[] = []): Rule {
     for (const [member, inner] of Object.entries(value)) {
       if (inner === undefined) continue
       if (!Object.hasOwn(shape, member)) {
-        throw new InvalidArgument(`${name}.${member}`, `is not known; there are: ${Object.keys(shape).join(', ')}`)
+        throw new InvalidArgument(`${name}.${member}`, `is unknown; expected one of: ${Object.keys(shape).join(', ')}`)
       }
       shape[member]?.(inner, `${name}.${member}`)
     }

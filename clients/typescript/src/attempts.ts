@@ -136,7 +136,7 @@ export class Attempts {
       return outcome
     } catch (error) {
       if (exchange === undefined && !(error instanceof InvalidArgument)) {
-        return failure(`the token function has failed: ${messageOf(error)}`, error)
+        return failure(`the token function failed: ${messageOf(error)}`, error)
       }
       if (isUntrusted(error)) this.#untrusted.add(this.#index)
       return failure(messageOf((error as Error | undefined)?.cause ?? error), error)

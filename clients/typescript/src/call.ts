@@ -106,7 +106,8 @@ export async function call<Body = unknown>(
         return { status, header, body: decode(type, outcome.body) as Body }
       } catch (cause) {
         facts.may_be_executed = first.kind !== 'read'
-        throw new HoldfastError(`the response of ${attempts.endpoint} is not that of a node`, facts, { status }, cause)
+        const message = `the response from ${attempts.endpoint} did not come from a Holdfast node`
+        throw new HoldfastError(message, facts, { status }, cause)
       }
     }
 

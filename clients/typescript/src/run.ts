@@ -177,7 +177,7 @@ export class Run {
         return getEffects()
       },
       discardEffect: (index) => {
-        is.rule((value) => Number.isInteger(value) && index in this.#effects, 'that of an effect')(index, 'index')
+        is.rule((value) => Number.isInteger(value) && index in this.#effects, 'the index of an effect')(index, 'index')
         if (this.state === 'ending') throw new InvalidArgument('the effects', 'were already sent')
         this.#discarded ??= new Set()
         this.#discarded.add(index)

@@ -101,7 +101,7 @@ export function endpointsOf({ endpoints = '127.0.0.1:7080', ca, token, allow_pla
   if (exposed !== undefined && token && !allow_plain_http) {
     throw new InvalidArgument(
       'options.endpoints',
-      `has ${exposed.origin}, to which the token would go unencrypted: use https://, or set allow_plain_http`,
+      `has ${exposed.origin}, which would receive the token unencrypted: use https://, or set allow_plain_http`,
     )
   }
   return [...new Set(urls.map((url) => url.href.replace(/\/+$/, '')))]

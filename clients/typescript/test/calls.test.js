@@ -163,7 +163,7 @@ test('rule 13: a token function that fails or hangs is a failed attempt', async 
     fake.errors.map((error) => error.may_be_executed),
     [false, false],
   )
-  assert.match(fake.errors[0].message, /the token function has failed: offline/)
+  assert.match(fake.errors[0].message, /the token function failed: offline/)
 })
 
 test('rule 13: a token is in no error, and goes unencrypted only to loopback', async () => {

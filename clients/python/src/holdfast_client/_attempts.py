@@ -89,7 +89,7 @@ class Attempts:
         try:
             authorization = self.cluster.authorize(self._token == "refresh")
         except Exception as error:
-            return Failure(f"the token function has failed: {describe(error)}", cause=error)
+            return Failure(f"the token function failed: {describe(error)}", cause=error)
         if self._token == "refresh":
             self._token = "refreshed"
         return authorization
@@ -235,7 +235,7 @@ class Call(Attempts):
             return Reply(status, headers, _decode(content_type, body))
         except ValueError as error:
             self.may_be_executed = self.is_write
-            reason = f"the response of {self.endpoint} is not that of a node"
+            reason = f"the response from {self.endpoint} did not come from a Holdfast node"
             raise self.error_of(Failure(reason, {"status": status})) from error
 
     def _give_up(self, failure: Failure, lead: str) -> HoldfastError:

@@ -52,7 +52,7 @@ class Cluster:
             ):
                 raise InvalidArgument(
                     "endpoints",
-                    f"has {endpoint}, to which the token would go unencrypted: "
+                    f"has {endpoint}, which would receive the token unencrypted: "
                     "use https://, or set allow_plain_http",
                 )
         trust = None if ca is None else settings.trust_of(ca)

@@ -42,7 +42,7 @@ class Worker:
         """Returns when the worker is closed. Cancelling closes it, and a second time sooner."""
         if self._poller is not None:
             raise InvalidArgument(
-                "the worker", "was already started: make another with hf.worker()"
+                "the worker", "was already started: create another with hf.worker()"
             )
         handlers = self._handlers = (
             LoopHandlers(self._handler)

@@ -223,7 +223,7 @@ def test_the_details_of_a_models_error_stay_in_the_log(example, model):
     chat = Chat(example, "One")
     task = chat.await_end()
     assert (task.status, task.attempt) == ("failed", 1)
-    assert task.error.message == "the model's server has answered with status 401"
+    assert task.error.message == "the model's server returned status 401"
     assert "a secret detail" in (example.directory / "agent.log").read_text()
 
     model.status = 200

@@ -41,7 +41,7 @@ function messagesAfter(entries: Entry[], { messages, trigger }: Sending): UIMess
   }
   if (last.role === stored[index]?.role && last.role === 'user') return [...stored.slice(0, index), last]
   if (last.role === stored[index]?.role && isAtEnd) return stored.slice(0, index + 1)
-  throw new Refusal(409, 'the chat has changed: its last message is another one')
+  throw new Refusal(409, 'the chat has changed: its last message is different')
 }
 
 /** One user's access to one chat. */

@@ -47,7 +47,7 @@ async function sendingOf(request: Request): Promise<Sending> {
   const sending: unknown = await request.json().catch(() => Promise.reject(new Refusal(400, 'the body is not JSON')))
   checkSending(sending, 'request')
   const { messages } = sending as Sending
-  if (new Set(messages.map(({ id }) => id)).size < messages.length) throw new Refusal(400, 'two messages have one id')
+  if (new Set(messages.map(({ id }) => id)).size < messages.length) throw new Refusal(400, 'duplicate message id')
   return sending as Sending
 }
 
@@ -127,7 +127,7 @@ export function chatHandler(hf: Client, options: ChatHandlerOptions): (request: 
 
   return async (request) => {
     const user_id = await options.user(request)
-    if (!user_id) return json({ message: 'nobody is signed in' }, 401)
+    if (!user_id) return json({ message: 'no user is signed in' }, 401)
     is.label(user_id, 'the result of options.user')
     return serve(request, user_id).catch((error: unknown) => responseTo(error, hf))
   }

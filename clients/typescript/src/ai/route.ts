@@ -88,7 +88,7 @@ export class Route {
     const end = now() + DEADLINE_MS
     for (const backoff = new Backoff(); ; await sleep(backoff.next())) {
       const connection = new AbortController()
-      const stopTimer = after(SILENCE_MS, () => connection.abort(new Error('the server does not answer')))
+      const stopTimer = after(SILENCE_MS, () => connection.abort(new Error('the server is not responding')))
       try {
         return await (await this.#request(method, parameters, { signal: connection.signal })).json()
       } catch (error) {
@@ -113,7 +113,7 @@ export class Route {
     })
     if (response.ok) return response
     const { message } = Object(await response.json().catch(() => ({}))) as { message?: string } // A proxy sends HTML.
-    throw new ChatRequestFailed(response.status, message ?? `${method} ${api} was answered with ${response.status}`)
+    throw new ChatRequestFailed(response.status, message ?? `${method} ${api} returned ${response.status}`)
   }
 }
 

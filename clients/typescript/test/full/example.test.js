@@ -214,7 +214,7 @@ test('stop keeps the half answer, and regenerate replaces it', async () => {
 test("a model's error is shown, and an answer that is cut off is written again", async () => {
   model.status = 401
   await newChat(ann, 'Hello')
-  await ann.getByText("No answer: the model's server has answered with status 401").waitFor()
+  await ann.getByText("No answer: the model's server returned status 401").waitFor()
   model.status = 200
   await click(ann, 'Regenerate')
   await showsDraft(ann)
