@@ -237,9 +237,9 @@ bool rights_name_read_own(struct slice rights)
 static enum status refuse(struct slice text, const char *others, struct error *error)
 {
     return error_set(error, STATUS_INVALID,
-                     "\"%.*s\" is no right: there are read:NAMESPACE, write:NAMESPACE, read and "
+                     "\"%.*s\" is not a valid right: use read:NAMESPACE, write:NAMESPACE, read or "
                      "write for all namespaces, write:NAMESPACE/items/PREFIX/ for some items%s, "
-                     "monitor, backup and admin",
+                     "monitor, backup or admin",
                      (int)text.size, (const char *)text.data, others);
 }
 

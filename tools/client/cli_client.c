@@ -223,6 +223,9 @@ static void note_failure(const struct client *client, const struct client_reques
     text_append_escaped(&failure->reason, slice_of_string(error->text), TEXT_LINE);
     if (is_untrusted || answer->is_plain) {
         buffer_append_format(&failure->reason, "; %s", advise_on_tls(answer, error));
+    } else if (strstr(error->text, "alert handshake failure") != NULL) {
+        buffer_append_string(&failure->reason,
+                             "; if this is the peer port, use the API port (7080 by default)");
     }
     failure->code = CLI_UNAVAILABLE;
 }

@@ -323,6 +323,10 @@ static void warn_of_voters(struct cli *cli, const json_t *cluster, size_t voters
         buffer_append_string(
             &cli->out, "warning: there is no leader, so writes and linearizable reads fail\n");
     }
+    if (json_array_size(json_object_get(cluster, "members")) == 0) {
+        buffer_append_string(&cli->out, "warning: this node has not formed or joined a cluster "
+                                        "yet; its log says what it is waiting for\n");
+    }
     if (voters > 0 && healthy * 2 <= voters) {
         buffer_append_format(
             &cli->out, "warning: only %zu of %zu voters are healthy, which is not a majority\n",

@@ -56,7 +56,8 @@ static enum status refuse_choice(struct choice *choice, struct error *error)
             url, choice->clusters.data);
     }
     return error_set(error, STATUS_MISMATCH,
-                     "there are archives of %u clusters in %s; choose one with --cluster:%.300s",
+                     "there are archives of %u clusters in %s; see \"holdfast archive list URL\", "
+                     "and choose one with --cluster:%.300s",
                      choice->n_clusters, url, choice->clusters.data);
 }
 
@@ -93,7 +94,8 @@ static enum status want_end(const struct restore *restore, const struct catalog 
         return STATUS_OK;
     }
     return error_set(error, STATUS_CORRUPT,
-                     "%s. You can restore an earlier point with --to-revision %" PRIu64 " or lower",
+                     "%s. If only the end of the archive is affected, you can restore an earlier "
+                     "point with --to-revision %" PRIu64 " or lower",
                      catalog->end_damage, catalog->last_revision);
 }
 

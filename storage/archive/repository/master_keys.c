@@ -220,6 +220,12 @@ enum status master_keys_unwrap(const struct master_keys *keys, const char *name,
 {
     const struct master_key *key = find(keys, name);
 
+    if (keys == NULL) {
+        return error_set(error, STATUS_NOT_FOUND,
+                         "the object is encrypted with key \"%s\": pass the key file with "
+                         "--archive-key-file",
+                         name);
+    }
     if (key == NULL) {
         return error_set(error, STATUS_NOT_FOUND,
                          "the object is encrypted with key \"%s\", which is not in the key file",

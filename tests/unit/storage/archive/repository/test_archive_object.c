@@ -367,6 +367,7 @@ static void old_keys_read_old_objects_and_others_do_not(void **state)
     assert_non_null(strstr(f->error.text, "key-1"));
     assert_int_equal(read_it(f, NULL), STATUS_NOT_FOUND);
     assert_non_null(strstr(f->error.text, "key-1"));
+    assert_non_null(strstr(f->error.text, "--archive-key-file"));
     make(f, OBJECT_ZSTD, f->keys, slice_of_string("x"), sha256);
     assert_int_equal(read_it(f, old), STATUS_NOT_FOUND);
     assert_non_null(strstr(f->error.text, "key-2"));
