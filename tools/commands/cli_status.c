@@ -394,8 +394,8 @@ static void print_warnings(struct cli *cli, const json_t *cluster)
 
 static void print_cluster(struct cli *cli, const json_t *cluster)
 {
-    static const char *const names[] = {"NAME",        "ROLE",         "STATE", "LAG",     "HEARD",
-                                        "API ADDRESS", "PEER ADDRESS", "ZONE",  "VERSION", NULL};
+    static const char *const names[] = {"NAME", "ROLE", "STATE", "LAG", "LAST SEEN",
+                                        "API ADDRESS", "PEER ADDRESS", "ZONE", "VERSION", NULL};
     const json_t *members = json_object_get(cluster, "members");
     struct table table;
     size_t start;

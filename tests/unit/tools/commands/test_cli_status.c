@@ -46,7 +46,7 @@ static void status_shows_members_and_warns(void **state)
         "version   1\n"
         "asked     n1\n"
         "\n"
-        "NAME     ROLE    STATE        LAG   HEARD      API ADDRESS  PEER ADDRESS\n"
+        "NAME     ROLE    STATE        LAG   LAST SEEN  API ADDRESS  PEER ADDRESS\n"
         "n1       leader  healthy      0     0 ms ago   h:1          h:2\n"
         "n2       voter   healthy      5000  40 ms ago  -            -\n"
         "n\\u001b  voter   NOT HEALTHY  1     never      -            -\n"
