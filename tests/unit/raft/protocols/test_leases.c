@@ -11,6 +11,7 @@
 #include "raft/protocols/lease_table.h"
 #include "raft/protocols/timekeeper.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/origin.h"
 #include "tests/lib/raft/lease_fixture.h"
 
 #define MANY         100000u
@@ -77,6 +78,40 @@ static void short_pauses_of_the_leader_are_added_to_leases(void **state)
     assert_true(f->state->now_ms >= begin_ms + LEASE_MS + (uint64_t)(n_pauses - 1) * pause_ms);
 }
 
+static void jump(struct lease_fixture *f)
+{
+    const struct operation begin = {OPERATION_IMPORT_BEGIN,
+                                    .import_begin = {.name = slice_of_string("new"),
+                                                     .mode = IMPORT_REPLACE,
+                                                     .is_foreign = true}};
+
+    assert_int_equal(state_operate(f->state, &begin).result.revision,
+                     origin_time_steps(f->state->now_ms));
+}
+
+/* An import into another namespace neither shortens nor extends a lease, nor hides a later one. */
+static void leases_end_on_time_across_a_jump_of_the_revision(void **state)
+{
+    struct lease_fixture *f = *state;
+    const uint64_t margin_ms = 500;
+    const uint64_t apart_ms = 5000;
+
+    (void)lease_register(f, "before");
+    lease_pass(f, apart_ms);
+    jump(f);
+    (void)lease_register(f, "after");
+    lease_pass(f, LEASE_MS - apart_ms);
+    assert_int_equal(f->n_ended, 0);
+    lease_pass(f, LEASE_GRACE_MS + margin_ms);
+    assert_int_equal(f->n_ended, 1);
+    jump(f);
+    lease_pass(f, apart_ms - LEASE_GRACE_MS - margin_ms);
+    assert_int_equal(f->n_ended, 1);
+    lease_pass(f, LEASE_GRACE_MS + margin_ms);
+    assert_int_equal(f->n_ended, 2);
+    assert_int_equal(state_count(f->state, KEY_LEASE), 0);
+}
+
 /* 100 000 of them: between two commands, what others write has its turn. */
 static void leases_that_end_together_end_in_small_steps(void **state)
 {
@@ -108,6 +143,7 @@ int main(void)
         TEST(a_renewal_counts_until_the_end_of_the_lease_is_proposed),
         TEST(who_renews_a_lease_behind_its_end_is_told),
         TEST(short_pauses_of_the_leader_are_added_to_leases),
+        TEST(leases_end_on_time_across_a_jump_of_the_revision),
         TEST(leases_that_end_together_end_in_small_steps),
     };
 
