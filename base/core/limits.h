@@ -66,7 +66,8 @@
 /* Imports. */
 #define LIMIT_IMPORT_RECORDS        500u               /* Of one batch. */
 #define LIMIT_IMPORT_BYTES          (256u << 10)       /* Of its lines, if it has several. */
-#define LIMIT_IMPORT_SEQ            ((1ull << 53) - 1) /* JavaScript keeps whole numbers up to it. */
+#define LIMIT_IMPORT_SEQ            (7ull << 50)       /* Later events stay below 2^53. */
+#define LIMIT_IMPORT_CYCLE_TASKS    64u                /* Of a cycle of blocks that is found. */
 #define LIMIT_IMPORT_NAMED_ERASURES 20u                /* That a refusal lists. */
 #define LIMIT_IMPORT_IDLE_MS        (3600ull * 1000)   /* Then it is discarded. */
 

@@ -9,7 +9,7 @@
 #include "storage/nouns/idempotency.h"
 #include "storage/nouns/tombstone.h"
 #include "storage/state/item_record.h"
-#include "storage/tasks/task.h"
+#include "storage/tasks/join.h"
 
 /* The text is passed on in pieces of about this size. Who keeps a rate rests after each. */
 #define PIECE_BYTES (64u << 10)
@@ -124,6 +124,20 @@ static enum status take_item(void *data, struct slice key, struct slice payload)
     return export_walk_add(walk, &record);
 }
 
+/* A file links tasks only by their ids, so an import would make the newer task wait for @part. */
+static enum status drop_reused_id(const struct export_walk *walk, struct task_row *part)
+{
+    struct task_row named;
+    enum status status = part->blocks.size == 0
+                             ? STATUS_NOT_FOUND
+                             : task_read(walk->view->txn, walk->namespace_id, part->blocks, &named);
+
+    if (status == STATUS_OK && join_is_id_reused(part, &named)) {
+        part->blocks = slice_of(NULL, 0);
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 /* An entry of the index, which is in the order of object ids. */
 static enum status take_task(void *data, struct slice key, struct slice id)
 {
@@ -133,6 +147,9 @@ static enum status take_task(void *data, struct slice key, struct slice id)
     enum status status = task_read(walk->view->txn, walk->namespace_id, id, &task->row);
 
     (void)key; /* The row has what is in it. */
+    if (status == STATUS_OK) {
+        status = drop_reused_id(walk, &task->row);
+    }
     for (enum task_text text = 0; text < TASK_TEXTS && status == STATUS_OK; text++) {
         status = task_read_text(walk->view->txn, &task->row, text, &task->texts[text]);
     }

@@ -148,7 +148,8 @@ const struct export_kind export_kind_item = {"item", item_fields, finish_item, w
 
 /* --- erasure --- */
 
-#define FIELD_DELETED(field, member) FIELD(field, FORM_NUMBER, member, .most = INT64_MAX)
+/* An unfinished erasure adds to them. */
+#define FIELD_DELETED(field, member) FIELD(field, FORM_NUMBER, member, .most = LIMIT_IMPORT_SEQ)
 
 static const struct export_field deleted_fields[] = {
     FIELD_DELETED("sessions", erasure.sessions),

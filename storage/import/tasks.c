@@ -86,6 +86,30 @@ static struct task_row make_task(const struct import_batch *batch, const struct 
     return row;
 }
 
+/* If @row would close a cycle, in which all tasks wait forever, it blocks nothing. Only a task with
+ * earlier parts can close one. */
+static enum status break_cycle(struct execution *execution, struct task_row *row)
+{
+    struct key parts = key_task_index_prefix(execution->ns.id, TASK_BY_BLOCKED, row->id);
+    struct task_row next = *row;
+    struct slice found;
+    struct slice id;
+    enum status status = row->blocks.size == 0
+                             ? STATUS_END
+                             : txn_first(execution->txn, key_slice(&parts), &found, &id);
+
+    for (unsigned n = 1;
+         status == STATUS_OK && n < LIMIT_IMPORT_CYCLE_TASKS && next.blocks.size > 0; n++) {
+        execution->work_bytes += EXECUTION_CHANGE_BYTES;
+        status = task_read(execution->txn, execution->ns.id, next.blocks, &next);
+        if (status == STATUS_OK && slice_equals(next.blocks, row->id)) {
+            row->blocks = slice_of(NULL, 0);
+            break;
+        }
+    }
+    return status == STATUS_END || status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 /* Count the parts of @row that came before it in the file. Holdfast exports them after it. */
 static enum status count_earlier_parts(struct execution *execution, struct task_row *row)
 {
@@ -174,6 +198,10 @@ enum status import_task(struct import_batch *batch, const struct import_task *gi
         return status == STATUS_OK ? import_refuse(batch, "id duplicates an earlier task") : status;
     }
     row = make_task(batch, &given->row);
+    status = break_cycle(execution, &row);
+    if (status != STATUS_OK) {
+        return status;
+    }
     if (expiry_has_passed(row.due_ms, execution->now_ms)) {
         bool is_needed;
 

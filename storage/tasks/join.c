@@ -12,12 +12,7 @@ enum status join_read_blocked(struct execution *execution, const struct task_row
         return STATUS_NOT_FOUND;
     }
     status = task_read(execution->txn, execution->ns.id, part->blocks, blocked);
-    /* A task that is younger than the part has only reused the id. */
-    if (status == STATUS_OK && blocked->object_id > part->object_id &&
-        !blocked->has_earlier_parts) {
-        return STATUS_NOT_FOUND;
-    }
-    return status;
+    return status == STATUS_OK && join_is_id_reused(part, blocked) ? STATUS_NOT_FOUND : status;
 }
 
 enum status join_is_needed(struct execution *execution, const struct task_row *part, bool *needed)

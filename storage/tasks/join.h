@@ -10,6 +10,13 @@
 
 #include "storage/tasks/task.h"
 
+/* Has @named, whose id is in part->blocks, only reused the id of the task that @part blocked? Any
+ * thread. */
+static inline bool join_is_id_reused(const struct task_row *part, const struct task_row *named)
+{
+    return named->object_id > part->object_id && !named->has_earlier_parts;
+}
+
 /* The task that @part blocks. STATUS_NOT_FOUND: it blocks none, or that task was removed. */
 MUST_USE enum status join_read_blocked(struct execution *execution, const struct task_row *part,
                                        struct task_row *blocked);

@@ -27,7 +27,7 @@
 #define DELETED  "{'kind':'deleted_session','id':'s'"
 #define ANSWER   "{'kind':'answer','expires_at':'2030-01-01T00:00:00Z'"
 
-#define MOST_SEQ 9007199254740991ull
+#define MOST_SEQ 7881299347898368ull
 
 struct fixture {
     struct export_parser parser;
@@ -435,7 +435,7 @@ static void numbers_are_refused_one_past_their_limits(void **state)
         {TASK ",'attempts':[{'attempt':", "}]}", "attempts[0].attempt", 0, 1000},
         {TEMPLATE ",'parallel':", "}}", "task.parallel", 1, 100},
         {"{'kind':'erasure','user_id':'u','id':'", "'}", "id", 1, INT64_MAX},
-        {ERASURE ",'user_id':'u','deleted':{'items':", "}}", "deleted.items", 0, INT64_MAX},
+        {ERASURE ",'user_id':'u','deleted':{'items':", "}}", "deleted.items", 0, MOST_SEQ},
     };
     struct fixture *f = *state;
 

@@ -303,12 +303,47 @@ static void a_namespace_moves_whole(void **state)
     buffer_close(&files[1]);
 }
 
+/* Export the namespace, and replace it with that file. */
+static void import_again(struct import_fixture *f)
+{
+    struct buffer file = BUFFER_EMPTY;
+
+    export_to(f, &file);
+    import_do(
+        f, (struct operation){OPERATION_NAMESPACE_DELETE, .ns = {.name = TEXT(IMPORT_NAMESPACE)}});
+    f->state->now_ms++;
+    import_from(f, buffer_slice(&file));
+    buffer_close(&file);
+}
+
+static void a_task_does_not_inherit_the_parts_of_an_earlier_one_with_its_id(void **state)
+{
+    struct import_fixture *f = *state;
+    struct new_task tasks[] = {task_new("join"), task_new("part")};
+
+    import_whole(f, IMPORT_CREATE,
+                 "{'kind':'task','agent_id':'a','id':'early','blocks':'late'}\n"
+                 "{'kind':'task','agent_id':'a','id':'late'}");
+    tasks[0].retention_ms = 0;
+    tasks[1].blocks = TEXT("join");
+    import_do(f, (struct operation){OPERATION_TASKS_CREATE, .tasks = {2, tasks}});
+    import_do(f, (struct operation){OPERATION_TASK_CANCEL, .task = {.id = TEXT("join")}});
+    import_wait_ms(f, 1);
+    import_do(f, (struct operation){OPERATION_TASKS_CREATE, .tasks = {1, tasks}});
+    assert_int_equal(import_task_row(f, "join").blocked_by, 0);
+
+    import_again(f);
+    assert_int_equal(import_task_row(f, "join").blocked_by, 0);
+    assert_int_equal(import_task_row(f, "late").blocked_by, 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, import_setup, import_teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_namespace_moves_whole),
+        TEST(a_task_does_not_inherit_the_parts_of_an_earlier_one_with_its_id),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -151,6 +151,36 @@ static void a_task_that_blocks_itself_or_none_just_runs(void **state)
     assert_run(f, "abc");
 }
 
+/* Each of @n tasks blocks the next, and the last one blocks the first. Gives how many can start. */
+static uint64_t import_cycle(struct import_fixture *f, unsigned n)
+{
+    import_begin(f, IMPORT_REPLACE);
+    for (unsigned i = 0; i < n; i++) {
+        char line[128];
+
+        (void)snprintf(line, sizeof line, TASK("t%u", ",'blocks':'t%u'"), i, (i + 1) % n);
+        import_lines(f, line);
+    }
+    import_end(f);
+    import_wait_ms(f, 0);
+    return state_count(f->state, KEY_TASK_READY);
+}
+
+static void the_last_task_of_a_cycle_blocks_nothing(void **state)
+{
+    struct import_fixture *f = *state;
+
+    import_whole(f, IMPORT_CREATE,
+                 TASK("a", ",'blocks':'c'") TASK("b", ",'blocks':'a'") TASK("c", ",'blocks':'b'"));
+    assert_run(f, "bac");
+    assert_int_equal(import_cycle(f, 2), 1);
+    assert_int_equal(import_cycle(f, LIMIT_IMPORT_CYCLE_TASKS), 1);
+
+    assert_int_equal(import_cycle(f, LIMIT_IMPORT_CYCLE_TASKS + 1), 0);
+    import_do(f, on_task(OPERATION_TASK_CANCEL, "t0", 0));
+    assert_int_equal(state_count(f->state, KEY_TASK_READY), 1);
+}
+
 static void a_cancelled_join_still_waits_when_it_is_retried(void **state)
 {
     struct import_fixture *f = *state;
@@ -352,6 +382,7 @@ int main(void)
         TEST(a_join_waits_for_its_unfinished_parts),
         TEST(parts_may_come_before_their_join),
         TEST(a_task_that_blocks_itself_or_none_just_runs),
+        TEST(the_last_task_of_a_cycle_blocks_nothing),
         TEST(a_cancelled_join_still_waits_when_it_is_retried),
         TEST(any_tasks_in_any_order_all_run),
         TEST(ended_tasks_are_kept_as_long_as_at_the_source),
