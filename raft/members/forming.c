@@ -224,7 +224,7 @@ static bool end_if_formed(struct forming *forming)
     }
     if (forming->formed_at_ms == 0) {
         forming->formed_at_ms = now_ms(forming);
-        log_info("cluster", "formed cluster=%s id={cluster_id}%016llx members=%u",
+        log_info("cluster", "formed cluster=%s id={member_id}%016llx members=%u",
                  forming_identity(forming)->cluster_id,
                  (unsigned long long)forming_identity(forming)->id,
                  forming_identity(forming)->n_members);

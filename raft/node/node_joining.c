@@ -54,7 +54,7 @@ static bool on_offer(struct node *node, const struct frame *request, struct chan
             node_exit_with(node, NODE_EXIT_RESTART, &error);
             return false;
         }
-        log_info("cluster", "this node is joining cluster=%s id={cluster_id}%016" PRIx64,
+        log_info("cluster", "this node is joining cluster=%s id={member_id}%016" PRIx64,
                  next.cluster_id, next.id);
         node->identity = next;
         node->has_accepted = true;
@@ -78,7 +78,7 @@ static enum status become_member(struct node *node, struct error *error)
     status = identity_store(node->directory, &next, error);
     if (status == STATUS_OK) {
         node->identity = next;
-        log_info("cluster", "this node has joined cluster=%s id={cluster_id}%016" PRIx64,
+        log_info("cluster", "this node has joined cluster=%s id={member_id}%016" PRIx64,
                  next.cluster_id, next.id);
     }
     return status;
@@ -204,12 +204,12 @@ enum status node_begin(struct node *node, struct error *error)
     };
 
     if (node->identity.stage == IDENTITY_MEMBER) {
-        log_info("cluster", "this node is a member cluster=%s id={cluster_id}%016" PRIx64,
+        log_info("cluster", "this node is a member cluster=%s id={member_id}%016" PRIx64,
                  node->identity.cluster_id, node->identity.id);
         return take_part_again(node, error);
     }
     if (node->identity.stage == IDENTITY_PENDING && node->identity.is_joining) {
-        log_info("cluster", "this node resumes joining cluster=%s id={cluster_id}%016" PRIx64,
+        log_info("cluster", "this node resumes joining cluster=%s id={member_id}%016" PRIx64,
                  node->identity.cluster_id, node->identity.id);
         return take_part_again(node, error);
     }

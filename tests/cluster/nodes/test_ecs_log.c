@@ -89,6 +89,7 @@ static void a_cluster_logs_ecs_from_its_start_to_its_end(void **state)
 {
     struct fixture *f = *state;
     const json_t *line;
+    char id[32];
 
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         f->cluster.nodes[i].extra[1] = "--log-level=debug";
@@ -98,7 +99,12 @@ static void a_cluster_logs_ecs_from_its_start_to_its_end(void **state)
     expect_text_field(line, "service.node.name", f->node->name);
     expect_number_field(line, "process.pid", f->node->process.pid);
     expect_text_field(line_with(f, "connected peer=n2"), "holdfast.member", "n2");
-    expect_number_field(line_with(f, "formed cluster="), "holdfast.members", CLUSTER_NODES);
+    line = line_with(f, "formed cluster=");
+    expect_number_field(line, "holdfast.members", CLUSTER_NODES);
+    assert_non_null(json_string_value(json_object_get(line, "holdfast.member_id")));
+    (void)snprintf(id, sizeof id, "\"%s\"",
+                   json_string_value(json_object_get(line, "holdfast.member_id")));
+    expect_soon(f->node, "members[n1].id", id);
 
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         f->node = &f->cluster.nodes[i];

@@ -53,7 +53,7 @@ static const json_t *log_of(void (*write)(void), size_t n)
 static void write_values(void)
 {
     log_warn("raft",
-             "100%% of {member}%s %s id={cluster_id}%016" PRIx64 " mask=%x signal=%d index=%" PRIu64
+             "100%% of {member}%s %s id={member_id}%016" PRIx64 " mask=%x signal=%d index=%" PRIu64
              " n=%zu took_ms=%u empty=%s task=%.*s path=\"%s\": %s",
              "n2", "failed", (uint64_t)0xabc, 0xfU, -1, UINT64_MAX, (size_t)3, 25U, "", 2, "t1t2",
              "/a b", "m\xfc\n");
@@ -72,7 +72,7 @@ static void values_become_fields(void **state)
                       "index=18446744073709551615 n=3 took_ms=25 empty= task=t1 path=\"/a b\": "
                       "m\xef\xbf\xbd\n");
     expect_text_field(line, "holdfast.member", "n2");
-    expect_text_field(line, "holdfast.cluster_id", "0000000000000abc");
+    expect_text_field(line, "holdfast.member_id", "0000000000000abc");
     expect_text_field(line, "holdfast.mask", "f");
     expect_number_field(line, "holdfast.signal", -1);
     expect_number_field(line, "holdfast.index", INT64_MAX);
