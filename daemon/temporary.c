@@ -5,6 +5,7 @@
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/os/files.h"
@@ -28,10 +29,21 @@ static bool exists(const char *directory, const char *entry)
     return is_there;
 }
 
+/* The mark permits deleting all data, so an operator's directory or notes must not pass for it. */
+static bool has_mark(const char *directory)
+{
+    char *path = files_join(directory, FILE_MARK);
+    struct stat facts;
+    bool is_mark = lstat(path, &facts) == 0 && S_ISREG(facts.st_mode) && facts.st_size == 0;
+
+    free(path);
+    return is_mark;
+}
+
 enum status temporary_check(const char *directory, bool is_temporary, bool *is_marked,
                             struct error *error)
 {
-    *is_marked = exists(directory, FILE_MARK);
+    *is_marked = has_mark(directory);
     if (*is_marked && !is_temporary) {
         return error_set(error, STATUS_INVALID,
                          "data directory \"%s\" belongs to a temporary member: set --temporary, or "

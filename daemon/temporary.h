@@ -1,6 +1,6 @@
 /* The data directory of a temporary member (--temporary), which is emptied at each start.
  *
- *   DIR/temporary  marks the directory; nothing is deleted in one without this mark
+ *   DIR/temporary  an empty file that marks the directory; nothing is deleted without it
  *   DIR/continue   the process starts itself again with a state that it has received: the next
  *                  start keeps the data, once
  *

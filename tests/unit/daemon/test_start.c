@@ -351,6 +351,25 @@ static void the_data_of_a_permanent_member_is_never_deleted(void **state)
     assert_false(has_entry(f, "temporary"));
 }
 
+static void an_operators_entry_named_temporary_is_not_the_mark(void **state)
+{
+    struct fixture *f = *state;
+    bool is_set;
+
+    assert_int_equal(mkdir(f->data, 0700), 0);
+    make_entry(f, "identity");
+    assert_int_equal(mkdir(entry_path(f, "temporary"), 0700), 0);
+    assert_int_equal(temporary_check(f->data, false, &is_set, &f->error), STATUS_OK);
+    assert_int_equal(temporary_prepare(f->data, &is_set, &f->error), STATUS_INVALID);
+
+    assert_int_equal(rmdir(entry_path(f, "temporary")), 0);
+    make_entry(f, "temporary");
+    assert_int_equal(truncate(entry_path(f, "temporary"), 1), 0);
+    assert_int_equal(temporary_check(f->data, false, &is_set, &f->error), STATUS_OK);
+    assert_int_equal(temporary_prepare(f->data, &is_set, &f->error), STATUS_INVALID);
+    assert_true(has_entry(f, "identity"));
+}
+
 static void a_temporary_member_starts_empty(void **state)
 {
     struct fixture *f = *state;
@@ -408,6 +427,7 @@ int main(void)
         TEST(more_api_threads_than_are_started_are_warned_of),
         TEST(an_archive_that_cannot_be_written_is_warned_of),
         TEST(the_data_of_a_permanent_member_is_never_deleted),
+        TEST(an_operators_entry_named_temporary_is_not_the_mark),
         TEST(a_temporary_member_starts_empty),
     };
 
