@@ -64,6 +64,7 @@ static bool is_closing(void *data)
 struct verdict {
     unsigned status;
     char reason[64];
+    char field[64];
     char detail[MAX_DETAIL];
 };
 
@@ -83,6 +84,7 @@ static enum status read_verdict(const struct exchange_answer *answer, struct ver
 
     verdict->status = answer->status;
     copy_member(object, "reason", verdict->reason, sizeof verdict->reason);
+    copy_member(object, "field", verdict->field, sizeof verdict->field);
     copy_member(object, "detail", verdict->detail, sizeof verdict->detail);
     json_decref(object);
     if (!is_ours) {
@@ -186,6 +188,12 @@ static enum status ask(struct join *join, const struct address *member, unsigned
 
 /* --- What follows --- */
 
+/* The member is of a version without temporary members, which an upgrade cures. */
+static bool predates_temporary(const struct verdict *verdict)
+{
+    return verdict->status == 400 && strcmp(verdict->field, "/temporary") == 0;
+}
+
 /* Mistakes that time does not cure. */
 static bool is_final(const struct verdict *verdict)
 {
@@ -279,7 +287,11 @@ static unsigned try_one(struct join *join, const struct address *member, unsigne
         log_info("join", "{address}%s accepted the request to add this node", text);
         return ACCEPTED_MS;
     }
-    if (!is_final(&verdict)) {
+    if (predates_temporary(&verdict)) {
+        (void)snprintf(verdict.detail, sizeof verdict.detail,
+                       "its version does not support temporary members: upgrade all members");
+    }
+    if (predates_temporary(&verdict) || !is_final(&verdict)) {
         if (strcmp(verdict.detail, join->told) != 0) { /* It is asked twice a second. */
             log_warn("join", "{address}%s cannot add this node now status=%u: %s", text,
                      verdict.status, verdict.detail);

@@ -30,6 +30,7 @@ struct fixture {
     struct stub_server *servers[2];
     unsigned n_servers;
     char members[256];
+    bool is_temporary;
     struct join *join;
     _Atomic bool was_refused;
     enum node_exit why;
@@ -120,6 +121,7 @@ static void start_invited(struct fixture *f, const char *invitation,
                                          .api_address = "n4:7080",
                                          .zone = "z1",
                                          .role = "standby",
+                                         .is_temporary = f->is_temporary,
                                          .data = f,
                                          .on_refused = on_refused};
 
@@ -167,6 +169,23 @@ static void a_member_is_told_who_asks(void **state)
     assert_non_null(strstr(request, "\r\n\r\n{\"name\":\"n4\",\"peer_address\":\"n4:7081\","
                                     "\"api_address\":\"n4:7080\",\"zone\":\"z1\","
                                     "\"role\":\"standby\"}"));
+}
+
+/* The first response is that of the releases without temporary members. */
+static void a_temporary_node_waits_for_the_upgrade_of_an_earlier_version(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 400, NULL, "{\"detail\":\"unknown field\",\"field\":\"/temporary\"}"},
+        {STUB_ANSWER, 400, NULL, "{\"detail\":\"too long\",\"field\":\"/zone\"}"},
+        STUB_LAST};
+    struct fixture *f = *state;
+    struct stub_server *server = serve(f, script);
+
+    f->is_temporary = true;
+    start(f);
+    await_refusal(f);
+    assert_non_null(strstr(f->error.text, "too long"));
+    assert_int_equal(stub_server_count(server), 2);
 }
 
 /* What is sent can be read on the way, so the secret must not be in it. */
@@ -419,6 +438,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_member_is_told_who_asks),
+        TEST(a_temporary_node_waits_for_the_upgrade_of_an_earlier_version),
         TEST(an_invitation_is_proved_and_not_sent),
         TEST(who_has_the_key_invites_itself),
         TEST(a_member_does_not_ask_to_be_added),
