@@ -311,18 +311,19 @@ static bool is_over(void *data)
     return atomic_load(&is_unreadable) || atomic_load(&process->ending);
 }
 
-/* The node has ended, but a temporary member goes on in a new process. */
+/* The node has not failed: unless it is shutting down, it continues in a new process. */
 static bool starts_over(const struct process *process)
 {
-    return process->temporary_directory != NULL && !atomic_load(&is_unreadable) &&
-           (process->why == NODE_EXIT_RELOAD || process->why == NODE_EXIT_REMOVED);
+    return !atomic_load(&is_unreadable) &&
+           (process->why == NODE_EXIT_RELOAD ||
+            (process->why == NODE_EXIT_REMOVED && process->temporary_directory != NULL));
 }
 
-static void start_temporary_again(const struct process *process, char **argv)
+static void start_over(const struct process *process, char **argv)
 {
     struct error error;
 
-    if (process->why == NODE_EXIT_RELOAD &&
+    if (process->why == NODE_EXIT_RELOAD && process->temporary_directory != NULL &&
         temporary_keep(process->temporary_directory, &error) != STATUS_OK) {
         (void)fail(EXIT_FAILED, &error); /* The caller exits. */
         return;
@@ -339,11 +340,8 @@ static void end_at_once(const struct process *process, char **argv)
         _exit(EXIT_FAILED);
     }
     if (starts_over(process)) {
-        start_temporary_again(process, argv);
+        start_over(process, argv);
         _exit(EXIT_FAILED);
-    }
-    if (process->why == NODE_EXIT_RELOAD) {
-        start_again(argv);
     }
     if (process->why != NODE_EXIT_DAMAGED) { /* It must not serve, and its next start reports. */
         sentry_await_earlier();

@@ -5,9 +5,11 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
+#include "base/core/limits.h"
 #include "tests/lib/base/command_line.h"
 #include "tests/lib/cluster/expect.h"
 #include "tests/lib/cluster/member_changes.h"
@@ -152,6 +154,91 @@ static void one_that_stops_while_it_joins_is_not_left_behind(void **state)
     f->passed = true;
 }
 
+static void one_that_stops_while_it_restarts_with_the_state_is_not_left_behind(void **state)
+{
+    struct under_load *f = prepare(state, NULL);
+    struct cluster_node *node = &f->cluster.nodes[FIRST];
+    const char *stall = getenv("HOLDFAST_STALL");
+
+    assert_true(cluster_start(&f->cluster));
+    expect_ballast(&f->cluster, 0, 1);
+
+    /* After the restart, the main thread has the name of /proc/self/exe. */
+    f->cluster.preload = stall == NULL ? "./tests/lib/faults/stall.so" : stall;
+    assert_true(cluster_break_disk(node, ".wait-exe"));
+    assert_true(cluster_start_node(&f->cluster, FIRST));
+    expect_log_soon(node, "restarting with the received state");
+    assert_true(process_signal(&node->process, SIGTERM));
+    assert_int_equal(cluster_log_count(node, "started version="), 1);
+    assert_true(cluster_mend_disk(node, ".wait-exe"));
+    assert_true(process_await(&node->process));
+    assert_true(process_exited_with(&node->process, 0));
+    member_wait_role(&f->cluster, FIRST, "");
+    f->passed = true;
+}
+
+static void a_state_that_arrives_during_the_shutdown_delay_causes_no_restart(void **state)
+{
+    struct under_load *f = prepare(state, NULL);
+    struct process *asked = &f->cluster.nodes[0].process;
+
+    f->cluster.nodes[FIRST + 1].extra[0] = "--role=standby";
+    assert_true(cluster_start(&f->cluster));
+    expect_ballast(&f->cluster, 0, 1);
+    for (unsigned i = FIRST; i < FIRST + 2; i++) {
+        struct cluster_node *node = &f->cluster.nodes[i];
+
+        node->extra[1] = "--shutdown-delay=60";
+        assert_true(process_signal(asked, SIGSTOP)); /* So the signal comes before the state. */
+        assert_true(cluster_start_node(&f->cluster, i));
+        expect_log_soon(node, "started version=");
+        assert_true(process_signal(&node->process, SIGTERM));
+        assert_true(process_signal(asked, SIGCONT));
+        assert_true(process_await(&node->process));
+        assert_true(process_exited_with(&node->process, 0));
+        assert_int_equal(cluster_log_count(node, "restarting with the received state"), 1);
+        assert_int_equal(cluster_log_count(node, "started version="), 1);
+    }
+    member_wait_role(&f->cluster, FIRST, "");
+
+    /* The permanent member uses that state at its next start. */
+    start(f, FIRST + 1, FIRST + 2);
+    expect_log_soon(&f->cluster.nodes[FIRST + 1], "replacing this node's state");
+    f->passed = true;
+}
+
+/* The state remembers only the last LIMIT_REMOVED_TEMPORARY removals. */
+static void those_that_miss_more_removals_than_are_remembered_return(void **state)
+{
+    struct under_load *f = prepare(state, NULL);
+    struct cluster_node *paused = &f->cluster.nodes[FIRST];
+    char text[512];
+
+    assert_true(cluster_start(&f->cluster));
+    start(f, FIRST, FIRST + 1);
+    assert_true(process_signal(&paused->process, SIGSTOP));
+    member_forget(&f->cluster, FIRST);
+    under_load_stop_node(f, 2);
+    f->cluster.nodes[2].is_absent = true;
+    for (unsigned n = 0; n < LIMIT_REMOVED_TEMPORARY; n += N_TEMPORARY - 1) {
+        start(f, FIRST + 1, END);
+        stop(f, FIRST + 1, END);
+    }
+
+    expect_ballast(&f->cluster, 0, 1); /* The voter cannot read the removals from the log. */
+    f->cluster.nodes[2].is_absent = false;
+    assert_true(cluster_start(&f->cluster));
+    assert_true(process_signal(&paused->process, SIGCONT));
+    expect_log_lines_soon(paused, "this node has joined", 2);
+    assert_true(cluster_wait_node_ready(&f->cluster, FIRST));
+    stop(f, FIRST, FIRST + 1);
+    for (unsigned i = FIRST; i < END; i++) {
+        member_wait_role(&f->cluster, i, "");
+    }
+    assert_true(cluster_states_are_equal(&f->cluster, text, sizeof text));
+    f->passed = true;
+}
+
 static void one_waits_for_the_feature_level(void **state)
 {
     struct under_load *f = prepare(state, NULL);
@@ -176,6 +263,9 @@ int main(void)
         TEST(they_join_together_never_vote_and_leave_together),
         TEST(silent_ones_are_removed_and_join_again_if_they_still_run),
         TEST(one_that_stops_while_it_joins_is_not_left_behind),
+        TEST(one_that_stops_while_it_restarts_with_the_state_is_not_left_behind),
+        TEST(a_state_that_arrives_during_the_shutdown_delay_causes_no_restart),
+        TEST(those_that_miss_more_removals_than_are_remembered_return),
         TEST(one_waits_for_the_feature_level),
     };
 
