@@ -57,6 +57,23 @@ test('a dialog opens although the close event of the one before comes late', asy
   await page.locator('dialog').waitFor({ state: 'detached' })
 })
 
+test('a dead temporary member causes no warning, but a dead permanent one does', async () => {
+  const other = await openPage(browser, cluster.nodes[0].url)
+  const dead = { id: 'f'.repeat(16), name: 'r1', role: 'standby', healthy: false, last_contact_ms: 60_000, temporary: true }
+  await other.route('**/v1/cluster', async (route) => {
+    const view = await cluster.api('GET', '/v1/cluster')
+    await route.fulfill({ json: { ...view, warnings: [], members: [...view.members, { ...view.members[0], ...dead }] } })
+  })
+  await other.reload()
+  await other.getByRole('row', { name: /r1.*Temporary.*Unreachable/ }).waitFor()
+  await other.getByText('The cluster is healthy').first().waitFor()
+
+  dead.temporary = false
+  await other.getByText('not all members are healthy').first().waitFor()
+  await other.unrouteAll({ behavior: 'ignoreErrors' })
+  await other.close()
+})
+
 test('a node with --console off serves no page', async () => {
   const { nodes } = await startCluster({ size: 1, flags: ['--console', 'off'] })
   assert.equal((await fetch(`${nodes[0].url}/ui/`)).status, 404)

@@ -14,7 +14,7 @@ const QUOTA_NOUNS = { max_bytes: '', max_tasks: ' unfinished tasks', max_answer_
 /** @param {Cluster} cluster @returns {Concern[]} */
 function ofCluster(cluster) {
 	const { name, members, warnings } = cluster
-	const silent = health.state === 'stale' ? members.filter(it => isSilent(it, cluster)) : []
+	const silent = health.state === 'stale' ? members.filter(it => !it.temporary && isSilent(it, cluster)) : []
 	const others = warnings.filter(text => !silent.some(it => text.startsWith(`${it.name} is unreachable`)))
 	const advice = ` is unreachable. Start it. If it is running, ${name} is cut off, and the cluster may be working.`
 	return [

@@ -15,7 +15,7 @@ export const consoleLink = ({ name, api_address }) =>
 
 /** @param {Member} member @param {Cluster} cluster */
 function stateOf(member, cluster) {
-	if (isSilent(member, cluster)) return dot('bad', 'Unreachable')
+	if (isSilent(member, cluster)) return dot(member.temporary ? 'grey' : 'bad', 'Unreachable')
 	if (member.needs_state) return dot('warn', 'Needs the state')
 	if (!member.healthy) return dot('warn', 'Not healthy')
 	return member.drained ? dot('warn', 'Drained') : dot('good', 'Healthy')
@@ -29,7 +29,7 @@ function membersTable(cluster) {
 		id: it => it.id,
 		columns: [
 			['Name', it => [h('b', it.name), it.zone && muted(` · ${it.zone}`), h('code.detail', it.api_address)]],
-			['Role', it => (it.name === cluster.leader ? badge('info', 'Leader') : badge('', capital(it.role)))],
+			['Role', it => (it.name === cluster.leader ? badge('info', 'Leader') : badge('', it.temporary ? 'Temporary' : capital(it.role)))],
 			['State', it => stateOf(it, cluster), 'short'],
 			['Behind', it => (isSilent(it, cluster) ? '–' : count(it.lag, 'entry', 'entries')), 'number'],
 			['Heard', heard, 'number'],

@@ -27,7 +27,7 @@ function verdict(cluster) {
 	const reserve = healthy > needed ? `${healthy - needed === 1 ? 'one' : healthy - needed} may fail` : 'none may fail'
 	const detail = `${healthy} of ${count(voters.length, 'voter is', 'voters are')} healthy, so ${reserve}. ${cluster.archive === 'none' ? 'There is no archive' : `The ${cluster.archive} archive is ${lag}`}.`
 
-	if (members.some(it => !it.healthy)) return ['warn', 'The cluster is working, but not all members are healthy', detail]
+	if (members.some(it => !it.healthy && !it.temporary)) return ['warn', 'The cluster is working, but not all members are healthy', detail]
 	return warnings.length > 0
 		? ['warn', `The cluster is working, with ${count(warnings.length, 'warning')}`, detail]
 		: ['good', 'The cluster is healthy', detail]
