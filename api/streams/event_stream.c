@@ -204,11 +204,9 @@ static enum status write_events(struct event_stream *stream, struct view *view,
             return status;
         }
     }
-    if (session->object_id != stream->object_id && session->numbers_above != 0) {
-        status = compare_origin(view, session, 0, stream->last, &stream->has_other_log);
-        if (status != STATUS_OK) {
-            return status;
-        }
+    /* Two sessions with the same id may have different events with the same number. */
+    if (session->object_id != stream->object_id && stream->last != 0) {
+        stream->has_other_log = true;
     }
     stream->object_id = session->object_id;
     if (stream->has_other_log || stream->last >= session->next_seq) {

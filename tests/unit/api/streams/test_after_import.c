@@ -284,6 +284,28 @@ static void a_merge_shows_in_feeds_and_rewinds_streams(void **state)
     api_free(feed);
 }
 
+/* A session that is created again starts at 1, so the restored one has the number of the event that
+ * the client received last. */
+static void a_stream_of_a_recreated_session_is_rewound_by_a_merge(void **state)
+{
+    struct api_fixture *f = *state;
+    struct reply *stream;
+    char lines[200];
+
+    (void)api_expect(f, "POST", NS "/sessions/s/events", "",
+                     "{\"create\":{},\"events\":[{\"type\":\"t\",\"data\":\"other\"}]}", 201, NULL);
+    (void)snprintf(lines, sizeof lines,
+                   EVENT "{\"kind\":\"session\",\"id\":\"s\",\"replaces\":%llu}", last_revision(f));
+    stream = follow(f, NS "/sessions/s/events");
+    assert_true(has("\"seq\":1,") && has("other"));
+
+    import_all(f, NS, IMPORT_BODY("merge"), lines);
+    assert_true(take(f, stream) && has(REWIND) && has("\"seq\":1,") && !has("other"));
+    append(f, NS "/sessions/s/events");
+    assert_true(take(f, stream) && has("\"seq\":") && !has("rewind"));
+    api_free(stream);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, teardown)
@@ -295,6 +317,7 @@ int main(void)
         TEST(an_action_on_many_tasks_does_not_continue_across_an_import),
         TEST(no_seq_comes_twice_after_a_replace),
         TEST(a_merge_shows_in_feeds_and_rewinds_streams),
+        TEST(a_stream_of_a_recreated_session_is_rewound_by_a_merge),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
