@@ -140,6 +140,7 @@ unit_tests += \
 	tests/unit/tools/client/test_cli_download \
 	tests/unit/tools/client/test_cli_table \
 	tests/unit/tools/client/test_cli_text \
+	tests/unit/tools/client/test_interruption \
 	tests/unit/tools/client/test_output_file \
 	tests/unit/tools/commands/test_cli_agent \
 	tests/unit/tools/commands/test_cli_follow \

@@ -17,6 +17,7 @@
 #include "storage/archive/backup/catalog.h"
 #include "storage/archive/backup/repository_open.h"
 #include "tools/backup/cli_backup_commands.h"
+#include "tools/client/interruption.h"
 
 #define POLL_MS 200
 
@@ -636,6 +637,8 @@ static enum cli_exit run_archive_verify(struct cli *cli)
     struct cli_archive archive;
     enum cli_exit code = cli_archive_begin(cli, cli->options->operands[0], &archive);
 
+    interruption_catch(); /* The directory gets the data of all tenants, and must be removed. */
+    archive.options.is_canceled = interruption_is_canceled;
     if (code == CLI_OK && mkdtemp(directory) == NULL) {
         code = cli_fail(cli, CLI_FAILURE, "could not create a directory in \"%s\": %s", parent,
                         strerror(errno));

@@ -2,24 +2,33 @@
 
 #include <signal.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/core/check.h"
+#include "base/os/clock.h"
 
-static atomic_bool is_interrupted;
+/* One event can send two signals: a closed terminal sends SIGHUP through both the shell and the
+ * kernel, and timeout(1) signals both its child and the process group. */
+#define SAME_EVENT_MS 1000u
+
+static _Atomic uint64_t kills_from_ms; /* 0: no signal has come. */
 
 static void on_signal(int number)
 {
-    (void)number;
-    atomic_store(&is_interrupted, true);
+    const uint64_t now_ms = clock_ms(); /* Only clock_gettime(), which a handler may call. */
+    uint64_t from_ms = 0;
+
+    if (!atomic_compare_exchange_strong(&kills_from_ms, &from_ms, now_ms + SAME_EVENT_MS) &&
+        now_ms >= from_ms) {
+        (void)signal(number, SIG_DFL); /* Both fail only for an unknown signal. */
+        (void)raise(number);
+    }
 }
 
 void interruption_catch(void)
 {
     static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
-    const struct sigaction action = {.sa_handler = on_signal,
-                                     .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
+    const struct sigaction action = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
 
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         struct sigaction before;
@@ -33,6 +42,12 @@ void interruption_catch(void)
 
 enum status interruption_check(struct error *error)
 {
-    return atomic_load(&is_interrupted) ? error_set(error, STATUS_CANCELED, "interrupted")
-                                        : STATUS_OK;
+    return atomic_load(&kills_from_ms) != 0 ? error_set(error, STATUS_CANCELED, "interrupted")
+                                            : STATUS_OK;
+}
+
+bool interruption_is_canceled(void *data)
+{
+    (void)data;
+    return interruption_check(NULL) != STATUS_OK;
 }

@@ -1,7 +1,9 @@
 /* Ctrl-C for commands that have to clean up: the first SIGINT, SIGTERM or SIGHUP only sets a flag,
- * and the same signal again ends the process at once. Any thread. */
+ * and another one, at least a second later, kills the process. Any thread. */
 #ifndef HOLDFAST_TOOLS_INTERRUPTION_H
 #define HOLDFAST_TOOLS_INTERRUPTION_H
+
+#include <stdbool.h>
 
 #include "base/core/error.h"
 
@@ -10,5 +12,8 @@ void interruption_catch(void);
 
 /* STATUS_CANCELED once a signal has come. @error may be NULL. */
 MUST_USE enum status interruption_check(struct error *error);
+
+/* The same as a callback for repositories. @data is not used. */
+bool interruption_is_canceled(void *data);
 
 #endif

@@ -24,12 +24,6 @@ struct source {
 
 /* --- The whole state --- */
 
-static bool is_canceled(void *data)
-{
-    (void)data;
-    return interruption_check(NULL) != STATUS_OK;
-}
-
 static enum cli_exit restore_archive(struct source *source)
 {
     struct cli *cli = source->cli;
@@ -40,7 +34,7 @@ static enum cli_exit restore_archive(struct source *source)
     if (code == CLI_OK) {
         enum status status;
 
-        archive.options.is_canceled = is_canceled;
+        archive.options.is_canceled = interruption_is_canceled;
         progress_begin(&archive.progress, "restoring");
         status = restore_open(&archive.options, &restore, &cli->error);
         if (status == STATUS_OK) {

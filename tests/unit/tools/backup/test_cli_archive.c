@@ -1,7 +1,9 @@
 /* holdfast archive list, show, verify, pin, unpin, prune and copy, on a repository, without nodes.
  */
 #include <netinet/in.h>
+#include <poll.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -18,6 +20,7 @@
 #include "base/os/files.h"
 #include "tests/lib/archive/archive_fixture.h"
 #include "tests/lib/api/cli_fixture.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/base/process.h"
 #include "tests/lib/base/scratch.h"
 #include "tools/cli/cli_run.h"
@@ -275,6 +278,33 @@ static void a_server_that_is_silent_is_given_up_in_time(void **state)
     assert_int_equal(close(fd), 0);
 }
 
+/* Its directory would have the data of all tenants, decrypted. */
+static void an_interrupted_verification_leaves_nothing_behind(void **state)
+{
+    struct fixture *f = *state;
+    struct pollfd server = {.events = POLLIN};
+    char directory[SCRATCH_BYTES];
+    struct process child = {0};
+    char url[128];
+
+    assert_int_equal(setenv("AWS_ACCESS_KEY_ID", "key", 1), 0);
+    assert_int_equal(setenv("AWS_SECRET_ACCESS_KEY", "secret", 1), 0);
+    (void)snprintf(url, sizeof url, "s3://bucket?endpoint=http://127.0.0.1:%u",
+                   listen_in_silence(&server.fd));
+    scratch_directory(directory, "verify");
+    child.pid = fork();
+    assert_true(child.pid >= 0);
+    if (child.pid == 0) {
+        _exit((int)run(f, "verify", url, "--work-dir", directory, "-t", "5m", NULL));
+    }
+    assert_int_equal(poll(&server, 1, PATIENCE_MS), 1);
+    assert_int_equal(kill(child.pid, SIGTERM), 0);
+    assert_true(process_await(&child));
+    assert_true(process_exited_with(&child, CLI_FAILURE));
+    assert_int_equal(rmdir(directory), 0);
+    assert_int_equal(close(server.fd), 0);
+}
+
 /* Run "holdfast restore" with @from and the arguments up to the NULL. */
 static enum cli_exit restore(struct fixture *f, const char *from, ...)
 {
@@ -367,6 +397,7 @@ int main(void)
         TEST(what_is_wanted_is_not_pruned),
         TEST(a_copy_has_what_the_archive_has),
         TEST(a_server_that_is_silent_is_given_up_in_time),
+        TEST(an_interrupted_verification_leaves_nothing_behind),
         TEST(only_files_and_urls_are_restored),
         TEST(a_restore_says_how_the_node_gets_its_key),
         TEST(a_restore_warns_that_its_command_turns_encryption_off),
