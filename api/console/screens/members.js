@@ -32,7 +32,7 @@ function membersTable(cluster) {
 			['Role', it => (it.name === cluster.leader ? badge('info', 'Leader') : badge('', it.temporary ? 'Temporary' : capital(it.role)))],
 			['State', it => stateOf(it, cluster), 'short'],
 			['Behind', it => (isSilent(it, cluster) ? '–' : count(it.lag, 'entry', 'entries')), 'number'],
-			['Heard', heard, 'number'],
+			['Last seen', heard, 'number'],
 			['Free disk', it => (it.free_disk_bytes === null || isSilent(it, cluster) ? '–' : bytes(it.free_disk_bytes)), 'number'],
 			['Action', it => it.role === 'voter' && drainButton(it, cluster), 'action']
 		]
