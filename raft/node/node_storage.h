@@ -44,8 +44,8 @@ struct node_storage {
     struct applier *applier;
     struct image_spools *spools;
     struct image_spools *exports; /* Of namespaces. */
-    struct archive *archive; /* Or NULL. */
-    struct mirror *mirror;   /* Or NULL. */
+    struct archive *archive;      /* Or NULL. */
+    struct mirror *mirror;        /* Or NULL. */
     struct totals *totals;
     /* Private. */
     struct node_storage_options options;

@@ -20,8 +20,7 @@ static enum status refuse_ended(struct operation_result *result, const struct im
         [IMPORT_DONE] = "the import is already done",
         [IMPORT_DISCARDED_BY_REQUEST] = "the import was discarded by a request",
         [IMPORT_DISCARDED_IDLE] = "the import was discarded, because it was idle for an hour",
-        [IMPORT_DISCARDED_BY_ERASURE] = "the import was discarded, because the erasure of a user "
-                                        "was requested while it was running",
+        [IMPORT_DISCARDED_BY_ERASURE] = "the import was discarded, because a user's erasure began",
     };
 
     return refuse(result, details[row->status]);

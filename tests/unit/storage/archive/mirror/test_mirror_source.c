@@ -449,7 +449,8 @@ static void import_old_session(struct fixture *f, enum import_mode mode, uint64_
         .import_begin = {slice_of_string("default"), mode, .with_erased = true, .is_foreign = true}};
     struct import_record record = {
         IMPORT_EVENT,
-        .event = {id, {.type = id, .data = slice_of_string("1"), .created_at_ms = 1000}}};
+        .event = {.session_id = id,
+                  .row = {.type = id, .data = slice_of_string("1"), .created_at_ms = 1000}}};
     struct buffer records = BUFFER_EMPTY;
     struct state_answer answer = state_operate(f->state, &operation);
     uint64_t import_id = answer.result.revision;
