@@ -207,8 +207,7 @@ static void finish(struct images_waiting *waiting)
     if (waiting->asked.status == STATUS_OK) {
         answer(request, waiting->asked.spool);
     } else {
-        answer_failure(request, image_spools_noun(waiting->spools), waiting->asked.status,
-                       &waiting->asked.error);
+        answer_failure(request, waiting->noun, waiting->asked.status, &waiting->asked.error);
     }
 }
 
@@ -249,6 +248,7 @@ struct images_waiting *images_wait_for(struct request *request, struct image_spo
 
     waiting->request = request;
     waiting->spools = spools;
+    waiting->noun = image_spools_noun(spools);
     waiting->asked.message.deliver = on_image;
     waiting->asked.home = &request->thread->mailbox;
     request->state = waiting; /* Released with the request. */

@@ -12,6 +12,7 @@ struct images_waiting {
     /* Private. */
     struct request *request;
     struct image_spools *spools;
+    const char *noun; /* The spools may be closed before the result arrives. */
 };
 
 /* Answer with the image from @source ("": of the state) that the client has a part of already, if
