@@ -92,6 +92,9 @@ static const char *check(const struct parts *parts)
     if (parts->host[0] == '\0') {
         return "the host is missing";
     }
+    if (strchr(parts->host, '%') != NULL) { /* address_parse() accepts any bytes as an IPv6 zone. */
+        return "the host contains an invalid character";
+    }
     if (parts->project[0] == '\0') {
         return "the project ID is missing";
     }

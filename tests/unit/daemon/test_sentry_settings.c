@@ -65,6 +65,7 @@ static void a_malformed_dsn_is_refused_with_its_cause_and_without_its_key(void *
         {"https://" KEY " x@host/1", "the key contains"},
         {"https://a:" KEY ",x@host/1", "the key contains"},
         {"https://" KEY "@/1", "the host is missing"},
+        {"https://" KEY "@[::1% x]/1", "the host contains"},
         {"https://" KEY "@host", "the project ID is missing"},
         {"https://" KEY "@host/", "the project ID is missing"},
         {"https://" KEY "@host/project", "is not a number"},
