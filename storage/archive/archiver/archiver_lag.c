@@ -6,17 +6,20 @@
 
 #define NOTE_MS 1000u
 
-/* How long ago a step was executed last. Before that, time is the cluster's, whatever the clocks of
- * nodes say. A node that has just started has not been there for a while, so its own clock is asked
- * then. */
-static uint64_t last_age_ms(const struct journal_statistics *journal, uint64_t now_ms)
+static uint64_t elapsed_ms(uint64_t from_ms, uint64_t to_ms)
 {
-    uint64_t wall_ms = clock_wall_ms();
+    return to_ms > from_ms ? to_ms - from_ms : 0;
+}
 
-    if (journal->appended_ms != 0) {
-        return now_ms > journal->appended_ms ? now_ms - journal->appended_ms : 0;
+/* The age of a step with the cluster time @time_ms. Cluster time counts up to the last appended
+ * step, and the monotonic clock after it. Before the first append, only the wall clock is known. */
+static uint64_t step_age_ms(uint64_t time_ms, const struct journal_statistics *journal,
+                            uint64_t now_ms)
+{
+    if (journal->appended_ms == 0) {
+        return elapsed_ms(time_ms, clock_wall_ms());
     }
-    return wall_ms > journal->last_time_ms ? wall_ms - journal->last_time_ms : 0;
+    return elapsed_ms(time_ms, journal->last_time_ms) + elapsed_ms(journal->appended_ms, now_ms);
 }
 
 /* When the first step behind @index was executed, by the monotonic clock: this node may have looked
@@ -25,24 +28,20 @@ static uint64_t first_waiting_ms(const struct archiver *archiver, uint64_t index
                                  const struct journal_statistics *journal, uint64_t now_ms)
 {
     struct buffer steps = BUFFER_EMPTY;
-    uint64_t age_ms =
-        index == 0 ? 0 : last_age_ms(journal, now_ms); /* 0: what is archived is not known yet. */
+    uint64_t time_ms = journal->last_time_ms;
+    uint64_t age_ms;
     struct slice walk;
     struct step step;
 
     if (index > 0 && journal_read(archiver->options.journal, index, 1, &steps, NULL) == STATUS_OK) {
         walk = buffer_slice(&steps);
         if (step_take(&walk, &step) == STATUS_OK) {
-            if (journal->appended_ms == 0) { /* Just opened: last_time_ms is not known yet. */
-                uint64_t wall_ms = clock_wall_ms();
-
-                age_ms = wall_ms > step.time_ms ? wall_ms - step.time_ms : 0;
-            } else if (step.time_ms < journal->last_time_ms) {
-                age_ms += journal->last_time_ms - step.time_ms;
-            }
+            time_ms = step.time_ms;
         }
     }
     buffer_close(&steps);
+    /* 0: what is archived is not known yet. */
+    age_ms = index == 0 ? 0 : step_age_ms(time_ms, journal, now_ms);
     return age_ms < now_ms ? now_ms - age_ms : 1;
 }
 

@@ -202,22 +202,32 @@ static void who_takes_over_tells_since_when_something_waits(void **state)
     await_no_lag(f);
 }
 
-/* Nor has one that was off, with all others. The times of this test's steps are years ago. */
-static void who_was_off_does_not_take_that_for_no_time(void **state)
+static void archive_and_stop(struct archive_fixture *f)
 {
-    struct archive_fixture *f = *state;
-
     archive_fixture_open_archiver(f);
     archive_fixture_await_first_full(f);
     archive_fixture_go_on(f, 5);
     archive_fixture_catch_up(f);
     archive_fixture_close_archiver(f);
+}
+
+static void restart_with_unarchived_steps(struct archive_fixture *f)
+{
     write_two(f, 0);
     journal_close(f->journal);
     archive_fixture_open_journal(f);
     f->options.journal = f->journal;
     atomic_store(&is_slow, true);
     archive_fixture_open_archiver(f);
+}
+
+/* Nor has one that was off, with all others. The times of this test's steps are years ago. */
+static void who_was_off_does_not_take_that_for_no_time(void **state)
+{
+    struct archive_fixture *f = *state;
+
+    archive_and_stop(f);
+    restart_with_unarchived_steps(f);
 
     await_lag(f, LONG_MS);
     await_no_lag(f);
@@ -230,18 +240,9 @@ static void the_lag_after_a_restart_is_the_age_of_the_first_waiting_step(void **
     uint64_t written_ms = clock_wall_ms() - LONG_MS;
     struct archiver_status status;
 
-    archive_fixture_open_archiver(f);
-    archive_fixture_await_first_full(f);
-    archive_fixture_go_on(f, 5);
-    archive_fixture_catch_up(f);
-    archive_fixture_close_archiver(f);
+    archive_and_stop(f);
     f->state->now_ms = written_ms;
-    write_two(f, 0);
-    journal_close(f->journal);
-    archive_fixture_open_journal(f);
-    f->options.journal = f->journal;
-    atomic_store(&is_slow, true);
-    archive_fixture_open_archiver(f);
+    restart_with_unarchived_steps(f);
 
     await_lag(f, LONG_MS);
     archiver_status(f->archiver, &status);
