@@ -57,6 +57,18 @@ static inline struct slice slice_from(struct slice whole, size_t offset)
     return offset == 0 ? whole : slice_of(whole.data + offset, whole.size - offset);
 }
 
+/* Return the bytes before the next @separator, or all, and advance @text past both. */
+static inline struct slice slice_take_until(struct slice *text, char separator)
+{
+    struct slice taken = slice_of(text->data, 0);
+
+    while (taken.size < text->size && text->data[taken.size] != (uint8_t)separator) {
+        taken.size++;
+    }
+    *text = slice_from(*text, taken.size < text->size ? taken.size + 1 : taken.size);
+    return taken;
+}
+
 /* @text without the spaces and tabs around it. */
 static inline struct slice slice_trim(struct slice text)
 {

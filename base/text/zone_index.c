@@ -7,30 +7,19 @@
 /* A link may lead to another link. */
 #define MAX_LINKS 8
 
-/* Remove what comes before the next @separator, and that, from @text. */
-static struct slice take_until(struct slice *text, char separator)
-{
-    const uint8_t *end = text->size == 0 ? NULL : memchr(text->data, separator, text->size);
-    struct slice taken =
-        slice_of(text->data, end == NULL ? text->size : (size_t)(end - text->data));
-
-    *text = slice_from(*text, taken.size + (end == NULL ? 0 : 1));
-    return taken;
-}
-
 static bool find_line(struct slice index, struct slice name, struct slice *spelled,
                       struct slice *target)
 {
     while (index.size > 0 && name.size > 0) {
-        struct slice line = take_until(&index, '\n');
+        struct slice line = slice_take_until(&index, '\n');
         bool is_link = slice_starts_with(line, slice_of_string("L "));
 
         if (!is_link && !slice_starts_with(line, slice_of_string("Z "))) {
             continue;
         }
         line = slice_from(line, 2);
-        *target = take_until(&line, ' ');
-        *spelled = is_link ? take_until(&line, ' ') : *target;
+        *target = slice_take_until(&line, ' ');
+        *spelled = is_link ? slice_take_until(&line, ' ') : *target;
         if (spelled->size == name.size &&
             strncasecmp((const char *)spelled->data, (const char *)name.data, name.size) == 0) {
             return true;

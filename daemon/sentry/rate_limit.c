@@ -1,7 +1,6 @@
 #include "daemon/sentry/rate_limit.h"
 
 #include <ctype.h>
-#include <string.h>
 #include <time.h>
 
 #define TOO_MANY_REQUESTS 429u
@@ -9,11 +8,7 @@
 /* Take the text before the next @separator, or all of it, off @rest. */
 static struct slice take_part(struct slice *rest, char separator)
 {
-    const uint8_t *end = rest->size == 0 ? NULL : memchr(rest->data, separator, rest->size);
-    struct slice part = slice_of(rest->data, end == NULL ? rest->size : (size_t)(end - rest->data));
-
-    *rest = slice_from(*rest, end == NULL ? part.size : part.size + 1);
-    return slice_trim(part);
+    return slice_trim(slice_take_until(rest, separator));
 }
 
 static uint64_t at_most(uint64_t seconds)

@@ -107,22 +107,11 @@ static bool includes(enum right given, enum right needed)
            (needed == RIGHT_LIST_BACKUPS && (given == RIGHT_MONITOR || given == RIGHT_BACKUP));
 }
 
-/* Remove the first of @rights, which are not empty, and return it. */
-static struct slice take_first(struct slice *rights)
-{
-    const uint8_t *blank = memchr(rights->data, ' ', rights->size);
-    size_t size = blank == NULL ? rights->size : (size_t)(blank - rights->data);
-    struct slice text = slice_of(rights->data, size);
-
-    *rights = slice_from(*rights, blank == NULL ? size : size + 1);
-    return text;
-}
-
 /* The next of @rights that allows @needed in @ns or a part of it. */
 static bool next(struct slice *rights, enum right needed, struct slice ns, struct given *given)
 {
     while (rights->size > 0) {
-        if (parse(take_first(rights), given) && includes(given->right, needed) &&
+        if (parse(slice_take_until(rights, ' '), given) && includes(given->right, needed) &&
             (given->extent == EVERYWHERE || slice_equals(given->ns, ns))) {
             return true;
         }
@@ -224,7 +213,7 @@ bool rights_name_read_own(struct slice rights)
     struct given given;
 
     while (rights.size > 0) {
-        if (parse(take_first(&rights), &given) && given.extent == OWN_SESSIONS &&
+        if (parse(slice_take_until(&rights, ' '), &given) && given.extent == OWN_SESSIONS &&
             given.right == RIGHT_READ) {
             return true;
         }
