@@ -26,7 +26,7 @@
  * - issuers of users' tokens (issuer.h)
  * - shorter records of items (item_record.h)
  *
- * Levels 1 and 2 are released and never change. Level 3 is not released yet. It brings:
+ * Level 3 brought:
  *
  * - answers for idempotency keys are counted, and have a quota (quota.h)
  * - nodes tell each other what they archive and mirror (writers.h)
@@ -62,7 +62,12 @@
  * - compressed events, and shorter records of events and their ids (event_record.h)
  * - nodes catch up from the journals of others after a state transfer (catch_up.h)
  * - modes of namespaces, imports, and jumps of the revision (nouns/namespace.h, change.h)
- * - temporary members (nouns/member.c) */
+ * - temporary members (nouns/member.c)
+ *
+ * Levels 1 to 3 are released and never change. Level 4 is not released yet. It brings:
+ *
+ * - state transfers from the archive, and donors that report their progress (state_sender.h)
+ * - a namespace's quota and mode can be set while a disk is low (machine.c) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 
@@ -70,7 +75,7 @@
 
 /* What this program knows. */
 #ifndef FEATURE_LEVEL
-#define FEATURE_LEVEL 3
+#define FEATURE_LEVEL 4
 #endif
 
 /* Of a new cluster, until all have said what they know. */
@@ -175,6 +180,12 @@
 
 /* The first that knows MEMBER_TEMPORARY. */
 #define FEATURE_LEVEL_TEMPORARY 3
+
+/* The first whose programs know the frames for a state transfer from the archive. */
+#define FEATURE_LEVEL_ARCHIVE_TRANSFER 4
+
+/* The first at which a namespace's quota and mode can be set while a disk is low. */
+#define FEATURE_LEVEL_LOW_DISK 4
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

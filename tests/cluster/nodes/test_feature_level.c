@@ -14,8 +14,8 @@
 #include "tests/lib/load/under_load.h"
 
 #define EXIT_OUTDATED  5
-#define EARLIER_LEVEL  3
-#define LATER_LEVEL    4
+#define EARLIER_LEVEL  4
+#define LATER_LEVEL    5
 #define LEVEL          "holdfast_feature_level"
 #define JOINER         CLUSTER_NODES
 #define LOOKS_AT_LEVEL test_rounds(10, 20)
@@ -190,7 +190,7 @@ static void an_earlier_program_is_not_taken_in(void **state)
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(process_await(&joiner->process));
     expect_log_soon(joiner,
-                    "the cluster uses feature level 4, but \"n4\" only supports levels up to 3");
+                    "the cluster uses feature level 5, but \"n4\" only supports levels up to 4");
     joiner->daemon = later_program();
     assert_true(cluster_start_node(&f->cluster, JOINER));
     assert_true(cluster_wait_node_ready(&f->cluster, JOINER));

@@ -673,8 +673,8 @@ static void an_entry_of_a_later_level_stops_the_machine_before_it(void **state)
     entry_begin(&f->entry, FEATURE_LEVEL + 1, 0, 1, f->now_ms);
     entry_finish(&f->entry);
     assert_int_equal(state_try_entry(f), STATUS_UNSUPPORTED);
-    assert_non_null(strstr(f->error.text, "could not execute entry 2: it requires feature level 4, "
-                                          "but this version supports only levels up to 3"));
+    assert_non_null(strstr(f->error.text, "could not execute entry 2: it requires feature level 5, "
+                                          "but this version supports only levels up to 4"));
     assert_non_null(strstr(f->error.text, "install the version"));
     state_reopen(f); /* Nothing of it stayed. */
     assert_int_equal(f->index, 1);
@@ -691,10 +691,10 @@ static void the_clusters_level_rises_and_never_falls(void **state)
     state_operate(f, &put);
     assert_int_equal(level_of(f), FEATURE_LEVEL_FIRST);
     assert_int_equal(state_operate(f, &raise).first.outcome, OUTCOME_OK);
-    assert_int_equal(level_of(f), 3);
+    assert_int_equal(level_of(f), 4);
     raise = raise_to(2);
     assert_int_equal(state_operate(f, &raise).first.outcome, OUTCOME_OK);
-    assert_int_equal(level_of(f), 3);
+    assert_int_equal(level_of(f), 4);
 }
 
 static void a_state_of_a_later_level_is_refused(void **state)
@@ -707,7 +707,7 @@ static void a_state_of_a_later_level_is_refused(void **state)
     state_flush(f);
     assert_int_equal(machine_open(f->store, FEATURE_LEVEL, &machine, &f->error),
                      STATUS_UNSUPPORTED);
-    assert_non_null(strstr(f->error.text, "at feature level 4, but this version supports"));
+    assert_non_null(strstr(f->error.text, "at feature level 5, but this version supports"));
     assert_int_equal(machine_open(f->store, FEATURE_LEVEL + 1, &machine, &f->error), STATUS_OK);
     machine_close(machine);
 }
