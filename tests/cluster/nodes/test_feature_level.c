@@ -119,7 +119,7 @@ static void a_node_that_holds_back_holds_the_cluster(void **state)
     struct under_load *f = *state;
 
     f->cluster.nodes[2].extra[0] = "--feature-level";
-    f->cluster.nodes[2].extra[1] = "3";
+    f->cluster.nodes[2].extra[1] = "4";
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         under_load_install(f, i, later_program());
     }

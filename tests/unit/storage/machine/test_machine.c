@@ -685,7 +685,7 @@ static void the_clusters_level_rises_and_never_falls(void **state)
 {
     struct state_fixture *f = *state;
     struct operation put = item_put("a", "1");
-    struct operation raise = raise_to(3);
+    struct operation raise = raise_to(4);
 
     assert_int_equal(level_of(f), FEATURE_LEVEL_FIRST);
     state_operate(f, &put);
