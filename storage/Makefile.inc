@@ -91,6 +91,7 @@ libstorage_a_SOURCES = \
 	storage/kv/gap.c storage/kv/gap.h \
 	storage/kv/memtable.c storage/kv/memtable.h \
 	storage/kv/paced_writes.c storage/kv/paced_writes.h \
+	storage/kv/prefetch.c storage/kv/prefetch.h \
 	storage/kv/read_ahead.c storage/kv/read_ahead.h \
 	storage/kv/record.c storage/kv/record.h \
 	storage/kv/row_format.c storage/kv/row_format.h \
@@ -235,6 +236,7 @@ unit_tests += \
 	tests/unit/storage/kv/test_layers \
 	tests/unit/storage/kv/test_memtable \
 	tests/unit/storage/kv/test_paced_writes \
+	tests/unit/storage/kv/test_prefetch \
 	tests/unit/storage/kv/test_read_ahead \
 	tests/unit/storage/kv/test_record \
 	tests/unit/storage/kv/test_scrub \

@@ -16,6 +16,9 @@ uint64_t usage_memory_limit_bytes(const char *root);
 /* Processor time of all its threads. */
 uint64_t usage_processor_ns(void);
 
+/* Page faults of the calling thread that waited for a disk. */
+uint64_t usage_thread_major_faults(void);
+
 /* Files, sockets and the like that are open. Takes longer the more there are. */
 unsigned usage_descriptors(void);
 

@@ -222,6 +222,14 @@ static struct layer *nearest(struct cursor *cursor)
     return best == NULL || is_past_limit(cursor, best->key) ? NULL : best;
 }
 
+static void prefetch_record(struct txn *txn, const struct layer *layer)
+{
+    if (txn->store->options.is_temporary && !txn->is_write) {
+        prefetch_drop_behind(&txn->prefetch, txn->store, layer->key.size + layer->bytes.size);
+    }
+    prefetch_access(&txn->prefetch, txn->store, layer->bytes);
+}
+
 static enum status take(struct cursor *cursor, struct slice *found, struct slice *payload)
 {
     struct layer *layer;
@@ -238,6 +246,7 @@ static enum status take(struct cursor *cursor, struct slice *found, struct slice
         cursor->direction = NOWHERE;
         return STATUS_END;
     }
+    prefetch_record(cursor->txn, layer);
     status = store_open_record(cursor->txn->store, layer->key, layer->bytes, &opened);
     if (status == STATUS_OK) {
         cursor->current = layer->key;

@@ -5,12 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/os/log.h"
 
 struct read_ahead read_ahead_of(const void *place)
 {
-    struct read_ahead found = {.map = NULL};
+    struct read_ahead found = {.page_bytes = (size_t)sysconf(_SC_PAGESIZE)};
     FILE *maps = fopen("/proc/self/maps", "re");
     char line[512];
 
@@ -30,18 +31,32 @@ struct read_ahead read_ahead_of(const void *place)
     return found;
 }
 
-void read_ahead_adjust(struct read_ahead *read_ahead, uint64_t file_bytes, uint64_t memory_bytes)
+/* Returns whether the advice has changed. */
+static bool advise(struct read_ahead *read_ahead, bool is_off)
 {
-    /* The rest is for other files and the process itself. */
-    bool is_off = memory_bytes != 0 && file_bytes > memory_bytes / 3 * 2;
-
     if (read_ahead->map == NULL || is_off == read_ahead->is_off) {
-        return;
+        return false;
     }
     read_ahead->is_off = is_off;
     if (madvise(read_ahead->map, read_ahead->size, is_off ? MADV_RANDOM : MADV_NORMAL) != 0) {
         log_warn("store", "could not set the read-ahead advice for the state file: %s",
                  strerror(errno));
+        return false;
+    }
+    return true;
+}
+
+void read_ahead_disable(struct read_ahead *read_ahead)
+{
+    (void)advise(read_ahead, true); /* It logs a failure. */
+}
+
+void read_ahead_adjust(struct read_ahead *read_ahead, uint64_t file_bytes, uint64_t memory_bytes)
+{
+    /* The rest is for other files and the process itself. */
+    bool is_off = memory_bytes != 0 && file_bytes > memory_bytes / 3 * 2;
+
+    if (!advise(read_ahead, is_off)) {
         return;
     }
     log_info("store", "%s state_bytes=%" PRIu64 " memory_bytes=%" PRIu64,

@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_STORAGE_READ_AHEAD_H
 #define HOLDFAST_STORAGE_READ_AHEAD_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -13,7 +14,8 @@
 struct read_ahead {
     void *map; /* NULL: the system does not say where it is, and goes on as it does. */
     size_t size;
-    bool is_off;
+    size_t page_bytes;
+    atomic_bool is_off; /* Any thread may read it. */
 };
 
 /* @place is any one within the map. */
@@ -21,5 +23,8 @@ struct read_ahead read_ahead_of(const void *place);
 
 /* The file has @file_bytes, and there are @memory_bytes (0: not known). */
 void read_ahead_adjust(struct read_ahead *read_ahead, uint64_t file_bytes, uint64_t memory_bytes);
+
+/* Turn it off, whatever the size of the file. */
+void read_ahead_disable(struct read_ahead *read_ahead);
 
 #endif

@@ -271,10 +271,17 @@ void store_adjust_read_ahead(struct store *store)
     MDB_envinfo info;
     MDB_stat stat;
 
-    if (mdb_env_info(store->env, &info) == 0 && mdb_env_stat(store->env, &stat) == 0) {
+    if (store->options.is_temporary) {
+        read_ahead_disable(&store->read_ahead);
+    } else if (mdb_env_info(store->env, &info) == 0 && mdb_env_stat(store->env, &stat) == 0) {
         read_ahead_adjust(&store->read_ahead, (uint64_t)(info.me_last_pgno + 1) * stat.ms_psize,
                           usage_memory_limit_bytes(""));
     }
+}
+
+bool store_exceeds_memory(const struct store *store)
+{
+    return store->read_ahead.is_off;
 }
 
 /* Any record lies within the map. */

@@ -28,6 +28,9 @@ struct store_options {
     const char *directory;   /* Exists; the environment's files are made inside. */
     uint64_t map_size_bytes; /* Of addresses; 0: more than any disk has. */
     unsigned max_readers;    /* Threads that read at the same time; 0: 126. */
+    /* A copy that must not evict the live state from the page cache: the kernel never reads ahead
+     * in it, and a reader's walk drops the pages behind it. */
+    bool is_temporary;
     /* A record that fails its checksum, or an environment that LMDB calls damaged, was met by any
      * thread: the process must stop serving. Called once, with what and where; may be NULL. */
     void (*on_damage)(void *data, const char *what);
@@ -41,6 +44,13 @@ MUST_USE enum status store_open(const struct store_options *options, struct stor
 
 /* No transaction may be open. What is not flushed is gone, as after a crash. Accepts NULL. */
 void store_close(struct store *store);
+
+/* Whether reads are likely to wait for the disk (read_ahead.h). Any thread. */
+bool store_exceeds_memory(const struct store *store);
+
+/* Drop the file's clean pages from the mapping and the page cache. Any thread; open transactions
+ * and borrowed payloads stay valid. */
+void store_drop_cache(struct store *store);
 
 /* The facts of the state as a whole. */
 struct state {

@@ -1,5 +1,5 @@
-/* What store.c, txn.c, cursor.c, front.c, flush.c, scrub.c and bulk.c share, and no one else may
- * see. */
+/* What store.c, txn.c, cursor.c, front.c, flush.c, prefetch.c, scrub.c and bulk.c share, and no one
+ * else may see. */
 #ifndef HOLDFAST_STORAGE_STORE_PRIVATE_H
 #define HOLDFAST_STORAGE_STORE_PRIVATE_H
 
@@ -10,6 +10,7 @@
 
 #include "base/core/limits.h"
 #include "storage/kv/memtable.h"
+#include "storage/kv/prefetch.h"
 #include "storage/kv/read_ahead.h"
 #include "storage/kv/scrub.h"
 #include "storage/kv/store.h"
@@ -54,6 +55,7 @@ struct txn {
     struct layers layers;
     bool is_write;
     bool is_active;
+    struct prefetch prefetch;
 
     /* The writer's. */
     struct state marked; /* As it was at txn_mark(). */
@@ -86,7 +88,7 @@ struct store {
     struct txn writer;
     struct scrub scrub;
     atomic_bool damaged;
-    struct read_ahead read_ahead; /* The flushing thread's, once the store is open. */
+    struct read_ahead read_ahead; /* Only the flushing thread changes it. */
 
     pthread_mutex_t mutex; /* Guards what follows; held for a few instructions. */
     struct layers layers;  /* Of the last commit. */

@@ -299,7 +299,11 @@ static enum status get(struct txn *txn, struct slice marked_key, MDB_dbi tree, s
     struct slice bytes;
     enum status status = get_sealed(txn, marked_key, tree, key, &bytes);
 
-    return status == STATUS_OK ? store_open_record(txn->store, key, bytes, payload) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    prefetch_access(&txn->prefetch, txn->store, bytes);
+    return store_open_record(txn->store, key, bytes, payload);
 }
 
 static struct memtable_step *next_step(struct txn *txn)

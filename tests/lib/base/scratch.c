@@ -30,12 +30,22 @@ static const char *parent(void)
                : "/tmp";
 }
 
-void scratch_directory(char *path, const char *name)
+static void make_directory(char *path, const char *in, const char *name)
 {
-    int length = snprintf(path, SCRATCH_BYTES, "%s/holdfast-%s-XXXXXX", parent(), name);
+    int length = snprintf(path, SCRATCH_BYTES, "%s/holdfast-%s-XXXXXX", in, name);
 
     CHECK(length < SCRATCH_BYTES);
     CHECK(mkdtemp(path) != NULL);
+}
+
+void scratch_directory(char *path, const char *name)
+{
+    make_directory(path, parent(), name);
+}
+
+void scratch_directory_on_disk(char *path, const char *name)
+{
+    make_directory(path, "/var/tmp", name);
 }
 
 int scratch_file(void)

@@ -16,6 +16,9 @@
  * SCRATCH_BYTES. */
 void scratch_directory(char *path, const char *name);
 
+/* The same in /var/tmp, for tests of the page cache: /tmp and TMPDIR may be in memory. */
+void scratch_directory_on_disk(char *path, const char *name);
+
 /* Open a new file that has no name any more. */
 int scratch_file(void);
 

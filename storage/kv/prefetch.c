@@ -1,0 +1,151 @@
+/* The system calls in this file are advice. If one fails, reads are slower but return the same
+ * bytes, so their results are ignored. */
+#include "storage/kv/prefetch.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#include "base/core/check.h"
+#include "storage/kv/store_private.h"
+
+#define MIN_CREDIT    8u  /* A shorter run is not prefetched. */
+#define MAX_GAP_PAGES 64u /* An access farther from a run starts a new one. */
+/* A cloud disk transfers about ten pages in the time of one operation. A run that uses less than a
+ * fifth of its pages gains too little to justify the cache that it takes. */
+#define SKIPS_PER_CREDIT 4u
+/* Linux truncates a request to the device's read-ahead size, and this is its default. */
+#define REQUEST_BYTES (128u << 10)
+
+static size_t smaller(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+/* --- Reading ahead --- */
+
+static void request(const struct read_ahead *file, size_t first_page, size_t end_page)
+{
+    size_t end = smaller(end_page * file->page_bytes, file->size);
+
+    for (size_t at = first_page * file->page_bytes; at < end; at += REQUEST_BYTES) {
+        (void)madvise((char *)file->map + at, smaller(end - at, REQUEST_BYTES), MADV_WILLNEED);
+    }
+}
+
+/* A run also covers the pages just behind it, because a leaf precedes its overflow pages. */
+static bool is_near(const struct prefetch_run *run, size_t page)
+{
+    return run->next != 0 && page + MAX_GAP_PAGES >= run->next && page <= run->next + MAX_GAP_PAGES;
+}
+
+/* Move the run of @page to the front. A new run replaces the least recently used one. */
+static struct prefetch_run *find_run(struct prefetch *prefetch, size_t page)
+{
+    struct prefetch_run *runs = prefetch->runs;
+    struct prefetch_run run;
+    size_t i = 0;
+
+    while (i < PREFETCH_RUNS - 1 && !is_near(&runs[i], page)) {
+        i++;
+    }
+    run = is_near(&runs[i], page) ? runs[i] : (struct prefetch_run){.next = page};
+    memmove(runs + 1, runs, i * sizeof *runs);
+    runs[0] = run;
+    return runs;
+}
+
+/* The pages from @first to before @end continue @run. */
+static void extend(struct prefetch_run *run, const struct read_ahead *file, size_t first,
+                   size_t end)
+{
+    size_t penalty = first > run->next ? (first - run->next) / SKIPS_PER_CREDIT : 0;
+    size_t credit = run->credit - smaller(run->credit, penalty);
+    size_t ahead = credit >= MIN_CREDIT ? credit : 0;
+    size_t from = run->requested > first ? run->requested : first;
+
+    /* A single page is left to its fault. */
+    if (from < end + ahead && end + ahead > first + 1) {
+        size_t least = smaller(ahead, REQUEST_BYTES / file->page_bytes);
+
+        run->requested = end + ahead > from + least ? end + ahead : from + least;
+        request(file, from, run->requested);
+    }
+    run->credit = smaller(credit + end - first, PREFETCH_WINDOW_BYTES / file->page_bytes);
+    run->next = end;
+}
+
+void prefetch_access(struct prefetch *prefetch, const struct store *store, struct slice bytes)
+{
+    const struct read_ahead *file = &store->read_ahead;
+    size_t offset = (uintptr_t)bytes.data - (uintptr_t)file->map;
+    struct prefetch_run *run;
+    size_t first;
+    size_t end;
+
+    if (!file->is_off || offset >= file->size) {
+        return;
+    }
+    first = offset / file->page_bytes;
+    end = (offset + bytes.size + file->page_bytes - 1) / file->page_bytes;
+    run = find_run(prefetch, first);
+    if (end > run->next) {
+        extend(run, file, first, end);
+    } else if (end > first + 1) {
+        request(file, first, end);
+    }
+}
+
+/* --- Dropping --- */
+
+/* The page cache keeps a page while it is mapped, so the mapping goes first. */
+static void drop(const struct store *store, size_t from, size_t end)
+{
+    mdb_filehandle_t fd;
+
+    if (from >= end) {
+        return;
+    }
+    CHECK(mdb_env_get_fd(store->env, &fd) == 0);
+    (void)madvise((char *)store->read_ahead.map + from, end - from, MADV_DONTNEED);
+    (void)posix_fadvise(fd, (off_t)from, (off_t)(end - from), POSIX_FADV_DONTNEED);
+}
+
+void store_drop_cache(struct store *store)
+{
+    drop(store, 0, store->read_ahead.size);
+}
+
+/* The lowest run that has unused prefetched pages at or after @page; NULL if there is none. */
+static const struct prefetch_run *next_window(const struct prefetch *prefetch, size_t page)
+{
+    const struct prefetch_run *lowest = NULL;
+
+    for (size_t i = 0; i < PREFETCH_RUNS; i++) {
+        const struct prefetch_run *run = &prefetch->runs[i];
+
+        if (run->requested > run->next && run->requested > page &&
+            (lowest == NULL || run->next < lowest->next)) {
+            lowest = run;
+        }
+    }
+    return lowest;
+}
+
+void prefetch_drop_behind(struct prefetch *prefetch, const struct store *store, size_t size_bytes)
+{
+    const struct read_ahead *file = &store->read_ahead;
+    const struct prefetch_run *run;
+    size_t page = 0;
+
+    prefetch->walked_bytes += size_bytes;
+    if (prefetch->walked_bytes < PREFETCH_DROP_BYTES) {
+        return;
+    }
+    prefetch->walked_bytes = 0;
+    while ((run = next_window(prefetch, page)) != NULL) {
+        drop(store, page * file->page_bytes, (run->next - 1) * file->page_bytes);
+        page = run->requested;
+    }
+    drop(store, page * file->page_bytes, file->size);
+}
