@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "storage/archive/mirror/mirror_delete.h"
 #include "storage/archive/postgres/postgres_statement.h"
 
 #define EPOCH_MS 946684800000ll /* 2000-01-01: where PostgreSQL's times begin. */
@@ -387,57 +388,67 @@ enum status mirror_tables_commit(struct postgres_connection *connection,
 
 /* --- Rows --- */
 
-enum status mirror_tables_empty(struct postgres_connection *connection, struct error *error)
+/* Between two statements of a copy, the node reads up to 20 000 rows that are not in memory. On a
+ * busy disk that can exceed the usual 30 s, and the timeout would discard days of work. */
+enum status mirror_tables_begin_copy(struct postgres_connection *connection, struct error *error)
 {
-    static const char *const statements[] = {"DELETE FROM events", "DELETE FROM sessions",
-                                             "DELETE FROM items",  "DELETE FROM tasks",
-                                             "DELETE FROM agents", "DELETE FROM namespaces"};
-    enum status status = STATUS_OK;
+    enum status status = postgres_run(
+        connection, "SET LOCAL idle_in_transaction_session_timeout = '10min'", NULL, NULL, error);
 
-    for (size_t i = 0; i < sizeof statements / sizeof statements[0] && status == STATUS_OK; i++) {
-        status = postgres_run(connection, statements[i], NULL, NULL, error);
+    if (status == STATUS_OK) {
+        status = mirror_delete_contents(connection, NULL, error);
     }
+    return status == STATUS_OK
+               ? postgres_run(connection, "DELETE FROM namespaces", NULL, NULL, error)
+               : status;
+}
+
+/* Delete the namespaces that the staged batch drops or replaces, with their contents. */
+static enum status drop_namespaces(struct postgres_connection *connection, struct error *error)
+{
+    static const char sql[] =
+        "DELETE FROM namespaces n USING (SELECT name, NULL AS namespace_id FROM gone_namespaces "
+        "UNION ALL SELECT name, namespace_id FROM new_namespaces) x WHERE n.name = x.name AND "
+        "n.namespace_id IS DISTINCT FROM x.namespace_id RETURNING n.name";
+    PGresult *names = NULL;
+    enum status status = postgres_run(connection, sql, NULL, &names, error);
+
+    for (int i = 0; status == STATUS_OK && i < PQntuples(names); i++) {
+        status = mirror_delete_contents(connection, PQgetvalue(names, i, 0), error);
+    }
+    PQclear(names);
     return status;
 }
 
-/* In this order; each is left out if there is nothing in its tables. What belongs to something that
+/* In this order; each is left out if there is nothing in its table. What belongs to something that
  * is gone is deleted before the new one comes, which may have the same name. */
 static const struct merge {
-    enum mirror_table tables[2];
+    enum mirror_table table;
     const char *sql;
 } merges[] = {
-    {{MIRROR_GONE_NAMESPACES, MIRROR_NEW_NAMESPACES},
-     "WITH gone AS (DELETE FROM namespaces n USING (SELECT name, NULL AS namespace_id FROM "
-     "gone_namespaces UNION ALL SELECT name, namespace_id FROM new_namespaces) x WHERE n.name = "
-     "x.name AND n.namespace_id IS DISTINCT FROM x.namespace_id RETURNING n.name), "
-     "no_events AS (DELETE FROM events e USING gone WHERE e.namespace = gone.name), "
-     "no_sessions AS (DELETE FROM sessions s USING gone WHERE s.namespace = gone.name), "
-     "no_tasks AS (DELETE FROM tasks t USING gone WHERE t.namespace = gone.name), "
-     "no_agents AS (DELETE FROM agents a USING gone WHERE a.namespace = gone.name) "
-     "DELETE FROM items i USING gone WHERE i.namespace = gone.name"},
-    {{MIRROR_GONE_SESSIONS, MIRROR_GONE_SESSIONS},
+    {MIRROR_GONE_SESSIONS,
      "WITH gone AS (DELETE FROM sessions s USING gone_sessions g WHERE s.namespace = g.namespace "
      "AND s.id = g.id RETURNING s.namespace, s.id) "
      "DELETE FROM events e USING gone WHERE e.namespace = gone.namespace AND e.session_id = "
      "gone.id"},
-    {{MIRROR_NEW_SESSIONS, MIRROR_NEW_SESSIONS},
+    {MIRROR_NEW_SESSIONS,
      "DELETE FROM events e USING new_sessions n, sessions s WHERE s.namespace = n.namespace AND "
      "s.id = n.id AND s.object_id <> n.object_id AND e.namespace = s.namespace AND e.session_id = "
      "s.id"},
-    {{MIRROR_GONE_EVENTS, MIRROR_GONE_EVENTS},
+    {MIRROR_GONE_EVENTS,
      "DELETE FROM events e USING gone_events g WHERE e.namespace = g.namespace AND e.session_id = "
      "g.session_id AND e.seq > g.after_seq AND e.seq < g.before_seq"},
-    {{MIRROR_GONE_ITEMS, MIRROR_GONE_ITEMS},
+    {MIRROR_GONE_ITEMS,
      "DELETE FROM items i USING gone_items g WHERE i.namespace = g.namespace AND i.key = g.key"},
-    {{MIRROR_GONE_AGENTS, MIRROR_GONE_AGENTS},
+    {MIRROR_GONE_AGENTS,
      "DELETE FROM agents a USING gone_agents g WHERE a.namespace = g.namespace AND a.id = g.id"},
-    {{MIRROR_GONE_TASKS, MIRROR_GONE_TASKS},
+    {MIRROR_GONE_TASKS,
      "DELETE FROM tasks t USING gone_tasks g WHERE t.namespace = g.namespace AND t.id = g.id"},
-    {{MIRROR_NEW_NAMESPACES, MIRROR_NEW_NAMESPACES},
+    {MIRROR_NEW_NAMESPACES,
      "INSERT INTO namespaces SELECT * FROM new_namespaces ON CONFLICT (name) DO UPDATE SET "
      "namespace_id = excluded.namespace_id, revision = excluded.revision, metadata = "
      "excluded.metadata, created_at = excluded.created_at, raw = excluded.raw"},
-    {{MIRROR_NEW_SESSIONS, MIRROR_NEW_SESSIONS},
+    {MIRROR_NEW_SESSIONS,
      "INSERT INTO sessions SELECT * FROM new_sessions ON CONFLICT (namespace, id) DO UPDATE SET "
      "namespace_id = excluded.namespace_id, object_id = excluded.object_id, agent_id = "
      "excluded.agent_id, user_id = excluded.user_id, status = excluded.status, metadata = "
@@ -447,22 +458,22 @@ static const struct merge {
      "excluded.last_seq, event_count = excluded.event_count, event_bytes = excluded.event_bytes, "
      "epoch = excluded.epoch, created_at = excluded.created_at, updated_at = excluded.updated_at, "
      "expires_at = excluded.expires_at, raw = excluded.raw"},
-    {{MIRROR_NEW_EVENTS, MIRROR_NEW_EVENTS},
+    {MIRROR_NEW_EVENTS,
      "INSERT INTO events SELECT * FROM new_events ON CONFLICT (namespace, session_id, seq) DO "
      "NOTHING"},
-    {{MIRROR_NEW_ITEMS, MIRROR_NEW_ITEMS},
+    {MIRROR_NEW_ITEMS,
      "INSERT INTO items SELECT * FROM new_items ON CONFLICT (namespace, key) DO UPDATE SET "
      "namespace_id = excluded.namespace_id, revision = excluded.revision, content_type = "
      "excluded.content_type, size_bytes = excluded.size_bytes, user_id = excluded.user_id, ttl_ms "
      "= excluded.ttl_ms, doc = excluded.doc, value = excluded.value, created_at = "
      "excluded.created_at, updated_at = excluded.updated_at, expires_at = excluded.expires_at, raw "
      "= excluded.raw"},
-    {{MIRROR_NEW_AGENTS, MIRROR_NEW_AGENTS},
+    {MIRROR_NEW_AGENTS,
      "INSERT INTO agents SELECT * FROM new_agents ON CONFLICT (namespace, id) DO UPDATE SET "
      "namespace_id = excluded.namespace_id, metadata = excluded.metadata, max_running = "
      "excluded.max_running, paused_until = excluded.paused_until, revision = "
      "excluded.revision, created_at = excluded.created_at, raw = excluded.raw"},
-    {{MIRROR_NEW_TASKS, MIRROR_NEW_TASKS},
+    {MIRROR_NEW_TASKS,
      "INSERT INTO tasks SELECT * FROM new_tasks ON CONFLICT (namespace, id) DO UPDATE SET "
      "namespace_id = excluded.namespace_id, agent_id = excluded.agent_id, type = "
      "excluded.type, session_id = excluded.session_id, user_id = excluded.user_id, lane = "
@@ -502,9 +513,12 @@ static enum status merge_all(struct postgres_connection *connection,
 {
     enum status status = STATUS_OK;
 
+    if (mirror_batch_count(batch, MIRROR_GONE_NAMESPACES) > 0 ||
+        mirror_batch_count(batch, MIRROR_NEW_NAMESPACES) > 0) {
+        status = drop_namespaces(connection, error);
+    }
     for (size_t i = 0; i < sizeof merges / sizeof merges[0] && status == STATUS_OK; i++) {
-        if (mirror_batch_count(batch, merges[i].tables[0]) > 0 ||
-            mirror_batch_count(batch, merges[i].tables[1]) > 0) {
+        if (mirror_batch_count(batch, merges[i].table) > 0) {
             status = postgres_run(connection, merges[i].sql, NULL, NULL, error);
         }
     }

@@ -19,7 +19,7 @@
 #define MIRROR_SCHEMA        "holdfast_mirror" /* Without ?schema=. */
 #define MIRROR_CLUSTER_BYTES 36u               /* A UUID as text. */
 
-/* A statement may take so long, as one may delete all that a large namespace held. */
+/* A statement may take so long, as one may delete the events of thousands of sessions. */
 #define MIRROR_ANSWER_MS 930000u
 
 /* The tables, the settings of a session, and the rights of the URL's reader. */
@@ -53,9 +53,9 @@ MUST_USE enum status mirror_tables_look(struct postgres_connection *connection,
 MUST_USE enum status mirror_tables_begin(struct postgres_connection *connection,
                                          struct mirror_position *position, struct error *error);
 
-/* Delete all rows. Whoever reads sees them until the commit. */
-MUST_USE enum status mirror_tables_empty(struct postgres_connection *connection,
-                                         struct error *error);
+/* Prepare the transaction for a copy, and delete all rows. Readers see them until the commit. */
+MUST_USE enum status mirror_tables_begin_copy(struct postgres_connection *connection,
+                                              struct error *error);
 
 /* Write what is in @batch, clear it, and add it to @written. */
 MUST_USE enum status mirror_tables_merge(struct postgres_connection *connection,

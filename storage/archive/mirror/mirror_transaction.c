@@ -117,7 +117,7 @@ static enum status run_rounds(struct mirror_transaction *transaction,
 static enum status walk_all(struct mirror_transaction *transaction,
                             struct postgres_connection *connection, struct error *error)
 {
-    struct mirror_walk *walk = mirror_walk_open(transaction->limits.bytes);
+    struct mirror_walk *walk = mirror_walk_open(&transaction->limits);
     enum status status = take_all(transaction, connection, read_walk, walk, error);
     struct mirror_end end;
 
@@ -140,7 +140,7 @@ static enum status copy(struct mirror_transaction *transaction,
         transaction->on_copy(transaction->data);
     }
     memcpy(transaction->position.cluster_id, transaction->cluster_id, MIRROR_CLUSTER_BYTES + 1);
-    status = mirror_tables_empty(connection, error);
+    status = mirror_tables_begin_copy(connection, error);
     if (status == STATUS_OK) {
         status = walk_all(transaction, connection, error);
     }
@@ -150,7 +150,7 @@ static enum status copy(struct mirror_transaction *transaction,
     return transaction->is_gap
                ? error_set(error, STATUS_BUSY,
                            "the state changes faster than it can be copied: the change log no "
-                           "longer has the changes since the copy began")
+                           "longer has the changes that the copy needs next")
                : status;
 }
 

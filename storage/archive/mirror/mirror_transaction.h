@@ -45,7 +45,7 @@ uint64_t mirror_transaction_lag(struct mirror_transaction *transaction, uint64_t
 
 /* An attempt (postgres_connection.h), with a struct mirror_transaction. STATUS_MISMATCH: the tables
  * are of another cluster, and stay as they are. STATUS_BUSY, if the connection is not to blame: a
- * copy took longer than the change log reaches back. Those of reading: STATUS_CORRUPT,
+ * copy fell further behind than the change log reaches back. Those of reading: STATUS_CORRUPT,
  * STATUS_UNSUPPORTED. */
 MUST_USE enum status mirror_transaction_run(struct postgres_connection *connection, void *data,
                                             struct error *error);

@@ -4,7 +4,10 @@
  * 3. Of each, the items by key.
  * 4. Of each, the agents by id, and then the tasks in the order of their creation.
  *
- * A namespace that is deleted meanwhile is left: the change is in the change log. */
+ * A namespace that is deleted meanwhile is left: the change is in the change log.
+ *
+ * A round between two slices may write a session that the walk has not reached, with only its
+ * newest events. The walk adds the others when it gets there. */
 #include "storage/archive/mirror/mirror_walk.h"
 
 #include <stdlib.h>
@@ -20,7 +23,8 @@ struct place {
 enum stage { STAGE_NAMESPACES, STAGE_SESSIONS, STAGE_ITEMS, STAGE_AGENTS, STAGE_TASKS, STAGE_DONE };
 
 struct mirror_walk {
-    size_t bytes;
+    struct mirror_limits limits;
+    struct mirror_round *round; /* In progress between two slices, or NULL. */
     bool has_begun;
     struct mirror_end end;
     enum stage stage;
@@ -38,17 +42,18 @@ struct mirror_walk {
     enum status status; /* Inside a callback. */
 };
 
-struct mirror_walk *mirror_walk_open(size_t bytes)
+struct mirror_walk *mirror_walk_open(const struct mirror_limits *limits)
 {
     struct mirror_walk *walk = memory_new_zeroed(1, sizeof *walk);
 
-    walk->bytes = bytes;
+    walk->limits = *limits;
     return walk;
 }
 
 void mirror_walk_close(struct mirror_walk *walk)
 {
     if (walk != NULL) {
+        mirror_round_close(walk->round);
         buffer_close(&walk->position);
         buffer_close(&walk->names);
         buffer_close(&walk->places);
@@ -265,18 +270,12 @@ static void advance(struct mirror_walk *walk)
     }
 }
 
-enum status mirror_walk_read(struct mirror_walk *walk, struct view *view,
-                             const struct mirror_sink *sink, bool *is_done)
+static enum status read_slice(struct mirror_walk *walk, struct view *view,
+                              const struct mirror_sink *sink)
 {
-    struct mirror_reader reader = {.view = view, .sink = sink, .left_bytes = walk->bytes};
+    struct mirror_reader reader = {.view = view, .sink = sink, .left_bytes = walk->limits.bytes};
     enum status status = STATUS_OK;
 
-    if (!walk->has_begun) {
-        walk->has_begun = true;
-        walk->end.revision = view->state->revision;
-        walk->end.time_ms = view->state->time_ms;
-    }
-    walk->end.newest_revision = view->state->revision;
     walk->reader = &reader;
     while (status == STATUS_OK && walk->stage != STAGE_DONE && reader.left_bytes > 0) {
         status = read_page(walk);
@@ -285,6 +284,50 @@ enum status mirror_walk_read(struct mirror_walk *walk, struct view *view,
         }
     }
     walk->reader = NULL;
+    return status;
+}
+
+/* --- The change log --- */
+
+/* Not before all namespaces are in the sink: it drops the contents only of those that it knows. */
+static bool round_is_due(const struct mirror_walk *walk, const struct view *view)
+{
+    uint64_t n_revisions = view->state->revision - walk->end.revision;
+
+    return walk->stage != STAGE_NAMESPACES && n_revisions > 0 &&
+           (n_revisions >= walk->limits.revisions ||
+            view->state->time_ms >= walk->end.time_ms + MIRROR_WALK_LAG_MS);
+}
+
+static enum status read_round(struct mirror_walk *walk, struct view *view,
+                              const struct mirror_sink *sink)
+{
+    bool is_done = false;
+    enum status status = mirror_round_read(walk->round, view, sink, &is_done);
+
+    if (status == STATUS_OK && is_done) {
+        mirror_round_end(walk->round, &walk->end);
+        mirror_round_close(walk->round);
+        walk->round = NULL;
+    }
+    return status;
+}
+
+enum status mirror_walk_read(struct mirror_walk *walk, struct view *view,
+                             const struct mirror_sink *sink, bool *is_done)
+{
+    enum status status;
+
+    if (!walk->has_begun) {
+        walk->has_begun = true;
+        walk->end.revision = view->state->revision;
+        walk->end.time_ms = view->state->time_ms;
+    }
+    walk->end.newest_revision = view->state->revision;
+    if (walk->round == NULL && round_is_due(walk, view)) {
+        walk->round = mirror_round_open(walk->end.revision, walk->end.time_ms, &walk->limits);
+    }
+    status = walk->round != NULL ? read_round(walk, view, sink) : read_slice(walk, view, sink);
     *is_done = walk->stage == STAGE_DONE;
     return status;
 }

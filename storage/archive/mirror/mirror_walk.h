@@ -1,9 +1,9 @@
 /* All of a state for a mirror that has nothing, or not enough: namespaces, sessions with their
  * events, items, agents and tasks, out of many short views.
  *
- * What was there at the first view, and still is at the end, comes at least once, as it was at some
- * view. So whoever takes all of that, and then the changes behind the revision of the first view
- * (mirror_round.h, with its time), has the state. One thread. */
+ * Between slices, the walk applies the change log (mirror_round.h), so it may last longer than the
+ * change log reaches back. A sink that receives everything from the walk, and then the changes
+ * after mirror_walk_end(), has the state. One thread. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_MIRROR_WALK_H
 #define HOLDFAST_STORAGE_ARCHIVE_MIRROR_WALK_H
 
@@ -11,11 +11,15 @@
 
 struct mirror_walk;
 
-/* Of each view, @bytes are read, about. */
-struct mirror_walk *mirror_walk_open(size_t bytes);
+/* The walk applies the change log when it is this far behind, or limits->revisions. Doing so after
+ * each slice would leave many more versions of busy rows in the copy's transaction. */
+#define MIRROR_WALK_LAG_MS 60000u
+
+/* @limits is copied. */
+struct mirror_walk *mirror_walk_open(const struct mirror_limits *limits);
 
 /* Read as much as fits out of @view into @sink; again with a later view, until @is_done.
- * STATUS_CORRUPT, STATUS_UNSUPPORTED. */
+ * Fails as mirror_round_read(). */
 MUST_USE enum status mirror_walk_read(struct mirror_walk *walk, struct view *view,
                                       const struct mirror_sink *sink, bool *is_done);
 

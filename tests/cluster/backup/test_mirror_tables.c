@@ -14,6 +14,7 @@
 
 #include "api/dispatch/event_compressor.h"
 #include "base/core/limits.h"
+#include "storage/archive/mirror/mirror_delete.h"
 #include "storage/schema/feature.h"
 #include "tests/lib/archive/mirror_fixture.h"
 #include "tests/lib/base/patience.h"
@@ -306,6 +307,77 @@ static void changes_that_are_not_there_any_more_are_copied(void **state)
     assert_int_equal(mirror_fixture_status(f).copies, 1);
 }
 
+/* Fill the namespace "large" with one item more than a statement may delete. A trigger rejects
+ * larger statements, as the statement timeout would for a large table. */
+static void exceed_one_delete(struct mirror_fixture *f)
+{
+    char key[16];
+
+    state_work_namespace(f->state, "large", true);
+    for (int i = 0; i <= MIRROR_DELETE_ROWS; i++) {
+        (void)snprintf(key, sizeof key, "k%d", i);
+        state_work_put_item_in(f->state, "large", key, "1");
+    }
+    state_work_put_item(f->state, "k", "1");
+    mirror_fixture_begin(f);
+    mirror_fixture_check(f);
+    mirror_fixture_end(f);
+    free(postgres_server_ask(f->pg->server,
+                             "SET search_path = %s; CREATE FUNCTION bound() RETURNS trigger "
+                             "LANGUAGE plpgsql AS 'BEGIN ASSERT (SELECT count(*) FROM deleted) <= "
+                             "%d; RETURN NULL; END'; CREATE TRIGGER bound AFTER DELETE ON items "
+                             "REFERENCING OLD TABLE AS deleted EXECUTE FUNCTION bound()",
+                             f->pg->schema, MIRROR_DELETE_ROWS));
+}
+
+static void a_large_namespace_is_deleted_in_several_statements(void **state)
+{
+    struct mirror_fixture *f = *state;
+
+    exceed_one_delete(f);
+    state_work_namespace(f->state, "large", false);
+    mirror_fixture_begin(f);
+
+    mirror_fixture_check(f);
+    assert_int_equal(postgres_fixture_count(f->pg, "FROM items"), 1);
+}
+
+static void large_tables_are_emptied_in_several_statements(void **state)
+{
+    struct mirror_fixture *f = *state;
+
+    exceed_one_delete(f);
+    make_gap(f);
+    state_work_namespace(f->state, "large", false);
+    for (unsigned i = 0; i < 10; i++) { /* One step does not trim this many changes. */
+        (void)state_maintain(f->state, 500);
+    }
+    state_commit(f->state);
+    mirror_fixture_begin(f);
+
+    mirror_fixture_check(f);
+    assert_int_equal(mirror_fixture_status(f).copies, 1);
+}
+
+static void only_a_copy_may_read_for_minutes_between_statements(void **state)
+{
+    struct mirror_fixture *f = *state;
+
+    make_gap(f);
+    mirror_fixture_ask(f, "SET search_path = %s; CREATE FUNCTION note() RETURNS trigger LANGUAGE "
+                          "plpgsql AS $$BEGIN NEW.node = "
+                          "current_setting('idle_in_transaction_session_timeout'); RETURN NEW; "
+                          "END$$; CREATE TRIGGER note BEFORE UPDATE ON position FOR EACH ROW "
+                          "EXECUTE FUNCTION note()");
+    mirror_fixture_begin(f);
+    mirror_fixture_await(f);
+    assert_int_equal(postgres_fixture_count(f->pg, "FROM position WHERE node = '10min'"), 1);
+
+    state_work_put_item(f->state, "k", "2");
+    mirror_fixture_await(f);
+    assert_int_equal(postgres_fixture_count(f->pg, "FROM position WHERE node = '30s'"), 1);
+}
+
 static bool waits_for_lock(void *data)
 {
     const struct mirror_fixture *f = data;
@@ -428,6 +500,9 @@ int main(void)
         TEST(a_server_that_crashes_loses_nothing),
         TEST(commits_whose_answers_are_lost_count_once),
         TEST(changes_that_are_not_there_any_more_are_copied),
+        TEST(a_large_namespace_is_deleted_in_several_statements),
+        TEST(large_tables_are_emptied_in_several_statements),
+        TEST(only_a_copy_may_read_for_minutes_between_statements),
         TEST(who_reads_sees_the_old_rows_until_a_copy_is_done),
         TEST(a_node_that_is_behind_waits),
         TEST(who_listens_hears_of_each_transaction),

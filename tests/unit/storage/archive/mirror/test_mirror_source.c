@@ -25,6 +25,7 @@
 #define SEEDS       25
 #define STEPS       120
 #define MANY_EVENTS 600
+#define BUSY_VIEWS  100 /* A walk cannot end while changes come faster than its rounds take them. */
 
 struct fixture {
     struct state_fixture *state;
@@ -95,20 +96,28 @@ static void run_round(struct fixture *f)
     assert_int_equal(try_round(f), STATUS_OK);
 }
 
-static void walk_all(struct fixture *f)
+/* @between is called after each of the first views. */
+static void walk_with(struct fixture *f, void (*between)(struct fixture *f))
 {
-    struct mirror_walk *walk = mirror_walk_open(f->limits.bytes);
+    struct mirror_walk *walk = mirror_walk_open(&f->limits);
     bool is_done = false;
 
-    while (!is_done) {
+    for (unsigned i = 0; !is_done; i++) {
         f->n_views++;
         assert_int_equal(mirror_walk_read(walk, state_view(f->state), &f->model.sink, &is_done),
                          STATUS_OK);
         state_view_end(f->state);
-        disturb(f);
+        if (i < BUSY_VIEWS) {
+            between(f);
+        }
     }
     mirror_walk_end(walk, &f->position);
     mirror_walk_close(walk);
+}
+
+static void walk_all(struct fixture *f)
+{
+    walk_with(f, disturb);
 }
 
 /* The model is what the state is, but for what has expired and was not removed yet. */
@@ -440,6 +449,62 @@ static void a_walk_takes_long_logs_in_parts(void **state)
     check_model(f);
 }
 
+static void append_to_both(struct fixture *f)
+{
+    state_work_append(f->state, "r", 1);
+    state_work_append(f->state, "s", 1);
+}
+
+static void append_and_age(struct fixture *f)
+{
+    if (f->n_views % 4 == 0) {
+        f->state->now_ms += LIMIT_CHANGES_MS / 2;
+        append_to_both(f);
+        (void)state_maintain(f->state, 500);
+    }
+}
+
+/* Two sessions that take more than 20 views, and are older than the walk. */
+static void prepare_long_walk(struct fixture *f)
+{
+    state_work_append(f->state, "r", 200);
+    state_work_append(f->state, "s", 200);
+    f->state->now_ms += 10;
+    state_work_put_item(f->state, "k", "1");
+    f->limits.bytes = 3000;
+}
+
+static void a_walk_may_last_longer_than_the_change_log(void **state)
+{
+    struct fixture *f = *state;
+
+    prepare_long_walk(f);
+    walk_with(f, append_and_age);
+    catch_up(f);
+
+    assert_true(f->state->now_ms > STATE_START_MS + 3 * LIMIT_CHANGES_MS);
+    check_model(f);
+}
+
+static void append_quickly(struct fixture *f)
+{
+    f->state->now_ms++;
+    append_to_both(f);
+}
+
+static void a_walk_stays_within_a_round_of_the_state(void **state)
+{
+    struct fixture *f = *state;
+
+    prepare_long_walk(f);
+    f->limits.revisions = 8;
+    walk_with(f, append_quickly);
+
+    assert_in_range(f->position.newest_revision - f->position.revision, 0, 7);
+    catch_up(f);
+    check_model(f);
+}
+
 /* Import a session with events that are older than every position of the mirror. */
 static void import_old_session(struct fixture *f, enum import_mode mode, uint64_t n_events)
 {
@@ -528,6 +593,8 @@ int main(void)
         TEST(a_walk_over_nothing_ends),
         TEST(a_walk_and_the_changes_since_give_a_state_that_changed),
         TEST(a_walk_takes_long_logs_in_parts),
+        TEST(a_walk_may_last_longer_than_the_change_log),
+        TEST(a_walk_stays_within_a_round_of_the_state),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
