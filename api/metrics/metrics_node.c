@@ -195,6 +195,8 @@ static void write_applier(const struct applier_statistics *applier, struct buffe
                   applier->scrubs);
     metric_number(text, "holdfast_scrub_records", "gauge", "Records read by the last scrub.",
                   applier->scrub_records);
+    metric_number(text, "holdfast_scrub_progress_records", "gauge",
+                  "Records read so far by the running scrub.", applier->scrub_progress_records);
     metric_seconds(text, "holdfast_scrub_seconds", "Duration of the last scrub.",
                    applier->scrub_nanoseconds);
     metric_seconds(

@@ -27,15 +27,16 @@ static const struct row_field state_fields[] = {
 };
 static const struct row_format state_format = ROW_FORMAT(state_fields);
 
-int store_save_state(struct store *store, MDB_txn *mdb, const struct state *state)
+int store_save_row(struct store *store, MDB_txn *mdb, const char *name,
+                   const struct row_format *format, const void *row)
 {
-    struct slice key = slice_of_string(LOCAL_STATE);
+    struct slice key = slice_of_string(name);
     struct buffer payload = BUFFER_EMPTY;
     MDB_val mdb_key = val_of(key);
     MDB_val value;
     int rv;
 
-    row_encode(&state_format, state, &payload);
+    row_encode(format, row, &payload);
     value.mv_size = RECORD_HEADER_BYTES + payload.size;
     rv = mdb_put(mdb, store->local, &mdb_key, &value, MDB_RESERVE);
     if (rv == 0) {
@@ -43,6 +44,11 @@ int store_save_state(struct store *store, MDB_txn *mdb, const struct state *stat
     }
     buffer_close(&payload);
     return rv;
+}
+
+int store_save_state(struct store *store, MDB_txn *mdb, const struct state *state)
+{
+    return store_save_row(store, mdb, LOCAL_STATE, &state_format, state);
 }
 
 enum status store_load_state(struct store *store, MDB_txn *mdb, struct state *state,
@@ -187,6 +193,7 @@ static int write_layer(struct store *store, MDB_txn *mdb, struct memtable *table
     if (local != NULL) {
         mdb_cursor_close(local);
     }
+    rv = rv != 0 ? rv : scrub_save(store, mdb, &store->frozen_state);
     return rv != 0 ? rv : store_save_state(store, mdb, &store->frozen_state);
 }
 
@@ -198,6 +205,8 @@ enum status store_flush(struct store *store, struct error *error)
     int rv;
 
     CHECK(table != NULL);
+    /* If the flush fails, the scrub's sum includes records that the file does not have. */
+    store->scrub.is_unsaved = false;
     rv = mdb_txn_begin(store->env, NULL, 0, &mdb);
     if (rv != 0) {
         return store_fail(store, rv, "write to store", error);

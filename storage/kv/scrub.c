@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/core/check.h"
+#include "base/os/usage.h"
 #include "storage/kv/record.h"
 #include "storage/kv/store_private.h"
 
@@ -187,6 +188,7 @@ enum status scrub_step(struct store *store, struct scrub_progress *progress, str
                          why.text[0] != '\0' ? why.text : status_text(status));
     }
     scrub->is_running = status != STATUS_END;
+    scrub->is_unsaved = true;
     *progress = scrub->progress;
     progress->is_complete = status == STATUS_END;
     return STATUS_OK;
@@ -226,24 +228,6 @@ int scrub_replaced(struct store *store, MDB_cursor *cursor, struct slice key, st
     return rv == 0 && bytes.data != NULL ? account(store, key, bytes, record_hash_add) : rv;
 }
 
-/* --- The life --- */
-
-enum status scrub_open(struct store *store, struct error *error)
-{
-    int rv = mdb_txn_begin(store->env, NULL, MDB_RDONLY, &store->scrub.mdb);
-
-    if (rv != 0) {
-        return store_fail(store, rv, "read from store", error);
-    }
-    mdb_txn_reset(store->scrub.mdb);
-    return STATUS_OK;
-}
-
-void scrub_close(struct store *store)
-{
-    mdb_txn_abort(store->scrub.mdb);
-}
-
 /* --- When --- */
 
 void scrub_schedule_init(struct scrub_schedule *schedule, uint64_t interval_s, uint64_t now_ns,
@@ -255,6 +239,15 @@ void scrub_schedule_init(struct scrub_schedule *schedule, uint64_t interval_s, u
         .interval_ns = interval_ns, .due_ns = UINT64_MAX, .ended_ns = now_ns};
     if (interval_ns > 0) {
         schedule->due_ns = now_ns + interval_ns / 100 * (50 + random % 51);
+    }
+}
+
+void scrub_schedule_resume(struct scrub_schedule *schedule, const struct store *store,
+                           uint64_t now_ns)
+{
+    if (schedule->interval_ns > 0 && store->scrub.is_running) {
+        schedule->due_ns = now_ns;
+        schedule->progress_records = store->scrub.progress.records;
     }
 }
 
@@ -276,6 +269,8 @@ enum status scrub_turn(struct scrub_schedule *schedule, struct store *store,
     uint64_t now_ns = clock_ns();
     struct scrub_progress progress;
     enum status status;
+    uint64_t earliest_ns;
+    uint64_t faults;
 
     if (now_ns < schedule->due_ns) {
         return STATUS_OK;
@@ -287,15 +282,22 @@ enum status scrub_turn(struct scrub_schedule *schedule, struct store *store,
     } else if (now_ns >= schedule->rest_ns + REST_NS) {
         schedule->rest_ns = now_ns + WORK_NS; /* It has rested. */
     }
+    faults = usage_thread_major_faults();
     status = scrub_step(store, &progress, error);
     if (status != STATUS_OK) {
         return status;
     }
+    faults = usage_thread_major_faults() - faults;
+    earliest_ns = now_ns + faults * SECOND_NS / SCRUB_FAULTS_PER_SECOND;
+    schedule->progress_records = progress.is_complete ? 0 : progress.records;
     now_ns = clock_ns();
     if (progress.is_complete) {
         finish(schedule, progress.records, now_ns);
     } else {
         schedule->due_ns = now_ns < schedule->rest_ns ? now_ns : now_ns + REST_NS;
+    }
+    if (schedule->due_ns < earliest_ns) {
+        schedule->due_ns = earliest_ns;
     }
     return STATUS_OK;
 }

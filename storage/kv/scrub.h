@@ -19,6 +19,9 @@
 #define SCRUB_STEP_RECORDS 256u
 #define SCRUB_STEP_BYTES   (256u << 10) /* Unless one record is larger. */
 
+/* Less than a tenth of a cloud disk's 3000 operations per second. */
+#define SCRUB_FAULTS_PER_SECOND 250u
+
 struct scrub_progress {
     uint64_t records; /* Read since the beginning, with those of this node alone. */
     uint64_t bytes;   /* Their payloads. */
@@ -30,11 +33,12 @@ struct scrub_progress {
 MUST_USE enum status scrub_step(struct store *store, struct scrub_progress *progress,
                                 struct error *error);
 
-/* When to scrub: every @interval, at most a tenth of the time of the thread that does it. Time is
- * monotonic, in nanoseconds. */
+/* When to scrub: every @interval, at most a tenth of the time of the thread that does it, and at most
+ * SCRUB_FAULTS_PER_SECOND disk reads. Time is monotonic, in nanoseconds. */
 struct scrub_schedule {
     uint64_t interval_ns; /* 0: never. */
     uint64_t due_ns;      /* When scrub_turn() has something to do; UINT64_MAX: never. */
+    uint64_t progress_records; /* Read by the running scrub. */
     /* Of the last scrub that was completed. */
     uint64_t completed; /* How many were. */
     uint64_t records;
@@ -50,6 +54,10 @@ struct scrub_schedule {
  * together shall not scrub together. */
 void scrub_schedule_init(struct scrub_schedule *schedule, uint64_t interval_s, uint64_t now_ns,
                          unsigned random);
+
+/* If @store was opened with an unfinished scrub, continue it now. */
+void scrub_schedule_resume(struct scrub_schedule *schedule, const struct store *store,
+                           uint64_t now_ns);
 
 /* Do one step, if it is due by @clock_ns. As scrub_step(). */
 MUST_USE enum status scrub_turn(struct scrub_schedule *schedule, struct store *store,

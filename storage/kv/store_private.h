@@ -1,5 +1,4 @@
-/* What store.c, txn.c, cursor.c, front.c, flush.c, prefetch.c, scrub.c and bulk.c share, and no one
- * else may see. */
+/* What the files of the store share. Private to this folder. */
 #ifndef HOLDFAST_STORAGE_STORE_PRIVATE_H
 #define HOLDFAST_STORAGE_STORE_PRIVATE_H
 
@@ -12,6 +11,7 @@
 #include "storage/kv/memtable.h"
 #include "storage/kv/prefetch.h"
 #include "storage/kv/read_ahead.h"
+#include "storage/kv/row_format.h"
 #include "storage/kv/scrub.h"
 #include "storage/kv/store.h"
 
@@ -72,6 +72,7 @@ struct txn {
 struct scrub {
     MDB_txn *mdb; /* Read-only, reset between steps. */
     bool is_running;
+    bool is_unsaved; /* A step was taken since the last flush. */
     uint8_t position[LIMIT_STATE_KEY_BYTES]; /* The key that was read last. */
     size_t position_size;
     uint64_t sum[2]; /* Over the file's records up to there. */
@@ -129,6 +130,10 @@ enum status store_fail(struct store *store, int rv, const char *what, struct err
 enum status store_open_record(struct store *store, struct slice key, struct slice bytes,
                               struct slice *payload);
 
+/* Write @row under @name in the tree "local". Gives LMDB's result. */
+int store_save_row(struct store *store, MDB_txn *mdb, const char *name,
+                   const struct row_format *format, const void *row);
+
 /* Write @state as the saved one, in LMDB's write transaction @mdb. Gives LMDB's result. */
 int store_save_state(struct store *store, MDB_txn *mdb, const struct state *state);
 /* Read it, in the read transaction @mdb. */
@@ -140,9 +145,14 @@ void front_note_put(struct fronts *fronts, struct slice key);
 /* Records that were taken may be there again. */
 void front_forget(struct fronts *fronts);
 
-/* Take a place among LMDB's readers, so that a scrub always has one; and leave it. */
+/* Take a place among LMDB's readers, so that a scrub always has one, and resume a saved scrub. */
 MUST_USE enum status scrub_open(struct store *store, struct error *error);
+/* Save the scrub if it has advanced since the last flush. No transaction may be open. */
 void scrub_close(struct store *store);
+
+/* Save the scrub in the write transaction @mdb, whose records are those of @state. Gives LMDB's
+ * result. */
+int scrub_save(struct store *store, MDB_txn *mdb, const struct state *state);
 
 /* A flush is about to put @bytes (without data: nothing) under @key, to which it moves @cursor.
  * Gives LMDB's result; MDB_CORRUPTED after damage was told. */

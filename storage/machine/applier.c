@@ -69,6 +69,7 @@ struct applier {
     atomic_uint_least64_t flush_nanoseconds;
     atomic_uint_least64_t scrubs;
     atomic_uint_least64_t scrub_records;
+    atomic_uint_least64_t scrub_progress_records;
     atomic_uint_least64_t scrub_nanoseconds;
     atomic_uint_least64_t scrub_ended_ns;
     atomic_bool failed;
@@ -344,6 +345,7 @@ static void flush(struct applier *applier)
     status = store_flush(applier->options.store, &error);
     paced_writes_end();
     if (status != STATUS_OK) {
+        applier->scrub.due_ns = UINT64_MAX; /* Its sum includes records that were not written. */
         fail(applier, &error);
         return;
     }
@@ -357,6 +359,7 @@ static void tell_of_scrubs(struct applier *applier)
     const struct scrub_schedule *scrub = &applier->scrub;
 
     atomic_store(&applier->scrub_records, scrub->records);
+    atomic_store(&applier->scrub_progress_records, scrub->progress_records);
     atomic_store(&applier->scrub_nanoseconds, scrub->took_ns);
     atomic_store(&applier->scrub_ended_ns, scrub->ended_ns);
     atomic_store(&applier->scrubs, scrub->completed);
@@ -636,6 +639,7 @@ enum status applier_open(const struct applier_options *options, struct applier *
     a->flush_due_ns = UINT64_MAX;
     scrub_schedule_init(&a->scrub, options->scrub_interval_s, clock_ns(),
                         (unsigned)rand_r(&a->random));
+    scrub_schedule_resume(&a->scrub, options->store, clock_ns());
     tell_of_scrubs(a);
     queue_init(&a->work);
     queue_init(&a->waits);
@@ -750,6 +754,7 @@ void applier_statistics(const struct applier *applier, struct applier_statistics
     statistics->queued_bytes = atomic_load(&applier->queued_bytes);
     statistics->scrubs = atomic_load(&applier->scrubs);
     statistics->scrub_records = atomic_load(&applier->scrub_records);
+    statistics->scrub_progress_records = atomic_load(&applier->scrub_progress_records);
     statistics->scrub_nanoseconds = atomic_load(&applier->scrub_nanoseconds);
     statistics->scrub_age_nanoseconds = clock_ns() - atomic_load(&applier->scrub_ended_ns);
     statistics->executed_index = atomic_load(&applier->visible_index);

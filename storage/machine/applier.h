@@ -111,6 +111,7 @@ struct applier_statistics {
     uint64_t scrub_records;
     uint64_t scrub_nanoseconds;
     uint64_t scrub_age_nanoseconds; /* Since it ended, or since the start. */
+    uint64_t scrub_progress_records; /* Read by the running one. */
     uint64_t queued_entries;
     uint64_t queued_bytes;
     uint64_t executed_index;

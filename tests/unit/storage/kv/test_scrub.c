@@ -13,6 +13,7 @@
 #include <cmocka.h>
 #include <sys/stat.h>
 
+#include "base/os/usage.h"
 #include "storage/kv/record.h"
 #include "storage/kv/scrub.h"
 #include "storage/kv/store_private.h"
@@ -415,6 +416,113 @@ static void a_flush_over_a_damaged_record_tells_it(void **state)
     assert_int_equal(f->damages, 1);
 }
 
+/* --- Restarts --- */
+
+static uint64_t step(struct fixture *f)
+{
+    struct scrub_progress progress;
+
+    assert_int_equal(scrub_step(f->store, &progress, &f->error), STATUS_OK);
+    return progress.records;
+}
+
+static void reopen(struct fixture *f)
+{
+    store_close(f->store);
+    open_store(f);
+}
+
+static void a_scrub_resumes_from_the_last_flush_after_a_crash(void **state)
+{
+    struct fixture *f = *state;
+
+    fill(f);
+    (void)step(f);
+    begin(f);
+    put(f, 3, "behind the scrub");
+    flush(f);
+    (void)step(f);
+    f->store->scrub.is_unsaved = false; /* A crash saves nothing. */
+    reopen(f);
+
+    assert_int_equal(step(f), 2 * SCRUB_STEP_RECORDS);
+    assert_well(f, RECORDS + 2);
+}
+
+static void only_an_unfinished_scrub_is_due_at_a_restart(void **state)
+{
+    struct fixture *f = *state;
+    struct scrub_schedule schedule;
+
+    fill(f);
+    (void)step(f);
+    reopen(f);
+    scrub_schedule_init(&schedule, 3600, SECOND_NS, 0);
+    scrub_schedule_resume(&schedule, f->store, SECOND_NS);
+    assert_int_equal(schedule.due_ns, SECOND_NS);
+    assert_int_equal(schedule.progress_records, SCRUB_STEP_RECORDS);
+
+    assert_well(f, RECORDS + 2);
+    reopen(f);
+    scrub_schedule_init(&schedule, 3600, SECOND_NS, 0);
+    scrub_schedule_resume(&schedule, f->store, SECOND_NS);
+    assert_true(schedule.due_ns > 1800 * SECOND_NS);
+}
+
+/* A released version changes records and the state hash, and leaves the saved scrub as it is. */
+static void a_scrub_restarts_after_a_flush_by_an_older_version(void **state)
+{
+    struct fixture *f = *state;
+    struct state changed;
+    char text[32];
+    MDB_txn *mdb;
+
+    fill(f);
+    (void)step(f);
+    reopen(f);
+    changed = f->store->layers.state;
+    record_hash_subtract(changed.hash, name(text, 3), slice_of_string("value-00003"));
+    assert_int_equal(mdb_txn_begin(f->store->env, NULL, 0, &mdb), 0);
+    assert_int_equal(store_save_state(f->store, mdb, &changed), 0);
+    assert_int_equal(mdb_txn_commit(mdb), 0);
+    change_file(f, 3, NULL);
+
+    assert_int_equal(step(f), SCRUB_STEP_RECORDS);
+    assert_well(f, RECORDS + 1);
+}
+
+static void a_failed_flush_does_not_spoil_the_saved_scrub(void **state)
+{
+    static const uint8_t large[1u << 20];
+    struct fixture *f = *state;
+    char text[32];
+
+    f->options.map_size_bytes = sizeof large;
+    reopen(f);
+    fill(f);
+    (void)step(f);
+    begin(f);
+    assert_int_equal(txn_put(f->txn, name(text, 3), slice_of(large, sizeof large)), STATUS_OK);
+    txn_commit(f->txn);
+    store_freeze(f->store);
+    assert_int_equal(store_flush(f->store, &f->error), STATUS_DISK_FULL);
+    reopen(f);
+
+    assert_well(f, RECORDS + 1);
+}
+
+static void a_resumed_scrub_finds_a_record_lost_before_the_restart(void **state)
+{
+    struct fixture *f = *state;
+
+    fill(f);
+    change_file(f, 3, NULL);
+    (void)step(f);
+    reopen(f);
+
+    assert_found(f, "a record is missing");
+}
+
 /* --- When --- */
 
 static uint64_t fake_ns;
@@ -476,6 +584,39 @@ static void a_scrub_rests_most_of_the_time_and_comes_again(void **state)
     assert_true(schedule.due_ns < first_ns + 101 * SECOND_NS);
 }
 
+static void a_cold_scrub_is_limited_by_its_page_faults(void **state)
+{
+    struct fixture *f = *state;
+    struct scrub_schedule schedule;
+    char value[900] = "";
+    uint64_t begun_ns;
+    uint64_t faults;
+
+    store_close(f->store);
+    scratch_remove(f->directory);
+    scratch_directory_on_disk(f->directory, "scrub");
+    f->options.is_temporary = true;
+    open_store(f);
+    memset(value, 'x', sizeof value - 1);
+    begin(f);
+    for (unsigned i = 0; i < RECORDS; i++) {
+        put(f, i, value);
+    }
+    flush(f);
+    store_drop_cache(f->store);
+    scrub_schedule_init(&schedule, 1, 0, 0);
+    begun_ns = schedule.due_ns;
+
+    faults = usage_thread_major_faults();
+    while (schedule.completed == 0) {
+        fake_ns = schedule.due_ns;
+        assert_int_equal(scrub_turn(&schedule, f->store, fake_clock, &f->error), STATUS_OK);
+    }
+    faults = usage_thread_major_faults() - faults;
+
+    assert_in_range(faults * SECOND_NS / (schedule.due_ns - begun_ns), 1, SCRUB_FAULTS_PER_SECOND);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
@@ -494,6 +635,12 @@ int main(void)
         TEST(a_record_that_came_back_is_found),
         TEST(an_old_record_in_the_place_of_a_new_one_is_found),
         TEST(a_flush_over_a_damaged_record_tells_it),
+        TEST(a_scrub_resumes_from_the_last_flush_after_a_crash),
+        TEST(only_an_unfinished_scrub_is_due_at_a_restart),
+        TEST(a_scrub_restarts_after_a_flush_by_an_older_version),
+        TEST(a_failed_flush_does_not_spoil_the_saved_scrub),
+        TEST(a_resumed_scrub_finds_a_record_lost_before_the_restart),
+        TEST(a_cold_scrub_is_limited_by_its_page_faults),
         TEST(the_first_scrub_is_within_the_interval),
         TEST(without_an_interval_there_is_none),
         TEST(a_scrub_rests_most_of_the_time_and_comes_again),
