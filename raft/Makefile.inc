@@ -83,6 +83,7 @@ libraftroom_a_SOURCES = \
 	raft/protocols/handover.c raft/protocols/handover.h \
 	raft/protocols/journal_need.c raft/protocols/journal_need.h \
 	raft/protocols/lease_table.c raft/protocols/lease_table.h \
+	raft/protocols/maintenance_pace.c raft/protocols/maintenance_pace.h \
 	raft/protocols/proposer.c raft/protocols/proposer.h \
 	raft/protocols/read_index.c raft/protocols/read_index.h \
 	raft/protocols/renewals.c raft/protocols/renewals.h \
@@ -146,6 +147,7 @@ unit_tests += \
 	tests/unit/raft/protocols/test_journal_need \
 	tests/unit/raft/protocols/test_lease_table \
 	tests/unit/raft/protocols/test_leases \
+	tests/unit/raft/protocols/test_maintenance_pace \
 	tests/unit/raft/protocols/test_read_index \
 	tests/unit/raft/protocols/test_surveys \
 	tests/unit/raft/recovery/test_journal_catch_up \

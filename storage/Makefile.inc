@@ -108,6 +108,7 @@ libstorage_a_SOURCES = \
 	storage/machine/journal.c storage/machine/journal.h \
 	storage/machine/journal_files.c storage/machine/journal_files.h \
 	storage/machine/machine.c storage/machine/machine.h \
+	storage/machine/maintenance_meter.c storage/machine/maintenance_meter.h \
 	storage/machine/operation_table.c storage/machine/operation_table.h \
 	storage/machine/ranking.c storage/machine/ranking.h \
 	storage/machine/rates.c storage/machine/rates.h \

@@ -396,7 +396,13 @@ unsigned agreement_next_turn_ms(const struct agreement *agreement)
     if (agreement->is_gathering) {
         return 1; /* When the clock shows the next millisecond. */
     }
-    return agreement->is_announcing ? SEAM_ANNOUNCE_MS : 0;
+    if (agreement->is_announcing) {
+        return SEAM_ANNOUNCE_MS;
+    }
+    if (agreement->view.state == SEAM_LEADER && agreement->now_ms < agreement->maintenance.next_ms) {
+        return (unsigned)(agreement->maintenance.next_ms - agreement->now_ms);
+    }
+    return 0;
 }
 
 /* --- Life --- */
@@ -477,6 +483,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
     agreement->free_disk_bytes = UINT64_MAX;
     batch_init(&agreement->batch, options->self, options->boot, options->answer, options->data);
     proposer_init(&agreement->proposer);
+    maintenance_pace_init(&agreement->maintenance);
     queue_init(&agreement->awaited);
     reads.data = agreement;
     agreement->proposer.max_bytes = agreement->options.pending_bytes;

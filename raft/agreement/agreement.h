@@ -148,9 +148,9 @@ void agreement_joined(struct agreement *agreement, enum member_reason why, const
 /* The end of a loop turn: look at what libraft did, send what is queued, start a ReadIndex round.
  * Cheap when nothing is to be done. */
 void agreement_flush(struct agreement *agreement, uint64_t now_ms);
-/* Commands are held back for a moment, to gather more, or others are to be told what is committed:
- * in how many milliseconds there should be another turn; 0: nothing waits. As of the last
- * agreement_flush(). */
+/* Commands are held back for a moment, to gather more, others are to be told what is committed, or
+ * maintenance pauses: in how many milliseconds there should be another turn; 0: nothing waits. As of
+ * the last agreement_flush(). */
 unsigned agreement_next_turn_ms(const struct agreement *agreement);
 
 /* Other than 0: this node needs a state that has executed this index (state_transfer.h). */

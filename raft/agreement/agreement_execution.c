@@ -151,6 +151,7 @@ void agreement_executed(struct agreement *agreement, struct applied *work, uint6
         agreement->executed_index = work->index;
     }
     agreement->has_genesis = agreement->has_genesis || work->kind == APPLIED_ENTRY;
+    maintenance_pace_executed(&agreement->maintenance, &work->maintenance, now_ms);
     if (work->state_index != 0) {
         state_check_executed(&agreement->state_check, work->state_index, work->state_hash);
     }

@@ -77,6 +77,7 @@ void agreement_maintain(struct agreement *agreement)
     struct command command = {.n_operations = 1, .operations = &operation};
 
     if (!agreement->proposer.has_begun || agreement->is_closing ||
+        agreement->now_ms < agreement->maintenance.next_ms ||
         agreement->executed_index < agreement->maintain_index ||
         agreement->executed_index < agreement->view.barrier_index ||
         agreement->options.executor_next_due_ms(agreement->options.data) >
@@ -86,7 +87,8 @@ void agreement_maintain(struct agreement *agreement)
     if (batch_has(&agreement->batch, agreement->maintain_sequence)) {
         return; /* Under way. */
     }
-    operation.maintain.max_records = LIMIT_MAINTENANCE_RECORDS;
+    operation.maintain.max_records = agreement->maintenance.records;
+    maintenance_pace_proposed(&agreement->maintenance, agreement->now_ms);
     agreement->maintain_index = 0;
     agreement->maintain_sequence = agreement_propose_own(agreement, &command);
 }

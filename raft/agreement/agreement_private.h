@@ -12,6 +12,7 @@
 #include "raft/protocols/cluster_time.h"
 #include "raft/protocols/drafts.h"
 #include "raft/protocols/handover.h"
+#include "raft/protocols/maintenance_pace.h"
 #include "raft/protocols/proposer.h"
 #include "raft/protocols/read_index.h"
 #include "raft/protocols/renewals.h"
@@ -70,6 +71,7 @@ struct agreement {
     bool has_genesis;        /* The state holds what the first entry of a new cluster brings. */
     uint64_t maintain_index; /* Of the last maintenance entry. */
     uint64_t maintain_sequence;
+    struct maintenance_pace maintenance;
 
     /* Watching. */
     uint64_t ticked_ms;

@@ -104,6 +104,9 @@ struct store_unflushed {
 };
 void store_unflushed(struct store *store, struct store_unflushed *unflushed);
 
+/* Records added less records deleted since the store was opened. The apply thread. */
+int64_t store_record_balance(const struct store *store);
+
 /* Set aside what was committed, for store_flush(). The apply thread, without a write transaction,
  * when something is unflushed and nothing is being flushed. */
 void store_freeze(struct store *store);

@@ -21,6 +21,7 @@ struct layers {
     struct memtable *frozen; /* NULL: nothing is being flushed. */
     uint64_t sequence;       /* Of the commit. */
     struct state state;
+    int64_t record_balance; /* See store_record_balance(). */
     size_t flushed_txnid; /* LMDB's transaction that holds all that is in neither memtable. */
 };
 
@@ -59,6 +60,7 @@ struct txn {
 
     /* The writer's. */
     struct state marked; /* As it was at txn_mark(). */
+    int64_t marked_balance;
     bool is_marked;
     struct memtable_step *steps; /* What was written, to take it back. */
     size_t n_steps;

@@ -169,6 +169,7 @@ void txn_commit(struct txn *txn)
     CHECK(pthread_mutex_lock(&store->mutex) == 0);
     store->layers.sequence = txn->layers.sequence;
     store->layers.state = txn->layers.state;
+    store->layers.record_balance = txn->layers.record_balance;
     store->has_unflushed = true;
     store->active_bytes = memtable_bytes(txn->layers.active);
     store_check_invariants(store);
@@ -203,6 +204,7 @@ void txn_mark(struct txn *txn)
     txn->is_marked = true;
     txn->n_marked = txn->n_steps;
     txn->marked = txn->layers.state;
+    txn->marked_balance = txn->layers.record_balance;
 }
 
 void txn_keep(struct txn *txn)
@@ -218,7 +220,13 @@ void txn_undo(struct txn *txn)
         take_back(txn, txn->n_marked);
     }
     txn->layers.state = txn->marked;
+    txn->layers.record_balance = txn->marked_balance;
     txn->is_marked = false;
+}
+
+int64_t store_record_balance(const struct store *store)
+{
+    return (store->writer.is_active ? &store->writer.layers : &store->layers)->record_balance;
 }
 
 struct state *txn_state(struct txn *txn)
@@ -406,6 +414,7 @@ enum status txn_put(struct txn *txn, struct slice key, struct slice payload)
     }
     if (status == STATUS_OK) {
         record_hash_subtract(state->hash, key, old);
+        txn->layers.record_balance--;
     }
     txn_add(txn, key, payload);
     return STATUS_OK;
@@ -414,6 +423,7 @@ enum status txn_put(struct txn *txn, struct slice key, struct slice payload)
 void txn_add(struct txn *txn, struct slice key, struct slice payload)
 {
     record_hash_add(txn->layers.state.hash, key, payload);
+    txn->layers.record_balance++;
     remember(txn, key, STATUS_OK, put(txn, key, key, payload));
     front_note_put(&txn->fronts, key);
 }
@@ -428,6 +438,7 @@ enum status txn_delete(struct txn *txn, struct slice key)
         return status;
     }
     record_hash_subtract(txn->layers.state.hash, key, old);
+    txn->layers.record_balance--;
     memtable_delete(txn->layers.active, key, txn->layers.sequence, next_step(txn));
     remember(txn, key, STATUS_NOT_FOUND, slice_of(NULL, 0));
     return STATUS_OK;

@@ -80,6 +80,7 @@ struct applier {
 
     /* The apply thread's own. */
     struct applied *current;
+    struct maintenance_meter meter;
     struct queue asked;    /* Work that wants durability: for the next flush. */
     struct queue promised; /* For the flush that runs. */
     uint64_t flush_due_ns; /* UINT64_MAX: nothing is unflushed. */
@@ -416,6 +417,7 @@ static void on_result(void *data, uint32_t bundle, uint32_t command, struct slic
 {
     struct applier *applier = data;
 
+    maintenance_meter_result(&applier->meter, result);
     atomic_fetch_add_explicit(&applier->commands, 1, memory_order_relaxed);
     if (applier->current->on_done == NULL) {
         applier->options.on_result(applier->options.data, applier->current, bundle, command,
@@ -426,9 +428,12 @@ static void on_result(void *data, uint32_t bundle, uint32_t command, struct slic
 static void on_command(void *data, const struct command *command, uint64_t writes_per_s,
                        uint64_t time_ms)
 {
-    const struct applier *applier = data;
+    struct applier *applier = data;
 
-    rates_on_command(applier->options.rates, command, writes_per_s, clock_ms(), time_ms);
+    maintenance_meter_command(&applier->meter, command);
+    if (applier->options.rates != NULL) {
+        rates_on_command(applier->options.rates, command, writes_per_s, clock_ms(), time_ms);
+    }
 }
 
 static void on_worker_lost(void *data, struct slice ns, const struct task_row *task)
@@ -456,6 +461,7 @@ static enum status execute(struct applier *applier, struct applied *work, struct
     }
     CHECK(work->kind == APPLIED_ENTRY);
     applier->current = work;
+    maintenance_meter_begin(&applier->meter, applier->options.store, &work->maintenance);
     atomic_fetch_add(&applier->entries, 1);
     return machine_execute(machine, work->index, work->term, buffer_slice(&work->entry), on_result,
                            applier, error);
@@ -629,9 +635,7 @@ enum status applier_open(const struct applier_options *options, struct applier *
         goto err_after_alloc;
     }
     machine_watch_workers(a->machine, on_worker_lost, a);
-    if (options->rates != NULL) {
-        machine_watch(a->machine, on_command, a);
-    }
+    machine_watch(a->machine, on_command, a);
     if (options->budget.flush_bytes == 0) {
         a->options.budget = budget_of(UINT64_MAX);
     }

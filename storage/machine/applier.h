@@ -15,6 +15,7 @@
 #include "base/os/mailbox.h"
 #include "storage/machine/journal.h"
 #include "storage/machine/machine.h"
+#include "storage/machine/maintenance_meter.h"
 
 /* A flush begins when the oldest that is unflushed is so old, if not before (limits.h). The longer
  * it waits, the more records share the pages that it writes; a start after a crash takes longer. */
@@ -41,6 +42,7 @@ struct applied {
      * the state (txn_state_hash()). 0: not known. */
     uint64_t state_index;
     uint64_t state_hash[2];
+    struct maintenance_report maintenance; /* Filled in for APPLIED_ENTRY. */
     void *data; /* The consensus thread's. */
     /* Set by another owner: the apply thread calls this instead of the callbacks of the options. */
     void (*on_done)(struct applied *work);

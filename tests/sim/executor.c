@@ -253,6 +253,22 @@ struct walk {
     uint64_t results_hash;
 };
 
+/* Report a cost of 0 to 30 ms for a maintenance step, so that the leader varies its pace. */
+static void report_maintenance(struct applied *work, struct slice bytes)
+{
+    struct command command;
+
+    CHECK(command_decode(bytes, &command, NULL) == STATUS_OK);
+    if (command.operations[0].kind == OPERATION_MAINTAIN) {
+        work->maintenance = (struct maintenance_report){
+            .has_step = true,
+            .records = command.operations[0].maintain.max_records,
+            .cost_ns = work->index % 4 * 10000000,
+        };
+    }
+    command_close(&command);
+}
+
 static void on_result(void *data, uint32_t bundle, uint32_t command, struct slice result)
 {
     struct walk *walk = data;
@@ -265,6 +281,7 @@ static void on_result(void *data, uint32_t bundle, uint32_t command, struct slic
         walk->commands = walk->bundle.commands;
     }
     CHECK(bundle_next_command(&walk->commands, &bytes));
+    report_maintenance(walk->work, bytes);
     if (walk->is_first) {
         checks_command(walk->node->cluster, walk->work->index, bytes, result);
     }

@@ -402,6 +402,24 @@ static void a_new_member_without_state_waits_and_gets_no_vote(void **state)
     sim_fixture_close(&f);
 }
 
+/* The executor reports 15 ms per step on average. */
+static void the_leader_pauses_after_costly_maintenance(void **state)
+{
+    struct sim_fixture f = sim_fixture_open(1, MANY_BYTES);
+    struct cluster_counts counts;
+
+    (void)state;
+    cluster_quiet(f.cluster, true);
+    cluster_run(f.cluster, 2000);
+    for (unsigned ms = 0; ms < 1500; ms++) {
+        cluster_set_due(f.cluster);
+        cluster_run(f.cluster, 1);
+    }
+    cluster_counts(f.cluster, &counts);
+    assert_in_range(counts.maintained, 30, 104);
+    sim_fixture_close(&f);
+}
+
 static void maintenance_is_proposed_when_something_is_due(void **state)
 {
     struct sim_fixture f = sim_fixture_open(3, MANY_BYTES);
@@ -589,6 +607,7 @@ int main(void)
         cmocka_unit_test(the_state_is_told_of_a_configuration_that_nothing_follows),
         cmocka_unit_test(a_new_member_gets_the_state_and_then_a_vote),
         cmocka_unit_test(a_new_member_without_state_waits_and_gets_no_vote),
+        cmocka_unit_test(the_leader_pauses_after_costly_maintenance),
         cmocka_unit_test(maintenance_is_proposed_when_something_is_due),
         cmocka_unit_test(a_leader_that_hears_no_clock_but_its_own_waits),
         cmocka_unit_test(time_goes_on_with_a_wrong_clock_and_a_dead_node),

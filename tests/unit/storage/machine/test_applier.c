@@ -153,12 +153,10 @@ static int teardown(void **state)
     return 0;
 }
 
-/* The entry of the next index puts @key. */
-static void push_put(struct fixture *f, const char *key)
+static void push_operation(struct fixture *f, const char *ns, struct operation operation)
 {
-    struct operation operation = item_put(key, "1");
     struct command command = {
-        .ns = slice_of_string("default"), .n_operations = 1, .operations = &operation};
+        .ns = slice_of_string(ns), .n_operations = 1, .operations = &operation};
     struct applied *work = &f->work[f->state->index];
 
     state_make_entry(f->state, &command, 1);
@@ -167,6 +165,12 @@ static void push_put(struct fixture *f, const char *key)
     work->term = 1;
     buffer_append_slice(&work->entry, buffer_slice(&f->state->entry));
     applier_push(f->applier, work);
+}
+
+/* The entry of the next index puts @key. */
+static void push_put(struct fixture *f, const char *key)
+{
+    push_operation(f, "default", item_put(key, "1"));
 }
 
 static void push(struct fixture *f, enum applied_kind kind, uint64_t stored)
@@ -201,6 +205,28 @@ static void run_until_delivered(struct fixture *f, unsigned n)
     while (f->delivered < n) {
         (void)uv_run(&f->loop, UV_RUN_ONCE);
     }
+}
+
+static void entries_report_their_growth_and_their_maintenance(void **state)
+{
+    struct operation step = {.kind = OPERATION_MAINTAIN, .maintain.max_records = 3};
+    struct fixture *f = *state;
+
+    push_put(f, "a");
+    push_put(f, "b");
+    push_put(f, "b");
+    f->state->now_ms += 2 * LIMIT_CHANGES_MS;
+    push_operation(f, "", step);
+    push_operation(f, "", step);
+    wait_done(f, 5);
+
+    assert_int_equal(f->work[1].maintenance.growth, 2); /* The item and its change. */
+    assert_int_equal(f->work[2].maintenance.growth, 1);
+    assert_false(f->work[2].maintenance.has_step);
+    assert_true(f->work[3].maintenance.has_step && f->work[3].maintenance.has_more);
+    assert_int_equal(f->work[3].maintenance.growth, -3);
+    assert_int_equal(f->work[4].maintenance.records, 1);
+    assert_false(f->work[4].maintenance.has_more);
 }
 
 static void work_is_executed_and_given_back_in_order(void **state)
@@ -442,6 +468,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(work_is_executed_and_given_back_in_order),
+        TEST(entries_report_their_growth_and_their_maintenance),
         TEST(a_reader_is_told_when_what_it_waits_for_is_visible),
         TEST(a_wait_that_gave_up_is_not_told),
         TEST(what_is_durable_is_flushed_with_what_the_log_has_stored),
