@@ -31,6 +31,7 @@ libapi_a_SOURCES = \
 	api/admin/members.c \
 	api/admin/snapshot.c \
 	api/admin/token_fields.c api/admin/token_fields.h \
+	api/data/cold_history.c api/data/cold_history.h \
 	api/data/erasures.c \
 	api/data/events.c \
 	api/data/handlers.h \
@@ -293,6 +294,7 @@ unit_tests += \
 	tests/unit/api/workers/test_agent_actions_api \
 	tests/unit/api/workers/test_attempts_api \
 	tests/unit/api/workers/test_computed_input_api \
+	tests/unit/api/data/test_cold_history \
 	tests/unit/api/data/test_conditions_api \
 	tests/unit/api/workers/test_owners_api \
 	tests/unit/api/workers/test_poll_turns \
@@ -390,6 +392,8 @@ tests_unit_api_workers_test_attempts_api_SOURCES = \
 	tests/unit/api/workers/test_attempts_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_computed_input_api_SOURCES = \
 	tests/unit/api/workers/test_computed_input_api.c $(FAKE_NODE)
+tests_unit_api_data_test_cold_history_SOURCES = \
+	tests/unit/api/data/test_cold_history.c $(FAKE_NODE)
 tests_unit_api_data_test_conditions_api_SOURCES = \
 	tests/unit/api/data/test_conditions_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_owners_api_SOURCES = tests/unit/api/workers/test_owners_api.c $(FAKE_NODE)

@@ -116,6 +116,8 @@ libstorage_a_SOURCES = \
 	storage/machine/replay.c storage/machine/replay.h \
 	storage/machine/step.c storage/machine/step.h \
 	storage/machine/totals.c storage/machine/totals.h \
+	storage/machine/warm_appends.c storage/machine/warm_appends.h \
+	storage/machine/warmer.c storage/machine/warmer.h \
 	storage/nouns/claim.c \
 	storage/nouns/draft.c storage/nouns/draft.h \
 	storage/nouns/erasure.c storage/nouns/erasure.h \
@@ -255,6 +257,7 @@ unit_tests += \
 	tests/unit/storage/machine/test_replay \
 	tests/unit/storage/machine/test_replicas \
 	tests/unit/storage/machine/test_totals \
+	tests/unit/storage/machine/test_warmer \
 	tests/unit/storage/nouns/test_erasure \
 	tests/unit/storage/nouns/test_event \
 	tests/unit/storage/nouns/test_event_log \

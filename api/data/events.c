@@ -1,5 +1,6 @@
 /* The handlers of a session's events: append, list and delete. */
 #include "api/access/scope.h"
+#include "api/data/cold_history.h"
 #include "api/data/handlers.h"
 #include "api/dispatch/write.h"
 #include "api/http/accept.h"
@@ -91,9 +92,7 @@ void events_delete(struct request *request)
 
 struct event_list {
     struct page_query query;
-    struct slice session_id;
-    uint64_t after_seq;
-    uint64_t before_seq;
+    struct history_range range;
     struct page page;
 };
 
@@ -109,9 +108,9 @@ static uint64_t hash_list(const struct request *request, const struct event_list
 
     cursor_filters_add(&filters, slice_of_string("events"));
     cursor_filters_add(&filters, request->ns);
-    cursor_filters_add(&filters, list->session_id);
-    cursor_filters_add_number(&filters, list->after_seq);
-    cursor_filters_add_number(&filters, list->before_seq);
+    cursor_filters_add(&filters, list->range.session_id);
+    cursor_filters_add_number(&filters, list->range.after_seq);
+    cursor_filters_add_number(&filters, list->range.before_seq);
     cursor_filters_add_number(&filters, list->query.order);
     return cursor_filters_hash(&filters);
 }
@@ -124,15 +123,16 @@ static enum status read_list(struct input *input, void *data)
     enum status status = input_allow(input, names);
     bool is_given;
 
-    list->before_seq = UINT64_MAX;
+    list->range.before_seq = UINT64_MAX;
     if (status == STATUS_OK) {
-        status = param_session_id(input, &list->session_id);
+        status = param_session_id(input, &list->range.session_id);
     }
     if (status == STATUS_OK) {
-        status = param_number(input, "after_seq", 0, UINT64_MAX, &list->after_seq, &is_given);
+        status = param_number(input, "after_seq", 0, UINT64_MAX, &list->range.after_seq, &is_given);
     }
     if (status == STATUS_OK) {
-        status = param_number(input, "before_seq", 0, UINT64_MAX, &list->before_seq, &is_given);
+        status =
+            param_number(input, "before_seq", 0, UINT64_MAX, &list->range.before_seq, &is_given);
     }
     if (status == STATUS_OK) {
         status = page_query_read(input, ORDER_ASC, &list->query);
@@ -159,11 +159,11 @@ static enum status fill_page(struct view *view, const struct session_row *sessio
                              struct event_list *list)
 {
     page_begin(&list->page, &list->query);
-    if (list->before_seq == 0) {
+    if (list->range.before_seq == 0) {
         return STATUS_OK; /* No event comes before 0, and storage takes it for "no bound". */
     }
-    return view_events(view, session, list->after_seq, list->before_seq, list->query.order,
-                       &list->query.position, add_row, list);
+    return view_events(view, session, list->range.after_seq, list->range.before_seq,
+                       list->query.order, &list->query.position, add_row, list);
 }
 
 static void answer_list(struct request *request, struct view *view, void *data)
@@ -176,7 +176,7 @@ static void answer_list(struct request *request, struct view *view, void *data)
     if (!page_namespace(request, view, &ns)) {
         return;
     }
-    status = scope_view_session(request, RIGHT_READ, view, ns.id, list->session_id, &session);
+    status = scope_view_session(request, RIGHT_READ, view, ns.id, list->range.session_id, &session);
     if (status == STATUS_OK) {
         status = fill_page(view, &session, list);
     }
@@ -188,11 +188,19 @@ static void answer_list(struct request *request, struct view *view, void *data)
     page_respond(&list->page, request, view);
 }
 
+static void start_list(struct request *request, void *data)
+{
+    const struct event_list *list = data;
+
+    cold_history_read(request, &list->range, &list->query, events_list_from);
+}
+
 void events_list_from(struct request *request, struct view *view)
 {
     struct event_list list = {0};
     const struct page_list page_list = {.run = events_list_from,
                                         .read = read_list,
+                                        .start = start_list,
                                         .answer = answer_list,
                                         .query = &list.query,
                                         .list = &list};

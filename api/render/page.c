@@ -218,6 +218,8 @@ void page_run_list(struct request *request, struct view *view, const struct page
     if (list->read(&input, list->list) != STATUS_OK ||
         check_import(&input, view, list->query) != STATUS_OK) {
         input_answer_refusal(&input);
+    } else if (view == NULL && list->start != NULL) {
+        list->start(request, list->list);
     } else if (view == NULL) {
         consistency_read(request, list->run);
     } else {

@@ -51,6 +51,7 @@ void page_respond(struct page *page, struct request *request, struct view *view)
 struct page_list {
     reads_serve_cb run; /* The function that calls page_run_list(). */
     enum status (*read)(struct input *input, void *list);
+    void (*start)(struct request *request, void *list); /* NULL: consistency_read() with run. */
     void (*answer)(struct request *request, struct view *view, void *list);
     struct page_query *query; /* In the list. */
     void *list;               /* Zeroed: the noun's own. */

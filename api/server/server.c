@@ -43,6 +43,7 @@
 #include "base/os/thread.h"
 #include "base/os/usage.h"
 #include "base/os/watchdog.h"
+#include "storage/machine/warmer.h"
 
 #define BACKLOG  4096 /* The system's own limit is usually smaller. */
 #define GRACE_MS 100
@@ -81,6 +82,7 @@ struct server {
     struct certificates *certificates;
     struct node *node;
     struct store *store;
+    struct warmer *warmer;
     uint64_t started_ms; /* Since 1970. */
 };
 
@@ -358,6 +360,7 @@ static enum status add_thread(struct server *server, const struct server_options
     thread->api.number = server->n_threads;
     thread->api.node = server->node;
     thread->api.store = server->store;
+    thread->api.warmer = server->warmer;
     thread->api.name = server->name;
     thread->api.version = server->version;
     thread->api.server = server;
@@ -491,6 +494,7 @@ enum status server_open(const struct server_options *options, struct server **se
     opened->started_ms = clock_wall_ms();
     opened->node = options->node;
     opened->store = options->store;
+    opened->warmer = warmer_open(options->store, "warm-read");
     opened->turns = poll_turns_new();
     opened->activity = activity_new();
     opened->client_rates = client_rates_new(options->client_rate);
@@ -612,6 +616,7 @@ void server_close(struct server *server, unsigned timeout_ms)
             free(thread);
         }
     }
+    warmer_close(server->warmer);
     if (server->node != NULL) {
         node_set_reporter(server->node, NULL);
     }

@@ -22,6 +22,7 @@ struct metrics;
 struct polls;
 struct poll_turns;
 struct client_rates;
+struct warmer;
 struct watches;
 struct issuer_origins;
 struct user_tokens;
@@ -36,6 +37,7 @@ struct api_thread {
     bool is_draining;
     struct node *node;        /* Shared; thread-safe. */
     struct store *store;      /* Shared; thread-safe. */
+    struct warmer *warmer;    /* Shared; thread-safe. */
     struct view view;         /* Between view_begin() and view_end() inside one call only. */
     struct reads *reads;      /* Linearizable rounds and waits (reads.h). */
     struct writes *writes;    /* Submissions and their time-outs (write.h). */

@@ -33,12 +33,14 @@
 #include "storage/machine/rates.h"
 #include "storage/kv/scrub.h"
 #include "storage/kv/throttle.h"
+#include "storage/machine/warm_appends.h"
 
 #define MS_NS 1000000u
 
 struct applier {
     struct applier_options options;
     struct machine *machine;
+    struct warmer *warmer;
     pthread_t thread;
 
     pthread_t flusher;
@@ -611,6 +613,7 @@ static void end_flusher(struct applier *applier)
 
 static void release(struct applier *applier)
 {
+    warmer_close(applier->warmer);
     machine_close(applier->machine);
     CHECK(pthread_cond_destroy(&applier->wake_flusher) == 0);
     CHECK(pthread_cond_destroy(&applier->wake) == 0);
@@ -634,6 +637,7 @@ enum status applier_open(const struct applier_options *options, struct applier *
     if (status != STATUS_OK) {
         goto err_after_alloc;
     }
+    a->warmer = warmer_open(options->store, "warm-append");
     machine_watch_workers(a->machine, on_worker_lost, a);
     machine_watch(a->machine, on_command, a);
     if (options->budget.flush_bytes == 0) {
@@ -682,6 +686,9 @@ err_after_alloc:
 
 void applier_push(struct applier *applier, struct applied *work)
 {
+    if (store_exceeds_memory(applier->options.store)) {
+        warm_appends(applier->warmer, work->index, buffer_slice(&work->entry));
+    }
     atomic_fetch_add(&applier->queued_bytes, work->entry.size);
     atomic_fetch_add(&applier->queued_entries, 1);
     lock(applier);

@@ -175,6 +175,20 @@ enum status session_index_move(struct txn *txn, uint64_t namespace_id,
     return STATUS_OK;
 }
 
+void session_index_warm(struct txn *txn, uint64_t namespace_id, const struct session_row *row)
+{
+    for (size_t i = 0; i < SLOTS; i++) {
+        struct session_index index;
+        struct slice id;
+
+        if (slots[i].sort == INDEX_UPDATED && make_index(&slots[i], namespace_id, row, &index)) {
+            struct key key = key_session_index(&index);
+
+            (void)!txn_get(txn, key_slice(&key), &id); /* The update reports any error. */
+        }
+    }
+}
+
 /* --- Listing ---------------------------------------------------------------------------------- */
 
 /* A page is one walk along one index: the narrowest that the filter names; the rest of the filter

@@ -22,4 +22,7 @@ MUST_USE enum status session_index_move(struct txn *txn, uint64_t namespace_id,
                                         const struct session_row *was,
                                         const struct session_row *now);
 
+/* Read the entries that an update of @row moves, to bring them into memory. Any thread. */
+void session_index_warm(struct txn *txn, uint64_t namespace_id, const struct session_row *row);
+
 #endif

@@ -27,6 +27,7 @@ void state_open(struct state_fixture *f)
     struct store_options options = {
         .directory = f->directory,
         .map_size_bytes = f->map_bytes,
+        .is_temporary = f->is_cold,
         .on_damage = on_damage,
         .data = f,
     };
@@ -97,6 +98,15 @@ void state_flush(struct state_fixture *f)
 void state_reopen(struct state_fixture *f)
 {
     state_close(f);
+    state_open(f);
+}
+
+void state_make_cold(struct state_fixture *f)
+{
+    state_close(f);
+    scratch_remove(f->directory);
+    scratch_directory_on_disk(f->directory, "state");
+    f->is_cold = true;
     state_open(f);
 }
 

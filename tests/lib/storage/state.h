@@ -19,6 +19,7 @@ struct state_fixture {
     struct view view;
     struct error error;
     uint64_t map_bytes;  /* For the next state_open(). */
+    bool is_cold;        /* Likewise: the store behaves as if it exceeded memory. */
     unsigned damages;    /* How often on_damage() was called. */
     uint64_t index;      /* Of the last entry. */
     uint64_t now_ms;     /* The time of the next entry. */
@@ -48,6 +49,9 @@ void state_flush(struct state_fixture *f);
 void state_close(struct state_fixture *f);
 void state_open(struct state_fixture *f);
 void state_reopen(struct state_fixture *f);
+
+/* Replace the state with an empty one on a real disk, which behaves as if it exceeded memory. */
+void state_make_cold(struct state_fixture *f);
 
 /* Make it the state of a new cluster, as a restore does, whose numbers begin at @revision. */
 void state_rebase(struct state_fixture *f, uint64_t revision);

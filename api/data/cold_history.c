@@ -1,0 +1,131 @@
+/* 1. cold_history_read() submits a job, unless the same page was read recently.
+ * 2. touch() reads the session and its events on a thread of the warmer, and discards them.
+ * 3. on_warm() starts the ordinary read on the api thread.
+ *
+ * If the warmer is full, the ordinary read starts immediately and may wait for the disk. */
+#include "api/data/cold_history.h"
+
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "api/input/consistency.h"
+#include "api/thread/context.h"
+#include "base/core/memory.h"
+#include "base/os/clock.h"
+#include "storage/machine/warmer.h"
+
+struct history_job {
+    struct warmer_job base;
+    struct message message;
+    struct api_thread *thread;
+    struct request *request; /* Only the api thread uses it. */
+    reads_serve_cb serve;
+
+    struct buffer ns;
+    struct buffer session_id;
+    struct buffer position;
+    uint64_t after_seq;
+    uint64_t before_seq;
+    enum list_order order;
+    uint64_t rows_left;
+    size_t read_bytes;
+};
+
+static void free_job(struct history_job *job)
+{
+    buffer_close(&job->ns);
+    buffer_close(&job->session_id);
+    buffer_close(&job->position);
+    free(job);
+}
+
+/* Like a page, this ends at the first row that does not fit. */
+static bool on_event(void *data, const struct event_row *row)
+{
+    struct history_job *job = data;
+
+    job->read_bytes += row->data.size;
+    return job->rows_left-- > 0 && job->read_bytes <= LIMIT_PAGE_BYTES;
+}
+
+static void touch(struct warmer_job *base, struct view *view)
+{
+    struct history_job *job = CONTAINER_OF(base, struct history_job, base);
+    struct session_row session;
+    struct namespace_row ns;
+
+    if (view_namespace(view, buffer_slice(&job->ns), &ns) == STATUS_OK &&
+        view_session(view, ns.id, buffer_slice(&job->session_id), &session) == STATUS_OK) {
+        /* The ordinary read meets the same error, and reports it. */
+        (void)!view_events(view, &session, job->after_seq, job->before_seq, job->order,
+                           &job->position, on_event, job);
+    }
+}
+
+static void on_touched(struct warmer_job *base)
+{
+    struct history_job *job = CONTAINER_OF(base, struct history_job, base);
+
+    mailbox_post(&job->thread->mailbox, &job->message);
+}
+
+static void on_warm(struct message *message)
+{
+    struct history_job *job = CONTAINER_OF(message, struct history_job, message);
+
+    job->thread->outstanding--;
+    consistency_read(job->request, job->serve);
+    free_job(job);
+}
+
+/* The bounds are rounded to pages, so a client that polls for new events keeps its hash. */
+static uint64_t hash_page(const struct request *request, const struct history_range *range,
+                          const struct page_query *query)
+{
+    const uint64_t numbers[] = {range->after_seq / query->limit, range->before_seq / query->limit,
+                                query->limit, query->order};
+    uint64_t hash = XXH3_64bits(numbers, sizeof numbers);
+
+    hash = XXH3_64bits_withSeed(request->ns.data, request->ns.size, hash);
+    hash = XXH3_64bits_withSeed(range->session_id.data, range->session_id.size, hash);
+    return XXH3_64bits_withSeed(query->position.data, query->position.size, hash);
+}
+
+static bool submit(struct request *request, const struct history_range *range,
+                   const struct page_query *query, reads_serve_cb serve)
+{
+    struct history_job *job = memory_new(sizeof *job);
+
+    *job = (struct history_job){
+        .base = {.touch = touch, .on_done = on_touched, .size_bytes = sizeof *job},
+        .message.deliver = on_warm,
+        .thread = request->thread,
+        .request = request,
+        .serve = serve,
+        .after_seq = range->after_seq,
+        .before_seq = range->before_seq,
+        .order = query->order,
+        .rows_left = query->limit,
+    };
+    buffer_append_slice(&job->ns, request->ns);
+    buffer_append_slice(&job->session_id, range->session_id);
+    buffer_append_slice(&job->position, buffer_slice(&query->position));
+    if (!warmer_submit(request->thread->warmer, &job->base)) {
+        free_job(job);
+        return false;
+    }
+    request->thread->outstanding++;
+    return true;
+}
+
+void cold_history_read(struct request *request, const struct history_range *range,
+                       const struct page_query *query, reads_serve_cb serve)
+{
+    const struct api_thread *thread = request->thread;
+
+    if (!store_exceeds_memory(thread->store) ||
+        warmer_note_use(thread->warmer, hash_page(request, range, query), clock_ms()) ||
+        !submit(request, range, query, serve)) {
+        consistency_read(request, serve);
+    }
+}
