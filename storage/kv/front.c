@@ -21,11 +21,22 @@ static struct front *find_front(struct fronts *fronts, struct slice prefix)
     return NULL;
 }
 
+/* A short prefix belongs to one of the few queues of the whole state, which collect the most
+ * deletions. The many prefixes of single objects must not displace them. */
+static bool is_global(const struct front *front)
+{
+    return front->prefix_size <= 2;
+}
+
 /* In the place of the one that was added first, if there are many. */
 static struct front *add_front(struct fronts *fronts, struct slice prefix)
 {
     struct front *front = &fronts->list[fronts->next];
 
+    for (unsigned i = 0; i < FRONTS && fronts->n == FRONTS && is_global(front); i++) {
+        fronts->next = (fronts->next + 1) % FRONTS;
+        front = &fronts->list[fronts->next];
+    }
     memcpy(front->prefix, prefix.data, prefix.size);
     front->prefix_size = prefix.size;
     fronts->next = (fronts->next + 1) % FRONTS;

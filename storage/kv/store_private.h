@@ -37,7 +37,7 @@ struct recent {
 };
 
 /* Where queues begin (front.c). */
-#define FRONTS 8u
+#define FRONTS 16u
 struct front {
     uint8_t prefix[LIMIT_STATE_KEY_BYTES];
     size_t prefix_size;

@@ -14,7 +14,7 @@
 #include "tests/lib/storage/state.h"
 
 #define STEPS    60000u
-#define PREFIXES 12u /* More than are remembered. */
+#define PREFIXES 20u /* More than are remembered. */
 #define NAMES    24u
 #define KIND     200u /* Of no record of ours. */
 
@@ -225,6 +225,32 @@ static void a_seek_does_not_pass_the_deletions_after_its_prefix(void **state)
     txn_commit(r.txn);
 }
 
+/* Purging a session looks for its event ids, each time under a new prefix. */
+static void the_prefixes_of_objects_do_not_displace_a_global_queue(void **state)
+{
+    struct random_keys r = {.state = *state};
+    uint8_t key[] = {KIND, 2, 0};
+    uint8_t object[] = {KIND + 1, 0, 0};
+    struct slice queue = slice_of(key, 1);
+
+    begin(&r);
+    for (key[2] = 0; key[2] < 200; key[2]++) {
+        assert_int_equal(txn_put(r.txn, slice_of(key, sizeof key), queue), STATUS_OK);
+    }
+    for (unsigned i = 0; i < 100; i++) {
+        take(&r, queue);
+    }
+    for (object[2] = 0; object[2] < PREFIXES; object[2]++) {
+        take(&r, slice_of(object, sizeof object));
+    }
+    n_steps = 0;
+
+    take(&r, queue);
+
+    assert_in_range(n_steps, 0, 2);
+    txn_commit(r.txn);
+}
+
 /* Keys that come out of order are put into the memtable's list later, several at a time. */
 static void a_seek_finds_the_newest_writes_after_a_seek_elsewhere(void **state)
 {
@@ -254,6 +280,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_reader_sees_the_first_record_of_its_moment, state_setup,
                                         state_teardown),
         cmocka_unit_test_setup_teardown(a_seek_does_not_pass_the_deletions_after_its_prefix,
+                                        state_setup, state_teardown),
+        cmocka_unit_test_setup_teardown(the_prefixes_of_objects_do_not_displace_a_global_queue,
                                         state_setup, state_teardown),
         cmocka_unit_test_setup_teardown(a_seek_finds_the_newest_writes_after_a_seek_elsewhere,
                                         state_setup, state_teardown),
