@@ -45,6 +45,7 @@ static enum cli_exit receive(struct cli *cli, struct client_request *request, st
         .first_byte_ms = FIRST_BYTE_MS,
         .standstill_ms = STANDSTILL_MS,
         .refused_ms = cli->options->timeout_ms,
+        .waits_while_alive = !cli_given(cli->options, CLI_TIMEOUT),
         .on_progress = on_received,
         .on_retry = on_retry,
         .data = &receiver,

@@ -26,6 +26,7 @@
 #define CONNECT_MS     2000
 #define FIRST_PAUSE_MS 100u
 #define MAX_PAUSE_MS   5000
+#define LIVEZ_BYTES    4096
 #define TRIES_PER_NODE 2 /* Attempts that bring nothing before the next endpoint is asked. */
 
 struct arrival {
@@ -37,6 +38,7 @@ struct arrival {
     uint64_t of;    /* Its length; 0: not known. */
     uint64_t progress_ms;
     /* Of this attempt. */
+    const struct address *node;
     struct exchange_answer answer;
     bool has_begun;
     uint64_t began_at; /* Bytes. */
@@ -126,16 +128,54 @@ static enum status on_body(void *data, const struct exchange_answer *answer, str
     return status;
 }
 
+static struct exchange_options options_for(const struct endpoints *endpoints)
+{
+    return (struct exchange_options){.connect_ms = CONNECT_MS,
+                                     .is_direct = true,
+                                     .ca_file = endpoints->ca_file,
+                                     .socket_path = endpoints->socket_path};
+}
+
+/* Uses a client of its own, because the download's is waiting for its response. */
+static bool is_node_alive(const struct arrival *arrival)
+{
+    const struct exchange_options options = options_for(arrival->download->endpoints);
+    struct exchange_client *client = exchange_open(&options);
+    char node_url[ADDRESS_URL_BYTES];
+    char url[ADDRESS_URL_BYTES + sizeof "/livez"];
+    const struct exchange_request request = {
+        .method = "GET",
+        .url = url,
+        .timeout_ms = (unsigned)arrival->download->standstill_ms,
+        .max_body = LIVEZ_BYTES};
+    struct exchange_answer answer = {0};
+    struct error error; /* The caller reports that the download received nothing. */
+    bool is_alive;
+
+    (void)snprintf(url, sizeof url, "%s/livez", address_format_url(arrival->node, node_url));
+    is_alive = exchange_run(client, &request, &answer, &error) == STATUS_OK && answer.status == 200;
+    exchange_answer_close(&answer);
+    exchange_close(client);
+    return is_alive;
+}
+
 static bool stands_still(void *data)
 {
-    const struct arrival *arrival = data;
+    struct arrival *arrival = data;
     const struct download *download = arrival->download;
 
     if (download->on_progress != NULL) {
         download->on_progress(download->data, download->bytes, arrival->of);
     }
-    return clock_ms() - arrival->progress_ms >
-           (arrival->has_begun ? download->standstill_ms : download->first_byte_ms);
+    if (clock_ms() - arrival->progress_ms <=
+        (arrival->has_begun ? download->standstill_ms : download->first_byte_ms)) {
+        return false;
+    }
+    if (arrival->has_begun || !download->waits_while_alive || !is_node_alive(arrival)) {
+        return true;
+    }
+    arrival->progress_ms = clock_ms();
+    return false;
 }
 
 /* --- One attempt --- */
@@ -163,6 +203,7 @@ static enum status attempt(struct arrival *arrival, const struct address *node)
     buffer_append_format(&url, "%s%s", address_format_url(node, node_url), download->path);
     buffer_append_byte(&url, 0);
     request.url = (const char *)url.data;
+    arrival->node = node;
     arrival->has_begun = false;
     arrival->began_at = download->bytes;
     download->attempts++;
@@ -275,18 +316,15 @@ static enum cli_exit run(struct arrival *arrival)
 enum cli_exit download_run(struct download *download, struct error *error)
 {
     struct arrival arrival = {.download = download, .progress_ms = clock_ms(), .error = error};
+    struct exchange_options options = options_for(download->endpoints);
     enum cli_exit code;
 
     download->bytes = 0;
     download->attempts = 0;
     download->kept_bytes = 0;
-    arrival.client =
-        exchange_open(&(struct exchange_options){.connect_ms = CONNECT_MS,
-                                                 .is_direct = true,
-                                                 .ca_file = download->endpoints->ca_file,
-                                                 .socket_path = download->endpoints->socket_path,
-                                                 .is_canceled = stands_still,
-                                                 .data = &arrival});
+    options.is_canceled = stands_still;
+    options.data = &arrival;
+    arrival.client = exchange_open(&options);
     code = run(&arrival);
     exchange_answer_close(&arrival.answer);
     exchange_close(arrival.client);

@@ -20,6 +20,9 @@ struct download {
     uint64_t first_byte_ms; /* How long to wait for an answer to begin ... */
     uint64_t standstill_ms; /* ... and for more of it, over all attempts. */
     uint64_t refused_ms;    /* How long to go on when no node gives anything. */
+    /* Each first_byte_ms, ask the node's /livez, and keep waiting if it answers 200. A node sends
+     * nothing while it writes the file, which takes hours for a large state. */
+    bool waits_while_alive;
     /* @of is 0 as long as it is not known. May be NULL. */
     void (*on_progress)(void *data, uint64_t done, uint64_t of);
     /* An attempt failed, and there will be another. May be NULL. */

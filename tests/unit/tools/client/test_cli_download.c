@@ -214,6 +214,36 @@ static void a_standstill_is_the_end(void **state)
     assert_non_null(strstr(f->error.text, "no data was received"));
 }
 
+static void shorten_wait_once_asked(void *data, uint64_t done, uint64_t of)
+{
+    struct fixture *f = data;
+
+    (void)done;
+    (void)of;
+    if (stub_server_count(f->servers[0]) > 0) {
+        f->download.first_byte_ms = 1;
+    }
+}
+
+static void the_wait_for_the_first_byte_lasts_while_the_node_is_alive(void **state)
+{
+    static const struct stub_step script[] = {{STUB_SILENT, 0, NULL, NULL},
+                                              {STUB_ANSWER, 200, NULL, "{}"},
+                                              {STUB_ANSWER, 200, NULL, "{}"},
+                                              {STUB_ANSWER, 503, NULL, NULL},
+                                              STUB_LAST};
+    struct fixture *f = *state;
+
+    f->download.waits_while_alive = true;
+    f->download.on_progress = shorten_wait_once_asked;
+    f->download.data = f;
+    serve(f, script);
+    assert_int_equal(run(f), CLI_UNAVAILABLE);
+    assert_int_equal(f->download.attempts, 1);
+    assert_true(stub_server_count(f->servers[0]) >= 4);
+    assert_asked(f, 0, 3, "GET /livez ", true);
+}
+
 static void a_full_disk_is_told(void **state)
 {
     static const struct stub_step script[] = {{STUB_ANSWER, 200, TAG_A, "all of it"}, STUB_LAST};
@@ -305,6 +335,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_is_busy_is_asked_again, setup, teardown),
         cmocka_unit_test_setup_teardown(a_no_is_the_end, setup, teardown),
         cmocka_unit_test_setup_teardown(a_standstill_is_the_end, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_wait_for_the_first_byte_lasts_while_the_node_is_alive, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_disk_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stream_gets_each_byte_once, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stream_cannot_begin_again, setup, teardown),
