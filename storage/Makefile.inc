@@ -265,6 +265,7 @@ unit_tests += \
 	tests/unit/storage/nouns/test_item \
 	tests/unit/storage/nouns/test_member \
 	tests/unit/storage/nouns/test_namespace \
+	tests/unit/storage/nouns/test_purge_order \
 	tests/unit/storage/nouns/test_quotas \
 	tests/unit/storage/nouns/test_session \
 	tests/unit/storage/nouns/test_session_index \

@@ -7,12 +7,16 @@
  * 3. Old changes leave the change log.
  *
  * A quarter of the step is kept for 2 and 3, so that a flood of expiries cannot starve them; what
- * they leave goes to 1 again. */
+ * they leave goes to 1 again.
+ *
+ * Purging a large namespace takes days. From FEATURE_LEVEL_PURGE_ORDER on, it comes last in 2, and
+ * 3 may use half of the remaining budget before 2. */
 #include "storage/nouns/maintenance.h"
 
 #include "base/core/check.h"
 #include "storage/nouns/noun.h"
 #include "storage/nouns/operations.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/state/change.h"
 #include "storage/state/expiry.h"
@@ -112,13 +116,31 @@ static enum status purge_one(struct execution *execution, const struct purge *pu
     return *budget < before ? STATUS_OK : STATUS_CORRUPT; /* It would never end. */
 }
 
+static enum status choose_purge(struct execution *execution, struct purge *purge)
+{
+    /* An erasure relies on the events of its sessions being purged before its next turn. */
+    static const enum purge_kind order[] = {PURGE_HELD, PURGE_EVENTS, PURGE_AGENT, PURGE_USER};
+    enum status status = purge_next(execution->txn, purge);
+
+    if (status != STATUS_OK || execution->feature_level < FEATURE_LEVEL_PURGE_ORDER) {
+        return status;
+    }
+    for (size_t i = 0; i < sizeof order / sizeof *order && order[i] != purge->kind; i++) {
+        status = purge_next_of(execution->txn, order[i], purge);
+        if (status != STATUS_END) {
+            return status;
+        }
+    }
+    return STATUS_OK;
+}
+
 static enum status purge_queue(struct execution *execution, uint32_t *budget)
 {
     enum status status = STATUS_OK;
     struct purge purge;
 
     while (*budget > 0 && status == STATUS_OK) {
-        status = purge_next(execution->txn, &purge);
+        status = choose_purge(execution, &purge);
         if (status == STATUS_OK) {
             status = purge_one(execution, &purge, budget);
         }
@@ -127,6 +149,17 @@ static enum status purge_queue(struct execution *execution, uint32_t *budget)
 }
 
 /* --- The step --- */
+
+static enum status trim_changes_early(struct execution *execution, uint32_t *budget)
+{
+    uint32_t share = *budget / 2;
+    enum status status;
+
+    *budget -= share;
+    status = change_trim(execution->txn, execution->now_ms, &share);
+    *budget += share;
+    return status;
+}
 
 static enum status run_step(struct execution *execution, uint32_t *budget)
 {
@@ -138,6 +171,9 @@ static enum status run_step(struct execution *execution, uint32_t *budget)
     *budget += kept;
     if (status == STATUS_OK) {
         status = execution_leave(execution); /* Purging counts for nobody. */
+    }
+    if (status == STATUS_OK && execution->feature_level >= FEATURE_LEVEL_PURGE_ORDER) {
+        status = trim_changes_early(execution, budget);
     }
     if (status == STATUS_OK) {
         status = purge_queue(execution, budget);

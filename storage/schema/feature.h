@@ -66,6 +66,7 @@
  *
  * Levels 1 to 3 are released and never change. Level 4 is not released yet. It brings:
  *
+ * - a long purge delays neither lost tasks, erasures nor the change log (nouns/maintenance.c)
  * - state transfers from the archive, and donors that report their progress (state_sender.h)
  * - a namespace's quota and mode can be set while a disk is low (machine.c) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
@@ -186,6 +187,9 @@
 
 /* The first at which a namespace's quota and mode can be set while a disk is low. */
 #define FEATURE_LEVEL_LOW_DISK 4
+
+/* The first at which maintenance does urgent work before long purges. */
+#define FEATURE_LEVEL_PURGE_ORDER 4
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

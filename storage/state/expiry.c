@@ -167,6 +167,17 @@ enum status purge_next(struct txn *txn, struct purge *purge)
     return status == STATUS_OK ? read_purge(found, payload, purge) : status;
 }
 
+enum status purge_next_of(struct txn *txn, enum purge_kind kind, struct purge *purge)
+{
+    struct key key = key_purge((uint8_t)kind, 0, 0);
+    struct slice prefix = slice_of(key.data, key.size - sizeof purge->id - sizeof purge->from_seq);
+    struct slice found;
+    struct slice payload;
+    enum status status = txn_first(txn, prefix, &found, &payload);
+
+    return status == STATUS_OK ? read_purge(found, payload, purge) : status;
+}
+
 enum status purge_find_events(struct txn *txn, uint64_t object_id, uint64_t from_seq,
                               struct purge *purge)
 {

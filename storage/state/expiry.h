@@ -90,6 +90,8 @@ MUST_USE enum status purge_add_user(struct txn *txn, uint64_t id, uint64_t names
 
 /* The first entry of the queue. STATUS_END if there is none. */
 MUST_USE enum status purge_next(struct txn *txn, struct purge *purge);
+/* The first entry of @kind. STATUS_END. */
+MUST_USE enum status purge_next_of(struct txn *txn, enum purge_kind kind, struct purge *purge);
 /* The first range of events of @object_id that begins at @from_seq or later. STATUS_END. */
 MUST_USE enum status purge_find_events(struct txn *txn, uint64_t object_id, uint64_t from_seq,
                                        struct purge *purge);
