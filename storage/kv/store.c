@@ -285,15 +285,18 @@ bool store_exceeds_memory(const struct store *store)
 }
 
 /* Any record lies within the map. */
-static void find_map(struct store *store, MDB_txn *mdb)
+static enum status find_map(struct store *store, MDB_txn *mdb, struct error *error)
 {
     MDB_val key = val_of(slice_of_string(LOCAL_STATE));
     MDB_val value;
+    int rv = mdb_get(mdb, store->local, &key, &value);
 
-    if (mdb_get(mdb, store->local, &key, &value) == 0) {
-        store->read_ahead = read_ahead_of(value.mv_data);
+    if (rv != 0) {
+        return store_fail(store, rv, "read from store", error);
     }
+    store->read_ahead = read_ahead_of(value.mv_data);
     store_adjust_read_ahead(store);
+    return STATUS_OK;
 }
 
 /* The layers at the start: nothing in memory, all in LMDB's last transaction. The writer takes its
@@ -308,11 +311,11 @@ static enum status load_layers(struct store *store, struct error *error)
         return store_fail(store, rv, "read from store", error);
     }
     status = store_load_state(store, mdb, &store->layers.state, error);
+    status = status == STATUS_OK ? find_map(store, mdb, error) : status;
     if (status != STATUS_OK) {
         mdb_txn_abort(mdb);
         return status;
     }
-    find_map(store, mdb);
     store->layers.flushed_txnid = mdb_txn_id(mdb);
     store->layers.active = memtable_new();
     mdb_txn_reset(mdb);
