@@ -93,11 +93,13 @@ libraftroom_a_SOURCES = \
 	raft/protocols/surveys.c raft/protocols/surveys.h \
 	raft/protocols/timekeeper.c raft/protocols/timekeeper.h \
 	raft/recovery/donor_link.c raft/recovery/donor_link.h \
+	raft/recovery/image_choice.c raft/recovery/image_choice.h \
 	raft/recovery/offline.c raft/recovery/offline.h \
 	raft/recovery/offline_members.c raft/recovery/offline_members.h \
 	raft/recovery/received.c raft/recovery/received.h \
 	raft/recovery/state_receiver.c raft/recovery/state_receiver.h \
 	raft/recovery/state_sender.c raft/recovery/state_sender.h \
+	raft/recovery/state_sender_archive.c raft/recovery/state_sender_private.h \
 	raft/recovery/state_transfer.c raft/recovery/state_transfer.h \
 	raft/recovery/step_receiver.c raft/recovery/step_receiver.h \
 	raft/seam/allocator.c raft/seam/allocator.h \
@@ -150,6 +152,7 @@ unit_tests += \
 	tests/unit/raft/protocols/test_maintenance_pace \
 	tests/unit/raft/protocols/test_read_index \
 	tests/unit/raft/protocols/test_surveys \
+	tests/unit/raft/recovery/test_backup_transfer \
 	tests/unit/raft/recovery/test_journal_catch_up \
 	tests/unit/raft/recovery/test_offline \
 	tests/unit/raft/recovery/test_offline_faults \

@@ -31,6 +31,9 @@ libstorage_a_SOURCES = \
 	storage/archive/backup/restore_private.h \
 	storage/archive/backup/restore_replay.c \
 	storage/archive/backup/retention.c storage/archive/backup/retention.h \
+	storage/archive/feed/chain_reader.c storage/archive/feed/chain_reader.h \
+	storage/archive/feed/feed.c storage/archive/feed/feed.h \
+	storage/archive/feed/feed_private.h storage/archive/feed/feed_source.c \
 	storage/archive/mirror/mirror.c storage/archive/mirror/mirror.h \
 	storage/archive/mirror/mirror_batch.c storage/archive/mirror/mirror_batch.h \
 	storage/archive/mirror/mirror_delete.c storage/archive/mirror/mirror_delete.h \

@@ -165,6 +165,7 @@ cluster_tests = \
 	tests/cluster/backup/test_archive_s3 \
 	tests/cluster/backup/test_archive_writers \
 	tests/cluster/backup/test_export \
+	tests/cluster/backup/test_join_from_archive \
 	tests/cluster/backup/test_mirror \
 	tests/cluster/backup/test_mirror_roles \
 	tests/cluster/backup/test_mirror_tables \

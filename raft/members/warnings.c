@@ -300,6 +300,32 @@ static void look_at_schedules(struct search *search)
     }
 }
 
+/* A new member does not list itself yet. */
+static bool is_waiting_for_state(const struct node_status *status, uint64_t id)
+{
+    if (id == status->id) {
+        return (status->causes & NODE_CAUSE_NEEDS_STATE) != 0;
+    }
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        if (member->id == id) {
+            return member->needs_state && member->receiving.donor == 0 && !is_silent(status, member);
+        }
+    }
+    return false;
+}
+
+static void look_at_transfer(struct search *search)
+{
+    const struct state_failure *failure = &search->status->state_failure;
+
+    if (failure->receiver != 0 && is_waiting_for_state(search->status, failure->receiver)) {
+        add(search, WARNING_TRANSFER, 0, "%s cannot get the state from %s: %s",
+            MEMBER_NAME(failure->receiver), MEMBER_NAME(failure->donor), failure->reason);
+    }
+}
+
 static void look_at_api(struct search *search)
 {
     if (search->status->needs_no_token && search->status->is_api_exposed) {
@@ -319,6 +345,7 @@ unsigned warnings_find(const struct node_status *status, struct warning list[WAR
     for (unsigned i = 0; i < status->n_members; i++) {
         look_at_member(&search, &status->members[i]);
     }
+    look_at_transfer(&search);
     look_at_schedules(&search);
     look_at_targets(&search);
     look_at_api(&search);
@@ -341,6 +368,7 @@ const char *warning_code(enum warning_kind kind)
         [WARNING_ARCHIVES] = "archives-differ",
         [WARNING_MIRRORS] = "mirrors-differ",
         [WARNING_TIME_ZONE] = "time-zone-missing",
+        [WARNING_TRANSFER] = "transfer-failing",
     };
 
     return codes[kind];

@@ -19,6 +19,7 @@ enum warning_kind {
     WARNING_ARCHIVES,      /* Members have different shared repositories. */
     WARNING_MIRRORS,       /* They have different mirrors. */
     WARNING_TIME_ZONE,     /* The leader lacks the time zone of a schedule. */
+    WARNING_TRANSFER,      /* The state cannot be sent to a member that needs it. */
     WARNING_KINDS
 };
 
@@ -28,7 +29,7 @@ struct warning {
     char text[ERROR_MAX_TEXT];
 };
 
-#define WARNINGS_MAX (4u * LIMIT_MEMBERS + 7u)
+#define WARNINGS_MAX (4u * LIMIT_MEMBERS + 8u)
 
 /* Fill in @list, the worst first; gives how many there are. */
 unsigned warnings_find(const struct node_status *status, struct warning list[WARNINGS_MAX]);

@@ -214,6 +214,15 @@ static void code_duties(struct codec *codec, struct member_duties *duties)
     }
 }
 
+static void code_backup_ask(struct codec *codec, struct frame_state_ask *ask)
+{
+    code_u64(codec, &ask->min_index);
+    code_u64(codec, &ask->index);
+    ask->backup = code_choice(codec, ask->backup, BACKUP_RECENT, BACKUP_BEGUN);
+    code_u64(codec, &ask->bytes);
+    code_u64(codec, &ask->own_index);
+}
+
 static void code_state_offer(struct codec *codec, struct frame_state_offer *offer)
 {
     offer->status = code_choice(codec, offer->status, STATUS_OK, STATUS_END);
@@ -399,6 +408,9 @@ static void code_fields(struct codec *codec, struct frame *frame)
         code_u64(codec, &frame->state_ask.min_index);
         code_u64(codec, &frame->state_ask.index);
         return;
+    case FRAME_BACKUP_ASK:
+        code_backup_ask(codec, &frame->state_ask);
+        return;
     case FRAME_STEPS_ASK:
         code_u64(codec, &frame->steps.after);
         return;
@@ -428,6 +440,8 @@ static void code_fields(struct codec *codec, struct frame *frame)
         code_draft(codec, frame->type, &frame->draft);
         return;
     case FRAME_DRAFTS_LIST:
+    case FRAME_STATE_WATCH:
+    case FRAME_STATE_WORKING:
         return;
     case FRAME_MARKS:
         code_marks(codec, &frame->marks);

@@ -72,6 +72,10 @@ enum frame_type {
     FRAME_DUTIES = 40,       /* With each status: what the sender archives and mirrors. */
     FRAME_SURVEY_ASK = 41,   /* To any member: send me your report (surveys.h). */
     FRAME_SURVEY_ANSWER = 42,
+    /* State transfer, between programs that know feature level 4. */
+    FRAME_BACKUP_ASK = 43,    /* Receiver: I need an image, which may be a full backup. */
+    FRAME_STATE_WATCH = 44,   /* Receiver: report your progress while I wait. */
+    FRAME_STATE_WORKING = 45, /* Sender: I am making progress on your request. */
     FRAME_TYPES
 };
 
@@ -173,10 +177,24 @@ struct frame_marks {
 /* A part of a piece in one frame. */
 #define FRAME_STATE_BYTES (256u << 10)
 
+/* Sent: never change or reuse a number. */
+enum frame_backup {
+    BACKUP_RECENT = 0, /* A recent full backup, or a snapshot if the state is small. */
+    BACKUP_ANY = 1,    /* The newest full backup, however old. */
+    BACKUP_BEGUN = 2   /* The snapshot or full backup that the receiver has begun. */
+};
+
 struct frame_state_ask {
     uint64_t min_index; /* The state must have executed this, ... */
     uint64_t index;     /* RESUME: ... unless it is this one, and the journal continues it. */
+    /* BACKUP_ASK also has these. */
+    enum frame_backup backup;
+    uint64_t bytes;     /* That the receiver has of the image at @index. */
+    uint64_t own_index; /* A full backup must be newer than this, instead of reaching @min_index. */
 };
+
+/* The number of pieces in the offer of a full backup, whose manifest does not count them. */
+#define FRAME_BACKUP_PIECES UINT64_MAX
 
 struct frame_state_offer {
     enum status status;  /* STATUS_OK, or why there is none; then @reason is a sentence. */

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/core/error.h"
 #include "base/core/limits.h"
 #include "storage/schema/operation.h"
 
@@ -112,6 +113,13 @@ struct node_member {
 /* More than clocks differ that are set by NTP: worth a warning. */
 #define NODE_CLOCK_OFFSET_WARNING_MS 10000
 
+/* Why this node could not send the state to a member, or could not get it. */
+struct state_failure {
+    uint64_t receiver; /* 0: there was no failure. */
+    uint64_t donor;
+    char reason[ERROR_MAX_TEXT];
+};
+
 /* A copy of what the consensus thread knew at its last turn (100 ms old at most). */
 struct node_status {
     char cluster_id[37]; /* UUID, or "" while forming. */
@@ -147,6 +155,7 @@ struct node_status {
     uint64_t snapshots;
     /* State transfer (state_transfer.h). */
     struct state_progress receiving; /* This node's. */
+    struct state_failure state_failure;
     uint64_t sent_state_bytes;
     uint64_t state_receivers; /* Members that get state from this one. */
     bool has_authority;       /* Members should be reached encrypted. */

@@ -136,6 +136,7 @@ static void describe_transfer(struct node *node, struct node_status *status)
     state_transfer_statistics(node->transfer, &statistics);
     status->receiving = statistics.receiving;
     agreement_set_receiving(node->agreement, &statistics.receiving);
+    status->state_failure = statistics.failure;
     status->sent_state_bytes = statistics.sent_bytes;
     status->state_receivers = statistics.receivers;
 }

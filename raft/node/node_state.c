@@ -19,11 +19,17 @@
 #include <inttypes.h>
 
 #include "raft/node/node_private.h"
+#include "storage/archive/archiver/archive.h"
 
 /* Members hear within a few statuses that this node needs the state. An image is requested only
  * after that, and is of a later index, so that all their journals continue it. */
 #define HOLD_SETTLES_MS 300u
 #define ASK_AFTER_MS    500u
+
+/* A state that the transfer rate allows within this time is sent as a new snapshot. */
+#define SMALL_STATE_S 4u
+/* A member whose large state is at most this old keeps it, and executes the steps that it missed. */
+#define RECENT_STATE_MS (48ull * 3600 * 1000)
 
 static uint64_t executed_index(const struct node *node)
 {
@@ -68,22 +74,65 @@ static void on_caught_up(void *data, uint64_t index)
     node_exit_with(data, NODE_EXIT_RELOAD, &error);
 }
 
-/* A state that is ahead of the log at the start came from another member. */
-static bool may_catch_up(struct node *node)
+static struct feeds *feeds(void *data)
 {
+    const struct node *node = data;
+
+    return archive_feeds(node->storage.archive);
+}
+
+/* 0 if the store cannot be read, which its other users report. */
+static uint64_t state_bytes(const struct node *node)
+{
+    struct store_statistics store;
+
+    return store_statistics(node->storage.store, &store, NULL) == STATUS_OK
+               ? store.used_bytes + store.unflushed_bytes
+               : 0;
+}
+
+static bool is_small(void *data)
+{
+    const struct node *node = data;
+    uint64_t rate = node->options.transfer_rate;
+
+    if (rate == 0 || rate > LIMIT_TRANSFER_RATE) {
+        rate = LIMIT_TRANSFER_RATE; /* A higher limit does not make the disk faster. */
+    }
+    return state_bytes(node) < SMALL_STATE_S * rate;
+}
+
+/* A state that is ahead of the log at the start came from another member. */
+static struct own_state describe_state(struct node *node)
+{
+    uint64_t index = node->storage.position.applied_index;
     struct seam_view view;
 
     seam_view(node->seam, &view);
-    return node->storage.position.feature_level >= FEATURE_LEVEL_CATCH_UP &&
-           node->storage.position.applied_index > view.last_index;
+    return (struct own_state){.index = index > view.last_index ? index : view.last_index,
+                              .bytes = state_bytes(node),
+                              .is_received = index > view.last_index};
+}
+
+static bool may_catch_up(struct node *node, const struct own_state *own)
+{
+    const struct machine_position *position = &node->storage.position;
+
+    if (own->is_received) {
+        return position->feature_level >= FEATURE_LEVEL_CATCH_UP;
+    }
+    return position->feature_level >= FEATURE_LEVEL_ARCHIVE_TRANSFER && !is_small(node) &&
+           position->time_ms + RECENT_STATE_MS > node_wall_ms();
 }
 
 enum status node_open_transfer(struct node *node, struct error *error)
 {
+    const struct own_state own = describe_state(node);
     const struct state_transfer_options options = {
         .spools = node->storage.spools,
         .journal = node->storage.journal,
-        .applier = may_catch_up(node) ? node->storage.applier : NULL,
+        .applier = may_catch_up(node, &own) ? node->storage.applier : NULL,
+        .own = own,
         .hello = &node->hello,
         .directory = identity_received_directory(node->directory),
         .keys = &node->keys,
@@ -91,6 +140,8 @@ enum status node_open_transfer(struct node *node, struct error *error)
         .data = node,
         .has_executed = has_executed,
         .held_after = held_after,
+        .feeds = feeds,
+        .is_small = is_small,
         .is_urgent = node_is_state_urgent,
         .on_state = on_state,
         .on_caught_up = on_caught_up,

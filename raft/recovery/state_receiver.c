@@ -16,6 +16,7 @@
 #include "raft/recovery/state_receiver.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -23,6 +24,7 @@
 #include "base/os/log.h"
 #include "base/core/memory.h"
 #include "raft/model/member_name.h"
+#include "raft/recovery/image_choice.h"
 #include "raft/recovery/step_receiver.h"
 #include "storage/snapshot/image_import.h"
 
@@ -35,7 +37,7 @@
  * rest may be away for a moment. */
 #define STEPS_PATIENCE_MS       5000u
 #define LEAST_IMAGE_PATIENCE_MS 2000u
-#define MOST_IMAGE_PATIENCE_MS  60000u
+#define MOST_PATIENCE_MS        900000u
 
 /* IDLE -> STEPS -> IMAGE -> DONE; STEPS or IMAGE may be skipped. */
 enum stage { STAGE_IDLE, STAGE_STEPS, STAGE_IMAGE, STAGE_DONE };
@@ -54,6 +56,10 @@ struct state_receiver {
 
     struct step_receiver steps;
 
+    struct state_failure failure;
+
+    struct image_choice choice;
+    bool has_asked_for_backup; /* On this connection. */
     struct image_import *import;
     uint64_t resumed_index;         /* Of the image that was asked for again; 0: any was. */
     struct frame_state_offer offer; /* Without the reason. */
@@ -81,6 +87,14 @@ static uint64_t min_index(const struct state_receiver *receiver)
                                                             : receiver->spoiled_index;
 }
 
+/* A full backup must be newer than this, or the node could not catch up from it. */
+static uint64_t own_index(const struct state_receiver *receiver)
+{
+    uint64_t index = receiver->options.own.index;
+
+    return index > receiver->spoiled_index ? index : receiver->spoiled_index;
+}
+
 /* Of the image that was begun; NULL: none was. */
 static const struct image_facts *begun_facts(const struct state_receiver *receiver)
 {
@@ -92,6 +106,7 @@ static const struct image_facts *begun_facts(const struct state_receiver *receiv
 static void stop_pulling(struct state_receiver *receiver)
 {
     receiver->is_pulling = false;
+    receiver->has_asked_for_backup = false;
     buffer_close(&receiver->piece);
     receiver->piece = BUFFER_EMPTY;
 }
@@ -126,6 +141,22 @@ static bool has_failed_for(const struct state_receiver *receiver, uint64_t patie
            now_ms(receiver) - receiver->failed_ms >= patience_ms;
 }
 
+/* A fraction of the time that it would take to receive @bytes again. */
+static uint64_t patience_for(uint64_t bytes, uint64_t least_ms)
+{
+    uint64_t ms = bytes / (LIMIT_TRANSFER_RATE / 1000) / 4;
+
+    return ms < least_ms ? least_ms : ms > MOST_PATIENCE_MS ? MOST_PATIENCE_MS : ms;
+}
+
+static void note_failure(struct state_receiver *receiver, struct slice reason)
+{
+    receiver->failure.receiver = receiver->options.hello->id;
+    receiver->failure.donor = donor_of(receiver);
+    (void)snprintf(receiver->failure.reason, sizeof receiver->failure.reason, "%.*s",
+                   (int)reason.size, (const char *)reason.data); /* Fits. */
+}
+
 /* What was received is of no use, or could not be written. */
 static void on_import_failure(struct state_receiver *receiver, const struct error *error)
 {
@@ -133,6 +164,7 @@ static void on_import_failure(struct state_receiver *receiver, const struct erro
 
     log_error("state", "could not store the received state from=%s: %s",
               MEMBER_NAME(donor_of(receiver)), error_quote(error));
+    note_failure(receiver, slice_of_string(error->text));
     close_import(receiver);
     give_up(receiver, error->status == STATUS_CORRUPT ? RETRY_MS : DISK_RETRY_MS);
     if (error->status == STATUS_CORRUPT &&
@@ -153,7 +185,7 @@ static void pull(struct state_receiver *receiver)
         frame.state_pull.piece = receiver->next_pull++;
         donor_link_send(receiver->link, &frame);
     }
-    donor_link_await(receiver->link, SILENCE_MS);
+    donor_link_await(receiver->link, receiver->options.silence_ms);
 }
 
 static void finish(struct state_receiver *receiver)
@@ -207,6 +239,7 @@ static void on_piece(struct state_receiver *receiver, const struct frame_state_p
     }
     buffer_clear(&receiver->piece);
     receiver->n_failures = 0;
+    receiver->failure.receiver = 0;
     if (image_import_is_done(receiver->import)) {
         finish(receiver);
     } else {
@@ -238,9 +271,46 @@ static enum status open_import(struct state_receiver *receiver, struct error *er
 }
 
 /* A donor offers an image again only if it is new enough, or its journal continues it. */
-static bool is_new_enough(const struct state_receiver *receiver, uint64_t index)
+static bool is_new_enough(const struct state_receiver *receiver,
+                          const struct frame_state_offer *offer)
 {
-    return index >= min_index(receiver) || (index != 0 && index == receiver->resumed_index);
+    if (offer->pieces == FRAME_BACKUP_PIECES) {
+        return receiver->has_asked_for_backup && offer->index > own_index(receiver);
+    }
+    return offer->index >= min_index(receiver) ||
+           (offer->index != 0 && offer->index == receiver->resumed_index);
+}
+
+static void on_refusal(struct state_receiver *receiver, const struct frame_state_offer *offer)
+{
+    bool is_new = receiver->resumed_index == 0;
+    bool lacks_backup = is_new && offer->status == STATUS_NOT_FOUND;
+
+    log_info("state", "a member cannot send %s from=%s: %.*s",
+             lacks_backup ? "a full backup" : "its state", MEMBER_NAME(donor_of(receiver)),
+             (int)offer->reason.size, (const char *)offer->reason.data);
+    if (is_new) {
+        image_choice_refused(&receiver->choice, donor_link_count(receiver->link));
+    }
+    if (offer->status != STATUS_NOT_FOUND && offer->status != STATUS_BUSY) {
+        note_failure(receiver, offer->reason);
+    }
+    give_up(receiver, lacks_backup && receiver->has_asked_for_backup ? 0 : RETRY_MS);
+}
+
+static void log_offer(const struct state_receiver *receiver, const struct frame_state_offer *offer)
+{
+    if (offer->pieces == FRAME_BACKUP_PIECES) {
+        log_info("state",
+                 "receiving a full backup from=%s index=%" PRIu64 " bytes=%" PRIu64 " have=%" PRIu64,
+                 MEMBER_NAME(donor_of(receiver)), offer->index, offer->bytes, receiver->next_pull);
+        return;
+    }
+    log_info("state",
+             "receiving the state from=%s index=%" PRIu64 " bytes=%" PRIu64 " pieces=%" PRIu64
+             " have=%" PRIu64,
+             MEMBER_NAME(donor_of(receiver)), offer->index, offer->bytes, offer->pieces,
+             receiver->next_pull);
 }
 
 static void on_offer(struct state_receiver *receiver, const struct frame_state_offer *offer)
@@ -248,17 +318,14 @@ static void on_offer(struct state_receiver *receiver, const struct frame_state_o
     struct error error;
 
     if (receiver->is_pulling || (offer->status == STATUS_OK &&
-                                 (!is_new_enough(receiver, offer->index) || offer->pieces == 0))) {
+                                 (!is_new_enough(receiver, offer) || offer->pieces == 0))) {
         log_warn("state", "aborted a transfer: received an unusable offer from=%s",
                  MEMBER_NAME(donor_of(receiver)));
         give_up(receiver, RETRY_MS);
         return;
     }
     if (offer->status != STATUS_OK) {
-        log_info("state", "a member cannot send its state from=%s: %.*s",
-                 MEMBER_NAME(donor_of(receiver)), (int)offer->reason.size,
-                 (const char *)offer->reason.data);
-        give_up(receiver, RETRY_MS);
+        on_refusal(receiver, offer);
         return;
     }
     receiver->offer = *offer;
@@ -267,43 +334,68 @@ static void on_offer(struct state_receiver *receiver, const struct frame_state_o
         on_import_failure(receiver, &error);
         return;
     }
+    if (offer->pieces == FRAME_BACKUP_PIECES && receiver->resumed_index == 0) {
+        image_choice_began_backup(&receiver->choice);
+    }
     receiver->next_pull = image_import_next(receiver->import);
     receiver->bytes = image_import_totals(receiver->import)->file_bytes;
     receiver->is_pulling = true;
-    log_info("state",
-             "receiving the state from=%s index=%" PRIu64 " bytes=%" PRIu64 " pieces=%" PRIu64
-             " have=%" PRIu64,
-             MEMBER_NAME(donor_of(receiver)), offer->index, offer->bytes, offer->pieces,
-             receiver->next_pull);
+    log_offer(receiver, offer);
     pull(receiver);
 }
 
-/* About as long as it would take to receive again what is here. */
-static uint64_t image_patience_ms(const struct state_receiver *receiver)
+static void reopen_import(struct state_receiver *receiver)
 {
-    uint64_t ms = image_import_totals(receiver->import)->file_bytes / (LIMIT_TRANSFER_RATE / 1000);
-
-    return ms < LEAST_IMAGE_PATIENCE_MS  ? LEAST_IMAGE_PATIENCE_MS
-           : ms > MOST_IMAGE_PATIENCE_MS ? MOST_IMAGE_PATIENCE_MS
-                                         : ms;
+    if (receiver->import == NULL && access(receiver->options.directory, F_OK) == 0 &&
+        image_import_open(receiver->options.directory, &receiver->import, NULL) != STATUS_OK) {
+        receiver->import = NULL; /* open_import() removes what is there, or says why not. */
+    }
 }
 
-static void ask_for_image(struct state_receiver *receiver, bool can_resume)
+/* The request for a donor whose program knows @level. */
+static struct frame make_request(const struct state_receiver *receiver, unsigned level)
 {
     const struct image_facts *begun = begun_facts(receiver);
-    struct frame frame = {.type = FRAME_STATE_ASK, .state_ask.min_index = min_index(receiver)};
+    bool knows_backups = level >= FEATURE_LEVEL_ARCHIVE_TRANSFER;
+    struct frame frame = {
+        .type = FRAME_STATE_ASK,
+        .state_ask = {.min_index = min_index(receiver), .own_index = own_index(receiver)},
+    };
+    struct frame_state_ask *ask = &frame.state_ask;
 
-    if (can_resume && begun != NULL && !has_failed_for(receiver, image_patience_ms(receiver))) {
-        frame.type = FRAME_STATE_RESUME;
-        frame.state_ask.index = begun->state.applied_index;
-    } else {
-        log_info("state", "waiting for a member to write a snapshot from=%s index=%" PRIu64,
+    if (begun != NULL) {
+        ask->index = begun->state.applied_index;
+        ask->bytes = image_import_totals(receiver->import)->file_bytes;
+    }
+    if (begun != NULL && level >= FEATURE_LEVEL_CATCH_UP &&
+        !has_failed_for(receiver, patience_for(ask->bytes, LEAST_IMAGE_PATIENCE_MS))) {
+        frame.type = knows_backups ? FRAME_BACKUP_ASK : FRAME_STATE_RESUME;
+        ask->backup = BACKUP_BEGUN;
+    } else if (knows_backups && receiver->choice.source != IMAGE_SNAPSHOT) {
+        frame.type = FRAME_BACKUP_ASK;
+        ask->backup = receiver->choice.source == IMAGE_ANY_BACKUP ? BACKUP_ANY : BACKUP_RECENT;
+    }
+    return frame;
+}
+
+static void ask_for_image(struct state_receiver *receiver, unsigned level)
+{
+    struct frame frame;
+
+    reopen_import(receiver);
+    frame = make_request(receiver, level);
+    receiver->has_asked_for_backup = frame.type == FRAME_BACKUP_ASK;
+    receiver->resumed_index = frame.state_ask.backup == BACKUP_BEGUN ? frame.state_ask.index : 0;
+    if (receiver->resumed_index == 0) {
+        log_info("state", "waiting for a member to write a snapshot%s from=%s index=%" PRIu64,
+                 receiver->has_asked_for_backup ? " or find a full backup" : "",
                  MEMBER_NAME(donor_of(receiver)), frame.state_ask.min_index);
     }
-    receiver->resumed_index = frame.state_ask.index;
     receiver->began_ms = now_ms(receiver);
     donor_link_send(receiver->link, &frame);
-    donor_link_await_work(receiver->link, SILENCE_MS, LIMIT_SPOOL_AGE_MS);
+    /* Earlier programs do not report their progress. */
+    donor_link_await_work(receiver->link, receiver->options.silence_ms,
+                          level >= FEATURE_LEVEL_ARCHIVE_TRANSFER ? 0 : LIMIT_SPOOL_AGE_MS);
 }
 
 /* --- Steps --- */
@@ -343,8 +435,8 @@ static void give_up_steps(struct state_receiver *receiver)
     }
     if (has_wanted_index(receiver)) {
         finish_steps(receiver); /* The leader's log may have the rest. */
-    } else {
-        replace_state(receiver, "no member has the next entry in its journal");
+    } else if (has_failed_for(receiver, patience_for(receiver->options.own.bytes, 0))) {
+        replace_state(receiver, "no member has the next entry in its journal or archive");
     }
 }
 
@@ -384,20 +476,26 @@ static void on_failed(void *data)
 
     if (receiver->stage == STAGE_STEPS) {
         give_up_steps(receiver);
-    } else {
-        give_up(receiver, RETRY_MS);
+        return;
     }
+    if (receiver->has_asked_for_backup && !receiver->is_pulling && receiver->resumed_index == 0) {
+        image_choice_refused(&receiver->choice, donor_link_count(receiver->link));
+    }
+    give_up(receiver, RETRY_MS);
 }
 
 static void on_connected(void *data, const struct frame_hello *welcome)
 {
     struct state_receiver *receiver = data;
 
+    if (welcome->feature_level >= FEATURE_LEVEL_ARCHIVE_TRANSFER) {
+        donor_link_send(receiver->link, &(struct frame){.type = FRAME_STATE_WATCH});
+    }
     /* A state catches up only at a level that all members know. */
     if (receiver->stage == STAGE_STEPS) {
         ask_for_steps(receiver);
     } else {
-        ask_for_image(receiver, welcome->feature_level >= FEATURE_LEVEL_CATCH_UP);
+        ask_for_image(receiver, welcome->feature_level);
     }
 }
 
@@ -411,7 +509,7 @@ static void on_frame(void *data, const struct frame *frame)
         on_piece(receiver, &frame->state_piece);
     } else if (receiver->stage == STAGE_STEPS && frame->type == FRAME_STEPS) {
         on_steps(receiver, &frame->steps);
-    } else {
+    } else if (frame->type != FRAME_STATE_WORKING) { /* Any frame ends the link's silence. */
         log_warn("state",
                  "aborted a transfer: received an unexpected frame from=%s type={frame_type}%d",
                  MEMBER_NAME(donor_of(receiver)), (int)frame->type);
@@ -436,6 +534,9 @@ struct state_receiver *state_receiver_open(const struct state_receiver_options *
 
     receiver->options = *options;
     receiver->options.directory = memory_copy_string(options->directory);
+    receiver->options.silence_ms = options->silence_ms == 0 ? SILENCE_MS : options->silence_ms;
+    /* If a received state cannot catch up, another backup would probably fail in the same way. */
+    receiver->choice.source = options->own.is_received ? IMAGE_SNAPSHOT : IMAGE_RECENT_BACKUP;
     receiver->link = donor_link_open(&link);
     receiver->steps.link = receiver->link;
     receiver->steps.catch_up = options->applier == NULL ? NULL : catch_up_open(options->applier);
@@ -445,10 +546,7 @@ struct state_receiver *state_receiver_open(const struct state_receiver_options *
 /* Continue with an image that an earlier process began. */
 static void begin(struct state_receiver *receiver)
 {
-    if (access(receiver->options.directory, F_OK) == 0 &&
-        image_import_open(receiver->options.directory, &receiver->import, NULL) != STATUS_OK) {
-        receiver->import = NULL; /* open_import() removes what is there, or says why not. */
-    }
+    reopen_import(receiver);
     receiver->stage = receiver->steps.catch_up != NULL && begun_facts(receiver) == NULL
                           ? STAGE_STEPS
                           : STAGE_IMAGE;
@@ -480,7 +578,7 @@ void state_receiver_want(struct state_receiver *receiver, uint64_t wanted_index,
         begin(receiver);
     }
     receiver->wanted_index = wanted_index;
-    if (receiver->is_pulling && !is_new_enough(receiver, receiver->offer.index)) {
+    if (receiver->is_pulling && !is_new_enough(receiver, &receiver->offer)) {
         log_info(
             "state",
             "the leader's log no longer reaches back to the state being received index=%" PRIu64
@@ -502,6 +600,11 @@ void state_receiver_progress(const struct state_receiver *receiver, struct state
         progress->bytes = receiver->bytes;
         progress->total_bytes = receiver->offer.bytes;
     }
+}
+
+const struct state_failure *state_receiver_failure(const struct state_receiver *receiver)
+{
+    return &receiver->failure;
 }
 
 static void on_closed(void *data)

@@ -7,7 +7,7 @@
  *
  * The node then restarts with that state. If the leader's log no longer reaches it, the receiver of
  * the next process pulls the missing steps from a journal (step_receiver.h), and asks for another
- * image only if no member has them.
+ * image only if no member has them. The image is a snapshot or a full backup (image_choice.h).
  *
  * One loop's thread, which may wait for the disk. */
 #ifndef HOLDFAST_RAFT_STATE_RECEIVER_H
@@ -19,13 +19,22 @@
 
 struct state_receiver;
 
+/* What this node had when it started. */
+struct own_state {
+    uint64_t index; /* The last of its state or its log, whichever is later. */
+    uint64_t bytes;
+    bool is_received; /* It came from a transfer that has not caught up. */
+};
+
 struct state_receiver_options {
     uv_loop_t *loop;
     const char *directory;           /* Where it is put together; made if it is missing. */
     const struct frame_hello *hello; /* Who this node is; borrowed for the receiver's life. */
     const struct peer_keys *keys;    /* As in struct peers_options. */
-    /* Of this node's state, if that came from an image and may catch up; else NULL. Borrowed. */
+    /* Of this node's state, if that may catch up; else NULL. Borrowed. */
     struct applier *applier;
+    struct own_state own;
+    uint64_t silence_ms; /* Without progress on an image, after which a donor has failed. 0: 30 s. */
     void *data;
     /* One of the two, once; nothing is received any more. The directory is a store with @facts,
      * durably; or this node's own state has executed @index, durably. */
@@ -44,6 +53,9 @@ void state_receiver_want(struct state_receiver *receiver, uint64_t wanted_index,
 /* All but the rate. */
 void state_receiver_progress(const struct state_receiver *receiver,
                              struct state_progress *progress);
+
+/* Why the last attempt to get a snapshot, or to store an image, failed. */
+const struct state_failure *state_receiver_failure(const struct state_receiver *receiver);
 
 /* What was received stays. @closed runs from the loop when nothing is left. */
 void state_receiver_close(struct state_receiver *receiver, void (*closed)(void *data), void *data);

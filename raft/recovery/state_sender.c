@@ -4,13 +4,14 @@
  *    them and the rate allows, and goes on from a timer.
  *
  * on_resume() offers the image that a receiver has begun; on_steps_ask() answers from the journal.
+ * Full backups, and steps that the journal lacks, come from state_sender_archive.c.
  *
  * What can go wrong:
  * - There is no room for an image, or too many are in use: the offer says so, and the receiver
  *   tries another member.
  * - The image gets too old while it is pulled: the connection is ended, and the receiver asks anew.
  * - A receiver takes nothing for GUEST_SILENCE_MS: its connection is ended. */
-#include "raft/recovery/state_sender.h"
+#include "raft/recovery/state_sender_private.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -25,37 +26,12 @@
 #define MAX_GUESTS       LIMIT_MEMBERS
 #define QUEUED_BYTES     (1u << 20)
 #define PUMP_MS          5u
+#define REPORT_MS        250u
 #define GUEST_SILENCE_MS 60000u
 
 _Static_assert(FRAME_STEPS_BYTES + LIMIT_ENTRY_BYTES + LIMIT_COMMAND_BYTES + (64u << 10) <=
                    LIMIT_FRAME_BYTES,
                "a frame of steps has room for the largest entry at its end");
-
-struct guest {
-    struct link link;
-    struct state_sender *sender;
-    struct channel *channel; /* NULL: it is gone, and only the request for an image is awaited. */
-    uint64_t peer;
-    uint64_t active_ms;
-    struct image_spool_request request;
-    bool is_waiting; /* For the request. */
-    struct image_spool *spool;
-    unsigned n_pulls;
-    uint64_t pulls[LIMIT_STATE_PULLS];
-    struct buffer piece; /* The first of the pulls, as far as it is not sent: */
-    size_t sent;         /* from here on. */
-};
-
-struct state_sender {
-    struct state_sender_options options;
-    uv_timer_t timer;
-    struct queue guests;
-    unsigned n_guests;
-    struct pace pace;
-    uint64_t bytes;
-    void (*closed)(void *data);
-    void *closed_data;
-};
 
 /* --- Guests --- */
 
@@ -71,6 +47,7 @@ static void release(struct guest *guest)
 {
     struct state_sender *sender = guest->sender;
 
+    state_sender_stop_feed(guest);
     image_spool_release(guest->spool);
     buffer_close(&guest->piece);
     queue_remove(&guest->link);
@@ -93,11 +70,27 @@ static void drop(struct guest *guest)
     }
 }
 
+void state_sender_answer(struct guest *guest, const struct frame *frame)
+{
+    (void)channel_send(guest->channel, frame); /* A failure is told by on_broken(). */
+    channel_flush(guest->channel);
+}
+
+void state_sender_report_work(struct guest *guest)
+{
+    guest->active_ms = uv_now(guest->sender->options.loop);
+    if (guest->wants_reports && guest->active_ms - guest->reported_ms >= REPORT_MS) {
+        guest->reported_ms = guest->active_ms;
+        state_sender_answer(guest, &(struct frame){.type = FRAME_STATE_WORKING});
+    }
+}
+
 static void offer(struct guest *guest)
 {
     struct frame frame = {.type = FRAME_STATE_OFFER};
     struct frame_state_offer *offer = &frame.state_offer;
 
+    state_sender_stop_feed(guest);
     offer->status = guest->request.status;
     if (guest->request.status != STATUS_OK) {
         offer->reason = slice_of_string(guest->request.error.text);
@@ -110,8 +103,7 @@ static void offer(struct guest *guest)
         offer->pieces = image_spool_pieces(guest->spool);
         offer->bytes = image_spool_totals(guest->spool)->file_bytes;
     }
-    (void)channel_send(guest->channel, &frame); /* A failure is told by on_broken(). */
-    channel_flush(guest->channel);
+    state_sender_answer(guest, &frame);
 }
 
 static void on_image(struct message *message)
@@ -130,6 +122,9 @@ static void on_image(struct message *message)
         return;
     }
     guest->active_ms = uv_now(guest->sender->options.loop); /* Until now, it waited for us. */
+    guest->sender->failure.receiver = request->status == STATUS_OK ? 0 : guest->peer;
+    guest->sender->failure.donor = guest->sender->options.node_id;
+    memcpy(guest->sender->failure.reason, request->error.text, sizeof request->error.text);
     offer(guest);
 }
 
@@ -179,6 +174,11 @@ static enum status read_steps(const struct state_sender *sender, uint64_t after,
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+static bool has_archive(const struct state_sender *sender)
+{
+    return sender->options.feeds(sender->options.data) != NULL;
+}
+
 static enum status check_continued(const struct state_sender *sender, uint64_t index,
                                    struct error *error)
 {
@@ -191,7 +191,7 @@ static enum status check_continued(const struct state_sender *sender, uint64_t i
     }
     status = read_steps(sender, index, 1, &steps, error);
     buffer_close(&steps);
-    return status;
+    return status == STATUS_NOT_FOUND && has_archive(sender) ? STATUS_OK : status;
 }
 
 static void on_resume(struct guest *guest, const struct frame_state_ask *ask)
@@ -211,6 +211,28 @@ static void on_resume(struct guest *guest, const struct frame_state_ask *ask)
     offer(guest);
 }
 
+static bool has_snapshot(const struct state_sender *sender, uint64_t index)
+{
+    struct image_spool *spool = image_spools_find_index(sender->options.spools, index);
+    bool is_found = spool != NULL;
+
+    image_spool_release(spool);
+    return is_found;
+}
+
+static void on_backup_ask(struct guest *guest, const struct frame_state_ask *ask)
+{
+    const struct state_sender *sender = guest->sender;
+
+    if (ask->backup == BACKUP_BEGUN && (has_snapshot(sender, ask->index) || !has_archive(sender))) {
+        on_resume(guest, ask);
+    } else if (ask->backup == BACKUP_RECENT && sender->options.is_small(sender->options.data)) {
+        on_ask(guest, ask);
+    } else {
+        state_sender_find_backup(guest, ask);
+    }
+}
+
 static void on_steps_ask(struct guest *guest, uint64_t after)
 {
     struct state_sender *sender = guest->sender;
@@ -223,13 +245,18 @@ static void on_steps_ask(struct guest *guest, uint64_t after)
     journal_statistics(sender->options.journal, &journal);
     frame.steps.last_index = journal.last_index;
     frame.steps.status = read_steps(sender, after, FRAME_STEPS_BYTES, &steps, &error);
+    if (frame.steps.status != STATUS_OK && has_archive(sender)) {
+        buffer_close(&steps);
+        state_sender_find_steps(guest, after);
+        return;
+    }
+    state_sender_stop_feed(guest);
     if (frame.steps.status == STATUS_OK) {
         frame.steps.steps = buffer_slice(&steps);
     } else {
         frame.steps.reason = slice_of_string(error.text);
     }
-    (void)channel_send(guest->channel, &frame); /* A failure is told by on_broken(). */
-    channel_flush(guest->channel);
+    state_sender_answer(guest, &frame);
     sender->bytes += steps.size;
     buffer_close(&steps);
 }
@@ -256,22 +283,22 @@ static void pay(struct state_sender *sender, struct slice bytes)
     }
 }
 
-/* Read the piece that is wanted first. False: the guest is gone. */
-static bool load(struct guest *guest)
+/* Read the piece that is wanted first. STATUS_BUSY: the archive has not delivered it yet. */
+static enum status load(struct guest *guest, struct error *error)
 {
-    struct error error;
+    enum status status;
 
     if (guest->piece.size > 0) {
-        return true;
+        return STATUS_OK;
     }
     guest->sent = 0;
-    if (image_spool_piece(guest->spool, guest->pulls[0], &guest->piece, &error) == STATUS_OK) {
+    status = guest->feed_stage == FEED_STAGE_PIECES
+                 ? state_sender_backup_piece(guest, error)
+                 : image_spool_piece(guest->spool, guest->pulls[0], &guest->piece, error);
+    if (status == STATUS_OK) {
         pay(guest->sender, buffer_slice(&guest->piece));
-        return true;
     }
-    log_warn("state", "aborted a transfer peer=%s: %s", MEMBER_NAME(guest->peer), error.text);
-    drop(guest);
-    return false;
+    return status;
 }
 
 static void send_part(struct guest *guest)
@@ -306,14 +333,35 @@ static bool may_send(struct guest *guest)
             pace_allows(&sender->pace, uv_now(sender->options.loop)));
 }
 
+static void watch_snapshot(struct guest *guest)
+{
+    uint64_t progress = image_spools_progress(guest->sender->options.spools);
+
+    if (guest->is_waiting && progress != guest->spool_progress) {
+        state_sender_report_work(guest);
+    }
+    guest->spool_progress = progress;
+}
+
 /* The guest may be gone after it. */
 static void pump(struct guest *guest)
 {
     if (guest->channel == NULL) {
         return;
     }
+    watch_snapshot(guest);
+    state_sender_poll_feed(guest);
     while (may_send(guest)) {
-        if (!load(guest)) {
+        struct error error;
+        enum status status = load(guest, &error);
+
+        if (status == STATUS_BUSY) {
+            break;
+        }
+        if (status != STATUS_OK) {
+            log_warn("state", "aborted a transfer peer=%s: %s", MEMBER_NAME(guest->peer),
+                     error.text);
+            drop(guest);
             return;
         }
         send_part(guest);
@@ -358,8 +406,10 @@ static void on_timer(uv_timer_t *timer)
 
 static void on_pull(struct guest *guest, const struct frame_state_pull *pull)
 {
-    if (guest->spool == NULL || guest->is_waiting || guest->n_pulls == LIMIT_STATE_PULLS ||
-        pull->piece >= image_spool_pieces(guest->spool)) {
+    bool exists = guest->feed_stage == FEED_STAGE_PIECES ||
+                  (guest->spool != NULL && pull->piece < image_spool_pieces(guest->spool));
+
+    if (!exists || guest->is_waiting || guest->n_pulls == LIMIT_STATE_PULLS) {
         log_warn("state", "aborted a transfer: the receiver requested an invalid piece peer=%s",
                  MEMBER_NAME(guest->peer));
         drop(guest);
@@ -387,6 +437,10 @@ static void on_frame(void *data, struct channel *channel, const struct frame *fr
         on_ask(guest, &frame->state_ask);
     } else if (frame->type == FRAME_STATE_RESUME) {
         on_resume(guest, &frame->state_ask);
+    } else if (frame->type == FRAME_BACKUP_ASK) {
+        on_backup_ask(guest, &frame->state_ask);
+    } else if (frame->type == FRAME_STATE_WATCH) {
+        guest->wants_reports = true;
     } else if (frame->type == FRAME_STEPS_ASK) {
         on_steps_ask(guest, frame->steps.after);
     } else {
@@ -471,6 +525,11 @@ struct state_sender *state_sender_open(const struct state_sender_options *option
 uint64_t state_sender_bytes(const struct state_sender *sender)
 {
     return sender->bytes;
+}
+
+const struct state_failure *state_sender_failure(const struct state_sender *sender)
+{
+    return &sender->failure;
 }
 
 unsigned state_sender_receivers(const struct state_sender *sender)

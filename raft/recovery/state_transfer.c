@@ -128,12 +128,15 @@ static uint64_t measure_rate(struct state_transfer *transfer, const struct state
 static void publish(uv_timer_t *timer)
 {
     struct state_transfer *transfer = timer->data;
+    const struct state_failure *own = state_receiver_failure(transfer->receiver);
     struct state_progress receiving;
 
     state_receiver_progress(transfer->receiver, &receiving);
     receiving.bytes_per_second = measure_rate(transfer, &receiving);
     CHECK(pthread_mutex_lock(&transfer->mutex) == 0);
     transfer->statistics.receiving = receiving;
+    transfer->statistics.failure =
+        own->receiver != 0 ? *own : *state_sender_failure(transfer->sender);
     transfer->statistics.sent_bytes = state_sender_bytes(transfer->sender);
     transfer->statistics.receivers = state_sender_receivers(transfer->sender);
     CHECK(pthread_mutex_unlock(&transfer->mutex) == 0);
@@ -191,6 +194,7 @@ static void open_parts(struct state_transfer *transfer)
         .hello = options->hello,
         .keys = options->keys,
         .applier = options->applier,
+        .own = options->own,
         .data = options->data,
         .on_done = options->on_state,
         .on_caught_up = options->on_caught_up,
@@ -202,10 +206,13 @@ static void open_parts(struct state_transfer *transfer)
         .journal = options->journal,
         .keys = options->keys,
         .cluster_id = transfer->cluster_id,
+        .node_id = options->hello->id,
         .bytes_per_second = options->bytes_per_second,
         .data = options->data,
         .has_executed = options->has_executed,
         .held_after = options->held_after,
+        .feeds = options->feeds,
+        .is_small = options->is_small,
         .is_urgent = options->is_urgent,
     };
 

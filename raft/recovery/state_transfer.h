@@ -5,6 +5,7 @@
 
 #include "raft/net/channel.h"
 #include "raft/recovery/state_receiver.h"
+#include "storage/archive/feed/feed.h"
 #include "storage/snapshot/image_spool.h"
 #include "storage/machine/journal.h"
 
@@ -18,11 +19,14 @@ struct state_transfer_options {
     const char *directory;           /* Where a state is put together. */
     const struct peer_keys *keys;    /* As in struct peers_options. */
     uint64_t bytes_per_second; /* Sent to all others; 0: LIMIT_TRANSFER_RATE. */
+    struct own_state own;
     void *data;
     /* The transfer's thread: has this node executed @index? */
     bool (*has_executed)(void *data, uint64_t index);
     /* The same; see struct state_sender_options. */
     uint64_t (*held_after)(void *data);
+    struct feeds *(*feeds)(void *data);
+    bool (*is_small)(void *data);
     /* The same: the rate is not to be kept for now. May be NULL. */
     bool (*is_urgent)(void *data);
     /* The transfer's thread, once: the state is in the directory, durably. */
@@ -43,6 +47,7 @@ void state_transfer_want(struct state_transfer *transfer, uint64_t min_index,
 
 struct state_transfer_statistics {
     struct state_progress receiving;
+    struct state_failure failure;
     uint64_t sent_bytes;
     uint64_t receivers; /* Connected at the moment. */
 };

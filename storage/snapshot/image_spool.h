@@ -79,6 +79,9 @@ struct image_spool *image_spools_find(struct image_spools *spools, const char *s
 /* The same for the image of this node's state at @index. */
 struct image_spool *image_spools_find_index(struct image_spools *spools, uint64_t index);
 
+/* A counter that increases while the state is being read for a file. */
+uint64_t image_spools_progress(const struct image_spools *spools);
+
 /* What messages call the files: "snapshot" or "export". */
 const char *image_spools_noun(const struct image_spools *spools);
 

@@ -61,10 +61,16 @@ static void keep_pace(struct image_making *making, uint64_t bytes)
     image_spools_unlock(spools);
 }
 
+uint64_t image_spools_progress(const struct image_spools *spools)
+{
+    return atomic_load(&spools->progress);
+}
+
 enum status image_making_advance(struct image_making *making, uint64_t bytes, struct error *error)
 {
     struct image_spools *spools = making->spools;
 
+    atomic_fetch_add(&spools->progress, bytes);
     keep_pace(making, bytes);
     if (atomic_load(&spools->is_closing)) {
         return error_set(error, STATUS_CANCELED, "the node is shutting down");

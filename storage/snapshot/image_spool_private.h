@@ -39,6 +39,7 @@ struct image_spools {
     unsigned n_spools; /* All whose files are there. */
     uint64_t next_number;
     atomic_bool is_closing;
+    atomic_uint_least64_t progress;
     struct image_spools_statistics statistics;
 };
 

@@ -16,6 +16,7 @@
 #include "base/text/word_list.h"
 #include "storage/archive/backup/contents.h"
 #include "storage/archive/backup/repository_open.h"
+#include "storage/archive/feed/feed.h"
 
 struct archive {
     struct archive_options options;
@@ -24,6 +25,7 @@ struct archive {
     size_t n;
     atomic_size_t n_started; /* Of them; all when it is open. */
     struct contents *contents;
+    struct feeds *feeds;
 };
 
 /* The next word of @list, as a string for free(); NULL: there is none. */
@@ -240,6 +242,11 @@ enum status archive_open(const struct archive_options *options, struct archive *
         archive_close(opened);
         return status;
     }
+    opened->feeds = feeds_open(&(struct feeds_options){.store = options->archiver.store,
+                                                       .journal = options->archiver.journal,
+                                                       .keys = opened->keys,
+                                                       .data = opened,
+                                                       .find_url = find_url});
     *archive = opened;
     return STATUS_OK;
 }
@@ -251,6 +258,7 @@ void archive_close(struct archive *archive)
     if (archive == NULL) {
         return;
     }
+    feeds_close(archive->feeds);
     contents_close(archive->contents);
     n_started = atomic_exchange(&archive->n_started, 0); /* on_turn() looks at none from now on. */
     for (size_t i = 0; i < n_started; i++) {
@@ -272,6 +280,11 @@ struct archiver *archive_at(const struct archive *archive, size_t i)
 {
     CHECK(i < archive->n);
     return archive->archivers[i];
+}
+
+struct feeds *archive_feeds(const struct archive *archive)
+{
+    return archive == NULL ? NULL : archive->feeds;
 }
 
 struct image_spools *archive_contents(const struct archive *archive)

@@ -5,6 +5,7 @@
 #include "base/core/buffer.h"
 #include "storage/archive/archiver/archiver.h"
 
+struct feeds;
 struct image_spools;
 
 #define ARCHIVE_REPOSITORIES 8u
@@ -46,5 +47,8 @@ struct archiver *archive_at(const struct archive *archive, size_t i);
 
 /* The images of fulls, by their contents_source() (contents.h). */
 struct image_spools *archive_contents(const struct archive *archive);
+
+/* For state transfers (feed.h). Returns NULL if @archive is NULL. */
+struct feeds *archive_feeds(const struct archive *archive);
 
 #endif

@@ -33,6 +33,16 @@ static uint64_t held_after(void *data)
     return ((const struct transfer_fixture *)data)->held_after;
 }
 
+static struct feeds *feeds(void *data)
+{
+    return ((const struct transfer_fixture *)data)->feeds;
+}
+
+static bool is_small(void *data)
+{
+    return !((const struct transfer_fixture *)data)->is_large;
+}
+
 void transfer_open_sender(struct transfer_fixture *f)
 {
     const struct state_sender_options options = {
@@ -45,6 +55,9 @@ void transfer_open_sender(struct transfer_fixture *f)
         .journal = f->journal,
         .has_executed = has_executed,
         .held_after = held_after,
+        .node_id = 1,
+        .feeds = feeds,
+        .is_small = is_small,
         .is_urgent = is_urgent,
         .data = f,
     };
@@ -100,6 +113,8 @@ void transfer_open_receiver(struct transfer_fixture *f)
         .hello = &f->hello,
         .data = f,
         .applier = f->applier,
+        .own = f->own_state,
+        .silence_ms = f->silence_ms,
         .on_done = on_done,
         .on_caught_up = on_caught_up,
     };
@@ -122,7 +137,7 @@ void transfer_close_receiver(struct transfer_fixture *f)
     }
 }
 
-static void note_step(struct transfer_fixture *f)
+void transfer_note_step(struct transfer_fixture *f)
 {
     struct step step = {.first_index = f->state->index,
                         .index = f->state->index,
@@ -150,7 +165,7 @@ void transfer_put_item(struct transfer_fixture *f, unsigned i)
     (void)snprintf(key, sizeof key, "item/%06u", i);
     operation = item_put(key, value);
     assert_true(outcome_is_success(state_operate(f->state, &operation).first.outcome));
-    note_step(f);
+    transfer_note_step(f);
 }
 
 static void open_journal(struct transfer_fixture *f)
@@ -210,6 +225,7 @@ int transfer_teardown(void **state)
     if (f->sender != NULL) {
         transfer_close_sender(f);
     }
+    feeds_close(f->feeds);
     transfer_close_own(f);
     journal_close(f->journal);
     assert_int_equal(files_remove_directory(f->steps, NULL), STATUS_OK);
@@ -243,6 +259,37 @@ bool transfer_is_done(struct peer_fixture *peer)
 {
     (void)peer;
     return transfer_current->n_done > 0;
+}
+
+static void on_applier_failure(void *data, const struct error *error)
+{
+    (void)data;
+    print_error("%s\n", error->text);
+    abort(); /* It is another thread. */
+}
+
+void transfer_install(struct transfer_fixture *f)
+{
+    const struct store_options store = {.directory = f->installed};
+    struct applier_options applier = {.feature_level = FEATURE_LEVEL,
+                                      .on_failure = on_applier_failure};
+
+    transfer_want(f, f->state->index);
+    peer_run_until(f->peer, transfer_is_done);
+    transfer_close_receiver(f);
+    f->n_done = 0;
+    assert_int_equal(rename(f->received, f->installed), 0);
+    assert_int_equal(store_open(&store, &f->own, NULL), STATUS_OK);
+    applier.store = f->own;
+    assert_int_equal(applier_open(&applier, &f->applier, NULL), STATUS_OK);
+    f->own_state = (struct own_state){.index = f->facts.state.applied_index, .is_received = true};
+    transfer_open_receiver(f);
+}
+
+bool transfer_has_caught_up(struct peer_fixture *peer)
+{
+    (void)peer;
+    return transfer_current->caught_up_index > 0;
 }
 
 uint64_t transfer_sent(const struct transfer_fixture *f)

@@ -27,6 +27,10 @@ struct transfer_fixture {
     uint64_t rate;
     bool is_behind; /* The donor has not executed anything. */
     bool is_urgent;
+    struct feeds *feeds; /* Of the donor; NULL: it has no archive. */
+    bool is_large;       /* The donor prefers to send a full backup. */
+    struct own_state own_state;
+    uint64_t silence_ms;
     bool is_closing;
     unsigned n_done;
     struct image_facts facts;
@@ -35,7 +39,7 @@ struct transfer_fixture {
     char steps[128];
     uint64_t held_after;
     bool has_wrong_hashes; /* In the steps. */
-    struct store *own;     /* Of the receiver, after install(). */
+    struct store *own;     /* Of the receiver, after transfer_install(). */
     struct applier *applier;
     char installed[128];
     uint64_t caught_up_index;
@@ -57,6 +61,8 @@ void transfer_close_own(struct transfer_fixture *f);
 
 /* The donor executes a write of item number @i. */
 void transfer_put_item(struct transfer_fixture *f, unsigned i);
+/* Append the entry that the donor executed last to its journal. */
+void transfer_note_step(struct transfer_fixture *f);
 
 /* The donor's address, under the id @id. */
 struct state_donor transfer_donor(const struct transfer_fixture *f, uint64_t id);
@@ -65,6 +71,9 @@ void transfer_want(struct transfer_fixture *f, uint64_t min_index);
 
 /* Has an image arrived? */
 bool transfer_is_done(struct peer_fixture *peer);
+/* Receive the image, and start with it as a node does. */
+void transfer_install(struct transfer_fixture *f);
+bool transfer_has_caught_up(struct peer_fixture *peer);
 /* Bytes that all senders have sent. */
 uint64_t transfer_sent(const struct transfer_fixture *f);
 /* Run the loop until @bytes more are sent. */

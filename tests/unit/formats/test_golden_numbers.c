@@ -300,6 +300,15 @@ static const struct number frame_types[] = {
     NUMBER(FRAME_DUTIES),
     NUMBER(FRAME_SURVEY_ASK),
     NUMBER(FRAME_SURVEY_ANSWER),
+    NUMBER(FRAME_BACKUP_ASK),
+    NUMBER(FRAME_STATE_WATCH),
+    NUMBER(FRAME_STATE_WORKING),
+};
+
+static const struct number frame_backups[] = {
+    NUMBER(BACKUP_RECENT),
+    NUMBER(BACKUP_ANY),
+    NUMBER(BACKUP_BEGUN),
 };
 
 static const struct number frame_purposes[] = {
@@ -405,6 +414,7 @@ static const struct {
     SOME(entry_flags),
     SOME(statuses),
     ALL(frame_types, FRAME_TYPES),
+    ALL(frame_backups, BACKUP_BEGUN + 1),
     SOME(frame_purposes),
     SOME(frame_identities),
     SOME(refusals),

@@ -128,6 +128,10 @@ static struct frame example(enum frame_type type)
         frame.state_piece = (struct frame_state_piece){
             .piece = 1, .size = 9, .offset = 2, .bytes = slice_of_string("part")};
         break;
+    case FRAME_BACKUP_ASK:
+        frame.state_ask = (struct frame_state_ask){
+            .min_index = 9, .index = 7, .backup = BACKUP_BEGUN, .bytes = 300, .own_index = 4};
+        break;
     case FRAME_SURVEY_ASK:
         frame.survey = (struct frame_survey){.number = 7, .question = {.topic = 1, .limit = 360}};
         break;
@@ -166,6 +170,8 @@ static struct frame example(enum frame_type type)
                                            .parts = slice_of_string("\"part\"\n")};
         break;
     case FRAME_DRAFTS_LIST:
+    case FRAME_STATE_WATCH:
+    case FRAME_STATE_WORKING:
         break;
     case FRAME_MARKS:
         frame.marks.n_marks = FRAME_MAX_MARKS;
@@ -289,6 +295,9 @@ static void every_type_is_as_it_was(void **state)
         [FRAME_DUTIES] = "duties",
         [FRAME_SURVEY_ASK] = "survey_ask",
         [FRAME_SURVEY_ANSWER] = "survey_answer",
+        [FRAME_BACKUP_ASK] = "backup_ask",
+        [FRAME_STATE_WATCH] = "state_watch",
+        [FRAME_STATE_WORKING] = "state_working",
     };
 
     (void)state;

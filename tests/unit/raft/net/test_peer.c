@@ -73,7 +73,8 @@ static bool is_control(unsigned type)
 {
     return type >= FRAME_FORWARD && type != FRAME_JOIN_OFFER_KEYS &&
            (type < FRAME_JOIN_OFFER || type > FRAME_STATE_PIECE) &&
-           (type < FRAME_STATE_RESUME || type > FRAME_STEPS);
+           (type < FRAME_STATE_RESUME || type > FRAME_STEPS) &&
+           (type < FRAME_BACKUP_ASK || type > FRAME_STATE_WORKING);
 }
 
 static bool all_types_came(struct peer_fixture *f)

@@ -31,37 +31,6 @@ static void put_items(struct transfer_fixture *f, unsigned n)
     state_flush(f->state);
 }
 
-static void on_applier_failure(void *data, const struct error *error)
-{
-    (void)data;
-    print_error("%s\n", error->text);
-    abort(); /* It is another thread. */
-}
-
-/* Receive the image, and start with it as a node does. */
-static void install(struct transfer_fixture *f)
-{
-    const struct store_options store = {.directory = f->installed};
-    struct applier_options applier = {.feature_level = FEATURE_LEVEL,
-                                      .on_failure = on_applier_failure};
-
-    transfer_want(f, f->state->index);
-    peer_run_until(f->peer, transfer_is_done);
-    transfer_close_receiver(f);
-    f->n_done = 0;
-    assert_int_equal(rename(f->received, f->installed), 0);
-    assert_int_equal(store_open(&store, &f->own, NULL), STATUS_OK);
-    applier.store = f->own;
-    assert_int_equal(applier_open(&applier, &f->applier, NULL), STATUS_OK);
-    transfer_open_receiver(f);
-}
-
-static bool has_caught_up(struct peer_fixture *peer)
-{
-    (void)peer;
-    return transfer_current->caught_up_index > 0;
-}
-
 static struct state_progress progress_of(const struct transfer_fixture *f)
 {
     struct state_progress progress;
@@ -122,7 +91,7 @@ static void steps_come_free_of_the_rate_and_are_flushed(void **state)
     uint64_t hash[2];
 
     hold(f);
-    install(f);
+    transfer_install(f);
     f->rate = 1;
     transfer_close_sender(f);
     transfer_open_sender(f);
@@ -130,7 +99,7 @@ static void steps_come_free_of_the_rate_and_are_flushed(void **state)
     transfer_want(f, f->state->index - 99);
     peer_run_until(f->peer, lacks_steps);
     assert_in_range(progress_of(f).missing_steps, 1, 100);
-    peer_run_until(f->peer, has_caught_up);
+    peer_run_until(f->peer, transfer_has_caught_up);
 
     assert_int_equal(f->caught_up_index, f->state->index);
     store_unflushed(f->own, &unflushed);
@@ -146,7 +115,7 @@ static void a_gap_in_the_journal_takes_another_image(void **state)
 {
     struct transfer_fixture *f = *state;
 
-    install(f);
+    transfer_install(f);
     put_items(f, 1);
     hold(f);
     put_items(f, 1);
@@ -162,7 +131,7 @@ static void a_step_with_another_hash_takes_another_image(void **state)
     struct transfer_fixture *f = *state;
 
     hold(f);
-    install(f);
+    transfer_install(f);
     put_items(f, 3);
     f->has_wrong_hashes = true;
     put_items(f, 1);
@@ -187,7 +156,7 @@ static void a_state_that_differs_at_the_last_step_is_replaced(void **state)
     struct step step = {.term = 1};
 
     hold(f);
-    install(f);
+    transfer_install(f);
     state_make_entry(f->state, &command, 1);
     step.first_index = step.index = f->state->index + 1;
     step.entry = buffer_slice(&f->state->entry);

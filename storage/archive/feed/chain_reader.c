@@ -1,0 +1,214 @@
+#include "storage/archive/feed/chain_reader.h"
+
+#include <stdlib.h>
+
+#include "base/core/memory.h"
+#include "base/os/log.h"
+#include "storage/schema/feature.h"
+#include "storage/schema/keys.h"
+
+/* --- Full backups --- */
+
+struct splitter {
+    uint64_t skip_bytes;
+    struct buffer piece;
+    size_t piece_bytes; /* 0 until its head is complete. */
+    object_content_cb cb;
+    void *data;
+};
+
+static enum status split(void *data, struct slice content, struct error *error)
+{
+    struct splitter *splitter = data;
+    size_t skipped =
+        splitter->skip_bytes < content.size ? (size_t)splitter->skip_bytes : content.size;
+    enum status status = STATUS_OK;
+
+    splitter->skip_bytes -= skipped;
+    content = slice_from(content, skipped);
+    while (status == STATUS_OK && content.size > 0) {
+        size_t goal = splitter->piece_bytes == 0 ? IMAGE_HEAD_BYTES : splitter->piece_bytes;
+        size_t missing = goal - splitter->piece.size;
+        size_t size = missing < content.size ? missing : content.size;
+        struct image_piece head;
+
+        buffer_append(&splitter->piece, content.data, size);
+        content = slice_from(content, size);
+        if (splitter->piece.size == IMAGE_HEAD_BYTES) {
+            if (image_piece_look(buffer_slice(&splitter->piece), &head, NULL) != STATUS_OK) {
+                return error_set(error, STATUS_MISMATCH,
+                                 "no part of the full backup starts at the requested position");
+            }
+            splitter->piece_bytes = head.size;
+        }
+        if (splitter->piece.size == splitter->piece_bytes) {
+            status = splitter->cb(splitter->data, buffer_slice(&splitter->piece), error);
+            buffer_clear(&splitter->piece);
+            splitter->piece_bytes = 0;
+        }
+    }
+    return status;
+}
+
+enum status chain_reader_pieces(const struct chain_reader *chain, const char *directory,
+                                const struct manifest *manifest, uint64_t offset,
+                                object_content_cb cb, void *data, struct error *error)
+{
+    struct splitter splitter = {.skip_bytes = offset, .cb = cb, .data = data};
+    char name[NAMES_BYTES];
+    struct object_reading reading = {
+        .repository = chain->repository,
+        .keys = chain->keys,
+        .kind = OBJECT_SEGMENT,
+        .name = name,
+        .on_content = split,
+        .data = &splitter,
+    };
+    enum status status = STATUS_OK;
+
+    /* The segments' SHA-256 is not computed, because the receiver verifies the image's digest. */
+    for (unsigned i = 0; i < manifest->n_segments && status == STATUS_OK; i++) {
+        if (splitter.skip_bytes >= manifest->segments[i].content_bytes) {
+            splitter.skip_bytes -= manifest->segments[i].content_bytes;
+        } else {
+            names_segment(directory, i, name);
+            status = object_read(&reading, error);
+        }
+    }
+    buffer_close(&splitter.piece);
+    return status;
+}
+
+struct level_search {
+    struct image_reader *reader;
+    unsigned level;
+};
+
+static enum status search_record(void *data, struct slice key, struct slice payload,
+                                 struct error *error)
+{
+    struct level_search *search = data;
+    const struct key header = key_header();
+    int order = slice_compare(key, key_slice(&header));
+
+    if (order == 0 && feature_level_decode(payload, &search->level) != STATUS_OK) {
+        return error_set(error, STATUS_UNSUPPORTED, "the full backup has an unknown state format");
+    }
+    return order < 0 ? STATUS_OK : error_set(error, STATUS_END, "the feature level is known");
+}
+
+static enum status search_piece(void *data, struct slice piece, struct error *error)
+{
+    struct level_search *search = data;
+
+    return image_reader_feed(search->reader, piece, search_record, search, error);
+}
+
+enum status chain_reader_level(const struct chain_reader *chain, const char *directory,
+                               const struct manifest *manifest, unsigned *level,
+                               struct error *error)
+{
+    struct level_search search = {.reader = image_reader_open(), .level = FEATURE_LEVEL_FIRST};
+    enum status status;
+
+    status = chain_reader_pieces(chain, directory, manifest, 0, search_piece, &search, error);
+    image_reader_close(search.reader);
+    if (status != STATUS_OK && status != STATUS_END) {
+        return status;
+    }
+    *level = search.level;
+    return STATUS_OK;
+}
+
+/* --- Steps --- */
+
+struct walk {
+    const struct chain_reader *chain;
+    struct chain_position position;
+    delta_step_cb cb; /* NULL: only headers are read. */
+    void *data;
+};
+
+static enum status on_step(void *data, const struct step *step, struct error *error)
+{
+    struct walk *walk = data;
+    struct step next = *step;
+
+    if (step->index <= walk->position.index) {
+        return STATUS_OK;
+    }
+    next.first_index = walk->position.index + 1; /* A run without entries may start earlier. */
+    walk->position.index = step->index;
+    return walk->cb(walk->data, &next, error);
+}
+
+/* Advances the position if the object has later steps. Damage is only logged. */
+static enum status visit(struct walk *walk, const char *name, uint64_t bytes, struct error *error)
+{
+    const struct chain_reader *chain = walk->chain;
+    struct delta_facts facts;
+    enum status status =
+        walk->cb == NULL
+            ? delta_look(chain->repository, name, chain->keys, &facts, error)
+            : delta_read(chain->repository, name, chain->keys, &facts, on_step, walk, error);
+
+    if (status == STATUS_CORRUPT || status == STATUS_NOT_FOUND) {
+        log_warn("state", "could not use an incremental backup for a transfer: %s", error->text);
+        return STATUS_OK;
+    }
+    if (status == STATUS_OK && facts.last_index > walk->position.index) {
+        walk->position.index = facts.last_index;
+        memcpy(walk->position.hash, facts.last_hash, sizeof facts.last_hash);
+        walk->position.bytes += bytes;
+    }
+    return status;
+}
+
+/* Merged backups are preferred, and no object is visited twice. */
+static enum status walk_chain(struct walk *walk, struct error *error)
+{
+    const struct catalog *catalog = &walk->chain->catalog;
+    bool *is_visited = memory_new_zeroed(catalog->n_merged + 1, sizeof *is_visited);
+    size_t next_delta = 0;
+    enum status status = STATUS_OK;
+
+    while (status == STATUS_OK) {
+        size_t merged = catalog_find_merged(catalog, walk->position.index, is_visited);
+        size_t delta = catalog_find_delta(catalog, walk->position.index);
+        char name[NAMES_BYTES];
+
+        if (merged < catalog->n_merged) {
+            is_visited[merged] = true;
+            catalog_merged_name(walk->chain->base, &catalog->merged[merged], name);
+            status = visit(walk, name, catalog->merged[merged].bytes, error);
+        } else if (delta >= next_delta && delta < catalog->n_deltas) {
+            next_delta = delta + 1;
+            names_delta(walk->chain->base, catalog->deltas[delta].first_index, name);
+            status = visit(walk, name, catalog->deltas[delta].bytes, error);
+        } else {
+            break;
+        }
+    }
+    free(is_visited);
+    return status;
+}
+
+enum status chain_reader_follow(const struct chain_reader *chain, struct chain_position *position,
+                                struct error *error)
+{
+    struct walk walk = {.chain = chain, .position = *position};
+    enum status status = walk_chain(&walk, error);
+
+    if (status == STATUS_OK) {
+        *position = walk.position;
+    }
+    return status;
+}
+
+enum status chain_reader_steps(const struct chain_reader *chain, uint64_t after, delta_step_cb cb,
+                               void *data, struct error *error)
+{
+    struct walk walk = {.chain = chain, .position.index = after, .cb = cb, .data = data};
+
+    return walk_chain(&walk, error);
+}
