@@ -48,7 +48,8 @@ clients_tests = \
 	tests/console/full/updates.test.js \
 	tests/console/full/waiting.test.js \
 	tests/console/full/ways-in.test.js \
-	tests/console/full/writes.test.js
+	tests/console/full/writes.test.js \
+	tests/released/test_clients
 
 # Without what npm and the compiler have put there.
 dist-hook:

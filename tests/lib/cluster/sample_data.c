@@ -125,17 +125,39 @@ static const struct request level_2_requests[] = {
     {200, "GET", "/schedules/daily", NULL, NULL, NULL},
 };
 
+/* What feature level 3 added. write_much() has a compressed event. */
+static const struct request level_3_requests[] = {
+    {201, "POST", "/sessions/log/events", NULL, JSON,
+     "{\"events\":[{\"id\":\"018bcfe5-6800-7000-8000-000000000001\",\"type\":\"t\",\"data\":3}]}"},
+    {201, "PUT", "/agents/paced", NULL, JSON, "{\"max_starts_per_minute\":5,\"manual\":true}"},
+    {201, "POST", "/tasks", NULL, JSON,
+     "{\"tasks\":[{\"id\":\"patient\",\"agent_id\":\"paced\",\"max_backoff_ms\":86400000,"
+     "\"delay_ms\":86400000}]}"},
+    {201, "PUT", "/schedules/offset", NULL, JSON,
+     "{\"cron\":\"0 9 * * *\",\"time_zone\":\"+05:30\",\"paused\":true,"
+     "\"task\":{\"agent_id\":\"paced\"}}"},
+
+    {200, "GET", "/agents/paced", NULL, NULL, NULL},
+    {200, "GET", "/tasks/patient", NULL, NULL, NULL},
+    {200, "GET", "/schedules/offset", NULL, NULL, NULL},
+};
+
 #define N_LEVEL_1 (sizeof requests / sizeof requests[0])
 #define N_LEVEL_2 (sizeof level_2_requests / sizeof level_2_requests[0])
+#define N_LEVEL_3 (sizeof level_3_requests / sizeof level_3_requests[0])
 
 static size_t count_requests(const struct sample_data *data)
 {
-    return data->level < 2 ? N_LEVEL_1 : N_LEVEL_1 + N_LEVEL_2;
+    return N_LEVEL_1 + (data->level < 2 ? 0 : N_LEVEL_2) + (data->level < 3 ? 0 : N_LEVEL_3);
 }
 
 static const struct request *request_at(size_t number)
 {
-    return number < N_LEVEL_1 ? &requests[number] : &level_2_requests[number - N_LEVEL_1];
+    if (number < N_LEVEL_1) {
+        return &requests[number];
+    }
+    number -= N_LEVEL_1;
+    return number < N_LEVEL_2 ? &level_2_requests[number] : &level_3_requests[number - N_LEVEL_2];
 }
 
 /* --- Comparing --- */
