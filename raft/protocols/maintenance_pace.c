@@ -27,12 +27,19 @@ void maintenance_pace_proposed(struct maintenance_pace *pace, uint64_t now_ms)
     pace->proposed_ms = now_ms;
 }
 
+static uint64_t charged_ns(const struct maintenance_report *step)
+{
+    uint64_t disk_ns = step->faults * MAINTENANCE_FAULT_US * 1000;
+
+    return disk_ns > step->cost_ns ? disk_ns : step->cost_ns;
+}
+
 /* A step says little about many more records than it touched, so the size at most doubles. */
 static uint32_t next_size(const struct maintenance_report *step, uint64_t target_ms)
 {
     uint64_t most =
         clamp(2ull * step->records, MAINTENANCE_FIRST_RECORDS, LIMIT_MAINTENANCE_RECORDS);
-    uint64_t record_ns = step->records == 0 ? 0 : step->cost_ns / step->records;
+    uint64_t record_ns = step->records == 0 ? 0 : charged_ns(step) / step->records;
 
     return (uint32_t)clamp(target_ms * MS_NS / (record_ns + 1), MAINTENANCE_MIN_RECORDS, most);
 }
@@ -40,14 +47,15 @@ static uint32_t next_size(const struct maintenance_report *step, uint64_t target
 static void plan_next(struct maintenance_pace *pace, const struct maintenance_report *step,
                       uint64_t now_ms)
 {
-    uint64_t cost_ms = step->cost_ns / MS_NS;
-    uint64_t commit_ms = pace->proposed_ms == 0 ? 0 : excess(now_ms, pace->proposed_ms + cost_ms);
+    uint64_t took_ms = step->cost_ns / MS_NS;
+    uint64_t commit_ms = pace->proposed_ms == 0 ? 0 : excess(now_ms, pace->proposed_ms + took_ms);
     uint64_t urgency = (uint64_t)pace->debt / MAINTENANCE_DEBT_RECORDS;
-    uint64_t pause_ms = urgency > 0 ? 0 : clamp(excess(cost_ms, commit_ms), 0, MAINTENANCE_WAIT_MS);
+    uint64_t pause_ms = excess(2 * (charged_ns(step) / MS_NS), took_ms + commit_ms);
 
-    pace->records =
-        next_size(step, clamp(commit_ms, MAINTENANCE_STEP_MS, MAINTENANCE_WAIT_MS) * (1 + urgency));
-    pace->next_ms = now_ms + pause_ms;
+    pace->commit_ms = clamp(commit_ms, 0, pace->commit_ms + 1);
+    pace->records = next_size(
+        step, clamp(pace->commit_ms, MAINTENANCE_STEP_MS, MAINTENANCE_WAIT_MS) * (1 + urgency));
+    pace->next_ms = now_ms + (urgency > 0 ? 0 : clamp(pause_ms, 0, MAINTENANCE_WAIT_MS));
     pace->proposed_ms = 0;
 }
 

@@ -7,6 +7,8 @@
  * - A step should take MAINTENANCE_STEP_MS, or as long as its commit if that is longer. A slow
  *   commit therefore never shrinks the steps.
  * - The pause between two steps, which includes the commit, is as long as a step.
+ * - A page fault counts as at least MAINTENANCE_FAULT_US. A cloud disk is fast until its limit is
+ *   reached, and the flush must write most of these pages again.
  *
  * Maintenance must also keep up with writes. While something remains due, the growth of the number
  * of records is a *debt*. Each MAINTENANCE_DEBT_RECORDS of it lengthens the steps by their normal
@@ -20,6 +22,7 @@
 #include "storage/machine/maintenance_meter.h"
 
 #define MAINTENANCE_STEP_MS       8u
+#define MAINTENANCE_FAULT_US      500u
 #define MAINTENANCE_WAIT_MS       100u /* The longest pause, and the longest commit that counts. */
 #define MAINTENANCE_MIN_RECORDS   8u   /* A step divides its budget among several queues. */
 #define MAINTENANCE_FIRST_RECORDS 32u  /* While the cost of the records is unknown. */
@@ -30,6 +33,7 @@ struct maintenance_pace {
     uint64_t next_ms; /* The earliest time to propose it. */
     /* Private. */
     uint64_t proposed_ms; /* Of the step under way; 0: there is none. */
+    uint64_t commit_ms; /* Rises slowly, so that a stall of the disk does not lengthen the steps. */
     bool is_behind;
     int64_t debt;
 };

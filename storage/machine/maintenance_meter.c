@@ -1,6 +1,7 @@
 #include "storage/machine/maintenance_meter.h"
 
 #include "base/os/clock.h"
+#include "base/os/usage.h"
 #include "storage/kv/store.h"
 #include "storage/schema/command.h"
 #include "storage/schema/result.h"
@@ -19,6 +20,7 @@ void maintenance_meter_command(struct maintenance_meter *meter, const struct com
     if (command->n_operations == 1 && command->operations[0].kind == OPERATION_MAINTAIN) {
         meter->is_in_step = true;
         meter->step_began_ns = clock_ns();
+        meter->faults_before = usage_thread_major_faults();
     }
 }
 
@@ -43,6 +45,7 @@ void maintenance_meter_result(struct maintenance_meter *meter, struct slice resu
         report->has_more = row.more;
         report->records = (uint32_t)row.records;
         report->cost_ns = clock_ns() - meter->step_began_ns;
+        report->faults = usage_thread_major_faults() - meter->faults_before;
         if (growth > -(int64_t)report->records) {
             growth = -(int64_t)report->records;
         }

@@ -19,6 +19,7 @@ struct maintenance_report {
     bool has_more;    /* Something is still due. */
     uint32_t records; /* The part of its budget that it used. */
     uint64_t cost_ns; /* Its execution, without the other commands of the entry. */
+    uint64_t faults;  /* Its waits for the disk. */
 };
 
 struct maintenance_meter {
@@ -28,6 +29,7 @@ struct maintenance_meter {
     int64_t balance; /* store_record_balance() after the last command. */
     bool is_in_step;
     uint64_t step_began_ns;
+    uint64_t faults_before;
 };
 
 /* An entry is about to be executed. The next calls fill @report, which is borrowed. */

@@ -14,6 +14,7 @@
 
 struct model {
     uint64_t record_us;
+    uint64_t record_faults;
     uint64_t commit_ms;
     uint64_t writes_per_s; /* Each adds a record, while an older one expires. */
     uint64_t backlog;
@@ -46,6 +47,7 @@ static void step(struct model *m)
     m->busy_us += report.records * m->record_us;
     m->now_us += report.records * m->record_us;
     report.growth = -(int64_t)report.records;
+    report.faults = report.records * m->record_faults;
     report.has_more = m->backlog > 0;
     report.cost_ns = report.records * m->record_us * 1000;
     maintenance_pace_executed(&m->pace, &report, m->now_us / 1000);
@@ -97,9 +99,37 @@ static void a_slow_commit_does_not_lower_the_share_of_time(void **state)
     struct model m = {.record_us = 300, .commit_ms = 60, .backlog = ENDLESS};
 
     (void)state;
-    run_until(&m, 10);
+    run_until(&m, 60);
 
     assert_in_range(100 * m.busy_us / m.now_us, 45, 60);
+}
+
+static void a_fast_disk_gets_a_limited_rate_of_reads_unless_writes_need_more(void **state)
+{
+    struct model m = {.record_us = 50, .record_faults = 1, .commit_ms = 1, .backlog = ENDLESS};
+    struct model busy = m;
+
+    (void)state;
+    busy.writes_per_s = 15000;
+    run_until(&m, 10);
+    run_until(&busy, 1000);
+
+    assert_in_range((ENDLESS - m.backlog) / 10, 900, 1100);
+    assert_in_range(busy.backlog, 0, ENDLESS + 5ull * MAINTENANCE_DEBT_RECORDS);
+}
+
+static void one_stalled_commit_does_not_lengthen_the_steps(void **state)
+{
+    struct model m = {.record_us = 300, .commit_ms = 1, .backlog = ENDLESS};
+    uint32_t before;
+
+    (void)state;
+    run_until(&m, 1);
+    before = m.pace.records;
+    m.commit_ms = 100;
+    step(&m);
+
+    assert_int_equal(m.pace.records, before);
 }
 
 static void a_trickle_does_not_prepare_a_large_step(void **state)
@@ -150,6 +180,8 @@ int main(void)
         cmocka_unit_test(cold_records_get_short_steps_and_half_of_the_time),
         cmocka_unit_test(cached_records_get_full_steps_without_pauses),
         cmocka_unit_test(a_slow_commit_does_not_lower_the_share_of_time),
+        cmocka_unit_test(a_fast_disk_gets_a_limited_rate_of_reads_unless_writes_need_more),
+        cmocka_unit_test(one_stalled_commit_does_not_lengthen_the_steps),
         cmocka_unit_test(a_trickle_does_not_prepare_a_large_step),
         cmocka_unit_test(a_stalled_step_is_followed_by_a_limited_pause),
         cmocka_unit_test(maintenance_keeps_up_whenever_full_steps_would),
