@@ -248,7 +248,8 @@ void write_command(struct input *input, struct command *command, enum write_answ
     if (command->idempotency_key.size > 0) {
         hash_request(request, command->request_hash);
     }
-    if (api_node_status(request->thread)->storage_full && command_adds(command) &&
+    if (api_node_status(request->thread)->storage_full &&
+        command_needs_disk(command, api_feature_level(request->thread)) &&
         !may_be_repetition(command)) {
         cluster_warnings_full_disk(&why, request->thread->node);
         request_fail(request, PROBLEM_STORAGE_FULL, "%.*s", (int)why.size, (const char *)why.data);

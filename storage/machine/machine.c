@@ -510,7 +510,8 @@ static enum status execute_command(struct machine *machine, const struct entry *
         answer_refusal(machine, admission);
         return STATUS_OK;
     }
-    if ((entry->flags & ENTRY_FLAG_STORAGE_FULL) != 0 && command_adds(command)) {
+    if ((entry->flags & ENTRY_FLAG_STORAGE_FULL) != 0 &&
+        command_needs_disk(command, machine->execution.feature_level)) {
         answer_refusal(machine, OUTCOME_STORAGE_FULL);
         return STATUS_OK;
     }

@@ -187,6 +187,18 @@ bool command_adds(const struct command *command)
     return false;
 }
 
+/* Quotas and modes are how an administrator stops the tenant that fills the disk. */
+bool command_needs_disk(const struct command *command, unsigned feature_level)
+{
+    const struct operation *first = command->operations;
+
+    if (feature_level >= FEATURE_LEVEL_LOW_DISK && command->n_operations == 1 &&
+        first->kind == OPERATION_NAMESPACE_PATCH && first->ns.metadata.kind != FIELD_SET) {
+        return false;
+    }
+    return command_adds(command);
+}
+
 unsigned command_feature_level(const struct command *command)
 {
     unsigned level = command->n_operations > FEATURE_FIRST_OPERATIONS ? FEATURE_LARGE_LEVEL

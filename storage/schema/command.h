@@ -46,8 +46,10 @@ MUST_USE enum status command_decode(struct slice bytes, struct command *command,
 /* Release the arrays of a decoded command. */
 void command_close(struct command *command);
 
-/* Does it add to what is stored, so that a full disk refuses it? Deletes and maintenance do not. */
+/* Does it add to what is stored? Deletes and maintenance do not. */
 bool command_adds(const struct command *command);
+/* Does a cluster at @feature_level refuse it while a voter is low on disk space? */
+bool command_needs_disk(const struct command *command, unsigned feature_level);
 
 /* The feature level that the cluster needs to execute it (feature.h). */
 unsigned command_feature_level(const struct command *command);

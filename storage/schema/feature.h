@@ -68,7 +68,7 @@
  *
  * - a long purge delays neither lost tasks, erasures nor the change log (nouns/maintenance.c)
  * - state transfers from the archive, and donors that report their progress (state_sender.h)
- * - a namespace's quota and mode can be set while a disk is low (machine.c) */
+ * - a namespace's quota and mode can be set while a disk is low (command.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 

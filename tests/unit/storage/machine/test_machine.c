@@ -697,6 +697,25 @@ static void the_clusters_level_rises_and_never_falls(void **state)
     assert_int_equal(level_of(f), 4);
 }
 
+static void a_full_disk_allows_quotas_from_level_4(void **state)
+{
+    struct state_fixture *f = *state;
+    struct operation raise = raise_to(FEATURE_LEVEL_LOW_DISK - 1);
+    struct operation patch = {
+        .kind = OPERATION_NAMESPACE_PATCH,
+        .ns = {.name = slice_of_string("default"), .given_quotas = 1, .quotas = {1000}},
+    };
+
+    state_operate(f, &raise);
+    f->flags = ENTRY_FLAG_STORAGE_FULL;
+    assert_int_equal(state_operate(f, &patch).first.outcome, OUTCOME_STORAGE_FULL);
+    raise = raise_to(FEATURE_LEVEL_LOW_DISK);
+    state_operate(f, &raise);
+    assert_int_equal(state_operate(f, &patch).first.outcome, OUTCOME_OK);
+    patch.ns.metadata = (struct text_field){FIELD_SET, slice_of_string("{}")};
+    assert_int_equal(state_operate(f, &patch).first.outcome, OUTCOME_STORAGE_FULL);
+}
+
 static void a_state_of_a_later_level_is_refused(void **state)
 {
     struct state_fixture *f = *state;
@@ -763,6 +782,7 @@ int main(void)
         TEST(members_are_kept_without_a_revision),
         TEST(an_entry_of_a_later_level_stops_the_machine_before_it),
         TEST(the_clusters_level_rises_and_never_falls),
+        TEST(a_full_disk_allows_quotas_from_level_4),
         TEST(a_state_of_a_later_level_is_refused),
         TEST(a_full_map_fails_the_flush_and_keeps_what_was_flushed),
         TEST(a_process_that_dies_goes_on_from_its_last_commit_to_the_same_state),
