@@ -10,13 +10,23 @@
 #include "base/os/files.h"
 #include "base/core/memory.h"
 
+#define MARK_PIECES 64u
+
+/* Where pieces begin, as far as they have been visited. It takes about 1 MiB per TB of records. */
+struct piece_index {
+    uint64_t *marks; /* The offset of every MARK_PIECES-th piece. */
+    uint64_t n_marks;
+    uint64_t capacity;
+    uint64_t next; /* The piece after the one that was visited last, and its offset. */
+    uint64_t offset;
+};
+
 struct image_file {
     int fd;
     char *name;
     uint64_t bytes;
     uint64_t n_pieces;
-    uint64_t capacity;
-    uint64_t *offsets; /* Of each piece, and of the end. */
+    struct piece_index *index; /* A cache: reading changes it. */
     struct image_facts facts;
 };
 
@@ -33,32 +43,15 @@ void image_file_prefetch(const struct image_file *file, uint64_t offset, size_t 
     (void)posix_fadvise(file->fd, (off_t)offset, (off_t)size, POSIX_FADV_WILLNEED); /* A hint. */
 }
 
-enum status image_file_piece(const struct image_file *file, uint64_t number, struct buffer *bytes,
-                             struct error *error)
+/* --- Pieces --- */
+
+static void add_mark(struct piece_index *index)
 {
-    size_t before = bytes->size;
-    size_t size;
-    enum status status;
-
-    CHECK(number < file->n_pieces);
-    size = (size_t)(file->offsets[number + 1] - file->offsets[number]);
-    status = image_file_read(file, file->offsets[number], size, bytes, error);
-    if (status == STATUS_OK && bytes->size - before != size) {
-        status = error_set(error, STATUS_CORRUPT, "\"%s\" was truncated while it was being read",
-                           file->name);
+    if (index->n_marks == index->capacity) {
+        index->capacity = index->capacity == 0 ? 64 : 2 * index->capacity;
+        index->marks = memory_resize(index->marks, index->capacity * sizeof *index->marks);
     }
-    return status;
-}
-
-/* --- Opening --- */
-
-static void add_offset(struct image_file *file, uint64_t offset)
-{
-    if (file->n_pieces + 1 >= file->capacity) {
-        file->capacity = file->capacity == 0 ? 64 : 2 * file->capacity;
-        file->offsets = memory_resize(file->offsets, file->capacity * sizeof *file->offsets);
-    }
-    file->offsets[file->n_pieces] = offset;
+    index->marks[index->n_marks++] = index->offset;
 }
 
 static enum status damaged(const struct image_file *file, uint64_t offset, struct error *error)
@@ -71,52 +64,89 @@ static enum status cut_off(const struct image_file *file, struct error *error)
 {
     return error_set(
         error, STATUS_CORRUPT, "\"%s\" is incomplete: it ends at byte %llu, in or before part %llu",
-        file->name, (unsigned long long)file->bytes, (unsigned long long)file->n_pieces);
+        file->name, (unsigned long long)file->bytes, (unsigned long long)file->index->next);
 }
 
-/* Note where the piece at @offset ends. */
-static enum status find_piece(struct image_file *file, uint64_t *offset, enum image_kind *kind,
+/* Move the index past its next piece. */
+static enum status find_piece(const struct image_file *file, enum image_kind *kind,
                               struct error *error)
 {
+    struct piece_index *index = file->index;
+    uint64_t offset = index->offset;
     struct buffer head = BUFFER_EMPTY;
     struct image_piece piece = {.size = 0};
-    enum status status = image_file_read(file, *offset, IMAGE_HEAD_BYTES, &head, error);
+    enum status status = image_file_read(file, offset, IMAGE_HEAD_BYTES, &head, error);
 
-    if (status == STATUS_OK && head.size < IMAGE_HEAD_BYTES && (head.size > 0 || *offset > 0)) {
+    if (status == STATUS_OK && head.size < IMAGE_HEAD_BYTES && (head.size > 0 || offset > 0)) {
         status = cut_off(file, error);
     } else if (status == STATUS_OK) {
         status = image_piece_look(buffer_slice(&head), &piece, error);
-        status = status == STATUS_OK ? STATUS_OK : damaged(file, *offset, error);
+        status = status == STATUS_OK ? STATUS_OK : damaged(file, offset, error);
     }
     buffer_close(&head);
     if (status != STATUS_OK) {
         return status;
     }
-    if (piece.number != file->n_pieces || (piece.kind == IMAGE_HEADER) != (file->n_pieces == 0)) {
+    if (piece.number != index->next || (piece.kind == IMAGE_HEADER) != (index->next == 0)) {
         (void)error_set(error, STATUS_CORRUPT, "found part %llu of a snapshot instead of part %llu",
-                        (unsigned long long)piece.number, (unsigned long long)file->n_pieces);
-        return damaged(file, *offset, error);
+                        (unsigned long long)piece.number, (unsigned long long)index->next);
+        return damaged(file, offset, error);
     }
-    if (piece.size > file->bytes - *offset) {
+    if (piece.size > file->bytes - offset) {
         return cut_off(file, error);
     }
-    *offset += piece.size;
+    index->offset += piece.size;
     *kind = piece.kind;
-    file->n_pieces++;
-    add_offset(file, *offset);
+    index->next++;
+    if (index->next == index->n_marks * MARK_PIECES) {
+        add_mark(index);
+    }
     return STATUS_OK;
 }
+
+enum status image_file_piece(const struct image_file *file, uint64_t number, struct buffer *bytes,
+                             struct error *error)
+{
+    struct piece_index *index = file->index;
+    uint64_t mark = number / MARK_PIECES < index->n_marks ? number / MARK_PIECES : index->n_marks - 1;
+    size_t before = bytes->size;
+    enum image_kind kind;
+    enum status status;
+    uint64_t offset;
+
+    CHECK(number < file->n_pieces);
+    if (index->next > number || index->next < mark * MARK_PIECES) {
+        index->next = mark * MARK_PIECES;
+        index->offset = index->marks[mark];
+    }
+    do {
+        offset = index->offset;
+        status = find_piece(file, &kind, error);
+    } while (status == STATUS_OK && index->next <= number);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = image_file_read(file, offset, (size_t)(index->offset - offset), bytes, error);
+    if (status == STATUS_OK && bytes->size - before != index->offset - offset) {
+        status = error_set(error, STATUS_CORRUPT, "\"%s\" was truncated while it was being read",
+                           file->name);
+    }
+    return status;
+}
+
+/* --- Opening --- */
 
 static enum status find_pieces(struct image_file *file, struct error *error)
 {
     enum image_kind kind = IMAGE_HEADER;
     enum status status = STATUS_OK;
-    uint64_t offset = 0;
+    uint64_t offset;
 
-    add_offset(file, 0);
     while (status == STATUS_OK && kind != IMAGE_TRAILER) {
-        status = find_piece(file, &offset, &kind, error);
+        status = find_piece(file, &kind, error);
     }
+    file->n_pieces = file->index->next;
+    offset = file->index->offset;
     if (status == STATUS_OK && offset != file->bytes) {
         status = error_set(error, STATUS_CORRUPT,
                            "\"%s\" has unexpected data after the end of the snapshot, at byte %llu",
@@ -151,6 +181,18 @@ struct image_file *image_file_of_bytes(int fd, const char *name, uint64_t bytes)
     file->fd = fd;
     file->name = memory_copy_string(name);
     file->bytes = bytes;
+    file->index = memory_new_zeroed(1, sizeof *file->index);
+    add_mark(file->index);
+    return file;
+}
+
+struct image_file *image_file_of_written(int fd, const char *name, const struct image_facts *facts,
+                                         const struct image_totals *totals)
+{
+    struct image_file *file = image_file_of_bytes(fd, name, totals->file_bytes);
+
+    file->facts = *facts;
+    file->n_pieces = totals->blocks + 2; /* With the header and the trailer. */
     return file;
 }
 
@@ -197,7 +239,8 @@ void image_file_close(struct image_file *file)
         return;
     }
     (void)close(file->fd); /* Only read. */
-    free(file->offsets);
+    free(file->index->marks);
+    free(file->index);
     free(file->name);
     free(file);
 }

@@ -17,6 +17,10 @@ MUST_USE enum status image_file_open(const char *path, struct image_file **file,
 MUST_USE enum status image_file_of(int fd, const char *name, struct image_file **file,
                                    struct error *error);
 
+/* An image that this process has just written. Reads nothing, and takes @fd. */
+struct image_file *image_file_of_written(int fd, const char *name, const struct image_facts *facts,
+                                         const struct image_totals *totals);
+
 /* A file of @bytes that is no image, and has no pieces: for image_file_read(). Takes @fd. */
 struct image_file *image_file_of_bytes(int fd, const char *name, uint64_t bytes);
 

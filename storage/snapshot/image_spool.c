@@ -102,6 +102,15 @@ static struct image_spool *spool_of(struct link *link)
     return CONTAINER_OF(link, struct image_spool, link);
 }
 
+/* Reading extends the life of a file, so its size does not limit a transfer. */
+static uint64_t expiry_ms(const struct image_spool *spool)
+{
+    uint64_t read_bytes = atomic_load(&spool->read_bytes);
+    uint64_t bytes = read_bytes < spool->totals.file_bytes ? read_bytes : spool->totals.file_bytes;
+
+    return spool->made_ms + spool->spools->options.max_age_ms + (bytes >> 20) * 1000;
+}
+
 /* Remove what is too old; gives when to look again, UINT64_MAX if nothing is there. */
 static uint64_t sweep(struct image_spools *spools)
 {
@@ -111,7 +120,7 @@ static uint64_t sweep(struct image_spools *spools)
 
     while (link != NULL) {
         struct image_spool *spool = spool_of(link);
-        uint64_t end_ms = spool->made_ms + spools->options.max_age_ms;
+        uint64_t end_ms = expiry_ms(spool);
         uint64_t unused_ms = spool->used_ms + spools->options.keep_ms;
 
         link = queue_next(&spools->list, link);
@@ -420,7 +429,8 @@ static struct image_spool *find_fresh(struct image_spools *spools,
 
     (void)sweep(spools);
     for (link = queue_first(&spools->list); link != NULL; link = queue_next(&spools->list, link)) {
-        if (is_fresh(spool_of(link), request)) {
+        if (is_fresh(spool_of(link), request) &&
+            clock_ms() - spool_of(link)->made_ms <= spools->options.max_age_ms) {
             found = spool_of(link);
         }
     }
@@ -545,8 +555,7 @@ uint64_t image_spool_pieces(const struct image_spool *spool)
 static enum status check_age(struct image_spool *spool, struct error *error)
 {
     /* The sweep may be held up by a long export. */
-    if (atomic_load(&spool->is_too_old) ||
-        clock_ms() - spool->made_ms > spool->spools->options.max_age_ms) {
+    if (atomic_load(&spool->is_too_old) || clock_ms() > expiry_ms(spool)) {
         return error_set(error, STATUS_CLOSED, "the %s has expired",
                          image_spools_noun(spool->spools));
     }
@@ -563,6 +572,7 @@ enum status image_spool_read(struct image_spool *spool, uint64_t offset, size_t 
     }
     status = image_file_read(spool->file, offset, size, bytes, error);
     image_file_prefetch(spool->file, offset + size, size);
+    atomic_fetch_add(&spool->read_bytes, size);
     return status;
 }
 
@@ -570,8 +580,14 @@ enum status image_spool_piece(struct image_spool *spool, uint64_t number, struct
                               struct error *error)
 {
     enum status status = check_age(spool, error);
+    size_t before = bytes->size;
 
-    return status == STATUS_OK ? image_file_piece(spool->file, number, bytes, error) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = image_file_piece(spool->file, number, bytes, error);
+    atomic_fetch_add(&spool->read_bytes, bytes->size - before);
+    return status;
 }
 
 void image_spool_release(struct image_spool *spool)

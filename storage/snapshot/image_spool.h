@@ -19,12 +19,14 @@ struct image_spool;  /* One, while somebody holds a reference. */
 struct image_spools_options {
     struct store *store;
     const char *directory;  /* Made if it is missing. What an earlier process left is removed. */
-    uint64_t reserve_bytes; /* Free space of the file system that no image may take. */
+    /* Free space of the file system that images leave. On a low disk, one may still take a third of
+     * the free space, if an eighth of the reserve remains. */
+    uint64_t reserve_bytes;
     bool has_exports;       /* Of namespaces, in place of images. They may share a directory. */
     /* 0: the defaults, LIMIT_SPOOL_... */
     unsigned max_files;
     unsigned keep_ms;          /* Since it was used last. */
-    unsigned max_age_ms;       /* Since it was made, whoever uses it. */
+    unsigned max_age_ms;       /* Since it was made; its readers get 1 s more per MiB read. */
     uint64_t bytes_per_second; /* Of state that is read for an image. 0: LIMIT_TRANSFER_RATE. */
     void *data;
     /* The thread of the images: that rate is not to be kept for now. May be NULL. */
@@ -100,7 +102,7 @@ uint64_t image_spool_pieces(const struct image_spool *spool);
 
 /* Append what is there of @size bytes from @offset on, or a piece. Reads the file, which was mostly
  * written a moment ago, and has the system fetch what follows meanwhile. STATUS_CLOSED: it is too
- * old, and must not be used any longer. STATUS_IO. */
+ * old, and must not be used any longer. STATUS_IO. Only one thread may read pieces. */
 MUST_USE enum status image_spool_read(struct image_spool *spool, uint64_t offset, size_t size,
                                       struct buffer *bytes, struct error *error);
 MUST_USE enum status image_spool_piece(struct image_spool *spool, uint64_t number,

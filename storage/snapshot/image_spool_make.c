@@ -15,6 +15,9 @@
 #include "storage/snapshot/image_export.h"
 
 #define MAX_WAIT_MS 100u /* Until it is looked again whether there is any hurry. */
+/* A snapshot that did not fit is retried after this multiple of the time that it took, or when the
+ * free space has grown or the state has shrunk by an eighth. */
+#define SHORTAGE_PAUSE 20u
 
 void image_spool_release_file(struct image_spool *spool)
 {
@@ -24,16 +27,34 @@ void image_spool_release_file(struct image_spool *spool)
     free(spool);
 }
 
-uint64_t image_spools_spare_bytes(const struct image_spools *spools)
+static uint64_t free_bytes(const struct image_spools *spools)
 {
     struct files_space space;
 
     if (files_space(spools->directory, &space, NULL) != STATUS_OK) {
         return UINT64_MAX; /* What is wrong with it shows where it is used. */
     }
-    return space.free_bytes > spools->options.reserve_bytes
-               ? space.free_bytes - spools->options.reserve_bytes
-               : 0;
+    return space.free_bytes;
+}
+
+uint64_t image_spools_spare_bytes(const struct image_spools *spools)
+{
+    uint64_t bytes = free_bytes(spools);
+
+    return bytes > spools->options.reserve_bytes ? bytes - spools->options.reserve_bytes : 0;
+}
+
+static struct image_making begin_making(struct image_spools *spools)
+{
+    uint64_t most = spools->options.reserve_bytes;
+    uint64_t least = most / 8;
+    uint64_t reserve = free_bytes(spools) / 3 * 2;
+
+    return (struct image_making){
+        .spools = spools,
+        .pace = pace_of(spools->options.bytes_per_second, clock_ms()),
+        .reserve_bytes = reserve < least ? least : reserve > most ? most : reserve,
+    };
 }
 
 static bool is_urgent(const struct image_spools *spools)
@@ -66,23 +87,28 @@ uint64_t image_spools_progress(const struct image_spools *spools)
     return atomic_load(&spools->progress);
 }
 
-enum status image_making_advance(struct image_making *making, uint64_t bytes, struct error *error)
+static enum status check_making(const struct image_making *making, struct error *error)
 {
     struct image_spools *spools = making->spools;
 
-    atomic_fetch_add(&spools->progress, bytes);
-    keep_pace(making, bytes);
     if (atomic_load(&spools->is_closing)) {
         return error_set(error, STATUS_CANCELED, "the node is shutting down");
     }
-    if (image_spools_spare_bytes(spools) == 0) {
+    if (free_bytes(spools) <= making->reserve_bytes) {
         return error_set(error, STATUS_DISK_FULL,
                          "not enough free space for %s in \"%s\": %llu MiB must stay free",
                          spools->options.has_exports ? "an export" : "a snapshot",
                          spools->directory,
-                         (unsigned long long)(spools->options.reserve_bytes >> 20));
+                         (unsigned long long)(making->reserve_bytes >> 20));
     }
     return STATUS_OK;
+}
+
+enum status image_making_advance(struct image_making *making, uint64_t bytes, struct error *error)
+{
+    atomic_fetch_add(&making->spools->progress, bytes);
+    keep_pace(making, bytes);
+    return check_making(making, error);
 }
 
 static enum status on_progress(void *data, const struct image_facts *facts, uint64_t bytes,
@@ -126,8 +152,7 @@ static enum status export_state(struct image_spools *spools, struct image_spool 
                                 struct error *error)
 {
     char cluster_id[IMAGE_CLUSTER_BYTES + 1];
-    struct image_making making = {.spools = spools,
-                                  .pace = pace_of(spools->options.bytes_per_second, clock_ms())};
+    struct image_making making = begin_making(spools);
     struct image_export options = {.store = spools->options.store,
                                    .cluster_id = cluster_id,
                                    .on_progress = on_progress,
@@ -150,14 +175,47 @@ static enum status export_state(struct image_spools *spools, struct image_spool 
         spool->file = image_file_of_bytes(options.fd, spool->path, spool->totals.file_bytes);
         return STATUS_OK;
     }
-    return image_file_of(options.fd, spool->path, &spool->file, error);
+    spool->file = image_file_of_written(options.fd, spool->path, &spool->facts, &spool->totals);
+    return STATUS_OK;
 }
 
-static bool is_closing(void *data)
+static enum status make_snapshot(struct image_spools *spools, struct image_spool *spool,
+                                 struct error *error)
 {
-    const struct image_spools *spools = data;
+    struct image_shortage *last = &spools->shortage;
+    uint64_t began_ms = clock_ms();
+    struct store_statistics store;
+    enum status status = store_statistics(spools->options.store, &store, error);
+    struct image_shortage now = {.free_bytes = free_bytes(spools)};
 
-    return atomic_load(&spools->is_closing);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    now.state_bytes = store.used_bytes + store.unflushed_bytes;
+    if (began_ms < last->until_ms && now.free_bytes / 9 <= last->free_bytes / 8 &&
+        now.state_bytes / 7 >= last->state_bytes / 8) {
+        *error = last->error;
+        return error->status;
+    }
+    status = export_state(spools, spool, error);
+    if (status == STATUS_DISK_FULL) {
+        now.until_ms = clock_ms() + SHORTAGE_PAUSE * (clock_ms() - began_ms);
+        now.error = *error;
+    }
+    *last = now;
+    return status;
+}
+
+struct fetching {
+    struct image_making making;
+    struct error error; /* Why it must stop. */
+};
+
+static bool must_stop(void *data)
+{
+    struct fetching *fetching = data;
+
+    return check_making(&fetching->making, &fetching->error) != STATUS_OK;
 }
 
 /* What comes from elsewhere is checked before anybody gets it. */
@@ -174,6 +232,7 @@ static enum status check_fetched(struct image_spool *spool, struct error *error)
 static enum status fetch(struct image_spools *spools, struct image_spool *spool,
                          struct error *error)
 {
+    struct fetching fetching = {.making = begin_making(spools)};
     enum status status;
     int fd = make_file(spool, error);
 
@@ -182,7 +241,11 @@ static enum status fetch(struct image_spools *spools, struct image_spool *spool,
     }
     CHECK(spools->options.fetch != NULL);
     status =
-        spools->options.fetch(spools->options.data, spool->source, fd, is_closing, spools, error);
+        spools->options.fetch(spools->options.data, spool->source, fd, must_stop, &fetching, error);
+    if (status != STATUS_OK && fetching.error.status != STATUS_OK) {
+        *error = fetching.error;
+        status = error->status;
+    }
     if (status != STATUS_OK) {
         (void)close(fd); /* The first failure is the one to tell. */
         return status;
@@ -208,8 +271,9 @@ enum status image_spool_make(struct image_spools *spools, struct image_spool *sp
 {
     uint64_t started_ns = clock_ns();
     bool is_fetched = spool->source[0] != '\0' && !spools->options.has_exports;
-    enum status status =
-        is_fetched ? fetch(spools, spool, error) : export_state(spools, spool, error);
+    enum status status = is_fetched                    ? fetch(spools, spool, error)
+                         : spools->options.has_exports ? export_state(spools, spool, error)
+                                                       : make_snapshot(spools, spool, error);
 
     image_spools_lock(spools);
     spools->statistics.exports++;

@@ -22,6 +22,15 @@ struct image_spool {
     unsigned refs;
     bool is_listed;
     atomic_bool is_too_old;
+    atomic_uint_least64_t read_bytes; /* By all users together. */
+};
+
+/* The last snapshot that did not fit. Members keep asking, and each attempt would fill the disk. */
+struct image_shortage {
+    uint64_t until_ms;
+    uint64_t free_bytes;
+    uint64_t state_bytes;
+    struct error error;
 };
 
 struct image_spools {
@@ -29,6 +38,7 @@ struct image_spools {
     char *directory;
     const char *prefix; /* Of the names of their files. */
     pthread_t thread;
+    struct image_shortage shortage; /* Only the thread uses it. */
 
     pthread_mutex_t mutex; /* Guards what follows, and the counts of each spool. */
     pthread_cond_t wake;
@@ -68,6 +78,7 @@ void image_spool_release_file(struct image_spool *spool);
 struct image_making {
     struct image_spools *spools;
     struct pace pace;
+    uint64_t reserve_bytes; /* For this file. */
 };
 
 /* @bytes more were read: wait for the rate. STATUS_CANCELED, STATUS_DISK_FULL: give up. */

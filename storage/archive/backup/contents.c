@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/core/check.h"
+#include "base/core/limits.h"
 #include "base/core/memory.h"
 #include "base/core/pace.h"
 #include "base/net/authority_file.h"
@@ -26,7 +27,7 @@
 
 #define PART_BYTES  (8u << 20)
 #define CONNECT_MS  3000u
-#define STALL_S     3600u /* The other node fetches all of it before it answers. */
+#define STALL_S     3600u
 #define MAX_REST_MS 100u
 #define HTTP_PREFIX "http://"
 #define TAG_BYTES   128
@@ -54,12 +55,16 @@ static enum status take(void *data, struct slice content, struct error *error)
     enum status status = files_write(fetching->fd, content, "an image", error);
 
     pace_spend(&fetching->pace, content.size);
-    while (status == STATUS_OK && !pace_allows(&fetching->pace, clock_ms())) {
-        uint64_t rest_ms = pace_wait_ms(&fetching->pace);
+    while (status == STATUS_OK) {
+        uint64_t rest_ms;
 
-        if (fetching->is_canceled(fetching->cancel_data)) {
-            return error_set(error, STATUS_CANCELED, "the node is shutting down");
+        if (fetching->is_canceled(fetching->cancel_data)) { /* Also when the disk is low. */
+            return error_set(error, STATUS_CANCELED, "the download was canceled");
         }
+        if (pace_allows(&fetching->pace, clock_ms())) {
+            break;
+        }
+        rest_ms = pace_wait_ms(&fetching->pace);
         clock_sleep_ms(rest_ms < MAX_REST_MS ? rest_ms : MAX_REST_MS);
     }
     return status;
@@ -212,10 +217,23 @@ static enum status get_parts(struct fetching *fetching, struct exchange_client *
     return status;
 }
 
+/* The other node fetches and verifies the whole backup before it answers. */
+static unsigned stall_s(const struct contents_options *options)
+{
+    uint64_t rate = options->bytes_per_second < LIMIT_TRANSFER_RATE ? options->bytes_per_second
+                                                                    : LIMIT_TRANSFER_RATE;
+    struct store_statistics store;
+
+    if (store_statistics(options->store, &store, NULL) != STATUS_OK) {
+        return STALL_S; /* The store's other users report the failure. */
+    }
+    return STALL_S + (unsigned)(4 * store.used_bytes / rate);
+}
+
 static struct exchange_options options_of(const struct fetching *fetching)
 {
     return (struct exchange_options){.connect_ms = CONNECT_MS,
-                                     .stall_s = STALL_S,
+                                     .stall_s = stall_s(fetching->options),
                                      .is_direct = true,
                                      .is_canceled = fetching->is_canceled,
                                      .data = fetching->cancel_data};

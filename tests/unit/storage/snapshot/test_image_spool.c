@@ -403,6 +403,75 @@ static void an_image_in_use_stays_until_it_is_too_old(void **state)
     buffer_close(&bytes);
 }
 
+/* Each item fills a block, and compresses to a little more than half. */
+static void add_blocks(struct fixture *f, unsigned n)
+{
+    static char value[IMAGE_BLOCK_BYTES + 1];
+    uint64_t random = 1;
+
+    for (size_t at = 0; at < IMAGE_BLOCK_BYTES; at++) {
+        value[at] = (char)('a' + random_next(&random) % 26);
+    }
+    value[0] = value[IMAGE_BLOCK_BYTES - 1] = '"';
+    for (unsigned i = 0; i < n; i++) {
+        struct operation operation;
+        char key[16];
+
+        (void)snprintf(key, sizeof key, "k%u", i);
+        operation = item_put(key, value);
+        assert_int_equal(state_operate(f->state, &operation).first.outcome, OUTCOME_CREATED);
+    }
+    state_commit(f->state);
+}
+
+static void expect_piece(struct image_spool *spool, uint64_t number)
+{
+    struct buffer bytes = BUFFER_EMPTY;
+    struct image_piece piece;
+
+    assert_int_equal(image_spool_piece(spool, number, &bytes, NULL), STATUS_OK);
+    assert_int_equal(image_piece_look(buffer_slice(&bytes), &piece, NULL), STATUS_OK);
+    assert_int_equal(piece.number, number);
+    assert_int_equal(piece.size, bytes.size);
+    buffer_close(&bytes);
+}
+
+static void pieces_can_be_read_in_any_order(void **state)
+{
+    static const unsigned numbers[] = {65, 64, 63, 0, 129, 1, 128, 128, 127};
+    struct fixture *f = *state;
+    struct image_spool *spool;
+
+    add_blocks(f, 130);
+    open_spools(f);
+    spool = get(f);
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
+        expect_piece(spool, numbers[i]);
+    }
+    expect_piece(spool, image_spool_pieces(spool) - 1);
+    image_spool_release(spool);
+}
+
+static void reading_extends_the_life_of_an_image_but_not_for_new_requests(void **state)
+{
+    struct fixture *f = *state;
+    struct image_spool *spool;
+
+    add_blocks(f, 200);
+    f->options.max_age_ms = 2000;
+    open_spools(f);
+    spool = get(f);
+    for (unsigned i = 0; i < 200; i++) {
+        expect_piece(spool, i);
+    }
+    pause_ms(f->options.max_age_ms + 2);
+
+    expect_piece(spool, 200);
+    image_spool_release(get(f));
+    assert_int_equal(statistics(f).exports, 2);
+    image_spool_release(spool);
+}
+
 static void there_are_never_more_than_allowed(void **state)
 {
     struct fixture *f = *state;
@@ -577,6 +646,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(an_image_that_nobody_uses_is_removed, setup, teardown),
         cmocka_unit_test_setup_teardown(an_image_in_use_stays_until_it_is_too_old, setup, teardown),
+        cmocka_unit_test_setup_teardown(pieces_can_be_read_in_any_order, setup, teardown),
+        cmocka_unit_test_setup_teardown(reading_extends_the_life_of_an_image_but_not_for_new_requests, setup, teardown),
         cmocka_unit_test_setup_teardown(there_are_never_more_than_allowed, setup, teardown),
         cmocka_unit_test_setup_teardown(what_has_to_stay_free_stays_free, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_can_be_taken_back, setup, teardown),
