@@ -59,6 +59,7 @@ libraftroom_a_SOURCES = \
 	raft/net/peer_guests.c \
 	raft/net/peer_keys.c raft/net/peer_keys.h \
 	raft/net/peer_private.h \
+	raft/node/disk_room.c raft/node/disk_room.h \
 	raft/node/inbox.c raft/node/inbox.h \
 	raft/node/node.c raft/node/node.h \
 	raft/node/node_agreement.c \
@@ -139,6 +140,7 @@ unit_tests += \
 	tests/unit/raft/net/test_peer \
 	tests/unit/raft/net/test_peer_keys \
 	tests/unit/raft/net/test_reach \
+	tests/unit/raft/node/test_disk_room \
 	tests/unit/raft/node/test_inbox \
 	tests/unit/raft/node/test_invited_node \
 	tests/unit/raft/node/test_node \

@@ -89,6 +89,7 @@ libstorage_a_SOURCES = \
 	storage/json/patch.c storage/json/patch.h \
 	storage/json/rewrite.c storage/json/rewrite.h \
 	storage/kv/bulk.c storage/kv/bulk.h \
+	storage/kv/compact.c storage/kv/compact.h \
 	storage/kv/cursor.c \
 	storage/kv/flush.c \
 	storage/kv/front.c \

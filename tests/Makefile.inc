@@ -223,6 +223,7 @@ faults_programs = \
 	tests/faults/test_upgrade
 faults_scripts = \
 	tests/faults/test_encrypted_nodes \
+	tests/faults/test_full_disk \
 	tests/faults/platform/test_idle_clients \
 	tests/faults/platform/test_long_chat \
 	tests/faults/platform/test_memory_limit \

@@ -41,7 +41,8 @@ libtools_a_SOURCES = \
 	tools/backup/cli_archive_full.c \
 	tools/backup/cli_archive_prune.c \
 	tools/backup/cli_backup_commands.h \
-	tools/backup/cli_offline.c \
+	tools/backup/cli_compact.c \
+	tools/backup/cli_offline.c tools/backup/cli_offline.h \
 	tools/backup/cli_snapshot.c tools/backup/cli_snapshot.h \
 	tools/backup/cli_snapshot_save.c \
 	tools/backup/cli_snapshot_stream.c \

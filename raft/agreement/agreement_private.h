@@ -83,6 +83,7 @@ struct agreement {
     struct state_progress receiving;
     struct member_duties duties;
     bool is_told_of_clocks; /* The log says that this leader lacks the clocks of a majority. */
+    bool has_room_in_file;
     bool is_short_of_disk;
     bool storage_full;
 

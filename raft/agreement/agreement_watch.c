@@ -12,13 +12,20 @@
 
 /* --- Disks --- */
 
+void agreement_set_room_in_file(struct agreement *agreement, bool has_room)
+{
+    agreement->has_room_in_file = has_room;
+}
+
 static void watch_space(struct agreement *agreement)
 {
     uint64_t floor = agreement->options.free_disk_floor_bytes;
     bool is_full;
 
-    /* Some way back before the alarm ends, so that it does not flap. */
-    if (agreement->is_short_of_disk) {
+    if (agreement->has_room_in_file) {
+        agreement->is_short_of_disk = false;
+    } else if (agreement->is_short_of_disk) {
+        /* Some way back before the alarm ends, so that it does not flap. */
         agreement->is_short_of_disk = agreement->free_disk_bytes < floor + floor / 4;
     } else {
         agreement->is_short_of_disk = agreement->free_disk_bytes < floor;

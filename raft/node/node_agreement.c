@@ -198,6 +198,7 @@ static enum status open_watcher(struct node *node, struct error *error)
         .members = node->members,
         .home = &node->home,
         .directory = node->data_directory,
+        .free_disk_floor_bytes = node->options.free_disk_floor_bytes,
         .self =
             {
                 .id = node->identity.id,

@@ -3,6 +3,7 @@
 #include "raft/recovery/received.h"
 #include "storage/archive/archiver/archive.h"
 #include "storage/archive/mirror/mirror.h"
+#include "storage/kv/compact.h"
 #include "storage/kv/volume.h"
 #include "storage/machine/rates.h"
 #include "storage/machine/totals.h"
@@ -26,6 +27,7 @@ static enum status open_journal(struct node_storage *storage, struct error *erro
         .directory = identity_journal_directory(storage->options.directory),
         .kept_bytes = has_archive(storage) ? LIMIT_JOURNAL_KEPT_BYTES : 0,
         .reserve_bytes = reserve_bytes(storage),
+        .low_disk_bytes = storage->options.settings->free_disk_floor_bytes / 8,
         .is_on_demand = !has_archive(storage),
         .first_hold_ms = LIMIT_HOLD_MS,
     };
@@ -69,6 +71,9 @@ enum status node_storage_open(struct node_storage *storage,
                                           store_options.directory, error);
 
     storage->options = *options;
+    if (status == STATUS_OK) {
+        status = compact_clean_up(store_options.directory, error);
+    }
     if (status == STATUS_OK) {
         status = store_open(&store_options, &storage->store, error);
     }

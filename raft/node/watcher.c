@@ -10,13 +10,13 @@
 #include "base/os/log.h"
 #include "base/core/memory.h"
 #include "base/os/thread.h"
+#include "raft/node/disk_room.h"
 #include "raft/node/node.h"
 #include "raft/node/presence.h"
 #include "storage/schema/command.h"
 #include "storage/schema/result.h"
 
 #define LOOK_MS      100
-#define DISK_PERIODS 10 /* The free space is asked for with every tenth look. */
 #define BEHIND_LOOKS 5  /* A node that needs more to catch up ends an old drain without seeing it. */
 
 struct watcher {
@@ -27,6 +27,9 @@ struct watcher {
     bool stopping;
     bool stopped;
     atomic_uint_least64_t free_disk_bytes;
+    struct disk_room room;
+    atomic_bool has_room_in_file;
+    struct log_reminder disk_failure;
     struct view view;
     struct buffer texts; /* What options.self borrows from. */
     struct submission announcement;
@@ -37,16 +40,36 @@ struct watcher {
     struct presence *presence; /* NULL once it was told that files are gone. */
 };
 
-static void read_free_disk(struct watcher *watcher)
+static enum status measure_disk(struct watcher *watcher, struct error *error)
 {
+    struct store_statistics store;
     struct files_space space;
-    struct error error;
+    struct disk_usage usage;
+    enum status status = files_space(watcher->options.directory, &space, error);
 
-    if (files_space(watcher->options.directory, &space, &error) != STATUS_OK) {
-        log_warn("node", "%s", error.text);
-        return;
+    if (status != STATUS_OK) {
+        return status;
     }
     atomic_store(&watcher->free_disk_bytes, space.free_bytes);
+    status = store_statistics(watcher->options.store, &store, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    usage = (struct disk_usage){.free_bytes = space.free_bytes,
+                                .file_bytes = store.file_bytes,
+                                .used_bytes = store.used_bytes};
+    atomic_store(&watcher->has_room_in_file, disk_room_update(&watcher->room, &usage));
+    return STATUS_OK;
+}
+
+static void read_free_disk(struct watcher *watcher)
+{
+    struct error error = {.text = ""};
+    bool has_failed = measure_disk(watcher, &error) != STATUS_OK;
+
+    if (log_reminder_is_due(&watcher->disk_failure, has_failed, clock_ms())) {
+        log_warn("node", "%s", error.text);
+    }
 }
 
 static unsigned authority_periods(const struct watcher *watcher)
@@ -197,9 +220,7 @@ static void *run(void *data)
 
     thread_set_name("watcher");
     do {
-        if (watcher->looks % DISK_PERIODS == 0) {
-            read_free_disk(watcher);
-        }
+        read_free_disk(watcher);
         if (watcher->looks++ % authority_periods(watcher) == 0 &&
             watcher->options.authority != NULL) {
             authority_file_look(watcher->options.authority);
@@ -244,6 +265,7 @@ enum status watcher_open(const struct watcher_options *options, struct watcher *
     opened->options = *options;
     copy_self(opened);
     atomic_store(&opened->free_disk_bytes, UINT64_MAX);
+    opened->room.floor_bytes = options->free_disk_floor_bytes;
     read_free_disk(opened);
     opened->presence = presence_open(options->files);
     CHECK(pthread_mutex_init(&opened->mutex, NULL) == 0);
@@ -261,6 +283,11 @@ enum status watcher_open(const struct watcher_options *options, struct watcher *
 uint64_t watcher_free_disk_bytes(const struct watcher *watcher)
 {
     return atomic_load(&watcher->free_disk_bytes);
+}
+
+bool watcher_has_room_in_file(const struct watcher *watcher)
+{
+    return atomic_load(&watcher->has_room_in_file);
 }
 
 void watcher_stop(struct watcher *watcher)

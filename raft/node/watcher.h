@@ -1,5 +1,5 @@
-/* A thread that looks at what may wait for a disk: the free space, every second; and the member
- * table, and whether the files of this node are still there, every tenth of one. When the table
+/* A thread that looks at what may wait for a disk: the free space, the member
+ * table, and whether the files of this node are still there, ten times a second. When the table
  * does not say what is true of this node, it submits a command that does. It also saves where
  * members were reached last. */
 #ifndef HOLDFAST_RAFT_WATCHER_H
@@ -19,6 +19,7 @@ struct watcher_options {
     struct members *members;
     struct mailbox *home;   /* Of the consensus thread. */
     const char *directory;  /* Whose file system is watched. */
+    uint64_t free_disk_floor_bytes;
     struct member_row self; /* What the table should say; copied. */
     /* Files that must stay where they are (raft/node/presence.h); ends with NULL. */
     const char *const *files;
@@ -39,8 +40,9 @@ struct watcher_options {
 MUST_USE enum status watcher_open(const struct watcher_options *options, struct watcher **watcher,
                                   struct error *error);
 
-/* Any thread: as of a second ago at most. */
+/* Any thread: as of the last look. */
 uint64_t watcher_free_disk_bytes(const struct watcher *watcher);
+bool watcher_has_room_in_file(const struct watcher *watcher); /* See disk_room.h. */
 
 /* End the thread. What it submitted must come back before watcher_close(). Accepts NULL. */
 void watcher_stop(struct watcher *watcher);

@@ -29,6 +29,7 @@
 #include "raft/seam/seed.h"
 #include "raft/log/segments.h"
 #include "storage/archive/backup/restore.h"
+#include "storage/kv/compact.h"
 #include "storage/schema/entry.h"
 #include "storage/snapshot/image_file.h"
 #include "storage/snapshot/image_import.h"
@@ -36,6 +37,7 @@
 #include "storage/machine/replay.h"
 
 #define ENTRY_OF_COMMANDS 1 /* libraft's RAFT_COMMAND, as it is on disk. */
+#define COMPACT           "holdfast compact"
 #define RECOVER           "holdfast recover"
 #define RESTORE           "holdfast restore"
 
@@ -623,5 +625,25 @@ enum status offline_restore(const struct offline_restore *options, struct offlin
         identity_close(directory);
     }
     close_source(&source);
+    return status;
+}
+
+/* --- Compacting --- */
+
+enum status offline_compact(const char *path, struct compaction *compaction, struct error *error)
+{
+    struct offline_facts *facts = memory_new_zeroed(1, sizeof *facts); /* Large for a stack. */
+    struct identity_directory *directory;
+    enum status status = open_member(path, COMPACT, &directory, facts, error);
+
+    free(facts);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = files_repair(identity_state_directory(directory), error);
+    if (status == STATUS_OK) {
+        status = compact_store(identity_state_directory(directory), compaction, error);
+    }
+    identity_close(directory);
     return status;
 }

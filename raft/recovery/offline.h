@@ -57,6 +57,13 @@ struct offline_made {
 MUST_USE enum status offline_recover(const char *path, struct offline_made *made,
                                      struct error *error);
 
+struct compaction;
+
+/* Shrink the state file (storage/kv/compact.h). The node stays a member of its cluster, and can start
+ * after an interruption. Fails as offline_inspect() and compact_store(). */
+MUST_USE enum status offline_compact(const char *path, struct compaction *compaction,
+                                     struct error *error);
+
 struct restore_options;
 
 struct offline_restore {

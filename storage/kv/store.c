@@ -470,6 +470,7 @@ enum status store_statistics(struct store *store, struct store_statistics *stati
         return store_fail(store, rv, "count the pages of store", error);
     }
     statistics->map_size_bytes = info.me_mapsize;
+    statistics->file_bytes = (uint64_t)(info.me_last_pgno + 1) * records.ms_psize;
     statistics->used_bytes = (pages_of(&records) + pages_of(&local)) * records.ms_psize;
     statistics->free_disk_bytes = space.free_bytes;
     statistics->disk_bytes = space.total_bytes;

@@ -160,6 +160,7 @@ void txn_put_local(struct txn *txn, struct slice key, struct slice payload);
 
 struct store_statistics {
     uint64_t map_size_bytes;
+    uint64_t file_bytes;
     uint64_t used_bytes;      /* Of the file. */
     uint64_t unflushed_bytes; /* Of memory: what is not in the file yet. */
     uint64_t free_disk_bytes; /* Of the file system; UINT64_MAX: it does not say. */

@@ -25,6 +25,8 @@ struct journal_options {
     uint64_t kept_bytes;
     /* Free space of the file system: the oldest goes if less is free. */
     uint64_t reserve_bytes;
+    /* Up to this size, the journal may use the reserve, as long as twice as much is free. */
+    uint64_t low_disk_bytes;
     /* No archive reads the journal: steps are written only during a hold, and removed after it. */
     bool is_on_demand;
     /* The steps that an earlier process left are held for so long, because a member may need them

@@ -15,6 +15,7 @@
 #include "raft/recovery/offline.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/backup/cli_backup_commands.h"
+#include "tools/backup/cli_offline.h"
 #include "tools/backup/data_owner.h"
 #include "tools/cli/cli_run.h"
 #include "tools/client/cli_progress.h"
@@ -55,6 +56,12 @@ static enum status keep_owner(const char *directory, enum status status, struct 
     enum status kept = data_owner_restore(directory, status == STATUS_OK ? error : NULL);
 
     return status == STATUS_OK ? kept : status;
+}
+
+enum cli_exit cli_offline_finish(const char *directory, enum status status, struct error *error)
+{
+    status = keep_owner(directory, status, error);
+    return status == STATUS_OK ? CLI_OK : exit_of(status);
 }
 
 static bool is_url(const char *operand)
@@ -586,7 +593,7 @@ static enum cli_exit run_recover(struct cli *cli)
 
 /* --- The commands --- */
 
-static enum status check_restore(const struct cli_options *options, struct error *error)
+enum status cli_offline_check(const struct cli_options *options, struct error *error)
 {
     if (!cli_given(options, CLI_DATA_DIR)) {
         return error_set(error, STATUS_INVALID, "--data-dir is missing (try --help)");
@@ -606,7 +613,7 @@ static enum status check_recover(const struct cli_options *options, struct error
                          "to compare data directories, add --inspect; to recover one, specify it "
                          "with --data-dir");
     }
-    return check_restore(options, error);
+    return cli_offline_check(options, error);
 }
 
 const struct cli_command cli_offline_commands[] = {
@@ -636,7 +643,7 @@ const struct cli_command cli_offline_commands[] = {
                  CLI_FLAG(LATEST) | CLI_FLAG(CLUSTER) | CLI_FLAG(KEY_FILE),
         .target = CLI_TARGET_FILES,
         .is_long = true,
-        .check = check_restore,
+        .check = cli_offline_check,
         .run = run_restore,
     },
     {

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "storage/kv/compact.h"
 #include "tests/lib/base/fault.h"
 #include "tests/lib/base/scratch.h"
 #include "tests/lib/raft/offline_fixture.h"
@@ -96,9 +97,38 @@ static void a_restore_that_is_cut_off_anywhere_is_run_again(void **state)
     assert_true(nth > 30);
 }
 
+static void a_compaction_that_is_cut_off_anywhere_keeps_the_node(void **state)
+{
+    struct offline_fixture *f = *state;
+    struct compaction compaction = {0}; /* The state is too small for a progress report. */
+    struct machine_position before;
+    unsigned nth = 0;
+    bool has_struck;
+
+    assert_false(assert_not_half_changed(f));
+    before = f->facts.state;
+    assert_true(before.stored > 0);
+    do {
+        enum status status;
+
+        fault_arm(++nth, EIO);
+        status = offline_compact(f->directory, &compaction, &f->error);
+        has_struck = fault_disarm();
+        assert_true(status == STATUS_OK || has_struck);
+        assert_int_equal(offline_inspect(f->directory, &f->facts, &f->error), STATUS_OK);
+        assert_false(f->facts.unfinished.is_there);
+        assert_int_equal(f->facts.state.stored, before.stored);
+    } while (has_struck);
+    assert_true(nth > 5);
+    assert_int_equal(offline_fixture_recover(f), STATUS_OK);
+    offline_fixture_check(f, "n2", true);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_compaction_that_is_cut_off_anywhere_keeps_the_node,
+                                        offline_fixture_setup_survivor, offline_fixture_teardown),
         cmocka_unit_test_setup_teardown(a_recovery_that_is_cut_off_anywhere_is_run_again,
                                         offline_fixture_setup_survivor, offline_fixture_teardown),
         cmocka_unit_test_setup_teardown(a_restore_that_is_cut_off_anywhere_is_run_again,

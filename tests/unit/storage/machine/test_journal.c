@@ -342,6 +342,22 @@ static void a_full_disk_makes_a_gap_and_no_more(void **state)
     assert_int_equal(end, STATUS_NOT_FOUND);
 }
 
+static void a_low_disk_keeps_the_newest_steps(void **state)
+{
+    struct fixture *f = *state;
+    enum status end;
+
+    f->options.reserve_bytes = UINT64_MAX;
+    f->options.file_bytes = 1;
+    f->options.low_disk_bytes = 50 * STEP_OVERHEAD_BYTES;
+    reopen(f);
+    append_entries(f, 1, 60);
+    journal_sync(f->journal);
+
+    assert_int_equal(read_on(f, 59, 1, &end), 60);
+    assert_int_equal(read_on(f, 0, 1, &end), 0);
+}
+
 static char *open_file_path(struct fixture *f, uint64_t first)
 {
     static char path[160];
@@ -537,6 +553,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_is_archived_leaves_within_a_day, setup, teardown),
         cmocka_unit_test_setup_teardown(the_oldest_goes_if_all_is_too_large, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_disk_makes_a_gap_and_no_more, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_low_disk_keeps_the_newest_steps, setup, teardown),
         cmocka_unit_test_setup_teardown(what_was_cut_off_by_a_crash_ends_at_its_last_whole_step,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(a_damaged_step_is_a_gap_not_an_answer, setup, teardown),
