@@ -102,6 +102,7 @@ libstorage_a_SOURCES = \
 	storage/kv/row_format.c storage/kv/row_format.h \
 	storage/kv/scrub.c storage/kv/scrub.h \
 	storage/kv/scrub_saved.c \
+	storage/kv/scrub_schedule.c \
 	storage/kv/store.c storage/kv/store.h \
 	storage/kv/store_private.h \
 	storage/kv/throttle.c storage/kv/throttle.h \

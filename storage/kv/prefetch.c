@@ -2,11 +2,9 @@
  * bytes, so their results are ignored. */
 #include "storage/kv/prefetch.h"
 
-#include <fcntl.h>
 #include <string.h>
 #include <sys/mman.h>
 
-#include "base/core/check.h"
 #include "storage/kv/store_private.h"
 
 #define MIN_CREDIT    8u  /* A shorter run is not prefetched. */
@@ -98,24 +96,6 @@ void prefetch_access(struct prefetch *prefetch, const struct store *store, struc
 
 /* --- Dropping --- */
 
-/* The page cache keeps a page while it is mapped, so the mapping goes first. */
-static void drop(const struct store *store, size_t from, size_t end)
-{
-    mdb_filehandle_t fd;
-
-    if (from >= end) {
-        return;
-    }
-    CHECK(mdb_env_get_fd(store->env, &fd) == 0);
-    (void)madvise((char *)store->read_ahead.map + from, end - from, MADV_DONTNEED);
-    (void)posix_fadvise(fd, (off_t)from, (off_t)(end - from), POSIX_FADV_DONTNEED);
-}
-
-void store_drop_cache(struct store *store)
-{
-    drop(store, 0, store->read_ahead.size);
-}
-
 /* The lowest run that has unused prefetched pages at or after @page; NULL if there is none. */
 static const struct prefetch_run *next_window(const struct prefetch *prefetch, size_t page)
 {
@@ -144,8 +124,8 @@ void prefetch_drop_behind(struct prefetch *prefetch, const struct store *store, 
     }
     prefetch->walked_bytes = 0;
     while ((run = next_window(prefetch, page)) != NULL) {
-        drop(store, page * file->page_bytes, (run->next - 1) * file->page_bytes);
+        store_drop_range(store, page * file->page_bytes, (run->next - 1) * file->page_bytes);
         page = run->requested;
     }
-    drop(store, page * file->page_bytes, file->size);
+    store_drop_range(store, page * file->page_bytes, file->size);
 }

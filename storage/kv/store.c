@@ -421,6 +421,27 @@ void store_close(struct store *store)
     store_close_bare(store);
 }
 
+/* --- The page cache --- */
+
+/* The page cache keeps a page while it is mapped, so the mapping goes first. Both calls are
+ * advice: after a failure, the pages merely stay cached. */
+void store_drop_range(const struct store *store, size_t from, size_t end)
+{
+    mdb_filehandle_t fd;
+
+    if (from >= end) {
+        return;
+    }
+    CHECK(mdb_env_get_fd(store->env, &fd) == 0);
+    (void)madvise((char *)store->read_ahead.map + from, end - from, MADV_DONTNEED);
+    (void)posix_fadvise(fd, (off_t)from, (off_t)(end - from), POSIX_FADV_DONTNEED);
+}
+
+void store_drop_cache(struct store *store)
+{
+    store_drop_range(store, 0, store->read_ahead.size);
+}
+
 /* --- Invariants --- */
 
 void store_check_invariants(const struct store *store)

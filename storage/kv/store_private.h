@@ -116,6 +116,9 @@ void store_check_invariants(const struct store *store);
 /* The file may have outgrown memory. */
 void store_adjust_read_ahead(struct store *store);
 
+/* store_drop_cache() for the offsets from @from to before @end, which are multiples of a page. */
+void store_drop_range(const struct store *store, size_t from, size_t end);
+
 /* Make the names of the environment's files durable. */
 enum status store_sync_directory(struct store *store, struct error *error);
 
