@@ -23,6 +23,7 @@
 #include "storage/machine/applier.h"
 #include "storage/machine/totals.h"
 #include "storage/snapshot/image_spool.h"
+#include "storage/machine/warmer.h"
 #include "tests/lib/api/client.h"
 #include "tests/lib/base/patience.h"
 
@@ -177,6 +178,18 @@ enum status store_statistics(struct store *store, struct store_statistics *stati
     (void)error;
     *statistics = (struct store_statistics){.used_bytes = 4096};
     return STATUS_OK;
+}
+
+struct warmer *warmer_open(struct store *store, const char *thread_name)
+{
+    (void)store;
+    (void)thread_name;
+    return NULL;
+}
+
+void warmer_close(struct warmer *warmer)
+{
+    (void)warmer;
 }
 
 void view_close(struct view *view)
