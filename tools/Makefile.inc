@@ -27,6 +27,7 @@ EXTRA_DIST += \
 	tools/compare/bench-compare \
 	tools/compare/bench-recovery \
 	tools/compare/consoles.mjs \
+	tools/compare/large \
 	tools/compare/lib \
 	tools/compare/modes \
 	tools/compare/turns

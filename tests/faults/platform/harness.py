@@ -13,6 +13,8 @@ import time
 import traceback
 from pathlib import Path
 
+from large import cgroups
+
 # How long a test waits for anything that must happen. Only a failing test waits this long.
 PATIENCE_S = 120
 EXIT_SKIPPED = 77
@@ -43,11 +45,11 @@ def require_equal(found, expected, what):
     raise Failure(f"{what}: found {found!r:.600}, expected {expected!r:.600}")
 
 
-async def eventually(probe, what, interval_s=0.05):
+async def eventually(probe, what, interval_s=0.05, limit_s=PATIENCE_S):
     """Call the coroutine function `probe` until its result is true, and return that result."""
-    deadline = time.monotonic() + PATIENCE_S
+    deadline = time.monotonic() + limit_s
     while not (result := await probe()):
-        require(time.monotonic() < deadline, f"waited {PATIENCE_S} s until {what}")
+        require(time.monotonic() < deadline, f"waited {limit_s} s until {what}")
         await asyncio.sleep(interval_s)
     return result
 
@@ -83,6 +85,18 @@ class Run:
 
     def count(self, what, n=1):
         self.counts[what] += n
+
+    def peak(self, what, value):
+        self.counts[what] = max(self.counts[what], round(value))
+
+    def group(self, name, memory_bytes, disk=None):
+        """A control group that is removed at the end of the run."""
+        try:
+            group = cgroups.Group(name, memory_bytes, disk)
+        except cgroups.Unavailable as error:
+            raise Skipped(error) from error
+        self.cleanups.append(group.close)
+        return group
 
     def spawn(self, coroutine):
         """Run a coroutine in the background. If it raises an exception, the test fails."""

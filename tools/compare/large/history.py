@@ -1,0 +1,144 @@
+"""Quickly stores the sessions and events that the chat turns of holdfast-bench leave behind."""
+
+import collections
+import random
+import time
+import uuid
+from collections.abc import Iterable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from pathlib import Path
+
+from .api import NAMESPACE, Api, Busy
+from .programs import Failed, run
+
+# As in tools/bench/bench_chat.c.
+QUESTION_BYTES = 200
+ANSWER_BYTES = 2048
+ACTIVE_SESSIONS = 20000
+
+# With so few, a fill writes a third less to disk, but its pages are less scattered.
+FEW_ACTIVE_SESSIONS = 2000
+
+# A batch appends two turns to each of its sessions, so a session gets ten turns on average.
+BATCH_SESSIONS = 100
+BATCH_NEW_SESSIONS = 20
+CONNECTIONS = 4
+
+
+def _splitmix64(n: int) -> int:
+    x = (n + 1) * 0x9E3779B97F4A7C15 % 2**64
+    for shift, factor in (30, 0xBF58476D1CE4E5B9), (27, 0x94D049BB133111EB), (31, 1):
+        x = (x ^ x >> shift) * factor % 2**64
+    return x
+
+
+def _session_id(number: int) -> str:
+    """The id that holdfast-bench gives this session, so that its turns continue the history."""
+    seed = 2 * (1_000_000 + number)
+    time_ms = 1_700_000_000_000 + 10 * number
+    high = time_ms << 16 | 0x7000 | _splitmix64(seed) >> 48 & 0xFFF
+    return str(uuid.UUID(int=high << 64 | 1 << 63 | _splitmix64(seed + 1) % 2**62))
+
+
+class History:
+    """An endless sequence of batches, which depends only on the number of active sessions."""
+
+    def __init__(self, build: Path, n_active: int = ACTIVE_SESSIONS) -> None:
+        self.text = run([build / "holdfast-bench", "--print-text"]).strip()
+        self.ids: list[str] = []  # Of the sessions so far, by number.
+        self._n_active = n_active
+        self._random = random.Random(0)
+
+    def message(self, size: int) -> str:
+        start = int(self._random.random() * (len(self.text) - size))
+        return self.text[start : start + size]
+
+    def n_finished(self) -> int:
+        """Sessions with lower numbers get no more turns."""
+        return max(len(self.ids) - self._n_active, len(self.ids) // 2)
+
+    def batch(self) -> Iterator[tuple[int, list[tuple[str, str]]]]:
+        """Yield session numbers, each with the types and the JSON data of its new events."""
+        active = range(self.n_finished(), len(self.ids))
+        new = range(active.stop, active.stop + BATCH_NEW_SESSIONS)
+        self.ids += map(_session_id, new)
+        continued = self._random.sample(active, min(len(active), BATCH_SESSIONS - len(new)))
+        turns = [("question", QUESTION_BYTES), ("answer", ANSWER_BYTES)] * 2
+        for number in (*continued, *new):
+            yield number, [(kind, f'{{"text":"{self.message(size)}"}}') for kind, size in turns]
+
+
+def _appends(history: History) -> list[str]:
+    """The next batch as operations. Formatting is several times faster than json.dumps()."""
+    operations = []
+    for number, events in history.batch():
+        session = history.ids[number]
+        rows = ",".join(f'{{"type":"{kind}","data":{data}}}' for kind, data in events)
+        operations.append(
+            f'{{"method":"POST","path":"sessions/{session}/events","body":{{"events":[{rows}],'
+            f'"create":{{"agent_id":"bench-chat","user_id":"{session[::-1]}"}}}}}}'
+        )
+    return operations
+
+
+def _transact(api: Api, operations: list[str]) -> None:
+    deadline = time.monotonic() + 120
+    while True:
+        try:
+            api.request("POST", f"{NAMESPACE}/transactions", f'{{"ops":[{",".join(operations)}]}}')
+            return
+        except Busy:
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(0.2)
+
+
+def _send(api: Api, transactions: Iterable[list[str]]) -> None:
+    pending: collections.deque[Future[None]] = collections.deque()
+    with ThreadPoolExecutor(CONNECTIONS) as pool:
+        for operations in transactions:
+            pending.append(pool.submit(_transact, api, operations))
+            if len(pending) > CONNECTIONS:
+                pending.popleft().result()
+    for future in pending:
+        future.result()
+
+
+def fill(api: Api, history: History, size_bytes: int) -> None:
+    """Append batches until the node's state has at least this size."""
+
+    def transactions() -> Iterator[list[str]]:
+        while api.state_bytes() < size_bytes:
+            yield from (_appends(history) for _ in range(10))
+
+    _send(api, transactions())
+
+
+def _wait_until_purged(api: Api) -> None:
+    """Without clients, only maintenance adds entries to the log."""
+    previous = None
+    while (index := api.get("/v1/cluster")["applied_index"]) != previous:
+        previous = index
+        time.sleep(2)
+
+
+def age(api: Api, history: History) -> None:
+    """Three times, let a tenth of the sessions expire, and write new ones into their pages."""
+    n_sessions = len(history.ids)
+    n_batches = n_sessions // 10 // BATCH_NEW_SESSIONS
+    finished = history.ids[: history.n_finished()]
+    random.Random(0).shuffle(finished)
+
+    def expiries() -> list[str]:
+        return [
+            f'{{"method":"PATCH","path":"sessions/{finished.pop()}","body":{{"ttl_ms":1}}}}'
+            for _ in range(BATCH_NEW_SESSIONS)
+        ]
+
+    for _ in range(3):
+        _send(api, (expiries() for _ in range(n_batches)))
+        _wait_until_purged(api)
+        _send(api, (_appends(history) for _ in range(n_batches)))
+    n_left = api.get(f"{NAMESPACE}/stats")["sessions"]["active"]
+    if n_left != n_sessions:
+        raise Failed(f"aging left {n_left} sessions instead of {n_sessions}")

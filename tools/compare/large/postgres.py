@@ -1,0 +1,141 @@
+"""The measurements of holdfast.py for one PostgreSQL server, with the tables of ../turns."""
+
+import contextlib
+import shutil
+import subprocess
+from collections.abc import Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from .cgroups import Group, evict
+from .history import ANSWER_BYTES, QUESTION_BYTES, History
+from .model import (
+    CACHED_CLIENTS,
+    CACHED_READS_PER_S,
+    COLD_CLIENTS,
+    TURN_CLIENTS,
+    Job,
+    Load,
+    Model,
+    measured,
+)
+from .postgres_server import PostgresServer, program
+from .programs import Failed, command_line, run
+
+TURNS = Path(__file__).resolve().parent.parent / "turns"
+TEXTS = 1024
+READ_CACHED = "SELECT left(words, 256) FROM texts WHERE number = 1"
+READ_HISTORY = r"""\set s random(0, :sessions - 1)
+SELECT seq, id, type, data, created_at FROM events
+    WHERE session = (SELECT number FROM sessions WHERE ns = 1 AND id = session_of(:s))
+    ORDER BY seq DESC LIMIT 20"""
+ADD_SESSIONS = """INSERT INTO sessions (ns, id, agent_id, user_id, last_seq)
+    SELECT 1, session_of(session - 1), 'bench-chat', user_of(session - 1), max(seq)
+    FROM events GROUP BY session ORDER BY session"""
+
+
+def _event_rows(history: History, n_sessions: int) -> Iterator[str]:
+    last_seq = [0] * n_sessions
+    while len(history.ids) < n_sessions:
+        for number, events in history.batch():
+            for kind, data in events:
+                last_seq[number] += 1
+                yield f"{number + 1}\t{last_seq[number]}\t{kind}\t{data}\n"
+
+
+class Postgres:
+    def __init__(self, model: Model, n_sessions: int) -> None:
+        """Store the history and make the first backup, without limits."""
+        self._model = model
+        self._n_sessions = n_sessions
+        self._home = model.work / "postgres"
+        self._backup = self._home / "backup"
+        self._server = server = PostgresServer(self._home / "primary", model.ports[0])
+        self._other = PostgresServer(self._home / "copy", model.ports[2])
+        server.create()
+        with (server.directory / "postgresql.conf").open("a") as settings:
+            settings.write((TURNS / "postgresql.conf").read_text())
+            settings.write(f"ssl = off\nshared_buffers = {model.memory_bytes // 4 >> 20}MB\n")
+        with server.running(None, "--fsync=off"):
+            self._fill(History(model.build))
+            self._base_backup(self._backup, None)
+            self.title = f"PostgreSQL {server.ask('SHOW server_version').split()[0]}"
+            self.state_bytes = int(server.ask("SELECT pg_database_size('postgres')"))
+
+    def close(self) -> None:
+        shutil.rmtree(self._home)
+
+    def _copy(self, columns: str, rows: Iterable[str]) -> None:
+        command = command_line(self._server.psql(f"COPY {columns} FROM STDIN"))
+        with subprocess.Popen(command, stdin=subprocess.PIPE, text=True, cwd="/") as psql:
+            assert psql.stdin is not None
+            psql.stdin.writelines(rows)
+        if psql.returncode != 0:
+            raise Failed(f"could not fill {columns}")
+
+    def _fill(self, history: History) -> None:
+        self._server.ask((TURNS / "tables.sql").read_text())
+        self._copy("events (session, seq, type, data)", _event_rows(history, self._n_sessions))
+        texts = (history.message(QUESTION_BYTES + ANSWER_BYTES) + "\n" for _ in range(TEXTS))
+        self._copy("texts (words)", texts)
+        self._server.ask(ADD_SESSIONS)
+        self._server.ask("VACUUM (FREEZE, ANALYZE) sessions, events, texts")
+
+    def _cold_server(self) -> contextlib.AbstractContextManager[None]:
+        evict(self._server.directory)
+        return self._server.running(self._model.first)
+
+    def _base_backup(self, target: Path, group: Group | None, *flags: str) -> None:
+        source = ["-d", self._server.url, "--checkpoint=fast"]
+        run([*program("pg_basebackup"), *source, "-D", target, *flags], group)
+
+    def _load(self, name: str, script: str, *flags: str) -> Load:
+        path = self._home / f"{name}.sql"
+        path.write_text(script)
+        path.chmod(0o644)
+        common = ["-n", "-Mprepared", f"-T{self._model.seconds}", "-l", f"--log-prefix={path}"]
+        report = run([*program("pgbench"), *common, "-f", path, *flags, self._server.url])
+        (log,) = self._home.glob(f"{path.name}.*")
+        latencies_ms = [int(line.split()[2]) / 1000 for line in log.read_text().splitlines()]
+        log.unlink()
+        if not latencies_ms:
+            raise Failed(f"pgbench completed no transaction of {path.name}: increase --seconds")
+        return Load.of(latencies_ms, float(report.partition("tps = ")[2].split()[0]))
+
+    def backup(self) -> Job:
+        shutil.rmtree(self._backup)
+        with self._cold_server(), measured(self._model.first) as job:
+            self._base_backup(self._backup, self._model.first)
+        return job
+
+    def restore(self) -> Job:
+        """The server syncs the copied files before its recovery."""
+        group = self._model.second
+        evict(self._backup)
+        with contextlib.ExitStack() as stack, measured(group) as job:
+            run(["cp", "-a", "--reflink=never", self._backup, self._other.directory], group)
+            stack.enter_context(self._other.running(group))
+        shutil.rmtree(self._other.directory)
+        return job
+
+    def join(self) -> Job:
+        group = self._model.second
+        with self._cold_server(), contextlib.ExitStack() as stack, measured(group) as job:
+            self._base_backup(self._other.directory, group, "--write-recovery-conf")
+            stack.enter_context(self._other.running(group))
+        shutil.rmtree(self._other.directory)
+        return job
+
+    def reads(self) -> tuple[Load, Load]:
+        pace = [f"-c{CACHED_CLIENTS}", f"--rate={CACHED_READS_PER_S}"]
+        flags = [f"-c{COLD_CLIENTS}", f"-Dsessions={self._n_sessions}"]
+        with self._cold_server(), ThreadPoolExecutor(1) as pool:
+            self._server.ask(READ_CACHED)
+            cached = pool.submit(self._load, "cached", READ_CACHED, *pace)
+            return self._load("cold", READ_HISTORY, *flags), cached.result()
+
+    def turns(self) -> Load:
+        flags = [f"-c{TURN_CLIENTS}", f"-Dclients={TURN_CLIENTS}", f"-Dtexts={TEXTS}", "-Dn=0"]
+        with self._cold_server():
+            sessions = f"-Dsessions={self._server.ask('SELECT count(*) FROM sessions')}"
+            return self._load("turn", (TURNS / "turn.sql").read_text(), sessions, *flags)

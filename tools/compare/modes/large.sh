@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# tools/bench-compare large: checks the arguments, and runs the Python package tools/compare/large.
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+# to_bytes VARIABLE MINIMUM: replace a size such as 512M with its number of bytes.
+to_bytes() {
+    local flag=--${1//_/-} bytes
+    bytes=$(numfmt --from=iec --format=%.0f -- "${!1}" 2>/dev/null) || die "$flag ${!1} is not a size, such as 512M"
+    [ "$bytes" -ge "$(numfmt --from=iec "$2")" ] || die "$flag must be at least $2"
+    printf -v "$1" %s "$bytes"
+}
+
+run_large() {
+    local known='backup|restore|join|reads|turns|aging'
+    [[ $parts, =~ ^(($known),)+$ ]] || die "--parts $parts is not a list of ${known//|/, }"
+    [[ $iops =~ ^[0-9]+$ ]] || die "--iops $iops is not a number"
+    to_bytes size 1M
+    to_bytes memory 512M
+    to_bytes disk_rate 0
+    choose_ports
+    describe_machine
+    PYTHONPATH=$top/tools/compare setsid python3 -BPu -m large --build "$build" --work "$work" --size "$size" --parts "$parts" \
+        --memory "$memory" --iops "$iops" --disk-rate "$disk_rate" --rounds "$rounds" --seconds "$seconds" \
+        --postgres "$with_postgres" --transfer-rate "$transfer_rate" --ports "${api[1]}" "${peer[1]}" "${api[2]}" "${peer[2]}" &
+    pids=($!)
+    trap 'end_nodes TERM; exit 1' HUP INT TERM # It stops its servers and removes its control groups.
+    wait $!
+    pids=()
+}
