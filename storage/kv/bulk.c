@@ -3,6 +3,7 @@
 #include "storage/kv/bulk.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
@@ -202,6 +203,14 @@ enum status bulk_keep(struct bulk *bulk, struct slice note, struct error *error)
     }
     record_seal(key, note, value.mv_data);
     return commit(bulk, error);
+}
+
+void bulk_drop_cache(struct bulk *bulk)
+{
+    int fd;
+
+    CHECK(mdb_env_get_fd(bulk->store->env, &fd) == 0);
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* Only advice. */
 }
 
 enum status bulk_finish(struct bulk *bulk, const struct state *state, struct error *error)

@@ -27,7 +27,10 @@ size_t bulk_unkept_bytes(const struct bulk *bulk);
 /* Make all that was put durable, together with @note, which bulk_open() gives back. */
 MUST_USE enum status bulk_keep(struct bulk *bulk, struct slice note, struct error *error);
 
-/* The same, and end it: a store whose facts are @state. */
+/* Remove what is durable from the page cache. */
+void bulk_drop_cache(struct bulk *bulk);
+
+/* As bulk_keep(), and end it: a store whose facts are @state. */
 MUST_USE enum status bulk_finish(struct bulk *bulk, const struct state *state, struct error *error);
 
 /* What was not kept is gone. Accepts NULL. */

@@ -272,6 +272,13 @@ void journal_hold(struct journal *journal, bool is_held)
     unlock(&journal->mutex);
 }
 
+void journal_lift_limit(struct journal *journal, bool is_lifted)
+{
+    lock(&journal->files_mutex);
+    journal_files_lift_limit(journal->files, is_lifted);
+    unlock(&journal->files_mutex);
+}
+
 void journal_statistics(struct journal *journal, struct journal_statistics *statistics)
 {
     lock(&journal->mutex);

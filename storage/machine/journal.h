@@ -61,6 +61,10 @@ void journal_release(struct journal *journal, uint64_t index);
  * go of all that it has when free space falls below reserve_bytes. */
 void journal_hold(struct journal *journal, bool is_held);
 
+/* Any thread; each call with true needs one with false. In between, steps that are not released stay
+ * beyond max_bytes, as long as the disk has room. */
+void journal_lift_limit(struct journal *journal, bool is_lifted);
+
 struct journal_statistics {
     uint64_t last_index;   /* That was appended; 0: none is known. */
     uint64_t last_time_ms; /* Of the cluster, when it was executed. */

@@ -49,6 +49,7 @@ struct journal_files {
     uint64_t bytes; /* Of all of them. */
 
     uint64_t released_index;
+    unsigned n_lifts; /* Of the size limit. */
     bool is_held;
     uint64_t unheld_index; /* The hold let go of the steps up to here, for lack of disk space. */
 
@@ -375,7 +376,8 @@ static void keep_in_bounds(struct journal_files *files)
 {
     for (unsigned n = 0; n_closed(files) > 0; n++) {
         const struct file *first = &files->list[0];
-        bool is_full = files->bytes + files->options.file_bytes > files->options.max_bytes;
+        bool is_full = files->n_lifts == 0 &&
+                       files->bytes + files->options.file_bytes > files->options.max_bytes;
 
         if (is_short_of_disk(files)) {
             if (is_held(files, first)) {
@@ -655,6 +657,12 @@ void journal_files_release(struct journal_files *files, uint64_t index)
 void journal_files_hold(struct journal_files *files, bool is_held)
 {
     files->is_held = is_held;
+}
+
+void journal_files_lift_limit(struct journal_files *files, bool is_lifted)
+{
+    CHECK(is_lifted || files->n_lifts > 0);
+    files->n_lifts = is_lifted ? files->n_lifts + 1 : files->n_lifts - 1;
 }
 
 static bool may_drop_first(const struct journal_files *files)

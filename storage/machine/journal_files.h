@@ -24,9 +24,10 @@ MUST_USE enum status journal_files_read(struct journal_files *files, uint64_t af
                                         size_t max_bytes, struct buffer *steps,
                                         struct error *error);
 
-/* See journal_release() and journal_hold(). Neither removes anything. */
+/* See journal_release(), journal_hold() and journal_lift_limit(). None removes anything. */
 void journal_files_release(struct journal_files *files, uint64_t index);
 void journal_files_hold(struct journal_files *files, bool is_held);
+void journal_files_lift_limit(struct journal_files *files, bool is_lifted);
 
 /* Remove a few of the files that are released and not held. True: there may be more. */
 bool journal_files_trim(struct journal_files *files);

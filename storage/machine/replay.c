@@ -8,23 +8,19 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "base/core/budget.h"
 #include "base/core/check.h"
-#include "base/core/limits.h"
 #include "base/core/memory.h"
 #include "base/os/thread.h"
+#include "base/os/usage.h"
 
-/* Of entries: with less the disk has more to do than the processor, with more the table in memory
- * is larger than a processor's cache (docs/performance.md). */
-#define FLUSH_BYTES (LIMIT_FLUSH_BYTES / 2)
-/* A small entry may remove a thousand records, and each removal takes its place in memory. What
- * clients write is not so much before it is FLUSH_BYTES. */
-#define FLUSH_RECORDS (1u << 19)
-#define LOOK_ENTRIES  64u /* After so many, as it takes a commit. */
+#define LOOK_ENTRIES 64u /* After so many, as it takes a commit. */
 
 struct replay {
     struct store *store;
     struct machine *machine;
     enum replay_source source;
+    struct budget budget;
     size_t unflushed_bytes; /* Of entries. */
     unsigned n_not_looked;  /* Entries since it was looked at how much is in memory. */
     uint64_t last_index;
@@ -125,6 +121,7 @@ enum status replay_open(struct store *store, enum replay_source source, struct r
     }
     opened->store = store;
     opened->source = source;
+    opened->budget = budget_of(usage_memory_limit_bytes(""));
     CHECK(pthread_mutex_init(&opened->mutex, NULL) == 0);
     CHECK(pthread_cond_init(&opened->changed, NULL) == 0);
     opened->has_flusher = pthread_create(&opened->flusher, NULL, run_flusher, opened) == 0;
@@ -144,12 +141,14 @@ static void on_result(void *data, uint32_t bundle, uint32_t command, struct slic
     (void)result;
 }
 
+/* A small entry may rewrite a large item or remove a thousand records, so the size of the entries
+ * is not enough. LMDB keeps each page that a flush changes in memory. */
 static enum status see_whether_full(struct replay *replay, bool *is_full, struct error *error)
 {
     struct store_unflushed unflushed;
     enum status status;
 
-    *is_full = replay->unflushed_bytes >= FLUSH_BYTES;
+    *is_full = replay->unflushed_bytes >= replay->budget.flush_bytes / 2;
     if (*is_full || ++replay->n_not_looked < LOOK_ENTRIES) {
         return STATUS_OK;
     }
@@ -157,7 +156,8 @@ static enum status see_whether_full(struct replay *replay, bool *is_full, struct
     status = machine_commit(replay->machine, error);
     if (status == STATUS_OK) {
         store_unflushed(replay->store, &unflushed);
-        *is_full = unflushed.records >= FLUSH_RECORDS;
+        *is_full = unflushed.bytes >= replay->budget.flush_bytes ||
+                   unflushed.pages >= replay->budget.flush_pages / 2;
     }
     return status;
 }
@@ -192,6 +192,7 @@ enum status replay_look(struct replay *replay, uint64_t hash[2], uint64_t *revis
     if (status != STATUS_OK) {
         return status;
     }
+    replay->n_not_looked = LOOK_ENTRIES; /* After a commit, looking costs nothing. */
     machine_state_hash(replay->machine, hash);
     *revision = machine_revision(replay->machine);
     return STATUS_OK;

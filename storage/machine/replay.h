@@ -1,5 +1,5 @@
 /* Executing what came behind a state, onto its store, while no node runs on it: from a log, or from
- * an archive. It is flushed now and then, by a thread of its own, so that memory is bounded. One
+ * an archive. It is flushed now and then, by a thread of its own, to stay within budget.h. One
  * thread uses it; others may read the store. */
 #ifndef HOLDFAST_STORAGE_REPLAY_H
 #define HOLDFAST_STORAGE_REPLAY_H

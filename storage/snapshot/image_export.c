@@ -3,6 +3,7 @@
 #include "base/core/check.h"
 #include "base/os/files.h"
 #include "base/core/limits.h"
+#include "storage/kv/record.h"
 
 #define WRITE_BYTES (1u << 20)
 /* Whoever keeps a rate rests so often, and shortly, and others get the processor meanwhile. */
@@ -13,21 +14,29 @@ struct walk {
     const struct image_facts *facts;
     struct error *error;
     struct buffer out;
+    uint64_t hash[2];    /* Of the records so far. */
     uint64_t written;    /* Bytes of the image. */
     uint64_t unreported; /* Bytes of records since the last report: the image may be far smaller. */
 };
 
-static enum status write_all(struct walk *walk)
+static enum status write_file(const struct walk *walk, struct slice bytes)
 {
-    struct slice bytes = buffer_slice(&walk->out);
     enum status status = files_write(walk->options->fd, bytes, "an image", walk->error);
 
-    if (status == STATUS_OK) {
-        status =
-            files_write_back(walk->options->fd, walk->written, bytes.size, "an image", walk->error);
-        walk->written += bytes.size;
-        buffer_clear(&walk->out);
-    }
+    return status == STATUS_OK ? files_write_back(walk->options->fd, walk->written, bytes.size,
+                                                  "an image", walk->error)
+                               : status;
+}
+
+static enum status write_all(struct walk *walk)
+{
+    const struct image_export *options = walk->options;
+    struct slice bytes = buffer_slice(&walk->out);
+    enum status status = options->write != NULL ? options->write(options->data, bytes, walk->error)
+                                                : write_file(walk, bytes);
+
+    walk->written += bytes.size;
+    buffer_clear(&walk->out);
     return status;
 }
 
@@ -65,6 +74,7 @@ static enum status add_record(struct walk *walk, struct image_writer *writer, st
                          payload.size, LIMIT_RECORD_BYTES);
     }
     image_writer_add(writer, key, payload, &walk->out);
+    record_hash_add(walk->hash, key, payload);
     walk->unreported += key.size + payload.size;
     return flush(walk, WRITE_BYTES);
 }
@@ -102,6 +112,10 @@ static enum status write_image(struct walk *walk, struct txn *txn, struct image_
 
     if (status == STATUS_OK) {
         status = walk_records(walk, txn, writer);
+    }
+    if (status == STATUS_OK && memcmp(walk->hash, walk->facts->state.hash, sizeof walk->hash) != 0) {
+        status = error_set(walk->error, STATUS_CORRUPT,
+                           "the records of the state do not match the state hash");
     }
     if (status == STATUS_OK) {
         image_writer_finish(writer, &walk->out, totals);

@@ -122,6 +122,11 @@ enum status image_import_feed(struct image_import *import, struct slice piece, s
     return status;
 }
 
+void image_import_drop_cache(struct image_import *import)
+{
+    bulk_drop_cache(import->bulk);
+}
+
 bool image_import_is_done(const struct image_import *import)
 {
     return !import->has_failed && image_reader_is_done(import->reader);

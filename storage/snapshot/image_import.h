@@ -36,6 +36,9 @@ const struct image_facts *image_import_facts(const struct image_import *import);
 MUST_USE enum status image_import_feed(struct image_import *import, struct slice piece,
                                        struct error *error);
 
+/* Remove what is durable from the page cache. */
+void image_import_drop_cache(struct image_import *import);
+
 /* The trailer was fed, and the directory is a store with these. */
 bool image_import_is_done(const struct image_import *import);
 const struct image_totals *image_import_totals(const struct image_import *import);

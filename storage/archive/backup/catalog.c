@@ -13,14 +13,15 @@ struct listed {
     uint64_t segment_bytes; /* Of these. */
     unsigned n_segments;
     bool has_manifest;
+    const struct catalog_full *known; /* Its segments were skipped; else NULL. */
 };
 
 struct loading {
     struct catalog *catalog;
     const char *base;
+    const struct catalog *known;
+    char after[NAMES_BYTES]; /* Where the listing is to continue; "": it was not interrupted. */
     struct listed *listed; /* Beside catalog->fulls. */
-    struct catalog_orphan *segments;
-    size_t n_segments;
     char (*pins)[NAMES_BYTES]; /* Directories of fulls. */
     size_t n_pins;
     struct catalog_full *verified; /* Directory and verification only. */
@@ -35,7 +36,20 @@ static void *grow(void *list, size_t n, size_t size)
     return is_full ? memory_resize(list, (n == 0 ? 1 : 2 * n) * size) : list;
 }
 
-/* Names come in order, so what is of one full comes together. */
+static const struct catalog_full *find_known(const struct catalog *known, const char *directory)
+{
+    for (size_t i = 0; known != NULL && i + 1 < known->n_fulls; i++) {
+        const struct catalog_full *full = &known->fulls[i];
+
+        if (full->is_whole && full->n_segments > CATALOG_LARGE_SEGMENTS &&
+            strcmp(full->directory, directory) == 0) {
+            return full;
+        }
+    }
+    return NULL;
+}
+
+/* Names come in order, so what is of one full comes together, with its manifest first. */
 static void add_full_object(struct loading *loading, const struct names_parsed *parsed,
                             const struct repository_object *object)
 {
@@ -57,15 +71,22 @@ static void add_full_object(struct loading *loading, const struct names_parsed *
     listed->bytes += object->size_bytes;
     if (parsed->kind == NAMES_MANIFEST) {
         listed->has_manifest = true;
+        listed->known = find_known(loading->known, parsed->full_directory);
+        if (listed->known != NULL) {
+            catalog->bytes += listed->known->bytes - object->size_bytes;
+            names_segment(parsed->full_directory, listed->known->n_segments - 1, loading->after);
+        }
         return;
     }
     listed->n_segments++;
     listed->segment_bytes += object->size_bytes;
-    loading->segments = grow(loading->segments, loading->n_segments, sizeof *loading->segments);
-    loading->segments[loading->n_segments].index = parsed->index;
-    (void)snprintf(loading->segments[loading->n_segments].name, NAMES_BYTES, "%s",
-                   object->name); /* Fits: it was parsed. */
-    loading->n_segments++;
+    if (!listed->has_manifest) {
+        catalog->orphans = grow(catalog->orphans, catalog->n_orphans, sizeof *catalog->orphans);
+        catalog->orphans[catalog->n_orphans].index = parsed->index;
+        (void)snprintf(catalog->orphans[catalog->n_orphans++].name, NAMES_BYTES, "%s",
+                       object->name); /* Fits: it was parsed. */
+        catalog->orphan_bytes += object->size_bytes;
+    }
 }
 
 static bool on_object(void *data, const struct repository_object *object)
@@ -101,7 +122,22 @@ static bool on_object(void *data, const struct repository_object *object)
     } else {
         add_full_object(loading, &parsed, object);
     }
-    return true;
+    return loading->after[0] == '\0';
+}
+
+static enum status list_objects(struct loading *loading, struct repository *repository,
+                                struct error *error)
+{
+    char after[NAMES_BYTES];
+    enum status status;
+
+    do {
+        memcpy(after, loading->after, sizeof after);
+        loading->after[0] = '\0';
+        status = repository_list(repository, loading->base, after[0] == '\0' ? NULL : after,
+                                 on_object, loading, error);
+    } while (status == STATUS_OK && loading->after[0] != '\0');
+    return status;
 }
 
 static enum status read_manifest(struct repository *repository, const struct listed *listed,
@@ -129,19 +165,6 @@ static enum status read_manifest(struct repository *repository, const struct lis
     return STATUS_OK;
 }
 
-static void add_orphans(struct loading *loading, const struct catalog_full *full)
-{
-    struct catalog *catalog = loading->catalog;
-    size_t size = strlen(full->directory);
-
-    for (size_t i = 0; i < loading->n_segments; i++) {
-        if (strncmp(loading->segments[i].name, full->directory, size) == 0) {
-            catalog->orphans = grow(catalog->orphans, catalog->n_orphans, sizeof *catalog->orphans);
-            catalog->orphans[catalog->n_orphans++] = loading->segments[i];
-        }
-    }
-}
-
 /* One that is damaged is not whole: the others are as good as they were. */
 static void note_damage(struct catalog *catalog, const struct listed *listed,
                         struct catalog_full *full, const struct error *error)
@@ -160,7 +183,10 @@ static enum status read_manifests(struct loading *loading, struct repository *re
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < catalog->n_fulls && status == STATUS_OK; i++) {
-        if (loading->listed[i].has_manifest) {
+        if (loading->listed[i].known != NULL) {
+            catalog->fulls[n] = *loading->listed[i].known;
+            catalog->fulls[n++].is_pinned = false; /* Pins are listed again. */
+        } else if (loading->listed[i].has_manifest) {
             struct catalog_full *full = &catalog->fulls[n++];
 
             *full = catalog->fulls[i];
@@ -169,8 +195,6 @@ static enum status read_manifests(struct loading *loading, struct repository *re
                 note_damage(catalog, &loading->listed[i], full, error);
                 status = STATUS_OK;
             }
-        } else {
-            add_orphans(loading, &catalog->fulls[i]);
         }
     }
     catalog->n_fulls = n;
@@ -279,13 +303,20 @@ enum status catalog_load(struct repository *repository, const char *base,
                          const struct master_keys *keys, struct catalog *catalog,
                          struct error *error)
 {
-    struct loading loading = {.catalog = catalog, .base = base};
+    return catalog_reload(repository, base, keys, NULL, catalog, error);
+}
+
+enum status catalog_reload(struct repository *repository, const char *base,
+                           const struct master_keys *keys, const struct catalog *known,
+                           struct catalog *catalog, struct error *error)
+{
+    struct loading loading = {.catalog = catalog, .base = base, .known = known};
     enum status status;
 
     *catalog = (struct catalog){.n_fulls = 0};
     /* Names are in order: deltas come before merged ones. So a delta that is removed meanwhile was
      * listed, or else the one that has it will be. */
-    status = repository_list(repository, base, NULL, on_object, &loading, error);
+    status = list_objects(&loading, repository, error);
     if (status == STATUS_OK) {
         status = read_manifests(&loading, repository, error);
     }
@@ -298,7 +329,6 @@ enum status catalog_load(struct repository *repository, const char *base,
     free(loading.pins);
     free(loading.verified);
     free(loading.listed);
-    free(loading.segments);
     if (status != STATUS_OK) {
         catalog_close(catalog);
     }

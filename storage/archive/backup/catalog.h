@@ -53,6 +53,7 @@ struct catalog {
     size_t n_merged;
     struct catalog_orphan *orphans; /* By index. */
     size_t n_orphans;
+    uint64_t orphan_bytes;
     uint64_t bytes; /* Of all of that. */
     /* Fulls whose manifest is damaged: they are not whole, and nothing else is known of them. */
     size_t n_damaged;
@@ -72,6 +73,12 @@ struct catalog {
 MUST_USE enum status catalog_load(struct repository *repository, const char *base,
                                   const struct master_keys *keys, struct catalog *catalog,
                                   struct error *error);
+/* The same, but large fulls that are whole in @known are not listed again, except for the newest:
+ * 30 days of 1 TB are 270 000 segments, and a server lists 1000 per request. @known may be NULL. */
+#define CATALOG_LARGE_SEGMENTS 1000u
+MUST_USE enum status catalog_reload(struct repository *repository, const char *base,
+                                    const struct master_keys *keys, const struct catalog *known,
+                                    struct catalog *catalog, struct error *error);
 void catalog_close(struct catalog *catalog); /* It is empty then. */
 
 /* Bring deltas and merged ones into order and find out what follows from their names: a catalog
@@ -87,6 +94,9 @@ size_t catalog_find_merged(const struct catalog *catalog, uint64_t index, const 
 /* The merged one that has all of what is between, and is not itself in another one. It is there if
  * merged_ms says so. */
 size_t catalog_find_whole(const struct catalog *catalog, uint64_t first_index, uint64_t last_index);
+
+/* The stored size of the steps after @from_index and up to @to_index, in whole objects. */
+uint64_t catalog_step_bytes(const struct catalog *catalog, uint64_t from_index, uint64_t to_index);
 
 /* The newest whole full that was verified, and the one that was verified last; n_fulls: none. */
 size_t catalog_newest_verified(const struct catalog *catalog);

@@ -152,3 +152,20 @@ void catalog_merged_name(const char *base, const struct catalog_merged *merged,
 {
     names_merged(base, merged->first_index, merged->last_index, merged->created_ms, name);
 }
+
+uint64_t catalog_step_bytes(const struct catalog *catalog, uint64_t from_index, uint64_t to_index)
+{
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < catalog->n_deltas && catalog->deltas[i].first_index <= to_index; i++) {
+        const struct catalog_delta *delta = &catalog->deltas[i];
+
+        bytes += delta->first_index > from_index && delta->merged_ms == 0 ? delta->bytes : 0;
+    }
+    for (size_t i = 0; i < catalog->n_merged && catalog->merged[i].first_index <= to_index; i++) {
+        const struct catalog_merged *merged = &catalog->merged[i];
+
+        bytes += merged->first_index > from_index && merged->merged_ms == 0 ? merged->bytes : 0;
+    }
+    return bytes;
+}

@@ -1,5 +1,5 @@
-/* 1. The state is exported to a file without a name.
- * 2. It is cut into segments: each becomes an object in a second file, and is created.
+/* 1. The state is exported, directly or through a file without a name.
+ * 2. The image is cut into segments: each becomes an object in a second file, and is created.
  * 3. The manifest is created. From then on the full is there. */
 #include "storage/archive/backup/full.h"
 
@@ -49,42 +49,13 @@ struct making {
     char directory[NAMES_BYTES];
     int image_fd;
     int object_fd;
+    uint64_t segment_bytes;
+    struct object_writer *writer; /* Of the manifest's last segment; NULL: that is created. */
 };
 
 static enum status tell(const struct making *making, uint64_t bytes, struct error *error)
 {
     return making->options->on_progress(making->options->data, bytes, error);
-}
-
-static enum status on_exported(void *data, const struct image_facts *facts, uint64_t bytes,
-                               struct error *error)
-{
-    (void)facts;
-    return tell(data, bytes, error);
-}
-
-static enum status export_state(struct making *making, struct error *error)
-{
-    struct image_totals totals;
-    const struct image_export options = {
-        .store = making->options->store,
-        .cluster_id = making->options->cluster_id,
-        .fd = making->image_fd,
-        .on_progress = on_exported,
-        .data = making,
-    };
-    struct manifest *manifest = &making->manifest;
-    enum status status = image_export(&options, &manifest->facts, &totals, error);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    store_state_hash(&manifest->facts.state, manifest->state_hash);
-    manifest->image_bytes = totals.file_bytes;
-    manifest->records = totals.records;
-    manifest->content_bytes = totals.content_bytes;
-    memcpy(manifest->digest, totals.digest, sizeof manifest->digest);
-    return STATUS_OK;
 }
 
 /* Our name is taken only by an earlier attempt of ours whose outcome was not known. */
@@ -102,31 +73,6 @@ static enum status create(const struct making *making, const char *name,
     return status;
 }
 
-/* The next @size bytes of the image. */
-static enum status copy_content(const struct making *making, struct object_writer *writer,
-                                uint64_t offset, uint64_t size, struct error *error)
-{
-    uint8_t *bytes = memory_new(COPY_BYTES);
-    uint64_t done = 0;
-    enum status status = STATUS_OK;
-
-    while (status == STATUS_OK && done < size) {
-        uint64_t left = size - done;
-        ssize_t n = pread(making->image_fd, bytes, left < COPY_BYTES ? (size_t)left : COPY_BYTES,
-                          (off_t)(offset + done));
-
-        if (n > 0) {
-            status = object_writer_add(writer, slice_of(bytes, (size_t)n), error);
-            status = status == STATUS_OK ? tell(making, (uint64_t)n, error) : status;
-            done += (uint64_t)n;
-        } else if (n == 0 || errno != EINTR) {
-            status = files_error("read an image in", making->options->work_directory, error);
-        }
-    }
-    free(bytes);
-    return status;
-}
-
 static enum status rewind_file(int fd, const char *directory, struct error *error)
 {
     if (lseek(fd, 0, SEEK_SET) != 0 || ftruncate(fd, 0) != 0) {
@@ -135,60 +81,150 @@ static enum status rewind_file(int fd, const char *directory, struct error *erro
     return STATUS_OK;
 }
 
-static enum status make_segment(struct making *making, unsigned i, uint64_t offset,
-                                struct error *error)
+static enum status refuse_size(const struct making *making, struct error *error)
 {
-    struct manifest_segment *segment = &making->manifest.segments[i];
-    struct repository_content content;
-    struct object_writer *writer;
+    return error_set(error, STATUS_TOO_LARGE,
+                     "the state is too large for a full backup, which holds at most %" PRIu64
+                     " GiB after compression: move namespaces to another cluster",
+                     MANIFEST_SEGMENTS * making->segment_bytes >> 30);
+}
+
+static enum status begin_segment(struct making *making, struct error *error)
+{
+    struct manifest *manifest = &making->manifest;
     char name[NAMES_BYTES];
     const struct object_head head = {
         .kind = OBJECT_SEGMENT, .codec = OBJECT_PLAIN, .name = name, .facts = slice_of("", 0)};
-    enum status status = rewind_file(making->object_fd, making->options->work_directory, error);
+    enum status status =
+        manifest->n_segments == MANIFEST_SEGMENTS
+            ? refuse_size(making, error)
+            : rewind_file(making->object_fd, making->options->work_directory, error);
 
-    names_segment(making->directory, i, name);
-    if (status == STATUS_OK) {
-        status =
-            object_writer_open(&head, making->options->keys, making->object_fd, &writer, error);
-    }
     if (status != STATUS_OK) {
         return status;
     }
-    status = copy_content(making, writer, offset, segment->content_bytes, error);
-    if (status == STATUS_OK) {
-        status = object_writer_finish(writer, &content, error);
+    names_segment(making->directory, manifest->n_segments, name);
+    manifest->segments =
+        memory_resize(manifest->segments, (manifest->n_segments + 1) * sizeof *manifest->segments);
+    manifest->segments[manifest->n_segments++] = (struct manifest_segment){.content_bytes = 0};
+    return object_writer_open(&head, making->options->keys, making->object_fd, &making->writer,
+                              error);
+}
+
+static enum status end_segment(struct making *making, struct error *error)
+{
+    unsigned i = making->manifest.n_segments - 1;
+    struct manifest_segment *segment = &making->manifest.segments[i];
+    struct repository_content content;
+    char name[NAMES_BYTES];
+    enum status status = object_writer_finish(making->writer, &content, error);
+
+    object_writer_close(making->writer);
+    making->writer = NULL;
+    if (status != STATUS_OK) {
+        return status;
     }
-    object_writer_close(writer);
-    if (status == STATUS_OK) {
-        segment->size_bytes = content.size_bytes;
-        memcpy(segment->sha256, content.sha256, sizeof segment->sha256);
-        status = create(making, name, &content, error);
+    segment->size_bytes = content.size_bytes;
+    memcpy(segment->sha256, content.sha256, sizeof segment->sha256);
+    names_segment(making->directory, i, name);
+    return create(making, name, &content, error);
+}
+
+/* Move as many of @bytes to the open segment as it holds. */
+static enum status fill_segment(struct making *making, struct slice *bytes, struct error *error)
+{
+    struct manifest_segment *segment = &making->manifest.segments[making->manifest.n_segments - 1];
+    uint64_t room = making->segment_bytes - segment->content_bytes;
+    size_t size = bytes->size < room ? bytes->size : (size_t)room;
+    enum status status = object_writer_add(making->writer, slice_of(bytes->data, size), error);
+
+    segment->content_bytes += size;
+    *bytes = slice_from(*bytes, size);
+    return status == STATUS_OK && size == room ? end_segment(making, error) : status;
+}
+
+static enum status write_segments(void *data, struct slice bytes, struct error *error)
+{
+    struct making *making = data;
+    enum status status = STATUS_OK;
+
+    while (status == STATUS_OK && bytes.size > 0) {
+        status = making->writer == NULL ? begin_segment(making, error)
+                                        : fill_segment(making, &bytes, error);
     }
     return status;
 }
 
-static enum status make_segments(struct making *making, struct error *error)
+static enum status on_exported(void *data, const struct image_facts *facts, uint64_t bytes,
+                               struct error *error)
 {
+    struct making *making = data;
+    uint32_t token;
+
+    if (making->directory[0] == '\0') {
+        CHECK(RAND_bytes((unsigned char *)&token, sizeof token) == 1);
+        names_full_directory(making->options->base, facts->state.applied_index, token,
+                             making->directory);
+    }
+    return tell(making, bytes, error);
+}
+
+static enum status export_state(struct making *making, struct error *error)
+{
+    struct image_totals totals;
+    const struct image_export options = {
+        .store = making->options->store,
+        .cluster_id = making->options->cluster_id,
+        .fd = making->image_fd,
+        .write = making->options->is_direct ? write_segments : NULL,
+        .on_progress = on_exported,
+        .data = making,
+    };
     struct manifest *manifest = &making->manifest;
-    uint64_t n = (manifest->image_bytes + OBJECT_CONTENT_BYTES - 1) / OBJECT_CONTENT_BYTES;
-    uint64_t offset = 0;
+    enum status status = image_export(&options, &manifest->facts, &totals, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    store_state_hash(&manifest->facts.state, manifest->state_hash);
+    manifest->image_bytes = totals.file_bytes;
+    manifest->records = totals.records;
+    manifest->content_bytes = totals.content_bytes;
+    memcpy(manifest->digest, totals.digest, sizeof manifest->digest);
+    return STATUS_OK;
+}
+
+static enum status send_image_file(struct making *making, struct error *error)
+{
+    const char *path = making->options->work_directory;
+    struct buffer bytes = BUFFER_EMPTY;
     enum status status = STATUS_OK;
 
-    if (n > MANIFEST_SEGMENTS) {
-        return error_set(error, STATUS_TOO_LARGE,
-                         "the state is too large for a full backup: %" PRIu64 " segments", n);
+    for (uint64_t offset = 0; status == STATUS_OK && offset < making->manifest.image_bytes;
+         offset += bytes.size) {
+        buffer_clear(&bytes);
+        status = files_read(making->image_fd, offset, COPY_BYTES, path, &bytes, error);
+        if (status == STATUS_OK && bytes.size == 0) {
+            status = error_set(error, STATUS_IO, "a snapshot in \"%s\" was truncated", path);
+        }
+        status = status == STATUS_OK ? write_segments(making, buffer_slice(&bytes), error) : status;
+        status = status == STATUS_OK ? tell(making, bytes.size, error) : status;
     }
-    manifest->n_segments = (unsigned)n;
-    manifest->segments = memory_new_zeroed(n, sizeof *manifest->segments);
-    for (unsigned i = 0; i < n && status == STATUS_OK; i++) {
-        uint64_t left = manifest->image_bytes - offset;
-
-        manifest->segments[i].content_bytes =
-            left < OBJECT_CONTENT_BYTES ? left : OBJECT_CONTENT_BYTES;
-        status = make_segment(making, i, offset, error);
-        offset += manifest->segments[i].content_bytes;
-    }
+    buffer_close(&bytes);
     return status;
+}
+
+/* They may take the space that incremental backups need. Retention removes those that remain. */
+static void remove_segments(const struct making *making)
+{
+    char name[NAMES_BYTES];
+    struct error error;
+    enum status status = STATUS_OK;
+
+    for (unsigned i = 0; i < making->manifest.n_segments && status == STATUS_OK; i++) {
+        names_segment(making->directory, i, name);
+        status = repository_remove(making->options->repository, name, &error);
+    }
 }
 
 static enum status make_manifest(struct making *making, struct error *error)
@@ -221,18 +257,24 @@ static void put_origin(const struct full_making *options, struct manifest *manif
 
 static enum status make(struct making *making, struct error *error)
 {
-    uint32_t token;
     enum status status;
 
+    if (making->options->expected_bytes > MANIFEST_SEGMENTS * making->segment_bytes) {
+        return refuse_size(making, error);
+    }
     put_origin(making->options, &making->manifest);
     status = export_state(making, error);
-    if (status != STATUS_OK) {
-        return status;
+    if (status == STATUS_OK && !making->options->is_direct) {
+        status = send_image_file(making, error);
     }
-    CHECK(RAND_bytes((unsigned char *)&token, sizeof token) == 1);
-    names_full_directory(making->options->base, making->manifest.facts.state.applied_index, token,
-                         making->directory);
-    status = make_segments(making, error);
+    if (status == STATUS_OK && making->writer != NULL) {
+        status = end_segment(making, error);
+    }
+    object_writer_close(making->writer);
+    /* After other failures, the repository is probably unreachable. */
+    if (status == STATUS_DISK_FULL || status == STATUS_CORRUPT || status == STATUS_TOO_LARGE) {
+        remove_segments(making);
+    }
     return status == STATUS_OK ? make_manifest(making, error) : status;
 }
 
@@ -240,10 +282,12 @@ enum status full_create(const struct full_making *options, struct manifest *mani
                         char directory[NAMES_BYTES], struct error *error)
 {
     struct making making = {.options = options, .image_fd = -1, .object_fd = -1};
-    enum status status = full_work_file(options->work_directory, &making.image_fd, error);
+    enum status status = full_work_file(options->work_directory, &making.object_fd, error);
 
-    if (status == STATUS_OK) {
-        status = full_work_file(options->work_directory, &making.object_fd, error);
+    making.segment_bytes =
+        options->segment_bytes == 0 ? OBJECT_CONTENT_BYTES : options->segment_bytes;
+    if (status == STATUS_OK && !options->is_direct) {
+        status = full_work_file(options->work_directory, &making.image_fd, error);
     }
     if (status == STATUS_OK) {
         status = make(&making, error);
@@ -299,6 +343,13 @@ enum status full_read(struct repository *repository, const char *directory,
                       const struct manifest *manifest, const struct master_keys *keys,
                       object_content_cb cb, void *data, struct error *error)
 {
+    return full_read_from(repository, directory, manifest, keys, 0, cb, data, error);
+}
+
+enum status full_read_from(struct repository *repository, const char *directory,
+                           const struct manifest *manifest, const struct master_keys *keys,
+                           unsigned first, object_content_cb cb, void *data, struct error *error)
+{
     char name[NAMES_BYTES];
     struct object_reading reading = {.repository = repository,
                                      .name = name,
@@ -308,7 +359,7 @@ enum status full_read(struct repository *repository, const char *directory,
                                      .data = data};
     enum status status = STATUS_OK;
 
-    for (unsigned i = 0; i < manifest->n_segments && status == STATUS_OK; i++) {
+    for (unsigned i = first; i < manifest->n_segments && status == STATUS_OK; i++) {
         names_segment(directory, i, name);
         reading.sha256 = manifest->segments[i].sha256;
         status = object_read(&reading, error);

@@ -1,6 +1,5 @@
 /* A full: the whole state at one log index, in a repository: an image (image.h), cut into segments,
- * and its manifest. Any thread that may wait for disks and networks; an LMDB read transaction is
- * open only while the image is written to a local file. */
+ * and its manifest. Any thread that may wait for disks and networks. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_FULL_H
 #define HOLDFAST_STORAGE_ARCHIVE_FULL_H
 
@@ -18,7 +17,12 @@ struct full_making {
     const char *cluster_id;
     const char *node;           /* Name, for the manifest, ... */
     const char *program;        /* ... and version. */
-    const char *work_directory; /* For an image of all of the state, and a segment. */
+    const char *work_directory; /* For a segment, and unless @is_direct the whole image. */
+    /* Create the segments during the walk, so that its read transaction waits for the repository.
+     * For a store that nobody writes to, or a repository on the store's own disk. */
+    bool is_direct;
+    uint64_t expected_bytes; /* Of the image, to refuse a state that is too large at once. */
+    uint64_t segment_bytes;  /* At most OBJECT_CONTENT_BYTES; 0: that. */
     uint64_t now_ms;            /* The wall clock. */
     void *data;
     /* So many more bytes of the state were read, or of the image sent: it may wait, to keep a rate;
@@ -27,7 +31,8 @@ struct full_making {
 };
 
 /* What was made is in @manifest (manifest_close()) and is called @directory. A failure may leave
- * segments, which nobody sees. As image_export() and repository_create(). */
+ * segments, which nobody sees. STATUS_TOO_LARGE: it needs more than MANIFEST_SEGMENTS. Others as
+ * image_export() and repository_create(). */
 MUST_USE enum status full_create(const struct full_making *making, struct manifest *manifest,
                                  char directory[NAMES_BYTES], struct error *error);
 
@@ -40,5 +45,10 @@ MUST_USE enum status full_manifest(struct repository *repository, const char *di
 MUST_USE enum status full_read(struct repository *repository, const char *directory,
                                const struct manifest *manifest, const struct master_keys *keys,
                                object_content_cb cb, void *data, struct error *error);
+/* The same from the start of segment @first on. */
+MUST_USE enum status full_read_from(struct repository *repository, const char *directory,
+                                    const struct manifest *manifest, const struct master_keys *keys,
+                                    unsigned first, object_content_cb cb, void *data,
+                                    struct error *error);
 
 #endif

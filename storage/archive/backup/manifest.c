@@ -244,6 +244,16 @@ enum status manifest_decode(struct slice bytes, struct manifest *manifest, struc
     return STATUS_OK;
 }
 
+unsigned manifest_find_segment(const struct manifest *manifest, uint64_t *offset)
+{
+    unsigned i = 0;
+
+    while (i < manifest->n_segments && *offset >= manifest->segments[i].content_bytes) {
+        *offset -= manifest->segments[i++].content_bytes;
+    }
+    return i;
+}
+
 void manifest_close(struct manifest *manifest)
 {
     free(manifest->segments);

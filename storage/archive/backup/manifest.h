@@ -11,9 +11,9 @@
 #include "storage/snapshot/image.h"
 
 #define MANIFEST_FORMAT 1
-/* Of a state of 240 GB after compression. */
-#define MANIFEST_SEGMENTS 4096u
-#define MANIFEST_BYTES    (1u << 20)
+/* 3.75 TiB after compression. The releases up to format 3 read at most 4096 segments. */
+#define MANIFEST_SEGMENTS 65536u
+#define MANIFEST_BYTES    (16u << 20)
 
 struct manifest_segment {
     uint64_t size_bytes;
@@ -42,6 +42,10 @@ void manifest_encode(const struct manifest *manifest, struct buffer *json);
  * STATUS_OK the caller ends with manifest_close(). */
 MUST_USE enum status manifest_decode(struct slice json, struct manifest *manifest,
                                      struct error *error);
+
+/* The segment with the image's byte at @offset, which becomes an offset in that segment.
+ * n_segments: the image ends before it. */
+unsigned manifest_find_segment(const struct manifest *manifest, uint64_t *offset);
 
 void manifest_close(struct manifest *manifest);
 

@@ -10,6 +10,8 @@
 #include "storage/archive/backup/restore_private.h"
 #include "storage/snapshot/image_import.h"
 
+#define CACHED_BYTES (8u << 20) /* Of a temporary state, in the page cache. */
+
 /* --- Which chain --- */
 
 struct choice {
@@ -114,7 +116,7 @@ static enum status consider(struct restore *restore, const char *base, struct er
         catalog_close(&catalog);
         return status;
     }
-    full = catalog_find_full(&catalog, UINT64_MAX, restore->options.to_revision,
+    full = catalog_find_full(&catalog, restore->options.to_index, restore->options.to_revision,
                              restore->options.to_time_ms);
     if (catalog.n_damaged > 0) {
         memcpy(restore->damaged_full, catalog.damage, sizeof restore->damaged_full);
@@ -247,6 +249,9 @@ enum status restore_open(const struct restore_options *options, struct restore *
     enum status status;
 
     opened->options = *options;
+    if (opened->options.to_index == 0) {
+        opened->options.to_index = UINT64_MAX;
+    }
     if (opened->options.n_threads == 0) {
         opened->options.n_threads = RESTORE_THREADS;
     }
@@ -292,6 +297,30 @@ void restore_tell(struct restore *restore, enum restore_phase phase, uint64_t by
     }
 }
 
+enum status restore_work(struct restore *restore, uint64_t bytes, struct error *error)
+{
+    const struct restore_options *options = &restore->options;
+
+    if (options->is_canceled != NULL && options->is_canceled(options->data)) {
+        return error_set(error, STATUS_CANCELED, "the restore was interrupted");
+    }
+    return options->on_work == NULL ? STATUS_OK : options->on_work(options->data, bytes, error);
+}
+
+static enum status import_piece(struct restore *restore, struct slice piece, size_t content_bytes,
+                                struct error *error)
+{
+    enum status status = image_import_feed(restore->import, piece, error);
+
+    restore->facts.state_bytes += content_bytes;
+    restore->cached_bytes += content_bytes;
+    if (restore->options.is_temporary && restore->cached_bytes >= CACHED_BYTES) {
+        image_import_drop_cache(restore->import);
+        restore->cached_bytes = 0;
+    }
+    return status == STATUS_OK ? restore_work(restore, content_bytes, error) : status;
+}
+
 /* The first piece of what came, if it is whole. STATUS_END: not yet. */
 static enum status take_piece(struct restore *restore, struct slice *rest, struct slice *piece,
                               struct image_piece *head, struct error *error)
@@ -319,17 +348,15 @@ static enum status on_image_bytes(void *data, struct slice content, struct error
     struct image_piece head;
     struct slice piece;
     struct slice rest;
+    size_t skipped = content.size < restore->skip_bytes ? content.size : restore->skip_bytes;
     enum status status = STATUS_OK;
 
-    buffer_append_slice(&restore->piece, content);
+    restore->skip_bytes -= skipped;
+    buffer_append_slice(&restore->piece, slice_from(content, skipped));
     rest = buffer_slice(&restore->piece);
     while (status == STATUS_OK &&
            (status = take_piece(restore, &rest, &piece, &head, error)) == STATUS_OK) {
-        /* What an earlier attempt has imported comes again. */
-        if (head.number >= image_import_next(restore->import)) {
-            status = image_import_feed(restore->import, piece, error);
-        }
-        restore->facts.state_bytes += head.content_bytes;
+        status = import_piece(restore, piece, head.content_bytes, error);
     }
     buffer_consume(&restore->piece, restore->piece.size - rest.size);
     restore_tell(restore, RESTORE_IMPORT, restore->facts.state_bytes,
@@ -341,16 +368,20 @@ static enum status import_full(struct restore *restore, const char *directory, s
 {
     const struct manifest *manifest = &restore->manifest;
     const struct image_totals *totals;
+    unsigned first;
     enum status status =
         image_import_resume(directory, image_facts_are, &manifest->facts, &restore->import, error);
 
     if (status != STATUS_OK) {
         return status;
     }
-    status = full_read(restore->ahead, restore->catalog.fulls[restore->full].directory, manifest,
-                       restore->options.keys, on_image_bytes, restore, error);
+    totals = image_import_totals(restore->import);
+    restore->facts.state_bytes = totals->content_bytes;
+    restore->skip_bytes = totals->file_bytes;
+    first = manifest_find_segment(manifest, &restore->skip_bytes);
+    status = full_read_from(restore->ahead, restore->facts.full_directory, manifest,
+                            restore->options.keys, first, on_image_bytes, restore, error);
     if (status == STATUS_OK) {
-        totals = image_import_totals(restore->import);
         if (!image_import_is_done(restore->import) || restore->piece.size > 0 ||
             memcmp(totals->digest, manifest->digest, sizeof manifest->digest) != 0 ||
             !image_facts_are(&manifest->facts, image_import_facts(restore->import))) {
@@ -385,7 +416,8 @@ static enum status check_full(struct restore *restore, struct error *error)
 
 static enum status make_state(struct restore *restore, const char *directory, struct error *error)
 {
-    const struct store_options options = {.directory = directory};
+    const struct store_options options = {.directory = directory,
+                                          .is_temporary = restore->options.is_temporary};
     enum status status = import_full(restore, directory, error);
 
     if (status == STATUS_OK) {

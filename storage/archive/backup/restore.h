@@ -27,6 +27,8 @@ struct restore_options {
      * the archive is the earlier one of them. */
     uint64_t to_revision;
     uint64_t to_time_ms; /* The cluster's time. */
+    uint64_t to_index;   /* Stop at this log index at the latest; 0: no limit. */
+    bool is_temporary;   /* As in store_options. */
     bool or_latest;      /* If the archive ends before that point, its end will do. */
     unsigned n_threads;  /* That read ahead, 16 MiB each; 0: RESTORE_THREADS. */
     void *data;
@@ -34,6 +36,9 @@ struct restore_options {
     uint64_t patience_ms;            /* As there. */
     /* May be NULL. @of_bytes: 0: not known. */
     void (*on_progress)(void *data, enum restore_phase phase, uint64_t bytes, uint64_t of_bytes);
+    /* So many more bytes were imported or executed. It may wait, to keep a rate; a failure stops the
+     * restore. May be NULL. */
+    enum status (*on_work)(void *data, uint64_t bytes, struct error *error);
     /* A merged object, or the manifest of a full, is damaged, @why says which, and what is in it is
      * taken from elsewhere. May be NULL. */
     void (*on_damage)(void *data, const char *why);

@@ -21,6 +21,8 @@ struct restore {
     struct repository *ahead; /* What comes next is fetched already (ahead.h). */
     struct image_import *import;
     struct buffer piece; /* Of the image; whole pieces are fed and taken away. */
+    uint64_t skip_bytes; /* Of the first segment, which an earlier attempt has imported. */
+    uint64_t cached_bytes; /* Imported since the page cache was last dropped. */
     struct store *store;
     struct replay *replay;
     uint64_t replayed_bytes;
@@ -36,6 +38,9 @@ struct restore {
 
 void restore_tell(struct restore *restore, enum restore_phase phase, uint64_t bytes,
                   uint64_t of_bytes);
+
+/* Report work, which may wait. STATUS_CANCELED, or what on_work() returns. */
+MUST_USE enum status restore_work(struct restore *restore, uint64_t bytes, struct error *error);
 
 /* Refuse the wanted point if it is behind the end, at @revision and @time_ms, unless the end will
  * do. STATUS_NOT_FOUND. */

@@ -148,14 +148,15 @@ static enum status on_step(void *data, const struct step *step, struct error *er
     if (step->index <= restore->facts.index) {
         return STATUS_OK; /* From before the full. */
     }
-    if (step->revision > restore->options.to_revision ||
+    if (step->first_index > restore->options.to_index ||
+        step->revision > restore->options.to_revision ||
         step->time_ms > restore->options.to_time_ms) {
         restore->has_arrived = true;
         return error_set(error, STATUS_END, "the step is after the requested point");
     }
     status = execute(restore, step, error);
     restore->has_failed = status != STATUS_OK;
-    return status;
+    return status == STATUS_OK ? restore_work(restore, step->entry.size, error) : status;
 }
 
 /* --- Objects --- */

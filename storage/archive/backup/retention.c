@@ -104,6 +104,33 @@ static size_t old_orphans(const struct catalog *catalog, uint64_t grace_ms, uint
     return n;
 }
 
+static void keep(enum retention_fate *fate, uint64_t bytes, struct retention_plan *plan)
+{
+    plan->bytes -= *fate == RETENTION_STAYS ? 0 : bytes;
+    *fate = RETENTION_STAYS;
+}
+
+/* Last, so that nothing else is removed in their place. */
+static void keep_in_use(const struct catalog *catalog, uint64_t index, struct retention_plan *plan)
+{
+    for (size_t i = 0; i < catalog->n_fulls; i++) {
+        if (catalog->fulls[i].index >= index && plan->drops_full[i]) {
+            plan->drops_full[i] = false;
+            plan->bytes -= catalog->fulls[i].bytes;
+        }
+    }
+    for (size_t i = 0; i < catalog->n_deltas; i++) {
+        if (catalog->deltas[i].last_index > index) {
+            keep(&plan->deltas[i], catalog->deltas[i].bytes, plan);
+        }
+    }
+    for (size_t i = 0; i < catalog->n_merged; i++) {
+        if (catalog->merged[i].last_index > index) {
+            keep(&plan->merged[i], catalog->merged[i].bytes, plan);
+        }
+    }
+}
+
 struct retention_policy retention_of_days(unsigned days)
 {
     return (struct retention_policy){.deltas_ms = days * RETENTION_DAY_MS,
@@ -123,6 +150,8 @@ void retention_plan(const struct catalog *catalog, const struct retention_policy
         .deltas = memory_new_zeroed(catalog->n_deltas + 1, sizeof *plan->deltas),
         .merged = memory_new_zeroed(catalog->n_merged + 1, sizeof *plan->merged),
         .drops_full = memory_new_zeroed(catalog->n_fulls + 1, sizeof *plan->drops_full)};
+    plan->n_orphans =
+        policy->has_no_writer ? catalog->n_orphans : old_orphans(catalog, policy->grace_ms, now_ms);
     if (newest == catalog->n_fulls) {
         return; /* Without one, everything may be needed. */
     }
@@ -142,10 +171,13 @@ void retention_plan(const struct catalog *catalog, const struct retention_policy
             drop_full(catalog, i, plan);
         }
     }
-    if (policy->max_bytes > 0) {
-        keep_in_bounds(catalog, policy->max_bytes, kept, plan);
+    if (policy->max_bytes > 0 && policy->max_bytes < catalog->bytes) {
+        /* Orphans are on their way in or out: no backup is removed for them. */
+        keep_in_bounds(catalog, policy->max_bytes + catalog->orphan_bytes, kept, plan);
     }
-    plan->n_orphans = old_orphans(catalog, policy->grace_ms, now_ms);
+    if (policy->in_use_index != 0) {
+        keep_in_use(catalog, policy->in_use_index, plan);
+    }
 }
 
 void retention_plan_close(struct retention_plan *plan)

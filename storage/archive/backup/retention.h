@@ -20,6 +20,9 @@ struct retention_policy {
     uint64_t fulls_ms;
     uint64_t grace_ms;
     uint64_t max_bytes; /* 0: as much as there is. */
+    /* A running restore reads the full at this log index, and all that follows; 0: none does. */
+    uint64_t in_use_index;
+    bool has_no_writer; /* Nobody can be creating a full, so all orphans are left over. */
 };
 
 #define RETENTION_DAY_MS (24ull * 3600 * 1000)

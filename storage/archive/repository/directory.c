@@ -59,6 +59,14 @@ static bool is_canceled(const struct directory *directory)
     return options->is_canceled != NULL && options->is_canceled(options->data);
 }
 
+/* Large objects pass through once, and would evict the state from the page cache. */
+static void drop_cache(int fd, uint64_t first_bytes)
+{
+    if (first_bytes >= COPY_BYTES) {
+        (void)posix_fadvise(fd, 0, (off_t)first_bytes, POSIX_FADV_DONTNEED); /* Only advice. */
+    }
+}
+
 static enum status open_directory(const struct repository_options *options,
                                   struct repository **repository, struct error *error)
 {
@@ -82,6 +90,7 @@ static enum status open_directory(const struct repository_options *options,
     directory = memory_new_zeroed(1, sizeof *directory);
     directory->root = memory_copy_string(root);
     directory->root[size] = '\0';
+    directory->repository.path = directory->root;
     directory->repository.is_local = !is_shared;
     directory->repository.url = memory_copy_string(options->url);
     *repository = &directory->repository;
@@ -385,6 +394,7 @@ static enum status create(struct repository *repository, const char *name,
     }
     note_place(directory);
     status = copy_content(directory, content, fd, from, error);
+    drop_cache(fd, content->size_bytes);
     if (close(fd) != 0 && status == STATUS_OK) {
         status = files_error("close", from, error);
     }
@@ -419,6 +429,7 @@ static enum status read_object(struct repository *repository, const char *name, 
         }
     } else {
         status = files_read(fd, offset, size, path, bytes, error);
+        drop_cache(fd, offset);
         (void)close(fd); /* Only read. */
     }
     free(path);

@@ -40,6 +40,11 @@ const char *repository_url(const struct repository *repository)
     return repository->url;
 }
 
+const char *repository_path(const struct repository *repository)
+{
+    return repository->path;
+}
+
 bool repository_is_local(const struct repository *repository)
 {
     return repository->is_local;

@@ -38,6 +38,8 @@ struct repository_options {
 const char *repository_url(const struct repository *repository);
 /* It dies with this node's disk: every node keeps a chain of its own there. */
 bool repository_is_local(const struct repository *repository);
+/* The directory that holds it; NULL: it is on a server. */
+const char *repository_path(const struct repository *repository);
 
 /* See, without the network and without changing anything, whether objects could be created now.
  * STATUS_OK for a server. */
