@@ -8,13 +8,18 @@ libstorage_a_SOURCES = \
 	storage/archive/archiver/archiver.c storage/archive/archiver/archiver.h \
 	storage/archive/archiver/archiver_chain.c \
 	storage/archive/archiver/archiver_history.c \
+	storage/archive/archiver/archiver_jobs.c \
 	storage/archive/archiver/archiver_lag.c \
 	storage/archive/archiver/archiver_loss.c \
 	storage/archive/archiver/archiver_merge.c \
 	storage/archive/archiver/archiver_private.h \
 	storage/archive/archiver/archiver_prune.c \
+	storage/archive/archiver/archiver_space.c \
+	storage/archive/archiver/archiver_turn.c \
 	storage/archive/archiver/archiver_upkeep.c \
+	storage/archive/archiver/forecast.c storage/archive/archiver/forecast.h \
 	storage/archive/archiver/full_due.c storage/archive/archiver/full_due.h \
+	storage/archive/archiver/job.c storage/archive/archiver/job.h \
 	storage/archive/backup/ahead.c storage/archive/backup/ahead.h \
 	storage/archive/backup/catalog.c storage/archive/backup/catalog.h \
 	storage/archive/backup/catalog_order.c \

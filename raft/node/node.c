@@ -473,6 +473,7 @@ static enum status open_storage(struct node *node, struct error *error)
         .is_urgent = node_is_state_urgent,
         .identify = node_identify,
         .is_archiving = node_is_archiving,
+        .is_substitute = node_is_substitute,
         .is_mirroring = node_is_mirroring,
         .is_behind = node_is_behind,
     };

@@ -62,6 +62,7 @@ struct node_options {
     const char *archive_key_file; /* NULL: nothing is encrypted. */
     uint64_t archive_delta_ms;    /* 0: the default, as for the others. */
     uint64_t archive_full_ms;
+    uint64_t archive_restore_target_ms; /* 0: there is none. */
     unsigned archive_retention_days; /* 0: RETENTION_DAYS. */
     uint64_t archive_local_bytes;    /* 0: no bound. */
     const char *mirror;              /* storage/archive/mirror/mirror.h; NULL: none. */

@@ -60,6 +60,17 @@ bool node_is_archiving(void *data, const char *url)
     return is_chosen(data, TARGET_ARCHIVE, url);
 }
 
+bool node_is_substitute(void *data, const char *url)
+{
+    struct node_status *status = get_status(data);
+    const struct node_member *writer =
+        writers_current(status, writers_target_id(TARGET_ARCHIVE, url));
+    bool is_own = writer != NULL && writer->id == status->id;
+
+    free(status);
+    return is_own;
+}
+
 bool node_is_mirroring(void *data, const char *url)
 {
     return is_chosen(data, TARGET_MIRROR, url);

@@ -188,6 +188,7 @@ void node_tick_surveys(struct node *node);
 /* Any thread: the callbacks of the archive and the mirror (node_storage.h), of this struct node. */
 bool node_identify(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint64_t *node_id);
 bool node_is_archiving(void *data, const char *url);
+bool node_is_substitute(void *data, const char *url);
 bool node_is_mirroring(void *data, const char *url);
 bool node_is_behind(void *data);
 

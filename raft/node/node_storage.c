@@ -121,11 +121,13 @@ static enum status open_archive(struct node_storage *storage, struct error *erro
                     retention_of_days(storage->options.settings->archive_retention_days == 0
                                           ? RETENTION_DAYS
                                           : storage->options.settings->archive_retention_days),
+                .restore_target_ms = storage->options.settings->archive_restore_target_ms,
                 .bytes_per_second = storage->options.settings->transfer_rate,
                 .reserve_bytes = reserve_bytes(storage),
                 .data = storage->options.data,
                 .identify = storage->options.identify,
                 .is_chosen = storage->options.is_archiving,
+                .is_substitute = storage->options.is_substitute,
                 .is_behind = storage->options.is_behind,
             },
     };

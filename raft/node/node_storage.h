@@ -30,6 +30,7 @@ struct node_storage_options {
     bool (*is_urgent)(void *data);
     /* As in struct archiver_options. */
     bool (*identify)(void *data, char cluster_id[NAMES_CLUSTER_BYTES + 1], uint64_t *node_id);
+    bool (*is_substitute)(void *data, const char *url);
     bool (*is_archiving)(void *data, const char *url); /* is_chosen of the archivers, ... */
     bool (*is_mirroring)(void *data, const char *url); /* ... and of the mirror. */
     bool (*is_behind)(void *data);

@@ -6,7 +6,7 @@
  * 3. What the journal has behind that becomes deltas: when there is enough for one, or what waits
  *    is old enough.
  * 4. If the journal does not have it any more, or there is no chain yet, or a restore would take
- *    too long, it makes a full.
+ *    too long, it starts a job that makes a full (archiver_jobs.c).
  * 5. When nothing else is to be done, old deltas are merged.
  * 6. Now and then, what is not needed any more is removed.
  *
@@ -29,8 +29,10 @@
 #include "base/core/limits.h"
 #include "base/core/memory.h"
 #include "base/os/clock.h"
+#include "base/os/files.h"
 #include "base/os/log.h"
 #include "base/os/thread.h"
+#include "base/os/usage.h"
 #include "storage/archive/archiver/archiver_private.h"
 #include "storage/archive/backup/repository_open.h"
 
@@ -38,6 +40,7 @@
 #define SHORT_MS        3000u /* Failures that pass by then are not told. */
 #define RETRY_MS        1000u
 #define RETRY_MOST_MS   60000u
+#define JOB_RETRIES     10u /* Failed turns after which the result of a job is discarded. */
 #define DELTA_MS        10000u
 #define FULL_MS         (24ull * 3600 * 1000)
 #define RESTORE_MS      120000u
@@ -76,6 +79,16 @@ void archiver_wait_for(struct archiver *archiver, uint64_t ms)
     (void)clock_condition_wait_ms(&archiver->wake, &archiver->mutex, ms);
 }
 
+void archiver_wake(void *data)
+{
+    struct archiver *archiver = data;
+
+    archiver_lock(archiver);
+    archiver->is_woken = true;
+    CHECK(pthread_cond_signal(&archiver->wake) == 0);
+    archiver_unlock(archiver);
+}
+
 const char *archiver_activity_text(enum archiver_activity activity)
 {
     static const char *const texts[] = {
@@ -97,115 +110,6 @@ void archiver_set_activity(struct archiver *archiver, enum archiver_activity act
 }
 
 /* --- Turns --- */
-
-static bool delta_is_due(const struct archiver *archiver, bool is_asked)
-{
-    return archiver->lag.since_ms != 0 &&
-           (is_asked ||
-            clock_ms() - archiver->lag.since_ms >= archiver->options.schedule.delta_ms ||
-            archiver->lag.bytes >= DELTA_BYTES);
-}
-
-/* All deltas that are due, up to what is executed by now: what comes meanwhile is for another turn,
- * as there is more to do than deltas. */
-static enum status make_deltas(struct archiver *archiver, bool is_asked, struct error *error)
-{
-    struct journal_statistics journal;
-    enum status status = STATUS_OK;
-
-    journal_statistics(archiver->options.journal, &journal);
-    archiver_note_lag(archiver);
-    while (status == STATUS_OK && !archiver_is_canceled(archiver) &&
-           archiver_end_of_chain(archiver) < journal.last_index &&
-           delta_is_due(archiver, is_asked)) {
-        status = archiver_make_delta(archiver, error);
-        archiver_note_lag(archiver);
-    }
-    return status == STATUS_END ? STATUS_OK : status;
-}
-
-/* The newest full, if the journal has what comes behind it. */
-static bool find_way_on(struct archiver *archiver, struct error *error)
-{
-    const struct catalog_full *newest = &archiver->status.last_full;
-    struct buffer steps = BUFFER_EMPTY;
-    enum status status;
-
-    if (newest->directory[0] == '\0' || newest->index <= archiver_end_of_chain(archiver)) {
-        return false;
-    }
-    status = journal_read(archiver->options.journal, newest->index, 1, &steps, error);
-    buffer_close(&steps);
-    return status == STATUS_OK || status == STATUS_END;
-}
-
-/* The chain cannot go on where it ends: there is a gap, up to a full. */
-static enum status begin_anew(struct archiver *archiver, struct error *error)
-{
-    enum status status = STATUS_OK;
-    struct archiver_lag lag;
-
-    log_warn("archive",
-             "there is a gap in the archive repository=%s index=%" PRIu64
-             ": this node no longer has the log entries after this index, so it starts a new chain "
-             "with a full backup",
-             archiver->status.url, archiver_end_of_chain(archiver));
-    if (!find_way_on(archiver, error)) {
-        status = archiver_make_full(archiver, error);
-    }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    archiver_find_lag(archiver, archiver->status.last_full.index, 0, &lag);
-    archiver_lock(archiver);
-    archiver->status.gaps++;
-    archiver->full_index = archiver->status.last_full.index;
-    archiver->lag = lag;
-    archiver_count_catalog(archiver);
-    archiver_unlock(archiver);
-    return STATUS_OK;
-}
-
-static enum status archive(struct archiver *archiver, struct error *error)
-{
-    bool is_asked = archiver->asked > archiver->status.completed;
-    enum status status = STATUS_OK;
-    bool has_full;
-
-    if (archiver->has_catalog) {
-        status = archiver_check_presence(archiver, is_asked, error);
-    } else {
-        archiver->knows_history = false;
-        status = archiver_load_catalog(archiver, error);
-    }
-    if (status == STATUS_OK) {
-        status = archiver_check_end(archiver, error);
-    }
-    if (status == STATUS_OK && archiver->ahead_since_ms != 0) {
-        return STATUS_OK; /* Whether this is the cluster of the chain is to be seen. */
-    }
-    if (status == STATUS_OK) { /* First: it may make room for the rest. */
-        status = archiver_prune_when_due(archiver, error);
-    }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    has_full = archiver->status.last_full.directory[0] != '\0';
-    status =
-        has_full ? make_deltas(archiver, is_asked, error) : archiver_make_full(archiver, error);
-    if (status == STATUS_NOT_FOUND && has_full) {
-        status = begin_anew(archiver, error);
-    } else if (status == STATUS_OK && has_full && (is_asked || archiver_full_is_due(archiver))) {
-        status = archiver_make_full(archiver, error);
-    }
-    if (status == STATUS_OK && has_full && archiver_verify_is_due(archiver)) {
-        status = archiver_verify(archiver, error);
-    }
-    if (status == STATUS_OK && has_full && !is_asked) {
-        status = archiver_merge_when_due(archiver, error);
-    }
-    return status;
-}
 
 /* The other one may not get to the repository, or not know that it should. That two archive at
  * once, later, does no harm. The lag was just found out. */
@@ -231,7 +135,8 @@ static enum status watch_other(struct archiver *archiver, struct error *error)
     enum status status = STATUS_OK;
 
     archiver->has_catalog = false;
-    archiver->verify_failure[0] = '\0'; /* The other one tries. */
+    archiver->jobs.test_failure[0] = '\0'; /* The other one tries. */
+    archiver->jobs.full_failure[0] = '\0';
     archiver_give_up_merge(archiver);
     if (clock_ms() >= archiver->watch_due_ms) {
         archiver->watch_due_ms = clock_ms() + archiver->options.schedule.stand_in_ms / 4;
@@ -241,6 +146,7 @@ static enum status watch_other(struct archiver *archiver, struct error *error)
         archiver->has_catalog = false; /* It changes. */
         if (status == STATUS_OK) {
             stand_in_if_needed(archiver);
+            status = archiver_forecast(archiver, error);
         }
     }
     return status;
@@ -248,6 +154,9 @@ static enum status watch_other(struct archiver *archiver, struct error *error)
 
 static void succeed(struct archiver *archiver, enum archiver_activity rests, bool is_done)
 {
+    const struct archiver_jobs *jobs = &archiver->jobs;
+    const char *failure = jobs->full_failure[0] != '\0' ? jobs->full_failure : jobs->test_failure;
+
     if (archiver->n_retries > 0) {
         log_info("archive", "archiving recovered repository=%s", archiver->status.url);
     }
@@ -257,11 +166,11 @@ static void succeed(struct archiver *archiver, enum archiver_activity rests, boo
     if (rests == ARCHIVER_STANDBY) {
         archiver->foreign_since_ms = 0; /* The member that archives reports it. */
     }
-    archiver->status.activity = archiver->verify_failure[0] == '\0' ? rests : ARCHIVER_FAILING;
-    memcpy(archiver->status.error, archiver->verify_failure, sizeof archiver->status.error);
+    archiver->status.activity = failure[0] == '\0' ? rests : ARCHIVER_FAILING;
+    memcpy(archiver->status.error, failure, sizeof archiver->status.error);
     if (is_done) {
         archiver->foreign_since_ms = 0;
-        archiver->status.completed = archiver->asked;
+        archiver->status.completed = jobs->completed;
     }
     archiver_unlock(archiver);
 }
@@ -271,6 +180,13 @@ static void fail(struct archiver *archiver, enum status status, const struct err
     if (archiver->n_retries++ == 0 || strcmp(archiver->status.error, error->text) != 0) {
         log_warn("archive", "archiving paused, will retry repository=%s: %s", archiver->status.url,
                  error->text);
+    }
+    /* Incremental backups need the space first, and another history gets no full backup. A copy
+     * that waits for this repository would also hold up the node's other archivers. */
+    if (status == STATUS_DISK_FULL || status == STATUS_MISMATCH ||
+        (archiver->n_retries >= JOB_RETRIES &&
+         (archiver->jobs.running == NULL || job_result(archiver->jobs.running) != NULL))) {
+        archiver_end_jobs(archiver);
     }
     archiver->has_catalog = false;
     archiver_lock(archiver);
@@ -301,6 +217,7 @@ static void set_base(struct archiver *archiver, uint64_t node_id)
 
     names_base(archiver->cluster_id, node_id, base);
     if (strcmp(base, archiver->base) != 0) {
+        archiver_end_jobs(archiver); /* Also removes the copy that a killed process left. */
         memcpy(archiver->base, base, sizeof base);
         archiver->has_catalog = false;
         archiver->known_index = 0;
@@ -313,25 +230,32 @@ static void turn(struct archiver *archiver)
     uint64_t node_id = 0;
     struct error error;
     enum status status;
-    bool is_chosen;
-    bool is_asked;
+    struct archiver_turn turn;
+    bool is_writer;
+    bool is_archiving;
 
     archiver_lock(archiver);
+    turn.is_asked = archiver->n_asked > archiver->asked;
     archiver->asked = archiver->n_asked;
-    is_asked = archiver->asked > archiver->status.completed;
+    archiver->is_woken = false;
     archiver_unlock(archiver);
     if (!options->identify(options->data, archiver->cluster_id, &node_id)) {
         archiver_set_activity(archiver, ARCHIVER_WAITING);
+        archiver_end_jobs(archiver);
         return;
     }
     set_base(archiver, archiver->is_local ? node_id : 0);
-    is_chosen = archiver->is_local || options->is_chosen(options->data, archiver->status.url) ||
-                clock_ms() < archiver->stand_in_until_ms;
-    is_asked = is_asked && (options->is_behind == NULL || !options->is_behind(options->data));
-    status = is_chosen || is_asked ? archive(archiver, &error) : watch_other(archiver, &error);
+    turn.is_chosen = archiver->is_local || options->is_chosen(options->data, archiver->status.url);
+    is_writer = turn.is_chosen || clock_ms() < archiver->stand_in_until_ms;
+    is_archiving = is_writer || archiver->jobs.kind != JOB_NONE ||
+                   (archiver->asked > archiver->status.completed &&
+                    (options->is_behind == NULL || !options->is_behind(options->data)));
+    status =
+        is_archiving ? archiver_take_turn(archiver, &turn, &error) : watch_other(archiver, &error);
+    archiver_lift_journal_limit(archiver, is_archiving);
     if (status == STATUS_OK) {
-        succeed(archiver, is_chosen ? ARCHIVER_IDLE : ARCHIVER_STANDBY,
-                (is_chosen || is_asked) && archiver->ahead_since_ms == 0);
+        succeed(archiver, is_writer ? ARCHIVER_IDLE : ARCHIVER_STANDBY,
+                is_archiving && archiver->ahead_since_ms == 0);
     } else if (!archiver_is_canceled(archiver)) {
         fail(archiver, status, &error);
         archiver_note_lag(archiver);
@@ -353,11 +277,14 @@ static void *run(void *data)
         }
         ms = rest_ms(archiver);
         archiver_lock(archiver);
-        if (!archiver_is_canceled(archiver) && archiver->n_asked == archiver->asked) {
+        if (!archiver_is_canceled(archiver) && archiver->n_asked == archiver->asked &&
+            !archiver->is_woken) {
             archiver_wait_for(archiver, ms);
         }
         archiver_unlock(archiver);
     }
+    archiver_end_jobs(archiver);
+    archiver_lift_journal_limit(archiver, false);
     return NULL;
 }
 
@@ -381,6 +308,9 @@ static void fill_in_defaults(struct archiver_options *options)
         *retention = retention_of_days(RETENTION_DAYS);
         retention->max_bytes = max_bytes;
     }
+    if (options->large_bytes == 0) {
+        options->large_bytes = usage_memory_limit_bytes("") / 2;
+    }
     options->bytes_per_second =
         options->bytes_per_second == 0 ? LIMIT_TRANSFER_RATE : options->bytes_per_second;
 }
@@ -396,6 +326,7 @@ static void release(struct archiver *archiver)
     free(archiver->node);
     free(archiver->program);
     free(archiver->work_directory);
+    free(archiver->jobs.copy_directory);
     free(archiver);
 }
 
@@ -412,17 +343,6 @@ static void on_retry(void *data, uint64_t failing_ms, const struct error *error)
     }
 }
 
-/* The first full without it has to become so old that no other is needed, and the next pruning
- * removes those. */
-static uint64_t forgets_after_ms(const struct archiver_options *options)
-{
-    const struct retention_policy *retention = &options->retention;
-    uint64_t kept_ms =
-        retention->deltas_ms > retention->fulls_ms ? retention->deltas_ms : retention->fulls_ms;
-
-    return options->schedule.full_ms + kept_ms + retention->grace_ms + options->schedule.prune_ms;
-}
-
 static enum status start(struct archiver *archiver, struct error *error)
 {
     const struct repository_options options = {.url = archiver->url,
@@ -437,7 +357,11 @@ static enum status start(struct archiver *archiver, struct error *error)
     archiver->is_local = repository_is_local(archiver->repository);
     archiver->status.is_local = archiver->is_local;
     archiver->status.is_encrypted = archiver->options.keys != NULL;
-    archiver->status.forgets_after_ms = forgets_after_ms(&archiver->options);
+    archiver->status.forecast =
+        (struct archiver_forecast){.retention_ms = archiver->options.retention.deltas_ms,
+                                   .retention_target_ms = archiver->options.retention.deltas_ms,
+                                   .restore_target_ms = archiver->options.restore_target_ms};
+    archiver_count_catalog(archiver);
     (void)snprintf(archiver->status.url, sizeof archiver->status.url, "%s",
                    repository_url(archiver->repository)); /* Cut, it still says which. */
     return thread_start(&archiver->thread, "archive", run, archiver, error);
@@ -447,6 +371,7 @@ enum status archiver_open(const struct archiver_options *options, struct archive
                           struct error *error)
 {
     struct archiver *opened = memory_new_zeroed(1, sizeof *opened);
+    char copy_name[32];
     enum status status;
 
     opened->options = *options;
@@ -455,6 +380,10 @@ enum status archiver_open(const struct archiver_options *options, struct archive
     opened->node = memory_copy_string(options->node);
     opened->program = memory_copy_string(options->program);
     opened->work_directory = memory_copy_string(options->work_directory);
+    (void)snprintf(copy_name, sizeof copy_name, "/verified-%u", options->number); /* Fits. */
+    opened->jobs.copy_directory = files_join(options->work_directory, copy_name);
+    opened->jobs.lock_fd = -1;
+    opened->job_activity = ARCHIVER_IDLE;
     opened->random = (unsigned)clock_ms() ^ (unsigned)getpid();
     opened->full_early_ms =
         (uint64_t)rand_r(&opened->random) % (opened->options.schedule.full_ms / 10 + 1);
@@ -518,6 +447,9 @@ void archiver_status(struct archiver *archiver, struct archiver_status *status)
     journal_statistics(archiver->options.journal, &journal);
     archiver_lock(archiver);
     *status = archiver->status;
+    if (archiver->job_activity != ARCHIVER_IDLE && status->activity != ARCHIVER_FAILING) {
+        status->activity = archiver->job_activity;
+    }
     archiver_tell_lag(archiver, &journal, status);
     archiver_unlock(archiver);
 }

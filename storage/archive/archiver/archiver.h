@@ -1,5 +1,5 @@
 /* The archiver of one repository: a thread that keeps a chain there going, of fulls and deltas, as
- * long as this node is the one that should.
+ * long as this node is the one that should. Fulls and test restores run on a second thread (job.h).
  *
  * It never holds up anything: it reads the journal and the state, writes to files of its own, and
  * falls behind, visibly, when the repository is slow or away. Who else writes to the chain at the
@@ -42,7 +42,10 @@ struct archiver_options {
     unsigned number;            /* Among those with this work directory. */
     struct archiver_schedule schedule;
     struct retention_policy retention; /* Zeros: RETENTION_DAYS; but for max_bytes. */
-    uint64_t bytes_per_second;         /* Of state that is read for a full. */
+    uint64_t bytes_per_second;         /* Of state that is read for a full, or restored. */
+    /* The full of a larger state is made from a test restore. 0: half of the memory. */
+    uint64_t large_bytes;
+    uint64_t restore_target_ms; /* For the status; 0: there is none. */
     /* Free space of the file system that holds the directory for work, and what is local: less is
      * left to others. Before it comes to that, what is local is cut down to the newest chain. */
     uint64_t reserve_bytes;
@@ -52,6 +55,9 @@ struct archiver_options {
     /* The archiver's thread: this node is the one that archives to the shared repository with
      * this archiver_status.url. */
     bool (*is_chosen)(void *data, const char *url);
+    /* Likewise: the chosen node fails to write there, and this one is the first that stands in. May
+     * be NULL. */
+    bool (*is_substitute)(void *data, const char *url);
     /* Likewise: it may have still to execute what was acknowledged before. May be NULL. */
     bool (*is_behind)(void *data);
     void *turn_data;
@@ -88,6 +94,17 @@ enum archiver_activity {
 };
 const char *archiver_activity_text(enum archiver_activity activity);
 
+/* Whether the archive will keep its promises. */
+struct archiver_forecast {
+    uint64_t retention_ms; /* That the repository has room for; at most the next one. */
+    uint64_t retention_target_ms;
+    bool is_capped; /* That room is limited by retention.max_bytes, not by a disk. */
+    /* For the next full backup: on this node's disk, and in a directory on another one. */
+    uint64_t node_missing_bytes;
+    uint64_t repository_missing_bytes;
+    uint64_t restore_target_ms;
+};
+
 struct archiver_status {
     char url[256];
     bool is_local;
@@ -115,6 +132,7 @@ struct archiver_status {
     /* For so long what was deleted can still be restored; a pinned full has it longer. */
     uint64_t forgets_after_ms;
     uint64_t restore_ms;           /* That a restore of all of it would take, about. */
+    struct archiver_forecast forecast;
     /* The last restore that was tried and gave what it should. */
     uint64_t verified_ms; /* By the wall clock; 0: none is known. */
     uint64_t verified_revision;

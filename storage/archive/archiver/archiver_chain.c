@@ -10,10 +10,6 @@
 #include "storage/archive/backup/full.h"
 #include "storage/archive/archiver/full_due.h"
 
-/* For the estimate of what a restore takes: a full is imported, deltas are executed. */
-#define IMPORT_BYTES_PER_MS 50000u
-#define REPLAY_BYTES_PER_MS 6000u
-
 /* --- The catalog --- */
 
 /* Up to where the chain goes: the next delta comes behind that. A full may be further, while what
@@ -36,10 +32,17 @@ static const struct catalog_full *newest_whole(const struct catalog *catalog)
     return NULL;
 }
 
-static uint64_t estimate_restore_ms(const struct archiver *archiver)
+/* The first full without it has to become so old that no other is needed, and the next pruning
+ * removes those. For a large state, that full may have to wait for a restore and an export. */
+static uint64_t forgets_after_ms(const struct archiver *archiver)
 {
-    return archiver->status.last_full.content_bytes / IMPORT_BYTES_PER_MS +
-           archiver->replay_bytes / REPLAY_BYTES_PER_MS;
+    const struct archiver_options *options = &archiver->options;
+    const struct retention_policy *retention = &options->retention;
+    uint64_t kept_ms =
+        retention->deltas_ms > retention->fulls_ms ? retention->deltas_ms : retention->fulls_ms;
+
+    return options->schedule.full_ms + kept_ms + retention->grace_ms + options->schedule.prune_ms +
+           (archiver->is_large ? 2 * archiver->status.restore_ms : 0);
 }
 
 /* With the lock held. */
@@ -58,34 +61,14 @@ void archiver_count_catalog(struct archiver *archiver)
     status->merged = catalog->n_merged;
     status->bytes = catalog->bytes;
     status->last_full = newest == NULL ? (struct catalog_full){.index = 0} : *newest;
-    status->restore_ms = estimate_restore_ms(archiver);
+    archiver->restore = forecast_restore(catalog, archiver->replay_bytes, archiver->is_large);
+    status->restore_ms = archiver->restore.import_ms + archiver->restore.replay_ms;
+    status->forgets_after_ms = forgets_after_ms(archiver);
     if (i < catalog->n_fulls) {
         status->verified_ms = catalog->fulls[i].verified.when_ms;
         status->verified_revision = catalog->fulls[i].verified.revision;
         status->verify_took_ms = catalog->fulls[i].verified.took_ms;
     }
-}
-
-/* Packed bytes of deltas stand for three times as many. */
-static uint64_t replay_bytes_of(const struct catalog *catalog)
-{
-    const struct catalog_full *newest = newest_whole(catalog);
-    uint64_t from = newest == NULL ? 0 : newest->index;
-    uint64_t bytes = 0;
-
-    for (size_t i = 0; i < catalog->n_deltas; i++) {
-        bool is_counted =
-            catalog->deltas[i].first_index > from && catalog->deltas[i].merged_ms == 0;
-
-        bytes += is_counted ? 3 * catalog->deltas[i].bytes : 0;
-    }
-    for (size_t i = 0; i < catalog->n_merged; i++) {
-        bool is_counted =
-            catalog->merged[i].first_index > from && catalog->merged[i].merged_ms == 0;
-
-        bytes += is_counted ? 3 * catalog->merged[i].bytes : 0;
-    }
-    return bytes;
 }
 
 /* The lag behind deltas that end at @last_index. */
@@ -103,8 +86,11 @@ enum status archiver_load_catalog(struct archiver *archiver, struct error *error
     const struct catalog_full *newest;
     struct archiver_lag lag;
     struct catalog catalog;
-    enum status status =
-        catalog_load(archiver->repository, archiver->base, archiver->options.keys, &catalog, error);
+    /* A directory is walked completely for every listing, so skipping would take longer there. */
+    const struct catalog *known =
+        repository_path(archiver->repository) == NULL ? &archiver->catalog : NULL;
+    enum status status = catalog_reload(archiver->repository, archiver->base,
+                                        archiver->options.keys, known, &catalog, error);
 
     if (status != STATUS_OK) {
         return status;
@@ -118,8 +104,9 @@ enum status archiver_load_catalog(struct archiver *archiver, struct error *error
         log_warn("archive", "full backups are damaged repository=%s number=%zu: %s",
                  archiver->status.url, catalog.n_damaged, catalog.damage);
     }
-    archiver->replay_bytes = replay_bytes_of(&catalog);
     newest = newest_whole(&catalog);
+    archiver->replay_bytes =
+        forecast_replay_bytes(&catalog, newest == NULL ? 0 : newest->index, UINT64_MAX);
     if (newest == NULL || newest->index < archiver->full_index) {
         archiver->full_index = 0; /* It is gone. */
     }
@@ -206,7 +193,8 @@ static enum status take_back(struct archiver *archiver, const char *name,
     archiver->status.losses++;
     archiver->status.gaps++;
     archiver_unlock(archiver);
-    return archiver_make_full(archiver, error);
+    archiver->hole_index = facts->first_index - 1;
+    return STATUS_OK;
 }
 
 static enum status put_delta(struct archiver *archiver, struct slice steps, struct error *error)
@@ -219,7 +207,7 @@ static enum status put_delta(struct archiver *archiver, struct slice steps, stru
     int fd;
 
     delta_describe(steps, &facts);
-    status = archiver_want_room(archiver, 2 * facts.content_bytes, error);
+    status = archiver_want_room_for_delta(archiver, facts.content_bytes, error);
     if (status == STATUS_OK) {
         status = full_work_file(archiver->work_directory, &fd, error);
     }
@@ -285,75 +273,6 @@ enum status archiver_spend(struct archiver *archiver, uint64_t bytes, struct err
                : STATUS_OK;
 }
 
-static enum status on_progress(void *data, uint64_t bytes, struct error *error)
-{
-    return archiver_spend(data, bytes, error);
-}
-
-/* What the repository has of a full that was just made: it may have kept less than it was given. */
-static enum status check_full(const struct archiver *archiver, const char *directory,
-                              struct error *error)
-{
-    const struct catalog *catalog = &archiver->catalog;
-
-    for (size_t i = catalog->n_fulls; i > 0; i--) {
-        if (strcmp(catalog->fulls[i - 1].directory, directory) == 0 &&
-            catalog->fulls[i - 1].is_whole) {
-            return STATUS_OK;
-        }
-    }
-    return error_set(error, STATUS_CORRUPT,
-                     "the full backup \"%s\" was written to %s, but the repository does not list "
-                     "all of its objects",
-                     directory, repository_url(archiver->repository));
-}
-
-enum status archiver_make_full(struct archiver *archiver, struct error *error)
-{
-    const struct full_making making = {
-        .repository = archiver->repository,
-        .base = archiver->base,
-        .keys = archiver->options.keys,
-        .store = archiver->options.store,
-        .cluster_id = archiver->cluster_id,
-        .node = archiver->node,
-        .program = archiver->program,
-        .work_directory = archiver->work_directory,
-        .now_ms = clock_wall_ms(),
-        .data = archiver,
-        .on_progress = on_progress,
-    };
-    char directory[NAMES_BYTES];
-    struct manifest manifest;
-    uint64_t begun_ms = clock_ms();
-    uint64_t bytes_before = archiver->catalog.bytes;
-    enum status status;
-
-    status = archiver_want_room_for_full(archiver, error);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    archiver_set_activity(archiver, ARCHIVER_FULL);
-    archiver->pace = pace_of(archiver->options.bytes_per_second, clock_ms());
-    status = full_create(&making, &manifest, directory, error);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    log_info("archive",
-             "created a full backup repository=%s index=%" PRIu64 " image_bytes=%" PRIu64
-             " took_ms=%" PRIu64,
-             archiver->status.url, manifest.facts.state.applied_index, manifest.image_bytes,
-             clock_ms() - begun_ms);
-    manifest_close(&manifest);
-    status = archiver_load_catalog(archiver, error);
-    archiver_lock(archiver);
-    archiver->status.made_fulls++;
-    archiver->status.made_bytes +=
-        archiver->catalog.bytes > bytes_before ? archiver->catalog.bytes - bytes_before : 0;
-    archiver_unlock(archiver);
-    return status == STATUS_OK ? check_full(archiver, directory, error) : status;
-}
-
 /* A clock that was ahead must not keep the next full away until that time has come. */
 static uint64_t wall_age_ms(uint64_t then_ms)
 {
@@ -367,10 +286,16 @@ bool archiver_full_is_due(const struct archiver *archiver)
     const struct catalog_full *last = &archiver->status.last_full;
     const struct full_costs costs = {
         .age_ms = wall_age_ms(last->created_ms) + archiver->full_early_ms,
-        .making_ms = last->content_bytes * 1000 / archiver->options.bytes_per_second,
-        .import_ms = last->content_bytes / IMPORT_BYTES_PER_MS,
-        .replay_ms = archiver->replay_bytes / REPLAY_BYTES_PER_MS,
+        .making_ms = last->content_bytes * 1000 / archiver->options.bytes_per_second +
+                     (archiver->is_large ? archiver->restore.import_ms : 0),
+        .import_ms = archiver->restore.import_ms,
+        .replay_ms = archiver->restore.replay_ms,
     };
 
     return full_is_due(&archiver->options.schedule, &costs);
+}
+
+bool archiver_full_is_overdue(const struct archiver *archiver)
+{
+    return wall_age_ms(archiver->status.last_full.created_ms) >= archiver->options.schedule.full_ms;
 }

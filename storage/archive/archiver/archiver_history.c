@@ -30,6 +30,18 @@ static bool find_hash(struct journal *journal, uint64_t index, uint64_t hash[2])
     return step.index == index;
 }
 
+enum status archiver_live_hash(struct archiver *archiver, uint64_t index, uint64_t hash[2],
+                               struct error *error)
+{
+    enum status status = job_read_hash(archiver->options.store, hash, error);
+    uint64_t recorded[2];
+
+    if (find_hash(archiver->options.journal, index, recorded)) {
+        memcpy(hash, recorded, sizeof recorded);
+    }
+    return status;
+}
+
 enum status archiver_check_history(struct archiver *archiver, const struct delta_facts *facts,
                                    struct error *error)
 {

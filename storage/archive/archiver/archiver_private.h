@@ -1,6 +1,5 @@
-/* What the files of the archiver share: archiver.c (its thread, and what others ask),
- * archiver_chain.c, archiver_loss.c, archiver_merge.c, archiver_prune.c and archiver_upkeep.c. All
- * of it is the archiver's thread's, but for what the mutex guards. */
+/* What the files archiver*.c share. All of it is the archiver's thread's, but for what the mutex
+ * guards. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_ARCHIVER_PRIVATE_H
 #define HOLDFAST_STORAGE_ARCHIVE_ARCHIVER_PRIVATE_H
 
@@ -10,6 +9,8 @@
 
 #include "base/core/pace.h"
 #include "storage/archive/archiver/archiver.h"
+#include "storage/archive/archiver/forecast.h"
+#include "storage/archive/archiver/job.h"
 #include "storage/archive/backup/merge.h"
 
 /* How far the chain is behind what was executed. */
@@ -18,6 +19,25 @@ struct archiver_lag {
     uint64_t since_ms; /* Since when something was not archived by then; 0: nothing was. */
     uint64_t entries;
     uint64_t bytes;
+};
+
+/* The full backup or test restore in progress. */
+struct archiver_jobs {
+    enum job_kind kind;  /* Of the job that runs, or starts next. */
+    struct job *running; /* Until its result was taken; else NULL. */
+    char *copy_directory;
+    int lock_fd;           /* The locked work directory, or -1. */
+    uint64_t in_use_index; /* For retention_policy. */
+    uint64_t hash[2];      /* That the copy must have. */
+    uint64_t contents_ms;  /* The wall clock when the live state was what the backup holds. */
+    uint64_t begun_ms;
+    uint64_t asked;     /* The last request of archiver_ask() before it began, ... */
+    uint64_t completed; /* ... and the last one whose full backup exists. */
+    unsigned n_failures; /* Of full backups, in a row. */
+    uint64_t retry_ms;
+    /* Of the last attempts; "": they succeeded. */
+    char test_failure[ERROR_MAX_TEXT];
+    char full_failure[ERROR_MAX_TEXT];
 };
 
 struct archiver {
@@ -43,7 +63,13 @@ struct archiver {
     uint64_t watch_due_ms;
     uint64_t stand_in_until_ms; /* Another node should archive, and does not. */
     uint64_t verify_due_ms;
-    char verify_failure[ERROR_MAX_TEXT]; /* Of the last restore that was tried; "": it was good. */
+    struct archiver_jobs jobs;
+    bool is_large; /* The state exceeds options.large_bytes. */
+    struct forecast_sizes sizes;
+    struct forecast_restore restore;
+    bool has_gap;        /* The journal lacks the steps after the chain's end. */
+    uint64_t hole_index; /* The repository lacks steps up to here: a full must reach it. */
+    bool lifts_journal_limit;
     uint64_t squeeze_due_ms;
     bool prunes_on;        /* The last turn's pruning has left some, and the catalog is new. */
     uint64_t prune_end_ms; /* When this turn's is enough. */
@@ -62,6 +88,8 @@ struct archiver {
 
     pthread_mutex_t mutex; /* Guards what follows. */
     pthread_cond_t wake;
+    bool is_woken; /* A job is done. */
+    enum archiver_activity job_activity; /* ARCHIVER_IDLE: there is no job. */
     uint64_t n_asked;
     uint64_t foreign_since_ms; /* That the chain is known to have another history; 0: it is not. */
     struct archiver_lag lag;
@@ -80,6 +108,20 @@ void archiver_set_activity(struct archiver *archiver, enum archiver_activity act
 bool archiver_is_canceled(void *archiver);
 /* Wait until woken, for @ms at most. With the lock held. */
 void archiver_wait_for(struct archiver *archiver, uint64_t ms);
+
+/* Any thread: begin the next turn now. */
+void archiver_wake(void *archiver);
+
+/* archiver_turn.c */
+
+struct archiver_turn {
+    bool is_chosen; /* Else this node stands in, was asked, or completes a job. */
+    bool is_asked;  /* Since the last turn. */
+};
+MUST_USE enum status archiver_take_turn(struct archiver *archiver, const struct archiver_turn *turn,
+                                        struct error *error);
+/* After each turn: lift or restore the journal's size limit. */
+void archiver_lift_journal_limit(struct archiver *archiver, bool is_archiving);
 
 /* archiver_lag.c: without the lock held, if nothing else is said. */
 
@@ -104,6 +146,10 @@ MUST_USE enum status archiver_check_history(struct archiver *archiver,
 /* The same of the chain's last delta, once for each catalog that is loaded by who archives.
  * STATUS_MISMATCH also if the chain has been ahead of this cluster for long. */
 MUST_USE enum status archiver_check_end(struct archiver *archiver, struct error *error);
+/* The hash that the journal recorded at @index, the chain's end. If the step has left the journal,
+ * the node has been idle since, and the hash is the current one. */
+MUST_USE enum status archiver_live_hash(struct archiver *archiver, uint64_t index, uint64_t hash[2],
+                                        struct error *error);
 
 /* archiver_loss.c */
 
@@ -130,11 +176,12 @@ MUST_USE enum status archiver_load_catalog(struct archiver *archiver, struct err
 /* One delta of what the journal has. STATUS_END: nothing waits. STATUS_NOT_FOUND: there is a gap.
  */
 MUST_USE enum status archiver_make_delta(struct archiver *archiver, struct error *error);
-MUST_USE enum status archiver_make_full(struct archiver *archiver, struct error *error);
 /* So many bytes of work are done: wait as long as the rate says. STATUS_CANCELED. */
 MUST_USE enum status archiver_spend(struct archiver *archiver, uint64_t bytes, struct error *error);
 /* There is one already. */
 bool archiver_full_is_due(const struct archiver *archiver);
+/* The node that should archive would have begun the next one by now. */
+bool archiver_full_is_overdue(const struct archiver *archiver);
 
 /* archiver_merge.c */
 
@@ -147,20 +194,46 @@ void archiver_give_up_merge(struct archiver *archiver);
 /* Remove what is not needed any more, now and then, or when the disk is short; for some seconds,
  * and the rest in the next turn. */
 MUST_USE enum status archiver_prune_when_due(struct archiver *archiver, struct error *error);
+/* Remove @bytes of the oldest backups. STATUS_END: the next turn has to continue. */
+MUST_USE enum status archiver_prune_bytes(struct archiver *archiver, uint64_t bytes,
+                                          struct error *error);
 
-/* archiver_upkeep.c */
+/* archiver_space.c */
 
 /* Free bytes above the reserve. */
 uint64_t archiver_spare_bytes(const struct archiver *archiver);
-/* STATUS_DISK_FULL: there is less room than so. */
-MUST_USE enum status archiver_want_room(const struct archiver *archiver, uint64_t bytes,
+/* The repository is on the file system of the work directory, ... */
+bool archiver_shares_disk(const struct archiver *archiver);
+/* ... and is this node's own, so that its oldest backups are removed when space is short. */
+bool archiver_gives_space_back(const struct archiver *archiver);
+/* STATUS_DISK_FULL. */
+MUST_USE enum status archiver_want_room_for_delta(const struct archiver *archiver, uint64_t bytes,
+                                                  struct error *error);
+/* Removes old backups if that gives the job enough room. STATUS_END: the next turn has to continue.
+ * STATUS_DISK_FULL. */
+MUST_USE enum status archiver_make_room(struct archiver *archiver, enum job_kind kind,
                                         struct error *error);
-MUST_USE enum status archiver_want_room_for_full(const struct archiver *archiver,
-                                                 struct error *error);
-/* Asked once: the next time is put off. */
+/* Update is_large, sizes and the status's estimates. */
+MUST_USE enum status archiver_forecast(struct archiver *archiver, struct error *error);
+
+/* archiver_jobs.c */
+
+/* No job is in progress, and the pause after a failure is over. */
+bool archiver_may_begin_full(const struct archiver *archiver);
+/* Another archiver of this node has a large copy on the disk. */
+bool archiver_other_has_copy(const struct archiver *archiver);
+/* Make @kind the next job, unless it has to wait for the copy of another archiver. */
+void archiver_begin_jobs(struct archiver *archiver, enum job_kind kind);
+/* Start the next job, if there is one. */
+void archiver_start_job(struct archiver *archiver);
+/* Take the result of a job that is done. Fails only as archiver_load_catalog(). */
+MUST_USE enum status archiver_finish_job(struct archiver *archiver, struct error *error);
+/* Cancel what is in progress, and remove the copy. */
+void archiver_end_jobs(struct archiver *archiver);
+
+/* archiver_upkeep.c */
+
 bool archiver_verify_is_due(struct archiver *archiver);
-/* Try a restore. That it failed is told by the status until one is good: archiving goes on. Any
- * other status than STATUS_OK: it was cut off. */
-MUST_USE enum status archiver_verify(struct archiver *archiver, struct error *error);
+uint64_t archiver_draw_point_ms(struct archiver *archiver);
 
 #endif

@@ -88,9 +88,9 @@ static void note_pruned(struct archiver *archiver, uint64_t before)
     }
 }
 
-static enum status prune_to(struct archiver *archiver, const struct retention_policy *policy,
-                            struct error *error)
+static enum status prune_to(struct archiver *archiver, uint64_t max_bytes, struct error *error)
 {
+    struct retention_policy policy = archiver->options.retention;
     struct retention_plan plan;
     uint64_t before;
     bool has_more;
@@ -103,7 +103,10 @@ static enum status prune_to(struct archiver *archiver, const struct retention_po
         return status;
     }
     before = archiver->catalog.bytes;
-    retention_plan(&archiver->catalog, policy, clock_wall_ms(), &plan);
+    policy.max_bytes = max_bytes;
+    policy.in_use_index = archiver->jobs.in_use_index;
+    policy.has_no_writer = archiver->is_local && archiver->jobs.running == NULL;
+    retention_plan(&archiver->catalog, &policy, clock_wall_ms(), &plan);
     status = remove_planned(archiver, &plan, error);
     has_more = status == STATUS_END;
     status = has_more ? STATUS_OK : status;
@@ -119,19 +122,24 @@ static enum status prune_to(struct archiver *archiver, const struct retention_po
     return status;
 }
 
+enum status archiver_prune_bytes(struct archiver *archiver, uint64_t bytes, struct error *error)
+{
+    uint64_t all = archiver->catalog.bytes;
+    enum status status = prune_to(archiver, all > bytes ? all - bytes : 1, error);
+
+    return status == STATUS_OK && archiver->prunes_on ? STATUS_END : status;
+}
+
 enum status archiver_prune_when_due(struct archiver *archiver, struct error *error)
 {
-    struct retention_policy policy = archiver->options.retention;
-
-    if (archiver->is_local && archiver_spare_bytes(archiver) == 0 &&
+    if (archiver_spare_bytes(archiver) == 0 && archiver_gives_space_back(archiver) &&
         clock_ms() >= archiver->squeeze_due_ms) {
         archiver->squeeze_due_ms = clock_ms() + SQUEEZE_MS;
-        policy.max_bytes = 1; /* The newest chain stays all the same. */
-        return prune_to(archiver, &policy, error);
+        return prune_to(archiver, 1, error); /* The newest chain stays all the same. */
     }
     if (clock_ms() < archiver->prune_due_ms) {
         return STATUS_OK;
     }
     archiver->prune_due_ms = clock_ms() + archiver->options.schedule.prune_ms;
-    return prune_to(archiver, &policy, error);
+    return prune_to(archiver, archiver->options.retention.max_bytes, error);
 }

@@ -67,13 +67,10 @@ enum status chain_reader_pieces(const struct chain_reader *chain, const char *di
     enum status status = STATUS_OK;
 
     /* The segments' SHA-256 is not computed, because the receiver verifies the image's digest. */
-    for (unsigned i = 0; i < manifest->n_segments && status == STATUS_OK; i++) {
-        if (splitter.skip_bytes >= manifest->segments[i].content_bytes) {
-            splitter.skip_bytes -= manifest->segments[i].content_bytes;
-        } else {
-            names_segment(directory, i, name);
-            status = object_read(&reading, error);
-        }
+    for (unsigned i = manifest_find_segment(manifest, &splitter.skip_bytes);
+         i < manifest->n_segments && status == STATUS_OK; i++) {
+        names_segment(directory, i, name);
+        status = object_read(&reading, error);
     }
     buffer_close(&splitter.piece);
     return status;

@@ -254,6 +254,8 @@ static void the_lag_after_a_restart_is_the_age_of_the_first_waiting_step(void **
 static void what_is_asked_for_ends_while_more_comes(void **state)
 {
     struct archive_fixture *f = *state;
+    struct archiver_status status;
+    unsigned n_uploads = 0;
     uint64_t number;
 
     archive_fixture_open_archiver(f);
@@ -264,11 +266,14 @@ static void what_is_asked_for_ends_while_more_comes(void **state)
     archive_fixture_write(f, f->n_points);
     f->is_chosen = true;
     number = archiver_ask(f->archiver);
-    await_upload(1);
-    archive_fixture_write(f, f->n_points);
-    atomic_store(&n_allowed, 1);
+    do { /* Each upload ends only after the next write. */
+        await_upload(++n_uploads);
+        archive_fixture_write(f, f->n_points);
+        archiver_status(f->archiver, &status);
+        atomic_store(&n_allowed, 1);
+    } while (status.completed < number);
 
-    archive_fixture_await_asked(f->archiver, number);
+    assert_true(status.index < f->state->index);
     await_no_lag(f);
 }
 

@@ -1,0 +1,199 @@
+/* Disk space: what the next job needs, what old backups can give back, and what the status
+ * forecasts from that. */
+#include <inttypes.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "base/core/memory.h"
+#include "base/os/clock.h"
+#include "base/os/files.h"
+#include "storage/archive/archiver/archiver_private.h"
+
+/* A job holds one segment in a file, and stops one segment before the reserve. */
+#define JOB_BYTES (2ull * REPOSITORY_OBJECT_BYTES)
+/* Writes continue inside the reserve, so incremental backups leave only this part of it free. */
+#define DELTA_RESERVE_PARTS 8u
+
+static uint64_t minus(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+/* UINT64_MAX if it is unknown. A path that cannot be used fails where it is written to. */
+static uint64_t free_bytes(const char *path)
+{
+    struct files_space space;
+
+    return path != NULL && files_space(path, &space, NULL) == STATUS_OK ? space.free_bytes
+                                                                        : UINT64_MAX;
+}
+
+uint64_t archiver_spare_bytes(const struct archiver *archiver)
+{
+    return minus(free_bytes(archiver->work_directory), archiver->options.reserve_bytes);
+}
+
+static enum status want_room(const struct archiver *archiver, uint64_t bytes,
+                             uint64_t reserve_bytes, struct error *error)
+{
+    if (minus(free_bytes(archiver->work_directory), reserve_bytes) >= bytes) {
+        return STATUS_OK;
+    }
+    return error_set(error, STATUS_DISK_FULL,
+                     "not enough free disk space: the archiver needs %" PRIu64 " MiB, and %" PRIu64
+                     " MiB must stay free",
+                     (bytes >> 20) + 1, reserve_bytes >> 20);
+}
+
+bool archiver_shares_disk(const struct archiver *archiver)
+{
+    const char *path = repository_path(archiver->repository);
+    struct stat repository;
+    struct stat work;
+    char *parent;
+    bool is_found;
+
+    if (path == NULL) {
+        return false;
+    }
+    parent = memory_copy_string(path); /* The first backup creates the directory itself. */
+    is_found = stat(path, &repository) == 0 || stat(dirname(parent), &repository) == 0;
+    free(parent);
+    return is_found && stat(archiver->work_directory, &work) == 0 &&
+           work.st_dev == repository.st_dev;
+}
+
+/* A repository on this disk keeps the backup, and must not use up the reserve. */
+enum status archiver_want_room_for_delta(const struct archiver *archiver, uint64_t bytes,
+                                         struct error *error)
+{
+    const uint64_t parts = archiver_shares_disk(archiver) ? 1 : DELTA_RESERVE_PARTS;
+
+    return want_room(archiver, 2 * bytes, archiver->options.reserve_bytes / parts, error);
+}
+
+/* --- Jobs --- */
+
+static uint64_t needed_bytes(const struct archiver *archiver, enum job_kind kind)
+{
+    const struct forecast_sizes *sizes = &archiver->sizes;
+
+    if (kind == JOB_TEST || kind == JOB_RESTORE) {
+        return JOB_BYTES + sizes->copy_bytes;
+    }
+    /* Either the backup itself is on this disk, or the live state's image waits here. */
+    return JOB_BYTES +
+           (kind == JOB_EXPORT_LIVE || archiver_shares_disk(archiver) ? sizes->full_bytes : 0);
+}
+
+bool archiver_gives_space_back(const struct archiver *archiver)
+{
+    return archiver->is_local && archiver_shares_disk(archiver);
+}
+
+static uint64_t removable_bytes(const struct archiver *archiver)
+{
+    struct retention_policy policy = archiver->options.retention;
+    struct retention_plan plan;
+    uint64_t bytes;
+
+    if (!archiver_gives_space_back(archiver)) {
+        return 0;
+    }
+    policy.max_bytes = 1;
+    retention_plan(&archiver->catalog, &policy, clock_wall_ms(), &plan);
+    bytes = plan.bytes + archiver->catalog.orphan_bytes;
+    retention_plan_close(&plan);
+    return bytes;
+}
+
+enum status archiver_make_room(struct archiver *archiver, enum job_kind kind, struct error *error)
+{
+    const uint64_t bytes = needed_bytes(archiver, kind);
+    const uint64_t missing = minus(bytes, archiver_spare_bytes(archiver));
+
+    if (missing > 0 && missing <= removable_bytes(archiver)) {
+        enum status status = archiver_prune_bytes(archiver, missing, error);
+
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+    return want_room(archiver, bytes, archiver->options.reserve_bytes, error);
+}
+
+/* --- The forecast --- */
+
+/* A warning is to come before the failure. */
+static uint64_t with_margin(uint64_t bytes)
+{
+    return bytes + bytes / 10;
+}
+
+/* The most that the next full backup takes on the node's disk at any time. */
+static uint64_t peak_bytes(const struct archiver *archiver)
+{
+    const struct catalog *catalog = &archiver->catalog;
+    const size_t tested = catalog_newest_verified(catalog);
+    uint64_t export_bytes = needed_bytes(archiver, JOB_EXPORT_COPY) - JOB_BYTES;
+
+    if (!archiver->is_large || catalog->n_fulls == 0) {
+        return needed_bytes(archiver, JOB_EXPORT_LIVE);
+    }
+    /* After the restore, the backup that was tested before it can be removed. */
+    if (archiver_gives_space_back(archiver) && tested + 1 < catalog->n_fulls &&
+        !catalog->fulls[tested].is_pinned) {
+        export_bytes = minus(export_bytes, catalog->fulls[tested].bytes);
+    }
+    return needed_bytes(archiver, JOB_RESTORE) + export_bytes;
+}
+
+static void forecast_space(const struct archiver *archiver, struct archiver_forecast *forecast)
+{
+    const struct archiver_options *options = &archiver->options;
+    const uint64_t spare = archiver_spare_bytes(archiver);
+    uint64_t room = minus(spare, needed_bytes(archiver, JOB_TEST));
+    struct forecast_plan plan = {.full_bytes = archiver->sizes.full_bytes,
+                                 .full_ms = options->schedule.full_ms,
+                                 .wanted_ms = options->retention.deltas_ms,
+                                 .now_ms = clock_wall_ms()};
+
+    forecast->node_missing_bytes =
+        minus(minus(with_margin(peak_bytes(archiver)), spare), removable_bytes(archiver));
+    forecast->repository_missing_bytes = 0;
+    if (!archiver_shares_disk(archiver)) {
+        room = free_bytes(repository_path(archiver->repository));
+        forecast->repository_missing_bytes = minus(with_margin(plan.full_bytes), room);
+    }
+    plan.capacity_bytes =
+        room > UINT64_MAX - archiver->catalog.bytes ? UINT64_MAX : room + archiver->catalog.bytes;
+    forecast->is_capped =
+        options->retention.max_bytes != 0 && options->retention.max_bytes < plan.capacity_bytes;
+    if (forecast->is_capped) {
+        plan.capacity_bytes = options->retention.max_bytes;
+    }
+    forecast->retention_ms = forecast_retention_ms(&archiver->catalog, &plan);
+}
+
+enum status archiver_forecast(struct archiver *archiver, struct error *error)
+{
+    struct archiver_forecast forecast = archiver->status.forecast;
+    struct store_statistics state;
+    enum status status = store_statistics(archiver->options.store, &state, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    archiver->is_large = state.used_bytes > archiver->options.large_bytes;
+    archiver->sizes = forecast_sizes(&archiver->catalog, &state);
+    /* A running job has already taken a part of the space that it needs. */
+    if (archiver->jobs.kind == JOB_NONE && !archiver_other_has_copy(archiver)) {
+        forecast_space(archiver, &forecast);
+    }
+    archiver_lock(archiver);
+    archiver->status.forecast = forecast;
+    archiver_count_catalog(archiver);
+    archiver_unlock(archiver);
+    return STATUS_OK;
+}

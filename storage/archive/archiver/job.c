@@ -1,0 +1,294 @@
+#include "storage/archive/archiver/job.h"
+
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/core/check.h"
+#include "base/core/memory.h"
+#include "base/core/pace.h"
+#include "base/os/clock.h"
+#include "base/os/files.h"
+#include "base/os/log.h"
+#include "base/os/thread.h"
+#include "storage/archive/backup/marks.h"
+#include "storage/archive/backup/repository_open.h"
+#include "storage/archive/backup/restore.h"
+
+#define SPACE_CHECK_BYTES (8u << 20)
+#define LONGEST_SLEEP_MS  50u /* Before the job checks whether it was canceled. */
+
+struct job {
+    struct job_options options;
+    char base[NAMES_BASE_BYTES];
+    char cluster_id[NAMES_CLUSTER_BYTES + 1];
+    pthread_t thread;
+    atomic_bool is_canceled;
+    atomic_bool is_done;
+
+    /* Owned by the job's thread until it is done. */
+    struct repository *repository;
+    struct pace pace;
+    uint64_t begun_ms;
+    uint64_t unchecked_bytes; /* Of work since the free space was last checked. */
+    struct job_result result;
+};
+
+static bool is_canceled(void *data)
+{
+    struct job *job = data;
+
+    return atomic_load(&job->is_canceled);
+}
+
+/* The archiver only estimated the space that the job needs, and clients keep writing. */
+static enum status check_space(const struct job *job, struct error *error)
+{
+    struct files_space space;
+    enum status status = files_space(job->options.full.work_directory, &space, error);
+
+    if (status == STATUS_OK &&
+        space.free_bytes < job->options.reserve_bytes + REPOSITORY_OBJECT_BYTES) {
+        return error_set(error, STATUS_DISK_FULL,
+                         "not enough free disk space to continue: %" PRIu64 " MiB must stay free",
+                         job->options.reserve_bytes >> 20);
+    }
+    return status;
+}
+
+static enum status on_work(void *data, uint64_t bytes, struct error *error)
+{
+    struct job *job = data;
+
+    pace_spend(&job->pace, bytes);
+    while (!is_canceled(job) && !pace_allows(&job->pace, clock_ms())) {
+        uint64_t ms = pace_wait_ms(&job->pace);
+
+        clock_sleep_ms(ms < LONGEST_SLEEP_MS ? (unsigned)ms : LONGEST_SLEEP_MS);
+    }
+    if (is_canceled(job)) {
+        return error_set(error, STATUS_CANCELED, "the backup was canceled");
+    }
+    job->unchecked_bytes += bytes;
+    if (job->unchecked_bytes < SPACE_CHECK_BYTES) {
+        return STATUS_OK;
+    }
+    job->unchecked_bytes = 0;
+    return check_space(job, error);
+}
+
+/* --- Test restores --- */
+
+static void on_damage(void *data, const char *why)
+{
+    const struct job *job = data;
+
+    log_warn("archive", "the test restore skipped a merged backup repository=%s: %s",
+             repository_url(job->repository), why);
+}
+
+static enum status restore_copy(struct job *job, struct restore_facts *facts, struct error *error)
+{
+    const bool is_test = job->options.kind == JOB_TEST;
+    const struct restore_options options = {
+        .url = job->options.url,
+        .keys = job->options.full.keys,
+        .base = job->base,
+        .to_revision = UINT64_MAX,
+        .to_time_ms = is_test ? job->options.to_time_ms : UINT64_MAX,
+        .to_index = is_test ? 0 : job->options.to_index,
+        .is_temporary = true,
+        .or_latest = true,
+        .n_threads = 1, /* Each takes 16 MiB. */
+        .data = job,
+        .is_canceled = is_canceled,
+        .patience_ms = job->options.patience_ms,
+        .on_work = on_work,
+        .on_damage = on_damage,
+    };
+    struct restore *restore;
+    enum status status = restore_open(&options, &restore, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = restore_run(restore, job->options.copy_directory, error);
+    *facts = *restore_facts(restore);
+    restore_close(restore);
+    if (status == STATUS_OK && !is_test &&
+        memcmp(facts->hash, job->options.hash, sizeof facts->hash) != 0) {
+        return error_set(error, STATUS_MISMATCH,
+                         "the restored state differs from this node's state at log index %" PRIu64,
+                         job->options.to_index);
+    }
+    return status;
+}
+
+static enum status test_restore(struct job *job, struct error *error)
+{
+    struct job_result *result = &job->result;
+    struct restore_facts facts;
+    enum status status = restore_copy(job, &facts, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    memcpy(result->full_directory, facts.full_directory, sizeof result->full_directory);
+    result->verification = (struct names_verification){.when_ms = clock_wall_ms(),
+                                                       .revision = facts.revision,
+                                                       .took_ms = clock_ms() - job->begun_ms};
+    status = marks_verified(job->repository, facts.full_directory, &result->verification,
+                            job->options.full.work_directory, error);
+    if (status == STATUS_OK) {
+        log_info("archive",
+                 "test restore succeeded repository=%s revision=%" PRIu64 " took_ms=%" PRIu64,
+                 repository_url(job->repository), facts.revision, result->verification.took_ms);
+    }
+    return status;
+}
+
+/* --- Full backups --- */
+
+static enum status export_store(struct job *job, struct full_making making, struct error *error)
+{
+    struct manifest manifest;
+    enum status status;
+
+    making.repository = job->repository;
+    making.base = job->base;
+    making.cluster_id = job->cluster_id;
+    making.data = job;
+    making.on_progress = on_work;
+    status = full_create(&making, &manifest, job->result.full_directory, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    log_info("archive",
+             "created a full backup repository=%s index=%" PRIu64 " image_bytes=%" PRIu64
+             " took_ms=%" PRIu64,
+             repository_url(job->repository), manifest.facts.state.applied_index,
+             manifest.image_bytes, clock_ms() - job->begun_ms);
+    manifest_close(&manifest);
+    return STATUS_OK;
+}
+
+enum status job_read_hash(struct store *store, uint64_t hash[2], struct error *error)
+{
+    struct txn *txn = NULL;
+    enum status status = txn_begin_read(store, &txn, error);
+
+    if (status == STATUS_OK) {
+        txn_state_hash(txn, hash);
+        txn_end_read(txn);
+        txn_reader_close(txn);
+    }
+    return status;
+}
+
+/* The copy must have the live state's hash, and the export compares the records with that hash. */
+static enum status export_copy(struct job *job, struct error *error)
+{
+    const struct store_options options = {.directory = job->options.copy_directory,
+                                          .is_temporary = true};
+    struct full_making making = job->options.full;
+    uint64_t hash[2] = {0, 0};
+    enum status status = store_open(&options, &making.store, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = job_read_hash(making.store, hash, error);
+    if (status == STATUS_OK) {
+        making.is_direct = true;
+        status = memcmp(hash, job->options.hash, sizeof hash) == 0
+                     ? export_store(job, making, error)
+                     : error_set(error, STATUS_MISMATCH, "the restored state in \"%s\" was changed",
+                                 options.directory);
+    }
+    store_close(making.store);
+    return status;
+}
+
+/* --- The thread --- */
+
+void job_remove_copy(const char *copy_directory)
+{
+    struct error error;
+
+    if (files_remove_directory(copy_directory, &error) != STATUS_OK) {
+        log_warn("archive", "could not remove the state of a test restore: %s", error.text);
+    }
+}
+
+static enum status work(struct job *job, struct error *error)
+{
+    const struct repository_options options = {.url = job->options.url,
+                                               .data = job,
+                                               .is_canceled = is_canceled,
+                                               .patience_ms = job->options.patience_ms};
+    enum status status = repository_open(&options, &job->repository, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (job->options.kind == JOB_EXPORT_LIVE) {
+        status = export_store(job, job->options.full, error);
+    } else if (job->options.kind == JOB_EXPORT_COPY) {
+        status = export_copy(job, error);
+    } else {
+        status = test_restore(job, error);
+    }
+    repository_close(job->repository);
+    return status;
+}
+
+static void *run(void *data)
+{
+    struct job *job = data;
+
+    thread_set_name("backup");
+    thread_give_way();
+    job->begun_ms = clock_ms();
+    job->pace = pace_of(job->options.bytes_per_second, job->begun_ms);
+    job->result.status = work(job, &job->result.error);
+    if (job->options.kind != JOB_RESTORE || job->result.status != STATUS_OK) {
+        job_remove_copy(job->options.copy_directory);
+    }
+    atomic_store(&job->is_done, true);
+    job->options.on_done(job->options.data);
+    return NULL;
+}
+
+enum status job_start(const struct job_options *options, struct job **job, struct error *error)
+{
+    struct job *started = memory_new_zeroed(1, sizeof *started);
+    enum status status;
+
+    CHECK(options->kind != JOB_NONE);
+    started->options = *options;
+    (void)snprintf(started->base, sizeof started->base, "%s", options->full.base); /* Both fit. */
+    (void)snprintf(started->cluster_id, sizeof started->cluster_id, "%s", options->full.cluster_id);
+    status = thread_start(&started->thread, "backup", run, started, error);
+    if (status != STATUS_OK) {
+        free(started);
+        return status;
+    }
+    *job = started;
+    return STATUS_OK;
+}
+
+const struct job_result *job_result(struct job *job)
+{
+    return atomic_load(&job->is_done) ? &job->result : NULL;
+}
+
+void job_close(struct job *job)
+{
+    if (job == NULL) {
+        return;
+    }
+    atomic_store(&job->is_canceled, true);
+    CHECK(pthread_join(job->thread, NULL) == 0);
+    free(job);
+}
