@@ -258,15 +258,20 @@ enum status feed_take(struct feed *feed, struct buffer *item, struct error *erro
 
 void feed_stop(struct feed *feed)
 {
-    struct buffer discarded = BUFFER_EMPTY;
-
     if (feed == NULL) {
         return;
     }
     lock(feed);
     atomic_store(&feed->is_stopped, true);
-    while (pop(feed, &discarded)) {
+    for (struct link *link = queue_first(&feed->items); link != NULL;) {
+        struct item *item = CONTAINER_OF(link, struct item, link);
+
+        link = queue_next(&feed->items, link);
+        buffer_close(&item->bytes);
+        free(item);
     }
+    queue_init(&feed->items);
+    feed->queued_bytes = 0;
+    CHECK(pthread_cond_broadcast(&feed->feeds->has_room) == 0);
     unlock(feed);
-    buffer_close(&discarded);
 }

@@ -279,6 +279,27 @@ static void a_backup_resumes_after_both_sides_restart(void **state)
     assert_in_range(transfer_sent(f) - sent, 1, archive.full_bytes - MIB / 2);
 }
 
+static void a_backup_resumes_in_its_second_segment(void **state)
+{
+    struct transfer_fixture *f = *state;
+    uint64_t sent;
+
+    f->is_urgent = true;
+    journal_hold(f->journal, false);
+    write_items(f, 2500);
+    make_full(f);
+    assert_true(archive.full_bytes > OBJECT_CONTENT_BYTES + 8 * MIB);
+    transfer_want(f, f->state->index);
+    transfer_run_until_sent(f, OBJECT_CONTENT_BYTES + 4 * MIB);
+    reopen_receiver(f);
+    sent = transfer_sent(f);
+    transfer_want(f, f->state->index);
+    peer_run_until(f->peer, transfer_is_done);
+
+    transfer_assert_received(f);
+    assert_in_range(transfer_sent(f) - sent, 1, archive.full_bytes - OBJECT_CONTENT_BYTES);
+}
+
 static void a_pruned_backup_is_replaced_by_the_next(void **state)
 {
     struct transfer_fixture *f = *state;
@@ -464,6 +485,7 @@ int main(void)
         TEST(a_merged_backup_may_begin_before_the_full_backup),
         TEST(incremental_backups_replace_a_damaged_merged_backup),
         TEST(a_backup_resumes_after_both_sides_restart),
+        TEST(a_backup_resumes_in_its_second_segment),
         TEST(a_pruned_backup_is_replaced_by_the_next),
         TEST(any_backup_is_sent_if_no_snapshot_fits),
         TEST(a_small_state_is_sent_as_a_snapshot),
