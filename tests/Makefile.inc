@@ -225,6 +225,7 @@ faults_scripts = \
 	tests/faults/test_encrypted_nodes \
 	tests/faults/test_full_disk \
 	tests/faults/platform/test_idle_clients \
+	tests/faults/platform/test_large_state \
 	tests/faults/platform/test_long_chat \
 	tests/faults/platform/test_memory_limit \
 	tests/faults/platform/test_platform \
@@ -237,8 +238,10 @@ interop_programs = \
 	tests/interop/test_user_pages
 interop_scripts = \
 	tests/interop/test_bench_compare \
+	tests/interop/test_bench_large \
 	tests/interop/test_bugsink \
 	tests/interop/test_generated_clients \
+	tests/interop/test_large_state_s3 \
 	tests/interop/test_log_shipper \
 	tests/interop/test_schemathesis \
 	tests/interop/test_stream_libraries \

@@ -44,38 +44,50 @@ class Cluster:
         self.nodes = []
         self.admin_token = None
         self._build = build
+        self._authority = run.directory / "authority.pem"
+        self._tls = None
+        self._peers = {}  # The peer address of each name.
 
-    async def command_line(self, *arguments):
+    async def command_line(self, *arguments, wrapper=()):
         """Run `holdfast`, and return what it prints."""
-        command = [self._build / "holdfast", *arguments]
+        command = [*wrapper, self._build / "holdfast", *arguments]
         done = await asyncio.to_thread(subprocess.run, command, capture_output=True, text=True)
         require(done.returncode == 0, f"holdfast {arguments} failed: {done.stderr}")
         return done.stdout.strip()
 
-    async def start(self, wrapper=lambda name: []):
+    def new_node(self, name):
+        """A node with its ports, for launch()."""
+        self._peers[name] = f"127.0.0.1:{take_port()}"
+        return Node(self.run, name, take_port(), None, self._tls)
+
+    def identity(self, node):
+        return [
+            f"--name={node.name}",
+            f"--data-dir={self.run.directory / node.name}",
+            f"--api-address=127.0.0.1:{node.port}",
+            f"--peer-address={self._peers[node.name]}",
+        ]
+
+    def launch(self, node, wrapper, flags):
+        common = [*self.identity(node), f"--authority={self._authority}", "--api-threads=2"]
+        node.command = [*wrapper, self._build / "holdfastd", *common, *flags]
+        node.start()
+
+    async def start(self, wrapper=lambda name: [], flags=()):
         """Start new nodes. `wrapper(name)` is put before the command line of each."""
-        directory = self.run.directory
-        authority = directory / "authority.pem"
-        await self.command_line("tls", "new", authority)
-        tls = ssl.create_default_context(cadata=await self.command_line("tls", "ca", authority))
-        peers = {name: f"127.0.0.1:{take_port()}" for name in NAMES}
-        for name in NAMES:
-            port = take_port()
-            settings = {
-                "name": name,
-                "data-dir": directory / name,
-                "api-address": f"127.0.0.1:{port}",
-                "peer-address": peers[name],
-                "initial-cluster": ",".join(f"{n}={address}" for n, address in peers.items()),
-                "authority": authority,
-                "api-threads": 2,
-            }
-            flags = [f"--{flag}={value}" for flag, value in settings.items()]
-            command = [*wrapper(name), self._build / "holdfastd", *flags]
-            self.nodes.append(Node(self.run, name, port, command, tls))
-            self.nodes[-1].start()
-        await self.wait_ready()
+        await self.command_line("tls", "new", self._authority)
+        certificate = await self.command_line("tls", "ca", self._authority)
+        self._tls = ssl.create_default_context(cadata=certificate)
+        self.nodes += map(self.new_node, NAMES)
+        members = ",".join(f"{name}={address}" for name, address in self._peers.items())
+        await self.restart(wrapper, [f"--initial-cluster={members}", *flags])
         self.admin_token = await self.administer("token", "create", "admin", "admin")
+
+    async def restart(self, wrapper=lambda name: [], flags=()):
+        """Start the stopped nodes with new command lines."""
+        for node in self.nodes:
+            self.launch(node, wrapper(node.name), flags)
+        await self.wait_ready()
 
     async def attach(self, data):
         """Use the running nodes whose data tools/run-nodes keeps in the directory `data`."""
@@ -93,7 +105,8 @@ class Cluster:
 
     async def administer(self, *arguments):
         """Run `holdfast` through the local socket of the first node."""
-        return await self.command_line("-e", self.run.directory / "n1", "-t", "60s", *arguments)
+        directory = self.run.directory / self.nodes[0].name
+        return await self.command_line("-e", directory, "-t", "60s", *arguments)
 
     async def wait_ready(self):
         for node in self.nodes:

@@ -6,7 +6,7 @@ import signal
 import subprocess
 
 from connection import LOST, Connection, encode_request
-from harness import Failure, eventually, require
+from harness import PATIENCE_S, Failure, eventually, require
 
 # A node that runs answers every request in this time. The longest legitimate wait is 5 s.
 ANSWER_LIMIT_S = 30
@@ -60,6 +60,11 @@ class Node:
     def _signal(self, number):
         self._run.record(f"{self.name} gets {number.name}")
         signal.pidfd_send_signal(self._pidfd, number)
+
+    def expect_exit(self):
+        """Allow the process to exit by itself, and return a future of its status."""
+        self._may_exit = True
+        return self._exited
 
     async def _end(self, number):
         self._may_exit = True
@@ -131,8 +136,8 @@ class Node:
         response = await self.exchange(encode_request("GET", path, {}), is_probe=True)
         return response is not None and response.status == 200
 
-    async def wait_ready(self):
-        await eventually(lambda: self._answers("/readyz"), f"{self.name} is ready")
+    async def wait_ready(self, limit_s=PATIENCE_S):
+        await eventually(lambda: self._answers("/readyz"), f"{self.name} is ready", limit_s=limit_s)
 
     async def probe(self):
         """Require answers on several new connections, so that a kill cannot hide a hung thread."""
