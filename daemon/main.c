@@ -189,6 +189,7 @@ static enum status open_parts(const struct options *options, struct process *pro
         .archive_delta_ms = options->archive_interval_s * 1000,
         .archive_full_ms = options->archive_full_interval_s * 1000,
         .archive_retention_days = (unsigned)options->archive_retention_days,
+        .archive_restore_target_ms = options->archive_restore_target_s * 1000,
         .archive_local_bytes = options->archive_local_bytes,
         .mirror = options->mirror,
         .budget = process->budget,

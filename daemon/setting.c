@@ -125,8 +125,8 @@ static const struct setting settings[] = {
      "memory, but a member that was offline needs a full state transfer sooner"},
     {"transfer-rate", SETTING_SIZE, FIELD(transfer_rate_bytes), "64M", 64u << 10, 1ull << 40, 0,
      "SIZE",
-     "maximum bytes per second for reading the state for snapshots and for sending it to other "
-     "members"},
+     "maximum bytes per second for snapshots, full backups and test restores, and for sending the "
+     "state to other members"},
     {"free-disk-floor", SETTING_SIZE, FIELD(free_disk_floor_bytes), "256M", 16u << 20, UINT64_MAX,
      0, "SIZE", "reject writes that add data when free disk space falls below this"},
     {"scrub-interval", SETTING_DURATION, FIELD(scrub_interval_s), "1h", 0, 2592000, QUANTITY_SECOND,
@@ -143,6 +143,8 @@ static const struct setting settings[] = {
      QUANTITY_SECOND, "TIME", "maximum time between full backups"},
     {"archive-retention", SETTING_DURATION, FIELD(archive_retention_days), "30d", 1, 3650,
      QUANTITY_DAY, "TIME", "how far back point-in-time restore reaches, in whole days"},
+    {"archive-restore-target", SETTING_DURATION, FIELD(archive_restore_target_s), "15m", 0, 2592000,
+     QUANTITY_SECOND, "TIME", "warn if a restore from the archive would take longer (0: never)"},
     {"archive-local-space", SETTING_SIZE, FIELD(archive_local_bytes), "10G", 0, UINT64_MAX, 0,
      "SIZE",
      "maximum size of DIR/archive; above it, the oldest backups are deleted (0: unlimited)"},

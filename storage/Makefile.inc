@@ -5,6 +5,7 @@ EXTRA_DIST += storage/README.md storage/archive/README.md storage/export/README.
 
 libstorage_a_SOURCES = \
 	storage/archive/archiver/archive.c storage/archive/archiver/archive.h \
+	storage/archive/archiver/archive_warnings.c storage/archive/archiver/archive_warnings.h \
 	storage/archive/archiver/archiver.c storage/archive/archiver/archiver.h \
 	storage/archive/archiver/archiver_chain.c \
 	storage/archive/archiver/archiver_history.c \
@@ -27,12 +28,14 @@ libstorage_a_SOURCES = \
 	storage/archive/backup/copy.c storage/archive/backup/copy.h \
 	storage/archive/backup/delta.c storage/archive/backup/delta.h \
 	storage/archive/backup/full.c storage/archive/backup/full.h \
+	storage/archive/backup/full_cursor.c storage/archive/backup/full_cursor.h \
 	storage/archive/backup/manifest.c storage/archive/backup/manifest.h \
 	storage/archive/backup/marks.c storage/archive/backup/marks.h \
 	storage/archive/backup/merge.c storage/archive/backup/merge.h \
 	storage/archive/backup/prune.c storage/archive/backup/prune.h \
 	storage/archive/backup/repository_open.c storage/archive/backup/repository_open.h \
 	storage/archive/backup/restore.c storage/archive/backup/restore.h \
+	storage/archive/backup/restore_part.c \
 	storage/archive/backup/restore_private.h \
 	storage/archive/backup/restore_replay.c \
 	storage/archive/backup/retention.c storage/archive/backup/retention.h \
@@ -79,6 +82,7 @@ libstorage_a_SOURCES = \
 	storage/export/kinds.h storage/export/kinds_sessions.c storage/export/kinds_tasks.c \
 	storage/export/kinds_values.c \
 	storage/export/line.c storage/export/line.h \
+	storage/export/needed_keys.c storage/export/needed_keys.h \
 	storage/export/walk.h \
 	storage/import/batch.c storage/import/batch.h \
 	storage/import/begin.c \
@@ -213,17 +217,20 @@ libstorage_a_SOURCES = \
 
 unit_tests += \
 	tests/unit/storage/archive/archiver/test_archive \
+	tests/unit/storage/archive/archiver/test_archive_jobs \
 	tests/unit/storage/archive/archiver/test_archive_lag \
 	tests/unit/storage/archive/archiver/test_archive_lessons \
 	tests/unit/storage/archive/archiver/test_archive_lessons_objects \
 	tests/unit/storage/archive/archiver/test_archive_loss \
 	tests/unit/storage/archive/archiver/test_archive_trials \
+	tests/unit/storage/archive/archiver/test_forecast \
 	tests/unit/storage/archive/archiver/test_full_due \
 	tests/unit/storage/archive/backup/test_archive_ahead \
 	tests/unit/storage/archive/backup/test_archive_chain \
 	tests/unit/storage/archive/backup/test_archive_damage \
 	tests/unit/storage/archive/backup/test_archive_merge \
 	tests/unit/storage/archive/backup/test_archive_merge_faults \
+	tests/unit/storage/archive/backup/test_large_fulls \
 	tests/unit/storage/archive/mirror/test_mirror_batch \
 	tests/unit/storage/archive/mirror/test_mirror_source \
 	tests/unit/storage/archive/postgres/test_postgres_url \
@@ -319,6 +326,8 @@ MERGE_FAULTS = $(AM_LDFLAGS) \
 	-Wl,--wrap=repository_create,--wrap=repository_read,--wrap=repository_remove
 
 tests_unit_storage_archive_archiver_test_archive_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_remove
+tests_unit_storage_archive_archiver_test_archive_jobs_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=files_space,--wrap=repository_create,--wrap=repository_read
 tests_unit_storage_archive_archiver_test_archive_lag_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_create
 tests_unit_storage_archive_archiver_test_archive_lessons_objects_LDFLAGS = \
 	$(AM_LDFLAGS) -Wl,--wrap=clock_gettime,--wrap=repository_create
@@ -327,6 +336,8 @@ tests_unit_storage_archive_archiver_test_archive_loss_LDFLAGS = \
 tests_unit_storage_archive_backup_test_archive_ahead_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=repository_read
 tests_unit_storage_archive_backup_test_archive_merge_LDFLAGS = $(MERGE_FAULTS)
 tests_unit_storage_archive_backup_test_archive_merge_faults_LDFLAGS = $(MERGE_FAULTS)
+tests_unit_storage_archive_backup_test_large_fulls_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=repository_create,--wrap=repository_read
 tests_unit_storage_archive_mirror_test_mirror_source_SOURCES = \
 	tests/unit/storage/archive/mirror/test_mirror_source.c tests/lib/archive/mirror_rows_state.c
 tests_unit_storage_archive_repository_test_archive_directory_LDFLAGS = $(FAULTS) -Wl,--wrap=setmntent,--wrap=stat
@@ -338,7 +349,8 @@ tests_unit_storage_kv_test_flush_faults_LDFLAGS = \
 tests_unit_storage_kv_test_front_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=memtable_next
 tests_unit_storage_machine_test_journal_LDFLAGS = $(FAULTS)
 tests_unit_storage_machine_test_journal_hold_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=files_space
-tests_unit_storage_machine_test_replay_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit
+tests_unit_storage_machine_test_replay_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit,--wrap=usage_memory_limit_bytes
 tests_unit_storage_machine_test_totals_SOURCES = tests/unit/storage/machine/test_totals.c $(FAKE_NODE)
 tests_unit_storage_nouns_test_session_index_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=memtable_look
 tests_unit_storage_snapshot_test_image_import_LDFLAGS = \

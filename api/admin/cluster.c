@@ -217,7 +217,7 @@ static void append_cluster(struct buffer *text, const struct api_thread *thread,
     buffer_append_format(text, ",\"clock_offset_ms\":%" PRId64, status->clock_offset_ms);
     append_members(text, status, zones);
     buffer_append_string(text, ",\"warnings\":");
-    n_warnings = cluster_warnings_append(text, status, thread->certificates, false);
+    n_warnings = cluster_warnings_append(text, status, thread, false);
     warn_of_imports(text, n_warnings, thread->node, view);
     render_member_bool(text, ",\"ready\":", status->causes == 0);
     buffer_append_format(text, ",\"state_hash\":\"%016" PRIx64 "%016" PRIx64 "\"}", hash[1],

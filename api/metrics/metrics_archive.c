@@ -121,6 +121,26 @@ static uint64_t get_restore_seconds(const struct archiver_status *status)
     return status->restore_ms / 1000;
 }
 
+static uint64_t get_restore_target_seconds(const struct archiver_status *status)
+{
+    return status->forecast.restore_target_ms / 1000;
+}
+
+static uint64_t get_retention_seconds(const struct archiver_status *status)
+{
+    return status->forecast.retention_ms / 1000;
+}
+
+static uint64_t get_retention_target_seconds(const struct archiver_status *status)
+{
+    return status->forecast.retention_target_ms / 1000;
+}
+
+static uint64_t get_missing_bytes(const struct archiver_status *status)
+{
+    return status->forecast.node_missing_bytes + status->forecast.repository_missing_bytes;
+}
+
 static uint64_t get_last_full_seconds(const struct archiver_status *status)
 {
     return status->last_full.created_ms / 1000;
@@ -151,6 +171,17 @@ static const struct series all_series[] = {
      "Age of the oldest log entry that is not archived yet.", get_lag_seconds},
     {"holdfast_archive_restore_seconds", "gauge",
      "Estimated time to restore the latest state from the repository.", get_restore_seconds},
+    {"holdfast_archive_restore_target_seconds", "gauge",
+     "The setting --archive-restore-target; 0 if there is no target.", get_restore_target_seconds},
+    {"holdfast_archive_retention_seconds", "gauge",
+     "Estimated period of backups that the repository has room for, up to the configured "
+     "retention.",
+     get_retention_seconds},
+    {"holdfast_archive_retention_target_seconds", "gauge", "The setting --archive-retention.",
+     get_retention_target_seconds},
+    {"holdfast_archive_missing_space_bytes", "gauge",
+     "Estimated disk space that is missing for the next full backup; 0 if it fits.",
+     get_missing_bytes},
     {"holdfast_archive_last_full_timestamp_seconds", "gauge",
      "Unix time at which the latest full backup was created; 0 if there is none.",
      get_last_full_seconds},
@@ -200,13 +231,9 @@ static const struct series all_series[] = {
 
 void metrics_write_archive(struct node *node, struct buffer *text)
 {
-    const struct archive *archive = node_archive(node);
     struct archiver_status statuses[ARCHIVE_REPOSITORIES];
-    size_t n = archive_count(archive);
+    size_t n = archive_statuses(node_archive(node), statuses);
 
-    for (size_t i = 0; i < n; i++) {
-        archiver_status(archive_at(archive, i), &statuses[i]);
-    }
     for (size_t k = 0; n > 0 && k < sizeof all_series / sizeof all_series[0]; k++) {
         const struct series *series = &all_series[k];
 

@@ -72,12 +72,11 @@ static void answer_ready(struct request *request, const struct node_status *stat
 {
     struct response response = {.status = 200};
     const char *warnings[5];
-    struct certificates *certificates = request->thread->certificates;
     unsigned n_warnings = warnings_of(request->thread->node, status, warnings);
     struct buffer details = BUFFER_EMPTY;
     struct buffer codes = BUFFER_EMPTY;
-    unsigned n_details = cluster_warnings_append(&details, status, certificates, false);
-    unsigned n_codes = cluster_warnings_append(&codes, status, certificates, true);
+    unsigned n_details = cluster_warnings_append(&details, status, request->thread, false);
+    unsigned n_codes = cluster_warnings_append(&codes, status, request->thread, true);
 
     buffer_append_string(&response.body, "{\"ready\":true");
     if (n_warnings + n_codes > 0) {
@@ -129,7 +128,7 @@ void readyz_get(struct request *request)
                       request->thread->name);
     }
     problem_texts(&response, "causes", causes, n_causes);
-    if (cluster_warnings_append(&details, &status, request->thread->certificates, false) > 0) {
+    if (cluster_warnings_append(&details, &status, request->thread, false) > 0) {
         buffer_append_string(&response.body, ",\"details\":");
         buffer_append_slice(&response.body, buffer_slice(&details));
     }

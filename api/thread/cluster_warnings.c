@@ -3,9 +3,12 @@
 #include <stdlib.h>
 
 #include "api/keys/certificates.h"
+#include "api/thread/context.h"
 #include "base/core/memory.h"
 #include "base/os/clock.h"
 #include "raft/members/warnings.h"
+#include "storage/archive/archiver/archive.h"
+#include "storage/archive/archiver/archive_warnings.h"
 #include "storage/json/document.h"
 
 static void append(struct buffer *text, unsigned *n, const char *warning)
@@ -29,8 +32,21 @@ static void append_certificates(struct buffer *text, unsigned *n, struct certifi
     }
 }
 
+static void append_archive(struct buffer *text, unsigned *n, struct node *node, bool codes)
+{
+    struct archiver_status statuses[ARCHIVE_REPOSITORIES];
+    size_t n_statuses = archive_statuses(node_archive(node), statuses);
+    char detail[ARCHIVE_WARNING_BYTES];
+
+    for (unsigned i = 0; i < ARCHIVE_WARNINGS; i++) {
+        if (archive_warning_find(i, statuses, n_statuses, detail)) {
+            append(text, n, codes ? archive_warning_code(i) : detail);
+        }
+    }
+}
+
 unsigned cluster_warnings_append(struct buffer *text, const struct node_status *status,
-                                 struct certificates *certificates, bool codes)
+                                 const struct api_thread *thread, bool codes)
 {
     struct warning *list = memory_new(WARNINGS_MAX * sizeof *list);
     unsigned n_found = warnings_find(status, list);
@@ -40,7 +56,8 @@ unsigned cluster_warnings_append(struct buffer *text, const struct node_status *
     for (unsigned i = 0; i < n_found; i++) {
         append(text, &n, codes ? warning_code(list[i].kind) : list[i].text);
     }
-    append_certificates(text, &n, certificates, codes);
+    append_certificates(text, &n, thread->certificates, codes);
+    append_archive(text, &n, thread->node, codes);
     buffer_append_byte(text, ']');
     free(list);
     return n;

@@ -1,17 +1,17 @@
-/* What is wrong with the cluster (raft/members/warnings.h) and this node's certificate, for
- * answers. */
+/* What is wrong with the cluster (raft/members/warnings.h) and this node's certificate and archive,
+ * for answers. */
 #ifndef HOLDFAST_API_CLUSTER_WARNINGS_H
 #define HOLDFAST_API_CLUSTER_WARNINGS_H
 
 #include "base/core/buffer.h"
 #include "raft/node/node.h"
 
-struct certificates;
+struct api_thread;
 
 /* Append a JSON array with a sentence for each; @codes: with the words for programs. Gives their
  * number. */
 unsigned cluster_warnings_append(struct buffer *text, const struct node_status *status,
-                                 struct certificates *certificates, bool codes);
+                                 const struct api_thread *thread, bool codes);
 
 /* Why nothing can be added: which voter has how much free disk space. */
 void cluster_warnings_full_disk(struct buffer *text, struct node *node);

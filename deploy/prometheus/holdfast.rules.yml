@@ -109,6 +109,38 @@ groups:
           summary: No test restore from the archive has succeeded for two days.
           runbook_url: docs/runbooks.md#holdfastarchiveunproven
 
+      - alert: HoldfastArchiveSpaceLow
+        expr: holdfast_archive_missing_space_bytes > 0
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The next full backup of {{ $labels.instance }} needs {{ $value | humanize1024 }}B more disk space.
+          runbook_url: docs/runbooks.md#holdfastarchivespacelow
+
+      # One repository with enough room keeps the promise.
+      - alert: HoldfastArchiveRetentionShort
+        expr: |
+          max without (repository) (holdfast_archive_retention_seconds)
+          < max without (repository) (holdfast_archive_retention_target_seconds)
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The archive of {{ $labels.instance }} has room for only {{ $value | humanizeDuration }} of backups.
+          runbook_url: docs/runbooks.md#holdfastarchiveretentionshort
+
+      - alert: HoldfastRestoreSlow
+        expr: |
+          max by (job, namespace, repository) (
+            holdfast_archive_restore_seconds > (holdfast_archive_restore_target_seconds > 0))
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: A restore from the archive would take about {{ $value | humanizeDuration }}, which is longer than the target.
+          runbook_url: docs/runbooks.md#holdfastrestoreslow
+
       # Uses the leader's view, because a partitioned node reports all others as unhealthy.
       - alert: HoldfastMemberDown
         expr: |

@@ -499,6 +499,28 @@ enum status image_reader_feed(struct image_reader *reader, struct slice piece, i
     return STATUS_OK;
 }
 
+enum status image_reader_sample(struct image_reader *reader, struct slice piece, image_record_cb cb,
+                                void *data, struct error *error)
+{
+    struct image_reader sample = {
+        .stage = AT_BLOCKS, .seed = reader->seed, .zstd = reader->zstd, .content = reader->content};
+    struct slice content;
+    struct head head;
+    enum status status = read_head(piece, &head, error);
+
+    CHECK(reader->stage == AT_BLOCKS);
+    if (status == STATUS_OK) {
+        sample.next = head.number;
+        status = check_piece(&sample, piece, &head, error);
+    }
+    if (status != STATUS_OK || head.kind == IMAGE_TRAILER) {
+        return status == STATUS_OK ? STATUS_END : status;
+    }
+    status = expand(&sample, &head, slice_from(piece, IMAGE_HEAD_BYTES), &content, error);
+    reader->content = sample.content;
+    return status == STATUS_OK ? read_block(&sample, content, cb, data, error) : status;
+}
+
 uint64_t image_reader_next(const struct image_reader *reader)
 {
     return reader->next;

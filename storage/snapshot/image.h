@@ -105,6 +105,11 @@ typedef enum status (*image_record_cb)(void *data, struct slice key, struct slic
 MUST_USE enum status image_reader_feed(struct image_reader *reader, struct slice piece,
                                        image_record_cb cb, void *data, struct error *error);
 
+/* After the header: verify and read any piece, without moving the reader. STATUS_END: it is the
+ * trailer. STATUS_CORRUPT: it is damaged, or belongs to another image. */
+MUST_USE enum status image_reader_sample(struct image_reader *reader, struct slice piece,
+                                         image_record_cb cb, void *data, struct error *error);
+
 /* The number of the piece that comes next. */
 uint64_t image_reader_next(const struct image_reader *reader);
 /* Valid after the header. */

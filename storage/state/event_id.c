@@ -50,8 +50,7 @@ static enum status decode_event_id(struct slice payload, struct event_id *known)
     return wire_done(&reader);
 }
 
-/* False: @id is not a UUID of version 7 in lower case. */
-static bool find_ordered_key(uint64_t session, struct slice id, struct key *key)
+bool event_id_ordered_key(uint64_t session, struct slice id, struct key *key)
 {
     uint8_t uuid[UUID_RAW_BYTES];
 
@@ -69,7 +68,7 @@ enum status event_id_read(struct txn *txn, uint64_t session, struct slice id,
     struct slice payload;
     struct key key;
 
-    if (find_ordered_key(session, id, &key)) {
+    if (event_id_ordered_key(session, id, &key)) {
         status = txn_get(txn, key_slice(&key), &payload);
     }
     if (status == STATUS_NOT_FOUND) {
@@ -93,7 +92,7 @@ enum status event_id_add(struct execution *execution, uint64_t session, struct s
     struct key key;
 
     if (execution->feature_level < FEATURE_LEVEL_ORDERED_EVENT_IDS ||
-        !find_ordered_key(session, id, &key)) {
+        !event_id_ordered_key(session, id, &key)) {
         key = key_event_id(session, id);
     }
     return write_event_id(execution, &key, known);
@@ -114,7 +113,7 @@ enum status event_id_detach(struct txn *txn, uint64_t session, struct slice id,
     struct key ordered;
     enum status status;
 
-    if (!find_ordered_key(session, id, &ordered)) {
+    if (!event_id_ordered_key(session, id, &ordered)) {
         return STATUS_OK;
     }
     status = txn_get(txn, key_slice(&ordered), &payload);

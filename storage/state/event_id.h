@@ -22,6 +22,11 @@ struct event_id {
 MUST_USE enum status event_id_read(struct txn *txn, uint64_t session, struct slice id,
                                    struct event_id *known);
 
+struct key;
+
+/* The key of @id in time order. False: it is not a UUID of version 7 in lower case. */
+bool event_id_ordered_key(uint64_t session, struct slice id, struct key *key);
+
 /* Store an id that the session does not have. Uses execution->row. */
 MUST_USE enum status event_id_add(struct execution *execution, uint64_t session, struct slice id,
                                   const struct event_id *known);

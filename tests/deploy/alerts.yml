@@ -120,6 +120,39 @@ tests:
       - {expr: *firing, eval_time: 5m, exp_samples: []}
       - {expr: *firing, eval_time: 7m, exp_samples: [{labels: '{alertname="HoldfastArchiveBehind"}', value: 1}]}
 
+  - name: HoldfastArchiveSpaceLow
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x160'}
+      - {series: 'holdfast_archive_missing_space_bytes{job="holdfast",instance="a",repository="0"}', values: '0x39 1x120'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 24m, exp_samples: []}
+      - {expr: *firing, eval_time: 26m, exp_samples: [{labels: '{alertname="HoldfastArchiveSpaceLow"}', value: 1}]}
+
+  - name: HoldfastArchiveRetentionShort
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x160'}
+      - {series: 'holdfast_archive_retention_seconds{job="holdfast",instance="a",repository="0"}', values: '86400x160'}
+      - {series: 'holdfast_archive_retention_seconds{job="holdfast",instance="a",repository="1"}', values: '2592000x39 2591999x120'}
+      - {series: 'holdfast_archive_retention_target_seconds{job="holdfast",instance="a",repository="0"}', values: '2592000x160'}
+      - {series: 'holdfast_archive_retention_target_seconds{job="holdfast",instance="a",repository="1"}', values: '2592000x160'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 24m, exp_samples: []}
+      - {expr: *firing, eval_time: 26m, exp_samples: [{labels: '{alertname="HoldfastArchiveRetentionShort"}', value: 1}]}
+
+  - name: HoldfastRestoreSlow
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x160'}
+      - {series: 'holdfast_archive_restore_seconds{job="holdfast",instance="a",repository="0"}', values: '900x39 901x120'}
+      - {series: 'holdfast_archive_restore_target_seconds{job="holdfast",instance="a",repository="0"}', values: '900x160'}
+      - {series: 'holdfast_archive_restore_seconds{job="holdfast",instance="a",repository="1"}', values: '5000x160'}
+      - {series: 'holdfast_archive_restore_target_seconds{job="holdfast",instance="a",repository="1"}', values: '0x160'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 24m, exp_samples: []}
+      - {expr: *firing, eval_time: 26m, exp_samples: [{labels: '{alertname="HoldfastRestoreSlow"}', value: 1}]}
+
   # The clock of these tests begins in 1970, so a timestamp of 0 ("never") is far below 0 here.
   - name: HoldfastArchiveUnproven when no test restore has ever succeeded
     interval: 15s

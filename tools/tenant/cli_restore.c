@@ -158,7 +158,9 @@ const struct cli_command cli_restore_commands[] = {
         .most_operands = 2,
         .summary = "restore one namespace from a backup or export",
         .text = "The source is an archive URL, a snapshot or an export. Restoring from an archive "
-                "or a snapshot needs space for the entire cluster state in --work-dir.\n"
+                "or a snapshot needs space for the entire cluster state in --work-dir. With "
+                "--session or --items, and the revision of a full backup in --to-revision, only "
+                "those objects are read from the archive.\n"
                 "\n"
                 "--session and --items, which can be repeated, restore missing sessions and items "
                 "while the namespace stays online. --as creates a copy with its agents and "

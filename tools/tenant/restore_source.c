@@ -1,6 +1,7 @@
 #include "tools/tenant/restore_source.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -11,18 +12,49 @@
 #include "tools/backup/cli_archive.h"
 #include "tools/client/interruption.h"
 
+/* A smaller backup is restored before anyone could follow a hint. */
+#define HINT_BYTES (256u << 20)
+
 struct source {
     struct cli *cli;
     const char *ns;
     struct export_file *file;
     char *state; /* The directory of the restored state. */
     char cluster_id[IMAGE_CLUSTER_BYTES + 1];
+    struct export_options wanted;
+    struct slice sessions[CLI_MAX_REPEATS];
+    struct slice prefixes[CLI_MAX_REPEATS];
     struct progress progress;
     uint64_t exported_bytes;
     struct error write_error;
 };
 
-/* --- The whole state --- */
+/* --- The state --- */
+
+static enum status restore_state(struct source *source, struct restore *restore,
+                                 struct error *error)
+{
+    const struct restore_facts *facts = restore_facts(restore);
+    char time_text[TEXT_TIME_BYTES];
+
+    if (source->wanted.is_filtered && restore_is_at_full(restore)) {
+        const enum status status = restore_run_part(restore, &source->wanted, source->state, error);
+
+        if (status != STATUS_UNSUPPORTED) {
+            return status;
+        }
+        cli_warn("restoring the entire state: %s", error->text);
+        if (files_remove_directory(source->state, error) != STATUS_OK) {
+            return error->status;
+        }
+    } else if (source->wanted.is_filtered && facts->full_bytes > HINT_BYTES) {
+        text_time(facts->time_ms, time_text);
+        cli_warn("this point is between full backups, so the entire state is restored first; "
+                 "--to-revision %" PRIu64 " (%s) takes only seconds",
+                 facts->full_revision, time_text);
+    }
+    return restore_run(restore, source->state, error);
+}
 
 static enum cli_exit restore_archive(struct source *source)
 {
@@ -38,7 +70,7 @@ static enum cli_exit restore_archive(struct source *source)
         progress_begin(&archive.progress, "restoring");
         status = restore_open(&archive.options, &restore, &cli->error);
         if (status == STATUS_OK) {
-            status = restore_run(restore, source->state, &cli->error);
+            status = restore_state(source, restore, &cli->error);
             memcpy(source->cluster_id, restore_facts(restore)->cluster_id,
                    sizeof source->cluster_id);
             restore_close(restore);
@@ -94,27 +126,30 @@ static size_t to_slices(const struct cli_texts *texts, struct slice slices[CLI_M
     return texts->count;
 }
 
-static enum status export_view(struct source *source, struct view *view, struct error *error)
+static void select_objects(struct source *source)
 {
     const struct cli_options *given = source->cli->options;
-    struct slice sessions[CLI_MAX_REPEATS];
-    struct slice prefixes[CLI_MAX_REPEATS];
-    const struct export_options options = {
+
+    source->wanted = (struct export_options){
         .name = slice_of_string(source->ns),
         .cluster_id = source->cluster_id,
         .is_filtered = given->sessions.count + given->item_prefixes.count > 0,
-        .sessions = sessions,
-        .n_sessions = to_slices(&given->sessions, sessions),
-        .prefixes = prefixes,
-        .n_prefixes = to_slices(&given->item_prefixes, prefixes),
+        .sessions = source->sessions,
+        .n_sessions = to_slices(&given->sessions, source->sessions),
+        .prefixes = source->prefixes,
+        .n_prefixes = to_slices(&given->item_prefixes, source->prefixes),
         .write = write_piece,
         .data = source,
     };
+}
+
+static enum status export_view(struct source *source, struct view *view, struct error *error)
+{
     char time_text[TEXT_TIME_BYTES];
     enum status status;
 
     progress_begin(&source->progress, "exporting");
-    status = export_namespace(view, &options, error);
+    status = export_namespace(view, &source->wanted, error);
     progress_end(&source->progress);
     text_time(view->state->time_ms, time_text);
     if (source->write_error.status != STATUS_OK) {
@@ -155,6 +190,7 @@ static enum cli_exit export_from(struct source *source, enum cli_exit (*restore)
     char *directory = files_join(source->file->work_directory, "/holdfast-restore-XXXXXX");
     enum cli_exit code;
 
+    select_objects(source);
     interruption_catch();
     if (mkdtemp(directory) == NULL) {
         free(directory);

@@ -276,6 +276,15 @@ size_t archive_count(const struct archive *archive)
     return archive == NULL ? 0 : archive->n;
 }
 
+size_t archive_statuses(const struct archive *archive,
+                        struct archiver_status statuses[ARCHIVE_REPOSITORIES])
+{
+    for (size_t i = 0; i < archive_count(archive); i++) {
+        archiver_status(archive->archivers[i], &statuses[i]);
+    }
+    return archive_count(archive);
+}
+
 struct archiver *archive_at(const struct archive *archive, size_t i)
 {
     CHECK(i < archive->n);

@@ -44,6 +44,9 @@ void archive_close(struct archive *archive); /* Accepts NULL. */
 
 size_t archive_count(const struct archive *archive); /* Accepts NULL: 0. */
 struct archiver *archive_at(const struct archive *archive, size_t i);
+/* Of all archivers; returns their number. Accepts NULL. */
+size_t archive_statuses(const struct archive *archive,
+                        struct archiver_status statuses[ARCHIVE_REPOSITORIES]);
 
 /* The images of fulls, by their contents_source() (contents.h). */
 struct image_spools *archive_contents(const struct archive *archive);

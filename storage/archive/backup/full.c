@@ -104,8 +104,6 @@ static enum status begin_segment(struct making *making, struct error *error)
         return status;
     }
     names_segment(making->directory, manifest->n_segments, name);
-    manifest->segments =
-        memory_resize(manifest->segments, (manifest->n_segments + 1) * sizeof *manifest->segments);
     manifest->segments[manifest->n_segments++] = (struct manifest_segment){.content_bytes = 0};
     return object_writer_open(&head, making->options->keys, making->object_fd, &making->writer,
                               error);
@@ -262,6 +260,7 @@ static enum status make(struct making *making, struct error *error)
     if (making->options->expected_bytes > MANIFEST_SEGMENTS * making->segment_bytes) {
         return refuse_size(making, error);
     }
+    making->manifest.segments = memory_new(MANIFEST_SEGMENTS * sizeof *making->manifest.segments);
     put_origin(making->options, &making->manifest);
     status = export_state(making, error);
     if (status == STATUS_OK && !making->options->is_direct) {

@@ -230,6 +230,7 @@ static enum status plan(struct restore *restore, struct error *error)
     memcpy(restore->facts.full_directory, full->directory, sizeof full->directory);
     restore->facts.full_index = full->index;
     restore->facts.full_revision = full->revision;
+    restore->facts.full_bytes = full->bytes;
     restore->facts.index = full->index;
     restore->facts.revision = full->revision;
     restore->facts.time_ms = full->time_ms;

@@ -13,6 +13,7 @@
 /* That read ahead, unless something else is said. */
 #define RESTORE_THREADS 4u
 
+struct export_options;
 struct restore;
 
 enum restore_phase { RESTORE_IMPORT, RESTORE_REPLAY };
@@ -56,6 +57,7 @@ struct restore_facts {
     char full_directory[NAMES_BYTES];
     uint64_t full_index;
     uint64_t full_revision;
+    uint64_t full_bytes; /* In the repository. */
     /* Where it is, or ended. */
     uint64_t index;
     uint64_t term;
@@ -76,6 +78,13 @@ const struct restore_facts *restore_facts(const struct restore *restore);
  * repository_read(). */
 MUST_USE enum status restore_run(struct restore *restore, const char *directory,
                                  struct error *error);
+
+/* The wanted point has the revision of a full backup. */
+bool restore_is_at_full(const struct restore *restore);
+/* Then, in place of restore_run(): make a store in the new @directory that has only the records
+ * which the filtered export @wanted reads. STATUS_UNSUPPORTED: restore_run() is needed after all. */
+MUST_USE enum status restore_run_part(struct restore *restore, const struct export_options *wanted,
+                                      const char *directory, struct error *error);
 
 void restore_close(struct restore *restore); /* Accepts NULL. */
 

@@ -37,6 +37,12 @@ static size_t room_for(size_t content_bytes)
     return ZSTD_compressBound(content_bytes) + CIPHER_TAG_BYTES;
 }
 
+/* Of the tag or checksum at the end of a block. */
+static size_t tail_bytes(const struct sealing *sealing)
+{
+    return sealing->is_encrypted ? CIPHER_TAG_BYTES : sizeof(uint64_t);
+}
+
 static void make_nonce(uint64_t number, uint8_t nonce[CIPHER_NONCE_BYTES])
 {
     memset(nonce, 0, CIPHER_NONCE_BYTES);
@@ -165,7 +171,7 @@ static struct slice encode(struct object_writer *writer)
 static enum status put_block(struct object_writer *writer, bool is_last, struct error *error)
 {
     struct slice encoded = encode(writer);
-    size_t tail = writer->sealing.is_encrypted ? CIPHER_TAG_BYTES : sizeof(uint64_t);
+    size_t tail = tail_bytes(&writer->sealing);
     uint8_t nonce[CIPHER_NONCE_BYTES];
 
     wire_put_u32(&writer->out, (uint32_t)(encoded.size + tail));
@@ -249,6 +255,7 @@ struct reader {
     struct sealing sealing;
     enum object_codec codec;
     EVP_MD_CTX *hash;
+    size_t read_bytes;     /* At a time. */
     uint64_t offset;       /* Read so far. */
     struct buffer bytes;   /* Read, and not looked at. */
     bool is_at_end;        /* Of the object. */
@@ -271,7 +278,7 @@ static enum status want(struct reader *reader, size_t size)
 
     while (reader->bytes.size < size && !reader->is_at_end) {
         size_t before = reader->bytes.size;
-        size_t wanted = reading->on_content == NULL ? MAX_HEADER_BYTES : OBJECT_READ_BYTES;
+        size_t wanted = reader->read_bytes;
         enum status status = repository_read(reading->repository, reading->name, reader->offset,
                                              wanted, &reader->bytes, reader->error);
         size_t got = reader->bytes.size - before;
@@ -375,7 +382,7 @@ static enum status read_header(struct reader *reader)
 static enum status open_block(struct reader *reader, struct slice block, struct slice *encoded)
 {
     struct slice sealed = slice_from(block, BLOCK_HEAD_BYTES);
-    size_t tail = reader->sealing.is_encrypted ? CIPHER_TAG_BYTES : sizeof(uint64_t);
+    size_t tail = tail_bytes(&reader->sealing);
     uint8_t nonce[CIPHER_NONCE_BYTES];
 
     if (sealed.size < tail) {
@@ -471,25 +478,59 @@ static enum status check_end(struct reader *reader)
     return STATUS_OK;
 }
 
-enum status object_read(const struct object_reading *reading, struct error *error)
+static struct reader open_reader(const struct object_reading *reading, size_t read_bytes,
+                                 struct error *error)
 {
-    struct reader reader = {.reading = reading, .error = error, .hash = EVP_MD_CTX_new()};
-    bool is_last = reading->on_content == NULL;
-    enum status status;
+    struct reader reader = {
+        .reading = reading, .error = error, .hash = EVP_MD_CTX_new(), .read_bytes = read_bytes};
 
     CHECK(reader.hash != NULL && EVP_DigestInit_ex(reader.hash, EVP_sha256(), NULL) == 1);
-    status = read_header(&reader);
+    return reader;
+}
+
+static void close_reader(struct reader *reader)
+{
+    OPENSSL_cleanse(&reader->sealing, sizeof reader->sealing);
+    EVP_MD_CTX_free(reader->hash);
+    buffer_close(&reader->bytes);
+    buffer_close(&reader->content);
+    buffer_close(&reader->plain);
+    buffer_close(&reader->associated);
+}
+
+enum status object_read(const struct object_reading *reading, struct error *error)
+{
+    bool is_last = reading->on_content == NULL;
+    struct reader reader =
+        open_reader(reading, is_last ? MAX_HEADER_BYTES : OBJECT_READ_BYTES, error);
+    enum status status = read_header(&reader);
+
     while (status == STATUS_OK && !is_last) {
         status = read_block(&reader, &is_last);
     }
     if (status == STATUS_OK && reading->on_content != NULL) {
         status = check_end(&reader);
     }
-    OPENSSL_cleanse(&reader.sealing, sizeof reader.sealing);
-    EVP_MD_CTX_free(reader.hash);
-    buffer_close(&reader.bytes);
-    buffer_close(&reader.content);
-    buffer_close(&reader.plain);
-    buffer_close(&reader.associated);
+    close_reader(&reader);
+    return status;
+}
+
+/* All blocks but the last have the same size. A block at the wrong place fails its checksum. */
+enum status object_read_block(const struct object_reading *reading, uint64_t number,
+                              struct error *error)
+{
+    struct reader reader = open_reader(reading, MAX_HEADER_BYTES, error);
+    enum status status = read_header(&reader);
+    bool is_last;
+
+    if (status == STATUS_OK) {
+        reader.read_bytes = BLOCK_HEAD_BYTES + OBJECT_BLOCK_BYTES + tail_bytes(&reader.sealing);
+        reader.offset = reader.offset - reader.bytes.size + number * reader.read_bytes;
+        reader.number = number;
+        reader.is_at_end = false;
+        buffer_clear(&reader.bytes);
+        status = read_block(&reader, &is_last);
+    }
+    close_reader(&reader);
     return status;
 }

@@ -76,5 +76,8 @@ struct object_reading {
  * STATUS_UNSUPPORTED: of a later program. STATUS_NOT_FOUND: there is none, or its key is not among
  * @keys. Others as repository_read(). */
 MUST_USE enum status object_read(const struct object_reading *reading, struct error *error);
+/* The same for block @number alone, of an object with OBJECT_PLAIN. sha256 is not compared. */
+MUST_USE enum status object_read_block(const struct object_reading *reading, uint64_t number,
+                                       struct error *error);
 
 #endif

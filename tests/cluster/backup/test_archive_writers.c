@@ -1,4 +1,5 @@
-/* Nodes whose lists of shared repositories differ, as after invitations. */
+/* Nodes whose lists of shared repositories differ, as after invitations, and what nodes report
+ * about their repositories. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "tests/lib/base/command_line.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/soon.h"
 
@@ -92,6 +94,26 @@ static void all_nodes_show_the_lag_of_a_repository_that_cannot_be_written(void *
     f->passed = true;
 }
 
+static void status_warns_of_a_repository_that_is_too_small(void **state)
+{
+    struct fixture *f = *state;
+    struct cluster_node *nodes = f->cluster.nodes;
+    struct command_line cli = {.directory = f->cluster.directory};
+
+    nodes[0].extra[0] = "--archive-local-space=1";
+    nodes[0].extra[1] = "--archive-restore-target=1h";
+    assert_true(cluster_start(&f->cluster));
+    expect_metric_soon(&nodes[0], "holdfast_archive_retention_seconds{repository=\"0\"}", 0);
+    expect_metric_soon(&nodes[0], "holdfast_archive_restore_target_seconds{repository=\"0\"}",
+                       3600);
+    expect_metric_soon(&nodes[1], "holdfast_archive_restore_target_seconds{repository=\"0\"}", 900);
+
+    assert_true(command_line_run(&cli, "-e 127.0.0.1:%u status", nodes[0].api_port));
+    assert_true(command_line_has(&cli, "0 of the 30 days of --archive-retention: raise"));
+    command_line_close(&cli);
+    f->passed = true;
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -99,6 +121,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(each_repository_is_written_by_the_node_that_has_it),
         TEST(all_nodes_show_the_lag_of_a_repository_that_cannot_be_written),
+        TEST(status_warns_of_a_repository_that_is_too_small),
     };
 
     process_limit_test(PROCESS_LIMIT_S);

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 #include <lmdb.h>
 
+#include "base/core/budget.h"
 #include "base/core/limits.h"
 #include "storage/machine/replay.h"
 #include "tests/lib/storage/state.h"
@@ -37,6 +38,16 @@ int __wrap_mdb_txn_commit(MDB_txn *txn)
     return ENOSPC;
 }
 
+static uint64_t memory_bytes;
+
+uint64_t __wrap_usage_memory_limit_bytes(const char *root);
+
+uint64_t __wrap_usage_memory_limit_bytes(const char *root)
+{
+    (void)root;
+    return memory_bytes;
+}
+
 /* --- The fixture --- */
 
 struct fixture {
@@ -51,6 +62,7 @@ static int setup(void **state)
     struct fixture *f = calloc(1, sizeof *f);
 
     assert_non_null(f);
+    memory_bytes = BUDGET_FULL_BYTES;
     f->from = state_new();
     f->to = state_new();
     *state = f;
@@ -187,6 +199,19 @@ static void much_is_flushed_in_between(void **state)
     assert_true(position.applied_index < f->from->index);
 }
 
+static void little_memory_flushes_earlier(void **state)
+{
+    struct fixture *f = *state;
+
+    memory_bytes = BUDGET_LEAST_BYTES;
+    begin(f, REPLAY_ARCHIVE);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(go_on(f, LARGE), STATUS_OK);
+    }
+
+    assert_int_equal(end(f).applied_index, f->from->index - 1);
+}
+
 static void an_entry_that_is_damaged_is_told(void **state)
 {
     struct fixture *f = *state;
@@ -241,6 +266,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_is_in_the_nodes_own_log_is_stored, setup, teardown),
         cmocka_unit_test_setup_teardown(what_was_not_flushed_is_lost, setup, teardown),
         cmocka_unit_test_setup_teardown(much_is_flushed_in_between, setup, teardown),
+        cmocka_unit_test_setup_teardown(little_memory_flushes_earlier, setup, teardown),
         cmocka_unit_test_setup_teardown(an_entry_that_is_damaged_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(a_flush_that_fails_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(a_flush_at_the_end_that_fails_is_told, setup, teardown),

@@ -1,0 +1,100 @@
+#include "storage/archive/archiver/archive_warnings.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/text/quantity.h"
+
+#define MINUTE_MS (60 * QUANTITY_SECOND)
+
+static uint64_t round_up(uint64_t number, uint64_t unit)
+{
+    return (number + unit - 1) / unit * unit;
+}
+
+static bool find_space(const struct archiver_status *statuses, size_t n, char *text)
+{
+    for (size_t i = 0; i < n; i++) {
+        const struct archiver_forecast *forecast = &statuses[i].forecast;
+        const bool is_node = forecast->node_missing_bytes > 0;
+        const uint64_t bytes =
+            is_node ? forecast->node_missing_bytes : forecast->repository_missing_bytes;
+
+        if (bytes > 0) {
+            (void)snprintf(text, ARCHIVE_WARNING_BYTES,
+                           "the next full backup to %s may not fit: add or free %" PRIu64
+                           " MiB on %s disk",
+                           statuses[i].url, round_up(bytes, 1u << 20) >> 20,
+                           is_node ? "this node's" : "the repository's");
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A small local repository beside a large shared one is the usual setup. */
+static bool find_retention(const struct archiver_status *statuses, size_t n, char *text)
+{
+    const struct archiver_status *best = NULL;
+
+    for (size_t i = 0; i < n; i++) {
+        if (best == NULL || statuses[i].forecast.retention_ms > best->forecast.retention_ms) {
+            best = &statuses[i];
+        }
+    }
+    if (best == NULL || best->forecast.retention_ms >= best->forecast.retention_target_ms) {
+        return false;
+    }
+    (void)snprintf(text, ARCHIVE_WARNING_BYTES,
+                   "the archive %s has room for only %llu of the %llu days of "
+                   "--archive-retention: %s, or add a repository to --archive",
+                   best->url, best->forecast.retention_ms / RETENTION_DAY_MS,
+                   best->forecast.retention_target_ms / RETENTION_DAY_MS,
+                   best->forecast.is_capped ? "raise --archive-local-space" : "enlarge its disk");
+    return true;
+}
+
+static bool find_restore(const struct archiver_status *statuses, size_t n, char *text)
+{
+    char estimate[QUANTITY_TEXT_BYTES];
+    char target[QUANTITY_TEXT_BYTES];
+
+    for (size_t i = 0; i < n; i++) {
+        const uint64_t target_ms = statuses[i].forecast.restore_target_ms;
+        const uint64_t ms = statuses[i].restore_ms;
+
+        if (target_ms != 0 && ms > target_ms) {
+            (void)snprintf(
+                text, ARCHIVE_WARNING_BYTES,
+                "a restore from %s would take about %s, and --archive-restore-target is "
+                "%s: keep a standby in another region and raise the target, or reduce "
+                "the state",
+                statuses[i].url,
+                quantity_format_duration(round_up(ms, ms > MINUTE_MS ? MINUTE_MS : QUANTITY_SECOND),
+                                         estimate),
+                quantity_format_duration(target_ms, target));
+            return true;
+        }
+    }
+    return false;
+}
+
+static const struct {
+    const char *code;
+    bool (*find)(const struct archiver_status *statuses, size_t n, char *text);
+} warnings[ARCHIVE_WARNINGS] = {
+    [ARCHIVE_WARNING_SPACE] = {"archive-space-low", find_space},
+    [ARCHIVE_WARNING_RETENTION] = {"archive-retention-short", find_retention},
+    [ARCHIVE_WARNING_RESTORE] = {"restore-slow", find_restore},
+};
+
+const char *archive_warning_code(enum archive_warning warning)
+{
+    return warnings[warning].code;
+}
+
+bool archive_warning_find(enum archive_warning warning, const struct archiver_status *statuses,
+                          size_t n, char text[ARCHIVE_WARNING_BYTES])
+{
+    return warnings[warning].find(statuses, n, text);
+}
