@@ -4,6 +4,7 @@
 
 #include "base/core/memory.h"
 #include "base/os/log.h"
+#include "storage/archive/backup/full.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 
@@ -55,23 +56,15 @@ enum status chain_reader_pieces(const struct chain_reader *chain, const char *di
                                 object_content_cb cb, void *data, struct error *error)
 {
     struct splitter splitter = {.skip_bytes = offset, .cb = cb, .data = data};
-    char name[NAMES_BYTES];
-    struct object_reading reading = {
-        .repository = chain->repository,
-        .keys = chain->keys,
-        .kind = OBJECT_SEGMENT,
-        .name = name,
-        .on_content = split,
-        .data = &splitter,
-    };
-    enum status status = STATUS_OK;
+    unsigned first = 0;
+    enum status status;
 
-    /* The segments' SHA-256 is not computed, because the receiver verifies the image's digest. */
-    for (unsigned i = manifest_find_segment(manifest, &splitter.skip_bytes);
-         i < manifest->n_segments && status == STATUS_OK; i++) {
-        names_segment(directory, i, name);
-        status = object_read(&reading, error);
+    while (first < manifest->n_segments &&
+           splitter.skip_bytes >= manifest->segments[first].content_bytes) {
+        splitter.skip_bytes -= manifest->segments[first++].content_bytes;
     }
+    status = full_read_from(chain->repository, directory, manifest, chain->keys, first, split,
+                            &splitter, error);
     buffer_close(&splitter.piece);
     return status;
 }
