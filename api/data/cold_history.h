@@ -11,9 +11,8 @@ struct history_range {
     uint64_t before_seq;
 };
 
-/* Like consistency_read(), but first has the page read from disk if it may not be cached. @range
- * and
- * @query are copied. */
+/* Like consistency_read(), but first has the page read from disk if it may not be cached.
+ * @range and @query are copied. */
 void cold_history_read(struct request *request, const struct history_range *range,
                        const struct page_query *query, reads_serve_cb serve);
 

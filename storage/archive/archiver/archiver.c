@@ -186,7 +186,7 @@ static void fail(struct archiver *archiver, enum status status, const struct err
     if (status == STATUS_DISK_FULL || status == STATUS_MISMATCH ||
         (archiver->n_retries >= JOB_RETRIES &&
          (archiver->jobs.running == NULL || job_result(archiver->jobs.running) != NULL))) {
-        archiver_end_jobs(archiver);
+        archiver_abandon_jobs(archiver);
     }
     archiver->has_catalog = false;
     archiver_lock(archiver);
@@ -199,12 +199,18 @@ static void fail(struct archiver *archiver, enum status status, const struct err
     archiver_unlock(archiver);
 }
 
+uint64_t archiver_turn_ms(const struct archiver *archiver)
+{
+    uint64_t delta_ms = archiver->options.schedule.delta_ms;
+
+    return delta_ms < TURN_MS ? delta_ms : TURN_MS;
+}
+
 /* Milliseconds until the next turn: longer after each failure, and never the same for all nodes. */
 static uint64_t rest_ms(struct archiver *archiver)
 {
     if (archiver->n_retries == 0) {
-        return archiver->options.schedule.delta_ms < TURN_MS ? archiver->options.schedule.delta_ms
-                                                             : TURN_MS;
+        return archiver_turn_ms(archiver);
     }
     return backoff_ms(RETRY_MS, RETRY_MOST_MS, archiver->n_retries,
                       (uint64_t)rand_r(&archiver->random));

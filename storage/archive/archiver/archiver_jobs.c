@@ -5,9 +5,9 @@
  *                              JOB_RESTORE, then JOB_EXPORT_COPY
  *
  * What can go wrong:
- * - The copy cannot be restored or exported, or has no room: JOB_EXPORT_LIVE takes its place. If
+ * - The copy cannot be restored, is damaged or has no room: JOB_EXPORT_LIVE takes its place. If
  *   the cause may be temporary, the copy gets a second attempt first.
- * - JOB_EXPORT_LIVE or JOB_TEST fails: the status reports it until a later attempt succeeds.
+ * - Any job fails: the status reports it until a later attempt succeeds.
  *
  * Incremental backups continue in all these cases. */
 #include <errno.h>
@@ -23,6 +23,7 @@
 
 #define RETRY_MS      1000u
 #define RETRY_MOST_MS 60000u
+#define RELOCK_TURNS  3u /* In which another archiver can take the lock. */
 #define HOUR_MS       (3600ull * 1000)
 /* Hours of work are not abandoned because the repository is unreachable for a few minutes. */
 #define LARGE_PATIENCE_MS (HOUR_MS / 2)
@@ -68,7 +69,11 @@ void archiver_end_jobs(struct archiver *archiver)
 
     job_close(jobs->running);
     job_remove_copy(jobs->copy_directory);
+    if (jobs->lock_fd >= 0) {
+        jobs->relock_ms = clock_ms() + RELOCK_TURNS * archiver_turn_ms(archiver);
+    }
     unlock_work_directory(&jobs->lock_fd);
+    archiver->prunes_on = false; /* The catalog's orphans may have become a backup. */
     jobs->running = NULL;
     jobs->kind = JOB_NONE;
     jobs->in_use_index = 0;
@@ -105,7 +110,7 @@ static void postpone_full(struct archiver *archiver)
     struct archiver_jobs *jobs = &archiver->jobs;
     const uint64_t took_ms = clock_ms() - jobs->begun_ms;
 
-    jobs->retry_ms = clock_ms() + (took_ms < HOUR_MS ? took_ms : HOUR_MS) +
+    jobs->retry_ms = clock_ms() + took_ms +
                      backoff_ms(RETRY_MS, RETRY_MOST_MS, ++jobs->n_failures,
                                 (uint64_t)rand_r(&archiver->random));
 }
@@ -114,6 +119,28 @@ static bool may_be_temporary(enum status status)
 {
     return status == STATUS_IO || status == STATUS_TIMEOUT || status == STATUS_BUSY ||
            status == STATUS_UNCERTAIN;
+}
+
+/* A repository that refuses the copy's backup would refuse that of the live state too. */
+static bool needs_live_state(const struct archiver *archiver, enum job_kind kind,
+                             enum status status)
+{
+    if (kind == JOB_RESTORE) {
+        return !may_be_temporary(status) || archiver->jobs.n_failures > 0;
+    }
+    return kind == JOB_EXPORT_COPY &&
+           (status == STATUS_CORRUPT || status == STATUS_MISMATCH ||
+            (status == STATUS_DISK_FULL && archiver_shares_disk(archiver)));
+}
+
+void archiver_abandon_jobs(struct archiver *archiver)
+{
+    if (archiver->jobs.kind == JOB_TEST) {
+        postpone_test(archiver, HOUR_MS);
+    } else if (archiver->jobs.kind != JOB_NONE) {
+        postpone_full(archiver);
+    }
+    archiver_end_jobs(archiver);
 }
 
 static void fail_job(struct archiver *archiver, const struct error *error)
@@ -131,7 +158,7 @@ static void fail_job(struct archiver *archiver, const struct error *error)
     if (kind == JOB_TEST) {
         return;
     }
-    if (kind == JOB_EXPORT_LIVE || (may_be_temporary(error->status) && jobs->n_failures == 0)) {
+    if (!needs_live_state(archiver, kind, error->status)) {
         postpone_full(archiver);
         return;
     }
@@ -297,7 +324,7 @@ void archiver_begin_jobs(struct archiver *archiver, enum job_kind kind)
     struct archiver_jobs *jobs = &archiver->jobs;
 
     if (archiver->is_large && kind != JOB_EXPORT_LIVE &&
-        !lock_work_directory(archiver, LOCK_EX, &jobs->lock_fd)) {
+        (clock_ms() < jobs->relock_ms || !lock_work_directory(archiver, LOCK_EX, &jobs->lock_fd))) {
         unlock_work_directory(&jobs->lock_fd);
         return;
     }

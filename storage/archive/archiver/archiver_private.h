@@ -27,6 +27,7 @@ struct archiver_jobs {
     struct job *running; /* Until its result was taken; else NULL. */
     char *copy_directory;
     int lock_fd;           /* The locked work directory, or -1. */
+    uint64_t relock_ms;    /* It is not locked again before this time. */
     uint64_t in_use_index; /* For retention_policy. */
     uint64_t hash[2];      /* That the copy must have. */
     uint64_t contents_ms;  /* The wall clock when the live state was what the backup holds. */
@@ -109,6 +110,8 @@ bool archiver_is_canceled(void *archiver);
 /* Wait until woken, for @ms at most. With the lock held. */
 void archiver_wait_for(struct archiver *archiver, uint64_t ms);
 
+/* Between two turns that succeed. */
+uint64_t archiver_turn_ms(const struct archiver *archiver);
 /* Any thread: begin the next turn now. */
 void archiver_wake(void *archiver);
 
@@ -230,6 +233,8 @@ void archiver_start_job(struct archiver *archiver);
 MUST_USE enum status archiver_finish_job(struct archiver *archiver, struct error *error);
 /* Cancel what is in progress, and remove the copy. */
 void archiver_end_jobs(struct archiver *archiver);
+/* The same, and pause before the next attempt. */
+void archiver_abandon_jobs(struct archiver *archiver);
 
 /* archiver_upkeep.c */
 

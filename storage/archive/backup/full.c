@@ -270,8 +270,9 @@ static enum status make(struct making *making, struct error *error)
         status = end_segment(making, error);
     }
     object_writer_close(making->writer);
-    /* After other failures, the repository is probably unreachable. */
-    if (status == STATUS_DISK_FULL || status == STATUS_CORRUPT || status == STATUS_TOO_LARGE) {
+    /* After other failures, a server is probably unreachable. */
+    if (status == STATUS_DISK_FULL || status == STATUS_CORRUPT || status == STATUS_TOO_LARGE ||
+        (status != STATUS_OK && repository_path(making->options->repository) != NULL)) {
         remove_segments(making);
     }
     return status == STATUS_OK ? make_manifest(making, error) : status;

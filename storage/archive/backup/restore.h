@@ -37,8 +37,8 @@ struct restore_options {
     uint64_t patience_ms;            /* As there. */
     /* May be NULL. @of_bytes: 0: not known. */
     void (*on_progress)(void *data, enum restore_phase phase, uint64_t bytes, uint64_t of_bytes);
-    /* So many more bytes were imported or executed. It may wait, to keep a rate; a failure stops the
-     * restore. May be NULL. */
+    /* About so many more bytes of the state were written. It may wait, to keep a rate; a failure
+     * stops the restore. May be NULL. */
     enum status (*on_work)(void *data, uint64_t bytes, struct error *error);
     /* A merged object, or the manifest of a full, is damaged, @why says which, and what is in it is
      * taken from elsewhere. May be NULL. */

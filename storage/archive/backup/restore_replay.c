@@ -10,6 +10,9 @@
 #include "storage/archive/backup/ahead.h"
 #include "storage/archive/backup/restore_private.h"
 
+/* Executing an entry reads and writes about so many times its size in pages. */
+#define STEP_COST 8u
+
 /* --- The way --- */
 
 /* An object of the way. */
@@ -156,7 +159,7 @@ static enum status on_step(void *data, const struct step *step, struct error *er
     }
     status = execute(restore, step, error);
     restore->has_failed = status != STATUS_OK;
-    return status == STATUS_OK ? restore_work(restore, step->entry.size, error) : status;
+    return status == STATUS_OK ? restore_work(restore, STEP_COST * step->entry.size, error) : status;
 }
 
 /* --- Objects --- */

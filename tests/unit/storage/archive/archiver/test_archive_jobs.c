@@ -29,6 +29,7 @@ __typeof__(files_space) __real_files_space, __wrap_files_space;
 static const char *_Atomic paused_create; /* A part of the objects' names, or NULL. */
 static const char *_Atomic paused_read;
 static const char *_Atomic failing_create;
+static const char *_Atomic failing_after_create;
 static atomic_uint n_paused;
 static _Atomic uint64_t free_bytes;        /* 0: what the disk has. */
 static const char *_Atomic occupying_file; /* free_bytes applies only while it exists. */
@@ -53,6 +54,10 @@ enum status __wrap_repository_create(struct repository *repository, const char *
                                      const struct repository_content *content, struct error *error)
 {
     pause_at(name, &paused_create);
+    if (matches(name, failing_after_create) &&
+        __real_repository_create(repository, name, content, error) == STATUS_OK) {
+        return error_set(error, STATUS_IO, "the response was lost");
+    }
     return matches(name, failing_create)
                ? error_set(error, STATUS_IO, "the upload broke off")
                : __real_repository_create(repository, name, content, error);
@@ -92,7 +97,7 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-    paused_create = paused_read = failing_create = occupying_file = NULL;
+    paused_create = paused_read = failing_create = failing_after_create = occupying_file = NULL;
     free_bytes = 0;
     return archive_fixture_teardown(state);
 }
@@ -434,6 +439,36 @@ static void two_repositories_do_not_restore_copies_at_the_same_time(void **state
     assert_int_not_equal(status_of(f->other).verified_ms, 0);
 }
 
+static void a_repository_whose_backup_is_always_due_lets_another_have_its_turn(void **state)
+{
+    struct archive_fixture *f = *state;
+    char url[128];
+
+    begin_chain(f);
+    (void)snprintf(url, sizeof url, "%s-2", f->url);
+    f->options.url = url;
+    f->options.number = 1;
+    f->options.schedule.full_ms = 1;
+    assert_int_equal(archiver_open(&f->options, &f->other, &f->error), STATUS_OK);
+    assert_true(await_condition(has_made_full, f->other));
+
+    assert_int_not_equal(archive_fixture_ask(f).verified_ms, 0);
+}
+
+static void a_failed_upload_leaves_no_segments_in_a_shared_directory(void **state)
+{
+    struct archive_fixture *f = *state;
+
+    archive_fixture_use_shared(f);
+    begin_chain(f);
+    failing_after_create = "/seg-";
+    (void)archiver_ask(f->archiver);
+    assert_true(await_condition(archive_fixture_has_failed, f->archiver));
+    archive_fixture_close_archiver(f);
+
+    archive_fixture_check_chain(f, 0);
+}
+
 static void missing_space_is_forecast_and_stops_only_the_full_backup(void **state)
 {
     struct archive_fixture *f = *state;
@@ -494,6 +529,8 @@ int main(void)
         TEST(a_stand_in_makes_full_backups_only_for_a_node_that_fails),
         TEST(the_journal_does_not_overflow_during_the_first_backup),
         TEST(two_repositories_do_not_restore_copies_at_the_same_time),
+        TEST(a_repository_whose_backup_is_always_due_lets_another_have_its_turn),
+        TEST(a_failed_upload_leaves_no_segments_in_a_shared_directory),
         TEST(missing_space_is_forecast_and_stops_only_the_full_backup),
         TEST(old_backups_make_room_for_the_next),
     };
