@@ -31,8 +31,9 @@
 /* A member whose large state is at most this old keeps it, and executes the steps that it missed. */
 #define RECENT_STATE_MS (48ull * 3600 * 1000)
 
-static uint64_t executed_index(const struct node *node)
+static uint64_t executed_index(void *data)
 {
+    const struct node *node = data;
     struct applier_visible visible;
 
     applier_visible(node->storage.applier, &visible);
@@ -139,6 +140,7 @@ enum status node_open_transfer(struct node *node, struct error *error)
         .bytes_per_second = node->options.transfer_rate,
         .data = node,
         .has_executed = has_executed,
+        .executed_index = executed_index,
         .held_after = held_after,
         .feeds = feeds,
         .is_small = is_small,

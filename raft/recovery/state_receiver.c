@@ -90,7 +90,9 @@ static uint64_t min_index(const struct state_receiver *receiver)
 /* A full backup must be newer than this, or the node could not catch up from it. */
 static uint64_t own_index(const struct state_receiver *receiver)
 {
-    uint64_t index = receiver->options.own.index;
+    const struct state_receiver_options *options = &receiver->options;
+    uint64_t executed = options->executed_index == NULL ? 0 : options->executed_index(options->data);
+    uint64_t index = executed > options->own.index ? executed : options->own.index;
 
     return index > receiver->spoiled_index ? index : receiver->spoiled_index;
 }

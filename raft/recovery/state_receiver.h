@@ -36,6 +36,8 @@ struct state_receiver_options {
     struct own_state own;
     uint64_t silence_ms; /* Without progress on an image, after which a donor has failed. 0: 30 s. */
     void *data;
+    /* What this node has executed by now. May be NULL. */
+    uint64_t (*executed_index)(void *data);
     /* One of the two, once; nothing is received any more. The directory is a store with @facts,
      * durably; or this node's own state has executed @index, durably. */
     void (*on_done)(void *data, const struct image_facts *facts);

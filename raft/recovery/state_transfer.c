@@ -196,6 +196,7 @@ static void open_parts(struct state_transfer *transfer)
         .applier = options->applier,
         .own = options->own,
         .data = options->data,
+        .executed_index = options->executed_index,
         .on_done = options->on_state,
         .on_caught_up = options->on_caught_up,
     };

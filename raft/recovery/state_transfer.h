@@ -23,6 +23,7 @@ struct state_transfer_options {
     void *data;
     /* The transfer's thread: has this node executed @index? */
     bool (*has_executed)(void *data, uint64_t index);
+    uint64_t (*executed_index)(void *data); /* The same; see struct state_receiver_options. */
     /* The same; see struct state_sender_options. */
     uint64_t (*held_after)(void *data);
     struct feeds *(*feeds)(void *data);

@@ -105,6 +105,13 @@ static void on_caught_up(void *data, uint64_t index)
     ((struct transfer_fixture *)data)->caught_up_index = index;
 }
 
+static uint64_t executed_index(void *data)
+{
+    const struct transfer_fixture *f = data;
+
+    return f->executed_index;
+}
+
 void transfer_open_receiver(struct transfer_fixture *f)
 {
     const struct state_receiver_options options = {
@@ -113,6 +120,7 @@ void transfer_open_receiver(struct transfer_fixture *f)
         .hello = &f->hello,
         .data = f,
         .applier = f->applier,
+        .executed_index = executed_index,
         .own = f->own_state,
         .silence_ms = f->silence_ms,
         .on_done = on_done,

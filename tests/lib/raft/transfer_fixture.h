@@ -30,6 +30,7 @@ struct transfer_fixture {
     struct feeds *feeds; /* Of the donor; NULL: it has no archive. */
     bool is_large;       /* The donor prefers to send a full backup. */
     struct own_state own_state;
+    uint64_t executed_index; /* By the receiver's node. */
     uint64_t silence_ms;
     bool is_closing;
     unsigned n_done;

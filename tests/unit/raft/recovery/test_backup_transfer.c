@@ -368,6 +368,15 @@ static void a_backup_must_be_newer_than_the_receiver(void **state)
     expect_snapshot(f);
 }
 
+static void a_backup_must_be_newer_than_what_was_executed_since_the_start(void **state)
+{
+    struct transfer_fixture *f = *state;
+
+    f->executed_index = archive.full_index;
+    write_items(f, 1);
+    expect_snapshot(f);
+}
+
 static void a_backup_before_a_gap_is_not_sent(void **state)
 {
     make_delta(*state, 1);
@@ -494,6 +503,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_backup_of_an_early_feature_level_is_not_sent,
                                         setup_at_first_level, teardown),
         TEST(a_backup_must_be_newer_than_the_receiver),
+        TEST(a_backup_must_be_newer_than_what_was_executed_since_the_start),
         TEST(a_backup_before_a_gap_is_not_sent),
         TEST(a_backup_of_another_history_is_not_sent),
         TEST(a_damaged_backup_is_tried_once),
