@@ -226,7 +226,7 @@ enum status full_cursor_next(struct full_cursor *cursor, struct slice key, image
                              void *data, struct error *error)
 {
     struct slice piece;
-    enum status status = cursor->probes == NULL ? read_header(cursor, error) : STATUS_OK;
+    enum status status = cursor->n_probes == 0 ? read_header(cursor, error) : STATUS_OK;
 
     if (status == STATUS_OK) {
         status = skip_to(cursor, key, error);

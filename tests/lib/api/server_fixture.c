@@ -111,6 +111,13 @@ size_t archive_count(const struct archive *archive)
     return 0;
 }
 
+size_t archive_statuses(const struct archive *archive,
+                        struct archiver_status statuses[ARCHIVE_REPOSITORIES])
+{
+    (void)statuses;
+    return archive_count(archive);
+}
+
 struct archiver *archive_at(const struct archive *archive, size_t i)
 {
     fail_msg("archive %zu of %p", i, (const void *)archive);
