@@ -297,6 +297,7 @@ unit_tests += \
 	tests/sim/test_backlog \
 	tests/sim/test_leaders \
 	tests/sim/test_leases \
+	tests/sim/test_link \
 	tests/sim/test_lost_disks \
 	tests/sim/test_restarts \
 	tests/sim/test_seam \
@@ -316,12 +317,15 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/faults.c tests/sim/faults.h \
 	tests/sim/fixture.c tests/sim/fixture.h \
 	tests/sim/history.c tests/sim/history.h \
+	tests/sim/load.c tests/sim/load.h \
+	tests/sim/meter.c tests/sim/meter.h \
 	tests/sim/model.c tests/sim/model.h \
 	tests/sim/network.c \
 	tests/sim/node.c \
 	tests/sim/run.c tests/sim/run.h \
 	tests/sim/sim.c tests/sim/sim.h \
 	tests/sim/sim_io.c tests/sim/sim_io.h \
+	tests/sim/sim_link.c tests/sim/sim_link.h \
 	tests/sim/temporary.c
 EXTRA_DIST += tests/sim/README.md tests/sim/mutations
 EXTRA_PROGRAMS += tests/sim/sim
@@ -331,6 +335,7 @@ tests_sim_sim_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_backlog_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_leaders_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_leases_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_link_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_lost_disks_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_restarts_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_seam_LDADD = tests/sim/libsim.a $(LDADD)

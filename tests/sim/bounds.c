@@ -10,12 +10,8 @@
 #include "storage/kv/store.h"
 #include "tests/sim/cluster_private.h"
 
-/* What libraft sends at once (at most 8 entries are in flight), over what its receiver may have. */
-#define MESSAGE_BYTES (9 * (uint64_t)LIMIT_ENTRY_BYTES)
 /* Messages of one turn that are not sent. */
 #define MAX_UNSENT 256u
-/* What one node has at the leader, or wants itself as one. */
-#define MAX_BUNDLES (SIM_PENDING_COMMANDS + 2)
 
 static uint64_t length_of(const struct queue *queue)
 {
@@ -30,19 +26,21 @@ static uint64_t length_of(const struct queue *queue)
 /* Commands of this node, and as the leader those of others. */
 static void check_commands(const struct node *node)
 {
+    const struct node_limits *limits = &node->cluster->limits;
     const struct agreement *agreement = node->agreement;
     const struct batch *batch = &agreement->batch;
     const struct proposer *proposer = &agreement->proposer;
     struct sim *sim = node->cluster->sim;
 
-    SIM_EXPECT(sim, batch->n_waiting + batch->n_sent <= SIM_PENDING_COMMANDS,
+    SIM_EXPECT(sim, batch->n_waiting + batch->n_sent <= limits->pending_commands,
                "%" PRIu64 " commands wait on node %u", batch->n_waiting + batch->n_sent,
                node->number);
-    SIM_EXPECT(sim, batch->bytes <= SIM_PENDING_BYTES,
+    SIM_EXPECT(sim, batch->bytes <= limits->pending_bytes,
                "commands of %" PRIu64 " bytes wait on node %u", batch->bytes, node->number);
-    SIM_EXPECT(sim, batch->n_bundles <= MAX_BUNDLES, "%u bundles of node %u are open",
-               batch->n_bundles, node->number);
-    SIM_EXPECT(sim, proposer->bytes <= SIM_PENDING_BYTES,
+    /* What one node has at the leader, or wants itself as one. */
+    SIM_EXPECT(sim, batch->n_bundles <= limits->pending_commands + 2,
+               "%u bundles of node %u are open", batch->n_bundles, node->number);
+    SIM_EXPECT(sim, proposer->bytes <= limits->pending_bytes,
                "bundles of %zu bytes wait to be proposed by node %u", proposer->bytes,
                node->number);
     SIM_EXPECT(sim, proposer->n_in_flight <= LIMIT_ENTRIES_IN_FLIGHT, "%u entries are in flight",
@@ -53,6 +51,7 @@ static void check_commands(const struct node *node)
 
 static void check_messages(const struct node *node)
 {
+    const struct node_limits *limits = &node->cluster->limits;
     const struct seam *seam = node->seam;
     struct sim *sim = node->cluster->sim;
     uint64_t n_unsent = length_of(&seam->unsent);
@@ -60,7 +59,8 @@ static void check_messages(const struct node *node)
     SIM_EXPECT(sim, n_unsent <= MAX_UNSENT, "node %u keeps %" PRIu64 " messages that are not sent",
                node->number, n_unsent);
     for (unsigned i = 0; i < LIMIT_MEMBERS; i++) {
-        SIM_EXPECT(sim, seam->peers[i].queued_bytes <= SIM_PEER_QUEUE_BYTES + MESSAGE_BYTES,
+        SIM_EXPECT(sim,
+                   seam->peers[i].queued_bytes <= limits->peer_queue_bytes + limits->message_bytes,
                    "%zu bytes are queued from node %u to %016" PRIx64, seam->peers[i].queued_bytes,
                    node->number, seam->peers[i].id);
     }
@@ -84,15 +84,16 @@ static bool is_pointer(const struct seam *seam, uint64_t index)
  * finds in the log, and what came since, waits all at once when it is known to be committed. */
 static void check_executor(struct node *node)
 {
+    const struct node_limits *limits = &node->cluster->limits;
     const struct executor *executor = &node->executor;
     uint64_t limit = node->start_bytes + 4 * node->cluster->options.snapshot_threshold_bytes +
-                     SIM_APPLY_BYTES + MESSAGE_BYTES;
+                     limits->apply_bytes + limits->message_bytes;
     struct seam_view view;
 
     SIM_EXPECT(node->cluster->sim, executor->queued_bytes <= limit,
                "%zu bytes wait for the executor of node %u", executor->queued_bytes, node->number);
     seam_view(node->seam, &view);
-    if (executor->queued_bytes <= SIM_APPLY_BYTES || view.needs_state) {
+    if (executor->queued_bytes <= limits->apply_bytes || view.needs_state) {
         node->full_term = 0;
         return;
     }
@@ -109,6 +110,7 @@ static void check_executor(struct node *node)
 
 static void check_memory(const struct node *node)
 {
+    const struct node_limits *limits = &node->cluster->limits;
     struct store_unflushed unflushed;
 
     if (node->executor.store == NULL) {
@@ -117,7 +119,7 @@ static void check_memory(const struct node *node)
     store_unflushed(node->executor.store, &unflushed);
     SIM_EXPECT(node->cluster->sim, !unflushed.is_flushing,
                "node %u keeps in memory what it has flushed", node->number);
-    SIM_EXPECT(node->cluster->sim, unflushed.bytes <= EXECUTOR_FLUSH_BYTES + MESSAGE_BYTES,
+    SIM_EXPECT(node->cluster->sim, unflushed.bytes <= EXECUTOR_FLUSH_BYTES + limits->message_bytes,
                "%zu bytes of node %u are not flushed", unflushed.bytes, node->number);
 }
 

@@ -35,8 +35,10 @@ bool checks_entry(struct node *node, uint64_t index, uint64_t hash)
                "node %u executes something else than others at index %" PRIu64, node->number,
                index);
     if (slot->entry_hash != 0) {
+        meter_note_lag(node->cluster, node->number, index);
         return false;
     }
+    slot->executed_ms = sim_now_ms(node->cluster->sim);
     slot->entry_hash = hash;
     return true;
 }
@@ -266,8 +268,8 @@ void checks_configuration(struct node *node, const struct raft_configuration *co
  * five thresholds at most, if a node got state meanwhile. */
 static void check_log_size(const struct node *node)
 {
-    uint64_t limit =
-        7 * node->cluster->options.snapshot_threshold_bytes + 16 * (uint64_t)LIMIT_ENTRY_BYTES;
+    uint64_t limit = 7 * node->cluster->options.snapshot_threshold_bytes +
+                     16 * node->cluster->limits.entry_bytes;
     uint64_t bytes = sim_disk_bytes(&node->disk);
 
     SIM_EXPECT(node->cluster->sim, bytes <= limit, "node %u keeps a log of %" PRIu64 " bytes",

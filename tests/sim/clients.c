@@ -19,6 +19,7 @@ struct read_op {
     struct node *node;
     uint64_t after_index; /* What was acknowledged or read before it began. */
     uint64_t call;        /* A moment (history.h). */
+    uint64_t sent_ms;
     bool is_of_session;
     unsigned target; /* Which item or session it reads, ... */
     unsigned n_back; /* ... and so many numbers of a session back, at most. */
@@ -58,6 +59,7 @@ static void on_answered(struct message *message)
     cluster->nodes[op->node].n_out--;
     buffer_close(&op->submission.command);
     sim_note(cluster->sim, "answer", op->number, (uint64_t)op->submission.base.status);
+    meter_note_write(cluster, op->node, op->sent_ms, op->submission.base.status == STATUS_OK);
     switch (op->submission.base.status) {
     case STATUS_OK:
         note_acknowledged(op);
@@ -102,15 +104,14 @@ static void send_try(struct node *node, struct request *request)
     op->submission.feature_level = model_encode(request, op->number, &op->submission.command);
     cluster->ops[cluster->n_ops++] = op;
     node->n_out++;
-    if (sim_once_in(cluster->sim, 20)) {
+    if (!request->is_patient && sim_once_in(cluster->sim, 20)) {
         atomic_store(&op->submission.abandoned, true);
     }
     sim_note(cluster->sim, "send", op->number, request->number);
     agreement_request(node->agreement, &op->submission.base, sim_now_ms(cluster->sim));
 }
 
-/* What no client has wanted yet. */
-static struct request *new_request(struct cluster *cluster)
+static struct request *add_request(struct cluster *cluster)
 {
     struct request *request = memory_new_zeroed(1, sizeof *request);
 
@@ -119,14 +120,31 @@ static struct request *new_request(struct cluster *cluster)
                                                                  sizeof(struct request *));
     }
     request->number = cluster->n_requests;
+    cluster->requests[cluster->n_requests++] = request;
+    return request;
+}
+
+/* What no client has wanted yet. */
+static struct request *new_request(struct cluster *cluster)
+{
+    struct request *request = add_request(cluster);
+
     model_draw(&cluster->model, cluster->sim, request);
     if (request->kind == REQUEST_APPEND && cluster->options.has_upgrades) {
         request->has_epoch = sim_once_in(cluster->sim, 4);
         request->has_user = sim_once_in(cluster->sim, 4);
         request->user = cluster->model.sessions[request->target].user;
     }
-    cluster->requests[cluster->n_requests++] = request;
     return request;
+}
+
+void clients_put(struct node *node, size_t size)
+{
+    struct request *request = add_request(node->cluster);
+
+    model_draw_put(&node->cluster->model, node->cluster->sim, size, request);
+    request->is_patient = true;
+    send_try(node, request);
 }
 
 void clients_flood(struct node *node, unsigned n, size_t size)
@@ -238,6 +256,7 @@ static void finish_read(struct read_op *read, bool is_answered)
     struct cluster *cluster = read->cluster;
 
     read->node->n_out--;
+    meter_note_read(cluster, read->node->number, read->sent_ms, is_answered);
     if (is_answered) {
         cluster->counts.reads++;
     } else {
@@ -283,13 +302,14 @@ void clients_look(struct node *node, bool is_dying)
     }
 }
 
-static void send_read(struct node *node)
+void clients_read(struct node *node)
 {
     struct cluster *cluster = node->cluster;
     struct read_op *read = memory_new_zeroed(1, sizeof *read);
 
     read->cluster = cluster;
     read->node = node;
+    read->sent_ms = sim_now_ms(cluster->sim);
     read->after_index = cluster->acknowledged_index;
     read->call = histories_now(&cluster->histories);
     read->is_of_session = sim_once_in(cluster->sim, 2);
@@ -319,7 +339,7 @@ static void on_client(void *data)
         if (sim_once_in(cluster->sim, 2)) {
             send_command(node);
         } else {
-            send_read(node);
+            clients_read(node);
         }
     }
     clients_look(node, false);

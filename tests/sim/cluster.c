@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/core/budget.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "tests/sim/cluster_private.h"
@@ -64,6 +65,30 @@ static void init_node(struct cluster *cluster, unsigned number)
     }
 }
 
+static struct node_limits limits_of(uint64_t memory_bytes)
+{
+    if (memory_bytes == 0) {
+        return (struct node_limits){
+            .pending_commands = SIM_PENDING_COMMANDS,
+            .pending_bytes = SIM_PENDING_BYTES,
+            .apply_bytes = SIM_APPLY_BYTES,
+            .unexecuted_bytes = SIM_APPLY_BYTES,
+            .peer_queue_bytes = SIM_PEER_QUEUE_BYTES,
+            .entry_bytes = LIMIT_ENTRY_BYTES,
+            .message_bytes = 9 * (uint64_t)LIMIT_ENTRY_BYTES,
+        };
+    }
+    return (struct node_limits){
+        .pending_commands = LIMIT_PENDING_COMMANDS,
+        .pending_bytes = budget_of(memory_bytes).pending_bytes,
+        .apply_bytes = budget_of(memory_bytes).apply_bytes,
+        .unexecuted_bytes = LIMIT_UNEXECUTED_BYTES,
+        .peer_queue_bytes = LIMIT_PEER_QUEUE_BYTES,
+        .entry_bytes = LARGE_VALUE_BYTES,
+        .message_bytes = 9 * (uint64_t)LARGE_VALUE_BYTES,
+    };
+}
+
 struct cluster *cluster_open(struct sim *sim, const struct cluster_options *options)
 {
     struct cluster *cluster = memory_new_zeroed(1, sizeof *cluster);
@@ -75,6 +100,8 @@ struct cluster *cluster_open(struct sim *sim, const struct cluster_options *opti
         cluster->options.n_founders = options->n_nodes;
     }
     cluster->loss_percent = options->loss_percent;
+    cluster->limits = limits_of(options->memory_bytes);
+    network_init(cluster);
     model_open(&cluster->model);
     for (unsigned i = 0; i < options->n_nodes; i++) {
         init_node(cluster, i);
@@ -175,7 +202,7 @@ bool cluster_has(const struct cluster *cluster, unsigned number)
 
 bool cluster_has_churn(const struct cluster *cluster)
 {
-    return cluster->churn != NULL;
+    return cluster->churn != NULL && !cluster->options.has_no_operators;
 }
 
 void cluster_run(struct cluster *cluster, uint64_t ms)
@@ -286,6 +313,34 @@ bool cluster_is_lost(const struct cluster *cluster, unsigned number)
 void cluster_set_loss(struct cluster *cluster, unsigned percent)
 {
     cluster->loss_percent = percent;
+}
+
+void cluster_lose_entries(struct cluster *cluster, unsigned number)
+{
+    cluster->nodes[number].loses_entries = true;
+}
+
+void cluster_calm(struct cluster *cluster)
+{
+    cluster->options.breaks = false;
+    cluster->options.is_disorderly = false;
+    cluster_set_loss(cluster, 0);
+    cluster_set_stalls(cluster, false);
+    for (unsigned i = 0; i < MAX_NODES; i++) {
+        cluster->nodes[i].disk.is_steady = true;
+    }
+}
+
+bool cluster_hand_over(struct cluster *cluster, unsigned number)
+{
+    int leader = cluster_leader(cluster);
+
+    if (leader < 0 ||
+        seam_transfer(cluster->nodes[leader].seam, cluster->nodes[number].id) != STATUS_OK) {
+        return false;
+    }
+    node_turn(&cluster->nodes[leader]);
+    return true;
 }
 
 void cluster_jump_clock(struct cluster *cluster, unsigned number, int64_t offset_ms)

@@ -15,7 +15,20 @@
 
 #include "tests/sim/sim.h"
 
+#define MAX_NODES          7u /* Places; an id is never used twice. */
+#define MAX_REGIONS        3u
+#define ZONE_ROUND_TRIP_MS 2u /* Between two nodes of one region. */
+#define LARGE_VALUE_BYTES  4000000u
+
 struct cluster;
+
+/* Where the nodes are. Without a bandwidth, a message takes 0 to 4 ms whatever its size. */
+struct distance {
+    unsigned mbit_per_s; /* Of each link between regions, in each direction. */
+    unsigned region_of[MAX_NODES];
+    unsigned round_trip_ms[MAX_REGIONS]; /* Between two regions, the larger value applies. */
+    bool shares_connection;              /* As with TLS: libraft's messages travel as frames. */
+};
 
 struct cluster_options {
     unsigned n_nodes;          /* At first: all of them are voters, but for the next. */
@@ -39,6 +52,9 @@ struct cluster_options {
     bool has_temporary;       /* With churn: the last three slots are for temporary members. */
     bool has_no_operators;    /* With churn: nobody else asks for changes. */
     unsigned value_bytes;     /* Half of the commands are so large; 0: few are large. */
+    unsigned n_standbys;      /* So many of the founders, the last ones, have no vote. */
+    uint64_t memory_bytes;    /* The limits of a real node with this memory; 0: much smaller ones. */
+    struct distance distance;
 };
 
 struct cluster *cluster_open(struct sim *sim, const struct cluster_options *options);
@@ -54,6 +70,7 @@ bool cluster_is_voter(const struct cluster *cluster, unsigned node);
 int cluster_add(struct cluster *cluster);
 /* It ends for good, and its disk with it. Another one may take its place. */
 void cluster_remove(struct cluster *cluster, unsigned node);
+/* Do operators change the members at random? */
 bool cluster_has_churn(const struct cluster *cluster);
 /* Ask node @via for a change (raft/model/requests.h), of the slot "s0", "s1", ... that it names. Without one
  * that is under way, cluster_change() tells what became of the last. With has_churn only. */
@@ -105,6 +122,15 @@ void cluster_fail_disk(struct cluster *cluster, unsigned node);
 bool cluster_lose_log(struct cluster *cluster, unsigned node);
 bool cluster_is_lost(const struct cluster *cluster, unsigned node);
 void cluster_set_loss(struct cluster *cluster, unsigned percent);
+/* The next message with entries for @node is lost. */
+void cluster_lose_entries(struct cluster *cluster, unsigned node);
+/* At a distance: whether the links between regions stall now and then. At first they do. */
+void cluster_set_stalls(struct cluster *cluster, bool stalls);
+/* At a distance: from now on, no link or disk stalls at random, no connection breaks, and no message
+ * is lost or reordered. */
+void cluster_calm(struct cluster *cluster);
+/* The leader makes one attempt to hand over to @node. False if it could not begin. */
+bool cluster_hand_over(struct cluster *cluster, unsigned node);
 void cluster_jump_clock(struct cluster *cluster, unsigned node, int64_t offset_ms);
 void cluster_leave(struct cluster *cluster, unsigned node);
 /* Clients stop sending; what is under way goes on. */
@@ -118,6 +144,8 @@ void cluster_flood(struct cluster *cluster, unsigned n, size_t size);
 void cluster_set_due(struct cluster *cluster);
 
 /* Looking. */
+bool cluster_has_distance(const struct cluster *cluster);
+unsigned cluster_round_trip_ms(const struct cluster *cluster, unsigned a, unsigned b);
 /* What a node that lives tells of itself and the others. */
 struct node_status;
 void cluster_status(const struct cluster *cluster, unsigned node, struct node_status *status);

@@ -9,10 +9,11 @@
 #include "tests/sim/cluster.h"
 #include "tests/sim/executor.h"
 #include "tests/sim/history.h"
+#include "tests/sim/meter.h"
 #include "tests/sim/model.h"
 #include "tests/sim/sim_io.h"
+#include "tests/sim/sim_link.h"
 
-#define MAX_NODES        7u /* Places; an id is never used twice. */
 #define CLUSTER_ID       "00000000-0000-4000-8000-000000000001"
 #define SIM_HEARTBEAT_MS 30u
 #define SIM_ELECTION_MS  150u
@@ -25,6 +26,18 @@
 #define SIM_PENDING_BYTES    (1u << 20)
 #define SIM_APPLY_BYTES      (1u << 20)
 #define SIM_PEER_QUEUE_BYTES (512u << 10)
+
+/* Those maxima, or the ones of a real node. */
+struct node_limits {
+    unsigned pending_commands;
+    uint64_t pending_bytes;
+    uint64_t apply_bytes;
+    uint64_t unexecuted_bytes;
+    uint64_t peer_queue_bytes;
+    uint64_t entry_bytes;
+    uint64_t message_bytes; /* What libraft sends at once, over what its receiver may have. */
+};
+
 enum op_fate { OP_OPEN, OP_ACKNOWLEDGED, OP_REFUSED, OP_UNCERTAIN };
 
 /* One try of a client's request. The command carries its number, so that it is known in the log. */
@@ -53,12 +66,15 @@ struct slot {
     uint64_t entry_hash; /* 1: none of the state's business. */
     uint64_t results_hash;
     uint64_t state_hash[2];
+    uint64_t executed_ms;          /* By the first node. */
+    uint64_t sent_term[MAX_NODES]; /* When it was last sent to each node. */
 };
 
 struct connection {
     bool is_up;
     uint64_t epoch;
     uint64_t arrival_ms; /* Of the last frame: they do not overtake. */
+    uint64_t usable_ms;  /* At a distance: when the handshake ends; 0: none has begun. */
 };
 
 struct node {
@@ -70,7 +86,9 @@ struct node {
     bool is_absent;   /* It is no member, and waits to be one. */
     bool is_accepted; /* It was offered an id, and stored it. */
     bool is_mute;     /* Raft's messages from and to it are lost. */
+    bool loses_entries; /* The next message that brings it some. */
     bool in_turn;
+    uint64_t next_turn_ms; /* That agreement asked for. */
     bool is_receiving;      /* The state of another node. */
     unsigned feature_level; /* That its program knows. */
     struct sim_owner owner;
@@ -102,6 +120,7 @@ struct node {
 struct cluster {
     struct sim *sim;
     struct cluster_options options;
+    struct node_limits limits;
     struct node nodes[MAX_NODES];
     uint64_t founder_ids[MAX_NODES];
     struct churn *churn;     /* Or NULL. */
@@ -111,10 +130,12 @@ struct cluster {
     bool cut[MAX_NODES][MAX_NODES];
     uint64_t link_ms[MAX_NODES][MAX_NODES];
     struct connection connections[MAX_NODES][MAX_NODES]; /* [lower][higher] */
+    struct sim_link links[MAX_NODES][MAX_NODES];         /* [from][to], at a distance. */
     unsigned loss_percent;
     unsigned n_flying; /* Messages of raft that are under way. */
     unsigned n_places; /* Numbers that were ever used. */
     /* Clients. */
+    struct sim_owner load_owners[MAX_NODES];
     bool is_quiet;
     bool is_unconnected; /* Control connections are not made. */
     bool is_due;
@@ -141,6 +162,7 @@ struct cluster {
     uint64_t *leaders; /* Their ids, by term; 0: nobody. */
     size_t n_terms;
     struct cluster_counts counts;
+    struct meter meter;
 };
 
 /* cluster.c: a leader wrote a configuration. */
@@ -158,6 +180,11 @@ void node_die(struct node *node);
 /* Gives how long the message stays in the sender's memory. */
 unsigned network_raft_send(void *node, const struct raft_message *message);
 bool network_frame_send(void *node, uint64_t peer, const struct frame *frame);
+/* For seam_options.send, with a shared connection. */
+enum seam_route network_shared_send(void *node, const struct raft_message *message);
+void network_init(struct cluster *cluster);
+/* The node has died: its connections close. */
+void network_disconnect(struct node *node);
 void network_start(struct cluster *cluster);
 void network_drop_cut(struct cluster *cluster);
 
@@ -195,6 +222,9 @@ void temporary_check_gone(const struct cluster *cluster);
 
 /* clients.c */
 void clients_start(struct node *node);
+/* One request each; the caller ends the turn. */
+void clients_put(struct node *node, size_t size);
+void clients_read(struct node *node);
 /* Many large requests at once. */
 void clients_flood(struct node *node, unsigned n, size_t size);
 /* More became visible on @node, or (@is_dying) never will. */

@@ -163,6 +163,15 @@ void model_draw(struct model *model, struct sim *sim, struct request *request)
     }
 }
 
+void model_draw_put(struct model *model, struct sim *sim, size_t size, struct request *request)
+{
+    CHECK(size >= MIN_BYTES);
+    request->kind = REQUEST_PUT;
+    request->size = size;
+    request->truncate = LOG_NO_REWIND;
+    draw_item(model, sim, request);
+}
+
 /* Returns the feature level that the command needs. */
 static unsigned encode(struct command *command, const struct request *request,
                        struct buffer *buffer)

@@ -42,6 +42,7 @@ struct request {
     unsigned n_events;
     size_t size; /* Of the value, or of each event's text. */
     unsigned tries;
+    bool is_patient;     /* Its client always waits for the response. */
     bool is_of_register; /* Of an item that never expires. */
     uint64_t expected;   /* PUT_IF_MATCH: the value that @tag is of; no other's value: none. */
     uint64_t call;       /* When it was first sent, and whether it is in a history (history.h). */
@@ -86,6 +87,8 @@ struct model {
 void model_open(struct model *model);
 void model_close(struct model *model);
 void model_draw(struct model *model, struct sim *sim, struct request *request);
+/* An unconditional write of an item. */
+void model_draw_put(struct model *model, struct sim *sim, size_t size, struct request *request);
 /* Does item @target, in use, never expire? */
 bool model_is_register(const struct model *model, unsigned target);
 /* What a request puts into an item, and the number of its first event, as data of it says. */

@@ -22,6 +22,26 @@ struct node *node_of(struct cluster *cluster, uint64_t id)
     return NULL;
 }
 
+static void start_timer(struct node *node, unsigned least_ms, unsigned most_ms, sim_event_cb cb);
+
+static void on_next_turn(void *data)
+{
+    node_turn(*(struct node **)data);
+}
+
+/* Latency is measured at a distance, so nothing may wait for the next event by accident. */
+static void end_turn_promptly(struct node *node)
+{
+    uint64_t now_ms = sim_now_ms(node->cluster->sim);
+    unsigned wait_ms = agreement_next_turn_ms(node->agreement);
+
+    clients_look(node, false);
+    if (wait_ms != 0 && (node->next_turn_ms <= now_ms || node->next_turn_ms > now_ms + wait_ms)) {
+        node->next_turn_ms = now_ms + wait_ms;
+        start_timer(node, wait_ms, wait_ms, on_next_turn);
+    }
+}
+
 /* The end of a turn of the node's loop. */
 void node_turn(struct node *node)
 {
@@ -36,6 +56,9 @@ void node_turn(struct node *node)
     seam_view(node->seam, &view);
     checks_view(node, &view);
     bounds_check(node);
+    if (cluster_has_distance(node->cluster)) {
+        end_turn_promptly(node);
+    }
     node->in_turn = false;
 }
 
@@ -201,9 +224,9 @@ static void open_agreement(struct node *node)
         .replace_dead_ms = node->cluster->options.replace_dead_ms,
         .is_temporary = temporary_is_slot(node->cluster, node->number),
         .remove_temporary_ms = SIM_SILENT_MS,
-        .pending_commands = SIM_PENDING_COMMANDS,
-        .pending_bytes = SIM_PENDING_BYTES,
-        .unexecuted_bytes = SIM_APPLY_BYTES,
+        .pending_commands = node->cluster->limits.pending_commands,
+        .pending_bytes = node->cluster->limits.pending_bytes,
+        .unexecuted_bytes = node->cluster->limits.unexecuted_bytes,
         .state_applied_index = node->executor.now.applied,
         .state_time_ms = node->executor.now.time_ms,
         .state_hash = node->executor.machine == NULL ? NULL : node->executor.now.hash,
@@ -236,6 +259,9 @@ static void bootstrap(struct node *node)
             configuration.members[configuration.n_members++] =
                 (struct seam_member){.id = node->cluster->nodes[i].id, .role = NODE_ROLE_VOTER};
         }
+    }
+    for (unsigned i = 1; i <= node->cluster->options.n_standbys; i++) {
+        configuration.members[configuration.n_members - i].role = NODE_ROLE_STANDBY;
     }
     CHECK(seam_bootstrap(node->seam, &configuration, NULL) == STATUS_OK);
 }
@@ -279,13 +305,15 @@ static void open_seam(struct node *node)
 {
     struct seam_options options = {
         .io = &node->io->io,
+        .send = node->cluster->options.distance.shares_connection ? network_shared_send : NULL,
+        .send_data = node,
         .self = node->id,
         .cluster_id = CLUSTER_ID,
         .election_timeout_ms = SIM_ELECTION_MS,
         .heartbeat_ms = SIM_HEARTBEAT_MS,
         .snapshot_threshold_bytes = node->cluster->options.snapshot_threshold_bytes,
-        .peer_queue_bytes = SIM_PEER_QUEUE_BYTES,
-        .apply_bytes = SIM_APPLY_BYTES,
+        .peer_queue_bytes = node->cluster->limits.peer_queue_bytes,
+        .apply_bytes = node->cluster->limits.apply_bytes,
         .replay_entries = node->cluster->options.replay_entries,
         .state_applied_index = node->executor.now.applied,
         .state_stored = node->executor.now.stored,
@@ -304,6 +332,7 @@ void node_boot(struct node *node, bool is_first)
     node->owner.paused_ms = 0;
     node->is_receiving = false;
     node->n_out = 0;
+    node->next_turn_ms = 0;
     node->commit_index = 0;
     node->led_term = 0;
     node->full_term = 0;
@@ -342,11 +371,7 @@ void node_die(struct node *node)
     node->snapshots += status.snapshots;
     node->is_alive = false;
     node->owner.epoch++;
-    for (unsigned i = 0; i < MAX_NODES; i++) {
-        if (i != node->number) {
-            cluster_break_connection(cluster, node->number, i);
-        }
-    }
+    network_disconnect(node);
     sim_io_crash(node->io);
     buffer_close(&node->renewals);
     node->looked_ms = 0;

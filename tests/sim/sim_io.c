@@ -217,7 +217,7 @@ static void start_write(struct sim_io *io, struct write *write)
     struct write_event *event = memory_new(sizeof *event);
     uint64_t at_ms = sim_now_ms(io->sim) + sim_between(io->sim, 0, 3) + io->slow_ms;
 
-    if (sim_once_in(io->sim, 200)) {
+    if (!io->disk->is_steady && sim_once_in(io->sim, 200)) {
         at_ms += sim_between(io->sim, 10, 120);
     }
     if (at_ms < io->busy_until_ms) {
@@ -624,8 +624,12 @@ void sim_message_deliver(struct sim_message *copy, struct sim_io *to, uint64_t f
 
 void sim_message_note(const struct sim_message *copy, struct sim *sim, unsigned from, unsigned to)
 {
-    const struct raft_message *message = &copy->message;
+    sim_note_message(sim, &copy->message, from, to);
+}
 
+void sim_note_message(struct sim *sim, const struct raft_message *message, unsigned from,
+                      unsigned to)
+{
     sim_note(sim, "message", from, to);
     switch (message->type) {
     case RAFT_APPEND_ENTRIES:

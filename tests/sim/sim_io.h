@@ -26,6 +26,7 @@ struct sim_disk {
     size_t n_entries;
     size_t capacity;
     struct sim_entry *entries;
+    bool is_steady; /* No write is slow by chance. */
     bool has_snapshot;
     uint64_t snapshot_index;
     raft_term snapshot_term;
@@ -83,6 +84,8 @@ struct sim_message *sim_message_copy(const struct raft_message *message);
 void sim_message_deliver(struct sim_message *message, struct sim_io *to, uint64_t from);
 /* What it says, into the trace. */
 void sim_message_note(const struct sim_message *message, struct sim *sim, unsigned from,
+                      unsigned to);
+void sim_note_message(struct sim *sim, const struct raft_message *message, unsigned from,
                       unsigned to);
 void sim_message_release(struct sim_message *message);
 
