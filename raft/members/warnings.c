@@ -310,7 +310,8 @@ static bool is_waiting_for_state(const struct node_status *status, uint64_t id)
         const struct node_member *member = &status->members[i];
 
         if (member->id == id) {
-            return member->needs_state && member->receiving.donor == 0 && !is_silent(status, member);
+            return member->needs_state && member->receiving.donor == 0 &&
+                   !is_silent(status, member);
         }
     }
     return false;
