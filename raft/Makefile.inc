@@ -111,9 +111,11 @@ libraftroom_a_SOURCES = \
 	raft/seam/seam_members.c \
 	raft/seam/seam_private.h \
 	raft/seam/seam_receive.c \
+	raft/seam/seam_replication.c \
 	raft/seam/seam_send.c \
 	raft/seam/seed.c raft/seam/seed.h \
-	raft/seam/transport.c raft/seam/transport.h
+	raft/seam/transport.c raft/seam/transport.h \
+	raft/seam/window.c raft/seam/window.h
 
 # --- tests ------------------------------------------------------------------------------------------
 
@@ -160,7 +162,8 @@ unit_tests += \
 	tests/unit/raft/recovery/test_offline_faults \
 	tests/unit/raft/recovery/test_state_transfer \
 	tests/unit/raft/seam/test_messages \
-	tests/unit/raft/seam/test_transport
+	tests/unit/raft/seam/test_transport \
+	tests/unit/raft/seam/test_window
 
 tests_unit_raft_log_test_disk_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_sleep_ms
 tests_unit_raft_log_test_pointers_LDFLAGS = $(FAULTS)

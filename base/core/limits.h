@@ -115,6 +115,7 @@
 /* Inside. */
 #define LIMIT_ENTRY_BYTES       (256u << 10) /* One log entry, unless one command is larger. */
 #define LIMIT_ENTRIES_IN_FLIGHT 2u           /* Entries proposed and not committed. */
+#define LIMIT_WINDOW_BYTES      (4u << 20)  /* Entries sent to one member and not acknowledged. */
 #define LIMIT_COMMAND_BYTES     (5u << 20)  /* One encoded command: a full body and its envelope. */
 #define LIMIT_PENDING_COMMANDS  65536u      /* Commands that wait on one node, sent or not. */
 #define LIMIT_PENDING_BYTES     (64u << 20) /* Their bytes. */

@@ -20,6 +20,7 @@
     X(bundle_taken_twice)                                                                          \
     X(bundles_kept_over_terms)                                                                     \
     X(condition_ignored)                                                                           \
+    X(entries_sent_again)                                                                          \
     X(event_ids_forgotten)                                                                         \
     X(expires_early)                                                                               \
     X(expires_late)                                                                                \
@@ -75,7 +76,8 @@
     X(unexecuted_called_refused)                                                                   \
     X(unsent_kept)                                                                                 \
     X(vote_not_stored)                                                                             \
-    X(votes_for_all)
+    X(votes_for_all)                                                                               \
+    X(window_of_8_entries)
 
 enum mutation {
 #define MUTATION_ENUM(name) MUTATION_##name,

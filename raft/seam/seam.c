@@ -19,7 +19,6 @@
 #define HELD_THRESHOLDS         4u  /* Of log, at most, while somebody gets a state. */
 #define MIN_TRAILING            16u /* Entries that stay, however large they are. */
 #define INSTALL_TIMEOUT_MS      2000u
-#define MAX_INFLIGHT_ENTRIES    8u
 #define POINTER_FORMAT          1u
 #define CHECKSUM_BYTES          8u
 #define LIBRAFT_ALIGNMENT       8u
@@ -244,7 +243,7 @@ static void prepare(struct seam *seam)
     raft_set_heartbeat_timeout(raft, seam->options.heartbeat_ms);
     raft_set_pre_vote(raft, true);
     raft_set_install_snapshot_timeout(raft, INSTALL_TIMEOUT_MS);
-    raft_set_max_inflight_entries(raft, MAX_INFLIGHT_ENTRIES);
+    raft_set_max_inflight_entries(raft, WINDOW_TEST_ENTRIES);
     raft_set_capacity_threshold(raft, 0); /* Free space is watched by us. */
     raft_set_snapshot_trailing(raft, MIN_TRAILING);
     seam_set_threshold(seam);
@@ -279,6 +278,9 @@ enum status seam_open(const struct seam_options *options, struct seam **result, 
     }
     if (seam->options.peer_queue_bytes == 0) {
         seam->options.peer_queue_bytes = LIMIT_PEER_QUEUE_BYTES;
+    }
+    if (seam->options.window_bytes == 0) {
+        seam->options.window_bytes = LIMIT_WINDOW_BYTES;
     }
     if (seam->options.replay_entries == 0) {
         seam->options.replay_entries = LIMIT_REPLAY_ENTRIES;
@@ -412,8 +414,9 @@ void seam_observe(struct seam *seam)
         seam->leader_term = raft->current_term;
         seam->barrier_index = raft_last_index(raft);
         for (unsigned i = 0; i < SEAM_PEERS; i++) {
-            seam->peers[i] = (struct seam_peer){.id = seam->peers[i].id,
-                                                .queued_bytes = seam->peers[i].queued_bytes};
+            seam->peers[i].announced = 0;
+            seam->peers[i].awaited = 0;
+            seam->peers[i].owed = 0;
         }
     }
 }
@@ -528,9 +531,12 @@ enum status seam_propose(struct seam *seam, struct slice entry, uint64_t *index)
     buffer.base = seam_new(entry.size);
     buffer.len = entry.size;
     memcpy(buffer.base, entry.data, entry.size);
+    seam_limit_offers(seam);
+    raft_set_heartbeat_timeout(&seam->raft, 0); /* Also to members that just got a message. */
     seam->is_proposing = true;
     rv = raft_apply(&seam->raft, request, &buffer, 1, on_proposed);
     seam->is_proposing = false;
+    raft_set_heartbeat_timeout(&seam->raft, SEAM_HEARTBEAT_MS);
     seam_submit_held(seam);
     if (rv != 0) {
         if (!seam->failed) { /* Else libraft took it before the disk failed. */

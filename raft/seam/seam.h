@@ -43,6 +43,7 @@ struct seam_options {
     unsigned heartbeat_ms;
     uint64_t snapshot_threshold_bytes; /* 0: 64 MiB of appended entries. */
     uint64_t peer_queue_bytes;         /* 0: LIMIT_PEER_QUEUE_BYTES. */
+    uint64_t window_bytes;             /* 0: LIMIT_WINDOW_BYTES. */
     uint64_t apply_bytes;              /* 0: LIMIT_APPLY_BYTES. */
     uint64_t replay_entries;           /* 0: LIMIT_REPLAY_ENTRIES. */
     /* What LMDB holds at start (storage/machine/machine.h): a log that ends below @stored was lost. */

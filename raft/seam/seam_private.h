@@ -9,6 +9,7 @@
 #include "base/core/queue.h"
 #include "raft/seam/log_age.h"
 #include "raft/seam/seam.h"
+#include "raft/seam/window.h"
 
 /* The seam reads public fields of struct raft whose meaning is that of these versions. */
 _Static_assert(RAFT_VERSION_NUMBER >= 2200 && RAFT_VERSION_NUMBER < 2300,
@@ -29,12 +30,14 @@ _Static_assert(RAFT_VERSION_NUMBER >= 2200 && RAFT_VERSION_NUMBER < 2300,
 /* What is known of the messages to one other member. */
 struct seam_peer {
     uint64_t id;         /* 0: unused. */
-    uint64_t announced;  /* The last commit index that it was sent in this term ... */
-    uint64_t sent_index; /* ... and the last entry. */
+    uint64_t announced;  /* The last commit index that it was sent in this term. */
     uint64_t awaited;    /* It has clients that wait for this index; ... */
     uint64_t owed;       /* ... this one it shall know ... */
     uint64_t owed_ms;    /* ... since this time. */
     size_t queued_bytes;
+    struct window window; /* Use seam_window(). */
+    uint64_t window_term;
+    uint64_t sent_ms; /* When it was last sent an AppendEntries. */
 };
 
 /* A snapshot that waits for the state to be durable through its index. */
@@ -81,6 +84,7 @@ struct seam {
     struct queue unsent; /* Messages not sent, whose callbacks are due; ... */
     struct queue taken;  /* ... and those that seam_options.send took. */
     struct seam_peer peers[SEAM_PEERS];
+    bool is_rewinding; /* libraft is processing a rejection that no member sent. */
 
     struct seam_put *put;
     uint64_t snapshots;
@@ -145,8 +149,17 @@ void seam_fail(struct seam *seam, enum status status, const char *format, ...)
 /* What is known of the messages to @id; NULL: there is no place for one more. */
 struct seam_peer *seam_peer(struct seam *seam, uint64_t id);
 
+/* The window of @peer in the current term. */
+struct window *seam_window(const struct seam *seam, struct seam_peer *peer);
+/* Leader: let libraft offer as many entries as a responding member lacks, and one more. */
+void seam_limit_offers(struct seam *seam);
+/* Leader: reduce what libraft offers to what @window allows. */
+void seam_trim_offer(struct seam *seam, struct window *window, struct raft_append_entries *append);
+/* Call before libraft gets an AppendEntries result, which may be corrected. */
+void seam_note_response(struct seam *seam, struct raft_message *response);
+
 /* Tell @server, which is @peer, what is committed, if it was sent that. */
-void seam_announce_to(struct seam *seam, const struct seam_peer *peer,
+void seam_announce_to(struct seam *seam, struct seam_peer *peer,
                       const struct raft_server *server);
 
 /* Write the append that was held while seam->is_proposing. */

@@ -242,6 +242,7 @@ static void receive_request_vote(struct seam *seam, struct raft_message *message
  * longer than that with an empty message, which the other answers in turn. */
 static void receive_result(struct seam *seam, struct raft_message *message)
 {
+    seam_note_response(seam, message);
     raft_set_heartbeat_timeout(&seam->raft, seam->options.heartbeat_ms);
     seam->recv(seam->io, message);
     raft_set_heartbeat_timeout(&seam->raft, SEAM_HEARTBEAT_MS);

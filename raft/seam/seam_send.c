@@ -142,16 +142,6 @@ static void on_sent(struct raft_io_send *real, int rv)
     cb(request, rv);
 }
 
-static void note_append(struct seam *seam, struct seam_peer *peer,
-                        const struct raft_append_entries *append)
-{
-    seam->append_version = append->version;
-    peer->announced = append->leader_commit;
-    if (append->prev_log_index + append->n_entries > peer->sent_index) {
-        peer->sent_index = append->prev_log_index + append->n_entries;
-    }
-}
-
 /* Entries that are not sent now libraft sends again later; all other messages are small. */
 static bool is_queue_full(const struct seam *seam, const struct seam_peer *peer,
                           const struct raft_message *message)
@@ -203,6 +193,50 @@ static bool is_told(struct seam *seam, const struct raft_message *message)
     return false;
 }
 
+static enum seam_route route_message(struct seam *seam, struct send *send, struct seam_peer *peer,
+                                     const struct raft_message *message)
+{
+    if (!may_send(seam, message) || is_queue_full(seam, peer, message)) {
+        return SEAM_ROUTE_LOST;
+    }
+    if (is_told(seam, message)) {
+        return SEAM_ROUTE_TAKEN;
+    }
+    if (peer != NULL) {
+        send->peer = peer;
+        send->bytes = size_of(message);
+        peer->queued_bytes += send->bytes;
+        if (message->type == RAFT_APPEND_ENTRIES) {
+            peer->announced = message->append_entries.leader_commit;
+        }
+    }
+    return send_by(seam, send, message);
+}
+
+static enum seam_route route_append(struct seam *seam, struct send *send, struct seam_peer *peer,
+                                    struct raft_message *message)
+{
+    struct raft_append_entries *append = &message->append_entries;
+    struct window *window = seam_window(seam, peer);
+    enum seam_route route;
+
+    seam->append_version = append->version;
+    seam_trim_offer(seam, window, append);
+    /* Such an empty message is only of use as a heartbeat, for which libraft takes it. */
+    if (append->n_entries == 0 && (seam->is_proposing || seam->is_rewinding) &&
+        seam->io->time(seam->io) - peer->sent_ms < seam->options.heartbeat_ms / 2) {
+        return SEAM_ROUTE_TAKEN;
+    }
+    peer->sent_ms = seam->io->time(seam->io);
+    route = route_message(seam, send, peer, message);
+    if (route == SEAM_ROUTE_LOST) {
+        window_unsent(window, append);
+    } else {
+        window_sent(window, append);
+    }
+    return route;
+}
+
 int seam_on_send(struct raft_io *io, struct raft_io_send *request,
                  const struct raft_message *message, raft_io_send_cb cb)
 {
@@ -210,39 +244,19 @@ int seam_on_send(struct raft_io *io, struct raft_io_send *request,
     struct raft_message amended = *message;
     struct send *send = seam_new(sizeof *send);
     struct seam_peer *peer = seam_peer(seam, message->server_id);
-    size_t bytes = size_of(message);
+    enum seam_route route;
 
     send->real.data = send;
     send->seam = seam;
     send->request = request;
     send->cb = cb;
     amend(seam, &amended);
-    if (!may_send(seam, &amended) || is_queue_full(seam, peer, message)) {
-        goto unsent;
+    route = peer != NULL && message->type == RAFT_APPEND_ENTRIES
+                ? route_append(seam, send, peer, &amended)
+                : route_message(seam, send, peer, &amended);
+    if (route != SEAM_ROUTE_IO) { /* libraft expects no callback within its call. */
+        queue_push(route == SEAM_ROUTE_TAKEN ? &seam->taken : &seam->unsent, &send->link);
     }
-    if (is_told(seam, &amended)) {
-        queue_push(&seam->taken, &send->link);
-        return 0;
-    }
-    if (peer != NULL) {
-        peer->queued_bytes += bytes;
-        send->peer = peer;
-        send->bytes = bytes;
-        if (message->type == RAFT_APPEND_ENTRIES) {
-            note_append(seam, peer, &message->append_entries);
-        }
-    }
-    switch (send_by(seam, send, &amended)) {
-    case SEAM_ROUTE_IO:
-        return 0;
-    case SEAM_ROUTE_TAKEN:
-        queue_push(&seam->taken, &send->link); /* libraft expects no callback within its call. */
-        return 0;
-    case SEAM_ROUTE_LOST:
-        break;
-    }
-unsent:
-    queue_push(&seam->unsent, &send->link);
     return 0;
 }
 
@@ -255,8 +269,7 @@ static void on_announced(struct raft_io_send *request, int status)
 /* An empty AppendEntries behind what is committed: on the same stream, so the entries come before
  * it. libraft's own way would be a tick with a heartbeat of 0, which also takes every follower for
  * lost that has not answered since the tick before, and sends it all again. */
-void seam_announce_to(struct seam *seam, const struct seam_peer *peer,
-                      const struct raft_server *server)
+void seam_announce_to(struct seam *seam, struct seam_peer *peer, const struct raft_server *server)
 {
     struct raft_message message = {
         .type = RAFT_APPEND_ENTRIES,
@@ -269,7 +282,8 @@ void seam_announce_to(struct seam *seam, const struct seam_peer *peer,
                            .leader_commit = seam->raft.commit_index},
     };
 
-    if (peer->sent_index < seam->raft.commit_index || message.append_entries.prev_log_term == 0) {
+    if (!window_has_sent(seam_window(seam, peer), seam->raft.commit_index) ||
+        message.append_entries.prev_log_term == 0) {
         return;
     }
     /* That never fails. */

@@ -314,6 +314,7 @@ static void open_seam(struct node *node)
         .snapshot_threshold_bytes = node->cluster->options.snapshot_threshold_bytes,
         .peer_queue_bytes = node->cluster->limits.peer_queue_bytes,
         .apply_bytes = node->cluster->limits.apply_bytes,
+        .window_bytes = node->cluster->limits.apply_bytes / 4,
         .replay_entries = node->cluster->options.replay_entries,
         .state_applied_index = node->executor.now.applied,
         .state_stored = node->executor.now.stored,

@@ -1,0 +1,62 @@
+/* The leader's flow control for one member: which of the entries that libraft offers are sent.
+ *
+ * libraft limits entries by number, and repeats all unacknowledged ones after a tick without a
+ * response. A window sends each entry once, and limits the unacknowledged ones by size. Empty
+ * messages name the last entry that was sent, so the member rejects them if it lacks any.
+ *
+ *     OPEN --a rejection--> PROBING --an empty message is accepted--> TESTING
+ *       ^                                                                |
+ *       +-------------------- an entry is acknowledged ------------------+
+ *
+ * One lost message causes a rejection of each message after it. The two states keep those from
+ * each causing a window of copies. The consensus thread. */
+#ifndef HOLDFAST_RAFT_WINDOW_H
+#define HOLDFAST_RAFT_WINDOW_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <raft.h>
+
+#define WINDOW_MIN_ENTRIES  2u /* Allowed whatever their size. */
+#define WINDOW_TEST_ENTRIES 8u
+#define WINDOW_MAX_ENTRIES  1024u
+#define WINDOW_SILENT_MS    1000u /* After a longer silence, a member gets only empty messages. */
+
+enum window_state {
+    WINDOW_OPEN,
+    WINDOW_PROBING, /* Only empty messages are sent. */
+    WINDOW_TESTING, /* At most WINDOW_TEST_ENTRIES are sent. */
+};
+
+/* Zero it for each term. */
+struct window {
+    uint64_t match_index; /* The last entry that the member acknowledged. */
+    uint64_t sent_index;  /* The last entry that it has, or that is on its way; 0: unknown. */
+    /* libraft may count entries as sent that were not. The owner rewinds libraft, and clears it. */
+    bool has_withheld;
+    bool has_responded;
+    uint64_t responded_ms;
+    /* Private. */
+    enum window_state state;
+};
+
+/* Record a response of the current term. Its indexes must be within the leader's log. */
+void window_respond(struct window *window, const struct raft_append_entries_result *result,
+                    uint64_t now_ms);
+
+bool window_is_silent(const struct window *window, uint64_t now_ms);
+
+/* Will the member have the entry at @index when a message that is sent now arrives? */
+bool window_has_sent(const struct window *window, uint64_t index);
+
+/* Reduce @append to what may be sent now. @sent_term is the term of the entry at sent_index, or 0
+ * if the log does not have it. @free_bytes is the part of the window that is not in use. */
+void window_trim(struct window *window, struct raft_append_entries *append, uint64_t sent_term,
+                 uint64_t free_bytes, uint64_t now_ms);
+
+/* A connection has accepted the trimmed @append, or has not. */
+void window_sent(struct window *window, const struct raft_append_entries *append);
+void window_unsent(struct window *window, const struct raft_append_entries *append);
+
+#endif
