@@ -5,6 +5,7 @@ EXTRA_DIST += raft/README.md
 libraftroom_a_SOURCES = \
 	raft/agreement/agreement.c raft/agreement/agreement.h \
 	raft/agreement/agreement_backlog.c \
+	raft/agreement/agreement_distance.c \
 	raft/agreement/agreement_drafts.c \
 	raft/agreement/agreement_execution.c \
 	raft/agreement/agreement_leading.c \
@@ -52,6 +53,7 @@ libraftroom_a_SOURCES = \
 	raft/model/member_name.c raft/model/member_name.h \
 	raft/model/requests.h \
 	raft/model/status.h \
+	raft/net/arrivals.c raft/net/arrivals.h \
 	raft/net/channel.c raft/net/channel.h \
 	raft/net/dial.c raft/net/dial.h \
 	raft/net/known_places.c raft/net/known_places.h \
@@ -108,6 +110,7 @@ libraftroom_a_SOURCES = \
 	raft/seam/messages.c raft/seam/messages.h \
 	raft/seam/seam.c raft/seam/seam.h \
 	raft/seam/seam_io.c \
+	raft/seam/seam_liveness.c \
 	raft/seam/seam_members.c \
 	raft/seam/seam_private.h \
 	raft/seam/seam_receive.c \

@@ -132,6 +132,7 @@
 #define LIMIT_FLUSH_PAGES       65536u      /* ... and the pages that this may change. */
 #define LIMIT_PEER_QUEUE_BYTES  (32u << 20) /* Bytes queued towards one peer. */
 #define LIMIT_FRAME_BYTES       (8u << 20) /* One frame between peers: a bundle and its envelope. */
+#define LIMIT_ARRIVAL_MS        10000u     /* An incomplete message counts as contact this long. */
 #define LIMIT_STATE_PULLS       16u        /* Pieces of a state that are asked for at a time. */
 #define LIMIT_TRANSFER_RATE     (64u << 20) /* Bytes of state per second to all who get it. */
 #define LIMIT_JOIN_ADDRESSES    16u         /* Members that a new node is told of. */

@@ -15,6 +15,7 @@
 #define MUTATION_LIST(X)                                                                           \
     X(none)                                                                                        \
     X(announced_without_end)                                                                       \
+    X(arriving_bytes_ignored)                                                                      \
     X(batch_never_full)                                                                            \
     X(bundle_of_other_term_taken)                                                                  \
     X(bundle_taken_twice)                                                                          \

@@ -122,6 +122,13 @@ void agreement_peer_up(struct agreement *agreement, uint64_t peer, uint64_t now_
 void agreement_peer_down(struct agreement *agreement, uint64_t peer, uint64_t now_ms);
 /* The process of @peer has ended, as far as can be seen from here. */
 void agreement_peer_absent(struct agreement *agreement, uint64_t peer, uint64_t now_ms);
+/* Bytes of an incomplete message or frame came from @peer since the last tick. */
+enum agreement_connection {
+    AGREEMENT_FRAME_CONNECTION, /* It carries only frames. */
+    AGREEMENT_RAFT_CONNECTION,  /* It carries libraft's messages, and with TLS also frames. */
+};
+void agreement_peer_sending(struct agreement *agreement, uint64_t peer,
+                            enum agreement_connection connection, uint64_t now_ms);
 /* Work came back from the executor: executed or durable. */
 void agreement_executed(struct agreement *agreement, struct applied *work, uint64_t now_ms);
 /* Every 10 ms or so. @free_disk_bytes of this node's data directory. */

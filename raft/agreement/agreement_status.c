@@ -97,7 +97,7 @@ static void describe_peer(const struct agreement *agreement, const struct roster
                               ? seam_match_index(agreement->seam, peer->id)
                               : peer->status.last_index;
     member->applied_index = peer->status.applied_index;
-    member->last_contact_ms = peer->was_heard ? agreement->now_ms - peer->heard_ms : UINT64_MAX;
+    member->last_contact_ms = peer->was_heard ? agreement->now_ms - peer->contact_ms : UINT64_MAX;
     member->watched_ms = agreement->now_ms - peer->known_ms;
     member->state_differs = peer->state_differs;
     member->unreached_ms = roster_unreached_ms(&agreement->roster, peer, agreement->now_ms);

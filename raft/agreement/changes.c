@@ -18,7 +18,7 @@ static uint64_t last_sign(const struct changes *changes, const struct roster_pee
     uint64_t since_ms =
         changes->awake_ms > changes->elected_ms ? changes->awake_ms : changes->elected_ms;
 
-    return peer->was_heard && peer->heard_ms > since_ms ? peer->heard_ms : since_ms;
+    return peer->was_heard && peer->contact_ms > since_ms ? peer->contact_ms : since_ms;
 }
 
 static void add_peer(const struct changes *changes, const struct roster_peer *peer,
@@ -33,7 +33,7 @@ static void add_peer(const struct changes *changes, const struct roster_peer *pe
         .was_heard = peer->was_heard,
         .has_departed = peer->has_departed,
         .silent_ms = changes->now_ms - last_sign(changes, peer),
-        .unheard_ms = changes->now_ms - (peer->was_heard ? peer->heard_ms : peer->known_ms),
+        .unheard_ms = changes->now_ms - (peer->was_heard ? peer->contact_ms : peer->known_ms),
         .feature_level = peer->status.feature_level,
         .match_index = seam_match_index(changes->options.seam, peer->id),
     };

@@ -56,6 +56,8 @@ struct channel {
     size_t frame_limit;
     struct buffer input;
     size_t consumed;       /* Of it, handed out already. */
+    bool has_partial;      /* See channel_poll_partial(). */
+    uint64_t n_frames;     /* Handed out. */
     struct buffer pending; /* Not yet given to libuv. */
     struct buffer writing; /* In the hands of libuv, from write_offset on. */
     size_t write_offset;
@@ -234,6 +236,7 @@ static void hand_out(struct channel *channel)
             break;
         }
         channel->consumed += size;
+        channel->n_frames++;
         channel->events->on_frame(channel->data, channel, &frame);
     }
     buffer_consume(&channel->input, channel->consumed);
@@ -358,7 +361,13 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     struct error error;
 
     if (got > 0) {
+        uint64_t n_before = channel->n_frames;
+
         take_bytes(channel, slice_of(buf->base, (size_t)got));
+        /* An incomplete TLS record leaves the input empty. */
+        if (channel->input.size > 0 || channel->n_frames == n_before) {
+            channel->has_partial = true;
+        }
         return;
     }
     if (got == 0) {
@@ -371,6 +380,14 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     } else {
         break_now(channel, &error);
     }
+}
+
+bool channel_poll_partial(struct channel *channel)
+{
+    bool has_partial = channel->has_partial;
+
+    channel->has_partial = false;
+    return has_partial;
 }
 
 static enum status start_reading(struct channel *channel, struct error *error)

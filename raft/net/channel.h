@@ -72,6 +72,9 @@ bool channel_is_loopback(const struct channel *channel);
 /* The handshake is over: take frames up to LIMIT_FRAME_BYTES. */
 void channel_lift_limit(struct channel *channel);
 
+/* Have bytes arrived since the last call that left a frame incomplete? */
+bool channel_poll_partial(struct channel *channel);
+
 /* Queue a frame, copied. STATUS_BUSY: too much waits. STATUS_TOO_LARGE: the frame exceeds
  * LIMIT_FRAME_BYTES. STATUS_CLOSED: broken. on_broken() tells of all three, so that the status may
  * be ignored. */

@@ -606,6 +606,20 @@ void peers_flush(struct peers *peers)
     }
 }
 
+void peers_poll_sending(struct peers *peers, uint64_t leader_id, peers_sending_cb cb)
+{
+    for (unsigned i = 0; i < peers->n_members; i++) {
+        struct member *member = peers->members[i];
+
+        if (member->in != NULL && channel_poll_partial(member->in)) {
+            cb(peers->options.data, member->id, channel_key(member->in)[0] != '\0');
+        }
+        if (member->id == leader_id && arrivals_poll(&member->raft_in)) {
+            cb(peers->options.data, member->id, true);
+        }
+    }
+}
+
 uint64_t peers_resets(const struct peers *peers)
 {
     return peers->resets;

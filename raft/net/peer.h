@@ -94,6 +94,12 @@ size_t peers_queued_bytes(const struct peers *peers, uint64_t id);
 /* At the end of a loop turn: what was queued leaves. */
 void peers_flush(struct peers *peers);
 
+/* Call @cb for each member that has sent part of a frame since the last call, and if bytes came
+ * from @leader_id on libraft's own connection. @carries_raft: libraft's messages use that
+ * connection. */
+typedef void (*peers_sending_cb)(void *data, uint64_t peer, bool carries_raft);
+void peers_poll_sending(struct peers *peers, uint64_t leader_id, peers_sending_cb cb);
+
 /* Connections that were reset because the other side did not read. */
 uint64_t peers_resets(const struct peers *peers);
 

@@ -283,6 +283,11 @@ static void give_away(struct guest *guest, const struct frame_hello *hello)
     if (purpose == PURPOSE_BULK) {
         peers->options.on_bulk(peers->options.data, id, &socket);
     } else {
+        struct member *member = peer_find(peers, id);
+
+        if (member != NULL) {
+            arrivals_watch(&member->raft_in, socket.fd);
+        }
         peers->options.on_raft(peers->options.data, id, socket.fd); /* It is plain. */
     }
 }

@@ -6,6 +6,7 @@
 #include "base/core/queue.h"
 #include "base/net/acceptor.h"
 #include "base/os/log.h"
+#include "raft/net/arrivals.h"
 #include "raft/net/peer.h"
 
 struct member {
@@ -14,6 +15,8 @@ struct member {
     struct dial *dial;   /* Being made. */
     struct channel *out; /* Made by this node, welcomed; NULL: down. */
     struct channel *in;  /* Made by the member. */
+    /* The latest connection that the member made for libraft. */
+    struct arrivals raft_in;
     uint64_t retry_at_ms;
     /* It has connected to this node since this node last dialled. So it runs and knows this node,
      * and a pause after a failure or refusal is no longer needed. */

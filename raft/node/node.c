@@ -292,6 +292,7 @@ static void on_tick(uv_timer_t *ticker)
             agreement_resign(node->agreement);
         }
         node_report_duties(node);
+        node_poll_sending(node);
         agreement_set_room_in_file(node->agreement, watcher_has_room_in_file(node->watcher));
         agreement_tick(node->agreement, node_now_ms(node), node_wall_ms(),
                        watcher_free_disk_bytes(node->watcher));

@@ -78,6 +78,20 @@ static void on_peer_absent(void *data, uint64_t peer)
     }
 }
 
+static void on_peer_sending(void *data, uint64_t peer, bool carries_raft)
+{
+    struct node *node = data;
+
+    agreement_peer_sending(node->agreement, peer,
+                           carries_raft ? AGREEMENT_RAFT_CONNECTION : AGREEMENT_FRAME_CONNECTION,
+                           node_now_ms(node));
+}
+
+void node_poll_sending(struct node *node)
+{
+    peers_poll_sending(node->peers, node->next.leader_id, on_peer_sending);
+}
+
 static void on_raft_connection(void *data, uint64_t peer, int fd)
 {
     struct node *node = data;

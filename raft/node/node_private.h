@@ -132,6 +132,8 @@ void node_describe(const struct node *node, struct frame_hello *hello);
 bool node_look_up(void *data, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1]);
 /* Connect to the members that are known now. */
 void node_update_peers(struct node *node);
+/* At each tick: tell agreement which members are in the middle of sending something. */
+void node_poll_sending(struct node *node);
 /* The table of members may have been read anew: tell agreement and the connections. */
 void node_update_members(struct node *node);
 

@@ -61,6 +61,7 @@ void roster_hear(struct roster *roster, uint64_t id, const struct frame_status *
     }
     peer->was_heard = true;
     peer->heard_ms = now_ms;
+    peer->contact_ms = now_ms;
     peer->status = *status;
     if (status->feature_level < FEATURE_LEVEL_DUTIES) {
         peer->duties = (struct member_duties){0}; /* It may have been downgraded. */
@@ -70,6 +71,15 @@ void roster_hear(struct roster *roster, uint64_t id, const struct frame_status *
         peer->needed_state_ms = now_ms;
     }
     journal_need_hear(&peer->journal_need, status->needs_state, now_ms);
+}
+
+void roster_hear_bytes(struct roster *roster, uint64_t id, uint64_t now_ms)
+{
+    struct roster_peer *peer = roster_find(roster, id);
+
+    if (peer != NULL && peer->was_heard && now_ms - peer->heard_ms <= LIMIT_ARRIVAL_MS) {
+        peer->contact_ms = now_ms;
+    }
 }
 
 struct roster_peer *roster_find(struct roster *roster, uint64_t id)
@@ -119,7 +129,7 @@ unsigned roster_voters(const struct roster *roster, uint64_t ids[LIMIT_MEMBERS])
 
 bool roster_is_fresh(const struct roster_peer *peer, uint64_t limit_ms, uint64_t now_ms)
 {
-    return peer->was_heard && now_ms - peer->heard_ms < limit_ms;
+    return peer->was_heard && now_ms - peer->contact_ms < limit_ms;
 }
 
 uint64_t roster_unreached_ms(const struct roster *roster, const struct roster_peer *peer,

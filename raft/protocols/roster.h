@@ -32,6 +32,7 @@ struct roster_peer {
     uint64_t known_ms; /* When this node learned of it, or started. */
     bool was_heard;
     uint64_t heard_ms;
+    uint64_t contact_ms; /* As heard_ms, but bytes that delay the next status count too. */
     struct frame_status status;
     struct member_duties duties;
     struct clock_low clock;
@@ -66,6 +67,9 @@ void roster_link_down(struct roster *roster, uint64_t id, uint64_t now_ms);
 /* A status came from @id, which need not be a member yet. */
 void roster_hear(struct roster *roster, uint64_t id, const struct frame_status *status,
                  uint64_t now_ms);
+
+/* Part of a large message came from @id. Its next status may wait behind it. */
+void roster_hear_bytes(struct roster *roster, uint64_t id, uint64_t now_ms);
 
 /* NULL: @id is this node, or not a member. */
 struct roster_peer *roster_find(struct roster *roster, uint64_t id);

@@ -444,7 +444,7 @@ void seam_view(struct seam *seam, struct seam_view *view)
         .applied_index = seam->delivered,
         .needs_state = seam->needs_state,
         .needed_index = seam->needed_index,
-        .heard_ms = seam->heard_ms,
+        .heard_ms = seam->contact_ms,
         .heard_commit_index = seam->heard_commit_index,
         .oldest_append_ms = seam_oldest_append_ms(seam),
         .checkpoint_ms = seam->put == NULL ? 0 : seam->io->time(seam->io) - seam->put->requested_ms,

@@ -159,6 +159,10 @@ MUST_USE enum status seam_remove(struct seam *seam, uint64_t id);
 /* A message that came in another way than by struct raft_io. Its memory is libraft's. */
 void seam_receive(struct seam *seam, struct raft_message *message);
 
+/* Bytes of an incomplete message or frame came from @id, on the connection for libraft's messages.
+ * Heartbeats and responses wait behind them, so they count as contact for LIMIT_ARRIVAL_MS. */
+void seam_peer_sending(struct seam *seam, uint64_t id);
+
 /* Do pending work of the wrapped vtable (completions that must not run inside libraft's calls). */
 void seam_turn(struct seam *seam, uint64_t now_ms);
 

@@ -98,6 +98,7 @@ struct seam {
     unsigned char append_version; /* Of libraft's AppendEntries. */
     uint64_t heard_ms;
     uint64_t heard_term; /* Of the leader that was heard then. */
+    uint64_t contact_ms; /* As heard_ms, but incomplete messages count too. */
     uint64_t heard_commit_index;
     size_t backlog;
     bool needs_state;
@@ -116,6 +117,8 @@ void seam_wrap(struct seam *seam);
 int seam_on_send(struct raft_io *io, struct raft_io_send *request,
                  const struct raft_message *message, raft_io_send_cb cb);
 void seam_on_recv(struct raft_io *io, struct raft_message *message);
+/* Send a message that does not come from libraft, and may get lost. */
+void seam_send_own(struct seam *seam, const struct raft_message *message);
 
 /* The member @id in libraft's configuration, or NULL. */
 struct raft_server *seam_server(struct seam *seam, uint64_t id);

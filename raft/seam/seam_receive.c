@@ -110,6 +110,7 @@ static void hear(struct seam *seam, const struct raft_message *message)
         return;
     }
     seam->heard_ms = seam->io->time(seam->io);
+    seam->contact_ms = seam->heard_ms;
     seam->heard_term = term;
     if (seam->heard_commit_index == 0 && message->type == RAFT_APPEND_ENTRIES) {
         seam->heard_commit_index = message->append_entries.leader_commit;
@@ -202,7 +203,7 @@ static bool admit(struct seam *seam, struct raft_message *message)
 static bool is_forsaken(struct seam *seam)
 {
     return seam->raft.state == RAFT_FOLLOWER && seam->raft.follower_state.current_leader.id != 0 &&
-           seam->io->time(seam->io) - seam->heard_ms >= seam->options.election_timeout_ms;
+           seam->io->time(seam->io) - seam->contact_ms >= seam->options.election_timeout_ms;
 }
 
 /* A node votes for whoever asks, as the candidate alone can know whether that counts: the one of

@@ -260,15 +260,21 @@ int seam_on_send(struct raft_io *io, struct raft_io_send *request,
     return 0;
 }
 
-static void on_announced(struct raft_io_send *request, int status)
+static void on_own_sent(struct raft_io_send *request, int status)
 {
     (void)status; /* If it is lost, the next message or heartbeat says the same. */
     raft_free(request);
 }
 
+void seam_send_own(struct seam *seam, const struct raft_message *message)
+{
+    /* That never fails. */
+    (void)seam_on_send(seam->io, seam_new(sizeof(struct raft_io_send)), message, on_own_sent);
+}
+
 /* An empty AppendEntries behind what is committed: on the same stream, so the entries come before
  * it. libraft's own way would be a tick with a heartbeat of 0, which also takes every follower for
- * lost that has not answered since the tick before, and sends it all again. */
+ * lost that has not answered since the tick before. */
 void seam_announce_to(struct seam *seam, struct seam_peer *peer, const struct raft_server *server)
 {
     struct raft_message message = {
@@ -286,8 +292,7 @@ void seam_announce_to(struct seam *seam, struct seam_peer *peer, const struct ra
         message.append_entries.prev_log_term == 0) {
         return;
     }
-    /* That never fails. */
-    (void)seam_on_send(seam->io, seam_new(sizeof(struct raft_io_send)), &message, on_announced);
+    seam_send_own(seam, &message);
 }
 
 void seam_fire_unsent(struct seam *seam)
