@@ -91,6 +91,7 @@ libraftroom_a_SOURCES = \
 	raft/protocols/read_index.c raft/protocols/read_index.h \
 	raft/protocols/renewals.c raft/protocols/renewals.h \
 	raft/protocols/roster.c raft/protocols/roster.h \
+	raft/protocols/round_trip.c raft/protocols/round_trip.h \
 	raft/protocols/state_check.c raft/protocols/state_check.h \
 	raft/protocols/succession.c raft/protocols/succession.h \
 	raft/protocols/surveys.c raft/protocols/surveys.h \
@@ -158,6 +159,7 @@ unit_tests += \
 	tests/unit/raft/protocols/test_leases \
 	tests/unit/raft/protocols/test_maintenance_pace \
 	tests/unit/raft/protocols/test_read_index \
+	tests/unit/raft/protocols/test_round_trip \
 	tests/unit/raft/protocols/test_surveys \
 	tests/unit/raft/recovery/test_backup_transfer \
 	tests/unit/raft/recovery/test_journal_catch_up \

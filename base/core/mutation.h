@@ -69,6 +69,7 @@
     X(slow_disk_leads_on)                                                                          \
     X(state_depends_on_node)                                                                       \
     X(time_goes_back)                                                                              \
+    X(timeouts_ignore_distance)                                                                    \
     X(task_epoch_ignored)                                                                          \
     X(task_epoch_stays)                                                                            \
     X(told_before_stored)                                                                          \

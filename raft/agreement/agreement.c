@@ -263,7 +263,11 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
     case FRAME_READ_ASK:
     case FRAME_READ_ANSWER:
     case FRAME_READ_ANSWER_TIMED:
+        read_index_frame(&agreement->reads, peer_id, frame, now_ms);
+        return;
     case FRAME_READ_TERM:
+        round_trip_answer(&roster_find(&agreement->roster, peer_id)->round_trip,
+                          agreement->options.boot, frame->read.round, now_ms);
         read_index_frame(&agreement->reads, peer_id, frame, now_ms);
         return;
     case FRAME_STATUS:
@@ -311,6 +315,8 @@ void agreement_peer_up(struct agreement *agreement, uint64_t peer_id, uint64_t n
     agreement->now_ms = now_ms;
     roster_link_up(&agreement->roster, peer_id);
     agreement_observe(agreement);
+    agreement_probe(agreement, peer_id);
+    read_index_repeat(&agreement->reads, peer_id);
     state_check_forget(&agreement->state_check, peer_id);
     drafts_peer_lost(&agreement->drafts, peer_id);
 }

@@ -47,7 +47,6 @@ void agreement_open_members(struct agreement *agreement)
     const struct changes_options changes = {
         .cluster_id = agreement->cluster_id,
         .feature_level = agreement->options.feature_level,
-        .election_timeout_ms = agreement->options.election_timeout_ms,
         .target_voters = agreement->options.target_voters,
         .replace_dead_ms = agreement->options.replace_dead_ms,
         .replace_lost_ms = agreement->options.replace_lost_ms,

@@ -150,6 +150,13 @@ void agreement_listen(struct agreement *agreement);
 void agreement_watch_backlog(struct agreement *agreement);
 void agreement_on_backlog(struct agreement *agreement, uint64_t member, uint64_t waited_ms);
 
+/* --- agreement_distance.c --- */
+
+/* Measure the round trip to @id, if it is a member. */
+void agreement_probe(struct agreement *agreement, uint64_t id);
+/* At each tick: send the probes that are due, and adapt to the round trips. */
+void agreement_watch_distance(struct agreement *agreement);
+
 /* --- agreement_reads.c --- */
 
 /* For read_index_init(). A member that is told to read as of an index waits until it has executed

@@ -100,7 +100,7 @@ static void watch_checkpoint(struct agreement *agreement)
 /* Its log on disk is intact and may be needed to elect somebody, but not before it is loaded. */
 static void watch_state(struct agreement *agreement, uint64_t passed_ms)
 {
-    uint64_t most_ms = agreement->options.election_timeout_ms;
+    uint64_t most_ms = agreement->view.election_timeout_ms;
     struct error error;
 
     if (!agreement->view.needs_state || agreement->now_ms - agreement->view.heard_ms < most_ms) {
@@ -132,11 +132,12 @@ void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t wall_
     clock_low_hear(&agreement->own_clock, wall_ms, now_ms);
     agreement->free_disk_bytes = free_disk_bytes;
     agreement_observe(agreement);
-    if (passed_ms >= agreement->options.election_timeout_ms) {
+    if (passed_ms >= agreement->view.election_timeout_ms) {
         /* This loop stood still; the others may have a new leader since. */
         read_index_discard(&agreement->reads);
     }
     (void)agreement_hear_walls(agreement); /* Without a majority it goes on as before. */
+    agreement_watch_distance(agreement);
     succession_tick(&agreement->succession, agreement->seam, now_ms);
     agreement_watch_time(agreement);
     watch_space(agreement);

@@ -29,7 +29,6 @@ struct changes_options {
     /* As in agreement.h; @cluster_id is borrowed. */
     const char *cluster_id;
     unsigned feature_level;
-    unsigned election_timeout_ms;
     unsigned target_voters;
     uint64_t replace_dead_ms;
     uint64_t replace_lost_ms;

@@ -156,7 +156,7 @@ static void watch_drain(struct changes *changes)
 
 void changes_tick(struct changes *changes, uint64_t now_ms)
 {
-    uint64_t limit_ms = 2 * (uint64_t)changes->options.election_timeout_ms;
+    uint64_t limit_ms = 2 * (uint64_t)changes->options.view->election_timeout_ms;
 
     changes->now_ms = now_ms;
     if (now_ms - changes->ticked_ms >= STALL_MS) {

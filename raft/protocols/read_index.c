@@ -5,6 +5,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "base/core/mutation.h"
+#include "raft/protocols/round_trip.h"
 
 /* Pause after a question that could not be sent or was refused. */
 #define RETRY_MS 5u
@@ -25,6 +26,7 @@ struct round {
     uint64_t time_ms; /* Leader. */
     uint64_t leader; /* Whom a follower asked; 0: a round of the leader itself. */
     uint64_t started_ms;
+    uint64_t waiting_ms; /* The timeout counts from here. */
     unsigned n_voters;
     uint64_t missing[LIMIT_MEMBERS]; /* Voters that did not answer yet; 0: one that did. */
     unsigned n_agreed;
@@ -150,6 +152,7 @@ static struct round *new_round(struct read_index *reads, uint64_t now_ms)
     round->number = reads->next_round++;
     round->term = reads->view.term;
     round->started_ms = now_ms;
+    round->waiting_ms = now_ms;
     queue_init(&round->tickets);
     queue_init(&round->asks);
     queue_append(&round->tickets, &reads->tickets);
@@ -338,6 +341,18 @@ static void settle_asks(struct read_index *reads)
     queue_append(&reads->asks, &kept);
 }
 
+static bool may_begin_round(const struct read_index *reads, uint64_t now_ms)
+{
+    uint64_t passed_ms;
+
+    if (reads->n_open < READ_INDEX_ROUNDS) {
+        return true;
+    }
+    passed_ms = now_ms - round_of(reads->rounds.head.prev)->started_ms;
+    return reads->round_trip_ms > ROUND_TRIP_NEAR_MS && reads->n_open < READ_INDEX_FAR_ROUNDS &&
+           passed_ms * READ_INDEX_ROUNDS_PER_TRIP >= reads->round_trip_ms;
+}
+
 void read_index_flush(struct read_index *reads, const struct read_index_view *view, uint64_t now_ms)
 {
     if (view->term != reads->view.term || view->leader_id != reads->view.leader_id ||
@@ -347,7 +362,7 @@ void read_index_flush(struct read_index *reads, const struct read_index_view *vi
     }
     reads->view = *view;
     settle_asks(reads);
-    if (reads->n_open >= READ_INDEX_ROUNDS) {
+    if (!may_begin_round(reads, now_ms)) {
         return;
     }
     if (view->is_leader) {
@@ -361,6 +376,49 @@ void read_index_flush(struct read_index *reads, const struct read_index_view *vi
     }
 }
 
+void read_index_set_distance(struct read_index *reads, unsigned round_trip_ms, unsigned timeout_ms)
+{
+    reads->round_trip_ms = round_trip_ms;
+    reads->options.timeout_ms = timeout_ms;
+}
+
+static bool waits_for(const struct round *round, uint64_t peer)
+{
+    for (unsigned i = 0; i < round->n_voters; i++) {
+        if (round->missing[i] == peer) {
+            return true;
+        }
+    }
+    return round->leader == peer;
+}
+
+/* A round keeps its number: the answer to either copy comes after all of its reads arrived. */
+void read_index_repeat(struct read_index *reads, uint64_t peer)
+{
+    struct round *round = round_of(queue_first(&reads->rounds));
+
+    for (; round != NULL; round = round_of(queue_next(&reads->rounds, &round->link))) {
+        const struct frame frame = {.type = round->leader == 0 ? FRAME_READ_PROBE : FRAME_READ_ASK,
+                                    .read = {.round = round->number, .term = round->term}};
+
+        if (waits_for(round, peer)) {
+            /* If it is lost again, the round is given up later. */
+            (void)reads->options.send(reads->options.data, peer, &frame);
+        }
+    }
+}
+
+void read_index_peer_sending(struct read_index *reads, uint64_t peer, uint64_t now_ms)
+{
+    struct round *round = round_of(queue_first(&reads->rounds));
+
+    for (; round != NULL; round = round_of(queue_next(&reads->rounds, &round->link))) {
+        if (waits_for(round, peer) && now_ms - round->started_ms < LIMIT_NO_LEADER_WAIT_MS) {
+            round->waiting_ms = now_ms;
+        }
+    }
+}
+
 static void give_up_late_rounds(struct read_index *reads, uint64_t now_ms)
 {
     struct round *round = round_of(queue_first(&reads->rounds));
@@ -371,7 +429,7 @@ static void give_up_late_rounds(struct read_index *reads, uint64_t now_ms)
     while (round != NULL) {
         struct round *next = round_of(queue_next(&reads->rounds, &round->link));
 
-        if (now_ms - round->started_ms >= reads->options.timeout_ms) {
+        if (now_ms - round->waiting_ms >= reads->options.timeout_ms) {
             discard_round(reads, round);
         }
         round = next;
@@ -427,7 +485,7 @@ void read_index_check_invariants(const struct read_index *reads)
         n_asks += length_of(&round->asks);
     }
     CHECK(length_of(&reads->rounds) == reads->n_open);
-    CHECK(reads->n_open <= READ_INDEX_ROUNDS);
+    CHECK(reads->n_open <= READ_INDEX_FAR_ROUNDS);
     CHECK(n_tickets == reads->n_waiting);
     CHECK(n_asks == reads->n_asks);
 }

@@ -24,8 +24,12 @@
 
 /* Rounds under way at the same time; beyond that, reads wait and share. */
 #define READ_INDEX_ROUNDS 8u
+/* With far voters, more rounds begin at even intervals, so that no read waits a round trip for one.
+ */
+#define READ_INDEX_FAR_ROUNDS      48u
+#define READ_INDEX_ROUNDS_PER_TRIP 16u
 /* Questions of followers that wait for a round. */
-#define READ_INDEX_ASKS 256u
+#define READ_INDEX_ASKS (LIMIT_MEMBERS * READ_INDEX_FAR_ROUNDS)
 
 struct read_index_options {
     uint64_t self;
@@ -59,6 +63,7 @@ struct read_index {
     struct read_index_options options;
     struct read_index_view view; /* As of the last flush. */
     uint64_t next_round;
+    unsigned round_trip_ms; /* To the farthest voter. */
     uint64_t retry_ms; /* Not before this time. */
     struct queue tickets;
     struct queue asks;
@@ -80,6 +85,16 @@ void read_index_frame(struct read_index *reads, uint64_t peer, const struct fram
 /* The end of a loop turn: notice what changed, begin a round for what waits. */
 void read_index_flush(struct read_index *reads, const struct read_index_view *view,
                       uint64_t now_ms);
+
+/* The round trip to the farthest voter, and the timeout that follows from it. */
+void read_index_set_distance(struct read_index *reads, unsigned round_trip_ms, unsigned timeout_ms);
+
+/* A connection with @peer was replaced: repeat the questions that it has not answered. */
+void read_index_repeat(struct read_index *reads, uint64_t peer);
+
+/* Part of a large message came from @peer, and its answers may wait behind it. Restarts the timeout
+ * of the rounds that wait for @peer, during their first LIMIT_NO_LEADER_WAIT_MS. */
+void read_index_peer_sending(struct read_index *reads, uint64_t peer, uint64_t now_ms);
 
 /* Give up rounds that take too long, answer what has waited too long. */
 void read_index_tick(struct read_index *reads, uint64_t now_ms);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/core/check.h"
+#include "base/core/mutation.h"
 #include "storage/schema/feature.h"
 
 void roster_configure(struct roster *roster, const struct seam_configuration *configuration,
@@ -130,6 +131,53 @@ unsigned roster_voters(const struct roster *roster, uint64_t ids[LIMIT_MEMBERS])
 bool roster_is_fresh(const struct roster_peer *peer, uint64_t limit_ms, uint64_t now_ms)
 {
     return peer->was_heard && now_ms - peer->contact_ms < limit_ms;
+}
+
+unsigned roster_farthest_voter_ms(const struct roster *roster)
+{
+    unsigned ms = 0;
+
+    if (MUTATION(timeouts_ignore_distance)) {
+        return 0;
+    }
+    for (unsigned i = 0; i < roster->n_peers; i++) {
+        const struct roster_peer *peer = &roster->peers[i];
+
+        if (peer->role == NODE_ROLE_VOTER && peer->round_trip.ms > ms) {
+            ms = peer->round_trip.ms;
+        }
+    }
+    return ms;
+}
+
+static bool is_responding_voter(const struct roster *roster, const struct roster_peer *peer,
+                                uint64_t now_ms)
+{
+    return peer->role == NODE_ROLE_VOTER && peer->round_trip.n_samples > 0 &&
+           !peer->status.needs_state && roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms) &&
+           roster_unreached_ms(roster, peer, now_ms) == 0;
+}
+
+unsigned roster_majority_ms(const struct roster *roster, uint64_t now_ms)
+{
+    uint64_t voters[LIMIT_MEMBERS];
+    const unsigned majority = roster_voters(roster, voters) / 2 + 1;
+    unsigned sorted_ms[LIMIT_MEMBERS] = {0};
+    unsigned n = roster->own_role == NODE_ROLE_VOTER ? 1 : 0;
+
+    for (unsigned i = 0; i < roster->n_peers; i++) {
+        const struct roster_peer *peer = &roster->peers[i];
+        unsigned at;
+
+        if (!is_responding_voter(roster, peer, now_ms)) {
+            continue;
+        }
+        for (at = n++; at > 0 && sorted_ms[at - 1] > peer->round_trip.ms; at--) {
+            sorted_ms[at] = sorted_ms[at - 1];
+        }
+        sorted_ms[at] = peer->round_trip.ms;
+    }
+    return n < majority ? 0 : sorted_ms[majority - 1];
 }
 
 uint64_t roster_unreached_ms(const struct roster *roster, const struct roster_peer *peer,

@@ -8,6 +8,7 @@
 #include "raft/model/frame.h"
 #include "raft/protocols/cluster_time.h"
 #include "raft/protocols/journal_need.h"
+#include "raft/protocols/round_trip.h"
 #include "raft/seam/seam.h"
 
 /* A status that is younger than this describes the present. */
@@ -36,6 +37,7 @@ struct roster_peer {
     struct frame_status status;
     struct member_duties duties;
     struct clock_low clock;
+    struct round_trip round_trip;
     struct journal_need journal_need;
     uint64_t needed_state_ms; /* When it last said that it needs state; 0: never. */
     bool state_differs;       /* The log says so. */
@@ -81,6 +83,11 @@ unsigned roster_voters(const struct roster *roster, uint64_t ids[LIMIT_MEMBERS])
 
 /* Was @peer heard within the last @limit_ms? */
 bool roster_is_fresh(const struct roster_peer *peer, uint64_t limit_ms, uint64_t now_ms);
+
+/* The round trip to the farthest voter; 0 if none is known. */
+unsigned roster_farthest_voter_ms(const struct roster *roster);
+/* The round trip within which a majority of the voters responds; 0 if none does. */
+unsigned roster_majority_ms(const struct roster *roster, uint64_t now_ms);
 
 /* For how long this node has had no connection to @peer; 0: it has one. */
 uint64_t roster_unreached_ms(const struct roster *roster, const struct roster_peer *peer,

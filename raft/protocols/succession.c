@@ -1,6 +1,14 @@
 #include "raft/protocols/succession.h"
 
-#define NEXT_MS 50u
+#define MIN_NEXT_MS 50u
+
+/* An election takes one round trip, and its result reaches the others after half of another. */
+static uint64_t next_ms(const struct roster *roster)
+{
+    uint64_t ms = 2 * (uint64_t)roster_farthest_voter_ms(roster);
+
+    return ms > MIN_NEXT_MS ? ms : MIN_NEXT_MS;
+}
 
 /* How many voters come before this node? False: too few are there to elect anybody. */
 static bool find_place_in_line(struct roster *roster, uint64_t leader_id, unsigned *place)
@@ -34,7 +42,7 @@ bool succession_begin(struct succession *succession, struct roster *roster,
         return false;
     }
     succession->absent_leader = peer;
-    succession->stand_ms = now_ms + place * (uint64_t)NEXT_MS;
+    succession->stand_ms = now_ms + place * next_ms(roster);
     return true;
 }
 

@@ -2,7 +2,7 @@
  *
  * 1. The connection to it ends, and nobody listens at its address any more.
  * 2. The voter with the lowest id stands for election, without waiting as usual.
- * 3. If nobody has stood after NEXT_MS, the voter with the next id does, and so on.
+ * 3. If nobody leads after two round trips (at least 50 ms), the next id stands, and so on.
  *
  * If none of them is elected, as its log is too short, the usual timeouts decide. If the leader
  * lives after all, it is replaced without need, which costs writes some milliseconds.

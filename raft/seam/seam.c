@@ -442,6 +442,7 @@ void seam_view(struct seam *seam, struct seam_view *view)
         .stored_index = raft->last_stored,
         .commit_index = seam->commit_index,
         .applied_index = seam->delivered,
+        .election_timeout_ms = raft->election_timeout,
         .needs_state = seam->needs_state,
         .needed_index = seam->needed_index,
         .heard_ms = seam->contact_ms,

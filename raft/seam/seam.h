@@ -93,6 +93,7 @@ struct seam_view {
     uint64_t barrier_index;       /* The last index when this node was elected; leader only. */
     uint64_t own_index;           /* The first index of this term; leader only. */
     uint64_t configuration_index; /* Of the last configuration in the log. */
+    unsigned election_timeout_ms;
     bool needs_state;
     uint64_t needed_index;       /* If so, a state that has executed this one. */
     uint64_t heard_ms;           /* When a leader was last heard; 0: never. Not of this node. */
@@ -162,6 +163,13 @@ void seam_receive(struct seam *seam, struct raft_message *message);
 /* Bytes of an incomplete message or frame came from @id, on the connection for libraft's messages.
  * Heartbeats and responses wait behind them, so they count as contact for LIMIT_ARRIVAL_MS. */
 void seam_peer_sending(struct seam *seam, uint64_t id);
+
+/* Use @timeout_ms if it is the one in the options, or differs from the current one by more than a
+ * quarter. */
+void seam_set_election_timeout(struct seam *seam, unsigned timeout_ms);
+
+/* Send @id a message without effect, so that the connection is open when an election needs it. */
+void seam_keep_connected(struct seam *seam, uint64_t id);
 
 /* Do pending work of the wrapped vtable (completions that must not run inside libraft's calls). */
 void seam_turn(struct seam *seam, uint64_t now_ms);

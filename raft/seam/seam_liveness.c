@@ -63,3 +63,30 @@ void seam_peer_sending(struct seam *seam, uint64_t id)
         keep_follower(seam, id, seam->io->time(seam->io));
     }
 }
+
+/* libraft draws its random timeout again at each change. Frequent changes would make every node's
+ * timer expire at the low end of the range, and so at the same time. */
+void seam_set_election_timeout(struct seam *seam, unsigned timeout_ms)
+{
+    const unsigned current_ms = seam->raft.election_timeout;
+    const unsigned change_ms =
+        timeout_ms > current_ms ? timeout_ms - current_ms : current_ms - timeout_ms;
+
+    if (change_ms > current_ms / 4 ||
+        (change_ms > 0 && timeout_ms == seam->options.election_timeout_ms)) {
+        raft_set_election_timeout(&seam->raft, timeout_ms);
+    }
+}
+
+/* libraft connects when it first sends, which takes two round trips, and followers send nothing to
+ * each other. Every node ignores a response of term 0. */
+void seam_keep_connected(struct seam *seam, uint64_t id)
+{
+    const struct raft_server *server = seam_server(seam, id);
+
+    if (server != NULL && seam->started && !seam->failed) {
+        const struct raft_message response = empty_response(server, 0);
+
+        seam_send_own(seam, &response);
+    }
+}

@@ -100,6 +100,7 @@ struct seam {
     uint64_t heard_term; /* Of the leader that was heard then. */
     uint64_t contact_ms; /* As heard_ms, but incomplete messages count too. */
     uint64_t heard_commit_index;
+    uint64_t yielded_ms; /* When the pre-vote began that this node gave up for another's. */
     size_t backlog;
     bool needs_state;
     uint64_t needed_index;

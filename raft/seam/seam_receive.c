@@ -176,7 +176,8 @@ static bool may_receive(const struct seam *seam, const struct raft_message *mess
         /* On a node that is no candidate (any more) libraft looks up whether it asks for pre-votes
          * where it keeps the leader's address by then. By chance it takes over the term that a
          * late answer to a pre-vote only supposes, and a leader that was well falls. */
-        return !seam->needs_state && seam->raft.state == RAFT_CANDIDATE;
+        return !seam->needs_state && seam->raft.state == RAFT_CANDIDATE &&
+               seam->yielded_ms != seam->raft.election_timer_start;
     default:
         return !seam->needs_state;
     }
@@ -203,13 +204,36 @@ static bool admit(struct seam *seam, struct raft_message *message)
 static bool is_forsaken(struct seam *seam)
 {
     return seam->raft.state == RAFT_FOLLOWER && seam->raft.follower_state.current_leader.id != 0 &&
-           seam->io->time(seam->io) - seam->contact_ms >= seam->options.election_timeout_ms;
+           seam->io->time(seam->io) - seam->contact_ms >= seam->raft.election_timeout;
+}
+
+static bool has_far_voters(const struct seam *seam)
+{
+    return seam->raft.election_timeout > seam->options.election_timeout_ms;
+}
+
+/* Far candidates whose pre-votes cross would both win them, and then split the real vote. So the
+ * one with the higher id gives up its attempt, if it can vote for the other. */
+static void yield_to(struct seam *seam, const struct raft_request_vote *request)
+{
+    struct raft *raft = &seam->raft;
+    uint64_t last = raft_last_index(raft);
+
+    if (has_far_voters(seam) && raft->state == RAFT_CANDIDATE &&
+        raft->candidate_state.in_pre_vote && request->pre_vote &&
+        request->candidate_id < raft->id && request->term > raft->current_term &&
+        request->last_log_term >= seam_term_of(seam, last) && request->last_log_index >= last) {
+        seam->yielded_ms = raft->election_timer_start;
+    }
 }
 
 /* A node votes for whoever asks, as the candidate alone can know whether that counts: the one of
  * two voters that made this node the other may have crashed before it could tell, and needs its
  * vote. libraft votes only if this node has a vote by its own configuration, and no leader; so for
- * a moment it has the one, and not the other. */
+ * a moment it has the one, and not the other.
+ *
+ * A voter keeps its leader until its own random timeout expires, so an election waits for the last
+ * timer of a majority. With far voters that takes long, and the shortest timeout applies. */
 static void receive_request_vote(struct seam *seam, struct raft_message *message)
 {
     struct raft_server *self = seam_server(seam, seam->raft.id);
@@ -221,7 +245,8 @@ static void receive_request_vote(struct seam *seam, struct raft_message *message
         seam->recv(seam->io, message);
         return;
     }
-    if (self == NULL || self->role == RAFT_VOTER) {
+    yield_to(seam, &message->request_vote);
+    if (self == NULL || (self->role == RAFT_VOTER && !has_far_voters(seam))) {
         seam->recv(seam->io, message);
         return;
     }

@@ -16,7 +16,7 @@
 #define TERM        7u
 #define FIRST_ROUND 100u
 #define TIMEOUT_MS  150u
-#define MAX_SENT    16u
+#define MAX_SENT    64u
 
 struct fixture {
     struct read_index reads;
@@ -27,7 +27,7 @@ struct fixture {
     uint64_t sent_to[MAX_SENT];
     unsigned n_answered;
     unsigned n_tickets;
-    struct read_ticket tickets[4];
+    struct read_ticket tickets[MAX_SENT];
 };
 
 static bool send_frame(void *data, uint64_t peer, const struct frame *frame)
@@ -127,6 +127,58 @@ static void all_reads_of_a_turn_share_a_round(void **state)
     assert_int_equal(f->n_answered, 2);
     assert_int_equal(a->base.status, STATUS_OK);
     assert_int_equal(b->index, 50);
+}
+
+static void open_rounds_are_repeated_on_a_new_connection(void **state)
+{
+    struct fixture *f = *state;
+
+    follow(f, OTHER);
+    add(f);
+    read_index_flush(&f->reads, &f->view, 0);
+    add(f);
+    read_index_repeat(&f->reads, THIRD);
+    read_index_repeat(&f->reads, OTHER);
+    receive(f, OTHER, FRAME_READ_ANSWER, f->sent[1].read.round, TERM);
+
+    assert_int_equal(f->n_sent, 2);
+    assert_int_equal(f->sent[1].type, FRAME_READ_ASK);
+    assert_int_equal(f->n_answered, 1); /* Not the read that came after the first question. */
+}
+
+static void far_voters_allow_more_rounds_at_even_intervals(void **state)
+{
+    struct fixture *f = *state;
+
+    follow(f, OTHER);
+    for (unsigned i = 0; i <= READ_INDEX_ROUNDS; i++) {
+        add(f);
+        read_index_flush(&f->reads, &f->view, 0);
+    }
+    read_index_set_distance(&f->reads, 10 * READ_INDEX_ROUNDS_PER_TRIP, 800);
+    read_index_flush(&f->reads, &f->view, 9);
+    assert_int_equal(f->n_sent, READ_INDEX_ROUNDS);
+    for (unsigned i = 1; i <= READ_INDEX_FAR_ROUNDS; i++) {
+        add(f);
+        read_index_flush(&f->reads, &f->view, 10 * i);
+    }
+    assert_int_equal(f->n_sent, READ_INDEX_FAR_ROUNDS);
+}
+
+static void a_round_waits_behind_a_large_message_for_a_limited_time(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t now_ms = 0;
+
+    follow(f, OTHER);
+    add(f);
+    while (f->n_answered == 0) {
+        read_index_flush(&f->reads, &f->view, now_ms++);
+        read_index_peer_sending(&f->reads, OTHER, now_ms);
+        read_index_tick(&f->reads, now_ms);
+    }
+    assert_int_equal(f->n_sent, 1);
+    assert_int_equal(now_ms, LIMIT_NO_LEADER_WAIT_MS - 1 + TIMEOUT_MS);
 }
 
 static void a_read_is_not_served_by_a_round_that_began_before_it(void **state)
@@ -395,6 +447,9 @@ int main(void)
         TEST(two_that_are_no_majority_need_a_round),
         TEST(who_does_not_lead_the_term_refuses_questions),
         TEST(a_lost_round_is_asked_again),
+        TEST(open_rounds_are_repeated_on_a_new_connection),
+        TEST(far_voters_allow_more_rounds_at_even_intervals),
+        TEST(a_round_waits_behind_a_large_message_for_a_limited_time),
         TEST(a_read_does_not_wait_forever_for_a_leader),
         TEST(what_cannot_be_sent_is_tried_again_after_a_pause),
     };
