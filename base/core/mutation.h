@@ -21,6 +21,7 @@
     X(bundle_taken_twice)                                                                          \
     X(bundles_kept_over_terms)                                                                     \
     X(condition_ignored)                                                                           \
+    X(conflict_searched_one_by_one)                                                                \
     X(entries_sent_again)                                                                          \
     X(event_ids_forgotten)                                                                         \
     X(expires_early)                                                                               \
@@ -28,6 +29,7 @@
     X(expiry_before_log)                                                                           \
     X(fastest_clock_followed)                                                                      \
     X(follower_never_full)                                                                         \
+    X(handover_without_waiting)                                                                    \
     X(keys_forgotten)                                                                              \
     X(lane_overfilled)                                                                             \
     X(leader_never_waits)                                                                          \

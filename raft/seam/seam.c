@@ -526,6 +526,9 @@ enum status seam_propose(struct seam *seam, struct slice entry, uint64_t *index)
     if (seam->failed || !seam->started || seam->raft.state != RAFT_LEADER) {
         return STATUS_NO_LEADER;
     }
+    if (seam->successor != 0) {
+        return STATUS_BUSY;
+    }
     seam_observe(seam); /* What comes before this entry belongs to the barrier. */
     next = raft_last_index(&seam->raft) + 1;
     request = seam_new(sizeof *request);
@@ -660,6 +663,7 @@ void seam_turn(struct seam *seam, uint64_t now_ms)
     if (!seam->started || seam->failed) {
         return;
     }
+    seam_continue_transfer(seam);
     seam_fire_unsent(seam);
     finish_requests(seam);
     seam_observe(seam);

@@ -134,7 +134,8 @@ void seam_hold_log(struct seam *seam, bool hold);
 void seam_set_backlog(struct seam *seam, size_t bytes);
 void seam_durable(struct seam *seam, uint64_t index);
 
-/* Hand leadership to @id, or to the most caught-up voter if 0. STATUS_NO_LEADER: not leading;
+/* Hand leadership to @id, or to the most caught-up voter if 0. Nothing is proposed until it has
+ * stored the log; after an election timeout the attempt ends. STATUS_NO_LEADER: not leading;
  * STATUS_BUSY: a transfer is under way; STATUS_NOT_FOUND: there is no other voter. */
 MUST_USE enum status seam_transfer(struct seam *seam, uint64_t id);
 

@@ -2,6 +2,7 @@
 #include <raft.h>
 
 #include "base/core/check.h"
+#include "base/core/mutation.h"
 #include "base/text/hex.h"
 #include "raft/model/status.h"
 #include "raft/seam/seam_private.h"
@@ -35,29 +36,65 @@ static uint64_t best_successor(struct seam *seam)
     return best;
 }
 
-enum status seam_transfer(struct seam *seam, uint64_t id)
+static enum status order_transfer(struct seam *seam, uint64_t id)
 {
-    struct raft_transfer *request;
-    int rv;
+    struct raft_transfer *request = seam_new(sizeof *request);
+    int rv = raft_transfer(&seam->raft, request, id, on_transferred);
 
-    if (seam->failed || seam->raft.state != RAFT_LEADER) {
-        return STATUS_NO_LEADER;
-    }
-    if (seam->raft.transfer != NULL || raft_transferee(&seam->raft) != 0) {
-        return STATUS_BUSY;
-    }
-    if (id == 0) {
-        id = best_successor(seam);
-    }
-    if (id == 0) {
-        return STATUS_NOT_FOUND;
-    }
-    request = seam_new(sizeof *request);
-    rv = raft_transfer(&seam->raft, request, id, on_transferred);
     if (rv != 0) {
         raft_free(request);
     }
     return seam_status(rv);
+}
+
+/* libraft would send its order after the successor's next acknowledgment, and a successor that is
+ * still writing later entries ignores the order. */
+static bool has_stored_log(struct seam *seam, uint64_t id)
+{
+    if (MUTATION(handover_without_waiting)) {
+        return true;
+    }
+    return seam_match_index(seam, id) == raft_last_index(&seam->raft);
+}
+
+enum status seam_transfer(struct seam *seam, uint64_t id)
+{
+    const struct raft_server *server;
+
+    if (seam->failed || seam->raft.state != RAFT_LEADER) {
+        return STATUS_NO_LEADER;
+    }
+    if (seam->successor != 0 || seam->raft.transfer != NULL || raft_transferee(&seam->raft) != 0) {
+        return STATUS_BUSY;
+    }
+    server = seam_server(seam, id != 0 ? id : best_successor(seam));
+    if (server == NULL || server->id == seam->raft.id || server->role != RAFT_VOTER) {
+        return STATUS_NOT_FOUND;
+    }
+    if (has_stored_log(seam, server->id)) {
+        return order_transfer(seam, server->id);
+    }
+    seam->successor = server->id;
+    seam->handover_term = seam->raft.current_term;
+    seam->handover_ms = seam->io->time(seam->io);
+    return STATUS_OK;
+}
+
+void seam_continue_transfer(struct seam *seam)
+{
+    const struct raft *raft = &seam->raft;
+
+    if (seam->successor == 0) {
+        return;
+    }
+    if (raft->state != RAFT_LEADER || raft->current_term != seam->handover_term) {
+        seam->successor = 0;
+    } else if (has_stored_log(seam, seam->successor)) {
+        (void)order_transfer(seam, seam->successor); /* Callers try again while this node leads. */
+        seam->successor = 0;
+    } else if (seam->io->time(seam->io) - seam->handover_ms >= raft->election_timeout) {
+        seam->successor = 0;
+    }
 }
 
 /* libraft does so when the leader hands over, so it is told that this one did. */
@@ -134,7 +171,7 @@ bool seam_may_change(const struct seam *seam)
            seam_term_of(seam, raft->commit_index) == raft->current_term &&
            raft->configuration_uncommitted_index == 0 && raft->leader_state.promotee_id == 0 &&
            raft->leader_state.transferee == 0 && raft->transfer == NULL &&
-           raft->legacy.change == NULL;
+           raft->legacy.change == NULL && seam->successor == 0;
 }
 
 static void on_changed(struct raft_change *request, int status)

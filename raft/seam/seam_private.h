@@ -24,6 +24,9 @@ _Static_assert(RAFT_VERSION_NUMBER >= 2200 && RAFT_VERSION_NUMBER < 2300,
 /* The heartbeat timeout that libraft works with, whatever its tick is. */
 #define SEAM_HEARTBEAT_MS 1u
 
+/* After a conflict, the leader looks so many entries earlier for the end of the common log. */
+#define SEAM_CONFLICT_ENTRIES 64u
+
 /* Peers that are remembered: members, and those that were some before. */
 #define SEAM_PEERS (4u * LIMIT_MEMBERS)
 
@@ -95,6 +98,9 @@ struct seam {
     uint64_t commit_index;
     uint64_t leader_term; /* The term that this node was last seen to lead. */
     uint64_t barrier_index;
+    uint64_t successor;     /* Nothing is proposed until it has stored the log; 0: none. */
+    uint64_t handover_term; /* When that wait began. */
+    uint64_t handover_ms;
     unsigned char append_version; /* Of libraft's AppendEntries. */
     uint64_t heard_ms;
     uint64_t heard_term; /* Of the leader that was heard then. */
@@ -136,6 +142,9 @@ void seam_hasten_first_election(struct seam *seam);
 
 /* Before a tick: a candidate that is about to try again begins with a pre-vote. */
 void seam_ask_before_standing(struct seam *seam);
+
+/* Hand over if the successor has stored the log, or stop waiting for it. */
+void seam_continue_transfer(struct seam *seam);
 
 /* Note what has become of commit index and leadership. */
 void seam_observe(struct seam *seam);

@@ -65,6 +65,27 @@ static size_t size_of(const struct raft_message *message)
     return size;
 }
 
+/* Where the leader should continue after this node has rejected the index @rejected. libraft goes
+ * back through conflicting entries by one per round trip. */
+static uint64_t hint_for(struct seam *seam, uint64_t rejected)
+{
+    uint64_t last = raft_last_index(&seam->raft);
+    uint64_t common = seam->raft.commit_index;
+    uint64_t executed = seam->options.state_applied_index;
+
+    if (MUTATION(conflict_searched_one_by_one)) {
+        return last;
+    }
+    if (rejected > last || rejected <= common) {
+        return last;
+    }
+    /* After a restart, only the state shows how much is committed. */
+    if (executed > common && executed < rejected) {
+        common = executed;
+    }
+    return rejected - common > SEAM_CONFLICT_ENTRIES ? rejected - SEAM_CONFLICT_ENTRIES : common;
+}
+
 /* Correct what libraft says wrongly. */
 static void amend(struct seam *seam, struct raft_message *message)
 {
@@ -90,7 +111,7 @@ static void amend(struct seam *seam, struct raft_message *message)
      * from which the leader is to go on, as it was on the stack. By chance the leader would begin
      * so far back that it offers its state instead. */
     if (message->type == RAFT_APPEND_ENTRIES_RESULT && result->rejected != 0) {
-        result->last_log_index = raft_last_index(&seam->raft);
+        result->last_log_index = hint_for(seam, result->rejected);
         if (MUTATION(rule8_wrong_hint)) {
             result->last_log_index = 0;
         }

@@ -10,6 +10,7 @@
 #include "base/core/memory.h"
 #include "base/text/hex.h"
 #include "raft/seam/messages.h"
+#include "raft/seam/seam_private.h"
 #include "tests/sim/cluster_private.h"
 
 #define RECONNECT_MS     50u
@@ -156,6 +157,11 @@ static void check_hint(const struct node *from, const struct raft_message *messa
         return;
     }
     seam_view(from->seam, &view);
+    if (result->rejected <= view.last_index && result->last_log_index < result->rejected &&
+        result->last_log_index >= view.commit_index &&
+        result->last_log_index + SEAM_CONFLICT_ENTRIES >= result->rejected) {
+        return; /* A conflict. */
+    }
     SIM_EXPECT(from->cluster->sim, result->last_log_index == view.last_index,
                "node %u says that its log ends at %" PRIu64 ", but it ends at %" PRIu64,
                from->number, (uint64_t)result->last_log_index, view.last_index);
