@@ -115,6 +115,10 @@
 /* Inside. */
 #define LIMIT_ENTRY_BYTES       (256u << 10) /* One log entry, unless one command is larger. */
 #define LIMIT_ENTRIES_IN_FLIGHT 2u           /* Entries proposed and not committed. */
+/* With a far majority there are more, within a quarter of the smallest budget for LIMIT_APPLY_BYTES:
+ * followers that are full of uncommitted entries would refuse the entry that commits them. */
+#define LIMIT_FAR_ENTRIES_IN_FLIGHT 32u
+#define LIMIT_UNCOMMITTED_BYTES (LIMIT_UNEXECUTED_BYTES / 2)
 #define LIMIT_WINDOW_BYTES      (4u << 20)  /* Entries sent to one member and not acknowledged. */
 #define LIMIT_COMMAND_BYTES     (5u << 20)  /* One encoded command: a full body and its envelope. */
 #define LIMIT_PENDING_COMMANDS  65536u      /* Commands that wait on one node, sent or not. */

@@ -27,6 +27,7 @@
     X(expires_early)                                                                               \
     X(expires_late)                                                                                \
     X(expiry_before_log)                                                                           \
+    X(far_proposals_not_pipelined)                                                                 \
     X(fastest_clock_followed)                                                                      \
     X(follower_never_full)                                                                         \
     X(handover_without_waiting)                                                                    \
@@ -76,6 +77,7 @@
     X(task_epoch_stays)                                                                            \
     X(told_before_stored)                                                                          \
     X(uncertain_called_refused)                                                                    \
+    X(uncommitted_unlimited)                                                                       \
     X(unexecuted_called_executed)                                                                  \
     X(unexecuted_called_refused)                                                                   \
     X(unsent_kept)                                                                                 \

@@ -12,6 +12,9 @@
 /* Bundles that a follower has at the leader before it lets more commands gather. With only a few,
  * the leader would wait for commands that the follower holds back (proposer_gathers()). */
 #define BUNDLES_IN_FLIGHT 8u
+/* If a commit takes long round trips, more follow at even intervals. */
+#define FAR_BUNDLES_IN_FLIGHT 32u
+_Static_assert(FAR_BUNDLES_IN_FLIGHT < PROPOSER_REFUSED, "the leader must remember each refusal");
 /* Pause after the leader refused a bundle. */
 #define HOLD_MS 5u
 
@@ -85,7 +88,30 @@ bool agreement_send_bundle(struct agreement *agreement, struct pending_bundle *b
     bundle->term = agreement->view.term;
     bundle->connection = roster_leader_connection(&agreement->roster, &agreement->view);
     agreement->n_forwarded++;
+    agreement->forwarded_ms = agreement->now_ms;
     return true;
+}
+
+/* Bundles are limited by size too: on a slow link, they delay all that this node sends. */
+static bool may_forward_far(const struct agreement *agreement)
+{
+    const struct batch *batch = &agreement->batch;
+    uint64_t sent_bytes = 0;
+
+    if (batch->n_bundles < LIMIT_ENTRIES_IN_FLIGHT) {
+        return true;
+    }
+    for (const struct pending_bundle *bundle = batch_find(batch, 0); bundle != NULL;
+         bundle = batch_after(batch, bundle)) {
+        sent_bytes += bundle->encoded.size;
+    }
+    if (batch->n_bundles >= FAR_BUNDLES_IN_FLIGHT ||
+        sent_bytes >= agreement->options.uncommitted_bytes) {
+        return false;
+    }
+    return batch->n_bundles < BUNDLES_IN_FLIGHT ||
+           batch->bytes >= sent_bytes + LIMIT_ENTRY_BYTES / 2 ||
+           agreement->now_ms >= agreement->forwarded_ms + agreement->forward_interval_ms;
 }
 
 static bool may_send_more(const struct agreement *agreement)
@@ -95,7 +121,8 @@ static bool may_send_more(const struct agreement *agreement)
         return proposer_has_room(&agreement->proposer) &&
                agreement->proposer.bytes < LIMIT_ENTRY_BYTES;
     }
-    return agreement->batch.n_bundles < BUNDLES_IN_FLIGHT;
+    return agreement->forward_interval_ms != 0 ? may_forward_far(agreement)
+                                               : agreement->batch.n_bundles < BUNDLES_IN_FLIGHT;
 }
 
 /* The leader takes bundles in their order only, so those that an earlier connection may have lost
@@ -118,7 +145,9 @@ static void send_bundles(struct agreement *agreement)
         agreement->now_ms < agreement->hold_ms || batch_is_unsettled(batch, agreement->view.term)) {
         return;
     }
-    for (bundle = batch_find(batch, 0); bundle != NULL; bundle = batch_after(batch, bundle)) {
+    /* The leader's own bundles use no connection, and may be many. */
+    bundle = agreement->view.state == SEAM_LEADER ? NULL : batch_find(batch, 0);
+    for (; bundle != NULL; bundle = batch_after(batch, bundle)) {
         if (must_send_again(agreement, bundle) && !agreement_send_bundle(agreement, bundle)) {
             return;
         }
@@ -399,11 +428,16 @@ void agreement_flush(struct agreement *agreement, uint64_t now_ms)
 
 unsigned agreement_next_turn_ms(const struct agreement *agreement)
 {
-    if (agreement->is_gathering) {
-        return 1; /* When the clock shows the next millisecond. */
-    }
+    uint64_t forward_ms = agreement->forwarded_ms + agreement->forward_interval_ms;
+
     if (agreement->is_announcing) {
         return SEAM_ANNOUNCE_MS;
+    }
+    if (agreement->is_gathering) {
+        return proposer_wait_ms(&agreement->proposer, agreement->now_ms);
+    }
+    if (agreement->batch.n_waiting > 0 && agreement->now_ms < forward_ms) {
+        return (unsigned)(forward_ms - agreement->now_ms);
     }
     if (agreement->view.state == SEAM_LEADER && agreement->now_ms < agreement->maintenance.next_ms) {
         return (unsigned)(agreement->maintenance.next_ms - agreement->now_ms);
@@ -420,6 +454,9 @@ static void set_maxima(struct agreement_options *options)
     }
     if (options->pending_bytes == 0) {
         options->pending_bytes = LIMIT_PENDING_BYTES;
+    }
+    if (options->uncommitted_bytes == 0) {
+        options->uncommitted_bytes = LIMIT_UNCOMMITTED_BYTES;
     }
     if (options->unexecuted_bytes == 0) {
         options->unexecuted_bytes = LIMIT_UNEXECUTED_BYTES;
@@ -493,6 +530,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
     queue_init(&agreement->awaited);
     reads.data = agreement;
     agreement->proposer.max_bytes = agreement->options.pending_bytes;
+    agreement->proposer.uncommitted_bytes = agreement->options.uncommitted_bytes;
     read_index_init(&agreement->reads, &reads);
     agreement_open_drafts(agreement);
     agreement_open_leases(agreement);

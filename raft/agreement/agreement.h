@@ -11,7 +11,8 @@
  *    queued into one bundle, numbered, stamped with the leader's term, and gives it to the leader
  *    (itself, or by FRAME_FORWARD on the control connection).
  * 2. The leader takes bundles of its own term only, each origin's in sequence (a repetition is
- *    dropped), and proposes them, several bundles in one entry, at most two entries in flight.
+ *    dropped), and proposes them, several bundles in one entry, at most two entries in flight
+ *    (more if the majority is far).
  * 3. Every node executes the entry. The one where the command came from answers its client from its
  *    own execution. The leader tells followers the new commit index at once (an empty
  *    AppendEntries), so that they need not wait for the next heartbeat.
@@ -66,6 +67,7 @@ struct agreement_options {
     unsigned election_timeout_ms;
     uint64_t pending_commands;    /* 0: LIMIT_PENDING_COMMANDS. */
     uint64_t pending_bytes;       /* 0: LIMIT_PENDING_BYTES. */
+    uint64_t uncommitted_bytes;   /* 0: LIMIT_UNCOMMITTED_BYTES. */
     uint64_t unexecuted_bytes;    /* 0: LIMIT_UNEXECUTED_BYTES. */
     uint64_t state_applied_index; /* What the state holds at start (storage/machine/machine.h) ... */
     uint64_t state_time_ms;       /* ... and its time: the cluster's time never goes back. */

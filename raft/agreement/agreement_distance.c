@@ -1,5 +1,7 @@
 /* Adapts agreement to the links between the members: to their bandwidth and their round trips. */
+#include "base/core/mutation.h"
 #include "raft/agreement/agreement_private.h"
+#include "storage/schema/feature.h"
 
 void agreement_peer_sending(struct agreement *agreement, uint64_t peer,
                             enum agreement_connection connection, uint64_t now_ms)
@@ -29,6 +31,23 @@ void agreement_probe(struct agreement *agreement, uint64_t id)
     }
 }
 
+/* Round trips decide, and not the time of a commit: a slow disk needs fewer entries, not more. */
+static void set_intervals(struct agreement *agreement)
+{
+    const struct roster_peer *leader = roster_find(&agreement->roster, agreement->view.leader_id);
+    const unsigned leader_ms = leader == NULL ? 0 : leader->round_trip.ms;
+    const unsigned majority_ms = roster_majority_ms(&agreement->roster, agreement->now_ms);
+
+    if (MUTATION(far_proposals_not_pipelined)) {
+        return;
+    }
+    if (agreement_feature_level(agreement) >= FEATURE_LEVEL_PIPELINING) {
+        agreement->proposer.interval_ms = round_trip_interval_ms(majority_ms);
+        agreement->forward_interval_ms =
+            round_trip_interval_ms(leader_ms > majority_ms ? leader_ms : majority_ms);
+    }
+}
+
 void agreement_watch_distance(struct agreement *agreement)
 {
     const struct roster *roster = &agreement->roster;
@@ -43,4 +62,5 @@ void agreement_watch_distance(struct agreement *agreement)
     }
     seam_set_election_timeout(agreement->seam, timeout_ms);
     read_index_set_distance(&agreement->reads, farthest_ms, timeout_ms);
+    set_intervals(agreement);
 }

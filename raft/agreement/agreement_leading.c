@@ -167,7 +167,8 @@ void agreement_propose(struct agreement *agreement)
         if (proposer_gathers(proposer, agreement->now_ms) ||
             proposer_delays(proposer, backlog_delay_ms(&agreement->backlog, agreement->now_ms),
                             agreement->now_ms)) {
-            agreement->is_gathering = proposer->n_in_flight == 0; /* A commit comes by itself. */
+            /* From a near majority, a commit soon causes the next turn. */
+            agreement->is_gathering = proposer->n_in_flight == 0 || proposer->interval_ms != 0;
             return;
         }
         if (!propose_one(agreement)) {

@@ -54,6 +54,8 @@ struct agreement {
 
     /* Sending. */
     uint64_t hold_ms; /* Nothing is sent before this time. */
+    uint64_t forwarded_ms;        /* When the last bundle was sent to a leader. */
+    unsigned forward_interval_ms; /* 0: the leader and the majority are near. */
     uint64_t
         leaderless_ms; /* Since when there is no leader that can be reached; if has_no_leader. */
     bool has_no_leader;

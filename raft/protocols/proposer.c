@@ -19,7 +19,8 @@ struct waiting {
 
 void proposer_init(struct proposer *proposer)
 {
-    *proposer = (struct proposer){.max_bytes = LIMIT_PENDING_BYTES};
+    *proposer = (struct proposer){.max_bytes = LIMIT_PENDING_BYTES,
+                                  .uncommitted_bytes = LIMIT_UNCOMMITTED_BYTES};
     queue_init(&proposer->waiting);
 }
 
@@ -179,9 +180,31 @@ bool proposer_accept(struct proposer *proposer, unsigned feature_level, uint64_t
 
 /* --- Proposing --- */
 
+/* Would the next entry stay within the limit for uncommitted bytes? */
+static bool fits_uncommitted(const struct proposer *proposer)
+{
+    struct link *first = queue_first(&proposer->waiting);
+    size_t bytes = proposer->bytes < LIMIT_ENTRY_BYTES ? proposer->bytes : LIMIT_ENTRY_BYTES;
+
+    if (MUTATION(uncommitted_unlimited)) {
+        return true;
+    }
+    if (first != NULL && CONTAINER_OF(first, struct waiting, link)->bundle.size > bytes) {
+        bytes = CONTAINER_OF(first, struct waiting, link)->bundle.size;
+    }
+    for (unsigned i = 0; i < proposer->n_in_flight; i++) {
+        bytes += proposer->in_flight[i].bytes;
+    }
+    return bytes <= proposer->uncommitted_bytes;
+}
+
 bool proposer_has_room(const struct proposer *proposer)
 {
-    return proposer->term != 0 && proposer->n_in_flight < LIMIT_ENTRIES_IN_FLIGHT;
+    if (proposer->n_in_flight < LIMIT_ENTRIES_IN_FLIGHT) {
+        return proposer->term != 0;
+    }
+    return proposer->interval_ms != 0 && proposer->n_in_flight < LIMIT_FAR_ENTRIES_IN_FLIGHT &&
+           fits_uncommitted(proposer);
 }
 
 static bool is_crowd_back(const struct proposer *proposer)
@@ -197,12 +220,25 @@ bool proposer_gathers(const struct proposer *proposer, uint64_t now_ms)
     uint64_t n = proposer->n_proposed_commands;
     uint64_t rest_ms = PROPOSER_SHORTEST_REST_MS + n / PROPOSER_CROWD_PER_MS;
 
-    if (!proposer->has_begun || n < PROPOSER_CROWD || proposer->bytes >= LIMIT_ENTRY_BYTES / 2) {
+    if (!proposer->has_begun || proposer->bytes >= LIMIT_ENTRY_BYTES / 2) {
+        return false;
+    }
+    if (proposer->interval_ms != 0) {
+        return now_ms < proposer->proposed_ms + proposer->interval_ms;
+    }
+    if (n < PROPOSER_CROWD) {
         return false;
     }
     rest_ms = rest_ms < PROPOSER_LONGEST_REST_MS ? rest_ms : PROPOSER_LONGEST_REST_MS;
     return proposer->n_in_flight > 0 ||
            (now_ms < proposer->proposed_ms + rest_ms && !is_crowd_back(proposer));
+}
+
+unsigned proposer_wait_ms(const struct proposer *proposer, uint64_t now_ms)
+{
+    uint64_t due_ms = proposer->proposed_ms + proposer->interval_ms;
+
+    return due_ms > now_ms ? (unsigned)(due_ms - now_ms) : 1;
 }
 
 bool proposer_delays(const struct proposer *proposer, unsigned delay_ms, uint64_t now_ms)
@@ -246,7 +282,8 @@ void proposer_make(struct proposer *proposer, unsigned feature_level, uint16_t f
 void proposer_proposed(struct proposer *proposer, uint64_t index, uint64_t now_ms)
 {
     CHECK(proposer_has_room(proposer));
-    proposer->in_flight[proposer->n_in_flight++] = index;
+    proposer->in_flight[proposer->n_in_flight++] =
+        (struct proposer_entry){.index = index, .bytes = proposer->entry_bytes};
     if (!proposer->has_begun || proposer->n_taken_commands > 0) {
         proposer->commanded_ms = now_ms;
     }
@@ -266,7 +303,7 @@ void proposer_committed(struct proposer *proposer, uint64_t index)
     unsigned n = 0;
 
     for (unsigned i = 0; i < proposer->n_in_flight; i++) {
-        if (proposer->in_flight[i] > index) {
+        if (proposer->in_flight[i].index > index) {
             proposer->in_flight[n++] = proposer->in_flight[i];
         }
     }
@@ -287,9 +324,9 @@ void proposer_check_invariants(const struct proposer *proposer)
         bytes += CONTAINER_OF(link, struct waiting, link)->bundle.size;
     }
     CHECK(bytes == proposer->bytes);
-    CHECK(proposer->n_in_flight <= LIMIT_ENTRIES_IN_FLIGHT);
+    CHECK(proposer->n_in_flight <= LIMIT_FAR_ENTRIES_IN_FLIGHT);
     for (unsigned i = 1; i < proposer->n_in_flight; i++) {
-        CHECK(proposer->in_flight[i - 1] < proposer->in_flight[i]);
+        CHECK(proposer->in_flight[i - 1].index < proposer->in_flight[i].index);
     }
     CHECK(proposer->has_begun || proposer->n_in_flight == 0);
     CHECK(proposer->term != 0 || proposer->bytes == 0);

@@ -25,7 +25,14 @@ struct proposer_origin {
     unsigned n_refused;
 };
 
+struct proposer_entry {
+    uint64_t index;
+    size_t bytes;
+};
+
 struct proposer {
+    unsigned interval_ms;       /* Between two entries for a far majority; 0: it is near. */
+    uint64_t uncommitted_bytes; /* The limit for more than LIMIT_ENTRIES_IN_FLIGHT entries. */
     uint64_t max_bytes; /* Of the bundles that wait; LIMIT_PENDING_BYTES. */
     /* For reading. */
     uint64_t term; /* That is led; 0: none. */
@@ -38,7 +45,7 @@ struct proposer {
     /* Private. */
     struct queue waiting;
     uint64_t n_waiting_commands;
-    uint64_t in_flight[LIMIT_ENTRIES_IN_FLIGHT]; /* Indexes, rising. */
+    struct proposer_entry in_flight[LIMIT_FAR_ENTRIES_IN_FLIGHT]; /* By index. */
     unsigned n_taken;                            /* Bundles of the entry being made ... */
     uint64_t n_taken_commands;                   /* ... and their commands. */
     size_t entry_bytes;
@@ -70,7 +77,10 @@ bool proposer_has_room(const struct proposer *proposer);
  * From PROPOSER_ENOUGH commands on, most of them will do, or the disk would be idle while all are
  * answered. The wait ends a few milliseconds after the last entry was proposed, the later the
  * larger that was, or when half an entry is there. A few clients never wait. True: propose nothing
- * now. (As commit_delay and commit_siblings of PostgreSQL.) */
+ * now. (As commit_delay and commit_siblings of PostgreSQL.)
+ *
+ * With a far majority, waiting for a commit would cost a round trip. Commands then gather only for
+ * interval_ms after the last entry, or until half an entry is there. */
 #define PROPOSER_CROWD            8u
 #define PROPOSER_CROWD_PER_MS     32u
 #define PROPOSER_ENOUGH           40u
@@ -78,6 +88,9 @@ bool proposer_has_room(const struct proposer *proposer);
 #define PROPOSER_SHORTEST_REST_MS 3u
 #define PROPOSER_LONGEST_REST_MS  5u
 bool proposer_gathers(const struct proposer *proposer, uint64_t now_ms);
+
+/* In how many milliseconds gathering may end without an event; at least 1. */
+unsigned proposer_wait_ms(const struct proposer *proposer, uint64_t now_ms);
 
 /* Has no bundle waited for @delay_ms yet (backlog.h)? The first entry of a term is not delayed. */
 bool proposer_delays(const struct proposer *proposer, unsigned delay_ms, uint64_t now_ms);

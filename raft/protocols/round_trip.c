@@ -3,6 +3,8 @@
 #include <string.h>
 
 #define TIMEOUT_ROUND_TRIPS 5u
+#define BATCHES_PER_TRIP    8u
+#define MIN_INTERVAL_MS     3u
 
 bool round_trip_is_due(const struct round_trip *round_trip, uint64_t now_ms)
 {
@@ -52,4 +54,14 @@ unsigned round_trip_timeout_ms(unsigned round_trip_ms, unsigned min_ms)
 
     ms = ms < ROUND_TRIP_MAX_TIMEOUT_MS ? ms : ROUND_TRIP_MAX_TIMEOUT_MS;
     return ms > min_ms ? ms : min_ms;
+}
+
+unsigned round_trip_interval_ms(unsigned round_trip_ms)
+{
+    const unsigned ms = round_trip_ms / BATCHES_PER_TRIP;
+
+    if (round_trip_ms <= ROUND_TRIP_NEAR_MS) {
+        return 0;
+    }
+    return ms > MIN_INTERVAL_MS ? ms : MIN_INTERVAL_MS;
 }

@@ -40,4 +40,8 @@ void round_trip_answer(struct round_trip *round_trip, uint64_t first_read_round,
 /* The timeout for elections and reads: five round trips up to the maximum, but at least @min_ms. */
 unsigned round_trip_timeout_ms(unsigned round_trip_ms, unsigned min_ms);
 
+/* The pause between two batches of writes that take @round_trip_ms: an eighth of it, and at least
+ * 3 ms. 0: the members are near, and batches are not pipelined. */
+unsigned round_trip_interval_ms(unsigned round_trip_ms);
+
 #endif

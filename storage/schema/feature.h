@@ -68,7 +68,8 @@
  *
  * - a long purge delays neither lost tasks, erasures nor the change log (nouns/maintenance.c)
  * - state transfers from the archive, and donors that report their progress (state_sender.h)
- * - a namespace's quota and mode can be set while a disk is low (command.h) */
+ * - a namespace's quota and mode can be set while a disk is low (command.h)
+ * - more than two uncommitted entries if the majority is far (proposer.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 
@@ -190,6 +191,9 @@
 
 /* The first at which maintenance does urgent work before long purges. */
 #define FEATURE_LEVEL_PURGE_ORDER 4
+
+/* The first whose programs quickly replace many uncommitted entries after a change of leader. */
+#define FEATURE_LEVEL_PIPELINING 4
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

@@ -43,8 +43,8 @@ static void check_commands(const struct node *node)
     SIM_EXPECT(sim, proposer->bytes <= limits->pending_bytes,
                "bundles of %zu bytes wait to be proposed by node %u", proposer->bytes,
                node->number);
-    SIM_EXPECT(sim, proposer->n_in_flight <= LIMIT_ENTRIES_IN_FLIGHT, "%u entries are in flight",
-               proposer->n_in_flight);
+    SIM_EXPECT(sim, proposer->n_in_flight <= LIMIT_FAR_ENTRIES_IN_FLIGHT,
+               "%u entries are in flight", proposer->n_in_flight);
     SIM_EXPECT(sim, agreement->reads.n_waiting <= LIMIT_PENDING_READS, "%u reads wait on node %u",
                (unsigned)agreement->reads.n_waiting, node->number);
 }

@@ -227,6 +227,7 @@ static void open_agreement(struct node *node)
         .pending_commands = node->cluster->limits.pending_commands,
         .pending_bytes = node->cluster->limits.pending_bytes,
         .unexecuted_bytes = node->cluster->limits.unexecuted_bytes,
+        .uncommitted_bytes = node->cluster->limits.apply_bytes / 4,
         .state_applied_index = node->executor.now.applied,
         .state_time_ms = node->executor.now.time_ms,
         .state_hash = node->executor.machine == NULL ? NULL : node->executor.now.hash,

@@ -400,6 +400,41 @@ static void entries_are_bounded_in_size_and_number(void **state)
     assert_true(proposer_has_room(&f->proposer));
 }
 
+static void a_far_majority_gets_entries_at_intervals(void **state)
+{
+    struct fixture *f = *state;
+    enum refusal refusal;
+
+    f->proposer.interval_ms = 10;
+    for (uint64_t i = 1; i <= LIMIT_FAR_ENTRIES_IN_FLIGHT; i++) {
+        assert_true(offer(f, PEER, BOOT, i, 10, &refusal));
+        assert_int_equal(propose(f, i), 1);
+        assert_true(proposer_gathers(&f->proposer, NOW_MS + 9));
+        assert_false(proposer_gathers(&f->proposer, NOW_MS + 10));
+    }
+    assert_false(proposer_has_room(&f->proposer));
+    assert_int_equal(proposer_wait_ms(&f->proposer, NOW_MS + 3), 7);
+    assert_true(offer(f, PEER, BOOT, 100, LIMIT_ENTRY_BYTES / 2, &refusal));
+    assert_false(proposer_gathers(&f->proposer, NOW_MS));
+}
+
+static void more_than_two_entries_stay_within_the_uncommitted_bytes(void **state)
+{
+    struct fixture *f = *state;
+    enum refusal refusal;
+
+    f->proposer.interval_ms = 10;
+    for (uint64_t i = 1; i <= 3; i++) {
+        assert_true(offer(f, PEER, BOOT, i, LIMIT_UNCOMMITTED_BYTES - 1, &refusal));
+    }
+    propose(f, 1);
+    propose(f, 2);
+    f->proposer.uncommitted_bytes = f->proposer.n_bytes + f->proposer.bytes - 1;
+    assert_false(proposer_has_room(&f->proposer));
+    f->proposer.uncommitted_bytes++;
+    assert_true(proposer_has_room(&f->proposer));
+}
+
 /* A crowd's next entry waits until the clock moves on; the one behind it was small again. */
 static void a_crowd_shares_an_entry_and_a_few_clients_never_wait(void **state)
 {
@@ -554,6 +589,8 @@ int main(void)
         TEST(nobody_sends_in_the_name_of_another),
         TEST(a_full_queue_refuses_for_good),
         TEST(entries_are_bounded_in_size_and_number),
+        TEST(a_far_majority_gets_entries_at_intervals),
+        TEST(more_than_two_entries_stay_within_the_uncommitted_bytes),
         TEST(a_crowd_shares_an_entry_and_a_few_clients_never_wait),
         TEST(a_delay_counts_from_the_oldest_bundle_and_spares_a_new_leader),
         TEST(behind_a_large_entry_more_gather),

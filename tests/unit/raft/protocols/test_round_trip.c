@@ -73,6 +73,14 @@ static void the_timeout_is_five_round_trips_within_limits(void **state)
     assert_int_equal(round_trip_timeout_ms(401, 3000), 3000);
 }
 
+static void only_far_members_get_batches_at_intervals(void **state)
+{
+    (void)state;
+    assert_int_equal(round_trip_interval_ms(ROUND_TRIP_NEAR_MS), 0);
+    assert_int_equal(round_trip_interval_ms(ROUND_TRIP_NEAR_MS + 1), 3);
+    assert_int_equal(round_trip_interval_ms(80), 10);
+}
+
 /* Node 1 with voters at 150, 2, 80 and 70 ms, and a standby at 200 ms. */
 static void fill(struct roster *roster)
 {
@@ -126,6 +134,7 @@ int main(void)
         cmocka_unit_test(probes_are_frequent_until_the_time_has_settled),
         cmocka_unit_test(reads_and_late_answers_are_not_samples),
         cmocka_unit_test(the_timeout_is_five_round_trips_within_limits),
+        cmocka_unit_test(only_far_members_get_batches_at_intervals),
         cmocka_unit_test(only_responding_voters_form_the_nearest_majority),
         cmocka_unit_test(arriving_bytes_keep_a_member_fresh_for_a_limited_time),
     };
