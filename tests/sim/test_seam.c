@@ -37,6 +37,8 @@ struct fixture {
     unsigned n_too_early;        /* ... those of them that were not on the disk yet. */
     unsigned n_first;            /* Entries that were sent before the disk was given them. */
     unsigned n_empty;            /* Messages without entries, to other nodes. */
+    uint64_t hint;               /* The index in the last answer to entries. */
+    unsigned n_orders;           /* To stand for election now. */
     uint64_t needed;             /* The state is to be durable through this index. */
 };
 
@@ -73,6 +75,10 @@ static unsigned on_send(void *data, const struct raft_message *message)
         f->vote_term = message->request_vote_result.term;
     }
     f->n_results += message->type == RAFT_APPEND_ENTRIES_RESULT ? 1 : 0;
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
+        f->hint = message->append_entries_result.last_log_index;
+    }
+    f->n_orders += message->type == RAFT_TIMEOUT_NOW ? 1 : 0;
     f->n_asked += message->type == RAFT_REQUEST_VOTE && message->server_id == OTHER ? 1 : 0;
     if (message->type == RAFT_APPEND_ENTRIES) {
         f->told[message->server_id] = message->append_entries.leader_commit;
@@ -778,6 +784,162 @@ static void a_candidate_that_is_refused_learns_the_higher_term(void **state)
     assert_true(f->vote_term >= 5);
 }
 
+static enum status propose_bytes(struct fixture *f, size_t size)
+{
+    static uint8_t entry[LIMIT_WINDOW_BYTES / 4];
+    uint64_t index;
+
+    return seam_propose(f->seam, slice_of(entry, size), &index);
+}
+
+static void withheld_entries_follow_the_next_response(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t index;
+
+    run_to_leader(f);
+    index = commit_one(f);
+    for (unsigned i = 0; i < 6; i++) {
+        assert_int_equal(propose_bytes(f, LIMIT_WINDOW_BYTES / 4), STATUS_OK);
+    }
+    assert_int_equal(f->sent[OTHER], index + 3);
+
+    receive_stored(f, OTHER);
+    assert_int_equal(f->sent[OTHER], index + 6);
+    assert_int_equal(f->sent[THIRD], index + 3);
+}
+
+static uint64_t hint_after_conflict(struct fixture *f, uint64_t index)
+{
+    receive(f, (struct raft_message){
+                   .type = RAFT_APPEND_ENTRIES,
+                   .append_entries = {.term = 5, .prev_log_index = index, .prev_log_term = 4}});
+    return f->hint;
+}
+
+static void a_conflict_moves_the_hint_back_but_not_below_the_commit_index(void **state)
+{
+    struct fixture *f = *state;
+
+    for (uint64_t previous = 1; previous < 101; previous += 2) {
+        receive_two_entries(f, 1, previous);
+    }
+    assert_int_equal(view_of(f).commit_index, 1);
+    assert_int_equal(hint_after_conflict(f, 102), 101);
+    assert_int_equal(hint_after_conflict(f, 101), 101 - 64);
+    assert_int_equal(hint_after_conflict(f, 66), 2);
+    assert_int_equal(hint_after_conflict(f, 64), 1);
+}
+
+static void begin_handover(struct fixture *f)
+{
+    run_to_leader(f);
+    assert_int_equal(propose_bytes(f, 8), STATUS_OK);
+    assert_int_equal(propose_bytes(f, 8), STATUS_OK);
+    assert_int_equal(seam_transfer(f->seam, OTHER), STATUS_OK);
+    assert_int_equal(propose_bytes(f, 8), STATUS_BUSY);
+}
+
+static void a_handover_waits_until_the_successor_has_stored_the_log(void **state)
+{
+    struct fixture *f = *state;
+
+    begin_handover(f);
+    for (unsigned n = 0; n < 2; n++) {
+        f->sent[OTHER] = view_of(f).last_index - 1 + n;
+        receive_stored(f, OTHER);
+        seam_turn(f->seam, sim_now_ms(f->sim));
+        assert_int_equal(f->n_orders, n);
+    }
+}
+
+static void a_handover_that_is_not_answered_lets_proposals_continue(void **state)
+{
+    struct fixture *f = *state;
+
+    begin_handover(f);
+    run_with(f, THIRD, ELECTION_MS - 1);
+    seam_turn(f->seam, sim_now_ms(f->sim));
+    assert_int_equal(propose_bytes(f, 8), STATUS_BUSY);
+    run_with(f, THIRD, 1);
+    seam_turn(f->seam, sim_now_ms(f->sim));
+    assert_int_equal(propose_bytes(f, 8), STATUS_OK);
+    assert_int_equal(f->n_orders, 0);
+}
+
+/* For how long this node keeps its state while @id sends a message that never ends. */
+static uint64_t endure_sending_ms(struct fixture *f, uint64_t id)
+{
+    const enum seam_state before = view_of(f).state;
+    const uint64_t start_ms = sim_now_ms(f->sim);
+
+    while (view_of(f).state == before && sim_step(f->sim, start_ms + 2 * LIMIT_ARRIVAL_MS)) {
+        seam_peer_sending(f->seam, id);
+    }
+    return sim_now_ms(f->sim) - start_ms;
+}
+
+static void bytes_from_the_leader_delay_an_election_for_a_limited_time(void **state)
+{
+    struct fixture *f = *state;
+
+    receive_heartbeat(f, 5, 1);
+    assert_in_range(endure_sending_ms(f, THIRD), ELECTION_MS, 3 * ELECTION_MS);
+    receive_heartbeat(f, 5, 1);
+    assert_in_range(endure_sending_ms(f, OTHER), LIMIT_ARRIVAL_MS,
+                    LIMIT_ARRIVAL_MS + 3 * ELECTION_MS);
+    assert_true(f->n_results > LIMIT_ARRIVAL_MS / ELECTION_MS);
+    assert_int_equal(f->hint, 0);
+}
+
+static void bytes_from_a_follower_keep_the_leader_but_commit_nothing(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t index;
+
+    run_to_leader(f);
+    index = commit_one(f);
+    assert_int_equal(propose_bytes(f, 8), STATUS_OK);
+    assert_in_range(endure_sending_ms(f, OTHER), LIMIT_ARRIVAL_MS,
+                    LIMIT_ARRIVAL_MS + 3 * ELECTION_MS);
+    assert_int_equal(view_of(f).commit_index, index);
+}
+
+static void small_changes_of_the_timeout_are_ignored(void **state)
+{
+    const unsigned wanted_ms[] = {400, 500, 501, 160, ELECTION_MS};
+    const unsigned used_ms[] = {400, 400, 501, 160, ELECTION_MS};
+    struct fixture *f = *state;
+
+    for (unsigned i = 0; i < sizeof wanted_ms / sizeof wanted_ms[0]; i++) {
+        seam_set_election_timeout(f->seam, wanted_ms[i]);
+        assert_int_equal(view_of(f).election_timeout_ms, used_ms[i]);
+    }
+}
+
+static void a_far_candidate_yields_to_a_lower_id(void **state)
+{
+    struct fixture *f = *state;
+
+    run_to_candidate(f);
+    seam_set_election_timeout(f->seam, 400);
+    receive(f, (struct raft_message){.type = RAFT_REQUEST_VOTE,
+                                     .request_vote = {.version = 2,
+                                                      .term = 2,
+                                                      .candidate_id = SELF - 1,
+                                                      .last_log_index = 1,
+                                                      .last_log_term = 1,
+                                                      .pre_vote = true}});
+    receive_vote(f, 2, true);
+    assert_int_equal(view_of(f).term, 1);
+
+    /* Its next attempt counts, also against a higher id. */
+    assert_true(count_attempts_until(f, sim_now_ms(f->sim) + 900) > 0);
+    receive_request_vote(f, 2, 1, true);
+    receive_vote(f, 2, true);
+    assert_int_equal(view_of(f).term, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -815,6 +977,22 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(the_only_voter_tells_that_when_it_is_on_its_disk,
                                         set_up_pair, tear_down),
+        cmocka_unit_test_setup_teardown(
+            withheld_entries_follow_the_next_response, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_conflict_moves_the_hint_back_but_not_below_the_commit_index, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_handover_waits_until_the_successor_has_stored_the_log, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_handover_that_is_not_answered_lets_proposals_continue, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            bytes_from_the_leader_delay_an_election_for_a_limited_time, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            bytes_from_a_follower_keep_the_leader_but_commit_nothing, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            small_changes_of_the_timeout_are_ignored, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_far_candidate_yields_to_a_lower_id, set_up, tear_down),
     };
 
     log_configure(LOG_ERROR, LOG_FORMAT_TEXT);
