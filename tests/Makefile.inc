@@ -295,6 +295,7 @@ tests_faults_test_upgrade_SOURCES = tests/faults/test_upgrade.c tests/lib/archiv
 
 unit_tests += \
 	tests/sim/test_backlog \
+	tests/sim/test_distance \
 	tests/sim/test_leaders \
 	tests/sim/test_leases \
 	tests/sim/test_link \
@@ -313,6 +314,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/cluster.c tests/sim/cluster.h \
 	tests/sim/cluster_private.h \
 	tests/sim/crowd.c \
+	tests/sim/distance.c tests/sim/distance.h \
 	tests/sim/executor.c tests/sim/executor.h \
 	tests/sim/faults.c tests/sim/faults.h \
 	tests/sim/fixture.c tests/sim/fixture.h \
@@ -323,6 +325,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/network.c \
 	tests/sim/node.c \
 	tests/sim/run.c tests/sim/run.h \
+	tests/sim/scenarios.c tests/sim/scenarios.h \
 	tests/sim/sim.c tests/sim/sim.h \
 	tests/sim/sim_io.c tests/sim/sim_io.h \
 	tests/sim/sim_link.c tests/sim/sim_link.h \
@@ -333,6 +336,7 @@ CLEANFILES += tests/sim/sim
 tests_sim_sim_SOURCES = tests/sim/main.c
 tests_sim_sim_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_backlog_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_distance_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_leaders_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_leases_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_link_LDADD = tests/sim/libsim.a $(LDADD)

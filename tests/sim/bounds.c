@@ -8,10 +8,13 @@
 #include "raft/agreement/agreement_private.h"
 #include "raft/seam/seam_private.h"
 #include "storage/kv/store.h"
+#include "storage/schema/feature.h"
 #include "tests/sim/cluster_private.h"
 
 /* Messages of one turn that are not sent. */
 #define MAX_UNSENT 256u
+/* What the seam counts for a message without entries. */
+#define MESSAGE_HEADER_BYTES 128u
 
 static uint64_t length_of(const struct queue *queue)
 {
@@ -49,6 +52,26 @@ static void check_commands(const struct node *node)
                (unsigned)agreement->reads.n_waiting, node->number);
 }
 
+/* Older members cannot cope with more than two entries, and no member with unlimited bytes. */
+static void check_uncommitted(const struct node *node)
+{
+    const struct proposer *proposer = &node->agreement->proposer;
+    struct sim *sim = node->cluster->sim;
+    uint64_t bytes = 0;
+
+    if (proposer->n_in_flight <= LIMIT_ENTRIES_IN_FLIGHT) {
+        return;
+    }
+    for (unsigned i = 0; i < proposer->n_in_flight; i++) {
+        bytes += proposer->in_flight[i].bytes;
+    }
+    SIM_EXPECT(sim, agreement_feature_level(node->agreement) >= FEATURE_LEVEL_PIPELINING,
+               "%u entries are in flight at an early feature level", proposer->n_in_flight);
+    /* The proposer does not count the header of the last entry. */
+    SIM_EXPECT(sim, bytes <= node->cluster->limits.apply_bytes / 4 + SEAM_ENTRY_BYTES,
+               "%" PRIu64 " bytes of node %u are not committed", bytes, node->number);
+}
+
 static void check_messages(const struct node *node)
 {
     const struct node_limits *limits = &node->cluster->limits;
@@ -64,6 +87,22 @@ static void check_messages(const struct node *node)
                    "%zu bytes are queued from node %u to %016" PRIx64, seam->peers[i].queued_bytes,
                    node->number, seam->peers[i].id);
     }
+}
+
+/* Only the last message may exceed the limit of a queue. */
+void bounds_check_message(const struct node *node, const struct raft_message *message)
+{
+    uint64_t limit = node->cluster->limits.peer_queue_bytes + MESSAGE_HEADER_BYTES;
+    const struct seam_peer *peer = seam_peer(node->seam, message->server_id);
+
+    if (message->type != RAFT_APPEND_ENTRIES || peer == NULL) {
+        return;
+    }
+    for (unsigned i = 0; i < message->append_entries.n_entries; i++) {
+        limit += message->append_entries.entries[i].buf.len + SEAM_ENTRY_BYTES;
+    }
+    SIM_EXPECT(node->cluster->sim, peer->queued_bytes <= limit,
+               "node %u adds to a full queue, of %zu bytes", node->number, peer->queued_bytes);
 }
 
 /* Those are few and small, and wait for nothing. */
@@ -129,6 +168,7 @@ void bounds_check(struct node *node)
     proposer_check_invariants(&node->agreement->proposer);
     read_index_check_invariants(&node->agreement->reads);
     check_commands(node);
+    check_uncommitted(node);
     check_messages(node);
     check_executor(node);
     check_memory(node);

@@ -65,8 +65,10 @@ static void init_node(struct cluster *cluster, unsigned number)
     }
 }
 
-static struct node_limits limits_of(uint64_t memory_bytes)
+static struct node_limits limits_of(const struct cluster_options *options)
 {
+    uint64_t memory_bytes = options->memory_bytes;
+
     if (memory_bytes == 0) {
         return (struct node_limits){
             .pending_commands = SIM_PENDING_COMMANDS,
@@ -74,6 +76,7 @@ static struct node_limits limits_of(uint64_t memory_bytes)
             .apply_bytes = SIM_APPLY_BYTES,
             .unexecuted_bytes = SIM_APPLY_BYTES,
             .peer_queue_bytes = SIM_PEER_QUEUE_BYTES,
+            .window_bytes = options->has_wide_window ? SIM_APPLY_BYTES : SIM_APPLY_BYTES / 4,
             .entry_bytes = LIMIT_ENTRY_BYTES,
             .message_bytes = 9 * (uint64_t)LIMIT_ENTRY_BYTES,
         };
@@ -84,8 +87,9 @@ static struct node_limits limits_of(uint64_t memory_bytes)
         .apply_bytes = budget_of(memory_bytes).apply_bytes,
         .unexecuted_bytes = LIMIT_UNEXECUTED_BYTES,
         .peer_queue_bytes = LIMIT_PEER_QUEUE_BYTES,
+        .window_bytes = LIMIT_WINDOW_BYTES,
         .entry_bytes = LARGE_VALUE_BYTES,
-        .message_bytes = 9 * (uint64_t)LARGE_VALUE_BYTES,
+        .message_bytes = 3 * (uint64_t)LARGE_VALUE_BYTES,
     };
 }
 
@@ -100,7 +104,7 @@ struct cluster *cluster_open(struct sim *sim, const struct cluster_options *opti
         cluster->options.n_founders = options->n_nodes;
     }
     cluster->loss_percent = options->loss_percent;
-    cluster->limits = limits_of(options->memory_bytes);
+    cluster->limits = limits_of(options);
     network_init(cluster);
     model_open(&cluster->model);
     for (unsigned i = 0; i < options->n_nodes; i++) {
@@ -425,6 +429,11 @@ void cluster_set_due(struct cluster *cluster)
 }
 
 /* --- Looking --- */
+
+bool cluster_takes_large_values(const struct cluster *cluster)
+{
+    return cluster->limits.entry_bytes >= LARGE_VALUE_BYTES;
+}
 
 int cluster_leader(const struct cluster *cluster)
 {

@@ -54,6 +54,7 @@ struct cluster_options {
     unsigned value_bytes;     /* Half of the commands are so large; 0: few are large. */
     unsigned n_standbys;      /* So many of the founders, the last ones, have no vote. */
     uint64_t memory_bytes;    /* The limits of a real node with this memory; 0: much smaller ones. */
+    bool has_wide_window;     /* With the small limits: a window can fill the queue to a peer. */
     struct distance distance;
 };
 
@@ -144,6 +145,7 @@ void cluster_flood(struct cluster *cluster, unsigned n, size_t size);
 void cluster_set_due(struct cluster *cluster);
 
 /* Looking. */
+bool cluster_takes_large_values(const struct cluster *cluster);
 bool cluster_has_distance(const struct cluster *cluster);
 unsigned cluster_round_trip_ms(const struct cluster *cluster, unsigned a, unsigned b);
 /* What a node that lives tells of itself and the others. */

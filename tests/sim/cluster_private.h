@@ -34,6 +34,7 @@ struct node_limits {
     uint64_t apply_bytes;
     uint64_t unexecuted_bytes;
     uint64_t peer_queue_bytes;
+    uint64_t window_bytes;
     uint64_t entry_bytes;
     uint64_t message_bytes; /* What libraft sends at once, over what its receiver may have. */
 };
@@ -107,6 +108,7 @@ struct node {
     uint64_t led_term;     /* If it led when it was seen last: the term, else 0; ... */
     uint64_t led_index;    /* ... what every voter has to have before the voters change. */
     struct seam_configuration led_configuration; /* ... and its configuration. */
+    uint64_t booted_ms;    /* When this life began. */
     uint64_t elected_ms;   /* When it last began to lead. */
     uint64_t stopped_ms;   /* When this temporary member got SIGTERM; 0: it has not. */
     uint64_t start_ms;     /* When the next temporary member starts in this slot. */
@@ -186,6 +188,8 @@ void network_init(struct cluster *cluster);
 /* The node has died: its connections close. */
 void network_disconnect(struct node *node);
 void network_start(struct cluster *cluster);
+/* Before a tick: tell agreement from whom parts of a message have arrived. */
+void network_report_parts(struct node *node);
 void network_drop_cut(struct cluster *cluster);
 
 /* churn.c */
@@ -262,5 +266,7 @@ void checks_close(struct cluster *cluster);
 
 /* bounds.c */
 void bounds_check(struct node *node);
+/* The seam has queued @message, and gives it to the network. */
+void bounds_check_message(const struct node *node, const struct raft_message *message);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "base/core/memory.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/load.h"
 #include "tests/sim/sim.h"
 
 #define SLOWEST_PACE_MS 1500u
@@ -226,6 +227,9 @@ static void begin(const struct happening *h)
             cluster_slow_executor(h->cluster, fault->node, fault->strength);
         }
         cluster_flood(h->cluster, FLOOD_REQUESTS, FLOOD_BYTES);
+        if (cluster_takes_large_values(h->cluster)) {
+            load_write(h->cluster, fault->other, LARGE_VALUE_BYTES);
+        }
         break;
     case FAULT_CRASH_AT_CHANGE:
         cluster_crash_at_change(h->cluster, fault->strength == 1);

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <malloc.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -126,12 +127,23 @@ static void report(const struct worker *worker, int wait_status)
                  worker->seed, worker->seed);
 }
 
+/* Those that this process may use, so that taskset limits the workers. */
+static unsigned count_cores(void)
+{
+    cpu_set_t cores;
+
+    if (sched_getaffinity(0, sizeof cores, &cores) != 0) { /* More than the set can hold. */
+        return MAX_WORKERS;
+    }
+    return (unsigned)CPU_COUNT(&cores);
+}
+
 /* Run seeds until all are done, time is up, or @max_failures have failed. Gives how many did;
  * *@first is the first of them. */
 static unsigned run_seeds(struct shared *shared, unsigned max_failures, bool is_quiet,
                           uint64_t *n_done, uint64_t *first)
 {
-    unsigned n_workers = (unsigned)sysconf(_SC_NPROCESSORS_ONLN);
+    unsigned n_workers = count_cores();
     struct cluster_counts counts = {.acknowledged = 0};
     pid_t pids[MAX_WORKERS];
     unsigned n_failed = 0;

@@ -24,6 +24,7 @@ static uint64_t highest_term(const struct cluster *cluster)
 void meter_start(struct cluster *cluster)
 {
     cluster->meter = (struct meter){.first_term = highest_term(cluster),
+                                    .started_ms = sim_now_ms(cluster->sim),
                                     .acknowledged_ms = sim_now_ms(cluster->sim)};
 }
 
@@ -69,7 +70,7 @@ void meter_note_write(struct cluster *cluster, unsigned node, uint64_t sent_ms, 
     uint64_t now_ms = sim_now_ms(cluster->sim);
 
     note_request(&meter->nodes[node].writes, now_ms - sent_ms, succeeded);
-    if (succeeded) {
+    if (succeeded && sent_ms >= meter->started_ms) {
         keep_maximum(&meter->pause_ms, now_ms - meter->acknowledged_ms);
         meter->acknowledged_ms = now_ms;
     }

@@ -23,10 +23,11 @@ struct node_meter {
 
 struct meter {
     struct node_meter nodes[MAX_NODES];
-    uint64_t pause_ms; /* The longest time in which no write was acknowledged. */
+    uint64_t pause_ms; /* The longest time in which no new write was acknowledged. */
     uint64_t n_terms;  /* That began, whether or not they had a leader. */
     /* Private. */
     uint64_t first_term;
+    uint64_t started_ms;
     uint64_t acknowledged_ms;
 };
 

@@ -242,6 +242,7 @@ unsigned network_raft_send(void *data, const struct raft_message *message)
     uint64_t *last;
 
     check_hint(from, message);
+    bounds_check_message(from, message);
     if (to == NULL) { /* It is gone. */
         return 0;
     }
@@ -446,6 +447,26 @@ enum seam_route network_shared_send(void *data, const struct raft_message *messa
     }
     meter_note_message(from->cluster, to->number, message);
     return SEAM_ROUTE_TAKEN;
+}
+
+void network_report_parts(struct node *node)
+{
+    struct cluster *cluster = node->cluster;
+    bool is_shared = cluster->options.distance.shares_connection;
+    uint64_t now_ms = sim_now_ms(cluster->sim);
+
+    for (unsigned i = 0; i < cluster_size(cluster); i++) {
+        const struct node *from = &cluster->nodes[i];
+        struct sim_link *link = link_of(from, node);
+
+        if (sim_link_take_part(link, is_shared ? SIM_STREAM_FRAMES : SIM_STREAM_RAFT) &&
+            passes_messages(from, node)) {
+            agreement_peer_sending(node->agreement, from->id, AGREEMENT_RAFT_CONNECTION, now_ms);
+        }
+        if (!is_shared && sim_link_take_part(link, SIM_STREAM_FRAMES)) {
+            agreement_peer_sending(node->agreement, from->id, AGREEMENT_FRAME_CONNECTION, now_ms);
+        }
+    }
 }
 
 /* --- Closing and connecting --- */

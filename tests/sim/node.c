@@ -128,6 +128,7 @@ static void on_tick(void *data)
     *next = node;
     sim_at(sim, now_ms + TICK_MS, &node->owner, on_tick, next);
     churn_tick(node);
+    network_report_parts(node);
     agreement_tick(node->agreement, now_ms, WALL_EPOCH_MS + now_ms + (uint64_t)node->wall_offset_ms,
                    node->free_disk_bytes);
     want_state(node);
@@ -315,7 +316,7 @@ static void open_seam(struct node *node)
         .snapshot_threshold_bytes = node->cluster->options.snapshot_threshold_bytes,
         .peer_queue_bytes = node->cluster->limits.peer_queue_bytes,
         .apply_bytes = node->cluster->limits.apply_bytes,
-        .window_bytes = node->cluster->limits.apply_bytes / 4,
+        .window_bytes = node->cluster->limits.window_bytes,
         .replay_entries = node->cluster->options.replay_entries,
         .state_applied_index = node->executor.now.applied,
         .state_stored = node->executor.now.stored,
@@ -335,6 +336,7 @@ void node_boot(struct node *node, bool is_first)
     node->is_receiving = false;
     node->n_out = 0;
     node->next_turn_ms = 0;
+    node->booted_ms = sim_now_ms(cluster->sim);
     node->commit_index = 0;
     node->led_term = 0;
     node->full_term = 0;

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "storage/schema/feature.h"
+#include "tests/sim/distance.h"
+#include "tests/sim/scenarios.h"
 
 #define FAULTS_MS   44000u
 #define PROGRESS_MS 5000u
@@ -14,6 +16,8 @@
 /* After a second a leader hands over, and tries again when that did not succeed. */
 #define SLOW_DISK_MS   3000u
 #define SLOW_LEADER_MS 4000u
+/* One seed in so many also runs a scenario. */
+#define SCENARIO_SEEDS 10u
 
 static void draw_options(struct sim *sim, struct cluster_options *options)
 {
@@ -54,6 +58,9 @@ static void heal(struct sim *sim, struct cluster *cluster)
     cluster_heal(cluster);
     cluster_end_churn(cluster);
     cluster_set_loss(cluster, 0);
+    if (cluster_has_distance(cluster)) {
+        distance_heal(cluster);
+    }
     for (unsigned i = 0; i < n_nodes; i++) {
         if ((int)i == dead) {
             cluster_crash(cluster, i);
@@ -165,7 +172,11 @@ static void run_cluster(struct run *run, struct sim *sim, struct cluster *cluste
     }
     run_on(sim, cluster, 0, PROGRESS_MS);
     cluster_counts(cluster, &before);
-    run_on(sim, cluster, 0, PROGRESS_MS);
+    if (cluster_has_distance(cluster) && has_majority(cluster, -1)) {
+        distance_check_calm(cluster, PROGRESS_MS);
+    } else {
+        run_on(sim, cluster, 0, PROGRESS_MS);
+    }
     cluster_counts(cluster, &after);
     if (has_majority(cluster, -1)) {
         SIM_EXPECT(sim, after.acknowledged > before.acknowledged, "%s", "nothing goes on");
@@ -195,6 +206,25 @@ static void note_failure(struct run *run, struct sim *sim, struct cluster *clust
     }
 }
 
+/* Successive seeds go through all scenarios, and then through them with a shared connection. */
+static void run_scenario(struct run *run)
+{
+    uint64_t turn = run->seed / SCENARIO_SEEDS;
+    const struct scenario_run scenario = {.number = (unsigned)(turn % SCENARIOS),
+                                          .shares_connection = turn / SCENARIOS % 2 == 1,
+                                          .figures = run->trace};
+    struct sim *sim = sim_open(run->seed);
+
+    sim_set_trace(sim, run->trace, run->with_notes);
+    scenario_run(sim, &scenario);
+    if (sim_has_failed(sim)) {
+        run->failed_ms = sim_now_ms(sim);
+        (void)snprintf(run->failure, sizeof run->failure, "in scenario %s %s",
+                       scenario_name(scenario.number), sim_failure(sim)); /* Longer text is cut. */
+    }
+    sim_close(sim);
+}
+
 bool run_seed(struct run *run)
 {
     struct sim *sim = sim_open(run->seed);
@@ -204,6 +234,7 @@ bool run_seed(struct run *run)
 
     sim_set_trace(sim, run->trace, run->with_notes);
     draw_options(sim, &options);
+    options.has_wide_window = run->seed % 7 < 2;
     options.has_workers = options.has_state && run->seed % 2 == 0;
     if (options.has_workers && run->seed % 4 == 0) { /* Tasks from the beginning. */
         options.has_upgrades = false;
@@ -226,6 +257,9 @@ bool run_seed(struct run *run)
               options.has_state ? "real state" : "a record", options.loss_percent,
               options.is_disorderly ? "disorder" : "order",
               (unsigned long long)options.snapshot_threshold_bytes);
+    if (run->seed % 5 < 2) {
+        distance_draw(sim, &options);
+    }
     cluster = cluster_open(sim, &options);
     faults_schedule(&faults, sim, cluster);
     run_cluster(run, sim, cluster);
@@ -235,6 +269,9 @@ bool run_seed(struct run *run)
     run->digest = sim_digest(sim);
     cluster_close(cluster);
     sim_close(sim);
+    if (run->failed_ms == 0 && run->until_ms == 0 && run->seed % SCENARIO_SEEDS == 2) {
+        run_scenario(run);
+    }
     return run->failed_ms == 0;
 }
 

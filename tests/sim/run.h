@@ -1,5 +1,6 @@
 /* One random run of a seed: 60 simulated seconds, of which the last 16 are without faults, but for
- * a node that may stay dead; then a leader must come, work go on, and all agree. */
+ * a node that may stay dead; then a leader must come, work go on, and all agree. Two seeds in
+ * five run at a distance (distance.h), and one in ten is followed by a scenario (scenarios.h). */
 #ifndef HOLDFAST_TESTS_SIM_RUN_H
 #define HOLDFAST_TESTS_SIM_RUN_H
 
