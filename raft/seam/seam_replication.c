@@ -40,11 +40,14 @@ static uint64_t free_bytes_of(struct seam *seam, const struct window *window)
     if (n_in_flight >= WINDOW_MAX_ENTRIES) {
         return 0;
     }
-    if (n_in_flight > 0 && raft_last_index(&seam->raft) - window->match_index > SEAM_SIZES) {
+    if (raft_last_index(&seam->raft) - window->match_index <= SEAM_SIZES) {
+        for (uint64_t index = window->match_index + 1; index <= window->sent_index; index++) {
+            used += seam->sizes[index % SEAM_SIZES];
+        }
+    } else if (n_in_flight > 1) {
         return 0; /* Their sizes are not known any more. */
-    }
-    for (uint64_t index = window->match_index + 1; index <= window->sent_index; index++) {
-        used += seam->sizes[index % SEAM_SIZES];
+    } else if (n_in_flight == 1) {
+        used = window->last_bytes; /* A second entry is always allowed, so it may never drain. */
     }
     return used < seam->options.window_bytes ? seam->options.window_bytes - used : 0;
 }

@@ -102,6 +102,7 @@ void window_sent(struct window *window, const struct raft_append_entries *append
 {
     if (append->n_entries > 0) {
         window->sent_index = append->prev_log_index + append->n_entries;
+        window->last_bytes = append->entries[append->n_entries - 1].buf.len;
     }
 }
 

@@ -33,6 +33,7 @@ enum window_state {
 struct window {
     uint64_t match_index; /* The last entry that the member acknowledged. */
     uint64_t sent_index;  /* The last entry that it has, or that is on its way; 0: unknown. */
+    uint64_t last_bytes;  /* The size of the entry that was sent last. */
     /* libraft may count entries as sent that were not. The owner rewinds libraft, and clears it. */
     bool has_withheld;
     bool has_responded;

@@ -9,7 +9,7 @@
 
 #include "base/os/log.h"
 #include "raft/model/status.h"
-#include "raft/seam/seam.h"
+#include "raft/seam/seam_private.h"
 #include "storage/schema/entry.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_io.h"
@@ -809,6 +809,26 @@ static void withheld_entries_follow_the_next_response(void **state)
     assert_int_equal(f->sent[THIRD], index + 3);
 }
 
+/* With one acknowledgment always under way, it would stay at two entries per round trip. */
+static void a_member_beyond_the_known_sizes_gets_full_windows(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t sent;
+
+    run_to_leader(f);
+    for (unsigned i = 0; i < WINDOW_MAX_ENTRIES + SEAM_SIZES; i++) {
+        assert_int_equal(propose_bytes(f, 8), STATUS_OK);
+    }
+    sent = f->sent[OTHER];
+    assert_int_equal(view_of(f).last_index - sent, SEAM_SIZES);
+
+    receive(f, (struct raft_message){.type = RAFT_APPEND_ENTRIES_RESULT,
+                                     .append_entries_result = {.version = 1,
+                                                               .term = view_of(f).term,
+                                                               .last_log_index = sent - 1}});
+    assert_int_equal(f->sent[OTHER], sent - 1 + WINDOW_MAX_ENTRIES);
+}
+
 static uint64_t hint_after_conflict(struct fixture *f, uint64_t index)
 {
     receive(f, (struct raft_message){
@@ -979,6 +999,8 @@ int main(void)
                                         set_up_pair, tear_down),
         cmocka_unit_test_setup_teardown(
             withheld_entries_follow_the_next_response, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_member_beyond_the_known_sizes_gets_full_windows, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             a_conflict_moves_the_hint_back_but_not_below_the_commit_index, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
