@@ -326,6 +326,7 @@ void cluster_lose_entries(struct cluster *cluster, unsigned number)
 
 void cluster_calm(struct cluster *cluster)
 {
+    cluster->is_calm = true;
     cluster->options.breaks = false;
     cluster->options.is_disorderly = false;
     cluster_set_loss(cluster, 0);

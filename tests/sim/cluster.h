@@ -127,8 +127,8 @@ void cluster_set_loss(struct cluster *cluster, unsigned percent);
 void cluster_lose_entries(struct cluster *cluster, unsigned node);
 /* At a distance: whether the links between regions stall now and then. At first they do. */
 void cluster_set_stalls(struct cluster *cluster, bool stalls);
-/* At a distance: from now on, no link or disk stalls at random, no connection breaks, and no message
- * is lost or reordered. */
+/* From now on, no link or disk stalls at random, no connection breaks, and no message is lost or
+ * reordered. */
 void cluster_calm(struct cluster *cluster);
 /* The leader makes one attempt to hand over to @node. False if it could not begin. */
 bool cluster_hand_over(struct cluster *cluster, unsigned node);

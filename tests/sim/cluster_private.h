@@ -134,6 +134,7 @@ struct cluster {
     struct connection connections[MAX_NODES][MAX_NODES]; /* [lower][higher] */
     struct sim_link links[MAX_NODES][MAX_NODES];         /* [from][to], at a distance. */
     unsigned loss_percent;
+    bool is_calm;
     unsigned n_flying; /* Messages of raft that are under way. */
     unsigned n_places; /* Numbers that were ever used. */
     /* Clients. */

@@ -254,7 +254,7 @@ unsigned network_raft_send(void *data, const struct raft_message *message)
     if (cluster_has_distance(cluster)) {
         return send_over_link(from, to, message);
     }
-    if (sim_once_in(sim, 300)) {
+    if (!cluster->is_calm && sim_once_in(sim, 300)) {
         at_ms += sim_between(sim, 20, 200);
     }
     if (!cluster->options.is_disorderly) { /* As on a connection. */

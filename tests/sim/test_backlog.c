@@ -60,6 +60,9 @@ static void a_slow_member_keeps_up_whether_it_leads_or_not(void **state)
         unsigned leader;
         struct sim_fixture f = open_at_level(FEATURE_LEVEL, &leader);
 
+        /* Entries behind a stalled message would count, but no member can report them. */
+        cluster_calm(f.cluster);
+        cluster_run(f.cluster, 500);
         assert_in_range(longest_backlog_ms(&f, node), SLOW_MS, 2 * BACKLOG_LONGEST_DELAY_MS);
         sim_fixture_close(&f);
     }
