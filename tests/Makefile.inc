@@ -303,6 +303,7 @@ unit_tests += \
 	tests/sim/test_restarts \
 	tests/sim/test_seam \
 	tests/sim/test_sim \
+	tests/sim/test_standby_lag \
 	tests/sim/test_temporary
 
 tests_sim_libsim_a_SOURCES = \
@@ -344,6 +345,7 @@ tests_sim_test_lost_disks_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_restarts_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_seam_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_sim_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_standby_lag_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_temporary_LDADD = tests/sim/libsim.a $(LDADD)
 
 # Random simulated clusters for SIM_SECONDS, on all cores.

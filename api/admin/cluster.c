@@ -93,12 +93,19 @@ static void append_receiving(struct buffer *text, const struct node_status *stat
     buffer_append_byte(text, '}');
 }
 
+/* UINT64_MAX is null. */
+static void append_if_known(struct buffer *text, const char *lead, uint64_t number)
+{
+    if (number == UINT64_MAX) {
+        buffer_append_format(text, "%snull", lead);
+    } else {
+        render_member_number(text, lead, number);
+    }
+}
+
 static void append_member(struct buffer *text, const struct node_status *status,
                           const struct node_member *member, struct slice zone)
 {
-    uint64_t commit_index = status->commit_index;
-    bool is_behind = commit_index > member->match_index;
-
     render_member_text_or_null(text, "{\"name\":", slice_of_string(member->name));
     buffer_append_format(text, ",\"id\":\"%016" PRIx64 "\"", member->id);
     render_member_text_or_null(text, ",\"role\":", slice_of_string(role_name(member->role)));
@@ -121,17 +128,11 @@ static void append_member(struct buffer *text, const struct node_status *status,
         render_member_number(text, ",\"feature_level\":", member->feature_level);
     }
     render_member_number(text, ",\"match_index\":", member->match_index);
-    render_member_number(text, ",\"lag\":", is_behind ? commit_index - member->match_index : 0);
-    if (member->last_contact_ms == UINT64_MAX) {
-        buffer_append_string(text, ",\"last_contact_ms\":null");
-    } else {
-        render_member_number(text, ",\"last_contact_ms\":", member->last_contact_ms);
-    }
-    if (member->free_disk_bytes == UINT64_MAX) {
-        buffer_append_string(text, ",\"free_disk_bytes\":null"); /* Not told. */
-    } else {
-        render_member_number(text, ",\"free_disk_bytes\":", member->free_disk_bytes);
-    }
+    render_member_number(text, ",\"lag\":", member->lag);
+    render_member_number(text, ",\"lag_ms\":", member->lag_ms);
+    append_if_known(text, ",\"round_trip_ms\":", member->round_trip_ms);
+    append_if_known(text, ",\"last_contact_ms\":", member->last_contact_ms);
+    append_if_known(text, ",\"free_disk_bytes\":", member->free_disk_bytes);
     buffer_append_string(text, member->healthy ? ",\"healthy\":true}" : ",\"healthy\":false}");
 }
 
@@ -220,6 +221,8 @@ static void append_cluster(struct buffer *text, const struct api_thread *thread,
     n_warnings = cluster_warnings_append(text, status, thread, false);
     warn_of_imports(text, n_warnings, thread->node, view);
     render_member_bool(text, ",\"ready\":", status->causes == 0);
+    append_if_known(text, ",\"leader_contact_ms\":", status->leader_contact_ms);
+    render_member_time_or_null(text, ",\"applied_time\":", view->state->time_ms);
     buffer_append_format(text, ",\"state_hash\":\"%016" PRIx64 "%016" PRIx64 "\"}", hash[1],
                          hash[0]);
 }

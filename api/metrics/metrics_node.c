@@ -165,12 +165,33 @@ static void write_members(const struct node_status *status, struct buffer *text)
                              status->members[i].name, role_label(&status->members[i]),
                              status->members[i].healthy ? 1u : 0u);
     }
+}
+
+static void write_replication(const struct node_status *status, struct buffer *text)
+{
     metric_begin(text, "holdfast_member_lag", "gauge",
-                 "Number of log entries by which the member is behind this node's commit index.");
+                 "Committed log entries that the member is not known to have.");
     for (unsigned i = 0; i < status->n_members; i++) {
-        buffer_append_format(
-            text, "holdfast_member_lag{member=\"%s\"} %llu\n", status->members[i].name,
-            (unsigned long long)difference(status->commit_index, status->members[i].match_index));
+        buffer_append_format(text, "holdfast_member_lag{member=\"%s\"} %llu\n",
+                             status->members[i].name, (unsigned long long)status->members[i].lag);
+    }
+    metric_begin(text, "holdfast_member_lag_seconds", "gauge",
+                 "How long this node has known of the oldest committed log entry that the member "
+                 "lacks; 0 if it lacks none. Use the leader's values.");
+    for (unsigned i = 0; i < status->n_members; i++) {
+        buffer_append_format(text, "holdfast_member_lag_seconds{member=\"%s\",role=\"%s\"} %.3f\n",
+                             status->members[i].name, role_label(&status->members[i]),
+                             (double)status->members[i].lag_ms / 1000);
+    }
+    metric_begin(text, "holdfast_member_round_trip_seconds", "gauge",
+                 "Shortest of the last ten round trips from this node to the member, in whole "
+                 "milliseconds. Absent until one is measured.");
+    for (unsigned i = 0; i < status->n_members; i++) {
+        if (status->members[i].round_trip_ms != UINT64_MAX) {
+            buffer_append_format(text, "holdfast_member_round_trip_seconds{member=\"%s\"} %.3f\n",
+                                 status->members[i].name,
+                                 (double)status->members[i].round_trip_ms / 1000);
+        }
     }
 }
 
@@ -235,6 +256,7 @@ void metrics_write_node(struct node *node, struct buffer *text)
     write_raft(&status, text);
     write_queues(&status, text);
     write_members(&status, text);
+    write_replication(&status, text);
     metric_number(
         text, "holdfast_storage_full", "gauge",
         "1 if a voter is low on disk space, so that the cluster rejects writes that add data.",

@@ -157,12 +157,26 @@ groups:
         expr: |
           min by (job, namespace, member) (
             holdfast_member_healthy{role!~"voter|temporary"} and on (job, namespace, instance) holdfast_raft_is_leader == 1) == 0
-        for: 15m
+        for: 1m
         labels:
           severity: ticket
         annotations:
           summary: The standby {{ $labels.member }} is down or unreachable.
           runbook_url: docs/runbooks.md#holdfaststandbydown
+
+      # A member that is down has its own alert, and a spare receives no entries.
+      - alert: HoldfastMemberLags
+        expr: |
+          max by (job, namespace, member) (
+            holdfast_member_lag_seconds{role=~"voter|standby"}
+            and holdfast_member_healthy == 1
+            and on (job, namespace, instance) holdfast_raft_is_leader == 1) >= 10
+        for: 1m
+        labels:
+          severity: ticket
+        annotations:
+          summary: '{{ $labels.member }} lacks the last {{ $value | humanizeDuration }} of writes.'
+          runbook_url: docs/runbooks.md#holdfastmemberlags
 
       # A rolling restart causes one leader change per node.
       - alert: HoldfastElections

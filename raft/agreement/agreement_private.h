@@ -8,6 +8,7 @@
 #include "raft/agreement/batch.h"
 #include "raft/agreement/change_requests.h"
 #include "raft/agreement/changes.h"
+#include "raft/members/lag.h"
 #include "raft/protocols/backlog.h"
 #include "raft/protocols/cluster_time.h"
 #include "raft/protocols/drafts.h"
@@ -89,6 +90,11 @@ struct agreement {
     bool is_short_of_disk;
     bool storage_full;
 
+    /* Lag. */
+    struct lag_history committed;
+    struct lag_readiness readiness;
+    uint64_t led_ms; /* The last tick at which this node led; 0: never. */
+
     struct log_limit refused_log;
     struct log_reminder checkpoint_reminder;
     struct log_reminder backlog_reminder;
@@ -167,6 +173,11 @@ bool agreement_send_read(void *data, uint64_t peer, const struct frame *frame);
 void agreement_flush_reads(struct agreement *agreement);
 /* A leader asks whether this node is still in its term. */
 void agreement_on_probe(struct agreement *agreement, uint64_t peer, const struct frame_read *read);
+
+/* --- agreement_status.c --- */
+
+/* At each tick: note what is committed, and how far behind each member is. */
+void agreement_watch_lag(struct agreement *agreement);
 
 /* --- agreement_leases.c --- */
 

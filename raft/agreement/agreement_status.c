@@ -5,6 +5,78 @@
 #include "raft/agreement/agreement_private.h"
 #include "raft/protocols/donors.h"
 
+/* --- Lag --- */
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* UINT64_MAX: this node has neither led nor heard a leader. */
+static uint64_t leader_contact_ms(const struct agreement *agreement)
+{
+    uint64_t at_ms = larger(agreement->view.heard_ms, agreement->led_ms);
+
+    return at_ms == 0 ? UINT64_MAX : larger(agreement->now_ms, at_ms) - at_ms;
+}
+
+static uint64_t match_index_of(const struct agreement *agreement, const struct roster_peer *peer)
+{
+    return agreement->view.state == SEAM_LEADER ? seam_match_index(agreement->seam, peer->id)
+                                                : peer->status.last_index;
+}
+
+/* A new leader's match indexes start at 0. What a member has executed is only a substitute: with a
+ * slow disk, it executes entries before it has stored them. */
+static uint64_t held_by(const struct agreement *agreement, const struct roster_peer *peer)
+{
+    uint64_t index = match_index_of(agreement, peer);
+
+    return index != 0 ? index : peer->status.applied_index;
+}
+
+/* A follower's own commit index never exceeds its log. Every member's report counts, because the
+ * leader's may be queued behind the missing entries. */
+static void record_committed(struct agreement *agreement)
+{
+    uint64_t index = agreement->view.commit_index;
+
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        index = larger(index, agreement->roster.peers[i].status.applied_index);
+    }
+    lag_record(&agreement->committed, index, agreement->now_ms);
+}
+
+void agreement_watch_lag(struct agreement *agreement)
+{
+    uint64_t now_ms = agreement->now_ms;
+
+    if (agreement->view.state == SEAM_LEADER) {
+        agreement->led_ms = now_ms;
+    }
+    record_committed(agreement);
+    for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
+        struct roster_peer *peer = &agreement->roster.peers[i];
+
+        peer->lag_ms = lag_after_ms(&agreement->committed, held_by(agreement, peer), now_ms);
+    }
+    /* If voters became unready too, an overload would leave a load balancer without nodes. */
+    if (agreement->roster.own_role != NODE_ROLE_STANDBY) {
+        agreement->readiness = (struct lag_readiness){0};
+    } else if (leader_contact_ms(agreement) != UINT64_MAX) {
+        lag_judge(&agreement->readiness,
+                  lag_after_ms(&agreement->committed, agreement->view.stored_index, now_ms),
+                  leader_contact_ms(agreement), now_ms);
+    }
+}
+
+static void describe_lag(const struct agreement *agreement, uint64_t held_index,
+                         struct node_member *member)
+{
+    member->lag = larger(agreement->committed.index, held_index) - held_index;
+    member->lag_ms = lag_after_ms(&agreement->committed, held_index, agreement->now_ms);
+}
+
 /* --- The status --- */
 
 /* Who stops one node after the other would stop the next voter too early. */
@@ -19,10 +91,19 @@ static bool lacks_vote(const struct agreement *agreement)
 /* libraft lets a node without a vote keep its leader, however long that is silent. */
 static bool has_lost_leader(const struct agreement *agreement)
 {
-    uint64_t limit_ms = ROSTER_FRESH_MS + 2 * (uint64_t)agreement->options.election_timeout_ms;
+    uint64_t limit_ms = ROSTER_FRESH_MS + 2 * (uint64_t)agreement->view.election_timeout_ms;
 
-    return agreement->options.is_temporary &&
-           agreement->now_ms > agreement->view.heard_ms + limit_ms;
+    return agreement->roster.own_role != NODE_ROLE_VOTER && leader_contact_ms(agreement) > limit_ms;
+}
+
+/* A node that receives no entries, such as a spare, can still name a leader that it hears from. */
+static uint64_t known_leader(struct agreement *agreement)
+{
+    const struct roster_peer *leader = roster_find(&agreement->roster, agreement->view.leader_id);
+    bool is_confirmed = leader != NULL && leader->status.leader_id == leader->id &&
+                        roster_is_fresh(leader, ROSTER_FRESH_MS, agreement->now_ms);
+
+    return is_confirmed || !has_lost_leader(agreement) ? agreement->view.leader_id : 0;
 }
 
 static uint32_t causes_of(const struct agreement *agreement)
@@ -32,6 +113,7 @@ static uint32_t causes_of(const struct agreement *agreement)
 
     causes |= view->leader_id == 0 || has_lost_leader(agreement) ? NODE_CAUSE_NO_LEADER : 0;
     causes |= agreement->has_caught_up ? 0 : NODE_CAUSE_BEHIND;
+    causes |= agreement->readiness.is_lagging ? NODE_CAUSE_LAGGING : 0;
     causes |= view->needs_state ? NODE_CAUSE_NEEDS_STATE : 0;
     causes |= view->oldest_append_ms >= AGREEMENT_SLOW_DISK_MS ? NODE_CAUSE_SLOW_DISK : 0;
     causes |= agreement->is_closing ? NODE_CAUSE_CLOSING : 0;
@@ -77,6 +159,8 @@ static void describe_self(const struct agreement *agreement, struct node_member 
     member->role = (enum node_role)agreement->roster.own_role;
     member->match_index = agreement->view.stored_index;
     member->applied_index = agreement->executed_index;
+    describe_lag(agreement, agreement->view.stored_index, member);
+    member->round_trip_ms = 0;
     member->last_contact_ms = 0;
     member->healthy = !agreement->is_short_of_disk;
     member->is_short_of_disk = agreement->is_short_of_disk;
@@ -93,12 +177,15 @@ static void describe_peer(const struct agreement *agreement, const struct roster
     member->id = peer->id;
     member->feature_level = peer->status.feature_level;
     member->role = (enum node_role)peer->role;
-    member->match_index = agreement->view.state == SEAM_LEADER
-                              ? seam_match_index(agreement->seam, peer->id)
-                              : peer->status.last_index;
+    member->match_index = match_index_of(agreement, peer);
     member->applied_index = peer->status.applied_index;
     member->last_contact_ms = peer->was_heard ? agreement->now_ms - peer->contact_ms : UINT64_MAX;
     member->watched_ms = agreement->now_ms - peer->known_ms;
+    describe_lag(agreement, held_by(agreement, peer), member);
+    if (member->lag_ms > member->watched_ms) {
+        member->lag_ms = member->watched_ms; /* A new member lacks entries from before it joined. */
+    }
+    member->round_trip_ms = peer->round_trip.n_samples > 0 ? peer->round_trip.ms : UINT64_MAX;
     member->state_differs = peer->state_differs;
     member->unreached_ms = roster_unreached_ms(&agreement->roster, peer, agreement->now_ms);
     member->healthy = roster_is_fresh(peer, ROSTER_FRESH_MS, agreement->now_ms) &&
@@ -140,7 +227,8 @@ void agreement_status(struct agreement *agreement, uint64_t now_ms, struct node_
     status->cluster_id[sizeof status->cluster_id - 1] = '\0';
     status->id = agreement->options.self;
     status->state = state_of(agreement);
-    status->leader_id = view->leader_id;
+    status->leader_id = known_leader(agreement);
+    status->leader_contact_ms = view->state == SEAM_LEADER ? 0 : leader_contact_ms(agreement);
     status->term = view->term;
     status->last_index = view->last_index;
     status->commit_index = view->commit_index;

@@ -1,5 +1,6 @@
 /* Judging requests, and proposing what is allowed. */
 #include "raft/agreement/changes_private.h"
+#include "raft/members/lag.h"
 
 #include <inttypes.h>
 
@@ -31,6 +32,8 @@ static void add_peer(const struct changes *changes, const struct roster_peer *pe
             roster_is_fresh(peer, ROSTER_FRESH_MS, changes->now_ms) && !peer->status.needs_state,
         .needs_state = peer->status.needs_state,
         .was_heard = peer->was_heard,
+        .keeps_pace =
+            peer->lag_ms < 2 * (uint64_t)peer->round_trip.ms && peer->lag_ms < LAG_CURRENT_MS,
         .has_departed = peer->has_departed,
         .silent_ms = changes->now_ms - last_sign(changes, peer),
         .unheard_ms = changes->now_ms - (peer->was_heard ? peer->contact_ms : peer->known_ms),

@@ -65,7 +65,7 @@ struct changes {
     bool is_stopped;
     uint64_t sequence; /* Of the bundle with the last command; 0: none. */
     uint64_t index;    /* Where it was committed; 0: not yet. */
-    uint64_t quiet_ms;
+    uint64_t quiet_until_ms;
     uint64_t no_quiet_before_ms;
     struct log_limit log;
 

@@ -21,6 +21,15 @@ static void end_quiet(struct changes *changes)
     }
 }
 
+/* The election timeout does not reflect the distance of a member that has no vote yet. */
+static uint64_t quiet_limit_ms(const struct changes *changes, uint64_t id)
+{
+    const struct roster_peer *peer = roster_find(changes->options.roster, id);
+    uint64_t round_trip_ms = peer == NULL ? 0 : peer->round_trip.ms;
+
+    return 2 * (uint64_t)changes->options.view->election_timeout_ms + round_trip_ms;
+}
+
 /* A member becomes a voter when it has everything that this leader has. Under load that is never
  * so, unless nothing is proposed for as long as it takes to send it there and hear back. False: it
  * has not yet. */
@@ -31,7 +40,7 @@ static bool is_level(struct changes *changes, uint64_t id)
     }
     if (!changes->is_quiet && changes->now_ms >= changes->no_quiet_before_ms) {
         changes->is_quiet = true;
-        changes->quiet_ms = changes->now_ms;
+        changes->quiet_until_ms = changes->now_ms + quiet_limit_ms(changes, id);
     }
     return false;
 }
@@ -156,14 +165,12 @@ static void watch_drain(struct changes *changes)
 
 void changes_tick(struct changes *changes, uint64_t now_ms)
 {
-    uint64_t limit_ms = 2 * (uint64_t)changes->options.view->election_timeout_ms;
-
     changes->now_ms = now_ms;
     if (now_ms - changes->ticked_ms >= STALL_MS) {
         changes->awake_ms = now_ms;
     }
     changes->ticked_ms = now_ms;
-    if (changes->is_quiet && changes->now_ms - changes->quiet_ms >= limit_ms) {
+    if (changes->is_quiet && changes->now_ms >= changes->quiet_until_ms) {
         end_quiet(changes);
     }
     if (changes->options.view->state != SEAM_LEADER) {

@@ -101,7 +101,7 @@ bool membership_may_lead(const struct membership_table *table, uint64_t id)
 bool membership_has_caught_up(const struct membership_view *view,
                               const struct membership_member *member)
 {
-    return member->match_index + MEMBERSHIP_CAUGHT_UP >= view->commit_index;
+    return member->keeps_pace || member->match_index + MEMBERSHIP_CAUGHT_UP >= view->commit_index;
 }
 
 /* Has it what every later leader has to have? */

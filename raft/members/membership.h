@@ -73,6 +73,7 @@ struct membership_member {
     bool is_well; /* This node, or heard within a second, and its state is complete. */
     bool needs_state;
     bool was_heard;
+    bool keeps_pace;        /* It lacks only entries of the last two round trips. */
     bool has_departed;      /* A temporary member that has said that it stops. */
     unsigned feature_level; /* As it said last; 0: it has not. */
     uint64_t silent_ms;     /* Since it was heard, or since this node leads. */

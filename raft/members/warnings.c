@@ -7,6 +7,7 @@
 
 #include "base/core/memory.h"
 #include "base/os/log.h"
+#include "raft/members/lag.h"
 #include "raft/members/writers.h"
 #include "raft/model/member_name.h"
 
@@ -172,6 +173,14 @@ static void look_at_member(struct search *search, const struct node_member *memb
             "%s is catching up more slowly than clients write, and is %" PRIu64
             " entries behind: reduce the write load, or give it a faster disk or CPU",
             name_of(member, (char[MEMBER_NAME_BYTES]){0}), member->receiving.missing_steps);
+    }
+    if (!member->needs_state && member->role != NODE_ROLE_SPARE &&
+        member->lag_ms >= LAG_WARNING_MS) {
+        add(search, WARNING_LAGS, member->id,
+            "%s is %" PRIu64 " s behind, and lacks %" PRIu64
+            " committed %s: check its network, disk and CPU",
+            name_of(member, (char[MEMBER_NAME_BYTES]){0}), member->lag_ms / 1000, member->lag,
+            member->lag == 1 ? "entry" : "entries");
     }
     if (search->status->has_authority && member->link == NODE_LINK_PLAIN) {
         add(search, WARNING_PLAIN, member->id,
@@ -370,6 +379,7 @@ const char *warning_code(enum warning_kind kind)
         [WARNING_MIRRORS] = "mirrors-differ",
         [WARNING_TIME_ZONE] = "time-zone-missing",
         [WARNING_TRANSFER] = "transfer-failing",
+        [WARNING_LAGS] = "member-lags",
     };
 
     return codes[kind];
@@ -391,6 +401,10 @@ static void tell_end(const struct node_status *status, enum warning_kind kind, u
             log_info("cluster", "{member}%s has enough free disk space again", MEMBER_NAME(id));
         } else if (kind == WARNING_FALLS_BEHIND) {
             log_info("cluster", "{member}%s is no longer falling behind", MEMBER_NAME(id));
+        } else if (kind == WARNING_LAGS) {
+            if (member->lag_ms < LAG_WARNING_MS) {
+                log_info("cluster", "{member}%s is no longer far behind", MEMBER_NAME(id));
+            }
         } else if (kind == WARNING_PLAIN) {
             log_info("cluster", "{member}%s no longer uses an unencrypted connection",
                      MEMBER_NAME(id));

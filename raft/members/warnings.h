@@ -20,6 +20,7 @@ enum warning_kind {
     WARNING_MIRRORS,       /* They have different mirrors. */
     WARNING_TIME_ZONE,     /* The leader lacks the time zone of a schedule. */
     WARNING_TRANSFER,      /* The state cannot be sent to a member that needs it. */
+    WARNING_LAGS,          /* A member responds, but its log is far behind. */
     WARNING_KINDS
 };
 

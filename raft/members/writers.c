@@ -4,6 +4,9 @@
 
 #include <xxhash.h>
 
+#include "raft/members/lag.h"
+#include "storage/schema/feature.h"
+
 /* The report of a member that was silent for longer is out of date. */
 #define HEARD_MS 5000u
 
@@ -31,6 +34,13 @@ static bool is_heard(const struct node_member *member)
     return member->last_contact_ms < HEARD_MS;
 }
 
+/* The archive would lack what its writer lacks, without reporting any lag. */
+static bool is_far_behind(const struct node_status *status, const struct node_member *member)
+{
+    return status->feature_level >= FEATURE_LEVEL_CURRENT_WRITERS &&
+           member->lag_ms >= LAG_WARNING_MS;
+}
+
 static enum rank rank_of(const struct node_status *status, const struct node_member *member)
 {
     if (member->id == status->leader_id) {
@@ -40,7 +50,7 @@ static enum rank rank_of(const struct node_status *status, const struct node_mem
         member->needs_state || member->is_temporary) {
         return RANK_UNABLE;
     }
-    if (member->healthy && !member->is_leaving) {
+    if (member->healthy && !member->is_leaving && !is_far_behind(status, member)) {
         return RANK_FOLLOWER;
     }
     return is_heard(member) ? RANK_UNHEALTHY : RANK_UNABLE;

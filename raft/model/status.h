@@ -79,6 +79,9 @@ struct node_member {
     enum node_role role;
     uint64_t match_index;     /* As the leader knows it; elsewhere what the member reported. */
     uint64_t applied_index;   /* As the member reported it. */
+    uint64_t lag;             /* Committed entries that it is not known to have, ... */
+    uint64_t lag_ms;          /* ... and how long this node has known the oldest of them. */
+    uint64_t round_trip_ms;   /* From this node; UINT64_MAX: unknown. 0 for self. */
     uint64_t last_contact_ms; /* Milliseconds since it was heard; UINT64_MAX: never. 0 for self. */
     uint64_t watched_ms;      /* So long this node has listened for it. */
     bool state_differs;       /* It has another state at the same index than this node. */
@@ -105,6 +108,7 @@ struct node_member {
 #define NODE_CAUSE_CLOSING     32u
 #define NODE_CAUSE_JOINING     64u  /* It waits to be taken in, or for its first state. */
 #define NODE_CAUSE_APPLY_STUCK 128u /* The apply thread spins (base/os/watchdog.h). */
+#define NODE_CAUSE_LAGGING     256u /* A standby is too far behind (raft/members/lag.h). */
 
 /* What is wrong though it may serve; bits. */
 #define NODE_WARNING_STATE_DIFFERS 1u /* A member has another state than this node. */
@@ -140,6 +144,7 @@ struct node_status {
     uint64_t free_disk_floor_bytes; /* Of this node. */
     uint64_t replace_dead_ms;       /* The same; the leader's counts. */
     uint64_t leaderless_ms;         /* Since there is no leader that it can reach; 0: there is. */
+    uint64_t leader_contact_ms;     /* Since it led or heard a leader; UINT64_MAX: never. */
     uint64_t elections;             /* Leader changes seen since start. */
     uint64_t pending_commands;
     uint64_t pending_bytes;

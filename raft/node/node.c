@@ -157,6 +157,7 @@ static void publish_status(struct node *node)
         }
     } else {
         next->time_ms = node_wall_ms();
+        next->leader_contact_ms = UINT64_MAX;
         next->state = node->forming != NULL ? NODE_FORMING : NODE_JOINING;
         next->causes = node->forming != NULL ? NODE_CAUSE_FORMING : NODE_CAUSE_JOINING;
     }

@@ -47,6 +47,8 @@ struct roster_peer {
     uint64_t match_term;
     uint64_t match_index;
     uint64_t match_ms;
+
+    uint64_t lag_ms;   /* As of the last tick (raft/members/lag.h). */
 };
 
 struct roster {

@@ -69,6 +69,7 @@
  * - a long purge delays neither lost tasks, erasures nor the change log (nouns/maintenance.c)
  * - state transfers from the archive, and donors that report their progress (state_sender.h)
  * - a namespace's quota and mode can be set while a disk is low (command.h)
+ * - a member that lags does not write the shared archive or the mirror (writers.h)
  * - more than two uncommitted entries if the majority is far (proposer.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
@@ -194,6 +195,9 @@
 
 /* The first whose programs quickly replace many uncommitted entries after a change of leader. */
 #define FEATURE_LEVEL_PIPELINING 4
+
+/* The first at which a member that lags leaves the shared archive and the mirror to another. */
+#define FEATURE_LEVEL_CURRENT_WRITERS 4
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

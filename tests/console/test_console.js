@@ -74,6 +74,22 @@ test('a dead temporary member causes no warning, but a dead permanent one does',
   await other.close()
 })
 
+test('the members table shows lag and round trip', async () => {
+  const other = await openPage(browser, cluster.nodes[0].url)
+  const far = { id: 'f'.repeat(16), name: 'far', role: 'standby', lag: 91, lag_ms: 160, round_trip_ms: 150 }
+  await other.route('**/v1/cluster', async (route) => {
+    const view = await cluster.api('GET', '/v1/cluster')
+    await route.fulfill({ json: { ...view, members: [...view.members, { ...view.members[0], ...far }] } })
+  })
+  await other.reload()
+  await other.getByRole('row', { name: /far.*Healthy.*160\sms.*91\sentries.*150\sms/ }).waitFor()
+
+  Object.assign(far, { lag_ms: 10_000, round_trip_ms: null })
+  await other.getByRole('row', { name: /far.*Lagging.*10\ss.*91\sentries.*–/ }).waitFor()
+  await other.unrouteAll({ behavior: 'ignoreErrors' })
+  await other.close()
+})
+
 test('a node with --console off serves no page', async () => {
   const { nodes } = await startCluster({ size: 1, flags: ['--console', 'off'] })
   assert.equal((await fetch(`${nodes[0].url}/ui/`)).status, 404)

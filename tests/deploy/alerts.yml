@@ -192,9 +192,31 @@ tests:
       - {series: 'up{job="holdfast"}', values: '1x120'}
       - {series: 'holdfast_raft_is_leader{job="holdfast",instance="a"}', values: '1x120'}
       - {series: 'holdfast_member_healthy{job="holdfast",instance="a",member="d",role="standby"}', values: '0x120'}
+      - {series: 'holdfast_member_lag_seconds{job="holdfast",instance="a",member="d",role="standby"}', values: '15+15x120'}
     promql_expr_test:
-      - {expr: *firing, eval_time: 14m, exp_samples: []}
-      - {expr: *firing, eval_time: 16m, exp_samples: [{labels: '{alertname="HoldfastStandbyDown"}', value: 1}]}
+      - {expr: *firing, eval_time: 45s, exp_samples: []}
+      - {expr: *firing, eval_time: 1m, exp_samples: [{labels: '{alertname="HoldfastStandbyDown"}', value: 1}]}
+
+  - name: HoldfastMemberLags, for permanent members that receive entries, in the leader's view
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x40'}
+      - {series: 'holdfast_raft_is_leader{job="holdfast",instance="a"}', values: '1x40'}
+      - {series: 'holdfast_raft_is_leader{job="holdfast",instance="b"}', values: '0x40'}
+      - {series: 'holdfast_member_healthy{job="holdfast",instance="a",member="b",role="voter"}', values: '1x40'}
+      - {series: 'holdfast_member_lag_seconds{job="holdfast",instance="a",member="b",role="voter"}', values: '9.999x40'}
+      - {series: 'holdfast_member_healthy{job="holdfast",instance="a",member="c",role="standby"}', values: '1x40'}
+      - {series: 'holdfast_member_lag_seconds{job="holdfast",instance="a",member="c",role="standby"}', values: '0x7 10x12 0.2x20'}
+      - {series: 'holdfast_member_healthy{job="holdfast",instance="a",member="d",role="spare"}', values: '1x40'}
+      - {series: 'holdfast_member_lag_seconds{job="holdfast",instance="a",member="d",role="spare"}', values: '600x40'}
+      - {series: 'holdfast_member_healthy{job="holdfast",instance="a",member="e",role="temporary"}', values: '1x40'}
+      - {series: 'holdfast_member_lag_seconds{job="holdfast",instance="a",member="e",role="temporary"}', values: '600x40'}
+      - {series: 'holdfast_member_healthy{job="holdfast",instance="b",member="a",role="voter"}', values: '1x40'}
+      - {series: 'holdfast_member_lag_seconds{job="holdfast",instance="b",member="a",role="voter"}', values: '600x40'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 2m45s, exp_samples: []}
+      - {expr: *firing, eval_time: 3m, exp_samples: [{labels: '{alertname="HoldfastMemberLags"}', value: 1}]}
+      - {expr: *firing, eval_time: 6m, exp_samples: []}
 
   - name: HoldfastElections
     interval: 15s

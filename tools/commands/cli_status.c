@@ -10,7 +10,7 @@
 #include "tools/commands/cli_catalog.h"
 #include "tools/commands/cli_ping.h"
 
-/* A member so many entries behind is worth a word. */
+/* In entries, for earlier versions, which report no lag_ms and do not warn of lag themselves. */
 #define LAG_WARNING             1000
 #define ARCHIVE_LAG_WARNING_MS  60000 /* Of the mirror too. */
 #define CLOCK_OFFSET_WARNING_MS 10000
@@ -47,6 +47,30 @@ static void add_contact(struct table *table, const json_t *member)
         table_add_format(table, "%" JSON_INTEGER_FORMAT " ms ago", ms);
     } else {
         table_add_format(table, "%" JSON_INTEGER_FORMAT " s ago", ms / 1000);
+    }
+}
+
+static void add_lag(struct table *table, const json_t *member)
+{
+    json_int_t entries = number_of(member, "lag");
+    json_int_t ms = number_of(member, "lag_ms");
+
+    if (ms == 0) {
+        cli_add_cell(table, member, "lag");
+    } else if (ms < 1000) {
+        table_add_format(table, "%" JSON_INTEGER_FORMAT " (%" JSON_INTEGER_FORMAT " ms)", entries,
+                         ms);
+    } else {
+        table_add_format(table, "%" JSON_INTEGER_FORMAT " (%.1f s)", entries, (double)ms / 1000);
+    }
+}
+
+static void add_round_trip(struct table *table, const json_t *member)
+{
+    if (json_is_integer(json_object_get(member, "round_trip_ms"))) {
+        table_add_format(table, "%" JSON_INTEGER_FORMAT " ms", number_of(member, "round_trip_ms"));
+    } else {
+        table_add_string(table, "");
     }
 }
 
@@ -94,7 +118,8 @@ static void add_member(struct table *table, const json_t *cluster, const json_t 
         cli_add_cell(table, member, "role");
     }
     add_state(table, member);
-    cli_add_cell(table, member, "lag");
+    add_lag(table, member);
+    add_round_trip(table, member);
     add_contact(table, member);
     cli_add_cell(table, member, "api_address");
     cli_add_cell(table, member, "peer_address");
@@ -369,7 +394,8 @@ static void print_warnings(struct cli *cli, const json_t *cluster)
             is_told = true;
         } else if (!is_healthy) {
             warn_of_health(cli, cluster, member);
-        } else if (number_of(member, "lag") >= LAG_WARNING) {
+        } else if (json_object_get(member, "lag_ms") == NULL &&
+                   number_of(member, "lag") >= LAG_WARNING) {
             warn(cli, member, "lags behind the leader");
         }
         warn_of_changes(cli, member);
@@ -392,9 +418,43 @@ static void print_warnings(struct cli *cli, const json_t *cluster)
     }
 }
 
+/* Without a leader: what a takeover by the node that was asked would lose. */
+static void print_possible_loss(struct cli *cli, const json_t *cluster)
+{
+    const json_t *contact = json_object_get(cluster, "leader_contact_ms");
+    size_t i;
+    json_t *member;
+
+    if (text_of(cluster, "leader")[0] != '\0' || text_of(cluster, "applied_time")[0] == '\0') {
+        return;
+    }
+    buffer_append_string(&cli->out, "newest    entry of ");
+    text_append_escaped(&cli->out, slice_of_string(text_of(cluster, "applied_time")), TEXT_LINE);
+    buffer_append_byte(&cli->out, '\n');
+    json_array_foreach(json_object_get(cluster, "members"), i, member)
+    {
+        if (strcmp(text_of(member, "name"), text_of(cluster, "name")) == 0) {
+            json_int_t lag = number_of(member, "lag");
+
+            buffer_append_format(&cli->out,
+                                 "missing   %" JSON_INTEGER_FORMAT
+                                 " committed %s that this node knows of\n",
+                                 lag, lag == 1 ? "entry" : "entries");
+        }
+    }
+    if (json_is_integer(contact)) {
+        buffer_append_format(&cli->out,
+                             "contact   with a leader %.1f s ago; writes after that are unknown\n",
+                             (double)json_integer_value(contact) / 1000);
+    } else {
+        buffer_append_string(
+            &cli->out, "contact   no leader since this node started; newer writes are unknown\n");
+    }
+}
+
 static void print_cluster(struct cli *cli, const json_t *cluster)
 {
-    static const char *const names[] = {"NAME", "ROLE", "STATE", "LAG", "LAST SEEN",
+    static const char *const names[] = {"NAME", "ROLE", "STATE", "LAG", "RTT", "LAST SEEN",
                                         "API ADDRESS", "PEER ADDRESS", "ZONE", "VERSION", NULL};
     const json_t *members = json_object_get(cluster, "members");
     struct table table;
@@ -414,6 +474,7 @@ static void print_cluster(struct cli *cli, const json_t *cluster)
         buffer_append_byte(&cli->out, '\n');
     }
     print_line(cli, "asked", cluster, "name");
+    print_possible_loss(cli, cluster);
     buffer_append_byte(&cli->out, '\n');
     table_init(&table, names);
     json_array_foreach(members, i, member)
@@ -507,7 +568,10 @@ const struct cli_command cli_status_commands[] = {
         .operands = "",
         .summary = "show the members, the leader and any problems",
         .text = "Queries one node, and works without a leader. Warnings are printed below the "
-                "table. The exit status is 5 if there is no leader. With --all, the command "
+                "table. LAG is the number of log entries that a member lacks, with the age of the "
+                "oldest, and RTT is its round-trip time from the queried node. If there is no "
+                "leader, the output shows what that node may be missing, and the exit status is 5. "
+                "With --all, the command "
                 "queries every endpoint and member for its own view, and the exit status is 5 if "
                 "any of them is not ready. With --rates, it instead shows requests and finished "
                 "tasks for the last 5 minutes, or for the last hour with --all.\n"

@@ -3,6 +3,7 @@ import { badge, bytes, capital, card, count, dot, duration, h, loaded, muted, nu
 import { drainButton } from '../actions/cluster.js'
 
 const SILENCE_MS = 2000
+const LAG_WARNING_MS = 10_000
 
 /** @param {Member} member @param {Cluster} cluster */
 export const isSilent = ({ name, healthy, last_contact_ms }, cluster) =>
@@ -18,7 +19,17 @@ function stateOf(member, cluster) {
 	if (isSilent(member, cluster)) return dot(member.temporary ? 'grey' : 'bad', 'Unreachable')
 	if (member.needs_state) return dot('warn', 'Needs the state')
 	if (!member.healthy) return dot('warn', 'Not healthy')
+	if (member.role !== 'spare' && member.lag_ms >= LAG_WARNING_MS) return dot('warn', 'Lagging')
 	return member.drained ? dot('warn', 'Drained') : dot('good', 'Healthy')
+}
+
+/** @param {Member} member */
+const lagOf = ({ lag, lag_ms }) => [duration(lag_ms), h('span.detail', count(lag, 'entry', 'entries'))]
+
+/** @param {Member} member @param {Cluster} cluster */
+function roundTripOf(member, cluster) {
+	if (member.name === cluster.name || member.round_trip_ms === null || isSilent(member, cluster)) return '–'
+	return member.round_trip_ms === 0 ? `<\u00a0${duration(1)}` : duration(member.round_trip_ms)
 }
 
 /** @param {Cluster} cluster */
@@ -31,7 +42,8 @@ function membersTable(cluster) {
 			['Name', it => [h('b', it.name), it.zone && muted(` · ${it.zone}`), h('code.detail', it.api_address)]],
 			['Role', it => (it.name === cluster.leader ? badge('info', 'Leader') : badge('', it.temporary ? 'Temporary' : capital(it.role)))],
 			['State', it => stateOf(it, cluster), 'short'],
-			['Behind', it => (isSilent(it, cluster) ? '–' : count(it.lag, 'entry', 'entries')), 'number'],
+			['Lag', lagOf, 'number'],
+			['Round trip', it => roundTripOf(it, cluster), 'number'],
 			['Last seen', heard, 'number'],
 			['Free disk', it => (it.free_disk_bytes === null || isSilent(it, cluster) ? '–' : bytes(it.free_disk_bytes)), 'number'],
 			['Action', it => it.role === 'voter' && drainButton(it, cluster), 'action']

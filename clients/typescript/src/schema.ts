@@ -241,6 +241,13 @@ export interface components {
              * @enum {string}
              */
             archive: "none" | "local" | "shared";
+            /** @description The time since the responding node last heard from a leader, or led; null if it has not since it started. */
+            leader_contact_ms: number | null;
+            /**
+             * Format: date-time
+             * @description The cluster time of the newest entry that the responding node has executed; null if there is none.
+             */
+            applied_time: string | null;
             /** @description How far cluster time, which determines expiry, is ahead of the voters' clocks; negative if behind. */
             clock_offset_ms: number;
             /** @description The node that writes the shared archive; null if there is none. */
@@ -561,7 +568,12 @@ export interface components {
             zone: string | null;
             version: string | null;
             match_index: number;
+            /** @description The number of committed log entries that the member is not known to have. */
             lag: number;
+            /** @description How long the responding node has known of the oldest of those entries; 0 if there are none. */
+            lag_ms: number;
+            /** @description The shortest of the last ten round trips from the responding node; null if none was measured. */
+            round_trip_ms: number | null;
             last_contact_ms: number | null;
             /** @description Whether the member is responsive, reachable, and has enough disk space. */
             healthy: boolean;
@@ -957,7 +969,7 @@ export interface components {
         };
         Readiness: {
             ready: boolean;
-            /** @description Machine-readable warnings; later versions may add more: state-differs, states-split, clock-offset, archive-behind, archive-space-low, archive-retention-short, restore-slow, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, transfer-failing, api-open, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
+            /** @description Machine-readable warnings; later versions may add more: state-differs, states-split, clock-offset, archive-behind, archive-space-low, archive-retention-short, restore-slow, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, member-lags, transfer-failing, api-open, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
             warnings?: string[];
             /** @description Human-readable messages about members and certificates that need attention. */
             details?: string[];

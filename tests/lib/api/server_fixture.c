@@ -49,6 +49,8 @@ void node_status(struct node *node, struct node_status *status)
                                    .log_append_nanoseconds = 1500000,
                                    .n_members = 1,
                                    .members = {{.name = "n1", .healthy = true}}};
+    status->members[0].lag_ms = 1250;
+    status->members[0].round_trip_ms = 80;
 }
 
 struct applier *node_applier(struct node *node)

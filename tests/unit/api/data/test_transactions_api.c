@@ -402,7 +402,7 @@ static void the_cluster_is_told_without_a_leader(void **state)
     f->node->ticket_status = STATUS_NO_LEADER;
     (void)strcpy(status->cluster_id, "0190a5f0-0000-7000-8000-000000000000");
     status->term = 7;
-    status->commit_index = 12;
+    status->leader_contact_ms = UINT64_MAX;
     status->n_members = 1;
     status->members[0].id = 0x9f3c2a1be07d4455;
     (void)strcpy(status->members[0].name, "n1");
@@ -411,6 +411,9 @@ static void the_cluster_is_told_without_a_leader(void **state)
     (void)strcpy(status->members[0].version, "1.0.0");
     status->members[0].role = NODE_ROLE_VOTER;
     status->members[0].match_index = 9;
+    status->members[0].lag = 3;
+    status->members[0].lag_ms = 250;
+    status->members[0].round_trip_ms = 80;
     status->members[0].last_contact_ms = UINT64_MAX;
     status->feature_level = 1;
     status->clock_offset_ms = -5;
@@ -424,10 +427,13 @@ static void the_cluster_is_told_without_a_leader(void **state)
                      "\"wanted\":null,\"drained\":false,\"needs_state\":false,\"receiving\":null,"
                      "\"peer_address\":\"h:7081\",\"api_address\":\"h:7080\",\"zone\":null,"
                      "\"version\":\"1.0.0\",\"feature_level\":null,\"match_index\":9,\"lag\":3,"
+                     "\"lag_ms\":250,\"round_trip_ms\":80,"
                      "\"last_contact_ms\":null,\"free_disk_bytes\":0,"
                      "\"healthy\":false}],\"warnings\":[");
     document = json_loads(reply_body(f->last), JSON_REJECT_DUPLICATES, NULL);
     assert_int_equal(json_string_length(json_object_get(document, "state_hash")), 32);
+    assert_true(json_is_null(json_object_get(document, "leader_contact_ms")));
+    assert_true(json_is_string(json_object_get(document, "applied_time")));
     json_decref(document);
     status->leader_id = status->members[0].id;
     (void)api_expect(f, "GET", "/v1/cluster", "", NULL, 200, "\"leader\":\"n1\"");

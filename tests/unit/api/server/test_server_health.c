@@ -143,6 +143,8 @@ static void metrics_count_what_was_answered(void **state)
                                            "route=\"/livez\",method=\"GET\",le=\"+Inf\"} 2\n"));
     assert_true(answers_body_has(&answers, "\nholdfast_raft_term 7\n"));
     assert_true(answers_body_has(&answers, "\nholdfast_raft_apply_lag 3\n"));
+    assert_true(answers_body_has(&answers, "_lag_seconds{member=\"n1\",role=\"spare\"} 1.250\n"));
+    assert_true(answers_body_has(&answers, "_round_trip_seconds{member=\"n1\"} 0.080\n"));
     assert_true(answers_body_has(&answers, "\nholdfast_raft_log_append_seconds_sum 0.001500000\n"));
     assert_true(answers_body_has(&answers, "\nholdfast_store_used_bytes 4096\n"));
     client_close(fd, &answers);

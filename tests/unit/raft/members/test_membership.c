@@ -142,6 +142,19 @@ static void a_new_member_comes_step_by_step(void **state)
     assert_nothing(f);
 }
 
+static void a_far_standby_that_keeps_pace_has_caught_up(void **state)
+{
+    struct fixture *f = *state;
+    struct membership_member *member;
+
+    add_row(f, 4, MEMBER_VOTER);
+    member = add_member(f, 4, NODE_ROLE_STANDBY);
+    member->match_index = COMMITTED - MEMBERSHIP_CAUGHT_UP - 1;
+    member->keeps_pace = true;
+
+    assert_step(f, MEMBERSHIP_ASSIGN, 4, NODE_ROLE_VOTER);
+}
+
 static void a_standby_gets_a_vote_only_up_to_the_target(void **state)
 {
     struct fixture *f = *state;
@@ -878,6 +891,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_cluster_that_is_as_wanted_stays),
         TEST(a_new_member_comes_step_by_step),
+        TEST(a_far_standby_that_keeps_pace_has_caught_up),
         TEST(a_standby_gets_a_vote_only_up_to_the_target),
         TEST(the_seat_of_one_that_goes_is_counted_as_free),
         TEST(of_two_the_one_in_the_emptier_zone_gets_the_vote),

@@ -248,6 +248,26 @@ static void a_member_that_is_reached_without_encryption_is_named(void **state)
     assert_non_null(strstr(f->list[0].text, "the connection to n3 is not encrypted"));
 }
 
+static void a_member_that_is_ten_seconds_behind_is_named(void **state)
+{
+    struct fixture *f = *state;
+
+    f->status.members[2].lag = 50000;
+    f->status.members[2].lag_ms = 9999;
+    find(f);
+    assert_int_equal(f->n, 0);
+
+    f->status.members[2].lag_ms++;
+    find(f);
+    assert_int_equal(f->n, 1);
+    assert_string_equal(warning_code(f->list[0].kind), "member-lags");
+    assert_non_null(strstr(f->list[0].text, "n3 is 10 s behind, and lacks 50000 committed"));
+
+    f->status.members[2].role = NODE_ROLE_SPARE;
+    find(f);
+    assert_int_equal(f->n, 0);
+}
+
 static void a_member_that_catches_up_too_slowly_is_named(void **state)
 {
     struct fixture *f = *state;
@@ -303,6 +323,7 @@ int main(void)
         TEST(states_that_differ_are_told_with_whose),
         TEST(a_member_with_a_wrong_address_is_told_with_it),
         TEST(a_member_that_is_reached_without_encryption_is_named),
+        TEST(a_member_that_is_ten_seconds_behind_is_named),
         TEST(a_member_that_catches_up_too_slowly_is_named),
         TEST(an_api_that_is_open_to_other_machines_is_told_once),
         TEST(every_kind_has_a_word_for_programs),

@@ -362,6 +362,47 @@ static void status_tells_what_is_agreed_upon_and_not_so_yet(void **state)
     assert_non_null(strstr(cli_output(f), "warning: 2 voters tolerate no more failures than 1"));
 }
 
+static void status_shows_lag_as_a_time_and_round_trips(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, JSON,
+         "{\"leader\":\"n1\",\"applied_time\":\"2026-01-01T12:00:00.100Z\",\"members\":["
+         "{\"name\":\"n4\",\"lag\":1200,\"lag_ms\":210,\"round_trip_ms\":200,\"healthy\":true},"
+         "{\"name\":\"n5\",\"lag\":91,\"lag_ms\":2300,\"round_trip_ms\":null,\"healthy\":true}]}"},
+        STUB_LAST};
+    struct cli_fixture *f = *state;
+
+    (void)cli_serve(f, script);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
+
+    assert_non_null(strstr(cli_output(f), "1200 (210 ms)  200 ms"));
+    assert_non_null(strstr(cli_output(f), "91 (2.3 s)             never"));
+    assert_null(strstr(cli_output(f), "warning"));
+    assert_null(strstr(cli_output(f), "newest"));
+}
+
+static void status_without_a_leader_shows_what_may_be_lost(void **state)
+{
+#define STANDBY(contact)                                                                           \
+    "{\"name\":\"n4\",\"leader\":null,\"applied_time\":\"2026-01-01T12:00:00.100Z\","              \
+    "\"leader_contact_ms\":" contact ",\"members\":[{\"name\":\"n1\",\"lag\":0},"                  \
+    "{\"name\":\"n4\",\"lag\":91}]}"
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, JSON, STANDBY("42500")},
+                                              {STUB_ANSWER, 200, JSON, STANDBY("null")},
+                                              STUB_LAST};
+#undef STANDBY
+    struct cli_fixture *f = *state;
+
+    (void)cli_serve(f, script);
+    assert_int_equal(cli_call(f, "status", NULL), CLI_UNAVAILABLE);
+    assert_non_null(strstr(cli_output(f),
+                           "newest    entry of 2026-01-01T12:00:00.100Z\n"
+                           "missing   91 committed entries that this node knows of\n"
+                           "contact   with a leader 42.5 s ago; writes after that are unknown\n"));
+    assert_int_equal(cli_call(f, "status", NULL), CLI_UNAVAILABLE);
+    assert_non_null(strstr(cli_output(f), "contact   no leader since this node started"));
+}
+
 static void status_without_a_leader_is_unavailable(void **state)
 {
     static const struct stub_step script[] = {
@@ -400,6 +441,8 @@ int main(void)
         TEST(status_tells_how_far_a_state_transfer_is),
         TEST(status_tells_who_holds_the_feature_level),
         TEST(status_tells_what_is_agreed_upon_and_not_so_yet),
+        TEST(status_shows_lag_as_a_time_and_round_trips),
+        TEST(status_without_a_leader_shows_what_may_be_lost),
         TEST(status_without_a_leader_is_unavailable),
     };
 
