@@ -166,6 +166,7 @@ static enum status open_parts(const struct options *options, struct process *pro
         .replaces_lost = options->replace_lost,
         .invitation = options->invitation,
         .zone = options->zone,
+        .leader_zones = options->leader_zones,
         .target_voters = (unsigned)options->target_voters,
         .replace_dead_ms = options->replace_dead_s * 1000,
         .replace_lost_ms = options->replace_lost_s * 1000,

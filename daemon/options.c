@@ -23,6 +23,7 @@
 #include "base/text/utf8.h"
 #include "daemon/config_file.h"
 #include "daemon/setting.h"
+#include "raft/members/leader_zones.h"
 
 #define MAX_ENVIRONMENT_BYTES 64u
 
@@ -187,7 +188,7 @@ static bool is_one_of(const char *name, const char *const *names)
 static void take_value(struct flags *flags, size_t i, const char *text)
 {
     static const char *const sums[] = {"cors-origin", "proxies", "tls-names", NULL};
-    static const char *const lists[] = {"archive", "initial-cluster", "join", NULL};
+    static const char *const lists[] = {"archive", "initial-cluster", "join", "leader-zones", NULL};
     struct buffer *value = &flags->values[i];
 
     if (value->size > 0 && is_one_of(setting_at(i)->name, sums)) {
@@ -364,6 +365,10 @@ static enum status check_together(const struct options *options, struct error *e
     }
     if (server_names_parse(options->tls_names, &(struct server_names){0}, error) != STATUS_OK) {
         return error_prefix(error, "--tls-names");
+    }
+    if (options->leader_zones != NULL &&
+        leader_zones_check(options->leader_zones, error) != STATUS_OK) {
+        return error_prefix(error, "--leader-zones");
     }
     if (check_environment(options->sentry_environment, error) != STATUS_OK) {
         return STATUS_INVALID;

@@ -32,6 +32,7 @@ struct options {
     bool temporary;    /* The same. */
     char *role;       /* "auto" or "standby": with join. */
     char *zone;
+    char *leader_zones;
     uint64_t target_voters;
     uint64_t replace_dead_s;
     uint64_t replace_lost_s;

@@ -61,6 +61,9 @@ static const struct setting settings[] = {
      "applies)"},
     {"zone", SETTING_NAME, FIELD(zone), NULL, 0, 0, 0, "ZONE",
      "failure zone of this node; new voters are spread across zones"},
+    {"leader-zones", SETTING_TEXT, FIELD(leader_zones), NULL, 0, 0, 0, "ZONE,...",
+     "preferred zones for the leader; a leader elsewhere hands over to a healthy voter in one of "
+     "them after a minute (the leader's value applies)"},
     {"target-voters", SETTING_COUNT, FIELD(target_voters), "3", 1, 7, 0, "N",
      "joining nodes become voters until the cluster has N (3, 5 or 7; use the same value on all "
      "nodes)"},

@@ -37,6 +37,7 @@ libraftroom_a_SOURCES = \
 	raft/members/forming.c raft/members/forming.h \
 	raft/members/joining.c raft/members/joining.h \
 	raft/members/lag.c raft/members/lag.h \
+	raft/members/leader_zones.c raft/members/leader_zones.h \
 	raft/members/level_age.c raft/members/level_age.h \
 	raft/members/members.c raft/members/members.h \
 	raft/members/membership.c raft/members/membership.h \
@@ -136,6 +137,7 @@ unit_tests += \
 	tests/unit/raft/members/test_bootstrap \
 	tests/unit/raft/members/test_joining \
 	tests/unit/raft/members/test_lag \
+	tests/unit/raft/members/test_leader_zones \
 	tests/unit/raft/members/test_level_age \
 	tests/unit/raft/members/test_membership \
 	tests/unit/raft/members/test_warnings \

@@ -304,7 +304,8 @@ unit_tests += \
 	tests/sim/test_seam \
 	tests/sim/test_sim \
 	tests/sim/test_standby_lag \
-	tests/sim/test_temporary
+	tests/sim/test_temporary \
+	tests/sim/test_zones
 
 tests_sim_libsim_a_SOURCES = \
 	tests/sim/bounds.c \
@@ -347,6 +348,7 @@ tests_sim_test_seam_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_sim_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_standby_lag_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_temporary_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_zones_LDADD = tests/sim/libsim.a $(LDADD)
 
 # Random simulated clusters for SIM_SECONDS, on all cores.
 SIM_SECONDS = 60

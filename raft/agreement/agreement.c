@@ -491,6 +491,7 @@ static void open_handover(struct agreement *agreement)
         .view = &agreement->view,
         .roster = &agreement->roster,
         .table = &agreement->table,
+        .leader_zones = agreement->options.leader_zones,
     };
 
     handover_init(&agreement->handover, &options);

@@ -73,6 +73,7 @@ struct agreement_options {
     uint64_t state_time_ms;       /* ... and its time: the cluster's time never goes back. */
     const uint64_t *state_hash;   /* Its hash, two words, copied; NULL: not known. */
     unsigned target_voters;       /* Up to so many of those that join get a vote; 0: 3. */
+    const char *leader_zones;     /* Where the leader should be, borrowed; NULL: anywhere. */
     uint64_t replace_dead_ms;     /* A voter silent for so long loses its seat; 0: never. */
     uint64_t replace_lost_ms;     /* A member silent for so long may be replaced; 0: 30 s. */
     bool replaces_lost;           /* Not ready without the vote that it is to have. */

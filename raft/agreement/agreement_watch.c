@@ -158,6 +158,7 @@ void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t wall_
     if (agreement->is_closing) {
         handover_try(&agreement->handover, agreement->now_ms);
     }
+    handover_watch_zone(&agreement->handover, now_ms); /* Last: other reasons take precedence. */
     agreement_tell_status(agreement);
 }
 

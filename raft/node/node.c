@@ -408,6 +408,7 @@ static void release(struct node *node)
     free(node->api_address);
     free(node->version);
     free(node->zone);
+    free(node->leader_zones);
     buffer_close(&node->join_addresses);
     buffer_close(&node->renewals);
     buffer_close(&node->message);
@@ -437,6 +438,8 @@ static enum status copy_options(struct node *node, const struct node_options *op
     node->api_address = memory_copy_string(options->api_address);
     node->version = memory_copy_string(options->version);
     node->zone = options->zone == NULL ? NULL : memory_copy_string(options->zone);
+    node->leader_zones =
+        options->leader_zones == NULL ? NULL : memory_copy_string(options->leader_zones);
     if (options->election_timeout_ms == 0) {
         node->options.election_timeout_ms = ELECTION_TIMEOUT_MS;
     }

@@ -36,6 +36,7 @@ struct node_options {
     const char *invitation;      /* To that cluster (base/net/invitation.h), of no interest once
                                     the node has its authority; NULL: none. */
     const char *zone;            /* NULL: none. */
+    const char *leader_zones;    /* Where the leader should be; NULL: anywhere. */
     unsigned target_voters;      /* Up to so many are made of those that join. 0: 3. */
     uint64_t replace_dead_ms;    /* A voter silent for so long loses its seat; 0: never. */
     uint64_t replace_lost_ms;    /* A new node may replace a member silent for so long. 0: 30 s. */

@@ -152,6 +152,7 @@ static enum status open_agreement(struct node *node, struct error *error)
         .state_applied_index = node->storage.position.applied_index,
         .state_time_ms = node->storage.position.time_ms,
         .state_hash = node->storage.position.hash,
+        .leader_zones = node->leader_zones,
         .target_voters = node->options.target_voters,
         .replace_dead_ms = node->options.replace_dead_ms,
         .replace_lost_ms = node->options.replace_lost_ms,

@@ -34,6 +34,7 @@ struct node {
     char *api_address;
     char *version;
     char *zone;                   /* Or NULL. */
+    char *leader_zones;           /* Or NULL. */
     struct buffer join_addresses; /* Ends with NUL. */
 
     struct identity_directory *directory;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/os/log.h"
+#include "raft/members/lag.h"
 #include "raft/model/member_name.h"
 
 #define TRANSFER_PERIOD_MS 200u   /* Between two tries to hand leadership over. */
@@ -17,10 +18,20 @@ void handover_init(struct handover *handover, const struct handover_options *opt
 void handover_new_leader(struct handover *handover)
 {
     handover->is_impossible = false;
+    handover->away_ms = 0;
+    handover->has_warned_of_zones = false;
+}
+
+static bool is_in_leader_zone(const struct handover *handover, uint64_t id)
+{
+    const struct membership_row *row = membership_find(handover->options.table, id);
+
+    return handover->options.leader_zones != NULL && row != NULL &&
+           leader_zones_include(handover->options.leader_zones, row->zone);
 }
 
 /* The voter with the longest log among those that were heard of late, and, if @only_fit, are
- * neither drained nor about to lose their vote. */
+ * neither drained nor about to lose their vote. A preferred zone only breaks a tie. */
 static uint64_t best_successor(const struct handover *handover, bool only_fit, uint64_t now_ms)
 {
     uint64_t best = 0;
@@ -33,7 +44,8 @@ static uint64_t best_successor(const struct handover *handover, bool only_fit, u
         if (peer->role == NODE_ROLE_VOTER && roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms) &&
             !peer->status.needs_state &&
             (!only_fit || membership_may_lead(handover->options.table, peer->id)) &&
-            (best == 0 || index > best_index)) {
+            (best == 0 || index > best_index ||
+             (index == best_index && is_in_leader_zone(handover, peer->id)))) {
             best = peer->id;
             best_index = index;
         }
@@ -126,4 +138,83 @@ void handover_watch_resignation(struct handover *handover, uint64_t now_ms)
     } else {
         handover_try_successor(handover, now_ms);
     }
+}
+
+/* --- Preferred zones --- */
+
+static bool is_fit_for_zone(const struct handover *handover, const struct roster_peer *peer,
+                            uint64_t now_ms)
+{
+    return peer->role == NODE_ROLE_VOTER && is_in_leader_zone(handover, peer->id) &&
+           membership_may_lead(handover->options.table, peer->id) &&
+           roster_is_fresh(peer, ROSTER_FRESH_MS, now_ms) &&
+           roster_unreached_ms(handover->options.roster, peer, now_ms) == 0 &&
+           !peer->status.needs_state && !peer->status.short_of_disk &&
+           peer->lag_ms < LAG_CURRENT_MS;
+}
+
+/* Note who is unfit now, and return a voter that was fit throughout the wait; 0: none. */
+static uint64_t watch_candidates(struct handover *handover, uint64_t now_ms)
+{
+    uint64_t wait_ms = leader_zones_wait_ms(&handover->backoff, now_ms);
+    const struct roster_peer *best = NULL;
+
+    for (unsigned i = 0; i < handover->options.roster->n_peers; i++) {
+        struct roster_peer *peer = &handover->options.roster->peers[i];
+
+        if (!is_fit_for_zone(handover, peer, now_ms)) {
+            peer->unfit_ms = now_ms;
+        }
+        if (now_ms - peer->unfit_ms >= wait_ms && (best == NULL || peer->lag_ms < best->lag_ms)) {
+            best = peer;
+        }
+    }
+    return best != NULL && now_ms - handover->away_ms >= wait_ms ? best->id : 0;
+}
+
+/* A misspelled zone would otherwise go unnoticed. */
+static void warn_of_empty_zones(struct handover *handover, uint64_t now_ms)
+{
+    const struct roster *roster = handover->options.roster;
+
+    if (handover->has_warned_of_zones || now_ms - handover->away_ms < LEADER_ZONES_FIRST_WAIT_MS) {
+        return;
+    }
+    for (unsigned i = 0; i < roster->n_peers; i++) {
+        if (roster->peers[i].role == NODE_ROLE_VOTER &&
+            is_in_leader_zone(handover, roster->peers[i].id)) {
+            return;
+        }
+    }
+    handover->has_warned_of_zones = true;
+    log_warn("raft",
+             "--leader-zones has no effect, because no voter's --zone is in the list zones=%s",
+             handover->options.leader_zones);
+}
+
+void handover_watch_zone(struct handover *handover, uint64_t now_ms)
+{
+    const struct handover_options *options = &handover->options;
+    uint64_t successor;
+
+    if (options->leader_zones == NULL || options->view->state != SEAM_LEADER ||
+        is_in_leader_zone(handover, options->roster->self)) {
+        handover->away_ms = 0;
+        return;
+    }
+    if (handover->away_ms == 0) {
+        handover->away_ms = now_ms;
+    }
+    warn_of_empty_zones(handover, now_ms);
+    successor = watch_candidates(handover, now_ms);
+    if (successor == 0 || now_ms - handover->tried_ms < TRANSFER_PERIOD_MS) {
+        return;
+    }
+    if (seam_transfer(options->seam, successor) != STATUS_OK) {
+        return; /* Another handover is under way. */
+    }
+    leader_zones_attempted(&handover->backoff, now_ms);
+    handover->away_ms = now_ms;
+    log_info("raft", "handing over leadership to a preferred zone member=%s term=%" PRIu64,
+             MEMBER_NAME(successor), options->view->term);
 }

@@ -49,6 +49,7 @@ struct roster_peer {
     uint64_t match_ms;
 
     uint64_t lag_ms;   /* As of the last tick (raft/members/lag.h). */
+    uint64_t unfit_ms; /* When this leader last found it unfit to take over for its zone. */
 };
 
 struct roster {

@@ -142,6 +142,7 @@ static void add_row(struct membership_table *table, uint64_t id, const char *nam
 
     *row = (struct membership_row){.id = id};
     (void)snprintf(row->name, sizeof row->name, "%s", name);
+    memcpy(row->zone, row->name, sizeof row->zone);
     (void)snprintf(row->peer_address, sizeof row->peer_address, "%s:1", name);
     (void)snprintf(row->api_address, sizeof row->api_address, "%s:2", name);
 }

@@ -31,6 +31,8 @@ struct distance {
 };
 
 struct cluster_options {
+    /* Of the first three nodes, with churn. The zone of a node is its name: "s0", "s1", ... */
+    const char *leader_zones[3];
     unsigned n_nodes;          /* At first: all of them are voters, but for the next. */
     unsigned n_founders;       /* So many are members at first; 0: all. The others may join. */
     bool has_churn;            /* Members come, change and go. */

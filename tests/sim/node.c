@@ -222,6 +222,7 @@ static void open_agreement(struct node *node)
         .feature_level = node->feature_level,
         .free_disk_floor_bytes = FREE_FLOOR,
         .election_timeout_ms = SIM_ELECTION_MS,
+        .leader_zones = node->number < 3 ? node->cluster->options.leader_zones[node->number] : NULL,
         .replace_dead_ms = node->cluster->options.replace_dead_ms,
         .is_temporary = temporary_is_slot(node->cluster, node->number),
         .remove_temporary_ms = SIM_SILENT_MS,

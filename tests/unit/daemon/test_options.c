@@ -118,6 +118,17 @@ static void a_node_joins_a_cluster_or_forms_one(void **state)
     assert_int_equal(parse(f, "--name", "n4", "--target-voters", "8", NULL), STATUS_INVALID);
 }
 
+static void leader_zones_are_a_list_of_names(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(parse(f, "--name", "n1", "--leader-zones", " a, B,,c ", NULL), STATUS_OK);
+    assert_string_equal(f->options.leader_zones, "a, B,,c");
+    assert_int_equal(parse(f, "--name", "n1", "--leader-zones", "a,east-*", NULL), STATUS_INVALID);
+    assert_non_null(strstr(f->error.text, "--leader-zones: \"east-*\" is not a valid zone"));
+    assert_int_equal(parse(f, "--name", "n1", "--leader-zones", ", ,", NULL), STATUS_INVALID);
+}
+
 static void the_console_is_on_or_off(void **state)
 {
     struct fixture *f = *state;
@@ -411,6 +422,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(defaults_suffice_beside_a_name),
         TEST(a_node_joins_a_cluster_or_forms_one),
+        TEST(leader_zones_are_a_list_of_names),
         TEST(the_console_is_on_or_off),
         TEST(a_flag_wins_over_a_variable_and_that_over_the_file),
         TEST(a_mistake_in_the_file_is_told_with_its_line),
