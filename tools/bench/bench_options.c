@@ -282,9 +282,8 @@ static enum status read_token(struct bench_options *options, struct error *error
 
 static enum status check_turns(const struct bench_options *options, struct error *error)
 {
-    if (options->rate > 0 || options->pipeline > 1) {
-        return error_set(error, STATUS_INVALID,
-                         "the turns workload does not support --rate or --pipeline");
+    if (options->pipeline > 1) {
+        return error_set(error, STATUS_INVALID, "the turns workload does not support --pipeline");
     }
     if (options->duration_ms == 0 && !options->fill) {
         return error_set(error, STATUS_INVALID,
@@ -374,7 +373,7 @@ const char *bench_options_help(void)
            "                        --fill [10s]\n"
            "  --warmup TIME         how long to run before measuring (default unit: seconds)\n"
            "                        [1s]\n"
-           "  --rate N              open loop: send N requests per second in total. Each is\n"
+           "  --rate N              open loop: start N requests or turns per second. Each is\n"
            "                        timed from when it was due, so waiting for a free\n"
            "                        connection counts as latency\n"
            "                        [closed loop: send the next request after each response]\n"

@@ -20,6 +20,7 @@
 #include "tools/bench/bench_answer.h"
 #include "tools/bench/bench_chat.h"
 #include "tools/bench/bench_connection.h"
+#include "tools/bench/bench_ticker.h"
 
 #define FILL_SESSIONS 50 /* In one transaction. */
 #define STALL_S       30
@@ -35,6 +36,8 @@ struct client {
     enum step step;
     struct buffer request; /* Of the step; kept until it is answered. */
     bool is_sent;
+    bool is_early; /* Its turn is not due yet, and it is in run->early. */
+    struct link link;
     uint64_t epoch; /* Of its instance. */
     uint64_t began_ns;
     struct bench_chat_task task;
@@ -52,6 +55,9 @@ struct run {
     struct error *error;
     uv_loop_t loop;
     uv_timer_t watchdog;
+    struct bench_ticker ticker;
+    struct queue early;   /* Clients, in the order of their turns. */
+    uint64_t n_scheduled; /* Turns, with --rate. */
     struct sockaddr_storage addresses[ENDPOINTS_MAX];
     struct bench_connections wires;
     struct bench_chat chat;
@@ -72,6 +78,7 @@ static void end_run(struct run *run, enum status status)
     run->phase = ENDED;
     run->status = status;
     uv_close((uv_handle_t *)&run->watchdog, NULL);
+    bench_ticker_close(&run->ticker);
     for (uint64_t i = 0; i < run->options->connections; i++) {
         bench_connection_close(&run->clients[i].wire);
     }
@@ -83,7 +90,8 @@ static void on_ready(struct bench_connection *wire)
 {
     struct client *client = CONTAINER_OF(wire, struct client, wire);
 
-    if (client->step == IDLE || client->is_sent || !bench_connection_is_ready(wire)) {
+    if (client->step == IDLE || client->is_sent || client->is_early ||
+        !bench_connection_is_ready(wire)) {
         return;
     }
     client->is_sent = true;
@@ -120,15 +128,50 @@ static void fill_next(struct client *client)
     run->result->filled += n;
 }
 
+static void on_due(struct bench_ticker *ticker)
+{
+    struct run *run = ticker->owner;
+    uint64_t now_ns = uv_hrtime();
+    struct link *link;
+
+    while ((link = queue_first(&run->early)) != NULL) {
+        struct client *client = CONTAINER_OF(link, struct client, link);
+
+        if (client->began_ns > now_ns) {
+            bench_ticker_arm(ticker, now_ns, client->began_ns);
+            return;
+        }
+        queue_remove(link);
+        client->is_early = false;
+        on_ready(&client->wire);
+    }
+}
+
+/* Returns when the next turn is due. */
+static uint64_t schedule_turn(struct run *run, uint64_t now_ns)
+{
+    if (run->options->rate == 0) {
+        return now_ns;
+    }
+    return run->phase_ns +
+           (uint64_t)((double)run->n_scheduled++ * 1e9 / (double)run->options->rate);
+}
+
 static void ask_next(struct client *client, uint64_t now_ns)
 {
     struct run *run = client->run;
+    uint64_t due_ns = schedule_turn(run, now_ns);
 
-    if (now_ns >= run->end_ns) {
+    if (now_ns >= run->end_ns || due_ns >= run->end_ns) {
         finish_phase(client);
         return;
     }
-    client->began_ns = now_ns;
+    if (due_ns > now_ns) {
+        client->is_early = true;
+        queue_push(&run->early, &client->link);
+        bench_ticker_arm(&run->ticker, now_ns, due_ns);
+    }
+    client->began_ns = due_ns;
     bench_chat_ask(&run->chat, bench_chat_choose_session(&run->chat, &run->n_sessions),
                    clock_wall_ms(), begin_step(client, ASK));
 }
@@ -354,6 +397,10 @@ static void start(struct run *run)
     CHECK(uv_timer_init(&run->loop, &run->watchdog) == 0);
     run->watchdog.data = run;
     CHECK(uv_timer_start(&run->watchdog, on_watchdog, 1000, 1000) == 0);
+    queue_init(&run->early);
+    run->ticker.on_due = on_due;
+    run->ticker.owner = run;
+    bench_ticker_init(&run->ticker, &run->loop);
     run->clients = memory_new_zeroed(options->connections, sizeof *run->clients);
     for (uint64_t i = 0; i < options->connections; i++) {
         size_t node = i % options->endpoints.count;
@@ -375,6 +422,7 @@ static void release(struct run *run)
         buffer_close(&run->clients[i].request);
     }
     free(run->clients);
+    bench_ticker_free(&run->ticker);
     bench_chat_close(&run->chat);
 }
 

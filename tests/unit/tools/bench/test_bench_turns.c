@@ -11,6 +11,7 @@
 
 #include "base/text/uuid.h"
 #include "tests/lib/api/stub_server.h"
+#include "tests/lib/base/deadline.h"
 #include "tools/bench/bench_chat.h"
 #include "tools/bench/bench_turns.h"
 
@@ -196,9 +197,28 @@ static void a_request_is_repeated_unchanged_until_it_is_answered_or_refused(void
     assert_contains(stub_server_request(f->server, 8), "t1/complete\",\"body\":{\"epoch\":9}");
 }
 
+static void a_turn_waits_until_it_is_due(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, NULL, STATS(0, 0, 0)},
+        {STUB_ANSWER, 201, NULL, "{\"epoch\":4}"},
+        {STUB_ANSWER, 200, NULL, "{}"},
+        {STUB_ANSWER, 200, NULL, TASK},
+        {STUB_ANSWER, 200, NULL, "{\"events\":[{\"type\":\"question\"}]}"},
+        {STUB_ANSWER, 200, NULL, "{}"},
+        {STUB_ANSWER, 409, NULL, "the second turn"},
+        STUB_LAST};
+    struct fixture *f = *state;
+    uint64_t began_ms = now_ms();
+
+    assert_int_equal(run(f, script, "--rate 5 --duration 1h"), STATUS_INVALID);
+
+    assert_int_equal(f->result.turns, 1);
+    assert_true(now_ms() - began_ms >= 200);
+}
+
 static void flags_that_do_not_fit_are_refused(void **state)
 {
-    assert_int_equal(parse(*state, "--rate 5"), STATUS_INVALID);
     assert_int_equal(parse(*state, "--pipeline 2"), STATUS_INVALID);
     assert_int_equal(parse(*state, "--duration 0"), STATUS_INVALID);
     assert_int_equal(parse(*state, "--task-retention 86401"), STATUS_INVALID);
@@ -215,6 +235,7 @@ int main(void)
         TEST(another_run_has_the_same_sessions_and_other_keys),
         TEST(filling_adds_the_missing_sessions_and_checks_their_events),
         TEST(a_request_is_repeated_unchanged_until_it_is_answered_or_refused),
+        TEST(a_turn_waits_until_it_is_due),
         TEST(flags_that_do_not_fit_are_refused),
     };
 
