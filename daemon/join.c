@@ -61,6 +61,16 @@ static bool is_closing(void *data)
     return closing;
 }
 
+/* With a zeroed @ca, it trusts the system's certificates. */
+static struct exchange_client *open_client(struct join *join, struct slice ca)
+{
+    return exchange_open(&(struct exchange_options){.connect_ms = CONNECT_MS,
+                                                    .is_direct = true,
+                                                    .ca = ca,
+                                                    .is_canceled = is_closing,
+                                                    .data = join});
+}
+
 struct verdict {
     unsigned status;
     char reason[64];
@@ -152,6 +162,34 @@ static char *make_body(const struct join_options *options)
     return text;
 }
 
+/* A member's certificate comes from a CA that the system trusts (--tls-cert), or from the cluster's
+ * authority. The authority is read each time, because it can arrive or change while the node runs. */
+static enum status send_request(struct join *join, const struct exchange_request *request,
+                                struct exchange_answer *answer, struct error *error)
+{
+    enum status status = exchange_run(join->client, request, answer, error);
+    struct exchange_client *client;
+    struct authority *authority;
+    struct buffer ca = {0};
+
+    if (status != STATUS_INVALID || join->options.authority == NULL) {
+        return status;
+    }
+    authority = authority_file_get(join->options.authority);
+    if (authority == NULL) {
+        return status;
+    }
+    authority_write_public(authority, &ca);
+    authority_release(authority);
+
+    exchange_answer_close(answer);
+    client = open_client(join, buffer_slice(&ca));
+    status = exchange_run(client, request, answer, error);
+    exchange_close(client);
+    buffer_close(&ca);
+    return status;
+}
+
 static enum status ask(struct join *join, const struct address *member, unsigned timeout_ms,
                        struct verdict *verdict, struct error *error)
 {
@@ -172,13 +210,18 @@ static enum status ask(struct join *join, const struct address *member, unsigned
 
     (void)snprintf(url, sizeof url, "%s/v1/cluster/members",
                    address_format_url(member, node)); /* Fits. */
-    status = exchange_run(join->client, &request, &answer, error);
+    status = send_request(join, &request, &answer, error);
     if (status == STATUS_OK) {
         status = read_verdict(&answer, verdict, error);
     } else if (status == STATUS_IO && answer.was_sent_whole) {
         cause = *error;
         (void)error_set(error, status, /* Returned here. */
                         "%s; --join requires the member's API address, not its peer address",
+                        cause.text);
+    } else if (status == STATUS_INVALID && !has_authority(&join->options)) {
+        cause = *error;
+        (void)error_set(error, status, /* Returned here. */
+                        "%s; without --authority, use http:// in --join: the request has no secret",
                         cause.text);
     }
     exchange_answer_close(&answer);
@@ -334,7 +377,7 @@ static enum answer ask_cluster(struct join *join, const struct address *member, 
     json_t *view = NULL;
 
     (void)snprintf(url, sizeof url, "%s/v1/cluster", address_format_url(member, node)); /* Fits. */
-    if (exchange_run(join->client, &request, &answer, NULL) == STATUS_OK && answer.status == 200) {
+    if (send_request(join, &request, &answer, NULL) == STATUS_OK && answer.status == 200) {
         view = json_loadb((const char *)answer.body.data, answer.body.size, 0, NULL);
     }
     copy_member(view, "cluster_id", other, IDENTITY_CLUSTER_BYTES + 1);
@@ -470,8 +513,7 @@ enum status join_open(const struct join_options *options, struct join **join, st
     opened->options = *options;
     CHECK(pthread_mutex_init(&opened->mutex, NULL) == 0);
     clock_condition_init(&opened->wake);
-    opened->client = exchange_open(&(struct exchange_options){
-        .connect_ms = CONNECT_MS, .is_direct = true, .is_canceled = is_closing, .data = opened});
+    opened->client = open_client(opened, (struct slice){0});
     status = thread_start(&opened->thread, "join", run, opened, error);
     if (status != STATUS_OK) {
         release(opened);
