@@ -68,6 +68,7 @@ AM_TESTS_ENVIRONMENT = \
 	HOLDFAST_NOSYNC='$(abs_builddir)/tests/lib/faults/nosync.so'; export HOLDFAST_NOSYNC; \
 	HOLDFAST_SILENT_RESOLVER='$(abs_builddir)/tests/lib/faults/silent_resolver.so'; export HOLDFAST_SILENT_RESOLVER; \
 	HOLDFAST_STALL='$(abs_builddir)/tests/lib/faults/stall.so'; export HOLDFAST_STALL; \
+	HOLDFAST_WAN='$(abs_builddir)/tools/compare/bench-wan'; export HOLDFAST_WAN; \
 	HOLDFAST_POWERCUT_FS='$(abs_builddir)/tests/lib/faults/powercut_fs'; export HOLDFAST_POWERCUT_FS; \
 	HOLDFAST_CEPH_RGW='$(abs_top_srcdir)/tests/lib/servers/ceph-rgw'; export HOLDFAST_CEPH_RGW;
 

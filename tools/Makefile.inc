@@ -1,7 +1,7 @@
 # The command line, the benchmarks, and the developer's scripts.
 
 bin_PROGRAMS = holdfast holdfast-bench
-noinst_PROGRAMS = tools/compare/bench-delivery tools/compare/bench-floor
+noinst_PROGRAMS = tools/compare/bench-delivery tools/compare/bench-floor tools/compare/bench-wan
 if HAVE_NGHTTP2
 noinst_PROGRAMS += tools/compare/bench-etcd
 endif
@@ -30,6 +30,7 @@ EXTRA_DIST += \
 	tools/compare/large \
 	tools/compare/lib \
 	tools/compare/modes \
+	tools/compare/regions \
 	tools/compare/turns
 
 libtools_a_SOURCES = \
@@ -126,6 +127,12 @@ tools_compare_bench_etcd_CFLAGS = $(AM_CFLAGS) $(NGHTTP2_CFLAGS)
 tools_compare_bench_etcd_LDADD = libtools.a libbase.a $(NGHTTP2_LIBS) -lm
 tools_compare_bench_floor_SOURCES = tools/compare/bench-floor.c
 tools_compare_bench_floor_LDADD = libbase.a
+tools_compare_bench_wan_SOURCES = \
+	tools/compare/wan/line.c tools/compare/wan/line.h \
+	tools/compare/wan/main.c \
+	tools/compare/wan/proxy.c tools/compare/wan/proxy.h \
+	tools/compare/wan/router.c tools/compare/wan/router.h
+tools_compare_bench_wan_LDADD = libbase.a
 
 # --- tests ------------------------------------------------------------------------------------------
 

@@ -1,7 +1,9 @@
 /* For tools/bench-compare: loads etcd the way holdfast-bench loads Holdfast. Each client sends its
- * next request when it has an answer. Values have 256 characters; the keys are a million.
+ * next request when it has an answer. The keys are a million.
  *
- * usage: bench-etcd PORT,... put|get|stale-get CLIENTS SECONDS
+ * usage: bench-etcd PORT,... put|get|stale-get CLIENTS SECONDS [WARMUP_SECONDS VALUE_BYTES]
+ *
+ * By default there is no warm-up, and values have 256 bytes.
  *
  * The ports are of loopback. Prints the requests per second, and the median and the 99th percentile
  * of their times in milliseconds. etcd speaks gRPC: a request is an HTTP/2 stream with one message
@@ -26,7 +28,7 @@
 
 #define KEYS             1000000u
 #define KEY_BYTES        11
-#define VALUE_BYTES      256
+#define MOST_VALUE_BYTES (1u << 20)
 #define MOST_PORTS       7u
 #define MOST_CLIENTS     100000u
 #define MOST_CONNECTIONS 100u /* More clients share them, as etcd's own benchmark has it. */
@@ -48,6 +50,9 @@ struct client {
 };
 
 static const char *operation;
+static char filler[MOST_VALUE_BYTES];
+static size_t value_bytes;
+static uint64_t measure_ns;
 static uint64_t end_ns;
 static struct histogram times;
 
@@ -61,13 +66,13 @@ static _Noreturn void stop(const char *what)
 
 static void put_field(struct buffer *message, unsigned number, const char *bytes, size_t size)
 {
+    size_t length = size;
+
     buffer_append_byte(message, (uint8_t)(number << 3 | 2)); /* 2: bytes behind their length. */
-    if (size >= 128) {
-        buffer_append_byte(message, (uint8_t)(size | 128));
-        buffer_append_byte(message, (uint8_t)(size >> 7));
-    } else {
-        buffer_append_byte(message, (uint8_t)size);
+    for (; length >= 128; length >>= 7) {
+        buffer_append_byte(message, (uint8_t)(length | 128));
     }
+    buffer_append_byte(message, (uint8_t)length);
     buffer_append(message, bytes, size);
 }
 
@@ -76,7 +81,6 @@ static void put_field(struct buffer *message, unsigned number, const char *bytes
 static void write_message(struct buffer *message)
 {
     char key[KEY_BYTES + 1];
-    char value[VALUE_BYTES];
     size_t size;
 
     buffer_clear(message);
@@ -84,13 +88,13 @@ static void write_message(struct buffer *message)
     (void)snprintf(key, sizeof key, "key-%07u", (unsigned)random() % KEYS); /* Fits. */
     put_field(message, 1, key, KEY_BYTES);
     if (strcmp(operation, "put") == 0) {
-        memset(value, 'x', sizeof value);
-        put_field(message, 2, value, sizeof value);
+        put_field(message, 2, filler, value_bytes);
     } else if (strcmp(operation, "stale-get") == 0) {
         buffer_append_byte(message, 7 << 3);
         buffer_append_byte(message, 1);
     }
     size = message->size - 5;
+    message->data[2] = (uint8_t)(size >> 16);
     message->data[3] = (uint8_t)(size >> 8);
     message->data[4] = (uint8_t)size;
 }
@@ -173,8 +177,10 @@ static int on_stream_close(nghttp2_session *session, int32_t stream, uint32_t er
     if (error != NGHTTP2_NO_ERROR) {
         stop("etcd aborted a request");
     }
-    if (now_ns < end_ns) {
+    if (now_ns >= measure_ns && now_ns < end_ns) {
         histogram_record(&times, now_ns - client->began_ns);
+    }
+    if (now_ns < end_ns) {
         send_next(client);
     }
     return 0;
@@ -275,24 +281,31 @@ static void run(int poller)
 
 int main(int argc, char **argv)
 {
-    unsigned n_clients = argc == 5 ? (unsigned)strtoul(argv[3], NULL, 10) : 0;
+    bool is_complete = argc == 5 || argc == 7;
+    double warmup_s = argc == 7 ? strtod(argv[5], NULL) : 0;
+    unsigned n_clients = is_complete ? (unsigned)strtoul(argv[3], NULL, 10) : 0;
     unsigned n_connections = n_clients < MOST_CONNECTIONS ? n_clients : MOST_CONNECTIONS;
-    double seconds = argc == 5 ? strtod(argv[4], NULL) : 0;
+    double seconds = is_complete ? strtod(argv[4], NULL) : 0;
     int poller = epoll_create1(EPOLL_CLOEXEC);
     uint16_t ports[MOST_PORTS];
-    unsigned n_ports = argc == 5 ? read_ports(argv[1], ports) : 0;
+    unsigned n_ports = is_complete ? read_ports(argv[1], ports) : 0;
     struct connection *connections;
     struct client *clients;
 
+    value_bytes = argc == 7 ? strtoul(argv[6], NULL, 10) : 256;
     if (n_ports == 0 || n_clients == 0 || n_clients > MOST_CLIENTS || !(seconds > 0) ||
+        !(warmup_s >= 0) || value_bytes > MOST_VALUE_BYTES ||
         (strcmp(argv[2], "put") != 0 && strcmp(argv[2], "get") != 0 &&
          strcmp(argv[2], "stale-get") != 0)) {
-        stop("usage: bench-etcd PORT,... put|get|stale-get CLIENTS SECONDS");
+        stop("usage: bench-etcd PORT,... put|get|stale-get CLIENTS SECONDS "
+             "[WARMUP_SECONDS VALUE_BYTES]");
     }
     operation = argv[2];
     connections = memory_new_zeroed(n_connections, sizeof *connections);
     clients = memory_new_zeroed(n_clients, sizeof *clients);
-    end_ns = clock_ns() + (uint64_t)(seconds * 1e9);
+    memset(filler, 'x', value_bytes);
+    measure_ns = clock_ns() + (uint64_t)(warmup_s * 1e9);
+    end_ns = measure_ns + (uint64_t)(seconds * 1e9);
     for (unsigned i = 0; i < n_connections; i++) {
         open_connection(&connections[i], ports[i % n_ports], poller);
     }

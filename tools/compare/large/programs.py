@@ -27,7 +27,8 @@ def run(command: Command, group: Group | None = None) -> str:
     done = subprocess.run(command_line(command, group), capture_output=True, text=True, cwd="/")
     if done.returncode != 0:
         shown = " ".join(map(str, command))
-        raise Failed(f"{shown} exited with status {done.returncode}: {done.stderr[-1000:]}")
+        output = done.stderr or done.stdout
+        raise Failed(f"{shown} exited with status {done.returncode}: {output[-1000:]}")
     return done.stdout
 
 

@@ -14,6 +14,8 @@ def _number(value: float) -> str:
 
 
 def _cell(values: list[float]) -> str:
+    if not values:
+        return "-"
     spread = f" ({_number(min(values))} to {_number(max(values))})" if len(values) > 1 else ""
     return _number(statistics.median(values)) + spread
 
@@ -29,13 +31,13 @@ class Table:
             say(f"{column}: {row}: {_number(value)}")
             self._rows.setdefault(row, {}).setdefault(column, []).append(value)
 
-    def show(self, columns: list[str]) -> None:
+    def show(self, columns: list[str], title: str = "") -> None:
         has_ratio = len(columns) == 2
-        header = ["", *columns, *(["ratio"] if has_ratio else [])]
+        header = [title, *columns, *(["ratio"] if has_ratio else [])]
         lines = [header, ["---"] * len(header)]
         for row, values in self._rows.items():
-            lines.append([row, *(_cell(values[column]) for column in columns)])
-            if has_ratio:
+            lines.append([row, *(_cell(values.get(column, [])) for column in columns)])
+            if has_ratio and len(values) == 2:
                 first, second = (statistics.median(values[column]) for column in columns)
                 lines[-1].append(f"{first / second:.2f}" if second else "")
         print("", *(f"| {' | '.join(line)} |" for line in lines), "", sep="\n")

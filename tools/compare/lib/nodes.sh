@@ -5,6 +5,7 @@
 work=$(mktemp -d "$parent/bench-compare-XXXXXX")
 declare -a pids=() api=() peer=()
 system=
+daemon= # Instead of that of --build.
 joiner_data=
 postgres_pid=
 standby_pid=
@@ -73,6 +74,15 @@ clean_up() {
 trap clean_up EXIT
 trap 'exit 1' INT TERM
 
+# run_package NAME FLAG...: a mode that is a Python package in tools/compare.
+run_package() {
+    PYTHONPATH=$top/tools/compare setsid python3 -BPu -m "$1" --build "$build" --work "$work" "${@:2}" &
+    pids=($!)
+    trap 'end_nodes TERM; exit 1' HUP INT TERM # It stops its servers and removes what it has set up.
+    wait $!
+    pids=()
+}
+
 # await WHAT LOG COMMAND...: until it succeeds. What is late ends the benchmark, with the end of its log.
 await() {
     local what=$1 log=$2 begin=$SECONDS
@@ -97,7 +107,7 @@ choose_ports() {
 }
 
 start_holdfast_node() {
-    "$build/holdfastd" --name "n$1" --data-dir "$work/holdfast/n$1" \
+    "${daemon:-$build/holdfastd}" --name "n$1" --data-dir "$work/holdfast/n$1" \
         --api-address "127.0.0.1:${api[$1]}" --peer-address "127.0.0.1:${peer[$1]}" \
         --transfer-rate "$transfer_rate" --archive "${archive:-local}" ${mirror:+--mirror "$mirror"} \
         ${authority:+--authority "$authority"} \

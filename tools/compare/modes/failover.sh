@@ -4,6 +4,7 @@
 
 # What ends the leader: its process (KILL), or, as far as others can see, its machine (STOP).
 declare -A endings=([KILL]='its process is killed' [STOP]='it stands still, as if its machine were gone')
+failover_seconds=4 # Of the writer. The leader ends after the first.
 
 # End node $2 by signal $1. After KILL its process is gone when this returns.
 end_node() {
@@ -14,17 +15,17 @@ end_node() {
 # The endpoints $1 without that of node $2: a client of the leader would first wait for its own timeout.
 without_node() { tr , '\n' <<<"$1" | sed "$2d" | paste -sd,; }
 
-# End the leader by signal $1 while one client writes; print the longest time without an acknowledged write.
+# End the leader by signal $1 while one client writes; append the longest time without an acknowledged write to file $2.
 failover_holdfast() {
     local output=$work/failover.json ended writer
     ended=$(leader)
-    "$build/holdfast-bench" --failover --endpoint "$(without_node "$holdfast_endpoints" "$ended")" --duration 4 >"$output" &
+    "$build/holdfast-bench" --failover --endpoint "$(without_node "$holdfast_endpoints" "$ended")" --duration "$failover_seconds" >"$output" &
     writer=$!
     sleep 1
     end_node "$1" "$ended"
     wait "$writer" || die 'the writer failed'
     [ "$1" = KILL ] || end_node KILL "$ended"
-    summaries longest_gap_ms "$output" >>"$work/failovers.holdfast.$1"
+    summaries longest_gap_ms "$output" >>"$2"
     start_holdfast_node "$ended"
     wait_ready "$ended"
     sleep 0.5
@@ -38,7 +39,7 @@ failover_etcd() {
     begin=$(date +%s%N)
     end_node "$1" "$ended"
     until etcdctl --endpoints="$others" --dial-timeout=300ms --command-timeout=300ms put k v >/dev/null 2>&1; do :; done
-    awk "BEGIN {print ($(date +%s%N) - $begin) / 1e6}" >>"$work/failovers.etcd.$1"
+    awk "BEGIN {print ($(date +%s%N) - $begin) / 1e6}" >>"$2"
     [ "$1" = KILL ] || end_node KILL "$ended"
     start_etcd_node "$ended"
     wait_ready "$ended"
@@ -52,7 +53,7 @@ run_failover() {
         start_fresh $system_now
         for i in $(seq "$kills"); do
             for way in KILL STOP; do
-                failover_$system_now $way
+                failover_$system_now $way "$work/failovers.$system_now.$way"
                 say "$system_now: failover $i of $kills took $(tail -n 1 "$work/failovers.$system_now.$way") ms (SIG$way)"
             done
         done

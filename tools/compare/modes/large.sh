@@ -19,11 +19,7 @@ run_large() {
     to_bytes disk_rate 0
     choose_ports
     describe_machine
-    PYTHONPATH=$top/tools/compare setsid python3 -BPu -m large --build "$build" --work "$work" --size "$size" --parts "$parts" \
+    run_package large --size "$size" --parts "$parts" \
         --memory "$memory" --iops "$iops" --disk-rate "$disk_rate" --rounds "$rounds" --seconds "$seconds" \
-        --postgres "$with_postgres" --transfer-rate "$transfer_rate" --ports "${api[1]}" "${peer[1]}" "${api[2]}" "${peer[2]}" &
-    pids=($!)
-    trap 'end_nodes TERM; exit 1' HUP INT TERM # It stops its servers and removes its control groups.
-    wait $!
-    pids=()
+        --postgres "$with_postgres" --transfer-rate "$transfer_rate" --ports "${api[1]}" "${peer[1]}" "${api[2]}" "${peer[2]}"
 }

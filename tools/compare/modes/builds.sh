@@ -1,0 +1,64 @@
+#!/usr/bin/env bash
+# tools/bench-compare builds
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+# shellcheck source=/dev/null
+. "$top/tools/compare/modes/failover.sh"
+failover_seconds=2.3
+
+# The name of a file with figures, and its row.
+rows=(
+    'put-1|writes/s, 1 client'
+    'put-64|writes/s, 64 clients'
+    'get-64|linearizable reads/s, 64 clients'
+    'degraded-1|writes/s with a dead follower, 1 client'
+    'degraded-64|writes/s with a dead follower, 64 clients'
+    'KILL|failover after SIGKILL, ms'
+    'STOP|failover after SIGSTOP, ms'
+)
+
+# measure_build NAME DIRECTORY: one round. The load generator is always that of --build.
+measure_build() {
+    local way leading
+    daemon=$2/holdfastd
+    start_fresh holdfast
+    for way in KILL STOP KILL STOP; do
+        failover_holdfast $way "$work/$1.$way"
+    done
+    begin_at_follower
+    measure holdfast put 1 "$work/$1.put-1"
+    measure holdfast put 64 "$work/$1.put-64"
+    measure holdfast get 64 "$work/$1.get-64"
+
+    leading=$(leader)
+    end_node KILL $((leading % 3 + 1))
+    unset "pids[$((leading % 3 + 1))]"
+    holdfast_endpoints=http://127.0.0.1:${api[(leading + 1) % 3 + 1]},http://127.0.0.1:${api[leading]}
+    measure holdfast put 1 "$work/$1.degraded-1"
+    measure holdfast put 64 "$work/$1.degraded-64"
+    end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
+}
+
+median_and_range() {
+    sort -g "$1" | awk -v median="$(figure "$1" 1)" 'NR == 1 {least = $1} {most = $1}
+        END {printf "%.0f (%.0f to %.0f)", median, least, most}'
+}
+
+run_builds() {
+    local round row ours theirs
+    [ -n "$earlier" ] || die '"builds" requires --earlier'
+    for round in $(seq "$rounds"); do
+        say "round $round of $rounds"
+        ((round % 2)) || measure_build earlier "$earlier"
+        measure_build this "$build"
+        ! ((round % 2)) || measure_build earlier "$earlier"
+    done
+    describe_machine
+    printf '\n| | this build | earlier | ratio |\n| --- | --- | --- | --- |\n'
+    for row in "${rows[@]}"; do
+        ours=$work/this.${row%%|*} theirs=$work/earlier.${row%%|*}
+        printf '| %s | %s | %s | %s |\n' "${row#*|}" "$(median_and_range "$ours")" "$(median_and_range "$theirs")" \
+            "$(ratio "$(figure "$ours" 1)" "$(figure "$theirs" 1)" 2)"
+    done
+    printf '\nMedians and ranges of %s rounds (A B B A), each with loads of %s s and two failovers per signal.\n' "$rounds" "$seconds"
+}

@@ -1,0 +1,126 @@
+"""The measurements of one system at one round trip. Each yields rows of the table."""
+
+import statistics
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+from large.programs import Failed
+
+from .sites import CUT, ZONES, Line
+from .system import PATIENCE_S, STANDBY, VOTERS, Load, System, wait_until
+
+MBIT_PER_S = 100
+BULK_CLIENTS = 128
+BULK_BYTES = 32 << 10
+MANY_CLIENTS = 1000
+LAG_CLIENTS = 8
+ATTEMPT_INTERVAL_S = 0.02
+
+Rows = Iterator[tuple[str, float]]
+
+
+def _ms_until_write(system: System, node: int) -> float:
+    """Attempts overlap, so the result does not depend on a client's timeout."""
+    began_s = time.monotonic()
+    acknowledged = threading.Event()
+    errors = []
+
+    def attempt() -> None:
+        try:
+            system.write_mark(node, 1)
+        except Failed as error:
+            errors.append(str(error))
+        else:
+            acknowledged.set()
+
+    while not acknowledged.wait(ATTEMPT_INTERVAL_S):
+        if time.monotonic() - began_s > PATIENCE_S:
+            raise Failed(f"no write was acknowledged for {PATIENCE_S} s: {errors[-1:]}")
+        threading.Thread(target=attempt, daemon=True).start()
+    return 1000 * (time.monotonic() - began_s)
+
+
+def _lag_ms(system: System, leader: int) -> float:
+    """The time from a write's acknowledgment until the standby shows it."""
+    mark = time.monotonic_ns() // 1000
+    system.write_mark(leader, mark)
+    began_s = time.monotonic()
+    wait_until("the standby has a write", lambda: system.read_mark(STANDBY) == mark, 0.003)
+    return 1000 * (time.monotonic() - began_s)
+
+
+class Measurements:
+    def __init__(self, system: System, round_trip_ms: int, seconds: float) -> None:
+        self._system = system
+        self._line = Line(round_trip_ms)
+        self._round_trip_s = round_trip_ms / 1000
+        self._seconds = seconds
+
+    def _latency(self, node: int, operation: str, clients: int) -> float:
+        warmup_s = 2 * self._round_trip_s if clients > 1 else 0
+        seconds = self._seconds * max(0.25, 5 * self._round_trip_s)
+        result = self._system.load(node, Load(operation, clients, warmup_s, seconds))
+        return result.p50_ms / self._line.round_trip_ms
+
+    def _throughput(self, leader: int) -> Rows:
+        warmup_s = 0.3 + 10 * self._round_trip_s  # For TCP's slow start.
+        seconds = self._seconds * max(1, 10 * self._round_trip_s)
+        small = self._system.load(leader, Load("put", MANY_CLIENTS, warmup_s, seconds))
+        yield f"writes/s, {MANY_CLIENTS} clients", small.per_s
+
+        self._system.sites.connect(Line(self._line.round_trip_ms, mbit_per_s=MBIT_PER_S))
+        warmup_s += 20 * self._round_trip_s  # TCP overruns the line once, and recovers slowly.
+        bulk = self._system.load(leader, Load("put", BULK_CLIENTS, warmup_s, seconds, BULK_BYTES))
+        self._system.sites.connect(self._line)
+        share = bulk.per_s * BULK_BYTES * 8 / (MBIT_PER_S * 1e6)
+        yield f"large writes, % of {MBIT_PER_S} Mbit/s", 100 * share
+
+    def _settled_roles(self) -> tuple[int, int]:
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(self._system.wait_for_write, VOTERS))
+        return self._system.roles()
+
+    def _cut_off_leader(self) -> float:
+        leader, follower = self._system.roles()
+        self._system.sites.connect(CUT, [leader])
+        pause_ms = _ms_until_write(self._system, follower)
+        self._system.sites.connect(self._line)
+        self._system.roles()  # The former leader has stepped down.
+        return pause_ms
+
+    def _kill_leader(self) -> float:
+        leader, follower = self._settled_roles()
+        self._system.kill(leader)
+        return _ms_until_write(self._system, follower)
+
+    def far_voters(self) -> Rows:
+        self._system.sites.connect(self._line)
+        self._system.start_voters()
+        leader, follower = self._system.roles()
+        yield "write at the leader, round trips", self._latency(leader, "put", 1)
+        yield "the same with 64 clients", self._latency(leader, "put", 64)
+        yield "write at a follower, round trips", self._latency(follower, "put", 1)
+        cut_off_ms = self._cut_off_leader()  # Early, so that all reconnect before the next failure.
+        yield from self._throughput(self._settled_roles()[0])
+        yield "failover, leader cut off, ms", cut_off_ms
+        yield "failover, leader killed, ms", self._kill_leader()
+
+    def far_standby(self) -> Rows:
+        system = self._system
+        system.sites.connect(ZONES)
+        system.sites.connect(self._line, [STANDBY])
+        system.start_voters()
+        system.start_standby()
+        leader, _ = system.roles()
+        _lag_ms(system, leader)  # The standby has joined.
+        if system.has_standby_reads:
+            yield "read at a standby, round trips", self._latency(STANDBY, "get", 1)
+        with ThreadPoolExecutor() as pool:
+            load = pool.submit(system.load, leader, Load("put", LAG_CLIENTS, 0, self._seconds))
+            lags_ms = [_lag_ms(system, leader)]
+            while not load.done():
+                lags_ms.append(_lag_ms(system, leader))
+        yield "lag of a standby, ms", statistics.median(lags_ms)
+        yield "writes/s meanwhile", load.result().per_s

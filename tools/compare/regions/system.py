@@ -1,0 +1,139 @@
+"""What the measurements need from a cluster. Each node has the number of its site."""
+
+import abc
+import contextlib
+import dataclasses
+import http.client
+import json
+import shutil
+import subprocess
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from large.programs import Command, Failed, command_line
+
+from .sites import Sites, address
+
+VOTERS = (1, 2, 3)
+STANDBY = 4
+API_PORT = 7080  # Both are free, because each site is a new network namespace.
+PEER_PORT = 7081
+PATIENCE_S = 30
+
+
+@dataclasses.dataclass
+class Load:
+    operation: str  # "put", or a linearizable "get".
+    clients: int
+    warmup_s: float
+    seconds: float
+    value_bytes: int = 256
+
+
+@dataclasses.dataclass
+class Result:
+    per_s: float
+    p50_ms: float
+
+
+def request(node: int, method: str, target: str, body: object = None) -> Any:
+    connection = http.client.HTTPConnection(address(node), API_PORT, timeout=5)
+    with contextlib.closing(connection):
+        try:
+            text = None if body is None else json.dumps(body)
+            connection.request(method, target, text, {"Content-Type": "application/json"})
+            response = connection.getresponse()
+            content = response.read()
+        except (OSError, http.client.HTTPException) as error:
+            raise Failed(f"n{node}: {method} {target}: {error}") from error
+    if response.status >= 300:
+        raise Failed(f"n{node}: {method} {target}: {response.status} {content[:300]!r}")
+    return json.loads(content) if content else None
+
+
+def wait_until(what: str, condition: Callable[[], object], interval_s: float = 0.02) -> None:
+    """A condition that raises Failed is tried again, like one that is false."""
+    deadline = time.monotonic() + PATIENCE_S
+    cause = ""
+    while time.monotonic() < deadline:
+        try:
+            if condition():
+                return
+        except Failed as error:
+            cause = f": {error}"
+        time.sleep(interval_s)
+    raise Failed(f"waited {PATIENCE_S} s until {what}{cause}")
+
+
+class System(abc.ABC):
+    title: str
+    has_standby_reads: bool  # Linearizable ones.
+
+    def __init__(self, sites: Sites, build: Path, work: Path) -> None:
+        self.sites = sites
+        self._build = build
+        self._directory = work / "nodes"
+        self._directory.mkdir()
+        self._processes: dict[int, subprocess.Popen[bytes]] = {}
+
+    def _launch(self, node: int, command: Command) -> None:
+        with (self._directory / f"n{node}.log").open("a") as log:
+            self._processes[node] = subprocess.Popen(
+                command_line([*self.sites.wrapper(node), *command]),
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+            )
+
+    @abc.abstractmethod
+    def start_voters(self) -> None:
+        """Return when they serve requests."""
+
+    @abc.abstractmethod
+    def start_standby(self) -> None:
+        """It may still be joining when this returns."""
+
+    @abc.abstractmethod
+    def leads(self, node: int) -> bool: ...
+
+    @abc.abstractmethod
+    def write_mark(self, node: int, mark: int) -> None:
+        """Store a number under a fixed key."""
+
+    @abc.abstractmethod
+    def read_mark(self, node: int) -> int:
+        """That number in the node's local state."""
+
+    @abc.abstractmethod
+    def load(self, node: int, load: Load) -> Result:
+        """Run the load generator at the node's site."""
+
+    def roles(self) -> tuple[int, int]:
+        """The leader and a follower."""
+        leaders: list[int] = []
+
+        def has_one_leader() -> bool:
+            leaders[:] = filter(self.leads, VOTERS)
+            return len(leaders) == 1
+
+        wait_until("one node leads", has_one_leader)
+        return leaders[0], leaders[0] % len(VOTERS) + 1
+
+    def wait_for_write(self, node: int) -> None:
+        def write() -> bool:
+            self.write_mark(node, 1)
+            return True
+
+        wait_until(f"n{node} accepts a write", write)
+
+    def kill(self, node: int) -> None:
+        self._processes[node].kill()
+
+    def close(self) -> None:
+        for node in self._processes:
+            self.kill(node)
+        for process in self._processes.values():
+            process.wait()
+        shutil.rmtree(self._directory)

@@ -1,0 +1,49 @@
+/* One direction between two sites: its delay, bandwidth and loss, and the data in transit.
+ *
+ * Data in one queue is never reordered, whatever the jitter. One thread. */
+#ifndef HOLDFAST_TOOLS_WAN_LINE_H
+#define HOLDFAST_TOOLS_WAN_LINE_H
+
+#include <stdint.h>
+
+#include "base/core/queue.h"
+#include "base/core/slice.h"
+
+#define LINE_SITES       16u /* Site 0 is unused. */
+#define LINE_PIECE_BYTES 65536u
+
+struct line {
+    double delay_ms;
+    double jitter_ms;  /* A random time up to this is added to the delay. */
+    double mbit_per_s; /* 0: unlimited. */
+    double loss_percent;
+    uint64_t carried_bytes;
+    uint64_t lost_packets;
+    /* Private. */
+    uint64_t busy_until_ns;
+};
+
+/* A packet, or a part of a stream. */
+struct line_piece {
+    struct link link;
+    uint64_t due_ns;
+    size_t size;
+    uint8_t data[];
+};
+
+/* The time from which the line's buffer has room. It holds 50 ms of data, as in a router. */
+uint64_t line_room_ns(const struct line *line);
+
+/* Append a copy of @data to @pieces, with the time at which it arrives. */
+void line_send(struct line *line, struct queue *pieces, struct slice data, uint64_t now_ns);
+
+/* Whether @time_ns has come. If not, *@wake_ns is lowered to it. */
+bool line_is_due(uint64_t time_ns, uint64_t now_ns, uint64_t *wake_ns);
+
+/* The first of @pieces if it is due, or NULL. */
+const struct line_piece *line_arrived(const struct queue *pieces, uint64_t now_ns,
+                                      uint64_t *wake_ns);
+
+void line_remove_first(struct queue *pieces);
+
+#endif
