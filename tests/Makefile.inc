@@ -49,6 +49,7 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/faults/faulty_disk.c tests/lib/faults/faulty_disk.h \
 	tests/lib/faults/network.c tests/lib/faults/network.h \
 	tests/lib/faults/relay.c tests/lib/faults/relay.h \
+	tests/lib/faults/wan.c tests/lib/faults/wan.h \
 	tests/lib/load/archive_watch.c tests/lib/load/archive_watch.h \
 	tests/lib/load/changing_cluster.c tests/lib/load/changing_cluster.h \
 	tests/lib/load/linearizability.c tests/lib/load/linearizability.h \
@@ -174,6 +175,7 @@ cluster_tests = \
 	tests/cluster/backup/test_snapshot \
 	tests/cluster/nodes/test_bootstrap \
 	tests/cluster/nodes/test_disk \
+	tests/cluster/nodes/test_distance \
 	tests/cluster/nodes/test_durability \
 	tests/cluster/nodes/test_ecs_log \
 	tests/cluster/nodes/test_encryption \
@@ -229,6 +231,7 @@ faults_scripts = \
 	tests/faults/platform/test_long_chat \
 	tests/faults/platform/test_memory_limit \
 	tests/faults/platform/test_platform \
+	tests/faults/platform/test_regions \
 	tests/faults/platform/test_resource_limits
 
 interop_programs = \
@@ -239,6 +242,7 @@ interop_programs = \
 interop_scripts = \
 	tests/interop/test_bench_compare \
 	tests/interop/test_bench_large \
+	tests/interop/test_bench_regions \
 	tests/interop/test_bugsink \
 	tests/interop/test_generated_clients \
 	tests/interop/test_large_state_s3 \
@@ -285,8 +289,8 @@ EXTRA_DIST += $(suite_scripts) tests/deploy/alerts.yml tests/faults/platform
 
 tests_faults_test_chaos_SOURCES = \
 	tests/faults/test_chaos.c tests/faults/nemesis.h tests/faults/nemesis_bits.c \
-	tests/faults/nemesis_clock.c tests/faults/nemesis_disk.c tests/faults/nemesis_members.c \
-	tests/faults/nemesis_network.c tests/faults/nemesis_process.c
+	tests/faults/nemesis_clock.c tests/faults/nemesis_disk.c tests/faults/nemesis_distance.c \
+	tests/faults/nemesis_members.c tests/faults/nemesis_network.c tests/faults/nemesis_process.c
 tests_faults_test_postgres_failover_SOURCES = \
 	tests/faults/test_postgres_failover.c tests/lib/archive/mirror_rows_state.c
 tests_faults_test_upgrade_SOURCES = tests/faults/test_upgrade.c tests/lib/archive/mirror_rows_node.c

@@ -31,7 +31,7 @@ enum nemesis_needs {
     NEEDS_NETWORK = 1,
     NEEDS_DISKS = 2,
     NEEDS_CLOCKS = 4,
-    NEEDS_RELAY = 8,
+    NEEDS_WAN = 8,
 };
 
 struct nemesis {
@@ -52,6 +52,7 @@ struct nemesis {
 /* Each ends with a row without a name. */
 extern const struct nemesis process_nemeses[];
 extern const struct nemesis network_nemeses[];
+extern const struct nemesis distance_nemeses[];
 extern const struct nemesis disk_nemeses[];
 extern const struct nemesis clock_nemeses[];
 extern const struct nemesis member_nemeses[];

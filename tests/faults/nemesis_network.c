@@ -110,32 +110,6 @@ static bool lose_many(struct chaos *chaos)
     return network_lose(&chaos->network, 11 + chaos_draw(chaos, 40));
 }
 
-/* A linearizable read on a follower takes two round trips, within an election timeout (150 ms): on
- * slower networks that has to be set higher. */
-static bool delay(struct chaos *chaos)
-{
-    struct relay *relay = &chaos->network.relay;
-
-    chaos->effect = atomic_load(&relay->held);
-    atomic_store(&relay->delay_ms, 5 + chaos_draw(chaos, 15));
-    atomic_store(&relay->jitter_ms, 1 + chaos_draw(chaos, 15));
-    return true;
-}
-
-static uint64_t count_held(const struct chaos *chaos)
-{
-    return atomic_load(&chaos->network.relay.held);
-}
-
-static bool hasten(struct chaos *chaos)
-{
-    bool was_held = chaos_await_effect(chaos, count_held);
-
-    atomic_store(&chaos->network.relay.delay_ms, 0);
-    atomic_store(&chaos->network.relay.jitter_ms, 0);
-    return was_held;
-}
-
 #define DROPS   .effect = "packets dropped", .hold_ms = 5000, .needs = NEEDS_NETWORK
 #define NETWORK DROPS, .end = chaos_heal_network
 #define LOSS    DROPS, .end = lose_no_more
@@ -177,13 +151,5 @@ const struct nemesis network_nemeses[] = {
      .keeps_majority = true,
      LOSS},
     {.name = "loss-large", .does = "11 to 50 % of all packets are lost", .begin = lose_many, LOSS},
-    {.name = "delay",
-     .does = "what the nodes send each other arrives 5 to 35 ms later",
-     .effect = "pieces held back",
-     .begin = delay,
-     .end = hasten,
-     .hold_ms = 5000,
-     .needs = NEEDS_NETWORK | NEEDS_RELAY,
-     .keeps_majority = true},
     {.name = NULL},
 };

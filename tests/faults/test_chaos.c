@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 #include <sys/mount.h>
@@ -21,7 +22,7 @@
 
 #define ROUNDS         test_rounds(1, 2)
 #define WARM_UP_WRITES 30
-#define MAX_NEMESES    40
+#define MAX_NEMESES    64
 #define SCRUB_S        "2"
 #define STATUS_OUTSIDE 1 /* See docs/operations.md: a start may cure it. */
 
@@ -98,6 +99,9 @@ static const char *missing_for(const struct nemesis *nemesis)
     if ((nemesis->needs & NEEDS_NETWORK) != 0 && missing_network != NULL) {
         return missing_network;
     }
+    if ((nemesis->needs & NEEDS_WAN) != 0 && access("/dev/net/tun", R_OK | W_OK) != 0) {
+        return "it needs /dev/net/tun";
+    }
     return (nemesis->needs & NEEDS_DISKS) != 0 ? missing_disks : NULL;
 }
 
@@ -108,8 +112,8 @@ static void open_surroundings(struct chaos *chaos)
     if (missing_network == NULL) {
         assert_true(network_open(&chaos->network, &chaos->cluster));
     }
-    if ((chaos->nemesis->needs & NEEDS_RELAY) != 0) {
-        assert_true(network_relay(&chaos->network, random_next(&chaos->random)));
+    if ((chaos->nemesis->needs & NEEDS_WAN) != 0) {
+        assert_true(network_use_wan(&chaos->network));
     }
     for (i = 0; (chaos->nemesis->needs & NEEDS_DISKS) != 0 && i < CLUSTER_NODES; i++) {
         assert_true(faulty_disk_open(&chaos->disks[i], chaos->cluster.nodes[i].data_directory,
@@ -421,6 +425,7 @@ static int run_each_once(void)
 
     n = add_nemeses(tests, n, process_nemeses);
     n = add_nemeses(tests, n, network_nemeses);
+    n = add_nemeses(tests, n, distance_nemeses);
     n = add_nemeses(tests, n, disk_nemeses);
     n = add_nemeses(tests, n, bit_nemeses);
     n = add_nemeses(tests, n, clock_nemeses);

@@ -368,7 +368,7 @@ static void go_through_relay(struct postgres_fixture *f)
         f->relay.targets[i].address = "127.0.0.1";
         f->relay.targets[i].port = f->server->port;
     }
-    assert_true(relay_start(&f->relay, test_seed()));
+    assert_true(relay_start(&f->relay));
     repository_close(f->repository);
     f->repository = postgres_fixture_repository(
         f, postgres_fixture_url(f, "keeper", f->relay.targets[0].relay_port));

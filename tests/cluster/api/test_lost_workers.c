@@ -99,7 +99,7 @@ static void a_task_comes_again_if_a_proxy_drops_the_answer(void **state)
         relay->targets[i].address = "127.0.0.1";
         relay->targets[i].port = f->cluster.nodes[i].api_port;
     }
-    assert_true(relay_start(relay, test_seed()));
+    assert_true(relay_start(relay));
     expect(&f->answer, worker.client, 201, "POST", NS "/tasks", NULL,
            "{\"tasks\":[{\"id\":\"p\",\"agent_id\":\"proxied\"}]}");
 

@@ -267,7 +267,7 @@ static void commits_whose_answers_are_lost_count_once(void **state)
 
     f->pg->relay.targets[0].address = "127.0.0.1";
     f->pg->relay.targets[0].port = f->pg->server->port;
-    assert_true(relay_start(&f->pg->relay, test_seed()));
+    assert_true(relay_start(&f->pg->relay));
     mirror_fixture_start(f, 0,
                          postgres_fixture_url(f->pg, "keeper", f->pg->relay.targets[0].relay_port));
     mirror_fixture_check(f);

@@ -18,6 +18,9 @@ class Access(Tenant):
 
     async def round(self, name):
         token = await create_token(self.admin, name, [f"write:{self.namespace}"])
+        if self.cluster.sites:  # A node that is cut off knows only the tokens that it has received.
+            for node in self.cluster.nodes:
+                await self.admin.get(f"/v1/tokens/{name}", node=node)
         holder = Client(self.cluster, name, self.namespace, token)
         anonymous = Client(self.cluster, f"{name}-anonymous", self.namespace)
         user = Client(self.cluster, f"{name}-user", self.namespace, await self.user_token(name))

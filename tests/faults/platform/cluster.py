@@ -1,4 +1,4 @@
-"""Three nodes on loopback: new ones with TLS and tokens, or those that tools/run-nodes started."""
+"""Three nodes: new ones, by default with TLS and tokens, or those that tools/run-nodes started."""
 
 import asyncio
 import random
@@ -39,49 +39,67 @@ def _pid_behind(path):
 
 
 class Cluster:
-    def __init__(self, run, build):
+    def __init__(self, run, build, sites=None, has_tls=True):
+        """With `sites`, each new node gets the next site. Otherwise all are on loopback."""
         self.run = run
         self.nodes = []
         self.admin_token = None
-        self._build = build
-        self._authority = run.directory / "authority.pem"
+        self.build = build
+        self.sites = sites
+        self._authority = run.directory / "authority.pem" if has_tls else None
+        self._ca = run.directory / "ca.pem"
+        self._token_file = run.directory / "admin.token"
         self._tls = None
         self._peers = {}  # The peer address of each name.
 
     async def command_line(self, *arguments, wrapper=()):
         """Run `holdfast`, and return what it prints."""
-        command = [*wrapper, self._build / "holdfast", *arguments]
+        command = [*wrapper, self.build / "holdfast", *arguments]
         done = await asyncio.to_thread(subprocess.run, command, capture_output=True, text=True)
         require(done.returncode == 0, f"holdfast {arguments} failed: {done.stderr}")
         return done.stdout.strip()
 
     def new_node(self, name):
         """A node with its ports, for launch()."""
-        self._peers[name] = f"127.0.0.1:{take_port()}"
-        return Node(self.run, name, take_port(), None, self._tls)
+        site = len(self._peers) + 1 if self.sites else None
+        node = Node(self.run, name, take_port(), None, self._tls, site)
+        self._peers[name] = f"{node.host}:{take_port()}"
+        return node
+
+    def wrapper(self, node):
+        """Put this before a command line to run it at the node's site."""
+        return self.sites.wrapper(node.site) if self.sites else []
+
+    def credential_flags(self):
+        return [f"--ca={self._ca}", f"--token-file={self._token_file}"] if self._authority else []
 
     def identity(self, node):
         return [
             f"--name={node.name}",
             f"--data-dir={self.run.directory / node.name}",
-            f"--api-address=127.0.0.1:{node.port}",
+            f"--api-address={node.address}",
             f"--peer-address={self._peers[node.name]}",
         ]
 
     def launch(self, node, wrapper, flags):
-        common = [*self.identity(node), f"--authority={self._authority}", "--api-threads=2"]
-        node.command = [*wrapper, self._build / "holdfastd", *common, *flags]
+        security = f"--authority={self._authority}" if self._authority else "--allow-insecure-peers"
+        common = [*self.identity(node), security, "--api-threads=2"]
+        node.command = [*wrapper, *self.wrapper(node), self.build / "holdfastd", *common, *flags]
         node.start()
 
     async def start(self, wrapper=lambda name: [], flags=()):
         """Start new nodes. `wrapper(name)` is put before the command line of each."""
-        await self.command_line("tls", "new", self._authority)
-        certificate = await self.command_line("tls", "ca", self._authority)
-        self._tls = ssl.create_default_context(cadata=certificate)
+        if self._authority:
+            await self.command_line("tls", "new", self._authority)
+            self._ca.write_text(await self.command_line("tls", "ca", self._authority))
+            self._tls = ssl.create_default_context(cafile=self._ca)
         self.nodes += map(self.new_node, NAMES)
         members = ",".join(f"{name}={address}" for name, address in self._peers.items())
         await self.restart(wrapper, [f"--initial-cluster={members}", *flags])
-        self.admin_token = await self.administer("token", "create", "admin", "admin")
+        if self._authority:
+            self.admin_token = await self.administer("token", "create", "admin", "admin")
+            self._token_file.touch(0o600)
+            self._token_file.write_text(self.admin_token)
 
     async def restart(self, wrapper=lambda name: [], flags=()):
         """Start the stopped nodes with new command lines."""

@@ -54,8 +54,8 @@ class Connection:
         self._writer = writer
 
     @classmethod
-    async def open(cls, port, tls):
-        return cls(*await asyncio.open_connection("127.0.0.1", port, ssl=tls))
+    async def open(cls, port, tls, host="127.0.0.1"):
+        return cls(*await asyncio.open_connection(host, port, ssl=tls))
 
     def close(self):
         self._writer.transport.abort()

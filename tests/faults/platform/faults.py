@@ -1,6 +1,11 @@
-"""Kills, freezes and restarts, one at a time. Before each one, all nodes must answer."""
+"""Faults of processes and of the network, one at a time. Before each, all nodes must answer."""
 
 import asyncio
+import dataclasses
+import functools
+
+from harness import eventually
+from regions.sites import CUT
 
 
 async def kill(nodes, seconds):
@@ -34,17 +39,40 @@ FAULTS = {
 }
 
 
-async def inject(cluster):
-    """Go through all faults in random order, again and again, until the run is stopping."""
+def network_faults(sites, line):
+    """More faults, for nodes that are normally connected by `line`."""
+
+    async def degrade(worse, nodes, seconds):
+        sites.connect(worse, [node.site for node in nodes])
+        before = sites.lost_packets()
+
+        async def has_effect():
+            return sites.lost_packets() > before
+
+        await asyncio.sleep(seconds)
+        await eventually(has_effect, "a packet is lost")
+        sites.connect(line)
+
+    lossy = dataclasses.replace(line, loss_percent=5)
+    congested = dataclasses.replace(line, round_trip_ms=200, mbit_per_s=2, loss_percent=1)
+    return {
+        "faults: leader cut off": (functools.partial(degrade, CUT), "leader"),
+        "faults: 5% of all packets lost": (functools.partial(degrade, lossy), "all"),
+        "faults: leader's lines congested": (functools.partial(degrade, congested), "leader"),
+    }
+
+
+async def inject(cluster, kinds):
+    """Go through these faults in random order, again and again, until the run is stopping."""
     run = cluster.run
     random = run.random("faults")
     while True:
-        for name in random.sample(list(FAULTS), len(FAULTS)):
+        for name in random.sample(list(kinds), len(kinds)):
             await asyncio.sleep(random.uniform(1, 3))
             await cluster.probe()
             if run.stopping:
                 return
-            fault, target = FAULTS[name]
+            fault, target = kinds[name]
             leader = await cluster.leader()
             follower = random.choice([node for node in cluster.nodes if node is not leader])
             nodes = {"leader": [leader], "follower": [follower], "all": cluster.nodes}[target]

@@ -14,10 +14,12 @@ import traceback
 from pathlib import Path
 
 from large import cgroups
+from regions import sites
 
 # How long a test waits for anything that must happen. Only a failing test waits this long.
 PATIENCE_S = 120
 EXIT_SKIPPED = 77
+SOURCE = Path(__file__).resolve().parents[3]
 
 
 class Failure(Exception):
@@ -97,6 +99,15 @@ class Run:
             raise Skipped(error) from error
         self.cleanups.append(group.close)
         return group
+
+    def sites(self, build, count):
+        """A network for the rest of the run. Call this before anything starts a thread."""
+        try:
+            network = sites.Sites(build, count)
+        except sites.Unavailable as error:
+            raise Skipped(error) from error
+        self.cleanups.append(network.close)
+        return network
 
     def spawn(self, coroutine):
         """Run a coroutine in the background. If it raises an exception, the test fails."""

@@ -7,6 +7,7 @@ import subprocess
 
 from connection import LOST, Connection, encode_request
 from harness import PATIENCE_S, Failure, eventually, require
+from regions import sites
 
 # A node that runs answers every request in this time. The longest legitimate wait is 5 s.
 ANSWER_LIMIT_S = 30
@@ -15,9 +16,13 @@ PROBES = 6
 
 
 class Node:
-    def __init__(self, run, name, port, command, tls):
+    def __init__(self, run, name, port, command, tls, site=None):
         self.name = name
+        self.site = site
+        self.host = "127.0.0.1" if site is None else sites.address(site)
         self.port = port
+        self.address = f"{self.host}:{port}"
+        self.url = f"{'https' if tls else 'http'}://{self.address}"
         self.command = command
         self.tls = tls
         self.log = run.directory / f"{name}.log"
@@ -102,7 +107,7 @@ class Node:
             self._process.wait()
 
     async def connect(self):
-        return await Connection.open(self.port, self.tls)
+        return await Connection.open(self.port, self.tls, self.host)
 
     async def _exchange(self, request, is_probe):
         connection = None

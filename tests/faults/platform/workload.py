@@ -27,8 +27,8 @@ async def _repeat(activity, actor):
         await activity.round(f"{activity.namespace}-{actor}-{number}")
 
 
-async def _wait_until_covered(run, seconds):
-    required = [*faults.FAULTS, *(name for kind in ACTIVITIES for name in kind.required)]
+async def _wait_until_covered(run, seconds, fault_kinds):
+    required = [*fault_kinds, *(name for kind in ACTIVITIES for name in kind.required)]
     start = time.monotonic()
     report_s = PROGRESS_S
     while True:
@@ -43,14 +43,14 @@ async def _wait_until_covered(run, seconds):
             report_s += PROGRESS_S
 
 
-async def exercise(cluster, seconds):
+async def exercise(cluster, seconds, fault_kinds=faults.FAULTS):
     """Run and check everything for at least `seconds`. All nodes run when this returns."""
     run = cluster.run
     activities = [kind(cluster) for kind in ACTIVITIES]
     await asyncio.gather(*(activity.prepare() for activity in activities))
     tasks = [run.spawn(_repeat(a, actor)) for a in activities for actor in range(a.actors)]
-    tasks.append(run.spawn(faults.inject(cluster)))
-    await _wait_until_covered(run, seconds)
+    tasks.append(run.spawn(faults.inject(cluster, fault_kinds)))
+    await _wait_until_covered(run, seconds, fault_kinds)
     run.stopping = True
     await asyncio.gather(*tasks)
     for activity in activities:

@@ -92,33 +92,16 @@ bool network_open(struct network *network, struct cluster *cluster)
     return true;
 }
 
-static bool redirect(struct network *network, unsigned from, unsigned to)
+bool network_use_wan(struct network *network)
 {
-    return process_run(network->log_path,
-                       "nsenter %s iptables -w -t nat -A OUTPUT -p tcp -d %s --dport %u "
-                       "-j DNAT --to-destination " SUBNET ".254:%u",
-                       network->targets[from], network->addresses[to],
-                       network->cluster->nodes[to].peer_port,
-                       network->relay.targets[to].relay_port);
-}
-
-bool network_relay(struct network *network, uint64_t seed)
-{
-    unsigned from;
-    unsigned to;
-
-    for (to = 0; to < CLUSTER_NODES; to++) {
-        network->relay.targets[to].address = network->addresses[to];
-        network->relay.targets[to].port = network->cluster->nodes[to].peer_port;
-    }
-    if (!relay_start(&network->relay, seed)) {
-        return false;
-    }
-    for (from = 0; from < CLUSTER_NODES; from++) {
-        for (to = 0; to < CLUSTER_NODES; to++) {
-            if (from != to && !redirect(network, from, to)) {
-                return false;
-            }
+    wan_start(&network->wan);
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        wan_command(&network->wan, "tun %u /proc/%d/ns/net", i + 1, (int)network->holders[i].pid);
+        if (!process_run(network->log_path,
+                         "nsenter %s sh -c 'ip link set wan txqueuelen 10000 up && "
+                         "ip route add " SUBNET ".0/28 dev wan src %s congctl cubic'",
+                         network->targets[i], network->addresses[i])) {
+            return false;
         }
     }
     return true;
@@ -207,7 +190,7 @@ void network_close(struct network *network)
 {
     unsigned i;
 
-    relay_stop(&network->relay);
+    wan_stop(&network->wan);
     for (i = 0; i < CLUSTER_NODES; i++) {
         /* The end of a namespace takes the link with it, but later: free the name now. */
         (void)process_run("/dev/null", "ip link del hf%u", i + 1);

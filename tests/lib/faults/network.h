@@ -7,7 +7,7 @@
 #define HOLDFAST_TESTS_NETWORK_H
 
 #include "tests/lib/cluster/cluster.h"
-#include "tests/lib/faults/relay.h"
+#include "tests/lib/faults/wan.h"
 
 struct network {
     struct cluster *cluster;
@@ -15,7 +15,7 @@ struct network {
     char addresses[CLUSTER_NODES][20];
     char targets[CLUSTER_NODES][40];
     struct process holders[CLUSTER_NODES]; /* Each keeps a namespace. */
-    struct relay relay;                    /* If it was asked for. */
+    struct wan wan;                        /* If it was asked for. */
 };
 
 /* Leave the machine's network and its mounts, for good; once, before there are threads. False if
@@ -25,9 +25,9 @@ bool network_enter(const char **why);
 /* Give each node of the cluster, which does not run yet, its namespace and address. */
 bool network_open(struct network *network, struct cluster *cluster);
 
-/* Let the nodes reach each other through network->relay only, which can delay them. Before they are
- * started: connections that are there stay as they are. */
-bool network_relay(struct network *network, uint64_t seed);
+/* Route what the nodes send each other through network->wan, in which node i is site i + 1. Clients
+ * still use the bridge. Requires /dev/net/tun. */
+bool network_use_wan(struct network *network);
 
 /* Let nothing that @from sends arrive at @to. */
 bool network_block(struct network *network, unsigned from, unsigned to);

@@ -16,9 +16,7 @@
 
 struct relay_chunk {
     struct relay_chunk *next;
-    uint64_t came_ms;
     uint64_t due_ms;
-    unsigned delay_ms; /* What was asked for when it came. */
     size_t size;
     size_t sent;
     char data[];
@@ -74,10 +72,7 @@ static void accept_one(struct relay *relay, const struct relay_target *target)
 /* False when the connection broke. */
 static bool take(struct relay *relay, struct relay_way *way)
 {
-    unsigned jitter = atomic_load(&relay->jitter_ms);
-    unsigned delay_ms = atomic_load(&relay->delay_ms);
-    uint64_t came_ms = now_ms();
-    uint64_t due_ms = came_ms + delay_ms;
+    uint64_t due_ms = now_ms() + atomic_load(&relay->delay_ms);
     struct relay_chunk *chunk = malloc(sizeof *chunk + CHUNK_BYTES);
     ssize_t n;
 
@@ -90,11 +85,8 @@ static bool take(struct relay *relay, struct relay_way *way)
         way->ended = n == 0;
         return n == 0;
     }
-    due_ms += jitter == 0 ? 0 : (random_next(&relay->random) >> 16) % jitter;
     way->due_ms = due_ms > way->due_ms ? due_ms : way->due_ms;
     chunk->next = NULL;
-    chunk->came_ms = came_ms;
-    chunk->delay_ms = delay_ms;
     chunk->due_ms = way->due_ms;
     chunk->size = (size_t)n;
     chunk->sent = 0;
@@ -108,7 +100,7 @@ static bool take(struct relay *relay, struct relay_way *way)
 }
 
 /* Send on what is due. False when the connection broke, or ended and all of it was sent. */
-static bool give(struct relay *relay, struct relay_way *way)
+static bool give(struct relay_way *way)
 {
     uint64_t now = now_ms();
 
@@ -125,9 +117,6 @@ static bool give(struct relay *relay, struct relay_way *way)
         }
         chunk->sent += (size_t)n;
         if (chunk->sent == chunk->size) {
-            if (chunk->delay_ms > 0 && now - chunk->came_ms >= chunk->delay_ms) {
-                atomic_fetch_add(&relay->held, 1);
-            }
             way->first = chunk->next;
             free(chunk);
         }
@@ -180,7 +169,7 @@ static void serve_connection(struct relay *relay, struct relay_connection *conne
             good = take(relay, way) &&
                    (i == 0 ? look_at_request(relay, connection) : !connection->is_doomed);
         }
-        good = good && give(relay, way);
+        good = good && give(way);
     }
     if (!good) {
         close_connection(connection);
@@ -238,11 +227,10 @@ static bool listen_for(struct relay_target *target)
     return true;
 }
 
-bool relay_start(struct relay *relay, uint64_t seed)
+bool relay_start(struct relay *relay)
 {
     unsigned i;
 
-    relay->random = seed | 1;
     for (i = 0; i < RELAY_TARGETS; i++) {
         if (!listen_for(&relay->targets[i])) {
             return false;

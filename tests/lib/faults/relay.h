@@ -1,5 +1,5 @@
-/* A relay between TCP connections that makes everything arrive later, in order: a slow network,
- * where the kernel has none to offer. It can also lose a connection at a certain request.
+/* A relay between a client and its server that can hold data back, or lose a connection at a
+ * certain request. For distance between nodes, see wan.h.
  *
  * Its thread serves all connections; delay is changed by any thread at any time. */
 #ifndef HOLDFAST_TESTS_RELAY_H
@@ -46,8 +46,6 @@ enum relay_loss {
 struct relay {
     struct relay_target targets[RELAY_TARGETS];
     atomic_uint delay_ms;  /* 0: at once. */
-    atomic_uint jitter_ms; /* Added, below that. */
-    atomic_ullong held;    /* Pieces that were held back for at least delay_ms, which was not 0. */
     atomic_bool refuses;   /* New connections are closed at once. */
     /* Private. */
     const char *lost_text;
@@ -55,14 +53,13 @@ struct relay {
     bool refuses_then;
     atomic_uint lost_in; /* So many more requests with that text; 0: none is to be lost. */
     struct relay_connection connections[RELAY_CONNECTIONS];
-    uint64_t random;
     atomic_bool stopping;
     pthread_t thread;
     bool runs;
 };
 
 /* The caller set address and port of all targets in the zeroed struct. Gives the relay's ports. */
-bool relay_start(struct relay *relay, uint64_t seed);
+bool relay_start(struct relay *relay);
 
 /* The @nth request (from 1) that has @text (borrowed) in one piece of what a client sends loses its
  * connection; with @refuses_then, "refuses" is set too. At the end, relay_is_lost(). */
