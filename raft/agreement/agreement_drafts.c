@@ -18,6 +18,7 @@ void agreement_flush_drafts(struct agreement *agreement)
     struct drafts_view view = {
         .is_leader = agreement->view.state == SEAM_LEADER,
         .term = agreement->view.term,
+        .round_trip_ms = roster_farthest_voter_ms(&agreement->roster),
     };
 
     if (agreement->options.drafts == NULL || agreement_feature_level(agreement) < DRAFTS_LEVEL) {

@@ -11,7 +11,8 @@
 /* Of the parts that the leader has not answered. More wait here, because a connection with more
  * than LIMIT_PEER_QUEUE_BYTES is closed. */
 #define SENT_BYTES (4u << 20)
-/* So long a new leader waits for what others have. */
+/* So long a new leader waits for what others have, plus a round trip each for their lists and for
+ * the pulls. */
 #define COMPARE_MS 200u
 /* Who was told to wait for that asks again after so long. */
 #define HOLD_MS 5u
@@ -89,7 +90,8 @@ static bool is_ready(const struct drafts *drafts)
     for (unsigned i = 0; i < drafts->view.n_others; i++) {
         is_whole = is_whole && has_compared(drafts, drafts->view.others[i]);
     }
-    return is_whole || drafts->now_ms - drafts->led_ms >= COMPARE_MS;
+    return is_whole ||
+           drafts->now_ms - drafts->led_ms >= COMPARE_MS + 2 * drafts->view.round_trip_ms;
 }
 
 /* The parts of an earlier attempt are over, and must not come back with those of the next. */

@@ -11,7 +11,7 @@
  * not know yet that it leads no more.
  *
  * What can go wrong: all who had the last parts end at once, or a new leader is not told of them
- * within COMPARE_MS. Then the client hears how many parts there are, and sends those that are
+ * in time. Then the client hears how many parts there are, and sends those that are
  * missing.
  *
  * The consensus thread. */
@@ -38,7 +38,8 @@ struct drafts_view {
     bool is_leader;
     uint64_t leader_id; /* 0: none that can be reached, or members do not know drafts yet. */
     uint64_t term;
-    uint64_t connection; /* To the leader: its number among all that came up. */
+    uint64_t connection;    /* To the leader: its number among all that came up. */
+    uint64_t round_trip_ms; /* To the farthest voter. */
     unsigned n_others;
     uint64_t others[LIMIT_MEMBERS]; /* The other members that can be reached. */
 };

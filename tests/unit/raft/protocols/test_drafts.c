@@ -45,6 +45,7 @@ struct world {
     unsigned random;
     uint64_t now_ms;
     uint64_t term;
+    uint64_t round_trip_ms;
     unsigned leader;
     bool is_disturbed; /* Since it settled: copies may be missing. */
     struct queue packets;
@@ -149,6 +150,7 @@ static void flush(struct world *world, unsigned number)
     struct drafts_view view = {.is_leader = number == world->leader,
                                .leader_id = id_of(world->leader),
                                .term = world->term,
+                               .round_trip_ms = world->round_trip_ms,
                                .connection =
                                    number == world->leader ? 0 : node->connections[world->leader]};
 
@@ -515,9 +517,29 @@ static void the_writer_of_a_draft_reaches_all_nodes_and_those_that_return(void *
     end_world(world);
 }
 
+static void a_new_leader_waits_two_round_trips_longer_for_far_voters(void **state)
+{
+    struct world *world = begin_world(1);
+
+    (void)state;
+    world->round_trip_ms = 150;
+    elect(world, 1);
+    submit(world, 0, 1);
+
+    world->now_ms += 499;
+    flush(world, 1);
+    assert_true(world->writers[0].is_waiting);
+    world->now_ms += 5;
+    flush(world, 1);
+
+    assert_int_equal(world->writers[0].n_added, 1);
+    end_world(world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_new_leader_waits_two_round_trips_longer_for_far_voters),
         cmocka_unit_test(a_text_is_fetched_once_however_fast_it_grows),
         cmocka_unit_test(news_of_many_small_texts_leave_room_on_a_connection),
         cmocka_unit_test(what_was_acknowledged_is_on_all_nodes),
