@@ -87,6 +87,7 @@ static void on_commit(void *data, uint64_t index, uint64_t term, struct slice by
     }
     work->data = find_own(agreement, &entry, index);
     buffer_append_slice(&work->entry, bytes);
+    agreement->committed_term = term;
     batch_settle(&agreement->batch, term);
     proposer_committed(&agreement->proposer, index);
     execute(agreement, work);
@@ -96,6 +97,7 @@ static void on_skip(void *data, uint64_t index, uint64_t term)
 {
     struct agreement *agreement = data;
 
+    agreement->committed_term = term;
     batch_settle(&agreement->batch, term);
     proposer_committed(&agreement->proposer, index);
     execute(agreement, new_work(APPLIED_SKIP, index, term));

@@ -19,6 +19,9 @@ static void on_new_leader(struct agreement *agreement)
     agreement->n_elections++;
     handover_new_leader(&agreement->handover);
     agreement->is_told_of_clocks = false;
+    if (!agreement->has_caught_up) {
+        agreement->caught_up_index = 0; /* This leader's log may end before it. */
+    }
     if (view->state == SEAM_LEADER) {
         agreement->elected_ms = agreement->now_ms;
         changes_elected(&agreement->changes, agreement->now_ms);
@@ -53,15 +56,36 @@ static bool is_level_about_to_rise(const struct agreement *agreement)
     return true;
 }
 
+/* An index that covers the writes acknowledged before this node started; 0: not known yet. A
+ * leader's commit index does so only once it has reached the leader's own term. Otherwise the
+ * end of its log is used, because an idle leader may never write an entry. */
+static uint64_t index_to_catch_up(struct agreement *agreement)
+{
+    const struct seam_view *view = &agreement->view;
+    const struct roster_peer *leader = roster_find(&agreement->roster, view->leader_id);
+
+    if (view->state == SEAM_LEADER) {
+        return view->barrier_index;
+    }
+    if (view->heard_commit_index == 0) {
+        return 0;
+    }
+    if (agreement->committed_term == view->term) {
+        return view->commit_index > view->heard_commit_index ? view->commit_index
+                                                             : view->heard_commit_index;
+    }
+    if (leader == NULL || !leader->was_heard || leader->status.term != view->term) {
+        return 0;
+    }
+    return leader->status.last_index;
+}
+
 /* A node that says it is ready must accept all requests. But a member that fails at this moment
  * keeps the level from rising, and must not keep the others from serving. */
 static void watch_catching_up(struct agreement *agreement)
 {
-    const struct seam_view *view = &agreement->view;
-
     if (agreement->caught_up_index == 0) {
-        agreement->caught_up_index =
-            view->state == SEAM_LEADER ? view->barrier_index : view->heard_commit_index;
+        agreement->caught_up_index = index_to_catch_up(agreement);
     }
     if (agreement->has_caught_up || agreement->caught_up_index == 0 || !agreement->has_genesis ||
         agreement->executed_index < agreement->caught_up_index) {

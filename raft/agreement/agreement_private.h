@@ -66,6 +66,7 @@ struct agreement {
     uint64_t leader_term; /* Of the last leader seen. */
 
     /* Executing. */
+    uint64_t committed_term; /* Of the last entry that was passed on for execution. */
     uint64_t executed_index;
     struct queue awaited; /* struct committed_bundles that clients wait for, the oldest first. */
     uint64_t caught_up_index; /* This node is behind until it has executed this; 0: not known. */

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "base/os/log.h"
+#include "raft/model/status.h"
 #include "tests/sim/fixture.h"
 
 /* What it was sent in the term before could be taken twice in the same one. */
@@ -19,6 +20,42 @@ static void the_only_voter_begins_a_new_term_at_each_start(void **state)
     cluster_crash(f.cluster, 0);
     cluster_restart(f.cluster, 0);
     assert_true(cluster_term(f.cluster, sim_fixture_run_to_leader(&f, term, 2000)) > term);
+    sim_fixture_close(&f);
+}
+
+/* Until a new leader has committed an entry, it announces the commit index that it started with. */
+static void restarted_nodes_are_behind_until_they_have_all_earlier_writes(void **state)
+{
+    static struct node_status status;
+    struct sim_fixture f = sim_fixture_open(3, MANY_BYTES);
+    unsigned n_behind = 3;
+    uint64_t highest;
+
+    (void)state;
+    cluster_run(f.cluster, 3000);
+    cluster_quiet(f.cluster, true);
+    highest = cluster_highest(f.cluster);
+    for (unsigned node = 0; node < 3; node++) {
+        cluster_crash(f.cluster, node);
+    }
+    cluster_run(f.cluster, 100); /* The old leader's messages are gone. */
+    for (unsigned node = 0; node < 3; node++) {
+        cluster_restart(f.cluster, node);
+    }
+
+    for (unsigned ms = 0; ms < 10000 && n_behind > 0; ms++) {
+        cluster_run(f.cluster, 1);
+        n_behind = 0;
+        for (unsigned node = 0; node < 3; node++) {
+            cluster_status(f.cluster, node, &status);
+            if ((status.causes & NODE_CAUSE_BEHIND) != 0) {
+                n_behind++;
+            } else {
+                assert_true(status.applied_index >= highest);
+            }
+        }
+    }
+    assert_int_equal(n_behind, 0);
     sim_fixture_close(&f);
 }
 
@@ -158,6 +195,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_only_voter_begins_a_new_term_at_each_start),
+        cmocka_unit_test(restarted_nodes_are_behind_until_they_have_all_earlier_writes),
         cmocka_unit_test(writes_go_on_soon_after_the_leader_died),
         cmocka_unit_test(a_leader_whose_process_ended_is_replaced_at_once),
         cmocka_unit_test(a_node_that_is_left_alone_begins_no_more_terms),
