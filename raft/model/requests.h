@@ -101,6 +101,7 @@ struct member_survey {
     struct survey_member members[SURVEY_MEMBERS];
     /* Private. */
     uint64_t number;
+    uint64_t wait_ms;
 };
 
 /* A change of the members, or of who leads, as an operator asks for it. Sent: never change or reuse

@@ -133,7 +133,7 @@ MUST_USE enum status node_add_to_draft(struct node *node, struct draft_addition 
 /* Any thread. Takes 5 s at most. STATUS_BUSY as above. */
 MUST_USE enum status node_change(struct node *node, struct member_change *change);
 
-/* Any thread. Takes about LIMIT_SURVEY_WAIT_MS at most. STATUS_BUSY as above. */
+/* Any thread. Waits only briefly for the others (surveys.h). STATUS_BUSY as above. */
 MUST_USE enum status node_survey(struct node *node, struct member_survey *survey);
 
 /* Makes this node's reports for surveys. Both functions run on the consensus thread, and must be

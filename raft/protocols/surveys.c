@@ -2,6 +2,9 @@
 
 #include <stdio.h>
 
+/* A large report needs several, because TCP starts slowly on a quiet connection. */
+#define ROUND_TRIPS 3u
+
 static struct member_survey *survey_of(struct link *link)
 {
     return link == NULL ? NULL : CONTAINER_OF(link, struct member_survey, base.message.link);
@@ -40,6 +43,16 @@ static struct survey_member *add_member(struct member_survey *survey, uint64_t i
     return member;
 }
 
+static void allow_for_distance(struct member_survey *survey, uint64_t round_trip_ms)
+{
+    uint64_t known_ms = round_trip_ms == UINT64_MAX ? 0 : round_trip_ms;
+    uint64_t wait_ms = LIMIT_SURVEY_WAIT_MS + ROUND_TRIPS * known_ms;
+
+    if (wait_ms > survey->wait_ms) {
+        survey->wait_ms = wait_ms;
+    }
+}
+
 void surveys_add(struct surveys *surveys, struct member_survey *survey, const char *name,
                  const struct node_status *status, uint64_t now_ms)
 {
@@ -51,6 +64,7 @@ void surveys_add(struct surveys *surveys, struct member_survey *survey, const ch
 
     survey->number = ask.survey.number;
     survey->base.submitted_ms = now_ms;
+    survey->wait_ms = LIMIT_SURVEY_WAIT_MS;
     survey->n_members = 0;
     options->report(options->data, &survey->question,
                     &add_member(survey, status->id, name)->report);
@@ -61,6 +75,9 @@ void surveys_add(struct surveys *surveys, struct member_survey *survey, const ch
             struct survey_member *member = add_member(survey, other->id, other->name);
 
             member->is_awaited = options->send(options->data, other->id, &ask);
+            if (member->is_awaited) {
+                allow_for_distance(survey, other->round_trip_ms);
+            }
         }
     }
     queue_push(&surveys->open, &survey->base.message.link);
@@ -112,7 +129,7 @@ void surveys_expire(struct surveys *surveys, uint64_t now_ms)
     struct member_survey *survey;
 
     while ((survey = survey_of(queue_first(&surveys->open))) != NULL &&
-           now_ms - survey->base.submitted_ms >= LIMIT_SURVEY_WAIT_MS) {
+           now_ms - survey->base.submitted_ms >= survey->wait_ms) {
         finish(surveys, survey);
     }
 }

@@ -2,7 +2,8 @@
  * others.
  *
  * It needs neither a leader nor a majority, and does not interpret reports. A survey ends when all
- * members that were asked have answered, or after LIMIT_SURVEY_WAIT_MS. The consensus thread. */
+ * members that were asked have answered, or after LIMIT_SURVEY_WAIT_MS plus three round trips to
+ * the farthest. The consensus thread. */
 #ifndef HOLDFAST_RAFT_SURVEYS_H
 #define HOLDFAST_RAFT_SURVEYS_H
 

@@ -909,7 +909,7 @@ export interface components {
             bounds_ms: number[];
             /** @description Completed intervals, oldest first. */
             steps: components["schemas"]["RateStep"][];
-            /** @description Members excluded because they did not respond within 500 ms, or run an earlier version. */
+            /** @description Members excluded because they did not respond within 500 ms plus three round trips, or run an earlier version. */
             missing: string[];
         };
         /** @description A slow or audited request. */
@@ -943,7 +943,7 @@ export interface components {
         /** @description Requests that the members have recorded since they started. */
         RecordedRequests: {
             items: components["schemas"]["RecordedRequest"][];
-            /** @description Members excluded because they did not respond within 500 ms, or run an earlier version. */
+            /** @description Members excluded because they did not respond within 500 ms plus three round trips, or run an earlier version. */
             missing: string[];
         };
         /** @description What a slow request waited for. */

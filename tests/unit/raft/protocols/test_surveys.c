@@ -127,6 +127,22 @@ static void a_silent_member_is_awaited_for_500_ms(void **state)
     expect_member(1, "n1", "");
 }
 
+static void a_far_member_is_awaited_for_three_more_round_trips(void **state)
+{
+    static const struct node_status status = {
+        .id = 2,
+        .n_members = 2,
+        .members = {{.id = 1, .round_trip_ms = 200}, {.id = 3, .round_trip_ms = UINT64_MAX}}};
+
+    (void)state;
+    surveys_add(&surveys, &survey, "n2", &status, START_MS);
+    surveys_expire(&surveys, START_MS + 1099);
+    assert_int_equal(n_answered, 0);
+    surveys_expire(&surveys, START_MS + 1100);
+
+    assert_int_equal(n_answered, 1);
+}
+
 static void a_question_is_answered_with_its_number(void **state)
 {
     const struct frame ask = {.type = FRAME_SURVEY_ASK,
@@ -149,6 +165,7 @@ int main(void)
         TEST(each_member_counts_once_and_only_for_its_survey),
         TEST(a_member_that_cannot_be_asked_is_not_awaited),
         TEST(a_silent_member_is_awaited_for_500_ms),
+        TEST(a_far_member_is_awaited_for_three_more_round_trips),
         TEST(a_question_is_answered_with_its_number),
     };
 
