@@ -180,6 +180,10 @@ static void on_grace_over(uv_timer_t *timer)
     }
     log_warn("http", "shutting down before all requests were completed connections=%u messages=%u",
              connections_count(&thread->connections), thread->api.outstanding);
+    if (thread->api.watches != NULL) {
+        watches_detach(thread->api.watches);
+    }
+    thread->phase = ENDING; /* The rest of this turn must not call end(). */
     thread->is_given_up = true;
     uv_stop(timer->loop);
 }

@@ -327,10 +327,15 @@ struct watches *watches_new(struct api_thread *thread)
     return watches;
 }
 
+void watches_detach(struct watches *watches)
+{
+    draft_table_ignore(node_drafts(watches->thread->node), &watches->drafts);
+}
+
 void watches_free(struct watches *watches)
 {
     CHECK(watches->tree == NULL);
-    draft_table_ignore(node_drafts(watches->thread->node), &watches->drafts);
+    watches_detach(watches);
     mailbox_drain(&watches->thread->mailbox); /* The table may have posted a message before. */
     buffer_close(&watches->resource);
     free(watches);

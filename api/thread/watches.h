@@ -52,6 +52,8 @@ struct watch {
 struct watches *watches_new(struct api_thread *thread);
 /* All watches must have ended. */
 void watches_free(struct watches *watches);
+/* Instead, for a thread that stops with unfinished requests: only stop listening to the node. */
+void watches_detach(struct watches *watches);
 
 /* All changes up to this revision were reported. Only while there is a watch. */
 uint64_t watches_revision(const struct watches *watches);

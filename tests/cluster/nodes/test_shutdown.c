@@ -124,6 +124,29 @@ static void nodes_end_when_the_delay_is_over(void **state)
     f->passed = true;
 }
 
+/* The write waits longer for its outcome than the shutdown waits for requests. */
+static void a_node_without_a_majority_ends_cleanly_during_a_write(void **state)
+{
+    struct fixture *f = *state;
+    struct http_client client;
+    unsigned leader;
+
+    start(f, "0");
+    leader = cluster_find_leader(&f->cluster, CLUSTER_NOBODY);
+    assert_int_not_equal(leader, CLUSTER_NOBODY);
+    cluster_kill(&f->cluster, (leader + 1) % CLUSTER_NODES);
+    cluster_kill(&f->cluster, (leader + 2) % CLUSTER_NODES);
+    client = cluster_client(&f->cluster.nodes[leader]);
+    client.timeout_ms = 300;
+    (void)http_call(&client, &f->answer.response, "PUT", ITEM, NULL, "1"); /* It cannot succeed. */
+    http_client_close(&client);
+
+    assert_true(process_signal(&f->cluster.nodes[leader].process, SIGTERM));
+
+    assert_ends(&f->cluster.nodes[leader]);
+    f->passed = true;
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -132,6 +155,7 @@ int main(void)
         TEST(a_node_that_is_to_end_serves_until_a_second_signal),
         TEST(nodes_that_are_to_end_together_still_serve),
         TEST(nodes_end_when_the_delay_is_over),
+        TEST(a_node_without_a_majority_ends_cleanly_during_a_write),
     };
 
     process_limit_test(PROCESS_LIMIT_S);

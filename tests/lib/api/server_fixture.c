@@ -271,6 +271,11 @@ struct watches *watches_new(struct api_thread *thread)
     return NULL;
 }
 
+void watches_detach(struct watches *watches)
+{
+    (void)watches;
+}
+
 void watches_free(struct watches *watches)
 {
     (void)watches;
