@@ -5,7 +5,6 @@ EXTRA_DIST += raft/README.md
 libraftroom_a_SOURCES = \
 	raft/agreement/agreement.c raft/agreement/agreement.h \
 	raft/agreement/agreement_backlog.c \
-	raft/agreement/agreement_distance.c \
 	raft/agreement/agreement_drafts.c \
 	raft/agreement/agreement_execution.c \
 	raft/agreement/agreement_leading.c \

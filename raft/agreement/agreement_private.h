@@ -126,6 +126,10 @@ void agreement_on_status(struct agreement *agreement, uint64_t peer,
                          const struct frame_status *status);
 /* Send this node's status, if that is due. */
 void agreement_tell_status(struct agreement *agreement);
+/* Measure the round trip to @id, if it is a member. */
+void agreement_probe(struct agreement *agreement, uint64_t id);
+/* At each tick: send the probes that are due, and adapt to the round trips. */
+void agreement_watch_distance(struct agreement *agreement);
 /* Follow the voters' clocks. False: those of a majority were not heard. */
 bool agreement_hear_walls(struct agreement *agreement);
 /* May this node, as the leader, stamp an entry: is the cluster's time known, or the clocks by which
@@ -158,13 +162,6 @@ void agreement_listen(struct agreement *agreement);
  * hear that of @member. */
 void agreement_watch_backlog(struct agreement *agreement);
 void agreement_on_backlog(struct agreement *agreement, uint64_t member, uint64_t waited_ms);
-
-/* --- agreement_distance.c --- */
-
-/* Measure the round trip to @id, if it is a member. */
-void agreement_probe(struct agreement *agreement, uint64_t id);
-/* At each tick: send the probes that are due, and adapt to the round trips. */
-void agreement_watch_distance(struct agreement *agreement);
 
 /* --- agreement_reads.c --- */
 

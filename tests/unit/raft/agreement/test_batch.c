@@ -425,8 +425,9 @@ static void more_than_two_entries_stay_within_the_uncommitted_bytes(void **state
 
     f->proposer.interval_ms = 10;
     for (uint64_t i = 1; i <= 3; i++) {
-        assert_true(offer(f, PEER, BOOT, i, LIMIT_UNCOMMITTED_BYTES - 1, &refusal));
+        assert_true(offer(f, PEER, BOOT, i, 2 * LIMIT_ENTRY_BYTES, &refusal));
     }
+    f->proposer.uncommitted_bytes = 1;
     propose(f, 1);
     propose(f, 2);
     f->proposer.uncommitted_bytes = f->proposer.n_bytes + f->proposer.bytes - 1;
