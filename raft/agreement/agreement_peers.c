@@ -7,8 +7,10 @@
 #include "storage/schema/feature.h"
 
 #define STATUS_PERIOD_MS 100u
-#define TIME_WAIT_MS     5000u /* So long the clocks of a majority are awaited silently. */
-#define LEVEL_WAIT_MS    5000u /* So long a node that starts waits for the feature level. */
+#define TIME_WAIT_MS     5000u  /* So long the clocks of a majority are awaited silently. */
+#define LEVEL_WAIT_MS    5000u  /* So long a node that starts waits for the feature level. */
+#define READY_LAG_MS     500u   /* A node that starts waits until it is no further behind, ... */
+#define READY_WAIT_MS    60000u /* ... but only so long: an overload must not keep it unready. */
 
 /* --- Who is there, and who leads --- */
 
@@ -81,6 +83,14 @@ static uint64_t index_to_catch_up(struct agreement *agreement)
     return leader->status.last_index;
 }
 
+/* More was committed while this node was catching up, and its requests would wait for that too. */
+static bool is_still_behind(const struct agreement *agreement)
+{
+    return lag_after_ms(&agreement->committed, agreement->executed_index, agreement->now_ms) >
+               READY_LAG_MS &&
+           agreement->now_ms - agreement->caught_up_ms < READY_WAIT_MS;
+}
+
 /* A node that says it is ready must accept all requests. But a member that fails at this moment
  * keeps the level from rising, and must not keep the others from serving. */
 static void watch_catching_up(struct agreement *agreement)
@@ -94,6 +104,9 @@ static void watch_catching_up(struct agreement *agreement)
     }
     if (agreement->caught_up_ms == 0) {
         agreement->caught_up_ms = agreement->now_ms;
+    }
+    if (is_still_behind(agreement)) {
+        return;
     }
     agreement->has_caught_up = !is_level_about_to_rise(agreement) ||
                                agreement->now_ms - agreement->caught_up_ms >= LEVEL_WAIT_MS;

@@ -153,6 +153,49 @@ static void a_new_leader_does_not_overstate_the_lag_of_a_silent_member(void **st
     sim_fixture_close(&f);
 }
 
+/* Returns when the standby has executed what it had missed, and is far behind again. */
+static struct sim_fixture open_after_slow_restart(void)
+{
+    struct sim_fixture f = open_with_standby();
+    uint64_t missed;
+
+    cluster_crash(f.cluster, STANDBY);
+    cluster_run(f.cluster, 1000);
+    cluster_restart(f.cluster, STANDBY);
+    cluster_slow_executor(f.cluster, STANDBY, 100);
+    cluster_run(f.cluster, 300);
+    missed = cluster_highest(f.cluster);
+    for (unsigned i = 0; cluster_applied(f.cluster, STANDBY) <= missed; i++) {
+        assert_true(i < 600);
+        cluster_run(f.cluster, 100);
+    }
+    return f;
+}
+
+static void a_starting_node_is_unready_until_it_is_current(void **state)
+{
+    struct sim_fixture f = open_after_slow_restart();
+
+    (void)state;
+    assert_true(status_of(&f, STANDBY)->causes & NODE_CAUSE_BEHIND);
+    cluster_slow_executor(f.cluster, STANDBY, 0);
+    cluster_run(f.cluster, 5000);
+    assert_int_equal(status_of(&f, STANDBY)->causes, 0);
+    sim_fixture_close(&f);
+}
+
+static void a_starting_node_that_cannot_gain_stops_waiting_after_a_minute(void **state)
+{
+    struct sim_fixture f = open_after_slow_restart();
+
+    (void)state;
+    cluster_run(f.cluster, 55000);
+    assert_true(status_of(&f, STANDBY)->causes & NODE_CAUSE_BEHIND);
+    cluster_run(f.cluster, 5100);
+    assert_false(status_of(&f, STANDBY)->causes & NODE_CAUSE_BEHIND);
+    sim_fixture_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -161,6 +204,8 @@ int main(void)
         cmocka_unit_test(a_standby_that_is_cut_off_is_unready_until_it_is_back),
         cmocka_unit_test(lag_makes_a_standby_unready_but_not_a_voter),
         cmocka_unit_test(a_new_leader_does_not_overstate_the_lag_of_a_silent_member),
+        cmocka_unit_test(a_starting_node_is_unready_until_it_is_current),
+        cmocka_unit_test(a_starting_node_that_cannot_gain_stops_waiting_after_a_minute),
     };
 
     log_configure(LOG_ERROR, LOG_FORMAT_TEXT);
