@@ -113,6 +113,26 @@ static void expect_caught_up_without_snapshot(struct fixture *f, unsigned node)
     f->load->passed = true;
 }
 
+/* Writes that are only in the journal count with their full size, and would favor a snapshot. */
+static void wait_until_archived(const struct fixture *f)
+{
+    struct http_client client = cluster_client(&f->cluster->nodes[0]);
+    struct patience patience = patience_start();
+    struct answer answer = {0};
+    uint64_t revision;
+
+    expect(&answer, &client, 201, "PUT", "/v1/namespaces/default/items/last", NULL, "1");
+    revision = (uint64_t)json_integer_value(json_object_get(answer.body, "revision"));
+    assert_true(revision > ITEMS);
+    for (unsigned i = 0; expect_metric(&f->cluster->nodes[i % CLUSTER_NODES],
+                                       "holdfast_archive_revision{repository=\"0\"}") < revision;
+         i++) {
+        assert_true(patience_pause(&patience, 0));
+    }
+    answer_close(&answer);
+    http_client_close(&client);
+}
+
 static void a_new_member_gets_a_full_backup_and_resumes_it_after_a_kill(void **state)
 {
     struct fixture *f = *state;
@@ -123,6 +143,7 @@ static void a_new_member_gets_a_full_backup_and_resumes_it_after_a_kill(void **s
                                  f->cluster->nodes[0].api_port));
     command_line_close(&cli);
     write_items(f);
+    wait_until_archived(f);
     under_load_begin(f->load);
 
     assert_true(cluster_start_node(f->cluster, JOINER));
