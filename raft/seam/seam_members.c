@@ -87,14 +87,14 @@ void seam_continue_transfer(struct seam *seam)
     if (seam->successor == 0) {
         return;
     }
-    if (raft->state != RAFT_LEADER || raft->current_term != seam->handover_term) {
-        seam->successor = 0;
-    } else if (has_stored_log(seam, seam->successor)) {
-        (void)order_transfer(seam, seam->successor); /* Callers try again while this node leads. */
-        seam->successor = 0;
-    } else if (seam->io->time(seam->io) - seam->handover_ms >= raft->election_timeout) {
-        seam->successor = 0;
+    if (raft->state == RAFT_LEADER && raft->current_term == seam->handover_term) {
+        if (has_stored_log(seam, seam->successor)) {
+            (void)order_transfer(seam, seam->successor); /* Callers try again if it fails. */
+        } else if (seam->io->time(seam->io) - seam->handover_ms < raft->election_timeout) {
+            return;
+        }
     }
+    seam->successor = 0;
 }
 
 /* libraft does so when the leader hands over, so it is told that this one did. */
