@@ -67,6 +67,15 @@ void distance_draw(struct sim *sim, struct cluster_options *options)
 void distance_heal(struct cluster *cluster)
 {
     cluster_calm(cluster);
+    /* The smallest window is a sixteenth of the product's: too little for a far node's backlog. */
+    if (cluster->limits.window_bytes < SIM_APPLY_BYTES) {
+        cluster->limits.window_bytes = SIM_APPLY_BYTES;
+        for (unsigned i = 0; i < MAX_NODES; i++) {
+            if (cluster_is_alive(cluster, i)) {
+                cluster->nodes[i].seam->options.window_bytes = SIM_APPLY_BYTES;
+            }
+        }
+    }
     if (cluster->options.snapshot_threshold_bytes >= MIN_CHECKPOINT_BYTES) {
         return;
     }
