@@ -3,8 +3,8 @@
  * 3. on_send() hands over the body, piece by piece; on_rewind(): again from the beginning.
  * 4. on_head() and on_body() collect the answer, within limits, or give it away.
  *
- * What can go wrong: on_progress(), which runs all the time, ends it when it is canceled; libcurl
- * ends it at its times; a callback that fails ends it, and its status is kept in the run. */
+ * What can go wrong: on_progress(), which runs all the time, ends it when it is canceled or silent;
+ * libcurl ends it at its times; a callback that fails ends it, and the run keeps its status. */
 #include "base/net/exchange.h"
 
 #include <pthread.h>
@@ -17,6 +17,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "base/net/pem.h"
+#include "base/os/clock.h"
 
 #define MAX_HEAD          (64u << 10)
 #define MAX_DATE_BYTES    64u
@@ -40,6 +41,8 @@ struct run {
     enum status status; /* Of the callback that ended it. */
     uint64_t size;      /* Of what is sent; */
     uint64_t offset;    /* and what of it was handed over. */
+    curl_off_t moved;   /* Bytes of both bodies so far, */
+    uint64_t moved_ms;  /* and when that number last changed. */
     bool is_cut;        /* The rest of the body was not read. */
     char why[CURL_ERROR_SIZE];
 };
@@ -86,6 +89,17 @@ void exchange_set_times(struct exchange_client *client, unsigned connect_ms, uns
 
 /* --- What libcurl calls --- */
 
+static bool is_silent(struct run *run, curl_off_t moved)
+{
+    uint64_t now_ms = clock_ms();
+
+    if (moved != run->moved) {
+        run->moved = moved;
+        run->moved_ms = now_ms;
+    }
+    return run->request->silence_ms > 0 && now_ms - run->moved_ms >= run->request->silence_ms;
+}
+
 static int on_progress(void *user, curl_off_t down_total, curl_off_t down_now, curl_off_t up_total,
                        curl_off_t up_now)
 {
@@ -93,9 +107,12 @@ static int on_progress(void *user, curl_off_t down_total, curl_off_t down_now, c
     const struct exchange_options *options = &run->client->options;
 
     (void)down_total;
-    (void)down_now;
     (void)up_total;
-    (void)up_now;
+    if (is_silent(run, down_now + up_now)) {
+        run->status = error_set(run->error, STATUS_TIMEOUT, "timed out after %u ms without data",
+                                run->request->silence_ms);
+        return 1;
+    }
     if (options->is_canceled != NULL && options->is_canceled(options->data)) {
         run->status = error_set(run->error, STATUS_CANCELED, "the node is shutting down");
         return 1;
@@ -403,6 +420,7 @@ enum status exchange_run(struct exchange_client *client, const struct exchange_r
                       .request = request,
                       .answer = answer,
                       .error = error,
+                      .moved_ms = clock_ms(),
                       .size = request->read != NULL ? request->size_bytes : request->body.size};
     struct curl_slist *fields;
     enum status status = read_trusted(client, request->url, error);

@@ -70,6 +70,7 @@ struct exchange_request {
     const struct name_value *fields; /* With "host", if that matters. */
     size_t n_fields;
     unsigned timeout_ms;     /* For all of it; 0: as long as it does not stall. */
+    unsigned silence_ms;     /* While neither body moves; checked every second. 0: no limit. */
     struct slice body;       /* What is sent; data NULL: nothing. */
     exchange_read_cb read;   /* Or: what gives size_bytes of it. NULL: body. */
     exchange_write_cb write; /* What takes the body of a 2xx answer; NULL: answer->body. */

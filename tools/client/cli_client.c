@@ -18,6 +18,7 @@
 #define CONNECT_MS        2000
 #define READ_ATTEMPT_MS   3000 /* A node gives up on a read after at most 2 s... */
 #define WRITE_ATTEMPT_MS  7000 /* ...and on a write after 6 s. */
+#define UPLOAD_MS_PER_KIB 8
 #define MAX_BODY_BYTES    (16u << 20)
 #define MAX_RETRY_AFTER_S 3600
 #define MAX_FIELDS        6
@@ -98,14 +99,28 @@ static enum status send_once(struct client *client, const struct client_request 
     return status;
 }
 
+/* How long an attempt may be silent. Socket buffers and proxies hide an upload's progress, so a body
+ * adds the time that a slow link needs, provided that time remains for another node. */
+static unsigned silence_ms(const struct client *client, const struct client_request *request)
+{
+    unsigned least = strcmp(request->method, "GET") == 0 ? READ_ATTEMPT_MS : WRITE_ATTEMPT_MS;
+    unsigned most = time_left_ms(client, UINT32_MAX) / (client->endpoints->count > 1 ? 2 : 1);
+    uint64_t wanted = least + (request->body.size / 1024 * UPLOAD_MS_PER_KIB);
+
+    if (wanted <= most) {
+        return (unsigned)wanted;
+    }
+    return most > least ? most : least;
+}
+
 /* @answer is written in any case; the caller closes it. */
 static enum attempt attempt_once(struct client *client, const struct client_request *request,
                                  const char *key, struct exchange_answer *answer,
                                  struct error *error)
 {
-    uint64_t longest = strcmp(request->method, "GET") == 0 ? READ_ATTEMPT_MS : WRITE_ATTEMPT_MS;
     struct name_value fields[MAX_FIELDS];
-    struct exchange_request sent = {.timeout_ms = time_left_ms(client, longest)};
+    struct exchange_request sent = {.timeout_ms = time_left_ms(client, UINT32_MAX),
+                                    .silence_ms = silence_ms(client, request)};
     enum status status;
 
     add_field(&sent, fields, "Idempotency-Key", key);
@@ -168,6 +183,19 @@ static uint64_t asked_pause_ms(const struct exchange_answer *answer)
     }
     value = strtoul(seconds, NULL, 10); /* A date gives 0: a short wait. */
     return 1000 * (value > MAX_RETRY_AFTER_S ? MAX_RETRY_AFTER_S : value);
+}
+
+/* Only a node's 408, 503 or 507 means that nothing was executed. A proxy may have forwarded the
+ * request, so its status counts as the nearest one that leaves the outcome unknown. */
+static unsigned effective_status(const struct exchange_answer *answer)
+{
+    if (problem_is_from_node(buffer_slice(&answer->body))) {
+        return answer->status;
+    }
+    if (answer->status == 408 || answer->status == 503) {
+        return 502;
+    }
+    return answer->status == 499 || answer->status == 507 ? 500 : answer->status;
 }
 
 /* --- All attempts --- */
@@ -332,8 +360,8 @@ enum cli_exit client_send(struct client *client, const struct client_request *re
         n_untrusted += attempt != ATTEMPT_ANSWERED && (error->status == STATUS_INVALID || got.is_plain);
         if (request->is_once || n_untrusted == client->endpoints->count ||
             (attempt != ATTEMPT_ANSWERED && error->status == STATUS_TOO_LARGE) ||
-            !retry_next(&retry, attempt, got.status, asked_pause_ms(&got), clock_ms(), dice,
-                        &pause_ms) ||
+            !retry_next(&retry, attempt, effective_status(&got), asked_pause_ms(&got), clock_ms(),
+                        dice, &pause_ms) ||
             (is_write && would_be_cut(client, &retry, attempt, pause_ms))) {
             problem_reason(buffer_slice(&got.body), client->refusal_reason);
             explain(client, request, &retry, &failure, error);

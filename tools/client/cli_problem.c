@@ -5,12 +5,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tools/client/cli_retry.h"
 #include "tools/client/cli_text.h"
 
 #define MAX_WAIT_MS 3600000
 
 enum cli_exit problem_exit(unsigned status)
 {
+    if (retry_is_passing(status)) {
+        return CLI_UNAVAILABLE;
+    }
     switch (status) {
     case 404:
     case 410:
@@ -20,12 +24,6 @@ enum cli_exit problem_exit(unsigned status)
     case 422:
     case 428:
         return CLI_CONFLICT;
-    case 408:
-    case 429:
-    case 502:
-    case 503:
-    case 504:
-        return CLI_UNAVAILABLE;
     default:
         return status >= 200 && status <= 299 ? CLI_OK : CLI_FAILURE;
     }
@@ -44,6 +42,17 @@ static json_t *parse(struct slice body)
         return NULL;
     }
     return json;
+}
+
+bool problem_is_from_node(struct slice body)
+{
+    static const char prefix[] = "/problems/";
+    json_t *problem = parse(body);
+    const char *type = json_string_value(json_object_get(problem, "type"));
+    bool is_from_node = type != NULL && strncmp(type, prefix, strlen(prefix)) == 0;
+
+    json_decref(problem);
+    return is_from_node;
 }
 
 static void append_text(struct buffer *out, const char *text)

@@ -18,6 +18,9 @@ enum cli_exit {
 
 enum cli_exit problem_exit(unsigned status);
 
+/* False if @body is not a Holdfast problem document, such as a proxy's error page. */
+bool problem_is_from_node(struct slice body);
+
 /* What a request was about, so that a message can name it. All is borrowed. */
 struct problem_subject {
     const char *kind; /* "item"; NULL: nothing that has a name. */

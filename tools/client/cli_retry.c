@@ -15,14 +15,15 @@ void retry_init(struct retry *retry, size_t n_endpoints, uint64_t deadline_ms)
 
 bool retry_is_passing(unsigned status)
 {
-    return status == 408 || status == 429 || status == 502 || status == 503 || status == 504;
+    return status == 408 || status == 429 || status == 502 || status == 503 || status == 504 ||
+           (status >= 520 && status <= 527) || status == 530;
 }
 
-/* 503, 429 and 408 say that nothing was executed. */
+/* 503, 507, 429 and 408 say that nothing was executed. */
 static bool leaves_doubt(enum attempt attempt, unsigned status)
 {
     return attempt == ATTEMPT_LOST ||
-           (attempt == ATTEMPT_ANSWERED && (status == 502 || status == 504));
+           (attempt == ATTEMPT_ANSWERED && status >= 500 && status != 503 && status != 507);
 }
 
 /* It counts rounds over all endpoints. */
@@ -39,7 +40,7 @@ bool retry_next(struct retry *retry, enum attempt attempt, unsigned status, uint
     uint64_t wait = 0;
 
     if (attempt == ATTEMPT_ANSWERED && !retry_is_passing(status)) {
-        retry->may_have_acted = false; /* This answer settles it. */
+        retry->may_have_acted = leaves_doubt(attempt, status); /* Otherwise this settles it. */
         return false;
     }
     retry->attempts++;

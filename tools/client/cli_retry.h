@@ -25,7 +25,7 @@ struct retry {
 };
 
 /* May another attempt cure an answer with this status: too much, too slow, or a node that lacks the
- * rest? A 502 comes from a load balancer. */
+ * rest? A 502 comes from a load balancer, and the statuses from 520 from Cloudflare. */
 bool retry_is_passing(unsigned status);
 
 void retry_init(struct retry *retry, size_t n_endpoints, uint64_t deadline_ms);
