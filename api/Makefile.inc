@@ -182,6 +182,7 @@ console_files = \
 	api/console/screens/frame.js \
 	api/console/screens/items.js \
 	api/console/screens/members.js \
+	api/console/screens/message.js \
 	api/console/screens/namespaces.js \
 	api/console/screens/overview.js \
 	api/console/screens/rates.js \

@@ -15,7 +15,10 @@ export class Failure extends Error {
 		this.status = status
 		this.problem = problem
 		this.type = problem.type?.split('/').pop()
-		this.isTransient = [0, 408, 429, 502, 503, 504].includes(status)
+		this.isTransient = [0, 408, 429, 502, 503, 504, 520, 521, 522, 523, 524, 525, 526, 527, 530].includes(status)
+		// A proxy can send any 5xx, or a timeout, after it has forwarded the request.
+		const isRejectedByNode = problem.type?.startsWith('/problems/') && [408, 503, 507].includes(status)
+		this.isUncertain = !isRejectedByNode && (status < 300 || status === 408 || status >= 499)
 	}
 }
 
@@ -37,6 +40,22 @@ export const backOff = (attempt, failure) => sleep(failure?.problem.retry_after_
 /** @param {string} ns @param {string[]} segments */
 export const pathIn = (ns, ...segments) => `v1/namespaces/${[ns, ...segments].map(encodeURIComponent).join('/')}`
 
+/** Gives up after a silence, so that a large value can arrive over a slow link. @param {URL} url @param {RequestInit} init */
+async function fetchUntilSilent(url, init) {
+	const connection = new AbortController()
+	let timer = 0
+	function restartTimer() {
+		clearTimeout(timer)
+		timer = setTimeout(() => connection.abort(), ATTEMPT_MS)
+	}
+	restartTimer()
+	const response = await fetch(url, { ...init, signal: connection.signal })
+	// Reading a copy shows the progress, and leaves the whole body buffered in the response.
+	await response.clone().body?.pipeTo(new WritableStream({ start: restartTimer, write: restartTimer }))
+	clearTimeout(timer)
+	return response
+}
+
 /**
  * One attempt. Throws a Failure unless the status is 2xx.
  * @param {string} path @param {RequestInit & { headers?: Values }} init
@@ -44,8 +63,8 @@ export const pathIn = (ns, ...segments) => `v1/namespaces/${[ns, ...segments].ma
 export async function send(path, init = {}) {
 	const secret = path.startsWith('v1/') ? token() : null
 	const headers = { ...init.headers, ...(secret && { Authorization: `Bearer ${secret}` }) }
-	const signal = init.signal ?? AbortSignal.timeout(ATTEMPT_MS)
-	const response = await connected(fetch(new URL(path, ROOT), { ...init, headers, signal, cache: 'no-store' }))
+	const request = init.signal ? fetch : fetchUntilSilent
+	const response = await connected(request(new URL(path, ROOT), { ...init, headers, cache: 'no-store' }))
 	if (response.ok) return response
 	const isProblem = response.headers.get('Content-Type')?.includes('problem+json')
 	const failure = new Failure(response.status, isProblem ? await connected(response.json()) : {})
@@ -91,7 +110,7 @@ export async function write(method, path, fields, revision) {
 			return await bodyOf(await send(path, { method, headers, body: JSON.stringify(fields), signal }))
 		} catch (error) {
 			const failure = asFailure(error)
-			mayBeExecuted ||= failure.status < 300 || [500, 502, 504].includes(failure.status)
+			mayBeExecuted ||= failure.isUncertain
 			if (failure.isTransient) await backOff(attempt, failure)
 			if (failure.isTransient && performance.now() < deadline) continue
 			failure.message += mayBeExecuted ? ' The outcome is unknown.' : ' Nothing was changed.'

@@ -1,5 +1,6 @@
 // One event or draft of a session.
 import { badge, bytes, json, h, isTooLarge, muted, redraw, shorten, time } from '../kit.js'
+import { isString, memberOf, messageOf } from './message.js'
 
 const PREVIEW_LENGTH = 200
 
@@ -8,31 +9,19 @@ const described = new WeakMap()
 /** @type {WeakSet<SessionEvent>} */
 const opened = new WeakSet()
 
-/** @param {unknown} value @param {string} name @returns {unknown} */
-const memberOf = (value, name) => (typeof value === 'object' && value ? Reflect.get(value, name) : undefined)
-/** @param {unknown} value */
-const isString = value => typeof value === 'string'
-
-/** @param {unknown} data */
-function textOf(data) {
-	const whole = [data, memberOf(data, 'content'), memberOf(data, 'text')].find(isString)
-	const lists = [memberOf(data, 'content'), memberOf(data, 'parts')].filter(Array.isArray)
-	const texts = lists.map(list => list.map(it => memberOf(it, 'text')).filter(isString))
-	return whole ?? texts.find(it => it.length > 0)?.join('\n')
-}
-
-/** `text` is undefined unless the event is a message. @param {SessionEvent} event */
-export function messageOf(event) {
-	const data = isTooLarge(event.data) ? null : JSON.parse(event.data)
-	const role = memberOf(data, 'role')
-	return { role: isString(role) ? role : event.type, text: textOf(data), isError: Boolean(memberOf(data, 'error')) }
-}
-
-/** The JSON is made when it is opened, which keeps the page small. @param {SessionEvent} event @param {boolean} asJson */
+/** @param {SessionEvent} event @param {boolean} asJson */
 function body(event, asJson) {
-	const { role, text, isError } = messageOf(event)
-	if (text !== undefined && !asJson) return h('div.message', { class: role === 'user' && 'own' }, h('p', role), h('pre', text))
+	const { role, text, calls, isError } = messageOf(event)
+	if (asJson || (text === undefined && calls.length === 0)) return details(event, isError)
+	return h(
+		'div.message', { class: role === 'user' && 'own' }, h('p', role),
+		calls.map(({ name, states }) => h('div.call', muted('Tool'), h('code', name), states.map(([tone, label]) => badge(tone, label)))),
+		text !== undefined && h('pre', text), calls.length > 0 && details(event, isError)
+	)
+}
 
+/** The JSON is made when it is opened, which keeps the page small. @param {SessionEvent} event @param {boolean} isError */
+function details(event, isError) {
 	/** @param {Event} toggle */
 	function ontoggle({ target }) {
 		if (/** @type {HTMLDetailsElement} */ (target).open) opened.add(event)

@@ -4,9 +4,10 @@ import {
 	keep, link, linkWith, loaded, may, pathIn, read, readPage, redraw, shorten, submitTo, switcher
 } from '../kit.js'
 import { deleteSessionButton } from '../actions/data.js'
-import { draftRow, eventRow, messageOf } from './event.js'
+import { draftRow, eventRow } from './event.js'
+import { messageOf } from './message.js'
 import { sessionPanel } from './session-panel.js'
-import { sessionBadge } from './sessions.js'
+import { sessionBadge, titleOf } from './sessions.js'
 import { taskPanel } from './task.js'
 
 const FRAME_REFRESH_MS = 1000
@@ -108,8 +109,8 @@ export function sessionScreen(route) {
 	const tasks = may(`read:${ns}`) ? readPage('tasks', { session_id: id, order: 'desc', limit: 20 }, pathIn(ns)) : undefined
 	const main = [
 		heading(
-			[id, ' ', sessionBadge(session)],
-			`${count(session.event_count, 'event')} · ${bytes(session.event_bytes)} · created ${ago(session.created_at)}`,
+			[titleOf(session) || id, ' ', sessionBadge(session)],
+			`${titleOf(session) && `${id} · `}${count(session.event_count, 'event')} · ${bytes(session.event_bytes)} · created ${ago(session.created_at)}`,
 			h(
 				'form.jump', { onsubmit: submitTo(({ at }) => jump(at)) },
 				field('Go to event', { name: 'at', type: 'number', min: 1, placeholder: 'Go to #' })

@@ -1,13 +1,16 @@
 // The sessions of a namespace, by agent, user and status.
 import {
 	ago, badge, bytes, capital, choice, command, empty, field, filters, h, heading, link, list, number, pathIn,
-	readPage
+	readPage, shorten
 } from '../kit.js'
 
 const TONES = { active: 'good', paused: 'warn', closed: 'grey' }
 
 /** @param {Session} session */
 export const sessionBadge = ({ status }) => badge(`dot ${TONES[status]}`, capital(status))
+
+/** Empty if the session has none. @param {Session} session */
+export const titleOf = ({ metadata }) => shorten(metadata.title?.trim() ?? '', 100)
 
 /** @param {Route} route */
 export function sessionsScreen({ ns, params: { agent, user, status, cursor } }) {
@@ -21,7 +24,7 @@ export function sessionsScreen({ ns, params: { agent, user, status, cursor } }) 
 		list('Newest first', reading, {
 			id: it => it.id,
 			columns: [
-				['Session', it => link('sessions', { ns, id: it.id }, h('code', it.id))],
+				['Session', it => [link('sessions', { ns, id: it.id }, h('code', it.id)), titleOf(it) && h('span.detail', titleOf(it))]],
 				['Status', sessionBadge, 'short'],
 				['Agent', it => it.agent_id ?? '–'],
 				['User', it => it.user_id ?? '–'],

@@ -153,3 +153,31 @@ test('the parameters of a link', async () => {
   await visit(page, `sessions?${new URLSearchParams({ ns: written('ns'), id: written('id') })}`)
   await showsAsText(shown('ns'), shown('id'))
 })
+
+test('the title of a session, and its tool calls with their states', async () => {
+  const pay = (state, approved) => ({ type: 'tool-pay', state, approval: { approved } })
+  const messages = [
+    { parts: [pay('output-available', true), pay('output-denied', false), { type: 'text', text: 'Paid once' }] },
+    { parts: [pay('approval-requested'), pay('approval-responded', false), pay('output-error'), null] },
+    { parts: [{ type: 'dynamic-tool', toolName: written('tool'), state: 'constructor' }] },
+    { content: null, tool_calls: [{ type: 'function', function: { name: 'search' } }] },
+    { content: [{ type: 'tool_use', name: 'read' }] },
+    { type: 'function_call', name: 'look' },
+  ]
+  const events = messages.map((data) => ({ type: 'message', data }))
+  await send('POST', '/sessions/tools/events', { create: { metadata: { title: written('title') } }, events })
+  await visit(page, 'sessions?ns=default')
+  await showsAsText(shown('title'))
+
+  await page.getByRole('link', { name: 'tools' }).click()
+  await page.getByRole('heading', { name: shown('title') }).waitFor()
+  await showsAsText('Paid once', 'look')
+  const calls = await page
+    .locator('.call')
+    .evaluateAll((all) => all.map((call) => Array.from(call.children, (it) => it.textContent).join(' ')))
+  assert.deepEqual(calls, [
+    ...['Approved Completed', 'Denied', 'Awaiting approval', 'Denied', 'Failed'].map((state) => `Tool pay ${state}`),
+    `Tool ${shown('tool')} constructor`,
+    ...['search', 'read', 'look'].map((name) => `Tool ${name} Called`),
+  ])
+})

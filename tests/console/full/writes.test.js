@@ -1,6 +1,9 @@
 // How the console repeats a write, and what it says about the outcome. The browser replaces some answers of the node.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
 import { after, afterEach, beforeEach, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 
 import { assertClean, launchBrowser, openPage } from '../lib/browser.js'
 import { startCluster, until } from '../lib/cluster.js'
@@ -9,10 +12,11 @@ import { times } from '../lib/shop.js'
 import { createTasks } from '../lib/tasks.js'
 
 const UUID_7 = /^[\da-f]{8}-[\da-f]{4}-7[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/
+const UNKNOWN = 'The outcome is unknown'
 const NO_LEADER = {
   status: 503,
   contentType: 'application/problem+json',
-  json: { type: 'no-leader', detail: 'there is no leader', causes: ['no-leader'] },
+  json: { type: '/problems/no-leader', detail: 'there is no leader', causes: ['no-leader'] },
 }
 
 const [browser, cluster] = await Promise.all([launchBrowser(), startCluster({ size: 1 })])
@@ -34,11 +38,12 @@ afterEach(async () => {
 
 const keys = () => apiRequests(page).flatMap((it) => it.headers()['idempotency-key'] ?? [])
 
-for (const [outcome, answer] of [
-  ['Nothing was changed', (route) => route.fulfill(NO_LEADER)],
-  ['The outcome is unknown', (route) => (keys().length === 1 ? route.abort() : route.fulfill(NO_LEADER))],
+for (const [cause, outcome, answer] of [
+  ['no leader', 'Nothing was changed', (route) => route.fulfill(NO_LEADER)],
+  ['a lost response', UNKNOWN, (route) => (keys().length === 1 ? route.abort() : route.fulfill(NO_LEADER))],
+  ...[503, 520].map((status) => [`a proxy's ${status}`, UNKNOWN, (route) => route.fulfill({ status, body: 'reset' })]),
 ]) {
-  test(`a write is repeated with one key for 15 s, and then the page says "${outcome}"`, async () => {
+  test(`${cause}: a write is repeated with one key for 15 s, and then the page says "${outcome}"`, async () => {
     await page.route('**/tasks/t0/cancel', answer)
     await buttonOf(page, 'Cancel task…').click()
     await buttonOf(page, 'Cancel task').click()
@@ -69,4 +74,19 @@ test('an action on many tasks can be stopped between its steps', async () => {
   await page.keyboard.press('Enter')
   await shows(page, /Stopped\. Cancelled 1\s000 of 1\s001/)
   assert.equal((await cluster.api('GET', '/v1/namespaces/default/agents/bot')).queued, 1)
+})
+
+test('a response that keeps arriving outlasts the limit of an attempt', async (t) => {
+  const link = createServer(async (_, response) => {
+    response.writeHead(200, { 'content-type': 'application/json' })
+    for (let i = 0; i < 90; i++) response.write(await sleep(100, ' '))
+    response.end('{"items":[],"next_cursor":null}')
+  })
+  await once(link.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => link.close().closeAllConnections())
+  await page.route('**/default/sessions*', (route) =>
+    route.continue({ url: `http://127.0.0.1:${link.address().port}` }),
+  )
+  await page.getByRole('link', { name: 'Sessions' }).click()
+  await shows(page, 'default has no sessions yet')
 })

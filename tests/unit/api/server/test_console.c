@@ -17,7 +17,7 @@
 #include "tests/lib/api/server_fixture.h"
 
 #define FOLDER    HOLDFAST_SOURCE "/api/console/"
-#define MAX_BYTES ((size_t)150 * 1024)
+#define MAX_BYTES ((size_t)200 * 1024)
 #define POLICY                                                                                     \
     "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "           \
     "img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "                    \
