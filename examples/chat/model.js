@@ -16,7 +16,10 @@ async function* remote(messages, signal) {
   if (!response.ok) {
     console.error(await response.text()) // The user sees the error's message, so the details go only to the log.
     const retry = response.status === 429 || response.status >= 500
-    throw new Fail(`the model's server returned status ${response.status}`, { retry })
+    const after = response.headers.get('Retry-After') // Seconds, or a date.
+    const wait_ms = Math.ceil(isNaN(after) ? Date.parse(after) - Date.now() : 1000 * after)
+    const delay_ms = retry && wait_ms > 0 ? Math.min(wait_ms, 3600_000) : undefined
+    throw new Fail(`the model's server returned status ${response.status}`, { retry, delay_ms })
   }
   const events = response.body.pipeThrough(new TextDecoderStream()).pipeThrough(new EventSourceParserStream())
   for await (const { data } of events) {

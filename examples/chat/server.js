@@ -63,10 +63,7 @@ app.post('/api/chats/:chat/regenerate', async (req, res) => {
   res.json({})
 })
 
-app.post('/api/chats/:chat/stop', async (req, res) => {
-  await stop(req.chat)
-  res.json({})
-})
+app.post('/api/chats/:chat/stop', (req, res) => stop(req.chat).then(() => res.json({})))
 
 app.post('/api/chats/:chat/decide', async (req, res) => {
   if (typeof req.body?.approved !== 'boolean') refuse(400, '"approved" must be true or false.')

@@ -15,11 +15,11 @@ async function answer(task) {
     .filter(({ type, data }) => type !== 'decision' && data.text)
     .map(({ type, data }) => ({ role: type === 'question' ? 'user' : 'assistant', content: data.text }))
   const system = ['You are a helpful assistant. Answer in plain text.', ...notes.map(({ value }) => `Note: ${value}`)]
+  messages.unshift({ role: 'system', content: system.join('\n') })
   const draft = task.draft()
   try {
-    for await (const text of model([{ role: 'system', content: system.join('\n') }, ...messages], task.signal)) {
-      draft.add(text)
-    }
+    for await (const text of model(messages, task.signal)) draft.add(text)
+    if (!draft.parts.join('').trim()) throw new Error('the model returned an empty answer')
   } catch (error) {
     if (!task.signal.aborted) throw error // After a stop, the half answer is kept.
   }

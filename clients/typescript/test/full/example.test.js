@@ -225,6 +225,36 @@ test("a model's error is shown, and an answer that is cut off is written again",
   assert.match((await endsWith(ann, 'question', 'answer'))[1].text, /end$/)
 })
 
+test('the next attempt waits for Retry-After, in seconds or as a date', async () => {
+  for (const after of ['1800', new Date(Date.now() + 1800_000).toUTCString()]) {
+    Object.assign(model, { status: 429, headers: { 'retry-after': after } })
+    await newChat(ann, 'Hello')
+    await until(async () => (await newestTask(ann)).error)
+    const { id, waiting } = await example.hf.tasks.get((await newestTask(ann)).id)
+    assert.ok(Date.parse(waiting.until) > Date.now() + 900_000)
+    await example.hf.tasks.cancel(id)
+  }
+  model.status = 200
+})
+
+test('an empty answer is an error, and is not stored', async () => {
+  model.isEmpty = true
+  await newChat(ann, 'Hello')
+  await ann.getByText('No answer: the model returned an empty answer').waitFor()
+  await endsWith(ann, 'question')
+  model.isEmpty = false
+})
+
+test('the printed address and token open the chats in the console', async () => {
+  const { output } = example.process
+  const page = await browser.newPage()
+  await page.goto(/console is at (.*)/.exec(output)[1])
+  await page.locator('input[type=password]').fill(readFileSync(/: cat (.*)/.exec(output)[1], 'utf8').trim())
+  await page.keyboard.press('Enter')
+  await page.getByText('Kill the leader').first().waitFor()
+  await page.close()
+})
+
 test('a note is saved only if it is approved, and the chat continues meanwhile', async () => {
   const buttons = (note) => ann.locator('.answer', { hasText: note }).getByRole('button')
   await newChat(ann, 'Remember tea')

@@ -87,8 +87,10 @@ export async function startModel() {
     `data: ${JSON.stringify({ choices: [{ delta, finish_reason }] })}\r\n\r\n`
   const server = createServer(async (req, res) => {
     const number = model.requests.push({ url: req.url, authorization: req.headers.authorization, ...(await json(req)) })
-    if (model.status !== 200) return res.writeHead(model.status).end('{"error":{"message":"a secret detail"}}')
+    if (model.status !== 200)
+      return res.writeHead(model.status, model.headers).end('{"error":{"message":"a secret detail"}}')
     res.writeHead(200, { 'content-type': 'text/event-stream' })
+    if (model.isEmpty) return res.end(chunk({ content: '\n' }, 'content_filter'))
     res.write(`: waiting\n\n${chunk({ role: 'assistant' })}${chunk({ content: `Answer ${number}: <b>grüße</b>` })}`)
     waiting.push(res)
   })
