@@ -83,13 +83,15 @@ export class HoldfastStore extends Store {
   /** Does nothing if the session was loaded from the store and has ended since, so that a logout stays one. */
   set(sid: string, session: SessionData, callback?: Callback<void>): void {
     this.#run(callback, async () => {
-      is.jsonObject(session, 'session')
+      // As in other stores, JSON.stringify() decides what is kept: NaN becomes null, and a Set becomes {}.
+      const stored = JSON.parse(JSON.stringify({ id: sid, session })) as Stored
+      is.jsonObject(stored.session, 'session')
       const key = this.#keyOf(sid)
       const ttl_ms = this.#ttlOf(session)
       if (ttl_ms <= 0) return void (await this.#hf.items.delete(key))
       const if_match = this.#known.get(session) === sid ? '*' : undefined
       try {
-        await this.#hf.items.put(key, { id: sid, session }, { ttl_ms, user_id: this.#userOf(session), if_match })
+        await this.#hf.items.put(key, stored, { ttl_ms, user_id: this.#userOf(session), if_match })
       } catch (error) {
         if (!(error instanceof PreconditionFailed)) throw error
       }

@@ -204,6 +204,28 @@ test('a touch keeps nulls in the data, and removes what the cookie has lost', as
   assert.deepEqual(await call('get', 's'), { cookie, cart: { coupon: null } })
 })
 
+test("values that JSON lacks are stored as in express-session's own store", async (t) => {
+  const { call } = await start(t)
+  const odd = [
+    NaN,
+    -Infinity,
+    new Set([1]),
+    new Map(),
+    Uint8Array.of(1),
+    new Date(NaN),
+    undefined,
+    '\ud83d',
+    '\0',
+    1e300,
+  ]
+  const data = { cookie: new session.Cookie(), user: 'ada', views: NaN, odd }
+  const own = new session.MemoryStore()
+  own.set('s', data)
+  await call('set', 's', data)
+  await call('touch', 's', data)
+  assert.deepEqual(await call('get', 's'), await promisify(own.get).call(own, 's'))
+})
+
 test('erasing a user ends the sessions of that user', async (t) => {
   const { hf, newBrowser, call } = await start(t)
   const users = ['auth0|1', 'auth0|1', 'bob']
@@ -224,7 +246,7 @@ test('bad arguments are refused with their names', async (t) => {
     assert.throws(() => new HoldfastStore(hf, options), InvalidArgument)
   }
   assert.ok(new HoldfastStore(hf, { prefix: `${'p'.repeat(255)}/` }))
-  await assert.rejects(call('set', 's', { cookie: {}, seen: new Set() }), { argument: 'session.seen' })
+  await assert.rejects(call('set', 's', 'text'), { argument: 'session' })
   await assert.rejects(call('set', 's', { cookie: {}, user: {} }), /userIdOf/)
   await assert.rejects(call('get', 7), { argument: 'sid' })
 })
