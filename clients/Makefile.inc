@@ -14,6 +14,7 @@ client_tests = \
 	clients/typescript/test/calls.test.js \
 	clients/typescript/test/chat-turn.test.js \
 	clients/typescript/test/conformance.test.js \
+	clients/typescript/test/hooks.test.js \
 	clients/typescript/test/lock.test.js \
 	clients/typescript/test/worker.test.js \
 	tests/console/test_console.js
@@ -36,8 +37,11 @@ clients_tests = \
 	clients/typescript/test/full/langgraph-validation.test.js \
 	clients/typescript/test/full/langgraph.test.js \
 	clients/typescript/test/full/methods.test.js \
+	clients/typescript/test/full/networks.test.js \
+	clients/typescript/test/full/oldest-peers.test.js \
 	clients/typescript/test/full/openai-agents.test.js \
 	clients/typescript/test/full/package.test.js \
+	clients/typescript/test/full/recipes.test.js \
 	tests/console/full/actions.test.js \
 	tests/console/full/failover.test.js \
 	tests/console/full/questions.test.js \

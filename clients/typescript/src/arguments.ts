@@ -86,6 +86,17 @@ export function listOf(inner: Rule, most: number, least = 1): Rule {
   }
 }
 
+export const mapOf = (isValid: (name: string, member: unknown) => boolean, expected: string): Rule =>
+  rule(
+    (value) => typeof value === 'object' && value !== null && Object.entries(value).every((pair) => isValid(...pair)),
+    expected,
+  )
+
+export const headers = mapOf(
+  (name, member) => /^[\w-]+$/.test(name) && isText(member) && /^[ -~]*$/.test(member),
+  'an object of ASCII strings',
+)
+
 /** An object with no other members than those of the shape. A member that is undefined counts as absent. */
 export function object(shape: Shape, required: readonly string[] = []): Rule {
   return (value, name) => {

@@ -1,13 +1,17 @@
 // The attempts of one call or stream: which endpoint is next, how long it may take, and how long to pause.
 import type { Cluster } from './cluster.js'
+import { utf8 } from './encoding.js'
 import { InvalidArgument, isUnrouted, messageOf } from './errors.js'
 import { authorizationOf } from './settings.js'
-import { ABORTED, Backoff, TIMED_OUT, now, sleep, within } from './time.js'
+import { ABORTED, Backoff, TIMED_OUT, now, sleep, withinMoving } from './time.js'
 import { isUntrusted, type Exchange, type HttpRequest, type HttpResponse } from './transport.js'
 import type { Problem } from './types.js'
 
 const FIRST_LIMIT_MS = 2000
 const LONGEST_LIMIT_MS = 16_000
+// Socket buffers, proxies and fetch() hide an upload's progress, so a body gets the time that a slow link needs.
+const FIRST_MS_PER_KIB = 8
+const MOST_MS_PER_KIB = 1024
 const QUOTED_CHARACTERS = 200
 
 export interface Success {
@@ -60,6 +64,13 @@ function parseRetryAfter(text: string | undefined): number | undefined {
   return Number.isNaN(delay_ms) ? undefined : delay_ms
 }
 
+/** A proxy can send any 5xx, or a timeout, after it has forwarded the request. Only a node knows that it did nothing. */
+function isUncertain({ status, header }: HttpResponse, body: Uint8Array): boolean {
+  if (status < 500 && status !== 408 && status !== 499) return false
+  const isFromNode = header('holdfast-problem') !== undefined || /"type":\s*"\/problems\//.test(textOf(body))
+  return !(isFromNode && [408, 503, 507].includes(status))
+}
+
 function refusalOf(endpoint: string, response: HttpResponse, body: Uint8Array): Failure {
   const problem = parseProblem(response, body)
   const { status, type, detail, field, needs, retry_after_ms } = problem
@@ -68,7 +79,7 @@ function refusalOf(endpoint: string, response: HttpResponse, body: Uint8Array): 
   return {
     reason: `${status}${type ? ` ${type}` : ''}${where}${detail ? `: ${detail}` : ''}${hint}`,
     problem,
-    isUncertain: status === 502 || status === 504,
+    isUncertain: isUncertain(response, body),
     retry_after_ms:
       typeof retry_after_ms === 'number' ? retry_after_ms : parseRetryAfter(response.header('retry-after')),
   }
@@ -81,10 +92,12 @@ export class Attempts {
   readonly #untrusted = new Set<number>()
   #index: number
   #limit_ms = FIRST_LIMIT_MS
+  #ms_per_kib = FIRST_MS_PER_KIB
   #failures = 0
   #token: 'usual' | 'refresh' | 'refreshed' = 'usual'
 
   constructor(cluster: Cluster, signal: AbortSignal | undefined) {
+    cluster.checkEndpoints()
     this.#cluster = cluster
     this.#signal = signal
     this.#index = cluster.current
@@ -99,19 +112,29 @@ export class Attempts {
     return this.#untrusted.size === this.#cluster.endpoints.length
   }
 
-  /** Makes one attempt. `url` is a path with its query. It ends early when the signal aborts, or at the time `end`. */
+  /** Makes one attempt. `url` is a path with its query. It ends after a silence, when the signal aborts, or at `end`. */
   async send(request: HttpRequest, { wait_ms = 0, end = Infinity, isStream = false }): Promise<Outcome> {
     const { endpoint } = this
-    const limit_ms = Math.min(this.#limit_ms + wait_ms, end - now())
+    const began = now()
+    const silence_ms = this.#limit_ms + wait_ms
+    let active_at = began
+    let hasResponse = false
     let exchange: Exchange | undefined
     let isOver = false
 
+    const onProgress = (): void => void (active_at = now())
+    const dueAt = (): number => {
+      const upload_ms = !hasResponse && exchange?.mayBeSent() ? this.#uploadTime(request, end - began) : 0
+      return Math.min(active_at + silence_ms + upload_ms, end)
+    }
     const attempt = async (): Promise<Outcome | undefined> => {
       const authorization = await this.#authorization()
       if (isOver) return undefined
-      const headers = authorization === undefined ? request.headers : { ...request.headers, authorization }
-      exchange = this.#cluster.transport({ ...request, url: endpoint + request.url, headers })
+      const headers = { ...this.#cluster.headers, ...request.headers, ...(authorization && { authorization }) }
+      exchange = this.#cluster.transport({ ...request, url: endpoint + request.url, headers }, onProgress)
       const response = await exchange.response
+      hasResponse = true
+      onProgress()
       const isGood = response.status >= 200 && response.status < 300
       const body = isStream && isGood ? new Uint8Array() : await response.bytes()
       this.#cluster.revision = Math.max(this.#cluster.revision, Number(response.header('holdfast-revision')) || 0)
@@ -124,13 +147,14 @@ export class Attempts {
     }
 
     try {
-      const outcome = await within(attempt(), limit_ms, this.#signal)
+      const outcome = await withinMoving(attempt(), dueAt, silence_ms, this.#signal)
       if (outcome === ABORTED) return failure('cancelled')
       if (outcome === TIMED_OUT || outcome === undefined) {
+        const limit_ms = Math.round(dueAt() - began)
         this.#limit_ms = Math.min(2 * this.#limit_ms, LONGEST_LIMIT_MS)
-        return failure(
-          `${exchange ? 'no response' : 'no token from the token function'} within ${Math.round(limit_ms)} ms`,
-        )
+        this.#ms_per_kib = Math.min(2 * this.#ms_per_kib, MOST_MS_PER_KIB)
+        const missing = hasResponse ? 'complete response' : exchange ? 'response' : 'token from the token function'
+        return failure(`no ${missing} within ${limit_ms} ms`)
       }
       if (!isFailure(outcome) && this.#failures > 0) this.#cluster.current = this.#index
       return outcome
@@ -141,6 +165,13 @@ export class Attempts {
       if (isUntrusted(error)) this.#untrusted.add(this.#index)
       return failure(messageOf((error as Error | undefined)?.cause ?? error), error)
     }
+  }
+
+  #uploadTime({ body = '' }: HttpRequest, left_ms: number): number {
+    const needed_ms = Math.floor((typeof body === 'string' ? utf8(body) : body).length / 1024) * this.#ms_per_kib
+    // If the first node is frozen, there must be time left for another.
+    const mustShare = this.#cluster.endpoints.length > 1 && this.#ms_per_kib === FIRST_MS_PER_KIB
+    return mustShare ? Math.min(needed_ms, left_ms / 2) : needed_ms
   }
 
   async #authorization(): Promise<string | undefined> {

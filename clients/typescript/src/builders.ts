@@ -107,6 +107,10 @@ function builders(reads: is.Shape, writes: is.Shape) {
       checkRead(given)
       return read(path)
     },
+    change(method: string, path: string, fields: unknown, given: Conditions): Operation {
+      checkConditions(given)
+      return write(method, path, fields, given)
+    },
     writeSession(
       method: string,
       id: SessionId,

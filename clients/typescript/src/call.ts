@@ -1,4 +1,5 @@
 // One call: its attempts until one is answered, or its deadline.
+import * as is from './arguments.js'
 import { Attempts, isFailure, textOf, type Failure } from './attempts.js'
 import type { Cluster, Scope } from './cluster.js'
 import {
@@ -10,6 +11,7 @@ import {
   classOf,
   type CallFacts,
 } from './errors.js'
+import { runInside } from './hooks.js'
 import { withQuery, type Operation } from './operation.js'
 import { now } from './time.js'
 import type { HttpRequest } from './transport.js'
@@ -17,7 +19,8 @@ import type { ReadOptions, WriteOptions } from './types.js'
 
 // A node reads so much of a body that it refuses. Then it closes the connection, and its 413 may be lost.
 const LONGEST_BODY = 16 << 20
-const RETRIED = [408, 429, 502, 503, 504]
+// Cloudflare uses the statuses from 520 instead of 502 and 504.
+const RETRIED = [408, 429, 502, 503, 504, 520, 521, 522, 523, 524, 525, 526, 527, 530]
 
 export interface Reply<Body = unknown> {
   status: number
@@ -31,10 +34,14 @@ export interface SendOptions extends ReadOptions, WriteOptions {
   renew?: () => Operation
   /** Called after each attempt that has failed, with the time at which it began. */
   onRetry?: (began: number) => void
+  /** The client sends the request on its own. */
+  background?: boolean
 }
 
 export const targetOf = (cluster: Cluster, path: string): string =>
   path.startsWith('/') ? path : `/v1/namespaces/${cluster.namespace}/${path}`
+
+const barePathOf = (cluster: Cluster, { path }: Operation): string => targetOf(cluster, path).replace(/\?.*/, '')
 
 function withConsistency(cluster: Cluster, target: string, options: ReadOptions): string {
   const { consistency = cluster.consistency, min_revision } = options
@@ -46,6 +53,9 @@ function withConsistency(cluster: Cluster, target: string, options: ReadOptions)
   return consistency === 'stale' ? withQuery(target, { consistency }) : target
 }
 
+const lowerCased = (headers: Record<string, string> = {}): Record<string, string> =>
+  Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]))
+
 function requestOf({ cluster, fence }: Scope, operation: Operation, options: SendOptions, key?: string): HttpRequest {
   const { method, kind, body } = operation
   const target = targetOf(cluster, operation.path)
@@ -54,7 +64,7 @@ function requestOf({ cluster, fence }: Scope, operation: Operation, options: Sen
     headers['content-type'] = typeof body === 'string' ? 'application/json' : 'application/octet-stream'
   if (key !== undefined) headers['idempotency-key'] = key
   if (fence !== undefined && kind !== 'read') headers['task-epoch'] = fence
-  for (const [name, value] of Object.entries(operation.headers ?? {})) headers[name.toLowerCase()] = value
+  Object.assign(headers, lowerCased(operation.headers))
   return { url: kind === 'read' ? withConsistency(cluster, target, options) : target, method, headers, body }
 }
 
@@ -68,15 +78,38 @@ export function errorOf(failure: Failure, facts: CallFacts): HoldfastError {
   return new (classOf(failure.problem))(failure.reason, facts, failure.problem, failure.cause)
 }
 
-export async function call<Body = unknown>(
+export function call<Body = unknown>(
+  scope: Scope,
+  operation: Operation,
+  options: SendOptions = {},
+): Promise<Reply<Body>> {
+  const { aroundRequest } = scope.cluster
+  if (aroundRequest === undefined) return sendWithRetries(scope, operation, options)
+  const { background = false } = options
+  const request = { method: operation.method, path: barePathOf(scope.cluster, operation), headers: {}, background }
+  let reply: Promise<Reply<Body>> | undefined
+  return runInside<typeof request, Reply<Body>>(aroundRequest, 'options.aroundRequest', request, () => {
+    is.headers(request.headers, 'request.headers')
+    return (reply = sendWithRetries(scope, operation, options, lowerCased(request.headers)))
+  }).catch(async (error: unknown) => {
+    if (!background) throw error
+    // A faulty hook must not cost a lock or a task's result. If the request itself has failed, that error is thrown.
+    await reply
+    scope.cluster.report(error)
+    return reply ?? sendWithRetries(scope, operation, options)
+  })
+}
+
+async function sendWithRetries<Body>(
   scope: Scope,
   first: Operation,
-  options: SendOptions = {},
+  options: SendOptions,
+  addedHeaders?: Record<string, string>,
 ): Promise<Reply<Body>> {
   const { cluster } = scope
   const { signal, deadline_ms = cluster.deadline_ms } = options
   const idempotency_key = first.kind === 'write' ? (options.idempotency_key ?? cluster.uuid()) : undefined
-  const path = targetOf(cluster, first.path).replace(/\?.*/, '')
+  const path = barePathOf(cluster, first)
   const facts: CallFacts = { method: first.method, path, may_be_executed: false, idempotency_key }
   const attempts = new Attempts(cluster, signal)
   const end = now() + deadline_ms + (first.wait_ms ?? 0)
@@ -96,6 +129,7 @@ export async function call<Body = unknown>(
   for (let operation = first; !signal?.aborted; operation = options.renew?.() ?? first) {
     const began = now()
     const request = requestOf(scope, operation, options, idempotency_key)
+    if (addedHeaders) request.headers = { ...addedHeaders, ...request.headers }
     const outcome = await attempts.send(request, { wait_ms: operation.wait_ms, end })
     if (!isFailure(outcome)) {
       const { status, header } = outcome.response

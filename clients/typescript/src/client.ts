@@ -1,3 +1,4 @@
+import { Agents } from './agents.js'
 import * as is from './arguments.js'
 import type { Reply } from './call.js'
 import type { Scope } from './cluster.js'
@@ -26,6 +27,7 @@ export class Client {
   readonly sessions: Sessions
   readonly items: Items
   readonly tasks: Tasks
+  readonly agents: Agents
   readonly schedules: Schedules
   readonly #scope: Scope
 
@@ -35,6 +37,7 @@ export class Client {
     this.sessions = new Sessions(scope)
     this.items = new Items(scope)
     this.tasks = new Tasks(scope)
+    this.agents = new Agents(scope)
     this.schedules = new Schedules(scope)
   }
 

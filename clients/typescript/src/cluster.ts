@@ -1,9 +1,10 @@
 // What all calls of one client share.
-import { messageOf } from './errors.js'
+import { InvalidArgument, messageOf } from './errors.js'
 import { uuidMaker } from './ids.js'
 import { checkOptions, endpointsOf, type HoldfastOptions, type Platform, type TokenSource } from './settings.js'
 import type { Transport } from './transport.js'
 import type { Consistency } from './types.js'
+import { userAgentHeader } from './version.js'
 
 export class Cluster {
   readonly endpoints: readonly string[]
@@ -15,6 +16,9 @@ export class Cluster {
   readonly hostname: () => string
   readonly askForToken: TokenSource
   readonly hasTokenFunction: boolean
+  readonly headers = userAgentHeader()
+  readonly aroundRequest: HoldfastOptions['aroundRequest']
+  readonly aroundHandler: HoldfastOptions['aroundHandler']
   readonly #onError: HoldfastOptions['onError']
   /** The index of the endpoint at which calls begin. */
   current: number
@@ -34,8 +38,22 @@ export class Cluster {
     this.hostname = platform.hostname
     this.askForToken = typeof token === 'function' ? token : () => token
     this.hasTokenFunction = typeof token === 'function'
+    this.aroundRequest = options.aroundRequest
+    this.aroundHandler = options.aroundHandler
     this.#onError = options.onError
     this.current = Math.floor(Math.random() * this.endpoints.length)
+  }
+
+  /** Checked on use, because a server that renders a page also creates the page's client. */
+  checkEndpoints(): void {
+    if (this.endpoints.length === 0)
+      throw new InvalidArgument('options.endpoints', 'is a path, which works only in a browser; use a URL here')
+  }
+
+  /** Reports a problem that must not go unnoticed, so it is printed if there is no `onError`. */
+  warn(error: Error): void {
+    if (this.#onError === undefined) console.warn(`holdfast-client: ${error.message}`)
+    else this.report(error)
   }
 
   /** Passes an error in the background to the application. */

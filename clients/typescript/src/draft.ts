@@ -69,7 +69,7 @@ export class Draft<Part = unknown> {
       const body = `{"from":${this.#from},"parts":[${this.#encoded.slice(this.#from).join(',')}]}`
       this.#sent_at = now()
       try {
-        await call(this.#scope, { ...this.#request, body }, { signal })
+        await call(this.#scope, { ...this.#request, body }, { signal, background: true })
         this.#from = count
       } catch (error) {
         if (signal.aborted) return

@@ -1,4 +1,5 @@
 // What both entries export besides their own class Holdfast.
+export type { Agents, BulkOptions } from './agents.js'
 export type { AppendOptions, CutOptions, ItemOptions } from './builders.js'
 export type { Reply } from './call.js'
 export type { Client } from './client.js'
@@ -15,12 +16,13 @@ export {
   Unavailable,
 } from './errors.js'
 export type { ChangeFrame, ChangeOptions, FollowOptions, SessionFrame } from './follow.js'
+export type { Hook, OutgoingRequest } from './hooks.js'
 export { safeId } from './ids.js'
 export type { Item, ItemFilters, Items } from './items.js'
 export type { List, ListOptions, Page } from './list.js'
 export { LockLost, type Lock, type LockOptions } from './lock.js'
 export type { RequestOptions } from './request.js'
-export { Fail, Release, TaskStopped, type Handler, type RunningTask, type StopReason } from './run.js'
+export { Fail, HandlerStuck, Release, TaskStopped, type Handler, type RunningTask, type StopReason } from './run.js'
 export type { Schedules } from './schedules.js'
 export type { EventFilters, SessionFilters, Sessions } from './sessions.js'
 export type { HoldfastOptions, TokenSource } from './settings.js'

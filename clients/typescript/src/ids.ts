@@ -12,6 +12,8 @@ function bytesOf(text: string): Uint8Array {
   return concat(text.split(/(\p{Cs})/u).map((part, i) => (i % 2 === 0 ? utf8(part) : half(part.charCodeAt(0)))))
 }
 
+export const hashedId = (text: string): string => `@@${hex(sha256(bytesOf(text)))}`
+
 /**
  * Maps any string to an id that the API accepts, and different strings to different ids. A valid id stays as it is,
  * unless it begins with `@`. `auth0|123` becomes `@auth0:7C123`.
@@ -25,7 +27,7 @@ export function safeId(id: string): string {
     const character = String.fromCharCode(byte)
     escaped += /[\w.-]/.test(character) ? character : `:${hex(Uint8Array.of(byte)).toUpperCase()}`
   }
-  return escaped.length <= LONGEST_ID ? escaped : `@@${hex(sha256(bytes))}`
+  return escaped.length <= LONGEST_ID ? escaped : hashedId(id)
 }
 
 /** Makes UUIDs of version 7. They begin with the time, so the nodes store new keys next to each other. */

@@ -12,7 +12,7 @@ const platform: Platform = {
     if (options.ca !== undefined)
       throw new InvalidArgument('options.ca', 'works only in Node: fetch() trusts what the system trusts')
     if (typeof globalThis.crypto?.getRandomValues !== 'function') {
-      throw new Error('crypto.getRandomValues() is missing; in Expo, import react-native-get-random-values first')
+      throw new Error('crypto.getRandomValues() is missing; in Expo, provide that of expo-crypto (docs/react.md)')
     }
     return fetchTransport(options.fetch ?? ((url, init) => fetch(url, init)))
   },

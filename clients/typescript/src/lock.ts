@@ -49,7 +49,7 @@ const isLoss = (error: unknown): boolean => error instanceof NotFound || error i
 
 async function renew(scope: Scope, key: string, ttl_ms: number, lease: Lease, signal?: AbortSignal): Promise<void> {
   const began = now()
-  await call(scope, build.touchItem(key, { ttl_ms, if_match: lease.token }), { signal })
+  await call(scope, build.touchItem(key, { ttl_ms, if_match: lease.token }), { signal, background: true })
   lease.since = began
 }
 

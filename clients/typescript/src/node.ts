@@ -23,7 +23,11 @@ function variable(name: string, check?: Rule): string | undefined {
 /** As for the command line, which reads the same variable, the default port is 7080 even in a URL. */
 function endpointsOfEnvironment(): string[] | undefined {
   const list = variable('HOLDFAST_ENDPOINTS') ?? variable('HOLDFAST_ENDPOINT')
-  return list?.split(/[\s,]+/).map((word) => word.replace(/^(\w+:\/\/(\[.*\]|[^/:]+))\/*$/, '$1:7080'))
+  const words = list?.split(/[\s,]+/)
+  // Only the command line can use a node's data directory.
+  const path = words?.find((word) => word.startsWith('/'))
+  if (path !== undefined) throw new InvalidArgument('options.endpoints', `has the path "${path}", but must have URLs`)
+  return words?.map((word) => word.replace(/^(\w+:\/\/(\[.*\]|[^/:]+))\/*$/, '$1:7080'))
 }
 
 /** PowerShell saves files as UTF-16. */

@@ -16,9 +16,6 @@ export interface RequestOptions extends ReadOptions, SessionConditions, Omit<Wri
   idempotency_key?: string | null
 }
 
-const isMapOf = (value: unknown, isValid: (name: string, member: unknown) => boolean): boolean =>
-  typeof value === 'object' && value !== null && Object.entries(value).every(([name, member]) => isValid(name, member))
-
 const checkMethod = is.oneOf('GET', 'HEAD', 'PUT', 'POST', 'PATCH', 'DELETE')
 const checkPath = is.rule(
   (value) =>
@@ -26,15 +23,11 @@ const checkPath = is.rule(
   'a percent-encoded path without the segments "." and ".."',
 )
 const checkOptions = is.object({
-  query: is.rule(
-    (value) => isMapOf(value, (name, member) => Object(member) !== member && !/\p{Cs}/u.test(name + String(member))),
+  query: is.mapOf(
+    (name, member) => Object(member) !== member && !/\p{Cs}/u.test(name + String(member)),
     'an object of strings, numbers or booleans',
   ),
-  headers: is.rule(
-    (value) =>
-      isMapOf(value, (name, member) => /^[\w-]+$/.test(name) && typeof member === 'string' && /^[ -~]*$/.test(member)),
-    'an object of ASCII strings',
-  ),
+  headers: is.headers,
   body: is.jsonOrBytes,
   ...SESSION_CONDITIONS,
   ...is.READ,

@@ -7,13 +7,18 @@ import type { Cluster, Scope } from './cluster.js'
 import type { Completions } from './completions.js'
 import { Draft, type DraftOptions } from './draft.js'
 import { HoldfastError, InvalidArgument, KnownError, messageOf } from './errors.js'
+import { runInside } from './hooks.js'
 import { write, type Operation } from './operation.js'
-import { Backoff, sleep } from './time.js'
+import { Backoff, TIMED_OUT, sleep, within } from './time.js'
 import { collectInto, transactionOf, type Step, type Transaction } from './transaction.js'
 import type { ErrorFields, Task } from './types.js'
 
 // The nodes keep the first 2048 bytes.
 const LONGEST_MESSAGE = 2048
+// How long a stopped handler may take before it is reported. Nodes wait 30 s for a cancelled one.
+const STUCK_MS = { lost: 5000, cancelled: 30_000 }
+// These statuses reject the request itself, so they would also reject that of another attempt.
+const INVALID = [400, 413, 414]
 
 /**
  * - `cancelled`: somebody has cancelled the task. The effects are kept if the handler returns within 30 s.
@@ -29,6 +34,20 @@ export class TaskStopped extends KnownError {
 
   constructor(readonly reason: StopReason) {
     super(`the task was stopped: ${reason}`)
+  }
+}
+
+/** Reported once for a handler that ignores its signal. */
+export class HandlerStuck extends KnownError {
+  protected static override readonly kinds = ['HandlerStuck']
+  readonly task_id: string
+
+  constructor({ id, agent_id }: Task, reason: StopReason, waited_ms: number) {
+    super(
+      `the handler of task ${id} (agent ${agent_id}) is still running ${waited_ms / 1000} s after it was told to stop ` +
+        `(${reason}), and occupies one of the worker's slots: pass task.signal to the calls that it waits for`,
+    )
+    this.task_id = id
   }
 }
 
@@ -91,7 +110,7 @@ export interface RunContext {
 
 /** Repeats the request until it is answered, or the worker sends nothing more. */
 export async function sendEnd({ cluster, silenced }: RunContext, operation: Operation): Promise<void> {
-  await call({ cluster }, operation, { deadline_ms: Infinity, signal: silenced })
+  await call({ cluster }, operation, { deadline_ms: Infinity, signal: silenced, background: true })
 }
 
 const statusOf = (error: unknown): number => (error instanceof HoldfastError ? (error.status ?? 0) : 0)
@@ -106,6 +125,9 @@ export class Run {
   #stopper: AbortController | undefined
   /** Nothing is sent for the task. */
   #isAbandoned = false
+  /** The error that says why the result or an effect can never be stored. */
+  #unstorable: { error: unknown } | undefined
+  #stopWatching: (() => void) | undefined
 
   constructor(
     context: RunContext,
@@ -121,8 +143,16 @@ export class Run {
       this.#isAbandoned = true
       for (const draft of this.#drafts) draft.stop()
     }
+    if (this.state === 'running' && this.stop_reason === undefined && reason !== 'shutdown') void this.#watch(reason)
     this.stop_reason ??= reason
     this.#stopper?.abort(new TaskStopped(this.stop_reason))
+  }
+
+  async #watch(reason: keyof typeof STUCK_MS): Promise<void> {
+    const { cluster, silenced } = this.#context
+    const returned = new Promise<void>((resolve) => (this.#stopWatching = resolve))
+    if ((await within(returned, STUCK_MS[reason], silenced)) === TIMED_OUT)
+      cluster.warn(new HandlerStuck(this.row, reason, STUCK_MS[reason]))
   }
 
   /** Calls `onReturn` when the handler has returned, and resolves when the end was answered. Never rejects. */
@@ -131,13 +161,17 @@ export class Run {
     this.state = 'running'
     let end: () => Promise<void>
     try {
-      const result = await handler(this.#task() as RunningTask<never>)
+      const task = this.#task() as RunningTask<never>
+      const result = await (cluster.aroundHandler
+        ? runInside(cluster.aroundHandler, 'options.aroundHandler', task, () => handler(task))
+        : handler(task))
       end = () => this.#succeed(result)
     } catch (error) {
       if (!(error instanceof Release) && this.stop_reason === undefined) cluster.report(error)
       end = () => this.#endAfter(error)
     }
     this.state = 'ending'
+    this.#stopWatching?.()
     Object.freeze(this.#effects)
     for (const draft of this.#drafts) draft.stop()
     onReturn()
@@ -158,7 +192,7 @@ export class Run {
     // Most handlers use few of these, so each is made when it is first needed.
     let effects: Transaction | undefined
     let client: Client | undefined
-    const getEffects = (): Transaction => (effects ??= collectInto(this.#effects))
+    const getEffects = (): Transaction => (effects ??= this.#guarded(collectInto(this.#effects)))
     const getReason = (): StopReason | undefined => this.stop_reason
     const getSignal = (): AbortSignal => {
       this.#stopper ??= new AbortController()
@@ -200,6 +234,26 @@ export class Run {
     }
   }
 
+  /** Running the handler again would repeat its work, only to be rejected in the same way. */
+  #encode<T>(encode: () => T): T {
+    try {
+      return encode()
+    } catch (error) {
+      this.#unstorable = { error }
+      throw error
+    }
+  }
+
+  /** Runs the methods of the effects through `#encode`. */
+  #guarded(effects: Transaction): Transaction {
+    const groups: Record<string, (...values: never[]) => number>[] = [effects.sessions, effects.items, effects.tasks]
+    for (const group of groups) {
+      for (const [name, method] of Object.entries(group))
+        group[name] = (...values) => this.#encode(() => method(...values))
+    }
+    return effects
+  }
+
   #step(name: string, fields: object): Operation {
     return write('POST', `${pathOf('tasks', this.row.id)}/${name}`, { epoch: this.row.epoch, ...fields })
   }
@@ -210,11 +264,18 @@ export class Run {
 
   async #succeed(result: unknown): Promise<void> {
     const isCancelled = this.stop_reason === 'cancelled'
-    if (result !== undefined && !isCancelled) is.json(result, 'result')
-    const end = isCancelled ? this.#step('release', {}) : this.#step('complete', { result })
+    const end = this.#encode(() => {
+      if (result !== undefined && !isCancelled) is.json(result, 'result')
+      return isCancelled ? this.#step('release', {}) : this.#step('complete', { result })
+    })
     const effects = this.#effects.filter((_, index) => !this.#discarded?.has(index))
-    if (effects.length > 0) await this.#send(transactionOf([...effects, end]))
-    else await (isCancelled ? this.#send(end) : this.#context.completions.send(end))
+    try {
+      if (effects.length > 0) await this.#send(transactionOf([...effects, end]))
+      else await (isCancelled ? this.#send(end) : this.#context.completions.send(end))
+    } catch (error) {
+      if (INVALID.includes(statusOf(error))) this.#unstorable = { error }
+      throw error
+    }
   }
 
   #endAfter(error: unknown): Promise<void> {
@@ -249,7 +310,8 @@ export class Run {
   /** Never rejects. */
   async #fail(cause: unknown): Promise<void> {
     const { cluster, silenced } = this.#context
-    const choices = cause instanceof Fail ? { retry: cause.retry, delay_ms: cause.delay_ms } : {}
+    const retry = this.#unstorable && this.#unstorable.error === cause ? false : undefined
+    const choices = cause instanceof Fail ? { retry: cause.retry, delay_ms: cause.delay_ms } : { retry }
     const backoff = new Backoff()
     let fields: object = { error: this.#describe(cause), ...choices }
     for (let refusals = 0; !silenced.aborted;) {
@@ -259,7 +321,7 @@ export class Run {
         const status = statusOf(error)
         if (status === 404 || status === 409 || silenced.aborted) return
         cluster.report(error)
-        const isInvalid = status === 400 || status === 413
+        const isInvalid = INVALID.includes(status)
         if (isInvalid) fields = ++refusals === 1 ? choices : { retry: choices.retry }
         if (!isInvalid || refusals > 2) await sleep(backoff.next(), silenced)
       }

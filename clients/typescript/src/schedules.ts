@@ -3,8 +3,9 @@ import { TASK, alone as build, pathOf } from './builders.js'
 import { bodyOf, call } from './call.js'
 import type { Scope } from './cluster.js'
 import { unlessAbsent } from './errors.js'
+import { hashedId } from './ids.js'
 import { LIST, List, type ListOptions } from './list.js'
-import { write, type Operation } from './operation.js'
+import type { Operation } from './operation.js'
 import type { Conditions, ReadOptions, Schedule, ScheduleFields, SchedulePatch, WriteOptions } from './types.js'
 
 const FIELDS: is.Shape = {
@@ -13,12 +14,17 @@ const FIELDS: is.Shape = {
   paused: is.orNull(is.boolean),
   task: is.object(TASK, ['agent_id']),
 }
-const checkOptions = is.object({ ...is.CONDITIONS, ...is.WRITE })
 
-function change(method: string, id: string, fields: unknown, options: Conditions): Operation {
-  checkOptions(options, 'options')
-  return write(method, pathOf('schedules', id), fields, options)
+// Shorter than other ids, because the ids of its tasks also contain a time.
+const LONGEST_ID = 100
+
+function schedulePath(id: string): string {
+  is.id(id, 'id')
+  return pathOf('schedules', id.length > LONGEST_ID ? hashedId(id) : id)
 }
+
+const change = (method: string, id: string, fields: unknown, options: Conditions): Operation =>
+  build.change(method, schedulePath(id), fields, options)
 
 /** Each schedule creates a task whenever its time has come. */
 export class Schedules {
@@ -36,7 +42,7 @@ export class Schedules {
 
   /** Undefined if there is no such schedule. */
   async get(id: string, options: ReadOptions = {}): Promise<Schedule | undefined> {
-    return unlessAbsent(bodyOf(this.#scope, build.get(pathOf('schedules', id), options), options))
+    return unlessAbsent(bodyOf(this.#scope, build.get(schedulePath(id), options), options))
   }
 
   async patch(id: string, fields: SchedulePatch, options: Conditions & WriteOptions = {}): Promise<Schedule> {

@@ -1,7 +1,10 @@
 // The options of a client, and what differs between Node and other platforms.
 import * as is from './arguments.js'
+import type { Reply } from './call.js'
 import { isBytes } from './encoding.js'
 import { InvalidArgument } from './errors.js'
+import type { Hook, OutgoingRequest } from './hooks.js'
+import type { RunningTask } from './run.js'
 import type { Fetch, Transport } from './transport.js'
 import type { Consistency } from './types.js'
 
@@ -25,8 +28,12 @@ export interface HoldfastOptions {
   deadline_ms?: number
   /** Replaces the platform's HTTP client, for example with that of `expo/fetch`. */
   fetch?: Fetch
-  /** Gets each failed attempt that is retried, and each error in the background. The client prints nothing. */
+  /** Gets each failed attempt that is retried, and each error in the background. Without it, only `HandlerStuck` is printed. */
   onError?: (error: Error) => void
+  /** Runs around all attempts of each request, except for streams. */
+  aroundRequest?: Hook<OutgoingRequest, Reply>
+  /** Runs around each call of a worker's handler. */
+  aroundHandler?: Hook<RunningTask>
 }
 
 export interface Platform {
@@ -56,6 +63,8 @@ export const checkOptions = is.object({
   deadline_ms: is.limit_ms,
   fetch: is.callback,
   onError: is.callback,
+  aroundRequest: is.callback,
+  aroundHandler: is.callback,
 })
 
 /** The value of the header, or undefined for no token. The error never contains the token. */
@@ -68,11 +77,12 @@ export function authorizationOf(token: unknown, name: string): string | undefine
   return `Bearer ${bare}`
 }
 
-function parseEndpoint(text: string, scheme: string): URL {
+/** Undefined for a path outside a page. */
+function parseEndpoint(text: string, scheme: string): URL | undefined {
   const refuse = (reason: string): InvalidArgument => new InvalidArgument('options.endpoints', reason)
   const page = (globalThis as { location?: { href: string } }).location?.href
   if (text.includes('@')) throw refuse('must not contain a user or a password; use the option token')
-  if (text.startsWith('/') && page === undefined) throw refuse(`has the path "${text}", but must have URLs`)
+  if (text.startsWith('/') && page === undefined) return undefined
   const hasScheme = text.includes('://') || text.startsWith('/')
   let url: URL
   try {
@@ -89,15 +99,15 @@ function parseEndpoint(text: string, scheme: string): URL {
 
 const isLoopback = (url: URL): boolean => /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname)
 
-/** Base URLs without a slash at the end. */
+/** Base URLs without a slash at the end. None if there are only paths, and no page to resolve them against. */
 export function endpointsOf({ endpoints = '127.0.0.1:7080', ca, token, allow_plain_http }: HoldfastOptions): string[] {
   const words = [endpoints]
     .flat()
     .flatMap((list) => list.split(/[\s,]+/))
     .filter((word) => word !== '')
-  const urls = words.map((word) => parseEndpoint(word, ca === undefined ? 'http' : 'https'))
+  const urls = words.flatMap((word) => parseEndpoint(word, ca === undefined ? 'http' : 'https') ?? [])
   const exposed = urls.find((url) => url.protocol === 'http:' && !isLoopback(url))
-  if (urls.length === 0) throw new InvalidArgument('options.endpoints', 'must name at least one node')
+  if (words.length === 0) throw new InvalidArgument('options.endpoints', 'must name at least one node')
   if (exposed !== undefined && token && !allow_plain_http) {
     throw new InvalidArgument(
       'options.endpoints',

@@ -63,6 +63,19 @@ export function within<T>(
   })
 }
 
+/** Like `within`, until a time that can change. That time is read again at least every `interval_ms`. */
+export async function withinMoving<T>(
+  promise: Promise<T>,
+  dueAt: () => number,
+  interval_ms: number,
+  signal?: AbortSignal,
+): Promise<T | typeof TIMED_OUT | typeof ABORTED> {
+  for (;;) {
+    const outcome = await within(promise, Math.min(dueAt() - now(), interval_ms), signal)
+    if (outcome !== TIMED_OUT || now() >= dueAt()) return outcome
+  }
+}
+
 /** Returns early when the signal aborts. */
 export async function sleep(delay_ms: number, signal?: AbortSignal): Promise<void> {
   if (delay_ms > 0) await within(undefined, delay_ms, signal)

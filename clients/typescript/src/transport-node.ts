@@ -3,12 +3,15 @@ import * as http from 'node:http'
 import * as https from 'node:https'
 
 import { concat } from './encoding.js'
-import type { HttpResponse, Transport } from './transport.js'
+import { isUnconnected, noteResponseFrom, type HttpResponse, type Transport } from './transport.js'
 
 // Shorter than the idle time after which nodes and most balancers close a connection.
 const IDLE_MS = 25_000
+const PIECE_BYTES = 64 * 1024
+// These runtimes imitate node:http, and their sockets do not report a connection or an upload's progress.
+const IS_IMITATED = 'bun' in process.versions || 'deno' in process.versions
 
-function wrap(message: http.IncomingMessage): HttpResponse {
+function wrap(message: http.IncomingMessage, onProgress: () => void): HttpResponse {
   let pieces: AsyncIterator<Uint8Array, undefined> | undefined
   return {
     status: message.statusCode ?? 0,
@@ -16,7 +19,7 @@ function wrap(message: http.IncomingMessage): HttpResponse {
     bytes: () =>
       new Promise((resolve, reject) => {
         const all: Uint8Array[] = []
-        message.on('data', (piece: Uint8Array) => all.push(piece))
+        message.on('data', (piece: Uint8Array) => all.push(piece)).on('data', onProgress)
         message.on('end', () => resolve(concat(all)))
         message.on('close', () => message.readableEnded || reject(new Error('the response was cut off')))
         if (message.destroyed) reject(new Error('the response was cut off'))
@@ -25,28 +28,45 @@ function wrap(message: http.IncomingMessage): HttpResponse {
   }
 }
 
+/** Writes one piece at a time, because only the completion of a write shows progress. */
+function upload(request: http.ClientRequest, rest: Uint8Array, onProgress: () => void): void {
+  if (rest.length <= PIECE_BYTES) return void request.end(rest)
+  request.write(rest.subarray(0, PIECE_BYTES), (error) => {
+    if (error) return // The request emits it too.
+    onProgress()
+    upload(request, rest.subarray(PIECE_BYTES), onProgress)
+  })
+}
+
 export function nodeTransport(ca: string | undefined): Transport {
   // Agents of our own have no limit of connections, and ignore proxies and NODE_TLS_REJECT_UNAUTHORIZED.
   const pool = { keepAlive: true, timeout: IDLE_MS }
   const plain = new http.Agent(pool)
   const secure = new https.Agent({ ...pool, ca, rejectUnauthorized: true })
 
-  return ({ url, method, headers, body }) => {
+  return ({ url, method, headers, body }, onProgress) => {
     const isSecure = url.startsWith('https:')
     const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }
     const options = { method, headers: { ...headers, ...length }, agent: isSecure ? secure : plain }
     const request = (isSecure ? https : http).request(url, options)
-    let mayBeSent = false
+    let mayBeSent = IS_IMITATED
 
     request.once('socket', (socket) => {
       if (request.reusedSocket) mayBeSent = true
       else socket.once(isSecure ? 'secureConnect' : 'connect', () => (mayBeSent = true))
     })
     const response = new Promise<HttpResponse>((resolve, reject) => {
-      request.on('response', (message) => resolve(wrap(message)))
-      request.on('error', reject)
+      request.on('response', (message) => {
+        noteResponseFrom(url)
+        resolve(wrap(message, onProgress))
+      })
+      request.on('error', (error) => {
+        if (IS_IMITATED && isUnconnected(error, url)) mayBeSent = false
+        reject(error)
+      })
     })
-    request.end(body)
+    if (body === undefined || body.length <= PIECE_BYTES || IS_IMITATED) request.end(body)
+    else upload(request, typeof body === 'string' ? Buffer.from(body) : body, onProgress)
     return { response, mayBeSent: () => mayBeSent, abort: () => request.destroy() }
   }
 }

@@ -1,4 +1,5 @@
 // One HTTP request, over fetch() or Node's own modules.
+import { concat } from './encoding.js'
 
 export interface HttpRequest {
   url: string
@@ -24,7 +25,8 @@ export interface Exchange {
   abort(): void
 }
 
-export type Transport = (request: HttpRequest) => Exchange
+/** Calls `onProgress` whenever it sees a part of either body move. */
+export type Transport = (request: HttpRequest, onProgress: () => void) => Exchange
 
 /** The part of fetch() that the client uses, so that Expo's and undici's fit, too. */
 export type Fetch = (
@@ -48,34 +50,56 @@ export function isUntrusted(error: unknown): boolean {
   return /CERT|UNABLE_TO_VERIFY|INVALID_CA|INVALID_PURPOSE|HOSTNAME_MISMATCH/.test(codeOf(error) ?? '')
 }
 
+// Bun silently resends a request when a pooled connection breaks, and reports only how the second try failed.
+// The whole process shares its pool.
+const pooledOrigins = 'Bun' in globalThis ? new Set<string>() : undefined
+
+export function noteResponseFrom(url: string): void {
+  pooledOrigins?.add(new URL(url).origin)
+}
+
+/** The error proves that the request had no connection. */
+export function isUnconnected(error: unknown, url: string): boolean {
+  if (pooledOrigins?.has(new URL(url).origin)) return false
+  return isUntrusted(error) || ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN'].includes(codeOf(error) ?? '')
+}
+
+function wrap(response: Awaited<ReturnType<Fetch>>, onProgress: () => void): HttpResponse {
+  // The bodies of React Native's own fetch() and of node-fetch have no reader.
+  const reader = response.body?.getReader?.()
+  async function read(): Promise<Uint8Array | undefined> {
+    if (reader === undefined) throw new Error('this fetch() cannot read streams; in Expo, pass that of expo/fetch')
+    return (await reader.read()).value
+  }
+  async function bytes(): Promise<Uint8Array> {
+    if (reader === undefined) return new Uint8Array(await response.arrayBuffer())
+    const pieces: Uint8Array[] = []
+    for (let piece = await read(); piece !== undefined; piece = await read()) {
+      pieces.push(piece)
+      onProgress()
+    }
+    return concat(pieces)
+  }
+  return { status: response.status, header: (name) => response.headers.get(name) ?? undefined, bytes, read }
+}
+
 export function fetchTransport(fetch: Fetch): Transport {
-  return ({ url, ...request }) => {
+  return ({ url, method, headers, body }, onProgress) => {
     const controller = new AbortController()
     let mayBeSent = true
+    // Expo on Android replaces a missing body with one zero byte. An empty string would get a Content-Type.
+    if (['POST', 'PUT', 'PATCH'].includes(method)) body ??= new Uint8Array()
 
     async function send(): Promise<HttpResponse> {
-      const response = await fetch(url, { ...request, signal: controller.signal, redirect: 'manual' })
-      let reader: ReturnType<NonNullable<typeof response.body>['getReader']> | undefined
-      return {
-        status: response.status,
-        header: (name) => response.headers.get(name) ?? undefined,
-        bytes: async () => new Uint8Array(await response.arrayBuffer()),
-        async read() {
-          reader ??= response.body?.getReader()
-          if (reader === undefined)
-            throw new Error('this fetch() cannot read streams; in Expo, pass that of expo/fetch')
-          return (await reader.read()).value
-        },
+      try {
+        const response = await fetch(url, { method, headers, body, signal: controller.signal, redirect: 'manual' })
+        noteResponseFrom(url)
+        return wrap(response, onProgress)
+      } catch (error) {
+        mayBeSent = !isUnconnected(error, url)
+        throw error
       }
     }
-
-    return {
-      response: send().catch((error: unknown) => {
-        mayBeSent = !isUntrusted(error) && !['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN'].includes(codeOf(error) ?? '')
-        throw error
-      }),
-      mayBeSent: () => mayBeSent,
-      abort: () => controller.abort(),
-    }
+    return { response: send(), mayBeSent: () => mayBeSent, abort: () => controller.abort() }
   }
 }

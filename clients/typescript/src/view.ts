@@ -23,7 +23,7 @@ export interface Snapshot<Data = unknown, Part = unknown> {
   readonly error: Error | undefined
 }
 
-/** `subscribe` and `snapshot` need no `this`, and fit React's `useSyncExternalStore`. */
+/** `subscribe`, `snapshot` and `serverSnapshot` need no `this`, and fit React's `useSyncExternalStore`. */
 export class View<Data = unknown, Part = unknown> {
   readonly #cluster: Cluster
   readonly #path: string
@@ -35,7 +35,8 @@ export class View<Data = unknown, Part = unknown> {
   #last: number | undefined
   #after_seq = 0
   #connection: AbortController | undefined
-  #snapshot: Snapshot<Data, Part> = { events: [], drafts: [], tasks: [], connected: false, error: undefined }
+  readonly #empty: Snapshot<Data, Part> = { events: [], drafts: [], tasks: [], connected: false, error: undefined }
+  #snapshot = this.#empty
 
   constructor(cluster: Cluster, path: string, options: ViewOptions) {
     is.object({ last: is.integer() })(options, 'options')
@@ -46,6 +47,9 @@ export class View<Data = unknown, Part = unknown> {
 
   /** The same object until something changes. Its lists, too, are replaced only when they change. */
   readonly snapshot = (): Snapshot<Data, Part> => this.#snapshot
+
+  /** Always empty, so that a page hydrates with what its server has rendered. */
+  readonly serverSnapshot = (): Snapshot<Data, Part> => this.#empty
 
   /** Calls the listener after each change. The view is connected while it has listeners. Returns the way to stop. */
   readonly subscribe = (listener: () => void): (() => void) => {

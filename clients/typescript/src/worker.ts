@@ -1,6 +1,6 @@
 // A worker: one registration, one poll at a time, and the handlers of the tasks that the polls bring.
 import * as is from './arguments.js'
-import { bodyOf, call } from './call.js'
+import { bodyOf, call, type SendOptions } from './call.js'
 import type { Client } from './client.js'
 import type { Cluster, Scope } from './cluster.js'
 import { Completions } from './completions.js'
@@ -91,6 +91,7 @@ export class Worker {
     is.id(agent_id, 'agent_id')
     is.callback(handler, 'handler')
     checkOptions(options, 'options')
+    cluster.checkEndpoints()
     this.name = `${cluster
       .hostname()
       .replace(/[^\w.-]/g, '-')
@@ -150,8 +151,9 @@ export class Worker {
     await this.#closing
   }
 
-  #persistently(): { deadline_ms: number; signal: AbortSignal; onRetry: (began: number) => void } {
-    return { deadline_ms: Infinity, signal: this.#polling.signal, onRetry: (began) => this.#noteFailure(began) }
+  #persistently(): SendOptions {
+    const { signal } = this.#polling
+    return { deadline_ms: Infinity, signal, background: true, onRetry: (began) => this.#noteFailure(began) }
   }
 
   async #register(): Promise<void> {
@@ -277,7 +279,8 @@ export class Worker {
     await this.#finishEnds(began + LAST_ENDS_MS - now())
     if (this.#epoch === undefined) return
     const leave = write('DELETE', withQuery(this.#path, { epoch: this.#epoch }))
-    await call({ cluster: this.#cluster }, leave, { deadline_ms: began + LEAVE_MS - now() }).catch((error: unknown) => {
+    const options = { deadline_ms: began + LEAVE_MS - now(), background: true }
+    await call({ cluster: this.#cluster }, leave, options).catch((error: unknown) => {
       if (!isAbsence(error)) this.#cluster.report(error)
     })
   }

@@ -47,6 +47,7 @@ test('rule 1: the variables of the command line count, as people write them, and
   })
   assert.equal(stdout, '/v1/namespaces/chat/stats Bearer secret\n')
   await assert.rejects(run('new Holdfast()', { HOLDFAST_NAMESPACE: 'My App' }), /HOLDFAST_NAMESPACE must be/)
+  await assert.rejects(run('new Holdfast()', { HOLDFAST_ENDPOINTS: '/var/lib/holdfast' }), /must have URLs/)
 })
 
 test('rule 1: the port is 7080, unless the option has a URL', async (t) => {
@@ -249,4 +250,24 @@ test('rule 17: a view changes only what has changed, and continues after it had 
   assert(first.signal.aborted && !snapshot().connected)
   subscribe(() => {})
   await fake.take(/after_seq=4/)
+})
+
+for (const [endpoints, deadline_ms, times] of [
+  [1, 120_000, [0, 34_010, 102_030]],
+  [3, 30_000, [0, 17_000]],
+]) {
+  test(`rule 2: a large upload gets more time, with ${endpoints} endpoints`, async (t) => {
+    const fake = new Fake(t, { endpoints, deadline_ms })
+    const putting = watch(fake.hf.items.put('k', new Uint8Array(4000 * 1024)))
+    await fake.tick(deadline_ms)
+    assert.deepEqual([fake.requests.map(({ at_ms }) => at_ms), putting.error.name], [times, 'OutcomeUnknown'])
+  })
+}
+
+test('a retry of many tasks is not sent to a node that would ignore its filter', async (t) => {
+  const fake = new Fake(t)
+  const retrying = watch(fake.hf.agents.retry('a', { error_type: 'Timeout' }))
+  await fake.answer(/^GET agents\/a$/, { status: 200, json: { id: 'a' } })
+  assert.match(retrying.error.message, /requires feature level 3/)
+  await fake.expectNo()
 })

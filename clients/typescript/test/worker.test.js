@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { hostname } from 'node:os'
 import { test } from 'node:test'
 
-import { Fail, Fenced, ProcessBlocked, Release, TaskStopped } from 'holdfast-client'
+import { Fail, Fenced, HandlerStuck, ProcessBlocked, Release, TaskStopped } from 'holdfast-client'
 
 import { Fake, problem, watch } from './lib/fake.js'
 
@@ -279,7 +279,7 @@ test('rule 23: a discarded effect is not sent', async (t) => {
   assert.throws(() => task.discardEffect(last), /already sent/)
 })
 
-for (const refusal of [FENCED, problem(413, 'too-large'), problem(507, 'quota-exceeded')]) {
+for (const refusal of [FENCED, problem(400, 'malformed'), problem(413, 'too-large'), problem(507, 'quota-exceeded')]) {
   test(`rule 23: after ${refusal.json.type}, the task is held until a fail gets 404 or 409`, async (t) => {
     const { fake, poll, run, task } = await startWithTask(t)
     task.effects.items.put('k', 1)
@@ -287,6 +287,7 @@ for (const refusal of [FENCED, problem(413, 'too-large'), problem(507, 'quota-ex
     await fake.answer(/transactions/, refusal)
     const { body } = await fake.answer(/fail/, problem(500, 'internal'))
     assert.match(body.error.message, new RegExp(`${refusal.status}`))
+    assert.equal(body.retry, [400, 413].includes(refusal.status) ? false : undefined)
     await fake.tick(10)
     await poll()
     await fake.answer(/fail/, refusal === FENCED ? FENCED : problem(404, 'not-found'))
@@ -309,7 +310,17 @@ const ENDS = [
   [
     (run) => run.finish({ a: NaN }),
     'fail',
-    { error: { type: 'InvalidArgument', message: 'result.a is NaN, which JSON cannot hold' } },
+    { error: { type: 'InvalidArgument', message: 'result.a is NaN, which JSON cannot hold' }, retry: false },
+  ],
+  [
+    (run) => run.finish({ toJSON: () => assert.fail('no') }),
+    'fail',
+    { error: { type: 'AssertionError', message: 'no' }, retry: false },
+  ],
+  [
+    (run) => run.finish((async () => run.task.effects.items.put('k', NaN))()),
+    'fail',
+    { error: { type: 'InvalidArgument', message: 'value is NaN, which JSON cannot hold' }, retry: false },
   ],
 ]
 for (const [end, step, fields] of ENDS) {
@@ -356,6 +367,43 @@ test('rule 25: a task is lost when an attempt fails that began after the lease',
   assert.equal(task.signal.reason.reason, 'lost')
   run.finish()
   await fake.expectNo(OF_A_TASK)
+})
+
+for (const [stop, limit_ms] of Object.entries({ gone: 5000, cancelled: 30_000 })) {
+  test(`rule 25: a handler that ignores "${stop}" is reported once`, async (t) => {
+    const { fake, poll, runs } = await start(t, { concurrency: 2 })
+    const stuck = () => fake.errors.filter((error) => error instanceof HandlerStuck).map(({ task_id }) => task_id)
+    await poll([row('slow'), row('hung')])
+    await poll([], { slow: stop, hung: stop })
+    await fake.tick(limit_ms - 1)
+    runs[0].finish()
+    assert.deepEqual(stuck(), [])
+    for (const wait_ms of [1, 100_000]) {
+      await fake.tick(wait_ms)
+      assert.deepEqual(stuck(), ['hung'])
+    }
+  })
+}
+
+test('rule 25: without onError, a stuck handler is printed', async (t) => {
+  const { mock } = t.mock.method(console, 'warn', () => {})
+  const { fake, poll } = await start(t, {}, { onError: undefined })
+  await poll([row('t')])
+  await poll([], { t: 'gone' })
+  await fake.tick(5000)
+  assert.match(mock.calls[0].arguments[0], /task t .* still running 5 s/)
+})
+
+test("rule 31: a hook keeps a handler's result, and can replace its error", async (t) => {
+  async function aroundHandler(task, next) {
+    await next().catch(() => Promise.reject(new Fail(task.id, { retry: false })))
+  }
+  const { fake, poll, runs } = await start(t, { concurrency: 2 }, { aroundHandler })
+  await poll([row('a'), row('b')])
+  runs[0].finish('result')
+  runs[1].fail(new Error('no'))
+  assert.equal((await fake.take(/complete/)).body.result, 'result')
+  assert.deepEqual((await fake.take(/fail/)).body, { epoch: 7, error: { type: 'Fail', message: 'b' }, retry: false })
 })
 
 test('rule 26: a process that was blocked polls first, keeps its task, and reports the pause', async (t) => {
@@ -441,3 +489,14 @@ test('rule 28: a decision completes a queued task with its epoch, in a transacti
   assert(late.error instanceof Fenced)
   await fake.expectNo()
 })
+
+for (const aroundRequest of [() => assert.fail('broken'), (_, next) => next().then(() => assert.fail('broken'))]) {
+  test(`rule 31: a worker completes its task despite the hook ${aroundRequest}`, async (t) => {
+    const { fake, poll, runs } = await start(t, {}, { aroundRequest })
+    await poll([row('t')])
+    runs[0].finish()
+    await fake.answer(/complete/)
+    await fake.expectNo(OF_A_TASK)
+    assert.deepEqual(new Set(fake.errors.map(({ message }) => message)), new Set(['broken']))
+  })
+}

@@ -224,3 +224,58 @@ testBoth('an endpoint with a wrong path is an error, not missing data', async (h
     await until(() => namesEndpoint(view.snapshot().error))
   }
 })
+
+testBoth('agents', async ({ agents }) => {
+  assert.deepEqual(await Promise.all([agents.get('a'), agents.summary('a')]), [undefined, undefined])
+  await assert.rejects(agents.retry('a'), NotFound)
+  const { revision } = await agents.put('a', { max_running: 2 })
+  assert.equal((await agents.patch('a', { manual: true })).max_running, 2)
+  await assert.rejects(agents.patch('a', {}, { if_match: revision }), PreconditionFailed)
+  assert.ok((await agents.pause('a', 600_000)).paused_until)
+  assert.equal((await agents.resume('a')).paused_until, null)
+  assert.deepEqual(await agents.list().toArray(), [await agents.get('a')])
+  assert.deepEqual([await agents.delete('a'), await agents.delete('a')], [true, false])
+})
+
+testBoth("more of an agent's tasks than one request changes", async (hf, t) => {
+  const create = (count, type) => hf.tasks.create(Array(count).fill({ agent_id: 'a', type, max_attempts: 1 }))
+  for (let i = 0; i < 7; i++) await create(143)
+  await create(2, 'unwanted')
+  assert.equal(await hf.agents.cancel('a', { type: 'unwanted' }), 2)
+  assert.equal((await hf.agents.summary('a')).waiting.items[0].reason, 'no-worker')
+
+  let runs = 0
+  const worker = hf.worker('a', () => assert.fail(`run ${++runs}`), { concurrency: 64 })
+  t.after(() => worker.close())
+  const allFailed = () => until(async () => (await hf.agents.get('a')).failed === 1001)
+  await allFailed()
+  assert.equal((await hf.agents.instances('a').toArray()).length, 1)
+  assert.equal(await hf.agents.retry('a', { error_type: 'Other' }), 0)
+  assert.equal(await hf.agents.retry('a'), 1001)
+  await allFailed()
+  assert.deepEqual([runs, await hf.agents.purge('a', 'failed')], [2002, 1001])
+})
+
+testBoth('a result or effects that can never be stored fail on the first attempt', async (hf, t) => {
+  const handlers = [
+    () => 'x'.repeat(256 * 1024),
+    () => 1n,
+    ({ effects }) => effects.items.put('k', 'x'.repeat(4 << 20)),
+    ({ effects }) => effects.items.put('k', 'x'.repeat(16 << 20)),
+    ({ effects }) => Array.from({ length: 2000 }, () => effects.items.add('k', 1)),
+  ]
+  const worker = hf.worker('a', (task) => handlers[task.payload](task))
+  t.after(() => worker.close())
+  for (const payload of handlers.keys()) {
+    const { status, attempt } = await hf.tasks.wait((await hf.tasks.create({ agent_id: 'a', payload })).id)
+    assert.deepEqual([payload, status, attempt], [payload, 'failed', 1])
+  }
+})
+
+testBoth('a schedule accepts every id', async ({ schedules }) => {
+  for (const id of [100, 101, 128].map((length) => 'x'.repeat(length))) {
+    const row = await schedules.put(id, { cron: '@yearly', task: { agent_id: 'a' } })
+    assert.equal(row.id === id, id.length === 100)
+    assert.deepEqual([(await schedules.get(id)).id, await schedules.delete(row.id)], [row.id, true])
+  }
+})

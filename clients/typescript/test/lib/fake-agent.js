@@ -1,7 +1,9 @@
 // An agent of the OpenAI Agents SDK that needs no network.
-import { Agent, Usage, setTracingDisabled, tool } from '@openai/agents-core'
+import { Agent, Usage, setDefaultModelProvider, setTracingDisabled, tool } from '@openai/agents-core'
 
 setTracingDisabled(true)
+// Older versions of the SDK require a provider even if each agent has its own model.
+setDefaultModelProvider({ getModel: (name) => Promise.reject(new Error(`unexpected model ${name}`)) })
 
 export const said = (text) => ({
   type: 'message',

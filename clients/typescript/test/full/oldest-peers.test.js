@@ -1,0 +1,34 @@
+// Runs the integrations' tests with the oldest frameworks that package.json accepts. Otherwise they run with the newest.
+import assert from 'node:assert/strict'
+import { cpSync, readFileSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+
+import { needsNode } from '../lib/integrations.js'
+import { PACKAGE, Project, TOP } from '../lib/project.js'
+
+const { peerDependencies } = JSON.parse(readFileSync(join(PACKAGE, 'package.json')))
+
+function oldest(name) {
+  const [version] = /\d+\.\d+\.\d+/.exec(peerDependencies[name]) ?? assert.fail(`${name} has no minimum version`)
+  return `${name}@${version}`
+}
+
+const PACKAGES = {
+  'express-session': [oldest('express-session'), 'express@4'],
+  langgraph: [oldest('@langchain/core'), oldest('@langchain/langgraph-checkpoint'), '@langchain/langgraph@1.5.0'],
+  'openai-agents': [oldest('@openai/agents-core'), 'zod@4'],
+}
+
+for (const [integration, packages] of Object.entries(PACKAGES)) {
+  test(`${integration} works with ${packages.join(', ')}`, { skip: needsNode(20) }, async () => {
+    const project = new Project()
+    await project.run(`npm install --ignore-scripts --no-audit --no-fund ${packages.join(' ')}`)
+    symlinkSync(join(project.application, 'node_modules'), join(project.source, 'node_modules'))
+    symlinkSync(join(TOP, 'tools'), join(project.source, '../../tools'))
+    cpSync(join(PACKAGE, 'dist'), join(project.source, 'dist'), { recursive: true })
+
+    const output = await project.run(`node --test-reporter=tap test/full/${integration}.test.js`, project.source)
+    assert.match(output, /^# pass [1-9]\d*\n# fail 0$/m)
+  })
+}
