@@ -93,6 +93,8 @@ class Socket(httpcore2.AsyncNetworkStream):
         self._pieces = respond(request)
 
     async def write(self, buffer, timeout=None):
+        if self._fake.ms_per_kib:
+            await asyncio.sleep(len(buffer) // 1024 * self._fake.ms_per_kib / 1000)
         self._received += buffer
         head, _, body = self._received.partition(b"\r\n\r\n")
         line, *fields = head.decode().split("\r\n")
@@ -117,7 +119,7 @@ class BlockingSocket(httpcore2.NetworkStream):
         self._inner = inner
 
     def write(self, buffer, timeout=None):
-        self._fake.block(self._inner.write(buffer))
+        self._fake.block(asyncio.wait_for(self._inner.write(buffer), timeout))
 
     def read(self, max_bytes, timeout=None):
         return self._fake.block(asyncio.wait_for(self._inner.read(max_bytes), timeout))
@@ -133,6 +135,7 @@ class Fake:
         fake = self
         self.loop = Loop()
         self.random = 0.2
+        self.ms_per_kib = 0  # How slowly the nodes receive.
         self.requests = []  # Those that the test has not taken yet.
         self.on_request = self.requests.append
         self.refuses = lambda request: False

@@ -13,6 +13,7 @@ from holdfast_client import _builders, _options
 
 DOCUMENT = json.loads((Path(__file__).parents[3] / "docs/openapi.json").read_text())
 SAME = "Append Change Event ItemRow OperationResult Schedule Session SessionOwner TaskError Trim"
+SAME += " Agent AgentRow AgentSummary FailureGroup Instance WaitingGroup"
 ROWS = {name: name for name in SAME.split()} | {
     "TaskRow": "Task",
     "TaskAttempt": "TaskAttempt",
@@ -45,6 +46,7 @@ def test_a_row_has_the_fields_of_its_schema(row, schema):
     ("shape", "types", "schema"),
     [
         (_builders.SESSION, _options.SessionFields, "SessionFields"),
+        (_builders.AGENT, _options.AgentFields, "AgentFields"),
         (_builders.EVENT, _options.NewEvent, "NewEvent"),
         (_builders.TASK, _options.NewTask, "NewTask"),
         (_builders.SCHEDULED_TASK, _options.ScheduledTask, "ScheduledTaskFields"),

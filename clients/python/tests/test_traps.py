@@ -2,17 +2,15 @@
 
 import asyncio
 import signal
-import subprocess
-import sys
+import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
-from pathlib import Path
 
 import pytest
 
-from cluster import PATIENCE_S, Cluster, until
+from cluster import Cluster, until
 from holdfast_client import AsyncHoldfast, Holdfast
+from programs import running
 from servers import serving
 
 
@@ -20,23 +18,6 @@ from servers import serving
 def cluster():
     with Cluster(size=1) as cluster:
         yield cluster
-
-
-@contextmanager
-def running(cluster, code):
-    """The program has to exit by itself with status 0, and print no warning."""
-    head = "import asyncio, os, time\nfrom holdfast_client import *\nhf = Holdfast()\n"
-    env = {
-        "HOLDFAST_ENDPOINTS": cluster.endpoints[0],
-        "PYTHONPATH": Path(__file__).parents[1] / "src",
-    }
-    command = [sys.executable, "-B", "-Walways::ResourceWarning", "-c", head + code]
-    with subprocess.Popen(command, env=env, stderr=subprocess.PIPE, text=True) as process:
-        try:
-            yield process
-            assert (process.communicate(timeout=PATIENCE_S)[1], process.returncode) == ("", 0)
-        finally:
-            process.kill()
 
 
 def test_after_a_fork_each_process_has_its_own_connections_and_background_thread(cluster):
@@ -148,3 +129,64 @@ def test_a_second_signal_ends_the_grace_period_and_no_handler_keeps_the_process_
         process.send_signal(signal.SIGTERM)
     task = hf.tasks.cancel(id)
     assert (task.status, task.attempt, task.error) == ("cancelled", 0, None)
+
+
+def test_a_process_that_a_handler_forks_ends_on_sigterm(cluster):
+    program = """
+import multiprocessing, signal, warnings
+warnings.filterwarnings("ignore", ".* is multi-threaded")
+codes = []
+
+def fork(task):
+    for _ in range(10):
+        child = multiprocessing.get_context("fork").Process(target=time.sleep, args=[5])
+        child.start()
+        child.terminate()
+        child.join()
+        codes.append(child.exitcode)
+    signal.raise_signal(signal.SIGTERM)  # To this thread, so it does not wake the main one.
+
+hf.tasks.create("forker")
+hf.worker("forker", fork).run()
+assert codes == [-signal.SIGTERM] * 10, codes
+assert signal.getsignal(signal.SIGTERM) == signal.SIG_DFL
+"""
+    with running(cluster, program):
+        pass
+
+
+def test_a_dropped_event_loop_leaves_no_descriptors(cluster):
+    program = """
+import gc, warnings
+warnings.simplefilter("ignore", ResourceWarning)  # The loops are not closed.
+before = len(os.listdir("/dev/fd"))
+for _ in range(20):
+    asyncio.new_event_loop().run_until_complete(hf.as_async().items.get("absent"))
+gc.collect(), gc.collect()
+assert len(os.listdir("/dev/fd")) == before
+"""
+    with running(cluster, program):
+        pass
+
+
+def test_the_blocking_client_skips_a_silent_address(cluster, monkeypatch):
+    resolve, tried = socket.getaddrinfo, []
+
+    def getaddrinfo(host, port, *values, **named):
+        if host != "localhost":
+            tried.append(port)
+            return resolve(host, port, *values, **named)
+        return [row for each in ports for row in resolve("127.0.0.1", each, *values, **named)]
+
+    # A listener with a full queue ignores further connections.
+    with (
+        socket.create_server(("127.0.0.1", 0), backlog=0) as silent,
+        socket.create_connection(silent.getsockname()),
+    ):
+        ports = [silent.getsockname()[1], cluster.nodes[0].api]
+        monkeypatch.setattr(socket, "getaddrinfo", getaddrinfo)
+        hf = Holdfast(f"localhost:{ports[1]}")
+        for _ in range(2):
+            tried.clear()
+            assert hf.request("GET", "items", headers={"Connection": "close"}).status == 200
+    assert set(tried) == {ports[1]}

@@ -4,7 +4,9 @@ import asyncio
 import contextvars
 import math
 import socket
+from contextlib import contextmanager
 
+import anyio
 import pytest
 
 from fake import ok, problem
@@ -242,7 +244,8 @@ async def test_rule_23_after_a_refusal_the_task_is_held_until_a_fail_gets_409(fa
                 "error": {
                     "type": "InvalidArgument",
                     "message": "result is nan, which JSON cannot hold",
-                }
+                },
+                "retry": False,
             },
         ),
     ],
@@ -379,4 +382,91 @@ async def test_each_handler_gets_a_fresh_copy_of_the_context(fake):
     await fake.answer(POLL, ok({"tasks": [row("a"), row("b")], "stop": {}}))
     for _ in range(2):
         assert (await fake.answer("complete")).body["result"] == "of the application"
+    assert not serving.done()
+
+
+@pytest.mark.parametrize(
+    ("status", "retry"), [(400, False), (413, False), (403, None), (412, None), (507, None)]
+)
+async def test_rule_24_only_an_outcome_that_can_never_be_stored_is_not_retried(fake, status, retry):
+    w = await start(fake, "t")
+    w.ends[0].set_result(None)
+    await fake.answer("complete", problem(status, "some"))
+    assert (await fake.answer("fail")).body.get("retry") is retry
+
+
+@pytest.mark.parametrize(
+    ("use", "retry"),
+    [
+        (lambda task: task.effects.items.put("k", {1}), False),
+        (lambda task: task.effects.sessions.append("s", [{"type": "t", "data": math.inf}]), False),
+        (lambda task: task.client.items.list(limit=0), None),
+    ],
+)
+async def test_rule_24_an_invalid_effect_is_not_retried(fake, use, retry):
+    w = await start(fake, "a", "b", concurrency=2)
+    for i, wrap in enumerate([lambda error: error, lambda error: ExceptionGroup("all", [error])]):
+        with pytest.raises(InvalidArgument) as caught:
+            use(w.tasks[i])
+        w.ends[i].set_exception(wrap(caught.value))
+        assert (await fake.answer("fail")).body.get("retry") is retry
+
+
+@pytest.mark.parametrize(("reason", "limit_ms"), [("gone", 5000), ("cancelled", 30_000)])
+async def test_rule_25_one_warning_names_a_handler_that_does_not_stop(
+    fake, caplog, reason, limit_ms
+):
+    w = await start(fake, "stuck", "slow", concurrency=2)
+    await w.poll(stuck=reason, slow=reason)
+    await fake.tick(limit_ms - 1)
+    assert "still running" not in caplog.text
+    w.ends[1].set_result(None)
+    await fake.tick(2)
+    assert "task 'stuck' (agent 'a') is still running" in caplog.text
+    await fake.tick(100_000)
+    assert caplog.text.count("still running") == 1
+
+
+async def test_rule_27_an_anyio_scope_cancels_a_worker_with_its_grace_period(fake):
+    async def handle(task):
+        await asyncio.sleep(1)
+        return "done"
+
+    async with anyio.create_task_group() as group:
+        group.start_soon(fake.client().worker("a", handle).serve)
+        await fake.answer(REGISTER, ok({"epoch": 5}))
+        await fake.answer(POLL, ok({"tasks": [row("t")], "stop": {}}))
+        fake.on_request = lambda request: (fake.requests.append(request), request.answer(ok()))
+        group.cancel_scope.cancel()
+    assert (await fake.take("complete")).body["result"] == "done"
+    await fake.take(LEAVE)
+
+
+async def test_rule_29_an_anyio_scope_that_cancels_the_block_releases_the_lock(fake):
+    answer = ok({"revision": 8})
+    fake.on_request = lambda request: (fake.requests.append(request), request.answer(answer))
+    with anyio.move_on_after(1) as scope:
+        async with fake.client().as_async().lock("l", ttl_ms=60_000):
+            await anyio.sleep_forever()
+    assert scope.cancelled_caught
+    await fake.take("^DELETE items/l")
+
+
+async def test_rule_31_a_hook_surrounds_an_async_handler_and_cannot_hide_its_error(fake):
+    variable = contextvars.ContextVar("variable")
+
+    @contextmanager
+    def hook(task):
+        variable.set(task.id)
+        with pytest.raises(Fail):
+            yield
+
+    async def handle(task):
+        await asyncio.sleep(0)
+        raise Fail(variable.get())
+
+    serving = asyncio.create_task(fake.client(around_handler=hook).worker("a", handle).serve())
+    await fake.answer(REGISTER, ok({"epoch": 5}))
+    await fake.answer(POLL, ok({"tasks": [row("t")], "stop": {}}))
+    assert (await fake.answer("fail")).body["error"] == {"type": "Fail", "message": "t"}
     assert not serving.done()

@@ -17,15 +17,21 @@ from ._errors import (
     Unavailable,
 )
 from ._frames import Snapshot
+from ._hooks import RequestInfo
 from ._ids import new_id, safe_id
 from ._options import UNSET, NewEvent, NewTask, ScheduledTask, SessionFields
 from ._rows import (
+    Agent,
+    AgentRow,
+    AgentSummary,
     Append,
     Change,
     ChangeFrame,
     Changes,
     Draft,
     Event,
+    FailureGroup,
+    Instance,
     Item,
     ItemRow,
     Mark,
@@ -46,6 +52,7 @@ from ._rows import (
     TaskRow,
     Trim,
     Waiting,
+    WaitingGroup,
 )
 from ._sync.rows import Rows
 from ._sync.transaction import Transaction
@@ -53,6 +60,9 @@ from ._worker import Worker
 
 __all__ = [
     "UNSET",
+    "Agent",
+    "AgentRow",
+    "AgentSummary",
     "Append",
     "AsyncHoldfast",
     "AsyncRows",
@@ -66,9 +76,11 @@ __all__ = [
     "DraftWriter",
     "Event",
     "Fail",
+    "FailureGroup",
     "Fenced",
     "Holdfast",
     "HoldfastError",
+    "Instance",
     "InvalidArgument",
     "Item",
     "ItemRow",
@@ -85,6 +97,7 @@ __all__ = [
     "PreconditionFailed",
     "Release",
     "Reply",
+    "RequestInfo",
     "Reset",
     "Rewind",
     "Rows",
@@ -106,6 +119,7 @@ __all__ = [
     "Trim",
     "Unavailable",
     "Waiting",
+    "WaitingGroup",
     "Worker",
     "new_id",
     "safe_id",

@@ -19,7 +19,7 @@ from ._errors import (
     is_unrouted,
     logger,
 )
-from ._http import TIMEOUTS, Request, describe, is_untrusted
+from ._http import TIMEOUTS, Request, TimeLimits, describe, is_untrusted
 from ._ids import new_id
 from ._operation import Operation, Options, given, with_query
 from ._rows import Reply
@@ -28,9 +28,13 @@ from ._time import Backoff, has_passed, now
 
 FIRST_LIMIT_MS = 2000
 LONGEST_LIMIT_MS = 16_000
+# Buffers and proxies hide an upload's progress, so a body gets the time that a slow link needs.
+FIRST_MS_PER_KIB = 8
+MOST_MS_PER_KIB = 1024
 # A node reads so much of a body that it refuses. Then it disconnects, and its 413 may be lost.
 LONGEST_BODY = 16 << 20
-RETRIED = (408, 429, 502, 503, 504)
+# Cloudflare uses the statuses from 520 instead of 502 and 504.
+RETRIED = (408, 429, 502, 503, 504, *range(520, 528), 530)
 # A call without a deadline raises no error during an outage, so it warns after failing this long.
 FIRST_WARNING_MS = 5000
 NEXT_WARNING_MS = 60_000
@@ -56,6 +60,13 @@ def _parse_problem(status: int, headers: Mapping[str, str], body: bytes) -> dict
         return {"status": status, "type": headers.get("holdfast-problem"), "detail": text}
 
 
+def _is_uncertain(status: int, headers: Mapping[str, str], body: bytes) -> bool:
+    """A proxy can send any 5xx, or a timeout, after it has forwarded the request."""
+    if status in (408, 503, 507):
+        return not ("holdfast-problem" in headers or re.search(rb'"type":\s*"/problems/', body))
+    return status >= 499
+
+
 def _parse_retry_after(text: str) -> float | None:
     if text.isdecimal():
         return 1000 * int(text)
@@ -73,6 +84,7 @@ class Attempts:
         self.may_be_executed = False
         self._index = cluster.current
         self._limit_ms = FIRST_LIMIT_MS
+        self._ms_per_kib = FIRST_MS_PER_KIB
         self._backoff = Backoff()
         self._failures = 0
         self._untrusted: set[int] = set()
@@ -82,8 +94,13 @@ class Attempts:
     def endpoint(self) -> Endpoint:
         return self.cluster.endpoints[self._index]
 
-    def end_of_attempt(self, wait_ms: float = 0) -> float:
-        return now() + self._limit_ms + wait_ms
+    def limits_for(
+        self, request: Request, wait_ms: float = 0, deadline: float = math.inf
+    ) -> TimeLimits:
+        upload_ms: float = len(request.body or b"") // 1024 * self._ms_per_kib
+        if len(self.cluster.endpoints) > 1 and self._ms_per_kib == FIRST_MS_PER_KIB:
+            upload_ms = min(upload_ms, (deadline - now()) / 2)  # Leaves time for another node.
+        return TimeLimits(self._limit_ms, wait_ms + upload_ms, deadline)
 
     def authorize(self) -> str | Failure | None:
         try:
@@ -103,7 +120,7 @@ class Attempts:
             if self._failures > 0:
                 cluster.current = self._index
             return None
-        self.may_be_executed |= self.is_write and status in (502, 504)
+        self.may_be_executed |= self.is_write and _is_uncertain(status, headers, body)
         problem = _parse_problem(status, headers, body)
         reason = f"{status} {problem['type'] or ''}".strip()
         if problem["type"] is None or status >= 500 or is_unrouted(problem):
@@ -123,6 +140,7 @@ class Attempts:
         if not isinstance(error, TIMEOUTS):
             return Failure(f"{self.endpoint}: {describe(error)}", cause=error)
         self._limit_ms = min(2 * self._limit_ms, LONGEST_LIMIT_MS)
+        self._ms_per_kib = min(2 * self._ms_per_kib, MOST_MS_PER_KIB)
         return Failure(f"{self.endpoint}: no response in time")
 
     def should_refresh_token(self, failure: Failure) -> bool:
@@ -188,6 +206,7 @@ class Call(Attempts):
     def __init__(self, scope: Scope, operation: Operation, options: Options) -> None:
         key = (given(options, "idempotency_key") or new_id()) if operation.kind == "write" else None
         super().__init__(scope.cluster, operation, key)
+        self.added_headers: Mapping[str, str] = {}
         self._fence = scope.fence
         self._options = options
         self._deadline_ms: float = given(options, "deadline_ms", scope.cluster.deadline_ms)
@@ -213,7 +232,7 @@ class Call(Attempts):
 
     def request_of(self, operation: Operation) -> Request:
         target = target_of(self.cluster, operation.path)
-        headers = {}
+        headers = {name.lower(): value.strip() for name, value in self.added_headers.items()}
         if operation.body is not None:
             headers["content-type"] = (
                 f"application/{'json' if operation.is_json else 'octet-stream'}"

@@ -9,6 +9,7 @@ from urllib.parse import quote
 from . import _checks as check
 from ._checks import Shape
 from ._errors import InvalidArgument
+from ._ids import LONGEST_SCHEDULE_ID, hashed_id
 from ._operation import Operation, Options, given, read, with_query, write
 from ._options import UNSET
 
@@ -51,6 +52,13 @@ SCHEDULE: Shape = {
     "paused": check.boolean,
     "task": check.fields(SCHEDULED_TASK, ["agent_id"]),
 }
+AGENT: Shape = {
+    "metadata": check.metadata,
+    "max_running": check.integer(1),
+    "max_starts_per_minute": check.integer(1),
+    "manual": check.boolean,
+    "pause_ms": check.milliseconds,
+}
 EVENT: Shape = {"id": check.id, "type": check.label, "data": check.json}
 APPEND: Shape = {
     "create": check.fields(SESSION),
@@ -70,6 +78,12 @@ def pick(options: Options, shape: Shape) -> dict[str, Any]:
 def path_of(collection: str, id: str | None) -> str:
     check.id(id, "id")
     return f"{collection}/{id}"  # Every character of an id is allowed in a path.
+
+
+def schedule_path(id: str) -> str:
+    """Schedules have shorter ids than other resources, so a longer one is hashed."""
+    check.id(id, "id")
+    return f"schedules/{id if len(id) <= LONGEST_SCHEDULE_ID else hashed_id(id.encode())}"
 
 
 def item_path(key: str) -> str:
@@ -158,7 +172,7 @@ def write_schedule(method: str, id: str, options: Options) -> Operation:
     body = pick(options, SCHEDULE)
     if body.get("task") is not None:
         body["task"] = pick(body["task"], SCHEDULED_TASK)
-    return write(method, path_of("schedules", id), body, options)
+    return write(method, schedule_path(id), body, options)
 
 
 def _is_map(value: Any, name_pattern: str, is_valid: Any) -> bool:

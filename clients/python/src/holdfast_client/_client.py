@@ -3,6 +3,7 @@
 import inspect
 import threading
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from typing import Any, Self, TypedDict, Unpack, overload
 
@@ -14,6 +15,7 @@ from ._background.poller import WorkerSettings
 from ._background.run import DescribeError, Run, StopReason
 from ._cluster import Cluster, Scope
 from ._collector import Operations
+from ._hooks import RequestInfo, wrap_handler
 from ._operation import given
 from ._options import Consistency, TokenSource
 from ._rows import TaskRow
@@ -21,6 +23,9 @@ from ._settings import Certificates
 from ._sync.call import call
 from ._sync.client import Client
 from ._worker import Worker
+
+RequestHook = Callable[[RequestInfo], AbstractContextManager[object]]
+HandlerHook = Callable[["Task | AsyncTask"], AbstractContextManager[object]]
 
 
 class WorkerOptions(TypedDict, total=False):
@@ -57,10 +62,22 @@ class _Base:
         allow_plain_http: bool = False,
         consistency: Consistency = "linearizable",
         deadline_ms: float = 30_000,
+        around_request: RequestHook | None = None,
+        around_handler: HandlerHook | None = None,
     ) -> None:
         """Sends nothing. What is None comes from HOLDFAST_ENDPOINTS, _NAMESPACE, _TOKEN or _CA."""
         self._scope = Scope(
-            Cluster(endpoints, namespace, token, ca, allow_plain_http, consistency, deadline_ms)
+            Cluster(
+                endpoints,
+                namespace,
+                token,
+                ca,
+                allow_plain_http,
+                consistency,
+                deadline_ms,
+                around_request,
+                around_handler,
+            )
         )
 
     @classmethod
@@ -115,6 +132,8 @@ class _Base:
         )
         is_async = any(map(inspect.iscoroutinefunction, (handler, type(handler).__call__)))
         kind = AsyncTask if is_async else Task
+        if (hook := self._scope.cluster.around_handler) is not None:
+            handler = wrap_handler(hook, handler, is_async)
         return Worker(
             self._scope.cluster,
             settings,

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from . import _checks as check
 from . import _settings as settings
 from ._errors import InvalidArgument
+from ._hooks import Hook
 from ._io_async import AsyncPools
 from ._io_sync import Pools
 from ._options import Consistency, TokenSource
@@ -26,10 +27,14 @@ class Cluster:
         allow_plain_http: bool,
         consistency: Consistency,
         deadline_ms: float,
+        around_request: Hook | None,
+        around_handler: Hook | None,
     ) -> None:
         check.boolean(allow_plain_http, "allow_plain_http")
         check.consistency(consistency, "consistency")
         check.limit_ms(deadline_ms, "deadline_ms")
+        hooks = {"around_request": around_request, "around_handler": around_handler}
+        check.keywords(hooks, dict.fromkeys(hooks, check.function))
         ca = settings.variable("HOLDFAST_CA") if ca is None else ca
         token = settings.variable("HOLDFAST_TOKEN") if token is None else token
         self.endpoints = settings.endpoints_of(endpoints, ca is not None)
@@ -39,6 +44,8 @@ class Cluster:
         self.has_token_function = callable(token)
         self.consistency = consistency
         self.deadline_ms = deadline_ms
+        self.around_request = around_request
+        self.around_handler = around_handler
         self.current = pick(len(self.endpoints))
         """The index of the endpoint at which calls begin."""
         self.revision = 0

@@ -1,10 +1,12 @@
 """Collects the operations of a transaction, and sends nothing."""
 
+import functools
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from threading import Event
 from threading import Lock as Mutex
-from typing import Any, Unpack
+from typing import Any, TypeVar, Unpack, cast
+from weakref import WeakSet
 
 from . import _builders as build
 from . import _checks as check
@@ -14,6 +16,7 @@ from ._operation import Operation, read
 
 STEP: check.Shape = {"or_skip": check.boolean}
 Add = Callable[[Operation], int]
+Method = TypeVar("Method", bound=Callable[..., int])
 
 
 @dataclass(frozen=True)
@@ -25,79 +28,108 @@ class Lock:
     """Set when the lock may be lost. That can be late: only `tx.check(lock)` is a guarantee."""
 
 
-class SessionOperations:
-    def __init__(self, add: Add) -> None:
+class _Group:
+    def __init__(self, add: Add, rejections: WeakSet[InvalidArgument]) -> None:
         self._add = add
+        self._rejections = rejections
 
+
+def _operation(method: Method) -> Method:
+    """Records the method's InvalidArgument, so that a worker recognizes an invalid effect."""
+
+    @functools.wraps(method)
+    def recording(self: _Group, *values: Any, **named: Any) -> int:
+        try:
+            return method(self, *values, **named)
+        except InvalidArgument as error:
+            self._rejections.add(error)
+            raise
+
+    return cast(Method, recording)
+
+
+class SessionOperations(_Group):
+    @_operation
     def get(self, id: str | None) -> int:
         return self._add(read(build.path_of("sessions", id)))
 
+    @_operation
     def put(self, id: str | None, **fields: Unpack[opt.SessionStep]) -> int:
         path = build.path_of("sessions", id)
         return self._add(build.write_session("PUT", path, fields, check.SESSION_CONDITIONS, STEP))
 
+    @_operation
     def patch(self, id: str | None, **fields: Unpack[opt.SessionStep]) -> int:
         path = build.path_of("sessions", id)
         return self._add(build.write_session("PATCH", path, fields, check.SESSION_CONDITIONS, STEP))
 
+    @_operation
     def delete(self, id: str | None, **options: Unpack[opt.SessionDeleteStep]) -> int:
         path = build.path_of("sessions", id)
         return self._add(build.plain("DELETE", path, options, check.SESSION_CONDITIONS, STEP))
 
+    @_operation
     def append(
         self, id: str | None, events: Sequence[opt.NewEvent], **options: Unpack[opt.AppendStep]
     ) -> int:
         return self._add(build.append(id, events, options, STEP))
 
+    @_operation
     def rewind(self, id: str | None, after_seq: int, **options: Unpack[opt.CutStep]) -> int:
         return self._add(build.cut(id, "after_seq", after_seq, options, STEP))
 
+    @_operation
     def trim(self, id: str | None, before_seq: int, **options: Unpack[opt.CutStep]) -> int:
         return self._add(build.cut(id, "before_seq", before_seq, options, STEP))
 
+    @_operation
     def check(self, id: str | None, **conditions: Unpack[opt.SessionConditions]) -> int:
         path = build.path_of("sessions", id)
         return self._add(build.plain("CHECK", path, conditions, check.SESSION_CONDITIONS))
 
 
-class ItemOperations:
-    def __init__(self, add: Add) -> None:
-        self._add = add
-
+class ItemOperations(_Group):
+    @_operation
     def get(self, key: str) -> int:
         return self._add(read(build.item_path(key)))
 
+    @_operation
     def put(self, key: str, value: Any, **options: Unpack[opt.ItemStep]) -> int:
         return self._add(build.write_item("PUT", key, value, options, STEP))
 
+    @_operation
     def patch(self, key: str, patch: Any, **options: Unpack[opt.ItemStep]) -> int:
         return self._add(build.write_item("PATCH", key, patch, options, STEP))
 
+    @_operation
     def delete(self, key: str, **options: Unpack[opt.ConditionsStep]) -> int:
         return self._add(
             build.plain("DELETE", build.item_path(key), options, check.CONDITIONS, STEP)
         )
 
+    @_operation
     def touch(self, key: str, **options: Unpack[opt.ExpiryStep]) -> int:
         return self._add(build.touch_item(key, options, STEP))
 
+    @_operation
     def add(self, key: str, amount: int, **options: Unpack[opt.ItemStep]) -> int:
         return self._add(build.add_to_item(key, amount, options, STEP))
 
+    @_operation
     def check(self, key: str, **conditions: Unpack[opt.Conditions]) -> int:
         return self._add(build.plain("CHECK", build.item_path(key), conditions, check.CONDITIONS))
 
 
-class TaskOperations:
-    def __init__(self, add: Add) -> None:
-        self._add = add
-
+class TaskOperations(_Group):
+    @_operation
     def create(self, agent_id: str, **fields: Unpack[opt.TaskStep]) -> int:
         return self._add(build.create_task(agent_id, fields, STEP))
 
+    @_operation
     def create_many(self, tasks: Sequence[opt.NewTask], **options: Unpack[opt.Skippable]) -> int:
         return self._add(build.create_tasks(tasks, options, STEP))
 
+    @_operation
     def cancel(self, id: str, **options: Unpack[opt.ConditionsStep]) -> int:
         path = f"{build.path_of('tasks', id)}/cancel"
         return self._add(build.plain("POST", path, options, check.CONDITIONS, STEP))
@@ -113,14 +145,21 @@ class Operations:
         self._steps: list[Operation | None] = []
         self._mutex = Mutex()  # A handler may add its effects from several threads.
         self._is_sealed = False
-        self.sessions = SessionOperations(self._add)
-        self.items = ItemOperations(self._add)
-        self.tasks = TaskOperations(self._add)
+        self._rejections: WeakSet[InvalidArgument] = WeakSet()
+        self.sessions = SessionOperations(self._add, self._rejections)
+        self.items = ItemOperations(self._add, self._rejections)
+        self.tasks = TaskOperations(self._add, self._rejections)
 
     def check(self, lock: Lock) -> int:
         """Fails the transaction with PreconditionFailed unless the lock is still held."""
         check.rule(lambda value: isinstance(value, Lock), "what hf.lock() gives")(lock, "lock")
         return self.items.check(lock.key, if_match=lock.token)
+
+    def _has_raised(self, error: BaseException) -> bool:
+        """True if the error is the rejection of one of these operations, or a group with one."""
+        if isinstance(error, BaseExceptionGroup):
+            return any(map(self._has_raised, error.exceptions))
+        return isinstance(error, InvalidArgument) and error in self._rejections
 
     def _require_open(self) -> None:
         if self._is_sealed:

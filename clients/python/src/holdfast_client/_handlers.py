@@ -3,8 +3,8 @@
 import asyncio
 import contextvars
 import inspect
-import queue
 import threading
+from collections import deque
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
@@ -21,20 +21,23 @@ class ThreadHandlers:
     def __init__(self, handler: Callable[[Run], object], concurrency: int) -> None:
         self._handler = handler
         self._context = contextvars.copy_context()
-        self._work: queue.SimpleQueue[tuple[Run, OnReturn] | None] = queue.SimpleQueue()
+        # gevent replaces the queue module's classes with ones that work only within one thread.
+        self._work: deque[tuple[Run, OnReturn] | None] = deque()
+        self._queued = threading.Semaphore(0)
         self._concurrency = concurrency
         for _ in range(concurrency):
             threading.Thread(target=self._serve, name="holdfast-handler", daemon=True).start()
 
     def launch(self, run: Run, on_return: OnReturn) -> None:
-        self._work.put((run, on_return))
+        self._work.append((run, on_return))
+        self._queued.release()
 
     def close(self) -> None:
-        for _ in range(self._concurrency):
-            self._work.put(None)
+        self._work.extend([None] * self._concurrency)
+        self._queued.release(self._concurrency)
 
     def _serve(self) -> None:
-        while (work := self._work.get()) is not None:
+        while self._queued.acquire() and (work := self._work.popleft()) is not None:
             work[1](self._call(work[0]))
             del work  # An idle thread keeps no payload.
 

@@ -1,14 +1,18 @@
 """What the two forms of I/O have in common."""
 
+import math
 import ssl
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 import httpcore2
 
 from ._settings import Endpoint
+from ._time import now
 
+USER_AGENT = "holdfast-client-python/0.1.0"  # The version in pyproject.toml.
+PIECE_BYTES = 1 << 16
 # More calls than these wait for their turn. Streams and polls have a pool without a limit.
 MOST_CALLS = 100
 # Shorter than the idle time after which nodes and most balancers close a connection.
@@ -16,6 +20,23 @@ POOL: Mapping[str, Any] = {"max_connections": None, "keepalive_expiry": 25}
 SENDING = "http11.send_request_headers.started"
 TIMEOUTS = (TimeoutError, httpcore2.TimeoutException)
 FAILURES = (*TIMEOUTS, httpcore2.NetworkError, httpcore2.ProtocolError, OSError)
+
+
+@dataclass(frozen=True)
+class TimeLimits:
+    """An exchange times out after a silence, or at the deadline of its call."""
+
+    silence_ms: float
+    response_ms: float = 0
+    """Extra time from the last byte sent to the head of the response."""
+    deadline: float = math.inf
+
+    def next_end(self) -> float:
+        """For a connection, or the next piece of the response's body."""
+        return min(now() + self.silence_ms, self.deadline)
+
+    def end_after_sending(self) -> float:
+        return min(now() + self.silence_ms + self.response_ms, self.deadline)
 
 
 @dataclass(frozen=True)
@@ -27,8 +48,18 @@ class Request:
     waits: bool = False
     """The node may keep the connection for long."""
 
-    def to(self, endpoint: Endpoint, authorization: str | None, trace: Any) -> httpcore2.Request:
-        headers = {"host": endpoint.authority, **self.headers}
+    def pieces(self) -> Iterator[bytes]:
+        body = self.body or b""
+        return (body[start : start + PIECE_BYTES] for start in range(0, len(body), PIECE_BYTES))
+
+    def to(
+        self,
+        endpoint: Endpoint,
+        authorization: str | None,
+        trace: Any,
+        content: Iterator[bytes] | AsyncIterator[bytes],
+    ) -> httpcore2.Request:
+        headers = {"host": endpoint.authority, "user-agent": USER_AGENT, **self.headers}
         if authorization is not None:
             headers["authorization"] = authorization
         if self.method not in ("GET", "HEAD"):
@@ -43,7 +74,7 @@ class Request:
             self.method,
             url,
             headers=[*headers.items()],
-            content=self.body,
+            content=content,
             extensions={"trace": trace},
         )
 

@@ -7,6 +7,7 @@ import uuid
 from ._errors import InvalidArgument
 
 LONGEST_ID = 128
+LONGEST_SCHEDULE_ID = 100
 
 
 def is_id(text: object) -> bool:
@@ -27,6 +28,10 @@ def safe_id(id: str) -> str:
     escaped = b"@" + re.sub(rb"[^\w.-]", lambda found: b":%02X" % found[0][0], data[:LONGEST_ID])
     if len(escaped) <= LONGEST_ID:
         return escaped.decode()
+    return hashed_id(data)
+
+
+def hashed_id(data: bytes) -> str:
     return "@@" + hashlib.sha256(data).hexdigest()
 
 

@@ -5,12 +5,14 @@ import math
 import os
 import ssl
 from collections.abc import AsyncGenerator, AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import AbstractContextManager, asynccontextmanager
 from typing import TYPE_CHECKING
+from weakref import WeakKeyDictionary
 
+import anyio
 import httpcore2
 
-from ._http import MOST_CALLS, POOL, SENDING, Request, headers_of
+from ._http import MOST_CALLS, POOL, SENDING, Request, TimeLimits, headers_of
 from ._settings import Endpoint
 from ._time import seconds_until
 
@@ -24,6 +26,11 @@ async def sleep_until(time: float) -> None:
 
 def until(end: float) -> asyncio.Timeout:
     return asyncio.timeout(None if end == math.inf else seconds_until(end))
+
+
+def cleaning_up() -> AbstractContextManager[object]:
+    """AnyIO cancels every await in a cancelled scope. Here, only Task.cancel() has an effect."""
+    return anyio.CancelScope(shield=True)
 
 
 class _Connections:
@@ -45,21 +52,24 @@ class _Connections:
 
 
 class AsyncPools:
-    """Each event loop of each process has its own connections."""
+    """Each event loop of each process has its own connections.
+
+    Connections refer to their loop, so they are stored on it. Stored here, they would keep a loop
+    that the application has dropped, and its descriptors.
+    """
 
     def __init__(self, trust: ssl.SSLContext | None) -> None:
         self._trust = trust
-        self._by_loop: dict[tuple[int, asyncio.AbstractEventLoop], _Connections] = {}
 
     async def get(self) -> _Connections:
-        key = os.getpid(), asyncio.get_running_loop()
-        if key not in self._by_loop:
-            for old in [*self._by_loop]:
-                if old[1].is_closed():
-                    self._by_loop.pop(old, None)
-            self._by_loop[key] = _Connections(self._trust)
-            await anext(self._by_loop[key].closer)
-        return self._by_loop[key]
+        loop, name = asyncio.get_running_loop(), f"_holdfast_connections_{os.getpid()}"
+        if not hasattr(loop, name):
+            setattr(loop, name, WeakKeyDictionary())
+        by_client: WeakKeyDictionary[AsyncPools, _Connections] = getattr(loop, name)
+        if self not in by_client:
+            by_client[self] = _Connections(self._trust)
+            await anext(by_client[self].closer)
+        return by_client[self]
 
 
 @asynccontextmanager
@@ -77,31 +87,43 @@ async def turn(cluster: "Cluster", request: Request, end: float) -> AsyncIterato
 
 
 class AsyncExchange:
-    """One request and its response. Each method ends at the time `end`."""
+    """One request and its response."""
 
     def __init__(self, cluster: "Cluster") -> None:
         self._pools = cluster.async_pools
         self._response: httpcore2.Response | None = None
         self.may_be_sent = False
 
-    async def _trace(self, event: str, details: object) -> None:
-        self.may_be_sent |= event == SENDING
-
     async def send(
-        self, request: Request, endpoint: Endpoint, authorization: str | None, end: float
+        self, request: Request, endpoint: Endpoint, authorization: str | None, limits: TimeLimits
     ) -> tuple[int, dict[str, str]]:
+        def extend() -> None:
+            if not timer.expired():
+                seconds = seconds_until(limits.end_after_sending())
+                timer.reschedule(asyncio.get_running_loop().time() + seconds)
+
+        async def trace(event: str, details: object) -> None:
+            if event == SENDING:
+                self.may_be_sent = True
+                extend()
+
+        async def upload() -> AsyncIterator[bytes]:
+            for piece in request.pieces():
+                yield piece
+                extend()
+
         connections = await self._pools.get()
         pool = connections.waits if request.waits else connections.calls
-        async with until(end):
+        async with until(limits.next_end()) as timer:
             self._response = await pool.handle_async_request(
-                request.to(endpoint, authorization, self._trace)
+                request.to(endpoint, authorization, trace, upload())
             )
         self._pieces = self._response.aiter_stream()
         return self._response.status, headers_of(self._response)
 
-    async def read(self, end: float) -> bytes | None:
+    async def read(self, limits: TimeLimits) -> bytes | None:
         """The next piece of the body, or None at its end."""
-        async with until(end):
+        async with until(limits.next_end()):
             return await anext(self._pieces, None)
 
     async def aclose(self) -> None:

@@ -2,28 +2,33 @@
 
 import math
 import os
+import socket
 import ssl
 import threading
 import weakref
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from time import sleep
 from typing import TYPE_CHECKING, Any
 
 import httpcore2
 
-from ._http import MOST_CALLS, POOL, SENDING, Request, headers_of
+from ._http import MOST_CALLS, POOL, SENDING, Request, TimeLimits, headers_of
 from ._settings import Endpoint
 from ._time import seconds_until
 
 if TYPE_CHECKING:
     from ._cluster import Cluster
 
-_current = threading.local()  # `end`: when this thread's exchange must be over.
+_current = threading.local()  # `end`: when this thread's exchange times out.
 
 
 def sleep_until(time: float) -> None:
     sleep(seconds_until(time))
+
+
+def cleaning_up() -> AbstractContextManager[object]:
+    return nullcontext()
 
 
 def _timeout() -> float:
@@ -41,8 +46,7 @@ class _Stream(httpcore2.NetworkStream):
         return self._inner.read(max_bytes, _timeout())
 
     def write(self, buffer: bytes, timeout: float | None = None) -> None:
-        for start in range(0, len(buffer), 1 << 16):
-            self._inner.write(buffer[start : start + (1 << 16)], _timeout())
+        self._inner.write(buffer, _timeout())
 
     def close(self) -> None:
         self._inner.close()
@@ -59,7 +63,18 @@ class _Stream(httpcore2.NetworkStream):
         return self._inner.get_extra_info(info)
 
 
+def _addresses_of(host: str, port: int) -> list[tuple[str, int]]:
+    rows: list[Any] = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+    # A link-local IPv6 address needs its scope.
+    return [(f"{ip}%{v6[1]}" if v6 and v6[1] else ip, port) for *_, (ip, port, *v6) in rows]
+
+
 class _Backend(httpcore2.NetworkBackend):
+    """Divides the time among a name's addresses, and begins with the one that last worked."""
+
+    def __init__(self) -> None:
+        self._working: dict[tuple[str, int], tuple[str, int]] = {}
+
     def connect_tcp(
         self,
         host: str,
@@ -68,7 +83,20 @@ class _Backend(httpcore2.NetworkBackend):
         local_address: str | None = None,
         socket_options: Iterable[Any] | None = None,
     ) -> httpcore2.NetworkStream:
-        return _Stream(httpcore2.SyncBackend().connect_tcp(host, port, _timeout()))
+        working = self._working.get((host, port))
+        addresses = sorted(_addresses_of(host, port), key=lambda address: address != working)
+        errors: list[Exception] = []
+        for address in addresses:
+            seconds = _timeout() / (len(addresses) - len(errors))
+            try:
+                stream = httpcore2.SyncBackend().connect_tcp(*address, seconds)
+            except (httpcore2.ConnectError, httpcore2.ConnectTimeout) as error:
+                errors.append(error)
+            else:
+                self._working[host, port] = address
+                return _Stream(stream)
+        # A timeout takes precedence, because it gives the next attempt more time.
+        raise max(errors, key=lambda error: isinstance(error, httpcore2.ConnectTimeout))
 
 
 class _Connections:
@@ -115,28 +143,35 @@ def turn(cluster: "Cluster", request: Request, end: float) -> Iterator[None]:
 
 
 class Exchange:
-    """One request and its response. Each method ends at the time `end`."""
+    """One request and its response."""
 
     def __init__(self, cluster: "Cluster") -> None:
         self._connections = cluster.sync_pools.get()
         self._response: httpcore2.Response | None = None
         self.may_be_sent = False
 
-    def _trace(self, event: str, details: object) -> None:
-        self.may_be_sent |= event == SENDING
-
     def send(
-        self, request: Request, endpoint: Endpoint, authorization: str | None, end: float
+        self, request: Request, endpoint: Endpoint, authorization: str | None, limits: TimeLimits
     ) -> tuple[int, dict[str, str]]:
+        def trace(event: str, details: object) -> None:
+            if event == SENDING:
+                self.may_be_sent = True
+                _current.end = limits.end_after_sending()
+
+        def upload() -> Iterator[bytes]:
+            for piece in request.pieces():
+                yield piece
+                _current.end = limits.end_after_sending()
+
         pool = self._connections.waits if request.waits else self._connections.calls
-        _current.end = end
-        self._response = pool.handle_request(request.to(endpoint, authorization, self._trace))
+        _current.end = limits.next_end()
+        self._response = pool.handle_request(request.to(endpoint, authorization, trace, upload()))
         self._pieces = self._response.iter_stream()
         return self._response.status, headers_of(self._response)
 
-    def read(self, end: float) -> bytes | None:
+    def read(self, limits: TimeLimits) -> bytes | None:
         """The next piece of the body, or None at its end."""
-        _current.end = end
+        _current.end = limits.next_end()
         return next(self._pieces, None)
 
     def close(self) -> None:

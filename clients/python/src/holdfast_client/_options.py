@@ -130,6 +130,29 @@ class SchedulePatch(_ScheduleSettings, total=False):
     task: ScheduledTask | Unset
 
 
+class AgentFields(TypedDict, total=False):
+    metadata: Mapping[str, str | None] | Unset | None
+    max_running: int | Unset | None
+    max_starts_per_minute: int | Unset | None
+    manual: bool | Unset | None
+    pause_ms: float | Unset | None
+
+
+class AgentWrite(AgentFields, Conditions, WriteOptions): ...
+
+
+class _BulkOptions(CallOptions, total=False):
+    max_revision: int | None
+
+
+class BulkByError(_BulkOptions, total=False):
+    error_type: str | Unset | None
+
+
+class BulkByType(_BulkOptions, total=False):
+    type: str | Unset | None
+
+
 class ListOptions(ReadOptions, total=False):
     order: Literal["asc", "desc"] | None
     limit: int | None

@@ -190,6 +190,92 @@ class Schedule:
 
 
 @dataclass(frozen=True)
+class AgentRow:
+    id: str
+    metadata: dict[str, str]
+    max_running: int | None
+    max_starts_per_minute: int | None
+    manual: bool | None
+    paused_until: datetime | None
+    revision: int
+    created_at: datetime
+
+
+@dataclass(frozen=True)
+class Agent(AgentRow):
+    """With the number of its workers, and of its tasks by status."""
+
+    instances: int
+    queued: int
+    running: int
+    succeeded: int
+    failed: int
+    cancelled: int
+    oldest_wait_ms: int | None
+    last_failed_at: datetime | None
+
+
+@dataclass(frozen=True)
+class Instance:
+    """A live worker."""
+
+    id: str
+    agent_id: str
+    epoch: int
+    ttl_ms: int
+    address: str | None
+    metadata: dict[str, str]
+    running: int
+    created_at: datetime
+
+
+@dataclass(frozen=True)
+class WaitingTask:
+    id: str
+    since: datetime
+
+
+@dataclass(frozen=True)
+class WaitingGroup:
+    reason: str
+    count: int
+    until: datetime | None
+    oldest: WaitingTask
+
+
+@dataclass(frozen=True)
+class FailedTask:
+    id: str
+    message: str | None
+    ended_at: datetime
+
+
+@dataclass(frozen=True)
+class FailureGroup:
+    type: str | None
+    count: int
+    newest: FailedTask
+    per_minute: list[int]
+
+
+@dataclass(frozen=True)
+class Groups(Generic[Row]):
+    items: list[Row]
+    complete: bool
+    """False if the agent has too many tasks to count them all."""
+
+
+@dataclass(frozen=True)
+class AgentSummary:
+    """An agent's queued and failed tasks, grouped by cause."""
+
+    revision: int
+    now: datetime
+    waiting: Groups[WaitingGroup]
+    failures: Groups[FailureGroup]
+
+
+@dataclass(frozen=True)
 class OperationResult:
     status: int
     body: Any
@@ -261,6 +347,8 @@ _NESTED: dict[str, type[Any]] = {
     "attempts": TaskAttempt,
     "changes": Change,
     "error": TaskError,
+    "newest": FailedTask,
+    "oldest": WaitingTask,
     "owner": SessionOwner,
     "waiting": Waiting,
 }
@@ -272,7 +360,7 @@ def _member(data: Mapping[str, Any], name: str) -> Any:
     value = data.get(name.removesuffix("_"))
     if value is None:
         return None
-    if name.endswith("_at") or name in ("time", "until"):
+    if name.endswith(("_at", "until")) or name in ("time", "since"):
         return datetime.fromisoformat(value)
     kind = _NESTED.get(name)
     if kind is None:
@@ -284,3 +372,15 @@ def load(kind: type[Row], data: Mapping[str, Any]) -> Row:
     """Ignores unknown fields."""
     key: Any = kind
     return kind(**{name: _member(data, name) for name in _names_of(key)})
+
+
+def load_summary(data: Mapping[str, Any]) -> AgentSummary:
+    def groups(kind: type[Row], name: str) -> Groups[Row]:
+        return Groups([load(kind, each) for each in data[name]["items"]], data[name]["complete"])
+
+    return AgentSummary(
+        data["revision"],
+        datetime.fromisoformat(data["now"]),
+        groups(WaitingGroup, "waiting"),
+        groups(FailureGroup, "failures"),
+    )

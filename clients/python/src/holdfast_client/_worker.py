@@ -1,10 +1,10 @@
 """A worker as its application sees it."""
 
 import asyncio
-import signal
-import threading
+import itertools
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from concurrent.futures import Future, wait
+from contextlib import contextmanager, nullcontext
 from typing import Any
 
 from ._background import thread
@@ -13,6 +13,16 @@ from ._background.run import Run
 from ._cluster import Cluster
 from ._errors import InvalidArgument
 from ._handlers import LoopHandlers, ThreadHandlers
+from ._io_async import cleaning_up
+from ._signals import handling_signals
+
+# A signal that the kernel delivers to another thread is handled only when the main thread wakes.
+SIGNAL_CHECK_S = 0.25
+
+
+def _wait_for(future: Future[None]) -> None:
+    while not future.done():
+        wait([future], SIGNAL_CHECK_S)
 
 
 class Worker:
@@ -35,32 +45,32 @@ class Worker:
 
     def run(self) -> None:
         """Blocks until the worker is closed. SIGTERM or SIGINT closes it, a second one sooner."""
-        with self._closing_on_signals():
-            asyncio.run(self.serve())
+        signals = itertools.count()  # The second signal can interrupt the handler of the first.
+        with handling_signals(lambda: self.close(at_once=next(signals) > 0 or self._is_closed)):
+            if self._is_async:
+                asyncio.run(self.serve())
+                return
+            with self._started() as serving:
+                try:
+                    _wait_for(serving)
+                except BaseException:  # Such as SystemExit from the handler of another signal.
+                    self.close()
+                    _wait_for(serving)
+                    raise
+            serving.result()
 
     async def serve(self) -> None:
         """Returns when the worker is closed. Cancelling closes it, and a second time sooner."""
-        if self._poller is not None:
-            raise InvalidArgument(
-                "the worker", "was already started: create another with hf.worker()"
-            )
-        handlers = self._handlers = (
-            LoopHandlers(self._handler)
-            if self._is_async
-            else ThreadHandlers(self._handler, self._settings.concurrency)
-        )
-        self._poller = Poller(self._cluster, self._settings, handlers.launch)
-        serving = asyncio.wrap_future(thread.start(self._poller.serve))
-        if self._is_closed:
-            self.close()
         cancellation = None
-        while not serving.done():
-            try:
-                await asyncio.wait([serving])
-            except asyncio.CancelledError as error:
-                self.close(at_once=cancellation is not None)
-                cancellation = error
-        handlers.close()
+        with self._started() as future:
+            serving = asyncio.wrap_future(future)
+            while not serving.done():
+                try:
+                    with nullcontext() if cancellation is None else cleaning_up():
+                        await asyncio.wait([serving], timeout=SIGNAL_CHECK_S)
+                except asyncio.CancelledError as error:
+                    self.close(at_once=cancellation is not None)
+                    cancellation = error
         serving.result()
         if cancellation is not None:
             raise cancellation
@@ -78,15 +88,21 @@ class Worker:
             thread.soon(self._poller.end_grace if at_once else self._poller.close)
 
     @contextmanager
-    def _closing_on_signals(self) -> Iterator[None]:
-        def on_signal(number: int, frame: object) -> None:
-            self.close(at_once=self._is_closed)
-
-        is_main = threading.current_thread() is threading.main_thread()
-        numbers = (signal.SIGINT, signal.SIGTERM) if is_main else ()
-        earlier = {number: signal.signal(number, on_signal) for number in numbers}
+    def _started(self) -> Iterator[Future[None]]:
+        if self._poller is not None:
+            raise InvalidArgument(
+                "the worker", "was already started: create another with hf.worker()"
+            )
+        handlers = self._handlers = (
+            LoopHandlers(self._handler)
+            if self._is_async
+            else ThreadHandlers(self._handler, self._settings.concurrency)
+        )
+        self._poller = Poller(self._cluster, self._settings, handlers.launch)
+        serving = thread.start(self._poller.serve)
+        if self._is_closed:
+            self.close()
         try:
-            yield
+            yield serving
         finally:
-            for number, handler in earlier.items():
-                signal.signal(number, handler)
+            handlers.close()

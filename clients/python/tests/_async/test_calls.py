@@ -4,8 +4,10 @@ import math
 import pickle
 import random
 import time
-from contextlib import AsyncExitStack, aclosing
+import tomllib
+from contextlib import AsyncExitStack, aclosing, contextmanager
 from datetime import UTC, datetime
+from pathlib import Path
 from uuid import UUID
 
 import pytest
@@ -17,6 +19,7 @@ from holdfast_client import (
     AsyncHoldfast,
     Event,
     Fenced,
+    HoldfastError,
     InvalidArgument,
     Open,
     OutcomeUnknown,
@@ -334,3 +337,89 @@ async def test_rule_30_a_lock_is_lost_when_it_is_gone_or_its_time_is_over(fake, 
         assert lock.lost.is_set()
         await sleep_until(60_000)
         assert len(requests) == 1 + len(answers)
+
+
+async def test_rule_2_a_slow_upload_continues_while_it_makes_progress(fake):
+    fake.ms_per_kib = 50
+    script(fake, ok())
+    await fake.client(deadline_ms=60_000).as_async().items.put("k", bytes(1 << 20))
+    assert fake.now == 1024 * 50
+
+
+@pytest.mark.parametrize(
+    ("endpoints", "deadline_ms", "times"),
+    [(1, 60_000, [0, 10_010, 30_030]), (1, 12_000, [0, 10_010]), (3, 12_000, [0, 8000])],
+)
+async def test_rule_2_a_buffered_upload_gets_time_for_its_size(fake, endpoints, deadline_ms, times):
+    requests = script(fake, *["stall"] * 3)
+    hf = fake.client(endpoints, deadline_ms=deadline_ms).as_async()
+    with pytest.raises(OutcomeUnknown):
+        await hf.items.put("k", bytes(1000 << 10))
+    assert [request.at_ms for request in requests] == times
+
+
+async def test_rule_31_a_hook_surrounds_all_attempts_and_cannot_hide_an_error(fake):
+    seen = []
+
+    @contextmanager
+    def hook(request):
+        request.headers |= {"Traceparent": "t", "User-Agent": "shop", "Idempotency-Key": "same"}
+        try:
+            yield
+            seen.append((request.method, request.path, request.background, request.status))
+        except PreconditionFailed as error:
+            seen.append(error.status)
+
+    requests = script(fake, "cut", ok(status=201), BUSY)
+    hf = fake.client(around_request=hook).as_async()
+    await hf.items.put("k", 1, ttl_ms=1000)
+    with pytest.raises(PreconditionFailed):
+        await hf.items.put("k", 2)
+    assert seen == [("PUT", "/v1/namespaces/default/items/k", False, 201), 412]
+    for request in requests:
+        assert (request.headers["traceparent"], request.headers["user-agent"]) == ("t", "shop")
+        assert request.headers["idempotency-key"] != "same"
+
+
+async def test_rule_31_an_invalid_hook_is_named_before_anything_is_sent(fake):
+    @contextmanager
+    def two_lines(request):
+        request.headers["a"] = "b\r\nc: d"
+        yield
+
+    for hook, name in [(two_lines, "request.headers"), (repr, "around_request"), (1, "around_")]:
+        with pytest.raises(InvalidArgument, match=name):
+            await fake.client(around_request=hook).as_async().items.get("k")
+    assert fake.requests == []
+
+
+@pytest.mark.parametrize("fails_first", [True, False])
+async def test_rule_31_a_failing_hook_does_not_stop_background_requests(fake, caplog, fails_first):
+    @contextmanager
+    def hook(request):
+        assert not (request.background and fails_first)
+        try:
+            yield
+        finally:
+            assert not request.background
+
+    requests = script(fake, TAKEN, DONE, BUSY, BUSY)
+    async with fake.client(around_request=hook).as_async().lock("l", ttl_ms=3000) as lock:
+        await sleep_until(2500)
+        assert (len(requests), lock.lost.is_set()) == (3, True)
+    assert caplog.text.count("around_request failed for POST") == 2
+
+
+async def test_rule_32_the_user_agent_has_the_version_of_the_package(fake):
+    project = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text())["project"]
+    requests = script(fake, ok())
+    await fake.client().as_async().tasks.cancel("t")
+    assert requests[0].headers["user-agent"] == f"holdfast-client-python/{project['version']}"
+    assert (requests[0].headers["content-length"], requests[0].text) == ("0", b"")
+
+
+async def test_a_bulk_retry_is_not_sent_to_nodes_that_would_ignore_its_filter(fake):
+    requests = script(fake, ok({"id": "a"}))
+    with pytest.raises(HoldfastError, match="feature level 3"):
+        await fake.client().as_async().agents.retry("a", error_type="Timeout")
+    assert len(requests) == 1

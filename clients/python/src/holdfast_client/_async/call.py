@@ -4,18 +4,20 @@ from collections.abc import Callable
 from contextlib import aclosing
 
 from .._attempts import Call, Failure
+from .._background import thread
 from .._cluster import Scope
 from .._errors import NotFound, is_absence
-from .._http import FAILURES
+from .._hooks import RequestInfo, around_request
+from .._http import FAILURES, TimeLimits
 from .._io_async import AsyncExchange, sleep_until, turn
 from .._operation import Operation, Options
 from .._rows import Reply
 from .._time import now
 
 
-async def read_body(exchange: AsyncExchange, end: float) -> bytes:
+async def read_body(exchange: AsyncExchange, limits: TimeLimits) -> bytes:
     pieces = []
-    while (piece := await exchange.read(end)) is not None:
+    while (piece := await exchange.read(limits)) is not None:
         pieces.append(piece)
     return b"".join(pieces)
 
@@ -27,9 +29,9 @@ async def _attempt(state: Call, operation: Operation) -> Reply | Failure:
         async with turn(state.cluster, request, state.end), aclosing(exchange):
             if isinstance(authorization := state.authorize(), Failure):
                 return authorization
-            end = min(state.end_of_attempt(operation.wait_ms), state.end)
-            status, headers = await exchange.send(request, state.endpoint, authorization, end)
-            body = await read_body(exchange, end)
+            limits = state.limits_for(request, operation.wait_ms, state.end)
+            status, headers = await exchange.send(request, state.endpoint, authorization, limits)
+            body = await read_body(exchange, limits)
     except BaseException as error:
         failure = state.note_error(error, exchange.may_be_sent)
         if isinstance(error, FAILURES):
@@ -38,14 +40,9 @@ async def _attempt(state: Call, operation: Operation) -> Reply | Failure:
     return state.note_response(status, headers, body) or state.reply_of(status, headers, body)
 
 
-async def call(
-    scope: Scope,
-    operation: Operation,
-    options: Options,
-    renew: Callable[[float], Operation] | None = None,
+async def _attempts(
+    state: Call, operation: Operation, renew: Callable[[float], Operation] | None
 ) -> Reply:
-    """`renew` gives the operation for the next attempt, after the one that began at this time."""
-    state = Call(scope, operation, options)
     try:
         while True:
             began = now()
@@ -58,6 +55,24 @@ async def call(
         if state.may_be_executed and not isinstance(error, Exception):  # The caller has cancelled.
             error.add_note(f"{state.method} {state.path}{state.outcome}")
         raise
+
+
+async def call(
+    scope: Scope,
+    operation: Operation,
+    options: Options,
+    renew: Callable[[float], Operation] | None = None,
+) -> Reply:
+    """`renew` gives the operation for the next attempt, after the one that began at this time."""
+    state = Call(scope, operation, options)
+    if (hook := scope.cluster.around_request) is None:
+        return await _attempts(state, operation, renew)
+    request = RequestInfo(state.method, state.path, thread.is_current.get())
+    with around_request(hook, request):
+        state.added_headers = request.headers
+        reply = await _attempts(state, operation, renew)
+        request.status = reply.status
+        return reply
 
 
 async def call_unless_absent(scope: Scope, operation: Operation, options: Options) -> Reply | None:

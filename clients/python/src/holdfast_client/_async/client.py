@@ -10,6 +10,7 @@ from .._collector import Lock
 from .._frames import CHANGE_FRAMES
 from .._operation import with_query
 from .._rows import ChangeFrame, Reply
+from .agents import AsyncAgents
 from .call import call
 from .items import AsyncItems
 from .lock import hold
@@ -43,6 +44,10 @@ class AsyncClient:
     @property
     def tasks(self) -> AsyncTasks:
         return AsyncTasks(self._scope)
+
+    @property
+    def agents(self) -> AsyncAgents:
+        return AsyncAgents(self._scope)
 
     @property
     def schedules(self) -> AsyncSchedules:

@@ -18,7 +18,7 @@ from .._errors import (
     is_absence,
     logger,
 )
-from .._io_async import sleep_until
+from .._io_async import cleaning_up, sleep_until
 from .._time import Backoff, has_passed, now
 from .call import call
 
@@ -68,4 +68,5 @@ async def hold(scope: Scope, key: str, ttl_ms: float, wait_ms: float) -> AsyncIt
         yield lock
     finally:
         renewals.cancel()
-        await _release(scope, lock)
+        with cleaning_up():
+            await _release(scope, lock)

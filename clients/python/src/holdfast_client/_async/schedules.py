@@ -21,7 +21,7 @@ class AsyncSchedules:
         return load(Schedule, reply.body)
 
     async def get(self, id: str, **options: Unpack[opt.ReadOptions]) -> Schedule | None:
-        operation = build.get(build.path_of("schedules", id), options)
+        operation = build.get(build.schedule_path(id), options)
         reply = await call_unless_absent(self._scope, operation, options)
         return None if reply is None else load(Schedule, reply.body)
 
@@ -31,7 +31,7 @@ class AsyncSchedules:
 
     async def delete(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
         """False if there was no such schedule. Its tasks stay."""
-        path = build.path_of("schedules", id)
+        path = build.schedule_path(id)
         operation = build.plain("DELETE", path, options, check.CONDITIONS, check.WRITE)
         return await call_unless_absent(self._scope, operation, options) is not None
 

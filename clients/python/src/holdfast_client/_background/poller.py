@@ -25,6 +25,8 @@ SHORT_WAIT_MS = 200  # The return of a stopped handler wakes no poll.
 # After the grace period: for the ends that are under way, and for all that is left.
 LAST_ENDS_MS = 2500
 LEAVE_MS = 5000
+# How long a handler may take to return after it was told to stop, before the worker warns.
+STUCK_AFTER_S = {"lost": 5, "cancelled": 30}
 FOREVER = {"deadline_ms": math.inf}
 
 Launch = Callable[[Run, Callable[[Outcome], None]], None]
@@ -56,6 +58,7 @@ class Poller:
         self._waiting: list[Run] = []
         self._running: set[Run] = set()
         self._ending: set[asyncio.Task[None]] = set()
+        self._stuck_timers: dict[Run, asyncio.TimerHandle] = {}
         self._changed = asyncio.Event()
         self._epoch: int | None = None
         self._sent_at = 0.0
@@ -89,6 +92,8 @@ class Poller:
         await self._wait(lambda: self._epoch is not None or polling.done(), LAST_ENDS_MS)
         polling.cancel()
         watching.cancel()
+        for timer in self._stuck_timers.values():
+            timer.cancel()
         await self._wait(lambda: not self._ending, began + LAST_ENDS_MS - now())
         for ending in self._ending:
             ending.cancel()
@@ -212,6 +217,8 @@ class Poller:
     def _start(self, run: Run) -> None:
         def on_return(outcome: Outcome) -> None:
             self._running.discard(run)
+            if (timer := self._stuck_timers.pop(run, None)) is not None:
+                timer.cancel()
             self._end(run, outcome)
             self._start_waiting()
 
@@ -234,6 +241,21 @@ class Poller:
         if run in self._waiting:
             self._waiting.remove(run)
             self._end(run, Outcome(error=Release()))
+        elif run in self._running and run not in self._stuck_timers and reason in STUCK_AFTER_S:
+            self._stuck_timers[run] = asyncio.get_running_loop().call_later(
+                STUCK_AFTER_S[reason], self._warn_stuck, run, reason
+            )
+
+    def _warn_stuck(self, run: Run, reason: StopReason) -> None:
+        logger.warning(
+            "the handler of task %r (agent %r) is still running %d s after it was told to stop "
+            "(%s), and occupies one of the worker's slots: "
+            "give its calls a timeout, or check task.stopping",
+            run.row.id,
+            self._settings.agent_id,
+            STUCK_AFTER_S[reason],
+            reason,
+        )
 
     def _stop_all(self, reason: StopReason) -> None:
         for run in [*self._waiting, *self._running]:

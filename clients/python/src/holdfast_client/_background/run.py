@@ -18,6 +18,7 @@ from .._time import Backoff, now
 from .draft import DraftWriter
 
 LONGEST_MESSAGE = 2048  # The nodes keep so many bytes.
+NEVER_STORED = (400, 413, 414)  # Other rejections depend on the state, so a retry may succeed.
 
 StopReason = Literal["cancelled", "lost", "shutdown"]
 DescribeError = Callable[[BaseException, TaskRow], TaskError]
@@ -105,7 +106,7 @@ class Run:
             return
         if error is not None and not is_cancelled and not isinstance(error, Release):
             logger.error("the handler of task %r failed", self.row.id, exc_info=error)
-            await self._fail(error)
+            await self._fail(error, is_final=self.effects._has_raised(error))
             return
         try:
             if is_cancelled or isinstance(error, Release):
@@ -118,7 +119,8 @@ class Run:
             await self._send(transaction_of([*effects, end]) if effects and error is None else end)
         except Exception as refusal:
             logger.warning("the outcome of task %r was rejected: %s", self.row.id, refusal)
-            await self._fail(refusal)
+            is_final = not isinstance(refusal, HoldfastError) or refusal.status in NEVER_STORED
+            await self._fail(refusal, is_final=is_final and error is None)
 
     async def _send(self, operation: Operation) -> None:
         await call(Scope(self.scope.cluster), operation, {"deadline_ms": math.inf})
@@ -135,8 +137,10 @@ class Run:
             logger.exception("cannot describe the error of task %r", self.row.id)
             return None
 
-    async def _fail(self, error: BaseException) -> None:
+    async def _fail(self, error: BaseException, *, is_final: bool) -> None:
         choices = error.choices if isinstance(error, Fail) else {}
+        if is_final:
+            choices = {"retry": False}
         # After each 400 or 413, the next request says less.
         forms: list[dict[str, Any]] = [
             {"error": self._describe(error), **choices},

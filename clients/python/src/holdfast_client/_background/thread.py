@@ -10,8 +10,12 @@ from concurrent.futures import Future, wait
 from typing import Any, TypeVar
 
 from .._errors import logger
+from . import green
 
 Result = TypeVar("Result")
+
+is_current = contextvars.ContextVar("holdfast_background", default=False)
+"""True in the work of the background thread."""
 
 _mutex = threading.RLock()  # A signal handler may interrupt its holder.
 _loops: dict[int, asyncio.AbstractEventLoop] = {}  # By process: a fork copies no thread.
@@ -27,20 +31,31 @@ if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_after_fork)
 
 
+def _start_loop() -> asyncio.AbstractEventLoop:
+    if green.is_patched():
+        loop = green.start_loop()
+    else:
+        loop = asyncio.new_event_loop()
+        threading.Thread(target=loop.run_forever, name="holdfast", daemon=True).start()
+    loop.set_exception_handler(
+        lambda _, what: logger.error("%s", what["message"], exc_info=what.get("exception"))
+    )
+    return loop
+
+
 def get_loop() -> asyncio.AbstractEventLoop:
-    with _mutex:
-        if os.getpid() not in _loops:
-            loop = _loops[os.getpid()] = asyncio.new_event_loop()
-            loop.set_exception_handler(
-                lambda _, what: logger.error("%s", what["message"], exc_info=what.get("exception"))
-            )
-            threading.Thread(target=loop.run_forever, name="holdfast", daemon=True).start()
-        return _loops[os.getpid()]
+    if (pid := os.getpid()) not in _loops:
+        with _mutex:
+            if pid not in _loops:
+                _loops.setdefault(pid, _start_loop())
+    return _loops[pid]
 
 
 def soon(callback: Callable[..., object], *values: object) -> None:
     """Calls the function in the background thread."""
-    get_loop().call_soon_threadsafe(callback, *values, context=contextvars.Context())
+    context = contextvars.Context()
+    context.run(is_current.set, True)
+    get_loop().call_soon_threadsafe(callback, *values, context=context)
 
 
 def spawn(work: Coroutine[Any, Any, Result]) -> asyncio.Task[Result]:
@@ -68,6 +83,8 @@ def start(work: Callable[..., Coroutine[Any, Any, Result]], *values: object) -> 
         future.add_done_callback(lambda _: soon(task.cancel))
 
     soon(begin)
+    if green.is_patched():
+        green.keep_hub_alive(future)
     return future
 
 

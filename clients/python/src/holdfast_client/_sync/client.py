@@ -11,6 +11,7 @@ from .._collector import Lock
 from .._frames import CHANGE_FRAMES
 from .._operation import with_query
 from .._rows import ChangeFrame, Reply
+from .agents import Agents
 from .call import call
 from .items import Items
 from .lock import hold
@@ -44,6 +45,10 @@ class Client:
     @property
     def tasks(self) -> Tasks:
         return Tasks(self._scope)
+
+    @property
+    def agents(self) -> Agents:
+        return Agents(self._scope)
 
     @property
     def schedules(self) -> Schedules:

@@ -19,7 +19,7 @@ from .._errors import (
     is_absence,
     logger,
 )
-from .._io_sync import sleep_until
+from .._io_sync import cleaning_up, sleep_until
 from .._time import Backoff, has_passed, now
 from .call import call
 
@@ -69,4 +69,5 @@ def hold(scope: Scope, key: str, ttl_ms: float, wait_ms: float) -> Iterator[Lock
         yield lock
     finally:
         renewals.cancel()
-        _release(scope, lock)
+        with cleaning_up():
+            _release(scope, lock)

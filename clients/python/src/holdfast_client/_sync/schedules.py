@@ -22,7 +22,7 @@ class Schedules:
         return load(Schedule, reply.body)
 
     def get(self, id: str, **options: Unpack[opt.ReadOptions]) -> Schedule | None:
-        operation = build.get(build.path_of("schedules", id), options)
+        operation = build.get(build.schedule_path(id), options)
         reply = call_unless_absent(self._scope, operation, options)
         return None if reply is None else load(Schedule, reply.body)
 
@@ -32,7 +32,7 @@ class Schedules:
 
     def delete(self, id: str, **options: Unpack[opt.ConditionsWrite]) -> bool:
         """False if there was no such schedule. Its tasks stay."""
-        path = build.path_of("schedules", id)
+        path = build.schedule_path(id)
         operation = build.plain("DELETE", path, options, check.CONDITIONS, check.WRITE)
         return call_unless_absent(self._scope, operation, options) is not None
 

@@ -10,7 +10,7 @@ from .._attempts import Attempts, Failure, target_of
 from .._cluster import Cluster, Scope
 from .._errors import HoldfastError, InvalidArgument, is_absence, is_refusal, logger
 from .._frames import SESSION_FRAMES, FrameParser, Snapshot
-from .._http import FAILURES, Request, describe
+from .._http import FAILURES, Request, TimeLimits, describe
 from .._io_sync import Exchange, sleep_until
 from .._operation import read, with_query
 from .._rows import Event, Open
@@ -25,10 +25,10 @@ SHORTEST_MS = 5000  # A stream that ends sooner is a failed attempt, so that rec
 def _open(attempts: Attempts, exchange: Exchange, request: Request) -> Failure | None:
     if isinstance(authorization := attempts.authorize(), Failure):
         return authorization
-    end = attempts.end_of_attempt()
+    limits = attempts.limits_for(request)
     try:
-        status, headers = exchange.send(request, attempts.endpoint, authorization, end)
-        body = b"" if status == 200 else read_body(exchange, end)
+        status, headers = exchange.send(request, attempts.endpoint, authorization, limits)
+        body = b"" if status == 200 else read_body(exchange, limits)
     except FAILURES as error:
         return attempts.note_error(error, False)
     failure = attempts.note_response(status, headers, body)
@@ -40,7 +40,7 @@ def _open(attempts: Attempts, exchange: Exchange, request: Request) -> Failure |
 def _read(exchange: Exchange, parser: FrameParser) -> list[Any] | str:
     """The next frames, or why the stream has ended."""
     try:
-        piece = exchange.read(now() + SILENCE_MS)
+        piece = exchange.read(TimeLimits(SILENCE_MS))
         return "the stream has ended" if piece is None else parser.push(piece)
     except (*FAILURES, ValueError) as error:
         return describe(error)

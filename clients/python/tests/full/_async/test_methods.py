@@ -17,6 +17,7 @@ from holdfast_client import (
     Open,
     PreconditionFailed,
     new_id,
+    safe_id,
 )
 
 
@@ -171,3 +172,53 @@ async def test_an_endpoint_with_a_wrong_path_is_an_error_not_missing_data(cluste
     wrong = cluster.client(endpoints=[endpoint]).as_async()
     with pytest.raises(NotFound, match=f" from {endpoint}: "):
         await wrong.items.get("k")
+
+
+@pytest.mark.parametrize("length", [100, 101, 128, 129])
+async def test_a_schedule_accepts_every_safe_id(hf, length):
+    id = safe_id("x" * length)
+    row = await hf.schedules.put(id, cron="@daily", task={"agent_id": "a"})
+    assert (row.id == id) == (len(id) <= 100)
+    await hf.schedules.patch(id, paused=True)
+    assert (await hf.schedules.get(id)).paused and (await hf.schedules.get(row.id)).paused
+    assert await hf.schedules.delete(id)
+
+
+async def test_an_agent_is_configured_paused_and_deleted(hf):
+    assert (await hf.agents.get("a"), await hf.agents.summary("a")) == (None, None)
+    row = await hf.agents.put("a", max_running=2, metadata={"team": "x"})
+    assert (await hf.agents.pause("a", 600_000)).paused_until > row.created_at
+    with pytest.raises(PreconditionFailed):
+        await hf.agents.resume("a", if_match=row.revision)
+    await hf.agents.resume("a")
+    await hf.agents.patch("a", max_running=None)
+    [agent] = await hf.agents.list().to_list()
+    assert (agent.max_running, agent.paused_until, agent.metadata) == (None, None, {"team": "x"})
+    assert [await hf.agents.delete("a") for _ in range(2)] == [True, False]
+
+
+async def test_the_failed_tasks_of_an_agent_are_summarized_and_retried_by_error(hf):
+    await hf.tasks.create_many([{"agent_id": "a", "max_attempts": 1}] * 3)
+    await hf.request("PUT", "agents/a/instances/i", body={})
+    [instance] = await hf.agents.instances("a").to_list()
+    poll = {"epoch": instance.epoch, "holding": {}, "take": 3}
+    tasks = (await hf.request("POST", "agents/a/instances/i/poll", body=poll)).body["tasks"]
+    for task, type in zip(tasks, "AAB", strict=True):
+        body = {"epoch": task["epoch"], "error": {"type": type, "message": "m"}}
+        await hf.request("POST", f"tasks/{task['id']}/fail", body=body)
+
+    assert await hf.agents.retry("a", error_type="A") == 2
+    summary = await hf.agents.summary("a")
+    [waiting], [failure] = summary.waiting.items, summary.failures.items
+    assert (waiting.count, failure.type, failure.newest.message) == (2, "B", "m")
+    assert waiting.oldest.since <= summary.now
+
+
+async def test_a_bulk_change_continues_beyond_one_request(hf):
+    for _ in range(7):
+        await hf.tasks.create_many([{"agent_id": "a"}] * 143)
+    typed = await hf.tasks.create("a", type="t")
+    assert await hf.agents.cancel("a", type=None) == 1001
+    assert await hf.agents.cancel("a", max_revision=typed.revision - 1) == 0
+    assert await hf.agents.cancel("a") == 1
+    assert await hf.agents.purge("a", "cancelled") == 1002

@@ -18,6 +18,7 @@ from holdfast_client import (
     Open,
     PreconditionFailed,
     new_id,
+    safe_id,
 )
 
 
@@ -172,3 +173,53 @@ def test_an_endpoint_with_a_wrong_path_is_an_error_not_missing_data(cluster, pat
     wrong = cluster.client(endpoints=[endpoint]).as_sync()
     with pytest.raises(NotFound, match=f" from {endpoint}: "):
         wrong.items.get("k")
+
+
+@pytest.mark.parametrize("length", [100, 101, 128, 129])
+def test_a_schedule_accepts_every_safe_id(hf, length):
+    id = safe_id("x" * length)
+    row = hf.schedules.put(id, cron="@daily", task={"agent_id": "a"})
+    assert (row.id == id) == (len(id) <= 100)
+    hf.schedules.patch(id, paused=True)
+    assert (hf.schedules.get(id)).paused and (hf.schedules.get(row.id)).paused
+    assert hf.schedules.delete(id)
+
+
+def test_an_agent_is_configured_paused_and_deleted(hf):
+    assert (hf.agents.get("a"), hf.agents.summary("a")) == (None, None)
+    row = hf.agents.put("a", max_running=2, metadata={"team": "x"})
+    assert (hf.agents.pause("a", 600_000)).paused_until > row.created_at
+    with pytest.raises(PreconditionFailed):
+        hf.agents.resume("a", if_match=row.revision)
+    hf.agents.resume("a")
+    hf.agents.patch("a", max_running=None)
+    [agent] = hf.agents.list().to_list()
+    assert (agent.max_running, agent.paused_until, agent.metadata) == (None, None, {"team": "x"})
+    assert [hf.agents.delete("a") for _ in range(2)] == [True, False]
+
+
+def test_the_failed_tasks_of_an_agent_are_summarized_and_retried_by_error(hf):
+    hf.tasks.create_many([{"agent_id": "a", "max_attempts": 1}] * 3)
+    hf.request("PUT", "agents/a/instances/i", body={})
+    [instance] = hf.agents.instances("a").to_list()
+    poll = {"epoch": instance.epoch, "holding": {}, "take": 3}
+    tasks = (hf.request("POST", "agents/a/instances/i/poll", body=poll)).body["tasks"]
+    for task, type in zip(tasks, "AAB", strict=True):
+        body = {"epoch": task["epoch"], "error": {"type": type, "message": "m"}}
+        hf.request("POST", f"tasks/{task['id']}/fail", body=body)
+
+    assert hf.agents.retry("a", error_type="A") == 2
+    summary = hf.agents.summary("a")
+    [waiting], [failure] = summary.waiting.items, summary.failures.items
+    assert (waiting.count, failure.type, failure.newest.message) == (2, "B", "m")
+    assert waiting.oldest.since <= summary.now
+
+
+def test_a_bulk_change_continues_beyond_one_request(hf):
+    for _ in range(7):
+        hf.tasks.create_many([{"agent_id": "a"}] * 143)
+    typed = hf.tasks.create("a", type="t")
+    assert hf.agents.cancel("a", type=None) == 1001
+    assert hf.agents.cancel("a", max_revision=typed.revision - 1) == 0
+    assert hf.agents.cancel("a") == 1
+    assert hf.agents.purge("a", "cancelled") == 1002

@@ -1,0 +1,67 @@
+"""The background thread in a process that gevent has patched.
+
+There, threading.Thread starts a greenlet. asyncio records its running loop per native thread, so
+a loop in a greenlet would appear to run in all others, and Django would reject their queries.
+"""
+
+import asyncio
+import sys
+from collections.abc import Callable
+from concurrent.futures import Executor, Future, wait
+from queue import SimpleQueue
+from typing import Any
+
+
+def is_patched() -> bool:
+    monkey = sys.modules.get("gevent.monkey")
+    return monkey is not None and bool(monkey.is_module_patched("threading"))
+
+
+def keep_hub_alive(future: Future[Any]) -> None:
+    """Without a timer, gevent raises LoopExit when all greenlets wait for another thread."""
+
+    def watch() -> None:
+        while not future.done():
+            wait([future], timeout=1)
+
+    sys.modules["gevent"].spawn(watch)
+
+
+class _Greenlets(Executor):
+    def submit(self, function: Callable[..., Any], /, *values: Any, **named: Any) -> Future[Any]:
+        def run() -> None:
+            try:
+                future.set_result(function(*values, **named))
+            except Exception as error:
+                future.set_exception(error)
+
+        future: Future[Any] = Future()
+        future.set_running_or_notify_cancel()
+        sys.modules["gevent"].spawn(run)
+        return future
+
+
+class _Loop(asyncio.SelectorEventLoop):
+    """Resolves names without the default executor, which the main thread could not join at exit."""
+
+    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:  # type: ignore[override]
+        return super().run_in_executor(executor or _Greenlets(), func, *args)
+
+
+def start_loop() -> asyncio.AbstractEventLoop:
+    """Runs a loop in a native thread. Its selector belongs to the thread that creates it."""
+    original = sys.modules["gevent.monkey"].get_original
+    created: SimpleQueue[_Loop | Exception] = original("queue", "SimpleQueue")()
+
+    def run() -> None:
+        try:
+            created.put(loop := _Loop())
+        except Exception as error:
+            created.put(error)
+        else:
+            loop.run_forever()
+
+    original("_thread", "start_new_thread")(run, ())
+    if isinstance(outcome := created.get(), Exception):
+        raise outcome
+    return outcome

@@ -1,0 +1,85 @@
+"""Runs calls and handlers inside the application's context managers, as for tracing."""
+
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import dataclass, field
+from typing import Any
+
+from ._builders import REQUEST
+from ._errors import InvalidArgument, logger
+
+Hook = Callable[[Any], AbstractContextManager[object]]
+
+
+@dataclass
+class RequestInfo:
+    """What `around_request` gets: one call, with all of its attempts."""
+
+    method: str
+    path: str
+    """Without the query."""
+    background: bool
+    """The client sends the request on its own: for a worker, a draft, or the renewal of a lock."""
+    headers: dict[str, str] = field(default_factory=dict)
+    """What the hook adds here is sent with every attempt."""
+    status: int | None = None
+    """Set when the call has succeeded. Otherwise, the error has the status."""
+
+
+@contextmanager
+def _around(manager: object, name: str) -> Iterator[None]:
+    """The manager sees the block's exception, but cannot suppress it: there would be no result."""
+    if not isinstance(manager, AbstractContextManager):
+        raise InvalidArgument(name, "must return a plain context manager: use @contextmanager")
+    manager.__enter__()
+    try:
+        yield
+    except BaseException as error:
+        manager.__exit__(type(error), error, error.__traceback__)
+        raise
+    manager.__exit__(None, None, None)
+
+
+@contextmanager
+def _around_call(hook: Hook, request: RequestInfo) -> Iterator[None]:
+    with _around(hook(request), "around_request"):
+        REQUEST["headers"](request.headers, "request.headers")
+        yield
+
+
+@contextmanager
+def _around_background_call(hook: Hook, request: RequestInfo) -> Iterator[None]:
+    """No caller could catch the hook's exception, and it must not cost a lease or a result."""
+    has_begun, failure = False, None
+    try:
+        with _around_call(hook, request):
+            has_begun = True
+            try:
+                yield
+            except BaseException as error:
+                failure = error
+                raise
+    except Exception as error:
+        if error is not failure:
+            logger.exception("around_request failed for %s %s", request.method, request.path)
+    if failure is not None:
+        raise failure
+    if not has_begun:
+        request.headers = {}
+        yield
+
+
+def around_request(hook: Hook, request: RequestInfo) -> AbstractContextManager[None]:
+    return (_around_background_call if request.background else _around_call)(hook, request)
+
+
+def wrap_handler(hook: Hook, handler: Callable[[Any], Any], is_async: bool) -> Callable[[Any], Any]:
+    def blocking(task: object) -> object:
+        with _around(hook(task), "around_handler"):
+            return handler(task)
+
+    async def awaiting(task: object) -> object:
+        with _around(hook(task), "around_handler"):
+            return await handler(task)
+
+    return awaiting if is_async else blocking

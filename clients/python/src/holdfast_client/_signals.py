@@ -1,0 +1,64 @@
+"""Handles SIGINT and SIGTERM for a while, in this process but not in those that it forks."""
+
+import os
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any
+
+NUMBERS = (signal.SIGINT, signal.SIGTERM)
+
+_replaced: dict[int, Any] = {}
+_callbacks: list[Callable[[], object]] = []
+_forking = threading.local()  # `mask`: the signals that this thread had blocked before its fork.
+
+
+def _on_signal(number: int, frame: object) -> None:
+    for callback in _callbacks:
+        callback()
+
+
+def _restore() -> None:
+    for number, handler in _replaced.items():
+        if signal.getsignal(number) is _on_signal:  # Otherwise the application has set its own.
+            signal.signal(number, signal.SIG_DFL if handler is None else handler)
+    _replaced.clear()
+    _callbacks.clear()
+
+
+@contextmanager
+def handling_signals(callback: Callable[[], object]) -> Iterator[None]:
+    """Does nothing outside the main thread."""
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    _callbacks.append(callback)
+    try:
+        for number in NUMBERS:
+            _replaced.setdefault(number, signal.signal(number, _on_signal))
+        yield
+    finally:
+        _restore()
+
+
+def _before_fork() -> None:
+    """Python would discard a signal that reaches the child before its handlers are restored."""
+    if _replaced:
+        _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, NUMBERS)
+
+
+def _unblock() -> None:
+    if hasattr(_forking, "mask"):
+        mask = _forking.mask
+        del _forking.mask
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+
+def _in_child() -> None:
+    _restore()
+    _unblock()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=_before_fork, after_in_parent=_unblock, after_in_child=_in_child)
