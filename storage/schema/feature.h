@@ -70,6 +70,7 @@
  * - state transfers from the archive, and donors that report their progress (state_sender.h)
  * - a namespace's quota and mode can be set while a disk is low (command.h)
  * - a member that lags does not write the shared archive or the mirror (writers.h)
+ * - a task that was released or retried still counts as started in its lane (tasks/create.c)
  * - more than two uncommitted entries if the majority is far (proposer.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
@@ -198,6 +199,9 @@
 
 /* The first at which a member that lags leaves the shared archive and the mirror to another. */
 #define FEATURE_LEVEL_CURRENT_WRITERS 4
+
+/* The first at which "replace" and "interrupt" treat a released or retried task as started. */
+#define FEATURE_LEVEL_EVER_STARTED 4
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

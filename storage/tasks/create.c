@@ -89,6 +89,12 @@ static enum status find_newest(struct execution *execution, uint64_t agent, stru
     return status == STATUS_OK ? find_last(execution, agent, lane, false, newest) : status;
 }
 
+static bool counts_as_started(const struct execution *execution, const struct task_row *row)
+{
+    return execution->feature_level >= FEATURE_LEVEL_EVER_STARTED ? task_has_started(row)
+                                                                  : row->attempt > 0;
+}
+
 /* Cancel the tasks of @lane that have started. */
 static enum status interrupt(struct execution *execution, uint64_t agent, struct slice lane)
 {
@@ -108,7 +114,7 @@ static enum status interrupt(struct execution *execution, uint64_t agent, struct
            slice_starts_with(found, key_slice(&prefix))) {
         status = task_read(execution->txn, execution->ns.id, id, &rows[n]);
         if (status == STATUS_OK) {
-            n += rows[n].attempt > 0 ? 1 : 0;
+            n += counts_as_started(execution, &rows[n]) ? 1 : 0;
             status = cursor_next(cursor, &found, &id);
         }
     }
@@ -125,7 +131,7 @@ static enum status interrupt(struct execution *execution, uint64_t agent, struct
 static bool can_stand_in(const struct execution *execution, const struct task_row *row,
                          const struct new_task *given)
 {
-    return row->status == TASK_QUEUED && row->attempt == 0 &&
+    return row->status == TASK_QUEUED && !counts_as_started(execution, row) &&
            slice_equals(row->type, given->type) &&
            (execution->feature_level < FEATURE_LEVEL_WHOLE_REPLACE || given->blocks.size == 0 ||
             slice_equals(row->blocks, given->blocks));

@@ -122,11 +122,10 @@ enum status life_wait(struct execution *execution, struct task_row *row)
 
 enum status life_resume(struct execution *execution, struct task_row *row)
 {
-    bool has_begun = row->attempt > 0 || row->started_at_ms != 0;
     uint64_t ahead = row->priority * PRIORITY_MS;
     enum status status = STATUS_OK;
 
-    if (has_begun && row->lane.size > 0 && row->blocked_by == 0) {
+    if (task_has_started(row) && row->lane.size > 0 && row->blocked_by == 0) {
         status = enter_lane(execution, row);
         row->place = PLACE_NONE;
     }

@@ -30,6 +30,12 @@ static inline bool task_is_unfinished(const struct task_row *row)
     return row->status == TASK_QUEUED || row->status == TASK_RUNNING;
 }
 
+/* A release or a retry lowers "attempt" to 0. An imported task may lack the time. */
+static inline bool task_has_started(const struct task_row *row)
+{
+    return row->attempt > 0 || row->started_at_ms != 0;
+}
+
 /* Its retention is over, but the task that it blocks has not ended (join.h). */
 static inline bool task_is_kept_part(const struct task_row *row)
 {

@@ -124,6 +124,51 @@ static void at_level_2_only_the_payload_is_replaced(void **state)
     assert_true(slice_equals_string(task_row_of(f, "t").user_id, "ann"));
 }
 
+/* Starts the task "t" and releases it; then sends another one to its lane. */
+static enum outcome send_after_release(struct execution_fixture *f, enum when_busy when_busy)
+{
+    struct new_task task = of_user("u", "bob");
+    struct hands hands = {0};
+    uint64_t epoch;
+
+    create_task(f, of_user("t", "ann"));
+    epoch = worker_take(f, "i", worker_register(f, "i"), &hands, "t");
+    assert_int_equal(task_step(f, OPERATION_TASK_RELEASE, "t", epoch), OUTCOME_OK);
+    assert_int_equal(task_row_of(f, "t").attempt, 0);
+    task.when_busy = when_busy;
+    return create_tasks(f, &task, 1);
+}
+
+static void a_released_task_is_not_replaced(void **state)
+{
+    struct execution_fixture *f = *state;
+
+    f->execution.feature_level = FEATURE_LEVEL_EVER_STARTED;
+    assert_int_equal(send_after_release(f, WHEN_BUSY_REPLACE), OUTCOME_CREATED);
+    assert_int_equal(task_row_of(f, "t").status, TASK_QUEUED);
+    assert_true(slice_equals_string(task_row_of(f, "t").user_id, "ann"));
+}
+
+static void a_released_task_is_interrupted(void **state)
+{
+    struct execution_fixture *f = *state;
+
+    f->execution.feature_level = FEATURE_LEVEL_EVER_STARTED;
+    assert_int_equal(send_after_release(f, WHEN_BUSY_INTERRUPT), OUTCOME_CREATED);
+    assert_int_equal(task_row_of(f, "t").status, TASK_CANCELLED);
+    assert_int_equal(task_row_of(f, "u").place, PLACE_READY);
+    tasks_check_records(f);
+}
+
+static void at_level_3_a_released_task_is_replaced(void **state)
+{
+    struct execution_fixture *f = *state;
+
+    f->execution.feature_level = 3;
+    assert_int_equal(send_after_release(f, WHEN_BUSY_INTERRUPT), OUTCOME_OK);
+    assert_true(slice_equals_string(task_row_of(f, "t").user_id, "bob"));
+}
+
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
 
@@ -134,6 +179,9 @@ int main(void)
         TEST(the_settings_go_with_the_payload),
         TEST(nothing_stays_of_the_work_on_the_old_payload),
         TEST(a_part_of_a_join_does_not_replace_another_task),
+        TEST(a_released_task_is_not_replaced),
+        TEST(a_released_task_is_interrupted),
+        TEST(at_level_3_a_released_task_is_replaced),
         TEST(at_level_2_only_the_payload_is_replaced),
     };
 
