@@ -26,6 +26,7 @@ clients_tests = \
 	clients/python/tests/full/test_example.py \
 	clients/python/tests/full/test_failover.py \
 	clients/python/tests/full/test_langgraph.py \
+	clients/python/tests/full/test_langgraph_model.py \
 	clients/python/tests/full/test_langgraph_page.py \
 	clients/python/tests/full/test_openai_agents.py \
 	clients/python/tests/full/test_package.py \
@@ -34,6 +35,7 @@ clients_tests = \
 	clients/typescript/test/full/express-session.test.js \
 	clients/typescript/test/full/failover.test.js \
 	clients/typescript/test/full/integration-types.test.js \
+	clients/typescript/test/full/langgraph-model.test.js \
 	clients/typescript/test/full/langgraph-validation.test.js \
 	clients/typescript/test/full/langgraph.test.js \
 	clients/typescript/test/full/methods.test.js \

@@ -46,10 +46,8 @@ export const id = rule(
   (value) => isText(value) && isId(value),
   '1 to 128 letters, digits or . _ : @ -, and not "." or ".."; safeId() converts any other string',
 )
-export const label = rule(
-  (value) => isWellFormed(value, 128) && value !== '' && !/\p{Cc}/u.test(value),
-  'a string of 1 to 128 bytes without control characters',
-)
+export const isLabel = (value: unknown): boolean => isWellFormed(value, 128) && value !== '' && !/\p{Cc}/u.test(value)
+export const label = rule(isLabel, 'a string of 1 to 128 bytes without control characters')
 export const key = rule(
   (value) => isWellFormed(value, 384) && value !== '' && !value.includes('\0') && !/(^|\/)\.\.?(\/|$)/.test(value),
   'a string of 1 to 384 bytes without NUL, and without the segments "." and ".."',

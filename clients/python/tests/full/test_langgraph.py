@@ -1,6 +1,7 @@
 """The checkpointer with real graphs, and what it stores for them."""
 
 import asyncio
+import copy
 import hashlib
 import itertools
 import operator
@@ -17,11 +18,12 @@ from langgraph.channels import DeltaChannel
 from langgraph.checkpoint.base import BaseCheckpointSaver, empty_checkpoint
 from langgraph.checkpoint.conformance import checkpointer_test, validate
 from langgraph.checkpoint.serde.encrypted import EncryptedSerializer
+from langgraph.config import get_config
 from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.types import Command, Send, interrupt
 
 from cluster import Cluster, rounds, until
-from holdfast_client import Fenced, Holdfast, HoldfastError, InvalidArgument
+from holdfast_client import Fenced, Holdfast, HoldfastError, InvalidArgument, safe_id
 from holdfast_client.langgraph import HoldfastSaver
 from langgraph_lib import (
     MIB,
@@ -515,6 +517,31 @@ def test_erasing_a_user_leaves_nothing_of_the_thread_also_of_runs_without_a_user
     assert keys_of(hf) == others
 
 
+@pytest.mark.parametrize("user_id", ["", "x" * 129, "a\nb", {"id": 7}, 1.5, True, object()])
+def test_any_user_id_reaches_the_nodes_and_fails_no_run(hf, saver, user_id):
+    seen = []
+    graph = chat_graph(saver, lambda _: seen.append(get_config()["configurable"]["user_id"]) or "")
+    graph.invoke(HELLO, thread_of("plain", user_id=user_id))
+    config = thread_of("task", user_id=user_id)
+    run_task(hf, lambda t: texts(graph.invoke(*saver.prepare(t, HELLO, config))), user_id="ada")
+    owner = safe_id(user_id) if user_id and isinstance(user_id, str) else None
+    assert [thread.user_id for thread in saver.threads()] == [owner, "ada"]
+    assert seen == [user_id] * 2
+
+
+def test_deep_copies_of_a_graph_and_a_config_continue_the_thread(hf, saver):
+    graph = chat_graph(saver, lambda _: "answer")
+    graph.invoke(HELLO, T)
+
+    # With any checkpointer, LangGraph cannot run the nodes of a deep copy.
+    copied = chat_graph(copy.deepcopy(graph).checkpointer, lambda _: "answer")
+
+    def handler(task):
+        return texts(copied.invoke(*copy.deepcopy(saver.prepare(task, HELLO, T))))
+
+    assert run_task(hf, handler).result == ["hello", "answer"] * 2
+
+
 def test_delete_idle_deletes_old_threads_and_can_be_repeated_after_a_failure(hf, saver, relay):
     put(saver, thread_of("old"), {"text": "x" * 2000})
     saver.put_writes(thread_of("old|only writes", checkpoint_id="lost"), [("a", 1)], "task")
@@ -555,7 +582,6 @@ def test_bad_arguments_are_refused_with_their_names(cluster, hf, saver):
         ("cache_size", lambda: HoldfastSaver(hf, cache_size=0)),
         ("config.configurable.thread_id", lambda: graph.invoke(HELLO, {"configurable": {"a": 1}})),
         ("config.configurable.thread_id", lambda: saver.get_tuple(thread_of([]))),
-        ("config.configurable.user_id", lambda: graph.invoke(HELLO, thread_of("t", user_id=""))),
         ("config.configurable.checkpoint_id", lambda: saver.put_writes(T, [("a", 1)], "task")),
         ("checkpoint.id", lambda: saver.put(T, empty_checkpoint() | {"id": "a/b"}, {}, {})),
         ("task", lambda: saver.prepare({"id": "task"}, None, T)),

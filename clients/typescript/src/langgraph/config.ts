@@ -3,19 +3,13 @@ import type { RunnableConfig } from '@langchain/core/runnables'
 import { getCheckpointId } from '@langchain/langgraph-checkpoint'
 
 import * as is from '../arguments.js'
-import type { Client } from '../client.js'
 import { InvalidArgument } from '../errors.js'
+import { safeId } from '../ids.js'
+import type { Attempt } from './attempt.js'
 import { ThreadKeys } from './layout.js'
 
 /** The member of `configurable` that `prepare` sets. LangGraph keeps names with two underscores out of traces. */
 export const ATTEMPT = '__holdfast_attempt'
-
-export interface Attempt {
-  task_id: string
-  /** Tells the task from an earlier one with the same id. */
-  writer: string
-  client: Client
-}
 
 export interface Place {
   keys: ThreadKeys
@@ -54,10 +48,11 @@ export function placeOf(config: RunnableConfig): Place {
   return { keys, ns: namespaceOf(config) ?? '', id: checkpointIdOf(config) }
 }
 
+/** Applications keep anything under the name `user_id`, so no value of it fails a run. */
 export function userOf(config: RunnableConfig): string | undefined {
-  const user_id = asText(config.configurable?.['user_id'] ?? undefined)
-  if (user_id !== undefined) is.label(user_id, 'config.configurable.user_id')
-  return user_id as string | undefined
+  const given = asText(config.configurable?.['user_id'])
+  if (is.isLabel(given)) return given as string
+  return attemptOf(config)?.user_id ?? (typeof given === 'string' && given !== '' ? safeId(given) : undefined)
 }
 
 export const attemptOf = (config: RunnableConfig): Attempt | undefined =>

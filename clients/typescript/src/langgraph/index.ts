@@ -2,8 +2,6 @@
 import type { RunnableConfig } from '@langchain/core/runnables'
 import {
   BaseCheckpointSaver,
-  INTERRUPT,
-  RESUME,
   type ChannelVersions,
   type Checkpoint,
   type CheckpointListOptions,
@@ -18,10 +16,12 @@ import * as is from '../arguments.js'
 import type { Client } from '../client.js'
 import { InvalidArgument } from '../errors.js'
 import type { RunningTask } from '../run.js'
-import { ATTEMPT, attemptOf, hasThread, placeOf, threadOf, userOf, type Attempt, type Place } from './config.js'
-import { ThreadKeys, lastSegmentOf, threadPrefixesOf, type CheckpointRecord, type ThreadRecord } from './layout.js'
+import type { Attempt } from './attempt.js'
+import { attemptOf, hasThread, placeOf, threadOf, type Place } from './config.js'
+import { ThreadKeys, threadPrefixesOf, type ThreadRecord } from './layout.js'
 import { Limiter } from './limiter.js'
-import { Reader, type CheckpointRow, type WritesRow } from './reader.js'
+import { prepare } from './prepare.js'
+import { Reader, type CheckpointRow } from './reader.js'
 import { CURRENT, only, readRanges } from './requests.js'
 import { select } from './select.js'
 import { Writer } from './writer.js'
@@ -30,8 +30,6 @@ import { Writer } from './writer.js'
 const LOADED_TOGETHER = 6
 /** For one thread. A step with thousands of nodes would otherwise open as many connections, and miss its deadlines. */
 const MOST_REQUESTS = 16
-/** The task of the writes that come from a `Command`. */
-const NO_TASK = '00000000-0000-0000-0000-000000000000'
 
 export interface HoldfastSaverOptions {
   /** Replaces LangGraph's serializer. */
@@ -61,31 +59,6 @@ const checkOptions = is.object({
   cache_size: is.integer(1),
 })
 
-/** An earlier attempt of the task has already run up to an interrupt. */
-const hasInterrupted = (attempt: Attempt, writes: WritesRow[]): boolean =>
-  writes.some(({ value }) => value.writer === attempt.writer && value.writes[0]?.[1] === INTERRUPT)
-
-/**
- * A `Command` with those answers by id whose interrupts no attempt of the task has replaced, or null. Their nodes may
- * have failed while another node interrupted.
- */
-async function unusedAnswers(attempt: Attempt, input: unknown, reader: Reader, row: CheckpointRow): Promise<unknown> {
-  const command = Object(input) as { lg_name?: string; resume?: unknown }
-  if (command.lg_name !== 'Command' || typeof command.resume !== 'object' || command.resume === null) return null
-  const open = new Set<string | undefined>()
-  for await (const { tuple, writes } of reader.load([row])) {
-    const replaced = new Set(writes.filter((one) => hasInterrupted(attempt, [one])).map(({ value }) => value.task_id))
-    for (const [task_id, channel, value] of tuple.pendingWrites ?? []) {
-      if (channel !== INTERRUPT || replaced.has(task_id)) continue
-      for (const { id } of [value].flat() as { id?: string }[]) open.add(id)
-    }
-  }
-  const answers = Object.entries(command.resume).filter(([id]) => open.has(id))
-  // This module does not import the package that has the class.
-  const Command = command.constructor as new (fields: object) => unknown
-  return answers.length === 0 ? null : new Command({ resume: Object.fromEntries(answers) })
-}
-
 /** Keeps the threads of LangGraph as items below `lg-js/`: `graph.compile({ checkpointer: new HoldfastSaver(hf) })`. */
 export class HoldfastSaver extends BaseCheckpointSaver {
   readonly #hf: Client
@@ -113,23 +86,8 @@ export class HoldfastSaver extends BaseCheckpointSaver {
     if (task.client.namespace !== this.#hf.namespace) {
       throw new InvalidArgument('task', `must be in the saver's namespace, ${this.#hf.namespace}`)
     }
-    const reader = this.#reader(placeOf(config ?? {}).keys)
-    const attempt: Attempt = { task_id: task.id, writer: `${task.id} ${task.created_at}`, client: task.client }
-    const [newest] = await reader.read<CheckpointRecord>(reader.rangeOf('', ''))
-    let hasBegun = newest?.value.writer === attempt.writer
-    let rest: unknown = null
-    if (newest !== undefined && !hasBegun) {
-      hasBegun = hasInterrupted(attempt, await reader.writesOf('', lastSegmentOf(newest.key)))
-      if (hasBegun) rest = await unusedAnswers(attempt, input, reader, newest)
-    }
-    const user_id = userOf(config) ?? task.user_id
-    const configurable: Record<string, unknown> = { ...config.configurable, [ATTEMPT]: attempt }
-    if (user_id !== null) configurable['user_id'] ??= user_id
-    if (hasBegun) delete configurable['checkpoint_id']
-    return [
-      (hasBegun ? rest : input) as Prepared<Input>,
-      { ...config, signal: config.signal ?? task.signal, configurable },
-    ]
+    const [prepared, configurable] = await prepare(this.#reader(placeOf(config ?? {}).keys), task, input, config)
+    return [prepared as Prepared<Input>, { ...config, signal: config.signal ?? task.signal, configurable }]
   }
 
   async getTuple(config: RunnableConfig): Promise<CheckpointTuple | undefined> {
@@ -234,10 +192,7 @@ export class HoldfastSaver extends BaseCheckpointSaver {
 
     for await (const { tuple, writes, ends } of reader.load(rows as CheckpointRow[])) {
       this.#writer.rememberEnds(keys, ns, ends)
-      // LangGraph would use the stored answer again, for the interrupt that followed it.
-      if (attempt !== undefined && hasInterrupted(attempt, writes)) {
-        tuple.pendingWrites = tuple.pendingWrites?.filter(([task, channel]) => task !== NO_TASK || channel !== RESUME)
-      }
+      if (attempt !== undefined) tuple.pendingWrites = attempt.rewind(writes, tuple.pendingWrites ?? [])
       return tuple
     }
     return undefined

@@ -36,6 +36,23 @@ export interface CheckpointRecord {
   writer?: string
 }
 
+/** The thread as a task's first attempt found it. */
+export interface RunRecord {
+  /** The newest checkpoint, or empty. */
+  base: string
+  /** The ids of its interrupts. */
+  open: string[]
+  /** Those of them that the task answers. */
+  answered: string[]
+}
+
+export interface Answer {
+  /** Of its interrupt. */
+  id: string
+  /** Among the answers of its node. */
+  index: number
+}
+
 export interface WritesRecord {
   task_id: string
   task_path: string
@@ -43,6 +60,7 @@ export interface WritesRecord {
   /** The serialized values, one after the other. */
   data: Bytes
   writer?: string
+  answer?: Answer
 }
 
 /** Any string as one short segment of a key. */
@@ -66,11 +84,21 @@ export class ThreadKeys {
   /** Its entry in the list of threads. */
   readonly entry: string
   readonly all: string
+  readonly lastRun: string
 
   constructor(readonly thread_id: string) {
     const id = safeId(thread_id)
     this.entry = THREADS + id
     this.all = `lg-js/t/${id}/`
+    this.lastRun = `${this.all}last-run`
+  }
+
+  run(writer: string): string {
+    return `${this.all}r/${segmentOf(writer)}`
+  }
+
+  interrupt(id: string): string {
+    return `${this.all}i/${id}`
   }
 
   checkpoints(ns?: string): string {

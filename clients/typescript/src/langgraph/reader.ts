@@ -61,6 +61,11 @@ export class Reader {
     return this.read({ prefix: this.keys.writes(ns, id) })
   }
 
+  async loadWrites(rows: WritesRow[]): Promise<CheckpointPendingWrite[]> {
+    const data = rows.map(({ value }) => value.data)
+    return this.#decodeWrites(rows, await Pieces.read(this.hf, this.keys, data))
+  }
+
   /** Leaves out the checkpoints that are deleted meanwhile. */
   async *load(rows: readonly CheckpointRow[]): AsyncGenerator<Loaded, void> {
     const all = await this.#readParts(rows)

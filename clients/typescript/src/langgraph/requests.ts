@@ -82,6 +82,8 @@ export interface Write {
   conditions?: Conditions & Skippable
 }
 
+export const UNLESS_THERE = { if_none_match: '*', else: 'skip' } as const
+
 const bytesOf = ({ value = '' }: Write): number =>
   OPERATION_BYTES + (isBytes(value) ? (value.length * 4) / 3 : utf8(JSON.stringify(value)).length)
 

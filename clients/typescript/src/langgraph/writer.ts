@@ -21,7 +21,7 @@ import type { Limiter } from './limiter.js'
 import { withoutUndefinedInMessages } from './messages.js'
 import { SMALL_RECORD, SMALL_VALUE, cut, type ChainEnd } from './pieces.js'
 import { Recent } from './recent.js'
-import { only, readRanges, writeAll, type Write } from './requests.js'
+import { UNLESS_THERE, only, readRanges, writeAll, type Write } from './requests.js'
 
 export class Writer {
   /** By the prefix of a channel's values. */
@@ -131,8 +131,8 @@ export class Writer {
     const attempt = attemptOf(config)
     // The next attempt brings the answer again. With a stored one, it would count twice.
     if (attempt !== undefined && special.has(ERROR) && ordinary.length === 0) special.delete(RESUME)
-    const unlessThere = { if_none_match: '*', else: 'skip' } as const
-    const first: Write[] = [{ key: keys.entry, value: { thread_id: keys.thread_id }, conditions: unlessThere }]
+    const first: Write[] = [{ key: keys.entry, value: { thread_id: keys.thread_id }, conditions: UNLESS_THERE }]
+    if (attempt !== undefined && ns === '') first.push(...attempt.markInterrupts(writes))
     const last: Write[] = []
     for (const group of [ordinary, ...special.values()]) {
       const [from, to] = [group[0], group.at(-1)]
@@ -144,9 +144,10 @@ export class Writer {
         writes: group.map(({ index, channel, type, data }) => [index, channel, type, data.length]),
         data: stored.bytes,
         writer: attempt?.writer,
+        answer: from.channel === RESUME ? attempt?.answers.get(taskId) : undefined,
       }
       for (const piece of stored.writes) first.push(piece)
-      const conditions = group === ordinary ? unlessThere : {}
+      const conditions = group === ordinary ? UNLESS_THERE : {}
       last.push({ key: keys.write(ns, id, taskId, from.index, to.index), value, conditions })
     }
     await this.#write(config, keys, first, last)
@@ -164,7 +165,9 @@ export class Writer {
       let user_id = userOf(config) ?? this.#users.get(keys.entry)
       if (user_id === undefined) user_id = (await readRanges(this.hf, [only(keys.entry)]))[0]?.[0]?.user_id ?? null
       this.#users.set(keys.entry, user_id)
-      await writeAll(attemptOf(config)?.client ?? this.hf, user_id ?? undefined, first, last)
+      const { client = this.hf, unstored = [] } = attemptOf(config) ?? {}
+      await writeAll(client, user_id ?? undefined, [...unstored, ...first], last)
+      unstored.length = 0
     })
   }
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { createHash, randomBytes } from 'node:crypto'
 import { test as anyTest } from 'node:test'
 
-import { Fenced } from 'holdfast-client'
+import { Fenced, safeId } from 'holdfast-client'
 
 import { Cluster, rounds, until } from '../lib/cluster.js'
 import { ODD_NAMES, emptyClient, erase, gate, needsNode, recordInto, runTask } from '../lib/integrations.js'
@@ -227,6 +227,20 @@ test('a run cannot write after its task was taken away', async () => {
   const { checkpoint, pendingWrites } = await saver.getTuple(threadOf('t'))
   assert.deepEqual([texts(checkpoint.channel_values), pendingWrites], [['hello'], []])
   assert.equal((await all(saver.threads()))[0].user_id, 'ada')
+})
+
+test('any user_id fails no run', async () => {
+  for (const user_id of ['', 'x'.repeat(129), 'a\nb', { id: 7 }, 1.5, true]) {
+    const hf = await emptyClient(cluster)
+    const saver = new HoldfastSaver(hf)
+    const graph = chatGraph(saver, () => 'answer')
+    await graph.invoke({ messages: ['hello'] }, threadOf('plain', { user_id }))
+    await runTask(hf, { user_id: 'ada' }, async (task) => {
+      await graph.invoke(...(await saver.prepare(task, { messages: ['hello'] }, threadOf('task', { user_id }))))
+    })
+    const owners = (await all(saver.threads())).map((thread) => thread.user_id)
+    assert.deepEqual(owners, [user_id.length > 0 ? safeId(user_id) : null, 'ada'])
+  }
 })
 
 /** As a streaming model leaves it: with members that are undefined. */
@@ -584,7 +598,6 @@ test('bad arguments are refused with their names', async () => {
   const refusals = [
     [() => graph.invoke({ messages: ['hello'] }), 'config.configurable.thread_id'],
     [() => graph.invoke({ messages: ['hello'] }, threadOf({})), 'config.configurable.thread_id'],
-    [() => graph.invoke({ messages: ['hello'] }, threadOf('t', { user_id: '' })), 'config.configurable.user_id'],
     [() => saver.put(threadOf('t'), { ...emptyCheckpoint(), id: 'a/b' }, {}, {}), 'checkpoint.id'],
     [() => saver.prepare({ id: 'task' }, null, threadOf('t')), 'task'],
     [() => saver.deleteThread(), 'threadId'],

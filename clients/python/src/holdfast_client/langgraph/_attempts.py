@@ -1,95 +1,82 @@
-"""Lets a further attempt of a task continue the run of the one before."""
+"""What a run from `prepare` stores for later attempts, and what it reads of earlier ones.
 
+Every attempt gives the same answers to the same interrupt ids. So it must find the answered nodes
+as the first attempt found them: LangGraph appends an answer to those that a node already has.
+"""
+
+import re
+from collections.abc import Sequence
 from typing import Any
 
-from langchain_core.runnables import RunnableConfig
-from langgraph.checkpoint.base import CheckpointTuple
-from langgraph.checkpoint.serde.base import SerializerProtocol
+from langgraph.checkpoint.base import PendingWrite
 from langgraph.checkpoint.serde.types import INTERRUPT, RESUME
-from langgraph.types import Command
 
-from .. import AsyncTask, InvalidArgument, Task
-from ._config import ATTEMPT, Attempt, Place, configurable_of, place_of, user_of
-from ._layout import last_segment_of
-from ._plans import Plan
-from ._reader import CheckpointRow, Loaded, Reader, WritesRow, range_of
-from ._requests import Range, read_range
+from .. import AsyncTask, Task
+from ._layout import Answer, RunRecord, ThreadKeys, WritesRecord
+from ._plans import Write
+from ._requests import Row
 
 # The task of the writes that come from a `Command`.
 NO_TASK = "00000000-0000-0000-0000-000000000000"
 
 
-def _written_by(attempt: Attempt, rows: list[WritesRow]) -> list[tuple[str, str]]:
-    """The task and channel of each write of the earlier attempts."""
-    return [
-        (row.value["task_id"], channel)
-        for row in rows
-        if row.value.get("writer") == attempt.writer
-        for _, channel, _, _ in row.value["writes"]
-    ]
+def is_interrupt_id(value: object) -> bool:
+    return isinstance(value, str) and re.fullmatch("[0-9a-f]{32}", value) is not None
 
 
-def _has_interrupted(written: list[tuple[str, str]]) -> bool:
-    return any(channel == INTERRUPT for _, channel in written)
+def interrupt_ids(value: Any) -> list[str]:
+    """Of a write to the channel INTERRUPT."""
+    interrupts = value if isinstance(value, list | tuple) else [value]
+    return [one.id for one in interrupts if is_interrupt_id(getattr(one, "id", None))]
 
 
-def _unused_answers(
-    reader: Reader, row: CheckpointRow, given: Any, written: list[tuple[str, str]]
-) -> Plan[Any]:
-    """Answers by id whose nodes may have failed while another node interrupted, or None."""
-    if not isinstance(given, Command) or not isinstance(given.resume, dict):
-        return None
-    open_ids = {
-        one.id
-        for loaded in (yield from reader.load([row]))
-        for task_id, channel, value in loaded.saved.pending_writes or []
-        if channel == INTERRUPT and (task_id, INTERRUPT) not in written
-        for one in (value if isinstance(value, list | tuple) else [value])
-    }
-    answers = {id: answer for id, answer in given.resume.items() if id in open_ids}
-    return Command(resume=answers) if answers else None
+class Attempt:
+    def __init__(
+        self, task: Task | AsyncTask, writer: str, keys: ThreadKeys, run: RunRecord
+    ) -> None:
+        self.task_id, self.user_id, self.client = task.id, task.user_id, task.client
+        self.writer = writer  # Tells the task from an earlier one with the same id.
+        # These go with every write of the run, until one has succeeded.
+        self.unstored = [Write(keys.run(writer), run), Write(keys.last_run, {"writer": writer})]
+        self.answers: dict[str, Answer] = {}  # By LangGraph's task.
+        self._keys = keys
+        self._open, self._answered = set(run["open"]), set(run["answered"])
 
+    def __deepcopy__(self, memo: object) -> "Attempt":
+        """A copy of a config belongs to the same run."""
+        return self
 
-def prepare(
-    namespace: str,
-    serde: SerializerProtocol,
-    task: Task | AsyncTask,
-    given: Any,
-    config: RunnableConfig,
-) -> Plan[tuple[Any, RunnableConfig]]:
-    if not isinstance(task, Task | AsyncTask):
-        raise InvalidArgument("task", "must be the task that a worker's handler got")
-    if task.client.namespace != namespace:
-        raise InvalidArgument("task", f"must be in the saver's namespace, {namespace}")
-    keys = place_of(config).keys
-    attempt = Attempt(task.id, f"{task.id} {task.created_at.isoformat()}", task.client)
-    configurable = {**configurable_of(config), ATTEMPT: attempt}
-    if user_of(config) is None and task.user_id is not None:
-        configurable["user_id"] = task.user_id
+    def mark_interrupts(self, writes: Sequence[tuple[str, Any]]) -> list[Write]:
+        """Records when an interrupt has followed others, whose answers may still be queued."""
+        return [
+            Write(self._keys.interrupt(id), {}, must_be_new=True, or_skip=True)
+            for channel, value in writes
+            if channel == INTERRUPT and self._open
+            for id in interrupt_ids(value)
+            if id not in self._open
+        ]
 
-    for newest in (yield from read_range(range_of(Place(keys, "", "")))):
-        has_begun = newest.value.get("writer") == attempt.writer
-        written = []
-        if not has_begun:
-            rows = yield from read_range(Range(keys.writes("", last_segment_of(newest.key))))
-            written = _written_by(attempt, rows)
-        if has_begun or _has_interrupted(written):
-            reader = Reader(serde, keys)
-            given = (
-                None if has_begun else (yield from _unused_answers(reader, newest, given, written))
-            )
-            configurable.pop("checkpoint_id", None)
-        elif isinstance(given, Command) and any(t == NO_TASK and c != RESUME for t, c in written):
-            # Its `update` and `goto` are stored, and LangGraph would add them to the stored ones.
-            given = None if given.resume is None else Command(resume=given.resume)
-    return given, {**config, "configurable": configurable}
-
-
-def without_used_answer(attempt: Attempt, loaded: Loaded) -> CheckpointTuple:
-    """LangGraph would use the stored answer again, for the interrupt that followed it."""
-    if not _has_interrupted(_written_by(attempt, loaded.writes)):
-        return loaded.saved
-    writes = [
-        write for write in loaded.saved.pending_writes or [] if write[:2] != (NO_TASK, RESUME)
-    ]
-    return loaded.saved._replace(pending_writes=writes)
+    def rewind(
+        self, rows: list[Row[WritesRecord]], writes: list[PendingWrite]
+    ) -> list[PendingWrite]:
+        """The pending writes without the answers that this run gives, and those without an id."""
+        counts = {task: len(value) for task, c, value in writes if c == RESUME and task != NO_TASK}
+        answers = {
+            task: Answer(id=id, index=counts.get(task, 0))
+            for task, channel, value in writes
+            if channel == INTERRUPT
+            for id in interrupt_ids(value)
+            if id in self._answered
+        }
+        for record in (row.value for row in rows):
+            stored, task = record.get("answer"), record["task_id"]
+            # Some versions of LangGraph give all interrupts of a node the same id.
+            is_next = task in answers and record.get("writer") != self.writer
+            if stored and stored["id"] in self._answered and not is_next:
+                answers[task] = stored
+        self.answers.update(answers)
+        return [
+            (task, c, value[: answers[task]["index"]] if c == RESUME and task in answers else value)
+            for task, c, value in writes
+            if (task, c) != (NO_TASK, RESUME)
+        ]

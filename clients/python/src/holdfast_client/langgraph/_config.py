@@ -1,26 +1,20 @@
 """What the checkpointer reads from the config of a run."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 from uuid import UUID
 
 from langchain_core.runnables import RunnableConfig
 
-from .. import AsyncHoldfast, Holdfast, InvalidArgument
+from .. import InvalidArgument, safe_id
 from .. import _checks as check
+from ._attempts import Attempt
 from ._layout import ThreadKeys
 
 # The member of `configurable` that `prepare` sets. LangGraph keeps names with two underscores out
 # of traces and metadata.
 ATTEMPT = "__holdfast_attempt"
-
-
-@dataclass(frozen=True)
-class Attempt:
-    task_id: str
-    writer: str  # Tells the task from an earlier one with the same id.
-    client: Holdfast | AsyncHoldfast = field(repr=False)
 
 
 @dataclass(frozen=True)
@@ -69,9 +63,15 @@ def place_of(config: RunnableConfig) -> Place:
 
 
 def user_of(config: RunnableConfig) -> str | None:
-    user_id = member_of(config, "user_id")
-    if user_id is not None:
-        check.label(user_id, "config.configurable.user_id")
+    """Applications keep anything under the name `user_id`, so no value of it fails a run."""
+    given, attempt = configurable_of(config).get("user_id"), attempt_of(config)
+    try:
+        user_id = text_of(given, "user_id")
+        check.label(user_id, "user_id")
+    except InvalidArgument:
+        if attempt is not None and attempt.user_id is not None:
+            return attempt.user_id
+        return safe_id(given) if isinstance(given, str) and given else None
     return user_id
 
 

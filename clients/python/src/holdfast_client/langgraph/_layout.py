@@ -37,12 +37,26 @@ class CheckpointRecord(TypedDict):
     writer: NotRequired[str]
 
 
+class RunRecord(TypedDict):
+    """The thread as a task's first attempt found it."""
+
+    base: str  # The newest checkpoint, or empty.
+    open: list[str]  # The ids of its interrupts.
+    answered: list[str]  # Those of them that the task answers.
+
+
+class Answer(TypedDict):
+    id: str  # Of its interrupt.
+    index: int  # Among the answers of its node.
+
+
 class WritesRecord(TypedDict):
     task_id: str
     task_path: str
     writes: list[tuple[int, str, str, int]]  # Index, channel, type and length.
     data: Bytes  # The serialized values, one after the other.
     writer: NotRequired[str]
+    answer: NotRequired[Answer]
 
 
 def segment_of(name: str) -> str:
@@ -79,6 +93,13 @@ class ThreadKeys:
         self.thread_id = thread_id
         self.entry = THREADS + safe_id(thread_id)
         self.all = f"lg-py/t/{safe_id(thread_id)}/"
+        self.last_run = f"{self.all}last-run"
+
+    def run(self, writer: str) -> str:
+        return f"{self.all}r/{segment_of(writer)}"
+
+    def interrupt(self, interrupt_id: str) -> str:
+        return f"{self.all}i/{interrupt_id}"
 
     def checkpoints(self, ns: str | None = None) -> str:
         return f"{self.all}c/" if ns is None else f"{self.all}c/{segment_of(ns)}/"

@@ -1,8 +1,9 @@
 """LangGraph's interface. Each pair of methods runs one plan, with the sync or the async client."""
 
+import copy
 import os
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 
 from langchain_core.runnables import RunnableConfig
 from langgraph.checkpoint.base import (
@@ -17,13 +18,13 @@ from langgraph.checkpoint.serde.base import SerializerProtocol
 
 from .. import AsyncHoldfast, AsyncTask, Holdfast, InvalidArgument, Task
 from .. import _checks as check
-from ._attempts import prepare, without_used_answer
 from ._cache import Cache
 from ._config import attempt_of, place_of, text_of
 from ._history import read_history
 from ._layout import ThreadKeys
 from ._limiter import Limiter
 from ._plans import Plan, aiterate, arun, iterate, run
+from ._prepare import prepare
 from ._reader import Reader, range_of
 from ._requests import only, read_ranges
 from ._select import Selection
@@ -57,6 +58,10 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         self._hf, self._async_hf = hf.as_sync(), hf.as_async()
         self._cache = Cache(cache_size)
         self._limiter = Limiter()
+
+    def __deepcopy__(self, memo: object) -> Self:
+        """A copy of a graph shares the connections, and reads the same threads."""
+        return copy.copy(self)
 
     def prepare(
         self,
@@ -212,5 +217,8 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
         for loaded in (yield from Reader(self.serde, keys).load(rows)):
             for channel, end in loaded.ends.items():
                 self._cache.note_read(keys.values(place.ns, channel), end)
-            return loaded.saved if attempt is None else without_used_answer(attempt, loaded)
+            if attempt is None:
+                return loaded.saved
+            writes = attempt.rewind(loaded.writes, loaded.saved.pending_writes or [])
+            return loaded.saved._replace(pending_writes=writes)
         return None

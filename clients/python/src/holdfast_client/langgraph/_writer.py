@@ -88,6 +88,8 @@ class Writer:
             special.pop(RESUME, None)
 
         first = [Write(keys.entry, {"thread_id": keys.thread_id}, must_be_new=True, or_skip=True)]
+        if self._attempt is not None and not ns:
+            first += self._attempt.mark_interrupts(writes)
         last = []
         for group in filter(None, [ordinary, *special.values()]):
             data, _ = cut(keys, b"".join(dump.data for dump in group), SMALL_RECORD, first)
@@ -95,6 +97,8 @@ class Writer:
             record = WritesRecord(task_id=task_id, task_path=path, writes=index, data=data)
             if self._attempt is not None:
                 record["writer"] = self._attempt.writer
+                if group[0].channel == RESUME and task_id in self._attempt.answers:
+                    record["answer"] = self._attempt.answers[task_id]
             key = keys.write(ns, checkpoint_id, task_id, group[0].position, group[-1].position)
             is_ordinary = group is ordinary
             last.append(Write(key, record, must_be_new=is_ordinary, or_skip=is_ordinary))
@@ -151,4 +155,6 @@ class Writer:
             rows = yield from read_range(only(entry))
             user_id = rows[0].user_id if rows else None
         self._cache.users.set(entry, user_id or "")
-        yield from write_all(user_id or None, first, last)
+        unstored = [] if self._attempt is None else self._attempt.unstored
+        yield from write_all(user_id or None, [*unstored, *first], last)
+        unstored.clear()

@@ -1,0 +1,127 @@
+"""Chooses the input of a task's run, so that it takes effect once however often the task runs."""
+
+from dataclasses import replace
+from datetime import datetime
+from typing import Any
+
+from langchain_core.runnables import RunnableConfig
+from langgraph.checkpoint.serde.base import SerializerProtocol
+from langgraph.checkpoint.serde.types import INTERRUPT
+from langgraph.types import Command
+
+from .. import AsyncTask, Fail, InvalidArgument, Task
+from ._attempts import NO_TASK, Attempt, interrupt_ids, is_interrupt_id
+from ._config import ATTEMPT, Place, configurable_of, place_of
+from ._layout import RunRecord, ThreadKeys, last_segment_of
+from ._pieces import read_pieces
+from ._plans import Plan
+from ._reader import Reader, WritesRow, range_of
+from ._requests import PAGE_BYTES, Range, only, read_range, read_ranges
+
+# With an answer for this id, LangGraph resumes the run but answers no interrupt.
+NO_INTERRUPT = "0" * 32
+
+
+def _is_output(row: WritesRow) -> bool:
+    return row.value["writes"][0][0] >= 0
+
+
+def _is_by_id(resume: object) -> bool:
+    return isinstance(resume, dict) and all(map(is_interrupt_id, resume))
+
+
+def _open_interrupts(reader: Reader, rows: list[WritesRow], writer: str) -> Plan[list[str]]:
+    """Without those of the writer itself, which a client without run records can have left."""
+    finished = {row.value["task_id"] for row in rows if _is_output(row)}
+    asking = [
+        row
+        for row in rows
+        if row.value["writes"][0][1] == INTERRUPT
+        and row.value["task_id"] not in finished
+        and row.value.get("writer") != writer
+    ]
+    pieces = yield from read_pieces(reader.keys, [row.value["data"] for row in asking])
+    writes = reader.decode_writes(asking, pieces)
+    return sorted({id for _, _, value in writes for id in interrupt_ids(value)})
+
+
+def _bind(keys: ThreadKeys, resume: Any, open_ids: list[str], given: datetime) -> Plan[list[str]]:
+    """The open interrupts that an answer is for, if it was given at this time."""
+    if resume is None:
+        return []
+    if _is_by_id(resume):
+        return [id for id in open_ids if id in resume]
+    found = yield from read_ranges([only(keys.interrupt(id)) for id in open_ids])
+    return [
+        id
+        for id, rows in zip(open_ids, found, strict=True)
+        if not rows or datetime.fromisoformat(rows[0].updated_at) <= given
+    ]
+
+
+def _with_bound_answers(command: Command[Any], run: RunRecord) -> Command[Any]:
+    resume: Any = command.resume
+    if _is_by_id(resume):
+        answers = {id: resume[id] for id in run["answered"] if id in resume}
+    elif len(run["answered"]) > 1:
+        return command  # LangGraph refuses it, and asks for ids.
+    else:
+        answers = dict.fromkeys(run["answered"], resume)
+    if run["open"] and not answers:
+        command = Command()  # Its update belongs to an answer that came too late.
+    return replace(command, resume=answers or {NO_INTERRUPT: None})
+
+
+def _without_stored_update(command: Command[Any], rows: list[WritesRow], writer: str) -> Any:
+    """LangGraph would add `update` and `goto` to those that an earlier attempt has stored."""
+    own = [row for row in rows if row.value.get("writer") == writer]
+    if any(row.value["task_id"] == NO_TASK and _is_output(row) for row in own):
+        return None if command.resume is None else Command(resume=command.resume)
+    return command
+
+
+def prepare(
+    namespace: str,
+    serde: SerializerProtocol,
+    task: Task | AsyncTask,
+    given: Any,
+    config: RunnableConfig,
+) -> Plan[tuple[Any, RunnableConfig]]:
+    if not isinstance(task, Task | AsyncTask):
+        raise InvalidArgument("task", "must be the task that a worker's handler got")
+    if task.client.namespace != namespace:
+        raise InvalidArgument("task", f"must be in the saver's namespace, {namespace}")
+    place = place_of(config)
+    keys, writer = place.keys, f"{task.id} {task.created_at.isoformat()}"
+    newest, runs, last = yield from read_ranges(
+        [range_of(Place(keys, "", "")), only(keys.run(writer), PAGE_BYTES), only(keys.last_run)]
+    )
+    if runs and last and last[0].value["writer"] != writer:
+        problem = "a later task has continued the thread; to repeat this input, create a new task"
+        raise Fail(problem, retry=False)
+
+    newest_id = last_segment_of(newest[0].key) if newest else ""
+    rows = (yield from read_range(Range(keys.writes("", newest_id)))) if newest else []
+    # At an older checkpoint, LangGraph runs the step again, so its interrupts are not known yet.
+    is_fork = place.checkpoint_id not in ("", newest_id)
+    resume = given.resume if isinstance(given, Command) and not is_fork else None
+    if runs:
+        run: RunRecord = runs[0].value
+    else:
+        open_ids = yield from _open_interrupts(Reader(serde, keys), rows, writer)
+        answered = yield from _bind(keys, resume, open_ids, task.created_at)
+        is_own = bool(newest) and newest[0].value.get("writer") == writer
+        run = RunRecord(base="" if is_own else newest_id, open=open_ids, answered=answered)
+
+    configurable = {**configurable_of(config), ATTEMPT: Attempt(task, writer, keys, run)}
+    if configurable.get("user_id") is None and task.user_id is not None:
+        configurable["user_id"] = task.user_id
+    has_advanced = newest_id != run["base"]
+    if has_advanced:
+        given = None
+    elif isinstance(given, Command):
+        given = given if resume is None else _with_bound_answers(given, run)
+        given = _without_stored_update(given, rows, writer)
+    if has_advanced or (runs and not is_fork and given is None):
+        configurable.pop("checkpoint_id", None)
+    return given, {**config, "configurable": configurable}

@@ -1,0 +1,89 @@
+// Chooses the input of a task's run, so that it takes effect once however often the task runs.
+import type { RunnableConfig } from '@langchain/core/runnables'
+import { INTERRUPT } from '@langchain/langgraph-checkpoint'
+
+import { Fail, type RunningTask } from '../run.js'
+import { Attempt, interruptIds, isInterruptId } from './attempt.js'
+import { ATTEMPT, checkpointIdOf } from './config.js'
+import { lastSegmentOf, type RunRecord } from './layout.js'
+import type { CheckpointRow, Reader } from './reader.js'
+import { only, readRanges, type Row } from './requests.js'
+
+/** With an answer for this id, LangGraph resumes the run but answers no interrupt. */
+const NO_INTERRUPT = '0'.repeat(32)
+
+interface Command {
+  lg_name?: string
+  resume?: unknown
+}
+
+function isById(resume: unknown): resume is Record<string, unknown> {
+  const ids = typeof resume === 'object' ? Object.keys(resume ?? {}) : []
+  return ids.length > 0 && ids.every(isInterruptId)
+}
+
+/** Without those of the writer itself, which a client without run records can have left. */
+async function openInterrupts(reader: Reader, checkpoint_id: string, writer: string): Promise<string[]> {
+  const rows = await reader.writesOf('', checkpoint_id)
+  const finished = new Set(rows.flatMap(({ value }) => (value.writes.some(([i]) => i >= 0) ? [value.task_id] : [])))
+  const asking = rows.filter(
+    ({ value }) => value.writes[0]?.[1] === INTERRUPT && !finished.has(value.task_id) && value.writer !== writer,
+  )
+  return [...new Set((await reader.loadWrites(asking)).flatMap(([, , value]) => interruptIds(value)))]
+}
+
+/** The open interrupts that an answer is for, if it was given at this time. */
+async function bind({ hf, keys }: Reader, resume: unknown, open: string[], given_at: string): Promise<string[]> {
+  if (resume === null) return []
+  if (isById(resume)) return open.filter((id) => id in resume)
+  const marks = open.map((id) => only(keys.interrupt(id)))
+  const found = await readRanges(hf, marks)
+  return open.filter((_, i) => Date.parse(found[i]?.[0]?.updated_at ?? given_at) <= Date.parse(given_at))
+}
+
+function withBoundAnswers(command: Command, run: RunRecord): Command {
+  const { resume } = command
+  const answers = isById(resume)
+    ? run.answered.filter((id) => id in resume).map((id) => [id, resume[id]])
+    : run.answered.map((id) => [id, resume])
+  // The update of an answer that came too late is dropped with it.
+  const fields = run.open.length > 0 && answers.length === 0 ? {} : command
+  // This module does not import the package that has the class.
+  const Class = command.constructor as new (fields: object) => Command
+  return new Class({ ...fields, resume: answers.length > 0 ? Object.fromEntries(answers) : { [NO_INTERRUPT]: null } })
+}
+
+export async function prepare(
+  reader: Reader,
+  task: RunningTask<unknown>,
+  input: unknown,
+  config: RunnableConfig,
+): Promise<[input: unknown, configurable: Record<string, unknown>]> {
+  const { hf, keys } = reader
+  const writer = `${task.id} ${task.created_at}`
+  const ranges = [reader.rangeOf('', ''), { ...only(keys.run(writer)), bytes: undefined }, only(keys.lastRun)]
+  type Found = [CheckpointRow[], Row<RunRecord>[], Row<{ writer: string }>[]]
+  const [[newest], [stored], [last]] = (await readRanges(hf, ranges)) as Found
+  if (stored !== undefined && last !== undefined && last.value.writer !== writer) {
+    throw new Fail('a later task has continued the thread; to repeat this input, create a new task', { retry: false })
+  }
+
+  const newest_id = newest === undefined ? '' : lastSegmentOf(newest.key)
+  // At an older checkpoint, LangGraph runs the step again, so its interrupts are not known yet.
+  const isFork = !['', newest_id].includes(checkpointIdOf(config))
+  const command = Object(input) as Command
+  const resume = command.lg_name === 'Command' && !isFork ? (command.resume ?? null) : null
+  let run = stored?.value
+  if (run === undefined) {
+    const open = newest === undefined ? [] : await openInterrupts(reader, newest_id, writer)
+    const answered = await bind(reader, resume, open, task.created_at)
+    run = { base: newest?.value.writer === writer ? '' : newest_id, open, answered }
+  }
+
+  const attempt = new Attempt(task, writer, keys, run)
+  const configurable: Record<string, unknown> = { ...config.configurable, [ATTEMPT]: attempt }
+  if (task.user_id !== null) configurable['user_id'] ??= task.user_id
+  if (newest_id === run.base) return [resume === null ? input : withBoundAnswers(command, run), configurable]
+  delete configurable['checkpoint_id']
+  return [null, configurable]
+}
