@@ -1,24 +1,28 @@
-// The worker's side: it turns a model's chunks into a draft, and then into a message.
-import { isToolUIPart, type UIMessage, type UIMessageChunk } from 'ai'
+// The worker's side: it runs the application's model, and decides how each attempt ends.
+import type { UIMessage, UIMessageChunk } from 'ai'
 
 import * as is from '../arguments.js'
-import type { Draft } from '../draft.js'
 import { InvalidArgument } from '../errors.js'
-import type { Handler, RunningTask } from '../run.js'
-import { after, onAbort } from '../time.js'
-import { eventOf, readLog, type AnswerPayload } from './log.js'
-import { assemble, isSame } from './messages.js'
+import { Fail, Release, type Handler, type RunningTask } from '../run.js'
+import { onAbort, within } from '../time.js'
+import { isAutomatic, withAllCallsClosed } from './calls.js'
+import { Log, isOvertaken, type AnswerPayload } from './log.js'
+import { causeIn, exceptionFor, watchModelErrors } from './model-errors.js'
+import { AnswerWriter, isToolResult } from './writer.js'
 
-const FIRST_WINDOW_MS = 50
-// A draft has at most 256 KiB, and a chunk costs up to 100 bytes besides its text. So the window grows with the draft.
-const WINDOW_MS_PER_CHUNK = 0.5
+// After an error, how long to wait for the next chunk of the step: while a tool may be running, and otherwise.
+const TOOL_SILENCE_MS = 60_000
+const MODEL_SILENCE_MS = 1000
 
 export interface AnswerContext<Message extends UIMessage = UIMessage> {
   /** The whole chat. If the last one is the assistant's, the answer continues it. */
   messages: Message[]
   /** The `body` of the page's request. It is the user's input. */
   body: unknown
+  /** Aborts when the task is stopped, or the attempt has failed. */
   signal: AbortSignal
+  /** For `streamText({ onError })`. It tells the worker the cause of an `error` chunk. */
+  onError: (event: { error: unknown }) => void
   task: RunningTask<AnswerPayload>
 }
 
@@ -27,90 +31,119 @@ export type Generate<Message extends UIMessage = UIMessage> = (
   context: AnswerContext<Message>,
 ) => AsyncIterable<UIMessageChunk> | PromiseLike<AsyncIterable<UIMessageChunk>>
 
-type Delta = Extract<UIMessageChunk, { type: 'text-delta' | 'reasoning-delta' | 'tool-input-delta' }>
+/** Follows the chunks to know whether tools may be running. */
+class StepState {
+  readonly #calls = new Set<string>()
+  #isOpen = false
 
-function merge(first: Delta, second: Delta): Delta {
-  if (first.type === 'tool-input-delta') {
-    return { ...first, inputTextDelta: first.inputTextDelta + (second as typeof first).inputTextDelta }
-  }
-  const { delta, providerMetadata = first.providerMetadata } = second as typeof first
-  return { ...first, delta: first.delta + delta, providerMetadata }
-}
-
-/** Adds chunks to a draft, and holds deltas back for a moment to merge them. */
-class Merger {
-  readonly #held = new Map<string, Delta>()
-  #stopTimer: (() => void) | undefined
-
-  constructor(readonly draft: Draft<UIMessageChunk>) {}
-
-  add(chunk: UIMessageChunk): void {
-    if (chunk.type !== 'text-delta' && chunk.type !== 'reasoning-delta' && chunk.type !== 'tool-input-delta') {
-      this.flush()
-      return this.draft.add(chunk)
+  note(chunk: UIMessageChunk): void {
+    if (chunk.type === 'start-step' || chunk.type === 'finish-step') {
+      this.#isOpen = chunk.type === 'start-step'
+      this.#calls.clear()
+    } else if (chunk.type === 'tool-input-available') {
+      this.#calls.add(chunk.toolCallId)
+    } else if ((chunk.type === 'tool-approval-request' && !isAutomatic(chunk)) || isToolResult(chunk)) {
+      this.#calls.delete(chunk.toolCallId)
     }
-    const key = `${chunk.type} ${'id' in chunk ? chunk.id : chunk.toolCallId}`
-    const held = this.#held.get(key)
-    this.#held.set(key, held ? merge(held, chunk) : chunk)
-    this.#stopTimer ??= after(FIRST_WINDOW_MS + WINDOW_MS_PER_CHUNK * this.draft.parts.length, () => this.flush())
   }
 
-  flush(): void {
-    this.#stopTimer?.()
-    this.#stopTimer = undefined
-    for (const delta of this.#held.values()) this.draft.add(delta)
-    this.#held.clear()
+  /** 0 between steps. */
+  get silence_ms(): number {
+    if (this.#calls.size > 0) return TOOL_SILENCE_MS
+    return this.#isOpen ? MODEL_SILENCE_MS : 0
   }
 }
 
-/** What is kept of a stopped answer. */
-function closed(message: UIMessage): UIMessage {
-  const parts = message.parts
-    .filter((part) => !(isToolUIPart(part) && part.state === 'input-streaming') && !('text' in part && !part.text))
-    .map((part) => (part.type === 'text' || part.type === 'reasoning' ? { ...part, state: 'done' as const } : part))
-  while (parts.at(-1)?.type === 'step-start') parts.pop()
-  return { ...message, parts }
+/** The SDK runs the tools of a step despite an error in it, so the first error is thrown when its step has ended. */
+async function copyChunks(
+  chunks: AsyncIterable<UIMessageChunk>,
+  writer: AnswerWriter,
+  { signal, task }: AnswerContext,
+  reportedCause: () => unknown,
+): Promise<void> {
+  const iterator = chunks[Symbol.asyncIterator]()
+  const step = new StepState()
+  const errors: unknown[] = []
+  try {
+    while (errors.length === 0 || step.silence_ms > 0) {
+      const next = await within(iterator.next(), errors.length > 0 ? step.silence_ms : Infinity, signal)
+      if (typeof next === 'symbol' || next.done) break
+      const chunk = next.value
+      writer.effects.startRecording()
+      step.note(chunk)
+      try {
+        if (chunk.type === 'error') throw exceptionFor(causeIn(chunks) ?? reportedCause(), chunk.errorText)
+        if (chunk.type === 'abort') throw new Error(chunk.reason ?? 'the model was aborted')
+        writer.add(chunk)
+      } catch (error) {
+        errors.push(error)
+      }
+    }
+  } catch (error) {
+    throw errors[0] ?? error
+  }
+  iterator.return?.().catch((error: unknown) => signal.aborted || task.client.report(error))
+  if (errors.length > 0) throw errors[0]
 }
 
-/** Resolves at once when the signal aborts, also if the model ignores it. */
-function untilAborted(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const stopListening = onAbort(signal, resolve)
-    work().then(resolve, reject).finally(stopListening)
-  })
+async function runModel<Message extends UIMessage>(
+  generate: Generate<Message>,
+  given: Omit<AnswerContext<Message>, 'onError'>,
+  writer: AnswerWriter,
+): Promise<void> {
+  let cause: unknown
+  const context: AnswerContext<Message> = { ...given, onError: ({ error }) => void (cause = error) }
+  const chunks = await generate(context)
+  if (!(Symbol.asyncIterator in Object(chunks))) {
+    throw new InvalidArgument('generate', 'must return chunks, such as streamText(...).toUIMessageStream()')
+  }
+  if ('getReader' in chunks) writer.effects.startRecording() // Unlike a generator, a stream is already running.
+  await copyChunks(chunks, writer, context, () => cause)
+}
+
+function willRunAgain(task: RunningTask, error: unknown): boolean {
+  if (error instanceof Release) return true
+  return task.attempt < task.max_attempts && !(error instanceof Fail && error.retry === false)
+}
+
+/** Keeps the finished tool calls, and returns the exception that ends the attempt. */
+async function endFailedAttempt(task: RunningTask, writer: AnswerWriter, error: unknown): Promise<unknown> {
+  if (willRunAgain(task, error)) {
+    return writer.saveProgress().then(
+      () => error,
+      (finalError: unknown) => endFailedAttempt(task, writer, finalError),
+    )
+  }
+  await writer.giveUp().catch((failure: unknown) => task.client.report(failure))
+  return error
 }
 
 /** A handler for `hf.worker()` that answers the chats of `chatHandler()`. */
 export function answerWith<Message extends UIMessage = UIMessage>(generate: Generate<Message>): Handler<AnswerPayload> {
   is.callback(generate, 'generate')
   return async (task) => {
-    const { signal } = task
-    const merger = new Merger(task.draft<UIMessageChunk>())
-    const session_id = task.session_id as string
-    const { entries } = await readLog(task.client, session_id)
-    const last = entries.at(-1)
-    const base = last?.message.role === 'assistant' ? structuredClone(last.message) : undefined
-    const messageId = base?.id ?? task.id
-    merger.add({ type: 'start', messageId })
+    watchModelErrors()
+    const log = await Log.read(task.client, task.session_id as string)
+    const entries = log.entries()
+    if (isOvertaken(task, entries.at(-1))) return { skipped: 'the chat has changed since this task was created' }
+    const messages = entries.map(({ message }, i) =>
+      i < entries.length - 1 && message.role === 'assistant' ? withAllCallsClosed(message) : message,
+    ) as Message[]
 
-    await untilAborted(signal, async () => {
-      const messages = entries.map(({ message }) => message as Message)
-      const chunks = await generate({ messages, body: task.payload?.body, signal, task })
-      if (!(Symbol.asyncIterator in Object(chunks))) {
-        throw new InvalidArgument('generate', 'must return chunks, such as streamText(...).toUIMessageStream()')
-      }
-      for await (const chunk of chunks) {
-        if (signal.aborted) return
-        if (chunk.type === 'error') throw new Error(chunk.errorText)
-        if (chunk.type === 'abort') throw new Error(chunk.reason ?? 'the model was aborted')
-        merger.add(chunk.type === 'start' ? { ...chunk, messageId } : chunk)
-      }
-    }).finally(() => merger.flush())
-
-    const { message: whole, finish_reason } = await assemble(base, merger.draft.parts)
-    const message = signal.aborted ? closed(whole) : whole
-    if (signal.aborted && isSame(message.parts, base?.parts ?? [])) return
-    const event = { ...eventOf(message, finish_reason), id: merger.draft.id }
-    task.effects.sessions.append(session_id, [event], { truncate_after: base && last && last.seq - 1 })
+    const writer = new AnswerWriter(task, log)
+    const stopper = new AbortController()
+    const { signal } = stopper
+    onAbort(task.signal, () => stopper.abort(task.signal.reason))
+    try {
+      // The wait ends at once when the signal aborts, also if the model ignores it.
+      const context = { messages, body: task.payload?.body, signal, task }
+      if (!signal.aborted) await within(runModel(generate, context, writer), Infinity, signal)
+      if (!signal.aborted) await writer.complete()
+      else if (task.stop_reason === 'cancelled') await writer.stop()
+      return undefined
+    } catch (error) {
+      stopper.abort()
+      throw await endFailedAttempt(task, writer, exceptionFor(error))
+    }
   }
 }

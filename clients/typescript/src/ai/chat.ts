@@ -1,56 +1,96 @@
 // What the route does with a chat in the cluster.
-import { safeValidateUIMessages, type UIMessage } from 'ai'
+import type { UIMessage } from 'ai'
 
 import type { Client } from '../client.js'
 import { Conflict, PreconditionFailed, unlessAbsent } from '../errors.js'
+import { safeId } from '../ids.js'
 import { hasEnded } from '../tasks.js'
-import type { Session } from '../types.js'
-import { ANSWER, eventOf, readLog, type ChatState, type Entry, type TaskState } from './log.js'
-import { isSame, withToolResults } from './messages.js'
+import type { Append, NewTask, Session, SessionFields, Task } from '../types.js'
+import { withEndedCallsClosed } from './delta.js'
+import { ANSWER, Log, eventOf, failureOf, incompleteEventOf, isLeftBy, isOvertaken } from './log.js'
+import type { AnswerPayload, ChatState, Entry, TaskState } from './log.js'
+import { isSame } from './messages.js'
+import { MAX_APPENDED, Refusal, StalePage, hasSeenAll, plan, refusalOf } from './plan.js'
+import type { Position, Sending, Situation } from './plan.js'
+import { idToKeep, lacksTitle, titleOf } from './titles.js'
 
 const RETENTION_MS = 60_000
 // For a request that conflicts with another one of the same chat.
-const MOST_ATTEMPTS = 5
+const MOST_ATTEMPTS = 10
 
-export class Refusal extends Error {
-  constructor(
-    readonly status: number,
-    message: string,
-  ) {
-    super(message)
-  }
+export type ChatSessionFields = Pick<SessionFields, 'metadata' | 'state' | 'ttl_ms' | 'sliding'>
+export type ChatTaskFields = Pick<
+  NewTask,
+  'priority' | 'max_attempts' | 'backoff_ms' | 'max_backoff_ms' | 'timeout_ms' | 'retention_ms'
+>
+
+/** The application's choices for one request. */
+export interface ChatSettings {
+  agent_id: string
+  session(): Promise<ChatSessionFields | undefined>
+  task(): Promise<ChatTaskFields | undefined>
+  initialMessages(): Promise<UIMessage[] | undefined>
 }
 
-export interface Sending {
-  messages: UIMessage[]
-  trigger: string
-  body?: unknown
+/** The end of a chat. With `first_seq`, which is that of the session, earlier messages precede the entries. */
+type ChatTail = ChatState & { first_seq?: number }
+
+interface Snapshot {
+  session?: Session
+  log: Log
+  /** The most recently created answer that is still stored. */
+  newest?: Task
+  state: ChatTail
 }
 
-/** The messages that the log is to have. The page may not have seen all of them, and cannot write the assistant's. */
-function messagesAfter(entries: Entry[], { messages, trigger }: Sending): UIMessage[] {
-  const sent = new Map(messages.map((message) => [message.id, message]))
-  const stored = entries.map(({ message }) => withToolResults(message, sent.get(message.id)))
-  const ids = new Set(stored.map(({ id }) => id))
-  const last = messages.at(-1) as UIMessage
-  const index = stored.findIndex(({ id }) => id === last.id)
-  const isAtEnd = index === stored.length - 1 || trigger === 'regenerate-message'
+function situationOf({ state: { entries, task_id }, newest }: Snapshot, { following }: Position): Situation {
+  const last = entries.at(-1)
+  // A failed task is kept longer than the tasks after it, so it may only seem to be the newest.
+  const endsWithFollowed =
+    newest !== undefined &&
+    newest.id === following &&
+    last?.message.role === 'assistant' &&
+    (newest.status !== 'failed' || isLeftBy(newest.id, last.event_id))
+  return { entries, endsWithFollowed, isBusyElsewhere: task_id !== null && task_id !== following }
+}
 
-  if (last.role === 'user' && index < 0) {
-    return [...stored, ...messages.slice(messages.findLastIndex(({ id, role }) => ids.has(id) || role !== 'user') + 1)]
+/** If the page has already sent this message, but missed the response: that response. */
+function missedResponse(state: ChatTail, last: UIMessage, { seen_seq, target_seq }: Position): ChatTail | undefined {
+  if (seen_seq === undefined || target_seq !== undefined || last.role !== 'user') return undefined
+  const index = state.entries.findLastIndex(({ message }) => message.role === 'user')
+  const question = state.entries[index]
+  const task_id = state.entries[index + 1]?.message.id ?? state.task_id
+  if (task_id === null || !question || !isSame(question.message, last)) return undefined
+  return { ...state, entries: state.entries.slice(0, index + 1), last_seq: question.seq, task_id }
+}
+
+/** Repeats the work while it returns undefined, or another request changes the chat first. */
+async function untilUndisturbed<T>(work: () => Promise<T | undefined>): Promise<T> {
+  for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt++) {
+    try {
+      const result = await work()
+      if (result !== undefined) return result
+    } catch (error) {
+      const isRace = error instanceof Conflict && ['busy', 'sequence-conflict'].includes(error.type ?? '')
+      if (!isRace && !(error instanceof PreconditionFailed)) throw error
+    }
   }
-  if (last.role === stored[index]?.role && last.role === 'user') return [...stored.slice(0, index), last]
-  if (last.role === stored[index]?.role && isAtEnd) return stored.slice(0, index + 1)
-  throw new Refusal(409, 'the chat has changed: its last message is different')
+  throw new Refusal(503, 'the chat is changing too often; try again')
 }
 
 /** One user's access to one chat. */
 export class Chat {
+  /** Of the session. */
+  readonly id: string
+
   constructor(
     readonly hf: Client,
-    readonly id: string,
+    readonly chat_id: string,
     readonly user_id: string,
-  ) {}
+    readonly settings: ChatSettings,
+  ) {
+    this.id = safeId(chat_id)
+  }
 
   async session(): Promise<Session | undefined> {
     const session = await this.hf.sessions.get(this.id, { consistency: 'linearizable' })
@@ -58,24 +98,11 @@ export class Chat {
     return session
   }
 
-  async unfinishedTask(): Promise<string | null> {
-    for await (const task of this.hf.tasks.list({ session_id: this.id, consistency: 'linearizable' })) {
-      if (task.type === ANSWER && !hasEnded(task)) return task.id
-    }
-    return null
-  }
-
-  /** Reads again if the log changes meanwhile, or an answer could be missing from both the tasks and the log. */
-  async load(): Promise<ChatState> {
-    let before = await this.session()
-    for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt++) {
-      if (before === undefined) return { entries: [], last_seq: 0, task_id: null }
-      const [task_id, log] = await Promise.all([this.unfinishedTask(), readLog(this.hf, this.id)])
-      const after = await this.session()
-      if (after?.last_seq === before.last_seq) return { ...log, task_id }
-      before = after
-    }
-    throw new Refusal(503, 'the chat changes too often to be read')
+  async load(from_seq?: number): Promise<ChatTail> {
+    const { state, newest } = await this.#snapshot(from_seq)
+    if (state.task_id !== null || newest?.status !== 'failed') return state
+    const task = await this.hf.tasks.get<AnswerPayload>(newest.id) // With its payload.
+    return task && !isOvertaken(task, state.entries.at(-1)) ? { ...state, failure: failureOf(newest) } : state
   }
 
   /** Null if the chat has no such task, or no longer. */
@@ -88,53 +115,143 @@ export class Chat {
   async stop(task_id: string): Promise<void> {
     const task = await this.task(task_id)
     if (task === null || hasEnded(task)) return
+    await this.#cancel(task_id)
+    await untilUndisturbed(async () => this.#repair(await this.#snapshot(Infinity)))
+  }
+
+  async send(sending: Sending, position: Position): Promise<ChatTail> {
+    const last = sending.messages.at(-1) as UIMessage
+    const isReference = position.target_seq !== undefined && last.parts.length === 0
+    const refusal = last.role === 'user' && !isReference && (await refusalOf(last))
+    if (refusal) throw refusal
+    const fields = await this.settings.task()
+
+    return untilUndisturbed(async () => {
+      const snapshot = await this.#snapshot(position.from_seq)
+      const { state } = snapshot
+      const response = missedResponse(state, last, position)
+      if (response) return response
+      // An answer is stopped only for an acceptable request. One that continues that answer can be checked only then.
+      const messages = last.id === state.task_id ? [] : await plan(situationOf(snapshot, position), sending, position)
+      if (state.task_id !== null) return this.#cancel(state.task_id)
+      return this.#commit(snapshot, messages, { ...fields, payload: { body: sending.body, message_id: last.id } })
+    })
+  }
+
+  /** Removes all messages, and the title. */
+  async clear(position: Position): Promise<void> {
+    await untilUndisturbed(async () => {
+      const snapshot = await this.#snapshot(Infinity)
+      const { session, state } = snapshot
+      if (session === undefined) return null
+      if (!hasSeenAll(situationOf(snapshot, position), position.seen_seq ?? 0)) throw new StalePage()
+      if (state.task_id !== null) return this.#cancel(state.task_id)
+      return this.hf.transaction((tx) => {
+        tx.sessions.rewind(this.id, 0, { expected_seq: state.last_seq, if_match: session.revision })
+        tx.sessions.patch(this.id, { metadata: { title: null } })
+      })
+    })
+  }
+
+  async rename(title: string): Promise<void> {
+    await untilUndisturbed(async () => {
+      const session = await this.session()
+      if (session === undefined) throw new Refusal(404, 'there is no such chat')
+      return this.hf.sessions.patch(this.id, { metadata: { title } }, { if_match: session.revision })
+    })
+  }
+
+  async delete(): Promise<void> {
+    await untilUndisturbed(async () => {
+      const { session, state } = await this.#snapshot(Infinity)
+      if (session === undefined) return null
+      if (state.task_id !== null) return this.#cancel(state.task_id)
+      return this.hf.sessions.delete(this.id, { if_match: session.revision })
+    })
+  }
+
+  async #cancel(task_id: string): Promise<undefined> {
     await unlessAbsent(this.hf.tasks.cancel(task_id).then(() => this.hf.tasks.wait(task_id)))
   }
 
-  async send(agent_id: string, sending: Sending): Promise<ChatState> {
-    const fresh = sending.messages.slice(sending.messages.findLastIndex(({ role }) => role !== 'user') + 1)
-    if (fresh.length > 0) await validate(fresh) // Before it stops an answer.
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await this.#sendOnce(agent_id, sending)
-      } catch (error) {
-        const isRace = error instanceof Conflict && ['busy', 'sequence-conflict'].includes(error.type ?? '')
-        if (attempt === MOST_ATTEMPTS || !(isRace || error instanceof PreconditionFailed)) throw error
+  /** Reads again if the log changes meanwhile, or an answer could be missing from both the tasks and the log. */
+  #snapshot(from_seq = 0): Promise<Snapshot> {
+    return untilUndisturbed(async () => {
+      const session = await this.session()
+      if (session === undefined) {
+        return { log: new Log(this.id), state: { entries: await this.#initialEntries(), last_seq: 0, task_id: null } }
       }
-    }
+      const [tasks, log] = await Promise.all([
+        this.hf.tasks.list({ session_id: this.id, order: 'desc', limit: 500, consistency: 'linearizable' }).toArray(),
+        Log.read(this.hf, this.id, Math.min(from_seq, session.last_seq)),
+      ])
+      const { last_seq } = session
+      if ((await this.session())?.last_seq !== last_seq) return undefined
+
+      const answers = tasks.filter(({ type }) => type === ANSWER)
+      const task_id = answers.findLast((task) => !hasEnded(task))?.id ?? null
+      const stored = withEndedCallsClosed(log.entries(task_id), task_id)
+      const entries = stored.length > 0 ? stored : await this.#initialEntries()
+      const first_seq = log.events[0]?.seq === session.first_seq ? undefined : (session.first_seq ?? undefined)
+      return { session, log, newest: answers[0], state: { entries, last_seq, task_id, first_seq } }
+    })
   }
 
-  async #sendOnce(agent_id: string, sending: Sending): Promise<ChatState> {
+  async #initialEntries(): Promise<Entry[]> {
+    const messages = (await this.settings.initialMessages()) ?? []
+    return messages.map((message) => ({ seq: 0, event_id: null, created_at: '', message }))
+  }
+
+  /** Stores the last message in its final form, if its task ended while no worker had it. */
+  async #repair({ log, newest, state }: Snapshot): Promise<unknown> {
+    const last = state.entries.at(-1)
+    if (state.task_id !== null || !newest || !last?.seq) return null
+    if (!log.isPartial(last) && isSame(last.message, log.entries().at(-1)?.message)) return null
+    return this.hf.transaction((tx) => {
+      tx.sessions.rewind(this.id, state.last_seq, { expected_seq: state.last_seq }) // Only a check.
+      log.replaceLast(tx, incompleteEventOf(this.hf, newest.id, last.message))
+    })
+  }
+
+  /** Replaces the snapshot's entries with these messages, and creates the task that answers the last one. */
+  async #commit({ session, log, state }: Snapshot, messages: UIMessage[], fields: Partial<NewTask>): Promise<ChatTail> {
     const { hf, id, user_id } = this
-    const session = await this.session()
-    const unfinished = session && (await this.unfinishedTask())
-    if (unfinished) await this.stop(unfinished)
-    const { entries, last_seq } = session ? await readLog(hf, id) : { entries: [], last_seq: 0 }
-    const messages = messagesAfter(entries, sending)
+    const { agent_id } = this.settings
+    const { entries, last_seq } = state
     let kept = 0
-    while (kept < entries.length && isSame(messages[kept], entries[kept]?.message)) kept++
+    while (entries[kept]?.seq && entries[kept]?.message === messages[kept]) kept++
+    // A worker continues the stored form of a message, so that form must have the closed calls which the page shows.
+    if (kept === messages.length && !isSame(messages.at(-1), log.entries()[kept - 1]?.message)) kept--
     const added = messages.slice(kept)
-    const after_seq = (entries[kept]?.seq ?? last_seq + 1) - 1
-    const changed = added.filter(({ parts }) => parts.length > 0)
-    if (changed.length > 0) await validate(changed)
+    const replaced = entries[kept]
+    const after_seq = replaced?.seq ? log.seqBefore(replaced.message) : last_seq
+    const title = titleOf(messages)
+    const document = session ? undefined : await this.settings.session()
 
     const task_id = hf.newId()
     const { results } = await hf.transaction((tx) => {
-      if (session) tx.sessions.rewind(id, after_seq, { expected_seq: last_seq, if_match: session.revision })
-      else tx.sessions.put(id, { user_id, agent_id }, { if_none_match: '*' })
-      if (added.length > 0)
-        tx.sessions.append(
-          id,
-          added.map((message) => eventOf(message)),
-        )
-      const task = { id: task_id, agent_id, type: ANSWER, session_id: id, user_id, payload: { body: sending.body } }
-      tx.tasks.create({ ...task, when_busy: 'reject', retention_ms: RETENTION_MS })
+      if (session === undefined) {
+        const metadata = { title, chat_id: idToKeep(this.chat_id), ...document?.metadata } as SessionFields['metadata']
+        tx.sessions.put(id, { ...document, metadata, user_id, agent_id }, { if_none_match: '*' })
+      } else {
+        tx.sessions.rewind(id, after_seq, { expected_seq: last_seq, if_match: session.revision })
+      }
+      const events = added.map((message) => eventOf(message))
+      for (let i = 0; i < events.length; i += MAX_APPENDED) tx.sessions.append(id, events.slice(i, i + MAX_APPENDED))
+      const task = { ...fields, id: task_id, agent_id, type: ANSWER, session_id: id, user_id }
+      tx.tasks.create({ ...task, when_busy: 'reject', retention_ms: fields.retention_ms ?? RETENTION_MS })
+      if (session && title && !entries[0]?.seq && lacksTitle(session)) tx.sessions.patch(id, { metadata: { title } })
     })
-    return { entries: [], last_seq: (results.at(-2)?.body as { last_seq: number }).last_seq, task_id }
-  }
-}
 
-async function validate(messages: UIMessage[]): Promise<void> {
-  const { success } = await safeValidateUIMessages({ messages })
-  if (!success) throw new Refusal(400, 'a message has no parts, or one that the AI SDK does not accept')
+    const appends = Math.ceil(added.length / MAX_APPENDED)
+    const end_seq = (results[appends]?.body as Append).last_seq
+    const [{ created_at }] = (results[appends + 1]?.body as { items: [Task] }).items
+    const appended = added.map((message, i) => ({
+      seq: end_seq - added.length + 1 + i,
+      event_id: null,
+      created_at,
+      message,
+    }))
+    return { ...state, entries: [...entries.slice(0, kept), ...appended], last_seq: end_seq, task_id }
+  }
 }

@@ -2,19 +2,90 @@
 import type { UIMessage } from 'ai'
 
 import * as is from '../arguments.js'
+import { TASK, sessionFields } from '../builders.js'
 import type { Client } from '../client.js'
 import { HoldfastError, InvalidArgument } from '../errors.js'
-import { safeId } from '../ids.js'
 import { ABORTED, TIMED_OUT, within } from '../time.js'
-import { Chat, Refusal, type Sending } from './chat.js'
+import { Chat, type ChatSessionFields, type ChatSettings, type ChatTaskFields } from './chat.js'
+import { toDelta } from './delta.js'
+import { CONFLICT_TASK, CONFLICT_TASK_ID, loadMarked, sendMarked } from './first-transport.js'
+import { Refusal } from './plan.js'
+import { checkMessages, integerIn, positionIn, readJson, sendingIn, titleIn } from './requests.js'
+import { summaryOf } from './titles.js'
 
 const HEARTBEAT_MS = 15_000
+const MAX_BODY_BYTES = 16 * 1024 * 1024
 
-export interface ChatHandlerOptions {
+/** What the functions among the route's options get. */
+export interface ChatContext<Req = Request> {
+  request: Req
+  user_id: string
+  chat_id: string
+}
+
+type PerChat<Value, Req> = Value | ((context: ChatContext<Req>) => Value | undefined | PromiseLike<Value | undefined>)
+
+export interface ChatRouteOptions<Req> {
   /** Of the workers that answer. */
   agent_id: string
   /** The id of the user who sends the request, or nothing if nobody is signed in. */
+  user(request: Req): string | null | undefined | Promise<string | null | undefined>
+  /** Fields of a new chat's session. */
+  session?: PerChat<ChatSessionFields, Req>
+  /** Fields of each answer's task. */
+  task?: PerChat<ChatTaskFields, Req>
+  /** The messages that an empty chat starts with. They are stored with the user's first message. */
+  initialMessages?: PerChat<UIMessage[], Req>
+  /** The limit for a request's body; 16 MiB by default. */
+  max_body_bytes?: number
+}
+
+export interface ChatHandlerOptions extends ChatRouteOptions<Request> {
+  agent_id: string
   user(request: Request): string | null | undefined | Promise<string | null | undefined>
+}
+
+const only =
+  (names: string[], check: is.Rule): is.Rule =>
+  (value, name) => {
+    is.object(Object.fromEntries(names.map((allowed) => [allowed, is.json])))(value, name)
+    check(value, name)
+  }
+const orFunction =
+  (check: is.Rule): is.Rule =>
+  (value, name) =>
+    typeof value === 'function' ? undefined : check(value, name)
+
+const checkSession = only(['metadata', 'state', 'ttl_ms', 'sliding'], sessionFields)
+const checkTask = only(
+  ['priority', 'max_attempts', 'backoff_ms', 'max_backoff_ms', 'timeout_ms', 'retention_ms'],
+  is.object(TASK),
+)
+const checkOptions = is.object(
+  {
+    agent_id: is.id,
+    user: is.callback,
+    session: orFunction(checkSession),
+    task: orFunction(checkTask),
+    initialMessages: orFunction(checkMessages),
+    max_body_bytes: is.integer(1),
+  },
+  ['agent_id', 'user'],
+)
+
+function settingsOf<Req>(options: ChatRouteOptions<Req>, context: ChatContext<Req>): ChatSettings {
+  async function resolve<Value>(name: keyof typeof options & keyof ChatSettings, check: is.Rule): Promise<Value> {
+    const option = options[name]
+    const value: unknown = typeof option === 'function' ? await option(context) : option
+    if (value !== undefined) check(value, `options.${name}()`)
+    return value as Value
+  }
+  return {
+    agent_id: options.agent_id,
+    session: () => resolve('session', checkSession),
+    task: () => resolve('task', checkTask),
+    initialMessages: () => resolve('initialMessages', checkMessages),
+  }
 }
 
 const json = (body: unknown, status = 200): Response =>
@@ -23,35 +94,7 @@ const json = (body: unknown, status = 200): Response =>
     headers: { 'content-type': 'application/json', 'cache-control': 'no-store' },
   })
 
-const isTyped = (part: unknown): boolean => typeof (part as { type?: unknown } | null)?.type === 'string'
-const checkMessage = is.rule((value) => {
-  const { id, role, parts } = Object(value) as Partial<UIMessage>
-  return (
-    typeof id === 'string' && (role === 'user' || role === 'assistant') && Array.isArray(parts) && parts.every(isTyped)
-  )
-}, 'a message with an id, parts, and the role "user" or "assistant"')
-const checkSending = is.object(
-  {
-    messages: is.listOf(checkMessage, Infinity),
-    trigger: is.oneOf('submit-message', 'regenerate-message'),
-    body: is.json,
-  },
-  ['messages', 'trigger'],
-)
-
-async function sendingOf(request: Request): Promise<Sending> {
-  // Another site's page cannot send this type without asking first.
-  if (!request.headers.get('content-type')?.startsWith('application/json')) {
-    throw new Refusal(415, 'the body must be application/json')
-  }
-  const sending: unknown = await request.json().catch(() => Promise.reject(new Refusal(400, 'the body is not JSON')))
-  checkSending(sending, 'request')
-  const { messages } = sending as Sending
-  if (new Set(messages.map(({ id }) => id)).size < messages.length) throw new Refusal(400, 'duplicate message id')
-  return sending as Sending
-}
-
-/** Passes on the session's frames as server-sent events. */
+/** Passes on the session's frames as server-sent events. Events are left out, because a page loads the messages. */
 async function follow(chat: Chat, after_seq: number, signal: AbortSignal): Promise<Response> {
   if ((await chat.session()) === undefined) throw new Refusal(404, 'there is no such chat')
   const closer = new AbortController()
@@ -68,7 +111,8 @@ async function follow(chat: Chat, after_seq: number, signal: AbortSignal): Promi
       if (result === TIMED_OUT) return controller.enqueue(encoder.encode(':\n\n'))
       next = undefined
       if (typeof result !== 'symbol' && !result.done) {
-        return controller.enqueue(encoder.encode(`data: ${JSON.stringify(result.value)}\n\n`))
+        const line = result.value.type === 'event' ? ':' : `data: ${JSON.stringify(result.value)}`
+        return controller.enqueue(encoder.encode(`${line}\n\n`))
       }
       await close()
       controller.close()
@@ -97,38 +141,87 @@ function responseTo(error: unknown, hf: Client): Response {
   )
 }
 
-/** Serves GET, POST and DELETE of one path for `HoldfastChatTransport`. */
-export function chatHandler(hf: Client, options: ChatHandlerOptions): (request: Request) => Promise<Response> {
-  is.client(hf, 'hf')
-  is.object({ agent_id: is.id, user: is.callback }, ['agent_id', 'user'])(options, 'options')
+async function list(hf: Client, agent_id: string, user_id: string, query: URLSearchParams): Promise<Response> {
+  const limit = integerIn(query, 'limit')
+  const sessions = hf.sessions.list({ agent_id, user_id, sort: 'updated', limit, consistency: 'linearizable' })
+  const { items, next_cursor } = await sessions.page(query.get('cursor') ?? undefined)
+  return json({ items: items.flatMap((session) => summaryOf(session) ?? []), next_cursor })
+}
 
-  async function serve(request: Request, user_id: string): Promise<Response> {
+function taskIn(query: URLSearchParams): string {
+  is.id(query.get('task'), 'task')
+  return query.get('task') as string
+}
+
+async function get(chat: Chat, request: Request, query: URLSearchParams): Promise<Response> {
+  const after_seq = integerIn(query, 'after_seq')
+  if (after_seq !== undefined) return follow(chat, after_seq, request.signal)
+  if (query.has('task'))
+    return json(taskIn(query) === CONFLICT_TASK_ID ? CONFLICT_TASK : await chat.task(taskIn(query)))
+  const from_seq = integerIn(query, 'from_seq')
+  return json(from_seq === undefined ? await loadMarked(chat) : toDelta(await chat.load(from_seq), from_seq))
+}
+
+async function send(chat: Chat, request: Request, query: URLSearchParams, limit_bytes: number): Promise<Response> {
+  const position = positionIn(query)
+  if (position === undefined) {
+    const stored_bytes = (await chat.session())?.event_bytes ?? 0 // The page sends these again.
+    return json(await sendMarked(chat, sendingIn(await readJson(request, limit_bytes + stored_bytes))))
+  }
+  const sending = sendingIn(await readJson(request, limit_bytes))
+  return json(toDelta(await chat.send(sending, position), position.seen_seq ?? 0, sending.messages))
+}
+
+/** The route. `original` is the request in the form that the application's functions expect. */
+export function createHandler<Req>(
+  hf: Client,
+  options: ChatRouteOptions<Req>,
+): (request: Request, original: Req) => Promise<Response> {
+  is.client(hf, 'hf')
+  checkOptions(options, 'options')
+  const { agent_id, max_body_bytes = MAX_BODY_BYTES } = options
+
+  async function serve(request: Request, original: Req, user_id: string): Promise<Response> {
     const query = new URL(request.url).searchParams
+    const operation = `${request.method} ${query.get('chat_action') ?? ''}`.trim()
+    if (operation === 'GET list') return list(hf, agent_id, user_id, query)
     const chat_id = query.get('chat')
-    const task_id = query.get('task')
-    const after_seq = Number(query.get('after_seq'))
     if (!chat_id) throw new Refusal(400, 'the parameter chat is missing')
-    is.integer()(after_seq, 'after_seq')
-    if (task_id !== null || request.method === 'DELETE') is.id(task_id, 'task')
-    const chat = new Chat(hf, safeId(chat_id), user_id)
-    switch (request.method) {
+    const chat = new Chat(hf, chat_id, user_id, settingsOf(options, { request: original, user_id, chat_id }))
+    const done = (): Response => json({})
+    switch (operation) {
       case 'GET':
-        if (query.has('after_seq')) return follow(chat, after_seq, request.signal)
-        return json(task_id === null ? await chat.load() : await chat.task(task_id))
+        return get(chat, request, query)
       case 'POST':
-        return json(await chat.send(options.agent_id, await sendingOf(request)))
+        return send(chat, request, query, max_body_bytes)
+      case 'POST rename':
+        return chat.rename(titleIn(await readJson(request, max_body_bytes))).then(done)
       case 'DELETE':
-        await chat.stop(task_id as string)
-        return json({})
+        return chat.stop(taskIn(query)).then(done)
+      case 'DELETE clear':
+        return chat.clear(positionIn(query) ?? {}).then(done)
+      case 'DELETE delete':
+        return chat.delete().then(done)
       default:
         return new Response(null, { status: 405, headers: { allow: 'GET, POST, DELETE' } })
     }
   }
 
-  return async (request) => {
-    const user_id = await options.user(request)
+  return async (request, original) => {
+    const user_id = await options.user(original)
     if (!user_id) return json({ message: 'no user is signed in' }, 401)
     is.label(user_id, 'the result of options.user')
-    return serve(request, user_id).catch((error: unknown) => responseTo(error, hf))
+    return serve(request, original, user_id).catch((error: unknown) => responseTo(error, hf))
+  }
+}
+
+/** Serves GET, POST and DELETE of one path for `HoldfastChatTransport` and `HoldfastChats`. */
+export function chatHandler(hf: Client, options: ChatHandlerOptions): (request: Request) => Promise<Response> {
+  const handle = createHandler(hf, options)
+  return async (request) => {
+    if (typeof request?.headers?.get !== 'function') {
+      throw new InvalidArgument('request', 'must be a Request of the Fetch API; in Express, use expressChatHandler()')
+    }
+    return handle(request, request)
   }
 }

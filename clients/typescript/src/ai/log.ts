@@ -1,20 +1,32 @@
 // How a chat is kept in a session: a message is an event, and an answer is a task in the session's lane.
+// If consecutive messages have the same id, they are versions of one message, and the last one counts.
 import type { FinishReason, UIMessage } from 'ai'
 
 import type { Client } from '../client.js'
+import { utf8 } from '../encoding.js'
 import { unlessAbsent } from '../errors.js'
+import type { Transaction } from '../transaction.js'
 import type { NewEvent, SessionEvent, Task } from '../types.js'
 
 export const MESSAGE = 'message'
+/** An unfinished answer, up to its last finished tool call. */
+export const PARTIAL_MESSAGE = 'partial_message'
 export const ANSWER = 'answer'
 
+// The limits of a request, minus what the transaction around a message needs.
+export const MAX_MESSAGE_BYTES = 4 * 1024 * 1024 - 2048
+const MAX_MESSAGE_DEPTH = 64 - 6
+
 type Data = UIMessage & { finish_reason?: FinishReason }
+export type LogEvent = SessionEvent<Data>
 
 /** A message, and the event that holds it. */
 export interface Entry {
+  /** 0 for an initial message that is not stored yet. */
   seq: number
-  /** That of the answer's draft. */
+  /** For a complete answer, the id of its draft. */
   event_id: string | null
+  created_at: string
   message: UIMessage
   finish_reason?: FinishReason
 }
@@ -25,29 +37,119 @@ export interface ChatState {
   last_seq: number
   /** Of the unfinished answer. */
   task_id: string | null
+  /** The error message, if the last answer failed. */
+  failure?: string
 }
 
 export type TaskState = Pick<Task, 'status' | 'error'>
 
 export interface AnswerPayload {
   body?: unknown
+  /** The message that the task answers or continues. */
+  message_id?: string
+}
+
+export const failureOf = ({ error }: TaskState): string => error?.message ?? error?.type ?? 'the answer failed'
+
+export const sizeOf = (value: unknown): number => utf8(JSON.stringify(value)).length
+
+const isDeeper = (value: unknown, levels: number): boolean =>
+  typeof value === 'object' &&
+  value !== null &&
+  (levels === 0 || Object.values(value).some((inner) => isDeeper(inner, levels - 1)))
+
+/** Why an event cannot hold this JSON value, or undefined if it can. */
+export function whyUnstorable(value: unknown): string | undefined {
+  if (isDeeper(value, MAX_MESSAGE_DEPTH)) return `has more than ${MAX_MESSAGE_DEPTH} levels of nesting`
+  return sizeOf(value) > MAX_MESSAGE_BYTES ? 'exceeds the limit of 4 MiB' : undefined
 }
 
 export function eventOf(message: UIMessage, finish_reason?: FinishReason): NewEvent<Data> {
   return { type: MESSAGE, data: { ...message, finish_reason } }
 }
 
-function entryOf({ seq, id, data: { finish_reason, ...message } }: SessionEvent<Data>): Entry {
-  return { seq, event_id: id, message, finish_reason }
+const prefixOf = (task_id: string): string => `${task_id.slice(-90)}:`
+
+/** The event of an incomplete answer. Its id names the task, which continues the answer if it runs again. */
+export function incompleteEventOf(hf: Client, task_id: string, message: UIMessage, type = MESSAGE): NewEvent<Data> {
+  return { id: prefixOf(task_id) + hf.newId(), type, data: message }
 }
 
-/** The log of a session that does not exist is empty. */
-export async function readLog(hf: Client, session_id: string): Promise<Omit<ChatState, 'task_id'>> {
-  const events =
-    (await unlessAbsent(hf.sessions.events<Data>(session_id, { limit: 500, consistency: 'linearizable' }).toArray())) ??
-    []
-  return {
-    entries: events.filter(({ type }) => type === MESSAGE).map(entryOf),
-    last_seq: events.at(-1)?.seq ?? 0,
+export const isLeftBy = (task_id: string, event_id: string | null): boolean =>
+  event_id?.startsWith(prefixOf(task_id)) ?? false
+
+/** Whether the chat, which ends with `last`, has changed since the task was created, other than by the task itself. */
+export function isOvertaken(task: Pick<Task<AnswerPayload>, 'id' | 'created_at' | 'payload'>, last?: Entry): boolean {
+  const message_id = task.payload?.message_id
+  if (last === undefined) return message_id !== undefined
+  if (isLeftBy(task.id, last.event_id)) return false
+  if (message_id !== undefined && message_id !== last.message.id) return true
+  // An application's own task may have replaced an older one, whose creation time it then has.
+  if (message_id === undefined && last.message.role === 'user') return false
+  return Date.parse(last.created_at) > Date.parse(task.created_at)
+}
+
+const isMessage = ({ type }: LogEvent): boolean => type === MESSAGE || type === PARTIAL_MESSAGE
+
+/** The events of a chat, or the last ones. An application may add events of its own types. */
+export class Log {
+  constructor(
+    readonly session_id: string,
+    readonly events: LogEvent[] = [],
+  ) {}
+
+  /** Starts at the last message whose number is at most `from_seq`. A session that does not exist has an empty log. */
+  static async read(hf: Client, session_id: string, from_seq = 0): Promise<Log> {
+    const consistency = 'linearizable'
+    const readBackwards = async (): Promise<LogEvent[]> => {
+      const events: LogEvent[] = []
+      // The first event is usually the message, and those before it may be large.
+      for (let limit = 1, before_seq = from_seq + 1; before_seq > 1; limit = Math.min(2 * limit, 500)) {
+        const { items } = await hf.sessions
+          .events<Data>(session_id, { before_seq, order: 'desc', limit, consistency })
+          .page()
+        for (const event of items) {
+          events.push(event)
+          if (event.type === MESSAGE) return events.reverse()
+        }
+        before_seq = items.at(-1)?.seq ?? 0
+      }
+      return events.reverse()
+    }
+    const later = hf.sessions.events<Data>(session_id, { after_seq: from_seq, limit: 500, consistency })
+    return new Log(session_id, (await unlessAbsent(Promise.all([readBackwards(), later.toArray()])))?.flat())
+  }
+
+  get last_seq(): number {
+    return this.events.at(-1)?.seq ?? 0
+  }
+
+  /** Omits the partial messages of the task `answering`, because its draft repeats them. */
+  entries(answering: string | null = null): Entry[] {
+    const entries: Entry[] = []
+    for (const { seq, id, type, created_at, data } of this.events.filter(isMessage)) {
+      if (type === PARTIAL_MESSAGE && answering !== null && isLeftBy(answering, id)) continue
+      const { finish_reason, ...message } = data
+      if (message.id !== undefined && entries.at(-1)?.message.id === message.id) entries.pop()
+      entries.push({ seq, event_id: id, created_at, message, finish_reason })
+    }
+    return entries
+  }
+
+  isPartial({ seq }: Entry): boolean {
+    return this.events.findLast((event) => event.seq === seq)?.type === PARTIAL_MESSAGE
+  }
+
+  /** Where to rewind to remove all versions of this message. */
+  seqBefore({ id }: UIMessage): number {
+    return (this.events.find((event) => isMessage(event) && event.data.id === id)?.seq ?? this.last_seq + 1) - 1
+  }
+
+  /** Appends a version of the last message. Removes its earlier versions, unless other events would go with them. */
+  replaceLast(tx: Transaction, event: NewEvent<Data>): void {
+    const isVersion = (old: LogEvent): boolean => isMessage(old) && old.data.id === event.data.id
+    const first = this.events[this.events.findLastIndex((old) => !isVersion(old)) + 1]
+    if (first) tx.sessions.rewind(this.session_id, first.seq - 1, { expected_seq: this.last_seq, else: 'skip' })
+    tx.sessions.append(this.session_id, [event])
   }
 }

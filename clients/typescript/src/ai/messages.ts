@@ -9,10 +9,19 @@ import {
   type UIMessageChunk,
 } from 'ai'
 
-type Part = UIMessage['parts'][number]
-type ToolPart = Extract<Part, { toolCallId: string }>
+import type { Part, ToolPart } from './calls.js'
 
-export const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b)
+/** Compares JSON values. The order of members does not count, nor do those that are undefined. */
+export function isSame(a: unknown, b: unknown): boolean {
+  if (a === b) return true
+  if (typeof a !== 'object' || typeof b !== 'object' || !a || !b || Array.isArray(a) !== Array.isArray(b)) return false
+  const [left, right] = [a as Record<string, unknown>, b as Record<string, unknown>]
+  return Object.keys({ ...left, ...right }).every((name) => isSame(left[name], right[name]))
+}
+
+/** A chunk that version 7 of the SDK has added. Version 6 ignores it. */
+export const chunkOfVersion7 = (type: string, fields?: object): UIMessageChunk =>
+  ({ type, ...fields }) as UIMessageChunk
 
 /** What a chat makes of these chunks. `base` is the message that they continue. Throws if they do not fit together. */
 export async function assemble(
@@ -29,26 +38,6 @@ export async function assemble(
   }).getReader()
   while (!(await reader.read()).done);
   return result
-}
-
-/** The stored message, with the page's outputs and approvals for the tool calls that wait for them. */
-export function withToolResults(stored: UIMessage, page: UIMessage | undefined): UIMessage {
-  const parts = stored.parts.map((part) => {
-    if (!isToolUIPart(part) || !['input-available', 'approval-requested'].includes(part.state)) return part
-    const given = page?.parts.filter(isToolUIPart).findLast(({ toolCallId }) => toolCallId === part.toolCallId)
-    if (part.state === 'input-available' && given?.state === 'output-available') {
-      return { ...part, state: given.state, output: given.output }
-    }
-    if (part.state === 'input-available' && given?.state === 'output-error') {
-      return { ...part, state: given.state, errorText: given.errorText }
-    }
-    if (part.state === 'approval-requested' && given?.state === 'approval-responded') {
-      const approval = { ...part.approval, approved: given.approval?.approved, reason: given.approval?.reason }
-      return { ...part, state: given.state, approval }
-    }
-    return part
-  })
-  return parts.every((part, i) => part === stored.parts[i]) ? stored : { ...stored, parts: parts as Part[] }
 }
 
 /** With `isQuiet`, the chat's `onToolCall` is not called. */
@@ -71,7 +60,12 @@ function* toolChunks(part: ToolPart, had: ToolPart | undefined, isQuiet: boolean
   }
   if (part.approval && !had?.approval) {
     const { id, descriptor, ...others } = part.approval
-    yield { ...others, type: 'tool-approval-request', toolCallId, approvalId: id, approvalDescriptor: descriptor }
+    const request = { ...others, reason: 'requestReason' in others ? others.requestReason : undefined }
+    yield { ...request, type: 'tool-approval-request', toolCallId, approvalId: id, approvalDescriptor: descriptor }
+  }
+  if (part.approval?.approved !== undefined && had?.approval?.approved === undefined) {
+    const { id, approved, reason } = part.approval
+    yield chunkOfVersion7('tool-approval-response', { approvalId: id, approved, reason, providerExecuted })
   }
   if (part.state === 'output-available') {
     const { output, preliminary, resultProviderMetadata: providerMetadata } = part
@@ -82,6 +76,32 @@ function* toolChunks(part: ToolPart, had: ToolPart | undefined, isQuiet: boolean
   } else if (part.state === 'output-denied') {
     yield { type: 'tool-output-denied', toolCallId }
   }
+}
+
+/** Whether more chunks can turn these parts into those of the whole message. */
+export function leadsTo(parts: Part[], whole: UIMessage): boolean {
+  return parts.every((had, i) => {
+    const part = whole.parts[i]
+    if (part?.type !== had.type) return false
+    if (isToolUIPart(had)) {
+      const call = part as ToolPart
+      return call.toolCallId === had.toolCallId && (had.state === 'input-streaming' || isSame(call.input, had.input))
+    }
+    if ('text' in had && had.state === 'streaming') return (part as typeof had).text.startsWith(had.text)
+    return isDataUIPart(had) || isSame(part, had)
+  })
+}
+
+/** The ids of the chunks that began the text and reasoning parts, without those of steps that were reset. */
+export function textIdsOf(chunks: UIMessageChunk[]): string[] {
+  const ids: string[] = []
+  let beforeStep = 0
+  for (const chunk of chunks) {
+    if (chunk.type === 'text-start' || chunk.type === 'reasoning-start') ids.push(chunk.id)
+    else if (chunk.type === 'start-step') beforeStep = ids.length
+    else if ((chunk.type as string) === 'reset-step') ids.length = beforeStep
+  }
+  return ids
 }
 
 /**
@@ -102,7 +122,8 @@ export function* missingChunks(
       const id = (begun ? ids.at(texts.indexOf(begun) - texts.length) : 'id' in part && part.id) || `part-${i}`
       if (!begun) yield { type: `${type}-start`, id }
       yield { type: `${type}-delta`, id, delta: part.text.slice(begun?.text.length), providerMetadata }
-      if (part.state !== 'streaming') yield { type: `${type}-end`, id }
+      if (part.state !== 'streaming')
+        yield { type: `${type}-end`, id, ...('citations' in part && { citations: part.citations }) }
     } else if (isToolUIPart(part)) {
       yield* toolChunks(part, had as ToolPart | undefined, isQuiet)
     } else if (part.type === 'step-start') {

@@ -1,11 +1,14 @@
 // The page's requests to the route that chatHandler() serves.
 import type { UIMessageChunk } from 'ai'
 
+import * as is from '../arguments.js'
 import { KnownError } from '../errors.js'
 import type { SessionFrame } from '../follow.js'
 import { FrameParser } from '../frames.js'
 import { Backoff, after, now, onAbort, sleep, within } from '../time.js'
-import type { ChatState, TaskState } from './log.js'
+import { fromDelta, type ChatDelta } from './delta.js'
+import type { ChatState, Entry, TaskState } from './log.js'
+import type { Position, Sending } from './plan.js'
 
 const DEADLINE_MS = 30_000
 // A stream has something at least every 15 s, and a stop takes at most 30 s.
@@ -21,6 +24,13 @@ export interface RouteOptions {
   headers?: HeaderList | (() => HeaderList | PromiseLike<HeaderList>)
   credentials?: RequestCredentials
   fetch?: typeof fetch
+}
+
+export const ROUTE_OPTIONS: is.Shape = {
+  api: is.text,
+  headers: is.rule((value) => typeof value === 'function' || typeof value === 'object', 'headers, or a function'),
+  credentials: is.oneOf('omit', 'same-origin', 'include'),
+  fetch: is.callback,
 }
 
 /** The application's route has refused a request. */
@@ -45,21 +55,26 @@ export class Route {
     readonly headers?: HeaderList,
   ) {}
 
-  load(): Promise<ChatState> {
-    return this.#repeat('GET', {})
+  /** Downloads only what `seen` lacks. */
+  async load(seen: Entry[]): Promise<ChatState> {
+    const delta = await this.repeat<ChatDelta>('GET', { from_seq: seen.at(-1)?.seq ?? 0 })
+    return fromDelta(delta, seen) ?? this.repeat('GET', { from_seq: 0 })
   }
 
   task(task: string): Promise<TaskState | null> {
-    return this.#repeat('GET', { task })
+    return this.repeat('GET', { task })
   }
 
   /** It is not repeated: a second request would stop the answer to the first. */
-  async send(fields: object): Promise<ChatState> {
-    return (await this.#request('POST', {}, { body: JSON.stringify(fields) })).json()
+  async send(sending: Sending, position: Position, seen: Entry[]): Promise<ChatState> {
+    const response = await this.#request('POST', position, { body: JSON.stringify(sending) })
+    const delta = (await response.json()) as ChatDelta
+    // A route of the first release returns no entries.
+    return fromDelta(delta, seen, sending.messages) ?? { ...delta, entries: [] }
   }
 
   async stop(task: string): Promise<void> {
-    await this.#repeat('DELETE', { task })
+    await this.repeat('DELETE', { task })
   }
 
   /** Connects again until the signal aborts. Each connection begins with the frame `open`. */
@@ -84,13 +99,15 @@ export class Route {
     }
   }
 
-  async #repeat<T>(method: string, parameters: object): Promise<T> {
+  /** For requests that are safe to repeat. */
+  async repeat<T>(method: string, parameters: object, body?: object): Promise<T> {
     const end = now() + DEADLINE_MS
     for (const backoff = new Backoff(); ; await sleep(backoff.next())) {
       const connection = new AbortController()
       const stopTimer = after(SILENCE_MS, () => connection.abort(new Error('the server is not responding')))
       try {
-        return await (await this.#request(method, parameters, { signal: connection.signal })).json()
+        const init = { signal: connection.signal, body: JSON.stringify(body) }
+        return await (await this.#request(method, parameters, init)).json()
       } catch (error) {
         if (isFinal(error) || error instanceof SyntaxError || now() >= end) throw error
       } finally {
@@ -104,7 +121,8 @@ export class Route {
     const headers = new Headers(typeof common === 'function' ? await common() : common)
     new Headers(this.headers).forEach((value, name) => headers.set(name, value))
     if (init.body) headers.set('content-type', 'application/json')
-    const query = new URLSearchParams({ chat: this.chat_id, ...parameters })
+    const given = Object.entries({ chat: this.chat_id, ...parameters }).filter(([, value]) => (value ?? '') !== '')
+    const query = new URLSearchParams(given)
     const response = await fetch(`${api}${api.includes('?') ? '&' : '?'}${query}`, {
       ...init,
       method,
@@ -118,9 +136,14 @@ export class Route {
 }
 
 async function* framesOf(reader: ReadableStreamDefaultReader<Uint8Array>, signal: AbortSignal): AsyncGenerator<Frame> {
-  for (const parser = new FrameParser(); ;) {
-    const result = await within(reader.read(), SILENCE_MS, signal)
-    if (typeof result === 'symbol' || result.done) return
-    for (const { data } of parser.push(result.value)) yield JSON.parse(data) as Frame
+  try {
+    for (const parser = new FrameParser(); ;) {
+      const result = await within(reader.read(), SILENCE_MS, signal)
+      if (typeof result === 'symbol' || result.done) return
+      for (const { data } of parser.push(result.value)) yield JSON.parse(data) as Frame
+    }
+  } finally {
+    // An application's fetch() may ignore the signal. Cancelling fails only if the stream has already ended with an error.
+    reader.cancel().catch(() => undefined)
   }
 }

@@ -7,8 +7,8 @@ import { InvalidArgument } from '../errors.js'
 import { safeId } from '../ids.js'
 import { ABORTED, onAbort, sleep, within } from '../time.js'
 import type { ChatState } from './log.js'
-import { isSame, withToolResults } from './messages.js'
-import { Route, type RouteOptions } from './route.js'
+import { PageLog, isRedundant } from './page-log.js'
+import { ChatRequestFailed, ROUTE_OPTIONS, Route, type RouteOptions } from './route.js'
 import { chunksOf, type Ending, type Turn } from './turn.js'
 
 // A chat tells nobody when it has processed its last chunk.
@@ -39,14 +39,11 @@ interface Request {
   stopListening: () => void
 }
 
-const checkOptions = is.object({
-  api: is.text,
-  headers: is.rule((value) => typeof value === 'function' || typeof value === 'object', 'headers, or a function'),
-  credentials: is.oneOf('omit', 'same-origin', 'include'),
-  fetch: is.callback,
-  client: is.client,
-  onError: is.callback,
-})
+const checkOptions = is.object({ ...ROUTE_OPTIONS, client: is.client, onError: is.callback })
+
+const isRefusal = (error: unknown): error is ChatRequestFailed =>
+  error instanceof ChatRequestFailed && error.status >= 400 && error.status < 500
+const isConflict = (error: unknown): boolean => isRefusal(error) && error.status === 409
 
 /** After this error a chat is ready, and sends nothing by itself. */
 const aborted = (): Error => Object.assign(new Error('the stream was aborted'), { name: 'AbortError' })
@@ -54,11 +51,19 @@ const aborted = (): Error => Object.assign(new Error('the stream was aborted'), 
 const baseOf = (last: UIMessage | undefined): UIMessage | undefined =>
   last?.role === 'assistant' ? structuredClone(last) : undefined
 
+/** From version 7, an edit can give its message a new id. The route recognizes an edit by the old one. */
+function messagesOf({ messages, messageId, trigger }: Sending<UIMessage>): UIMessage[] {
+  const last = messages.at(-1)
+  if (trigger !== 'submit-message' || messageId === undefined || last?.role !== 'user') return messages
+  return messages.some(({ id }) => id === messageId) ? messages : [...messages.slice(0, -1), { ...last, id: messageId }]
+}
+
 /** The transport of one chat. */
 export class HoldfastChatTransport<Message extends UIMessage = UIMessage> implements ChatTransport<Message> {
   readonly resumeStreamIsReplay = true
   readonly #options: ChatTransportOptions
   #attached: AttachedChat<Message> | undefined
+  #log = new PageLog()
   #request: Request | undefined
   /** Settles when the last message has reached the log, or was refused. */
   #sending: Promise<unknown> = Promise.resolve()
@@ -75,69 +80,131 @@ export class HoldfastChatTransport<Message extends UIMessage = UIMessage> implem
     is.callback((chat as Chat | undefined)?.resumeStream, 'chat.resumeStream')
     this.#request?.ender.abort()
     this.#request = undefined
+    this.#log = new PageLog(chat.messages)
     return (this.#attached = chat)
   }
 
   async sendMessages(sending: Sending<Message>): Promise<ReadableStream<UIMessageChunk>> {
-    const { trigger, body, messages } = sending
-    const fields = { trigger, body, messages: [...messages] }
-    const base = baseOf(messages.at(-1))
-    const [request, state] = await this.#begin(sending, (route) => {
-      const sent = this.#sending.then(() => route.send(fields))
-      this.#sending = Promise.allSettled([sent])
-      return sent
+    const { trigger, body, messageId } = sending
+    const log = this.#log
+    const seen = log.entries
+    const base = baseOf(sending.messages.at(-1))
+    const isSubmit = trigger === 'submit-message'
+    const isNew = isSubmit && messageId === undefined && base === undefined
+    const { messages, position } = log.requestFor(messagesOf(sending), isNew)
+    const last = messages.at(-1)
+    const [request, response] = this.#begin(sending, (route) =>
+      this.#inOrder(() =>
+        route.send({ trigger, body, messages }, position, seen).catch((error: unknown) => {
+          if (isRefusal(error)) log.noteRefusal(messages, error.status)
+          throw error
+        }),
+      ),
+    )
+    const state = await response.catch(async (error: unknown) => {
+      // The page keeps showing a new message that was refused, so that the user can copy or repeat it.
+      if (!isConflict(error) || isNew) throw error
+      const current = await this.#catchUp(request)
+      throw last && isRedundant(last, current) ? aborted() : error
     })
+    if (state.entries.length > 0) this.#show(state)
     const turn = { task_id: state.task_id as string, after_seq: state.last_seq, base }
-    return this.#stream(request, turn, trigger === 'submit-message')
+    if (!isSubmit || messageId === undefined || messageId === last?.id) return this.#stream(request, turn, isSubmit)
+    // The chat would add the chunks to an earlier message. A resumed stream goes to the last one.
+    this.#inBackground(this.#settle(request, { type: 'obsolete' }, turn))
+    throw aborted()
   }
 
-  /** Also loads the chat's messages. */
+  /** Also loads the chat's messages. Throws the error of the last answer, if that has failed. */
   async reconnectToStream(resuming: Resuming): Promise<ReadableStream<UIMessageChunk> | null> {
     const obsolete = this.#obsolete
-    const [request, state] = await this.#begin(resuming, (route) => this.#sending.then(() => route.load()))
-    const { entries, last_seq: after_seq, task_id } = state
+    const [request, response] = this.#begin(resuming, (route) => this.#sending.then(() => this.#load(route)))
+    const state = await response
+    const { entries, last_seq: after_seq, task_id, failure } = state
     this.#show(state)
     // The answer may be complete by now, but the chat has not yet seen its tool calls.
     if (obsolete && (task_id ?? obsolete.task_id) === obsolete.task_id) return this.#stream(request, obsolete, false)
     if (task_id !== null)
       return this.#stream(request, { task_id, after_seq, base: baseOf(entries.at(-1)?.message) }, false)
     request.stopListening()
+    if (failure !== undefined) throw new Error(failure)
     return null
+  }
+
+  /** Stops the answer, and removes all messages from the log and the chat. Fails if another tab has added some. */
+  async clear(): Promise<void> {
+    const { position } = this.#log
+    const request = this.#nextRequest(this.#attached?.id)
+    const clearing = this.#inOrder(() => request.route.repeat('DELETE', { chat_action: 'clear', ...position }))
+    await clearing.finally(async () => {
+      if (this.#request === request) await this.#chat.resumeStream()
+    })
   }
 
   get #chat(): AttachedChat<Message> {
     return this.#attached as AttachedChat<Message>
   }
 
-  async #begin(
-    { chatId, headers, abortSignal }: Resuming,
-    ask: (route: Route) => Promise<ChatState>,
-  ): Promise<[Request, ChatState]> {
-    if (this.#attached?.id !== chatId) throw new InvalidArgument('chat', 'is not attached: call transport.attach(chat)')
+  #load(route: Route): Promise<ChatState> {
+    return route.load(this.#log.entries)
+  }
+
+  #inOrder<T>(change: () => Promise<T>): Promise<T> {
+    const changed = this.#sending.then(change)
+    this.#sending = Promise.allSettled([changed])
+    return changed
+  }
+
+  /** Ends the current request, and returns the next. */
+  #nextRequest(chatId: string | undefined, headers?: Resuming['headers']): Request {
+    if (chatId === undefined || this.#attached?.id !== chatId) {
+      throw new InvalidArgument('chat', 'is not attached: call transport.attach(chat)')
+    }
     this.#request?.ender.abort()
     this.#obsolete = undefined
     const route = new Route(this.#options, chatId, headers)
-    const asking = ask(route)
+    return (this.#request = { route, ender: new AbortController(), stopListening: () => {} })
+  }
+
+  #begin(
+    { chatId, headers, abortSignal }: Resuming,
+    ask: (route: Route) => Promise<ChatState>,
+  ): [Request, Promise<ChatState>] {
+    const request = this.#nextRequest(chatId, headers)
+    const asking = ask(request.route)
     // A chat also aborts a resumed stream that it replaces, and then makes the next request at once. That is no stop.
-    const stopListening = onAbort(abortSignal, () => {
+    request.stopListening = onAbort(abortSignal, () => {
       queueMicrotask(() => {
         if (this.#request === request) this.#inBackground(this.#stop(request, asking))
       })
     })
-    const request = (this.#request = { route, ender: new AbortController(), stopListening })
-    const state = await within(asking, Infinity, request.ender.signal).catch((error: unknown) => {
-      stopListening()
-      throw error
-    })
-    if (typeof state === 'symbol') throw aborted()
-    return [request, state]
+    const response = within(asking, Infinity, request.ender.signal).then(
+      (state) => (typeof state === 'symbol' ? Promise.reject(aborted()) : state),
+      (error: unknown) => {
+        request.stopListening()
+        throw error
+      },
+    )
+    return [request, response]
+  }
+
+  /** Shows the log, and follows the answer that another tab has asked for. */
+  async #catchUp(request: Request): Promise<ChatState> {
+    const state = await this.#load(request.route)
+    if (this.#request !== request) throw aborted()
+    this.#show(state)
+    if (state.task_id !== null) this.#inBackground(this.#settle(request, { type: 'cancelled', state }))
+    return state
   }
 
   async #stop(request: Request, asking: Promise<ChatState>): Promise<void> {
     request.ender.abort()
-    const { task_id } = await asking
+    const { task_id } = await asking.catch((error: unknown) =>
+      isConflict(error) ? { task_id: null } : Promise.reject(error),
+    )
     if (task_id !== null) await request.route.stop(task_id)
-    if (this.#request === request) await this.#settle(request, { type: 'cancelled', state: await request.route.load() })
+    if (this.#request === request)
+      await this.#settle(request, { type: 'cancelled', state: await this.#load(request.route) })
   }
 
   #stream(request: Request, turn: Turn, hasBase: boolean): ReadableStream<UIMessageChunk> {
@@ -147,7 +214,8 @@ export class HoldfastChatTransport<Message extends UIMessage = UIMessage> implem
     const frames =
       this.#options.client?.sessions.follow<unknown, UIMessageChunk>(safeId(route.chat_id), { after_seq, signal }) ??
       route.follow(after_seq, signal)
-    const chunks = chunksOf(turn, hasBase, frames, route)
+    const chunks = chunksOf(turn, hasBase, frames, route, this.#log.entries)
+    this.#log.following = turn.task_id
     const close = (): void => {
       ender.abort()
       this.#inBackground(chunks.return(undefined))
@@ -185,14 +253,8 @@ export class HoldfastChatTransport<Message extends UIMessage = UIMessage> implem
     await this.#chat.resumeStream({ headers: request.route.headers })
   }
 
-  /** Keeps the outputs and approvals that the page has added to tool calls, but not sent yet. */
-  #show({ entries }: ChatState): void {
-    const shown = new Map(this.#chat.messages.map((message) => [message.id, message]))
-    this.#chat.messages = entries.map(({ message }) => {
-      const old = shown.get(message.id)
-      const current = withToolResults(message, old)
-      return (isSame(current, old) ? old : current) as Message // The same object need not be rendered again.
-    })
+  #show(state: ChatState): void {
+    this.#chat.messages = this.#log.show(state, this.#chat.messages) as Message[]
   }
 
   #inBackground(work: Promise<unknown>): void {

@@ -2,8 +2,8 @@
 import type { UIMessage, UIMessageChunk } from 'ai'
 
 import { hasEnded } from '../tasks.js'
-import type { ChatState, TaskState } from './log.js'
-import { assemble, missingChunks } from './messages.js'
+import { failureOf, type ChatState, type Entry, type TaskState } from './log.js'
+import { assemble, chunkOfVersion7, leadsTo, missingChunks, textIdsOf } from './messages.js'
 import type { Frame, Route } from './route.js'
 
 export interface Turn {
@@ -26,6 +26,7 @@ export async function* chunksOf(
   hasBase: boolean,
   frames: AsyncIterable<Frame>,
   route: Route,
+  seen: Entry[],
 ): AsyncGenerator<UIMessageChunk, Ending | undefined> {
   const delivered: UIMessageChunk[] = []
   let draft_id: string | undefined
@@ -40,20 +41,22 @@ export async function* chunksOf(
   }
 
   async function* finish(task: TaskState | null): AsyncGenerator<UIMessageChunk, Ending> {
-    const state = await route.load()
-    if (task?.status === 'failed')
-      return { type: 'failed', state, message: task.error?.message ?? `${task.error?.type}` }
+    const state = await route.load(seen)
+    if (task?.status === 'failed') return { type: 'failed', state, message: failureOf(task) }
     const answer = state.entries.find(({ seq, message }) => seq > after_seq && message.id === (base?.id ?? task_id))
     if (answer === undefined || task?.status === 'cancelled') return { type: 'cancelled', state }
     if (draft_id !== undefined && draft_id !== answer.event_id) return { type: 'obsolete' }
 
     const { message, finish_reason } = answer
     if (draft_id === undefined) yield* deliver([{ type: 'start', messageId: message.id }])
-    const { parts } = (await assemble(base, delivered)).message
-    const ids = delivered.flatMap((chunk) =>
-      chunk.type === 'text-start' || chunk.type === 'reasoning-start' ? chunk.id : [],
-    )
-    yield* missingChunks(structuredClone(message), { parts, ids })
+    let { parts } = (await assemble(base, delivered)).message
+    if (draft_id !== undefined && !leadsTo(parts, message)) {
+      // The model has restarted a step, in the part of the draft that did not arrive.
+      yield* deliver([chunkOfVersion7('reset-step')])
+      parts = (await assemble(base, delivered)).message.parts
+    }
+    if (!leadsTo(parts, message)) return draft_id === undefined ? { type: 'cancelled', state } : { type: 'obsolete' }
+    yield* missingChunks(structuredClone(message), { parts, ids: textIdsOf(delivered) })
     yield { type: 'finish', finishReason: finish_reason, messageMetadata: message.metadata }
     return { type: 'answered', state }
   }

@@ -1,24 +1,28 @@
 // What a user writes with holdfast-client/ai. It is checked and run as ESM and as CommonJS.
 import { convertToModelMessages, streamText, type AbstractChat, type ChatTransport, type UIMessage } from 'ai'
+import type { Express, Request as ExpressRequest } from 'express'
 import { Holdfast } from 'holdfast-client'
-import { HoldfastChatTransport, answerWith, chatHandler } from 'holdfast-client/ai'
+import { HoldfastChatTransport, answerWith, chatHandler, expressChatHandler } from 'holdfast-client/ai'
 
 type Message = UIMessage<{ model: string }>
 
 const hf = new Holdfast()
 const handler = chatHandler(hf, { agent_id: 'assistant', user: (request) => request.headers.get('user') })
 const transport = new HoldfastChatTransport<Message>({ client: hf }) satisfies ChatTransport<Message>
-const answer = answerWith<Message>(async ({ messages, signal }) => {
+const answer = answerWith<Message>(async ({ messages, signal, onError }) => {
   const model = messages[0].metadata?.model ?? 'default'
   return streamText({
     model,
     messages: await convertToModelMessages(messages),
     abortSignal: signal,
+    onError,
   }).toUIMessageStream()
 })
 
 export const attach = (chat: AbstractChat<Message>): Promise<void> => transport.attach(chat).sendMessage({ text: 'Hi' })
 export const work = (): Promise<void> => hf.worker('assistant', answer).done
+export const mount = (app: Express): unknown =>
+  app.all('/chat', expressChatHandler(hf, { agent_id: 'assistant', user: (req: ExpressRequest) => req.get('user') }))
 // @ts-expect-error -- the function must return chunks
 export const wrong = answerWith(() => streamText({ model: 'default', prompt: 'Hi' }))
 

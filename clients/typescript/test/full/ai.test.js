@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 
 import {
   lastAssistantMessageIsCompleteWithApprovalResponses as hasApprovals,
@@ -14,7 +14,7 @@ import {
 import { Fail, InvalidArgument, safeId } from 'holdfast-client'
 import { ChatRequestFailed, HoldfastChatTransport, answerWith, chatHandler } from 'holdfast-client/ai'
 
-import { Page, plain, say, serve, textOf } from '../lib/ai-chat.js'
+import { Page, plain, say, serve, textOf, withoutDrafts } from '../lib/ai-chat.js'
 import { Cluster, until } from '../lib/cluster.js'
 import { PACKAGE, Project, TOP, codeOf } from '../lib/project.js'
 
@@ -46,22 +46,6 @@ function gate() {
   let open
   const opened = new Promise((resolve) => (open = resolve))
   return Object.assign(() => opened, { open })
-}
-
-/** A fetch() whose streams lose the frames of drafts while the condition holds. */
-async function withoutDrafts(url, init, isLosing = () => true) {
-  const response = await fetch(url, init)
-  if (!url.includes('after_seq')) return response
-  let rest = ''
-  const filter = new TransformStream({
-    transform(text, controller) {
-      const frames = (rest + text).split(/(?<=\n\n)/)
-      rest = frames.at(-1).endsWith('\n\n') ? '' : frames.pop()
-      controller.enqueue(frames.filter((frame) => !frame.includes('"type":"draft"') || !isLosing()).join(''))
-    },
-  })
-  const texts = response.body.pipeThrough(new TextDecoderStream()).pipeThrough(filter)
-  return new Response(texts.pipeThrough(new TextEncoderStream()), response)
 }
 
 // Each calls `disturb` in the middle of its work.
@@ -429,7 +413,8 @@ test('the types check in a strict project, and the entry loads as ESM, as Common
   for (const name of ['dist', 'package.json']) {
     cpSync(join(PACKAGE, name), join(modules, 'holdfast-client', name), { recursive: true })
   }
-  symlinkSync(join(PACKAGE, 'node_modules/ai'), join(modules, 'ai'))
+  symlinkSync(fileURLToPath(new URL('..', import.meta.resolve('ai'))), join(modules, 'ai'))
+  symlinkSync(join(PACKAGE, 'node_modules/@types'), join(modules, '@types'))
   for (const name of ['usage.mts', 'usage.cts'])
     project.write(name, readFileSync(join(PACKAGE, 'test/full/ai-usage.ts')))
   await project.run('tsc --strict --skipLibCheck --target es2022 --module nodenext usage.mts usage.cts')

@@ -28,26 +28,57 @@ export async function serve(handler) {
   return Object.assign(server, { streams, api: `http://127.0.0.1:${server.address().port}/api/chat` })
 }
 
+/** A fetch() whose streams lose the frames of drafts while the condition holds. */
+export async function withoutDrafts(url, init, isLosing = () => true, fetch = globalThis.fetch) {
+  const response = await fetch(url, init)
+  if (!url.includes('after_seq')) return response
+  let rest = ''
+  const filter = new TransformStream({
+    transform(text, controller) {
+      const frames = (rest + text).split(/(?<=\n\n)/)
+      rest = frames.at(-1).endsWith('\n\n') ? '' : frames.pop()
+      controller.enqueue(frames.filter((frame) => !frame.includes('"type":"draft"') || !isLosing()).join(''))
+    },
+  })
+  const texts = response.body.pipeThrough(new TextDecoderStream()).pipeThrough(filter)
+  return new Response(texts.pipeThrough(new TextEncoderStream()), response)
+}
+
 export const plain = (value) => JSON.parse(JSON.stringify(value))
 export const textOf = (message) => message?.parts.map((part) => (part.type === 'text' ? part.text : '')).join('')
 
 class State {
   status = 'ready'
-  messages = []
+  #messages
   pushMessage = (message) => (this.messages = [...this.messages, structuredClone(message)])
   popMessage = () => (this.messages = this.messages.slice(0, -1))
   replaceMessage = (at, message) =>
     (this.messages = this.messages.map((m, i) => (i === at ? structuredClone(message) : m)))
   snapshot = (value) => structuredClone(value)
+
+  constructor(messages, onMessages) {
+    this.#messages = messages
+    this.onMessages = onMessages
+  }
+
+  get messages() {
+    return this.#messages
+  }
+
+  set messages(messages) {
+    this.#messages = messages
+    this.onMessages?.(messages)
+  }
 }
 
 export class Page extends AbstractChat {
   /** What `onFinish` has got. */
   finished = []
 
-  constructor({ transport: options, ...init }) {
-    const transport = new HoldfastChatTransport({ onError: assert.ifError, ...options })
-    super({ ...init, transport, state: new State(), onFinish: (end) => this.finished.push(plain(end)) })
+  constructor({ transport: options, Transport = HoldfastChatTransport, messages = [], onMessages, ...init }) {
+    const transport = new Transport({ onError: assert.ifError, ...options })
+    const state = new State(messages, onMessages)
+    super({ ...init, transport, state, onFinish: (end) => this.finished.push(plain(end)) })
     transport.attach(this)
   }
 
@@ -58,7 +89,11 @@ export class Page extends AbstractChat {
   /** Waits until the page has these texts, and checks that its messages are those of the log. */
   async endsWith(hf, texts) {
     const isAsExpected = () => JSON.stringify(this.messages.map(textOf)) === JSON.stringify(texts)
-    const isDone = () => this.messages.every(({ parts }) => parts.every(({ state }) => state !== 'streaming'))
+    // Version 6 has no chunk for a decision, so a resumed message gets it only from the log, after its stream.
+    const lacksDecision = ({ state, approval }) =>
+      approval && state !== 'approval-requested' && !('approved' in approval)
+    const isDone = () =>
+      this.messages.flatMap(({ parts }) => parts).every((part) => part.state !== 'streaming' && !lacksDecision(part))
     await until(() => this.status === 'error' || (this.status === 'ready' && isAsExpected() && isDone()))
     assert.ifError(this.error)
     assert.deepEqual(plain(this.messages), await this.log(hf))

@@ -1,0 +1,104 @@
+// What a page knows of the log, and therefore what it has to send.
+import type { UIMessage } from 'ai'
+
+import { callsOf, findCall, isFinished, withToolResults } from './calls.js'
+import { sizeOf, whyUnstorable, type ChatState, type Entry } from './log.js'
+import { isSame } from './messages.js'
+import type { Position } from './plan.js'
+
+const copyOf = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T
+
+/** An assistant's message, reduced to the outputs and approvals that the stored one lacks. */
+function resultsIn(message: UIMessage, stored: UIMessage | undefined): UIMessage {
+  const parts = stored
+    ? withToolResults(stored, message).parts.filter((part, i) => part !== stored.parts[i])
+    : callsOf(message).filter((call) => isFinished(call) || call.state === 'approval-responded')
+  return { id: message.id, role: message.role, parts }
+}
+
+/** Whether another tab has already given the results that this message was sent with. */
+export function isRedundant(sent: UIMessage, { entries }: ChatState): boolean {
+  const stored = entries.findLast(({ message }) => message.id === sent.id)?.message
+  const calls = callsOf(sent)
+  return (
+    calls.length > 0 &&
+    calls.every(({ toolCallId, approval }) => {
+      const call = findCall(stored, toolCallId)
+      return call && (approval ? approval.approved === call.approval?.approved : isFinished(call))
+    })
+  )
+}
+
+export class PageLog {
+  /** The stored messages that the page has shown. */
+  entries: Entry[] = []
+  /** The task whose answer the page has received since then. */
+  following: string | undefined
+  #isLoaded = false
+  /** The ids of new messages whose request got no response. */
+  readonly #unconfirmed = new Set<string>()
+  readonly #refused = new Set<string>()
+  readonly #initial_id: string | undefined
+
+  /** The application may have loaded the `initial` messages from the log itself. */
+  constructor(initial: UIMessage[] = []) {
+    this.#initial_id = initial.at(-1)?.id
+  }
+
+  get position(): Position {
+    const seq = this.entries.at(-1)?.seq ?? 0
+    return { from_seq: seq, seen_seq: seq, following: this.following }
+  }
+
+  /** The messages of this state, with the outputs and approvals that the page has added to `shown`, but not sent yet. */
+  show({ entries }: ChatState, shown: UIMessage[]): UIMessage[] {
+    const byId = new Map(shown.map((message) => [message.id, message]))
+    const messages = entries.map(({ message }) => {
+      const old = byId.get(message.id)
+      const current = this.#refused.has(message.id) ? message : withToolResults(message, old)
+      // The same object need not be rendered again. Others are copied, because a chat may change them in place.
+      return old && isSame(current, old) ? old : copyOf(current)
+    })
+    this.entries = entries
+    this.following = undefined
+    this.#isLoaded = true
+    this.#unconfirmed.clear()
+    this.#refused.clear()
+    return messages
+  }
+
+  /** What the route needs of the chat's messages: the last one, and what the log lacks of the others. */
+  requestFor(all: UIMessage[], isNew: boolean): { messages: UIMessage[]; position: Position } {
+    const last = all.at(-1)
+    if (last === undefined) return { messages: [], position: this.position }
+    const stored = new Map(this.entries.map((entry) => [entry.message.id, entry]))
+    const firstUnsent = all.findLastIndex(({ id, role }) => stored.has(id) || role !== 'user') + 1
+    const earlier = all.slice(0, -1).flatMap((message, i) => {
+      if (this.#refused.has(message.id)) return []
+      if (message.role !== 'assistant') return i >= firstUnsent && !whyUnstorable(message) ? [message] : []
+      const results = resultsIn(message, stored.get(message.id)?.message)
+      return results.parts.length > 0 ? [results] : []
+    })
+    this.#refused.delete(last.id)
+    if (isNew) this.#unconfirmed.add(last.id)
+    if (!this.#isLoaded && !this.#unconfirmed.has(last.id)) {
+      return { messages: copyOf([...earlier, last]), position: { from_seq: 0, seen_id: this.#initial_id } }
+    }
+
+    const target = stored.get(last.id)
+    // A route of the first release, whose entries have no time, needs the whole message.
+    const isReduced = last.role === 'assistant' || (target?.created_at && isSame(last, target.message))
+    const messages = copyOf([...earlier, isReduced ? resultsIn(last, target?.message) : last])
+    const first = stored.get(messages.find(({ id }) => stored.has(id))?.id ?? '')
+    return { messages, position: { ...this.position, ...(first && { from_seq: first.seq }), target_seq: target?.seq } }
+  }
+
+  /** Leaves the last of these messages out of later requests, and the earlier ones that may have caused the refusal. */
+  noteRefusal(messages: UIMessage[], status: number): void {
+    const last_bytes = sizeOf(messages.slice(-1))
+    for (const message of messages) {
+      const isCause = status === 413 ? sizeOf(message) > last_bytes : status === 409
+      if (isCause || message === messages.at(-1)) this.#refused.add(message.id)
+    }
+  }
+}

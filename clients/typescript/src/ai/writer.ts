@@ -1,0 +1,188 @@
+// Writes one attempt of an answer: its chunks into a draft, and then its message into the log.
+//
+// The log has the `base`, if the answer continues a message, and then the partial messages of earlier attempts. The
+// model continues the last of them. The draft always continues the base, so that it fits every page.
+import type { UIMessage, UIMessageChunk } from 'ai'
+
+import { messageOf } from '../errors.js'
+import { Fail, type RunningTask } from '../run.js'
+import { callsOf, failedCall, interrupted, mapCalls, upToLastResult, withDecisionsClosed } from './calls.js'
+import { Log, PARTIAL_MESSAGE, eventOf, incompleteEventOf, sizeOf, whyUnstorable, type Entry } from './log.js'
+import { Merger } from './merger.js'
+import { assemble, isSame, missingChunks } from './messages.js'
+import { ToolEffects } from './tool-effects.js'
+
+const MAX_LOG_BYTES = 64 * 1024 * 1024
+
+type ResultChunk = Extract<UIMessageChunk, { type: `tool-output-${string}` }>
+
+export const isToolResult = (chunk: UIMessageChunk): chunk is ResultChunk =>
+  chunk.type.startsWith('tool-output-') && !('preliminary' in chunk && chunk.preliminary)
+
+const answerIn = (entry: Entry | undefined): UIMessage | undefined =>
+  entry?.message.role === 'assistant' ? structuredClone(entry.message) : undefined
+
+const unstorable = (reason: string, cause?: unknown): Fail =>
+  new Fail(`could not store the answer: ${reason}`, { retry: false, cause })
+
+/** The chunk as the SDK's own response would deliver it: NaN becomes null, a Date a string, and so on. */
+function asSent(chunk: UIMessageChunk): UIMessageChunk {
+  let sent: UIMessageChunk
+  try {
+    sent = JSON.parse(JSON.stringify(chunk)) as UIMessageChunk
+  } catch (error) {
+    throw unstorable(`a ${chunk.type} chunk is not JSON (${messageOf(error)})`, error)
+  }
+  const reason = sent.type === 'tool-output-available' && !sent.preliminary && whyUnstorable(sent)
+  if (reason) throw unstorable(`the output of a tool ${reason}`)
+  return sent
+}
+
+export class AnswerWriter {
+  readonly effects: ToolEffects
+  readonly #task: RunningTask
+  readonly #log: Log
+  readonly #merger: Merger
+  readonly #base: UIMessage
+  /** The message that this attempt continues. */
+  readonly #start: UIMessage
+  /** How many chunks of the draft lead from the base to the start. */
+  readonly #replayed: number
+  /** The ids of the calls that the user has approved, until they have a result. */
+  readonly #approved: Set<string>
+  #hasToolResults = false
+  #saved: UIMessage
+  #saving: Promise<void> = Promise.resolve()
+  #saveError: Fail | undefined
+
+  constructor(task: RunningTask, log: Log) {
+    this.effects = new ToolEffects(task)
+    this.#task = task
+    this.#log = log
+    this.#base = answerIn(log.entries(task.id).at(-1)) ?? { id: task.id, role: 'assistant', parts: [] }
+    this.#saved = this.#start = answerIn(log.entries().at(-1)) ?? this.#base
+    const approved = callsOf(this.#start).filter(
+      (call) => call.state === 'approval-responded' && call.approval.approved,
+    )
+    this.#approved = new Set(approved.map(({ toolCallId }) => toolCallId))
+
+    const draft = task.draft<UIMessageChunk>()
+    draft.add({ type: 'start', messageId: this.#base.id, messageMetadata: this.#start.metadata })
+    for (const chunk of missingChunks(this.#start, { parts: this.#base.parts, isQuiet: true })) draft.add(chunk)
+    this.#replayed = draft.parts.length
+    this.#merger = new Merger(draft)
+  }
+
+  /** Throws if the chunk can never be stored. It does not wait, because a stream that breaks drops its unread chunks. */
+  add(chunk: UIMessageChunk): void {
+    try {
+      this.#merger.add(asSent(chunk.type === 'start' ? { ...chunk, messageId: this.#base.id } : chunk))
+    } catch (error) {
+      if (!isToolResult(chunk)) throw error
+      this.add({ type: 'tool-output-error', toolCallId: chunk.toolCallId, errorText: messageOf(error) })
+      throw error
+    }
+    if (!isToolResult(chunk)) return
+    this.#hasToolResults = true
+    this.effects.noteToolResult()
+    // The output of an approved call is worth a write of its own, so that it also survives the loss of this worker.
+    if (this.#approved.delete(chunk.toolCallId)) this.#saveInBackground()
+  }
+
+  /** Stores the message with the end of the task. */
+  async complete(): Promise<void> {
+    const log = await this.#currentLog()
+    if (this.#saveError) throw this.#saveError
+    const { message, finish_reason } = await this.#assemble()
+    const event = eventOf(withDecisionsClosed(message), finish_reason)
+    const reason = whyUnstorable(event.data)
+    if (reason) throw unstorable(`it ${reason}`)
+    if (this.#hasToolResults) await this.#checkSession(message)
+    log.replaceLast(this.#task.effects, { ...event, id: this.#merger.draft.id })
+  }
+
+  /** Stores what there is with the end of the cancelled task. */
+  async stop(): Promise<void> {
+    const { client, id, effects } = this.#task
+    const log = await this.#currentLog()
+    const message = this.#shortened(interrupted((await this.#assemble()).message))
+    if (!isSame(message.parts, this.#base.parts)) log.replaceLast(effects, incompleteEventOf(client, id, message))
+  }
+
+  /** Stores the finished tool calls for the next attempt. If that fails, there must be no next attempt. */
+  async saveProgress(): Promise<void> {
+    this.#saveInBackground()
+    await this.#saving
+    if (this.#saveError) throw this.#saveError
+  }
+
+  /** Stores the finished tool calls of an answer that has failed for good, and closes the others. */
+  async giveUp(): Promise<void> {
+    const { client, id } = this.#task
+    const log = await this.#currentLog()
+    const message = this.#shortened(interrupted(await this.#progress()))
+    if (isSame(message.parts, this.#base.parts)) return
+    await client.transaction((tx) => {
+      log.replaceLast(tx, incompleteEventOf(client, id, message))
+      for (const effect of this.effects.take()) effect(tx)
+    })
+  }
+
+  /** If the end of the task were refused, the next attempt would run the tools again. */
+  async #checkSession(message: UIMessage): Promise<void> {
+    const session = await this.#task.client.sessions.get(this.#log.session_id)
+    if (session === undefined || session.status === 'closed') throw unstorable('the chat was closed or deleted')
+    if (session.event_bytes + sizeOf(message) - sizeOf(this.#saved) > MAX_LOG_BYTES)
+      throw unstorable('the chat is full')
+  }
+
+  #saveInBackground(): void {
+    this.#saving = this.#saving.then(async () => {
+      try {
+        if (this.#saveError === undefined) await this.#save()
+      } catch (error) {
+        this.#saveError = error instanceof Fail ? error : unstorable(messageOf(error), error)
+      }
+    })
+  }
+
+  async #save(): Promise<void> {
+    const { client, id, session_id } = this.#task
+    const message = await this.#progress()
+    if (isSame(message.parts, this.#saved.parts)) return
+    const reason = whyUnstorable(message)
+    if (reason) throw unstorable(`it ${reason}`)
+    await client.transaction((tx) => {
+      for (const effect of this.effects.take()) effect(tx)
+      tx.sessions.append(session_id, [incompleteEventOf(client, id, message, PARTIAL_MESSAGE)])
+    })
+    this.#saved = message
+  }
+
+  async #currentLog(): Promise<Log> {
+    await this.#saving
+    if (this.#saved === this.#start) return this.#log
+    return Log.read(this.#task.client, this.#log.session_id, this.#log.last_seq)
+  }
+
+  #assemble(): ReturnType<typeof assemble> {
+    this.#merger.flush()
+    return assemble(this.#start, this.#merger.draft.parts.slice(this.#replayed))
+  }
+
+  async #progress(): Promise<UIMessage> {
+    return upToLastResult((await this.#assemble()).message, this.#start.parts)
+  }
+
+  /** A message that does not fit loses the tool outputs of this attempt, or else all that this attempt has added. */
+  #shortened(message: UIMessage): UIMessage {
+    const reason = whyUnstorable(message)
+    if (reason === undefined) return message
+    const shorter = mapCalls(message, (call, index) =>
+      call.state === 'output-available' && !isSame(call, this.#saved.parts[index])
+        ? failedCall(call, `The tool has run, but with its output the answer ${reason}.`)
+        : call,
+    )
+    return whyUnstorable(shorter) ? interrupted(this.#saved) : shorter
+  }
+}

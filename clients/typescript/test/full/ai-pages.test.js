@@ -1,0 +1,286 @@
+// What pages can do to a chat of holdfast-client/ai, with the current transport and with the released one.
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+
+import { build } from 'esbuild'
+import * as current from 'holdfast-client/ai'
+
+import { App, callIn, decide, never, photo } from '../lib/ai-app.js'
+import { Page, textOf } from '../lib/ai-chat.js'
+import { calls, overloaded, text, toolOf } from '../lib/ai-model.js'
+import { Cluster, until } from '../lib/cluster.js'
+import { gate } from '../lib/integrations.js'
+import { PACKAGE, TOP } from '../lib/project.js'
+
+const cluster = await Cluster.start({ size: 1 })
+const hf = cluster.client({ onError() {} })
+const MIB = 1024 * 1024
+
+async function importRelease(commit) {
+  const { directory } = cluster
+  const input = execFileSync('git', ['-C', TOP, 'archive', `${commit}:clients/typescript/src`])
+  execFileSync('tar', ['-x', '-C', directory], { input })
+  symlinkSync(join(PACKAGE, 'node_modules'), join(directory, 'node_modules'))
+  const outfile = join(directory, 'released.mjs')
+  await build({ entryPoints: [join(directory, 'ai/index.ts')], bundle: true, format: 'esm', external: ['ai'], outfile })
+  return import(outfile)
+}
+
+const released = await importRelease('10d54b33')
+const messageOf = (id, role) => ({ id, role, parts: [{ type: 'text', text: id }] })
+
+/** Waits until the page has these texts, and checks that the log has them too. */
+async function assertTexts(page, texts) {
+  await until(() => ['ready', 'error'].includes(page.status) && `${page.messages.map(textOf)}` === `${texts}`)
+  assert.deepEqual((await page.log(hf)).map(textOf), texts)
+}
+
+for (const [version, { HoldfastChatTransport: Transport }] of Object.entries({ current, released })) {
+  for (const [name, change] of Object.entries({
+    regenerate: (page) => page.regenerate(),
+    edit: (page) => page.sendMessage({ text: 'b', messageId: page.messages[2].id }),
+  })) {
+    test(`${version} transport: an outdated tab cannot ${name} until it has caught up`, async (t) => {
+      const app = new App(t, hf)
+      const page = await app.open(['A', 'B'], { Transport })
+      await app.open(['C'], { Transport })
+      await change(page)
+      assert.match(page.error.message, /changed/)
+      await assertTexts(page, ['A', 'A!', 'B', 'B!', 'C', 'C!'])
+      await change(page)
+      assert.ifError(page.error)
+      await assertTexts(page, name === 'edit' ? ['A', 'A!', 'b', 'b!'] : ['A', 'A!', 'B', 'B!', 'C', 'C!'])
+    })
+  }
+
+  for (const moment of ['during', 'after']) {
+    test(`${version} transport: a denial ${moment} a payment that another tab approved changes nothing`, async (t) => {
+      const app = new App(t, hf)
+      const payment = gate()
+      app.execute = () => payment
+      const [first, second] = [await app.open(['pay'], { Transport }), await app.open([], { Transport })]
+      await decide(first, true)
+      await until(() => app.executions)
+      if (moment === 'after') await Promise.all([payment.open('receipt'), app.task(2)])
+      await decide(second, false)
+      await until(() => second.finished.some(({ isError }) => isError))
+      payment.open('receipt')
+      for (const page of [first, second]) await assertTexts(page, ['pay', 'pay!'])
+      assert.deepEqual([app.executions, app.prompts.length, callIn(second.lastMessage).output], [1, 2, 'receipt'])
+    })
+  }
+
+  test(`${version} transport: an approval that later messages follow is refused`, async (t) => {
+    const app = new App(t, hf)
+    const page = await app.open(['pay', 'B'], { Transport })
+    await decide(page, true)
+    await page.sendMessage()
+    assert.match(page.error.message, /expired/)
+    await page.sendMessage({ text: 'C' })
+    await assertTexts(page, ['pay', '', 'B', 'B!', 'C', 'C!'])
+    assert.equal(app.executions, 0)
+  })
+
+  test(`${version} transport: a second attempt is shown after the tool call of the first`, async (t) => {
+    const app = new App(t, hf)
+    const page = await app.open([], { Transport })
+    app.say = (_, { task }) =>
+      task.attempt === 1
+        ? text('Wrong', () => page.shows('Wrong'), overloaded())
+        : text('Ri', () => page.shows('Ri'), 'ght')
+    await page.sendMessage({ text: 'look' })
+    await page.endsWith(hf, ['look', 'Right'])
+    assert.deepEqual([app.executions, page.finished.at(-1).message], [1, (await page.log(hf))[1]])
+  })
+
+  test(`${version} transport: refused messages do not block the next`, async (t) => {
+    const page = await new App(t, hf).open([], { Transport })
+    await page.sendMessage({ files: [photo(3 * MIB)] })
+    assert.equal(page.error.status, 413)
+    await page.sendMessage({ parts: [] })
+    assert.equal(page.error.status, 400)
+    await page.sendMessage({ text: 'A' })
+    await assertTexts(page, ['A', 'A!'])
+  })
+
+  test(`${version} transport: a refused tool output does not block the next message`, async (t) => {
+    const app = new App(t, hf)
+    app.generate = (context) => App.prototype.generate.call(app, context, { tools: { look: toolOf() } })
+    app.call = (name) => calls(name)
+    const page = await app.open(['look'], { Transport })
+    await page.addToolOutput({ tool: 'look', toolCallId: 'look', output: 'x'.repeat(4 * MIB) })
+    await page.sendMessage()
+    assert.equal(page.error.status, 413)
+    await page.sendMessage({ text: 'A' })
+    await assertTexts(page, ['look', '', 'A', 'A!'])
+  })
+
+  test(`${version} transport: initial messages are shown, stored and given to the model`, async (t) => {
+    const app = new App(t, hf, { initialMessages: ({ user_id }) => [messageOf(`Hello ${user_id}`, 'assistant')] })
+    const page = await app.open([], { Transport })
+    assert.deepEqual([page.messages.map(textOf), await hf.sessions.get(app.id)], [['Hello ann'], undefined])
+    for (const text of ['A', 'B']) await page.sendMessage({ text })
+    await assertTexts(page, ['Hello ann', 'A', 'A!', 'B', 'B!'])
+    assert.equal(app.prompts[0][0].content[0].text, 'Hello ann')
+  })
+}
+
+test('the current transport works with the released route', async (t) => {
+  const app = new App(t, hf, {}, released)
+  const page = await app.open(['A', 'B'])
+  await page.resumeStream()
+  await page.regenerate()
+  assert.ifError(page.error)
+  await page.sendMessage({ text: 'pay', messageId: page.messages[2].id })
+  await decide(page, true)
+  await page.endsWith(hf, ['A', 'A!', 'pay', 'pay!'])
+})
+
+test('a second approval of the same call is no error', async (t) => {
+  const app = new App(t, hf)
+  const pages = [await app.open(['pay']), await app.open()]
+  await Promise.all(pages.map((page) => decide(page, true)))
+  for (const page of pages) await page.endsWith(hf, ['pay', 'pay!'])
+  assert.deepEqual([app.executions, app.prompts.length], [1, 2])
+})
+
+test('a page whose messages came from the server can edit them without resuming', async (t) => {
+  const app = new App(t, hf)
+  const { messages } = await app.open(['A', 'B'])
+  const page = new Page({ id: app.id, transport: app.connection, messages })
+  await page.sendMessage({ ...messageOf('a', 'user'), messageId: messages[0].id })
+  await page.endsWith(hf, ['a', 'a!'])
+})
+
+test('a message that the application refused is dropped, and one that did not arrive is sent with the next', async (t) => {
+  const app = new App(t, hf)
+  const page = await app.open()
+  for (const [text, status] of [
+    ['Rude', 422],
+    ['Lost', 502],
+  ]) {
+    app.fetch = () => new Response(null, { status })
+    await page.sendMessage({ text })
+  }
+  delete app.fetch
+  await page.sendMessage({ text: 'A' })
+  await page.endsWith(hf, ['Lost', 'A', 'A!'])
+})
+
+test('a photo travels once, and the route does not read it again', async (t) => {
+  const app = new App(t, hf)
+  let read_bytes = 0
+  async function counting(url, init) {
+    const response = await fetch(url, init)
+    read_bytes += Number(response.headers.get('content-length'))
+    return response
+  }
+  app.route = current.chatHandler(cluster.client({ fetch: counting }), { agent_id: app.id, user: () => 'ann' })
+  const page = await app.open()
+  const file = photo(MIB)
+  await page.sendMessage({ text: 'A', files: [file] })
+  await page.regenerate()
+  await page.resumeStream()
+  assert.ok(read_bytes > 0)
+  read_bytes = 0
+  await page.sendMessage({ text: 'pay' })
+  await decide(page, true)
+  await page.endsWith(hf, ['A', 'A!', 'pay', 'pay!'])
+  assert.ok(app.traffic < file.url.length + 50_000 && read_bytes < 100_000, `${app.traffic}, ${read_bytes}`)
+})
+
+test('a page follows a log that the application has trimmed or rewound', async (t) => {
+  const app = new App(t, hf)
+  const page = await app.open(['A', 'B', 'C'])
+  await hf.sessions.trim(app.id, 3)
+  await page.resumeStream()
+  await page.endsWith(hf, ['B', 'B!', 'C', 'C!'])
+  await hf.sessions.rewind(app.id, 4)
+  await page.sendMessage({ text: 'D' })
+  await page.endsWith(hf, ['B', 'B!', 'D', 'D!'])
+})
+
+test('the route limits the body', async (t) => {
+  const { route, id } = new App(t, hf)
+  const post = async (body) => {
+    const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body, duplex: 'half' }
+    return (await route(new Request(`http://127.0.0.1/?chat=${id}`, init))).status
+  }
+  const body = JSON.stringify({ trigger: 'submit-message', messages: [messageOf('A', 'user')] })
+  assert.equal(await post(new ReadableStream({ pull: (controller) => controller.enqueue(new Uint8Array(MIB)) })), 413)
+  assert.equal(await post(body.padEnd(16 * MIB + 1)), 413)
+  assert.equal(await post(body.padEnd(16 * MIB)), 200)
+})
+
+test('a chat can start with more messages than one append takes', async (t) => {
+  const texts = Array.from({ length: 600 }, (_, i) => `${i}`)
+  const initialMessages = texts.map((id, i) => messageOf(id, i % 2 ? 'assistant' : 'user'))
+  const page = await new App(t, hf, { initialMessages }).open(['A'])
+  await page.endsWith(hf, [...texts, 'A', 'A!'])
+})
+
+test('clear() stops the answer and removes the messages and the title, unless the tab is outdated', async (t) => {
+  const app = new App(t, hf)
+  const page = await app.open(['A'])
+  await app.open(['B'])
+  await assert.rejects(page.transport.clear(), { status: 409 })
+  await page.endsWith(hf, ['A', 'A!', 'B', 'B!'])
+  app.say = (question) => (question === 'C' ? text('Half', never) : text('Fresh'))
+  void page.sendMessage({ text: 'C' })
+  await page.shows('Half')
+  await page.transport.clear()
+  assert.deepEqual(page.messages, [])
+  await page.sendMessage({ text: 'D' })
+  await page.endsWith(hf, ['D', 'Fresh'])
+  assert.deepEqual([app.prompts.at(-1).length, (await hf.sessions.get(app.id)).metadata.title], [1, 'D'])
+})
+
+test('a user lists, renames and deletes only their own chats', async (t) => {
+  const app = new App(t, hf, { user: ({ headers }) => headers.get('user') ?? 'ann' })
+  const [ann, bob] = ['ann', 'bob'].map((user) => new current.HoldfastChats({ ...app.connection, headers: { user } }))
+  const ids = ['plain', '@a b+c&é|', 'long '.repeat(40)]
+  for (const [i, text] of [' One\n\ttwo ', '😀'.repeat(81), '<b>'].entries()) await app.open([text], { id: ids[i] })
+  const first = await ann.list({ limit: 2 })
+  const rows = [...first.items, ...(await ann.list({ cursor: first.next_cursor })).items].reverse()
+  assert.deepEqual(
+    rows.map(({ id }) => id),
+    ids,
+  )
+  assert.deepEqual(
+    rows.map(({ title }) => title),
+    ['One two', '😀'.repeat(80), '<b>'],
+  )
+
+  assert.deepEqual((await bob.list()).items, [])
+  await assert.rejects(bob.rename('plain', 'Mine'), { status: 403 })
+  await assert.rejects(bob.delete('plain'), { status: 403 })
+  await assert.rejects(ann.rename('missing', 'Title'), { status: 404 })
+  for (const title of [' ', 'x'.repeat(513)]) await assert.rejects(ann.rename('plain', title), { status: 400 })
+  await ann.rename('plain', 'x'.repeat(512))
+
+  app.say = () => text('Half', never)
+  const page = await app.open([], { id: ids[1] })
+  const sending = page.sendMessage({ text: 'More' })
+  await page.shows('Half')
+  for (const id of [ids[1], ids[2], ids[2]]) await ann.delete(id)
+  await sending
+  assert.deepEqual(
+    (await ann.list()).items.map(({ title }) => title),
+    ['x'.repeat(512)],
+  )
+  await page.sendMessage({ text: 'Hello?' })
+  assert.equal(page.error.status, 410)
+})
+
+test('the options set fields of the session and the task', async (t) => {
+  const session = async ({ user_id }) => ({ ttl_ms: 3_600_000, metadata: { title: `Of ${user_id}` } })
+  const app = new App(t, hf, { session, task: { priority: 7, max_attempts: 5 } })
+  await app.open(['A'])
+  const [{ ttl_ms, metadata }, { priority, max_attempts }] = [await hf.sessions.get(app.id), await app.task(1)]
+  assert.deepEqual([ttl_ms, metadata, priority, max_attempts], [3_600_000, { title: 'Of ann' }, 7, 5])
+  assert.throws(() => new App(t, hf, { session: { user_id: 'bob' } }), { argument: 'options.session.user_id' })
+  assert.throws(() => new App(t, hf, { task: { priority: 10 } }), { argument: 'options.task.priority' })
+})
