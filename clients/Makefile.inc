@@ -10,6 +10,7 @@ client_tests = \
 	clients/python/tests/test_contract.py \
 	clients/python/tests/test_traps.py \
 	clients/python/tests/test_worker.py \
+	clients/typescript/test/ai-model.test.js \
 	clients/typescript/test/arguments.test.js \
 	clients/typescript/test/calls.test.js \
 	clients/typescript/test/chat-turn.test.js \
@@ -30,6 +31,9 @@ clients_tests = \
 	clients/python/tests/full/test_langgraph_page.py \
 	clients/python/tests/full/test_openai_agents.py \
 	clients/python/tests/full/test_package.py \
+	clients/typescript/test/full/ai-failures.test.js \
+	clients/typescript/test/full/ai-pages.test.js \
+	clients/typescript/test/full/ai-versions.test.js \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/example.test.js \
 	clients/typescript/test/full/express-session.test.js \

@@ -1,0 +1,33 @@
+// Runs the tests of holdfast-client/ai at both ends of the declared range of the AI SDK.
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+
+import { needsNode } from '../lib/integrations.js'
+import { PACKAGE } from '../lib/project.js'
+
+const FILES = ['ai-model', 'full/ai', 'full/ai-express', 'full/ai-failures', 'full/ai-pages']
+const hooks = new URL('../ai-versions/hooks.js', import.meta.url)
+const manifestOf = (folder) => JSON.parse(readFileSync(join(PACKAGE, folder, 'package.json')))
+const versionOf = (end) => manifestOf(`test/ai-versions/node_modules/ai-${end}`).version
+
+test('the tested versions are the ends of the declared range', () => {
+  assert.equal(manifestOf('.').peerDependencies.ai, `>=${versionOf('oldest')} <${parseInt(versionOf('newest')) + 1}`)
+})
+
+for (const end of ['oldest', 'newest']) {
+  for (const file of FILES) {
+    test(`${file} with ai ${versionOf(end)}`, { skip: end === 'newest' && needsNode(20) }, () => {
+      const flags = [`--experimental-loader=${hooks}`, '--test-name-pattern=^(?!.*leader is killed)']
+      const options = { env: { ...process.env, AI_SDK: end }, encoding: 'utf8', maxBuffer: Infinity }
+      const { status, stdout, stderr } = spawnSync(
+        process.execPath,
+        [...flags, join(PACKAGE, `test/${file}.test.js`)],
+        options,
+      )
+      assert.equal(status, 0, stdout + stderr)
+    })
+  }
+}
