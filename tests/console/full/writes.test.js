@@ -84,9 +84,11 @@ test('a response that keeps arriving outlasts the limit of an attempt', async (t
   })
   await once(link.listen(0, '127.0.0.1'), 'listening')
   t.after(() => link.close().closeAllConnections())
-  await page.route('**/default/sessions*', (route) =>
-    route.continue({ url: `http://127.0.0.1:${link.address().port}` }),
-  )
-  await page.getByRole('link', { name: 'Sessions' }).click()
-  await shows(page, 'default has no sessions yet')
+  // A page of its own, because its requests are diverted to another origin.
+  const slow = await openPage(browser, page.url())
+  t.after(() => slow.close())
+  const url = `http://127.0.0.1:${link.address().port}`
+  await slow.route('**/default/sessions*', (route) => route.continue({ url }))
+  await slow.getByRole('link', { name: 'Sessions' }).click()
+  await shows(slow, 'default has no sessions yet')
 })

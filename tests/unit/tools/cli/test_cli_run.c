@@ -21,7 +21,7 @@
     }
 #define NO_LEADER                                                                                  \
     {                                                                                              \
-        STUB_ANSWER, 503, NULL, "{\"retry_after_ms\": 20}"                                         \
+        STUB_ANSWER, 503, NULL, "{\"type\":\"/problems/no-leader\",\"retry_after_ms\": 20}"        \
     }
 
 static void a_put_says_all_that_the_flags_mean(void **state)
