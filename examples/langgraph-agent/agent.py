@@ -4,6 +4,8 @@ import asyncio
 import logging
 import os
 import re
+import time
+from email.utils import mktime_tz, parsedate_tz
 from typing import Any
 
 from langchain_core.language_models import BaseChatModel, FakeListChatModel
@@ -36,6 +38,15 @@ def model_for(question: str, notes: list[str]) -> BaseChatModel:
     return FakeListChatModel(responses=[text], sleep=0.02)
 
 
+def delay_ms_of(retry_after: str) -> int | None:
+    """The header has seconds, or a date. None leaves the delay to the task's back-off."""
+    if re.fullmatch(r"\d+(\.\d+)?", retry_after):
+        seconds = float(retry_after)
+    else:
+        seconds = mktime_tz(date) - time.time() if (date := parsedate_tz(retry_after)) else 0
+    return round(1000 * min(seconds, 3600)) if seconds > 0 else None
+
+
 async def call_model(state: MessagesState, config: RunnableConfig) -> dict[str, Any]:
     prefix = f"notes/{config['configurable']['user_id']}/"
     rows = await hf.items.list(prefix=prefix, values=True, order="desc").to_list(20)
@@ -45,11 +56,15 @@ async def call_model(state: MessagesState, config: RunnableConfig) -> dict[str, 
     )
     model = model_for(state["messages"][-1].text, notes)
     try:
-        return {"messages": [await model.ainvoke([system, *state["messages"][-40:]])]}
+        reply = await model.ainvoke([system, *state["messages"][-40:]])
     except APIStatusError as error:  # The user sees the message; the details go only to the log.
         status = error.status_code
         message = f"the model's server returned status {status}"
-        raise Fail(message, retry=status == 429 or status >= 500) from error
+        delay_ms = delay_ms_of(error.response.headers.get("retry-after", ""))
+        raise Fail(message, retry=status == 429 or status >= 500, delay_ms=delay_ms) from error
+    if not reply.text.strip():
+        raise Fail("the model returned an empty answer")
+    return {"messages": [reply]}
 
 
 builder = StateGraph(MessagesState).add_node(call_model).add_edge(START, "call_model")

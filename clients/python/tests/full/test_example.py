@@ -11,6 +11,7 @@ import sys
 import threading
 import urllib.request
 from contextlib import closing, contextmanager, suppress
+from datetime import timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -33,9 +34,13 @@ class Model(BaseHTTPRequestHandler):
         self.send_response(self.server.status)
         is_ok = self.server.status == 200
         self.send_header("Content-Type", "text/event-stream" if is_ok else "application/json")
+        self.send_header("Retry-After", self.server.retry_after)
         self.end_headers()
         if not is_ok:
             self.wfile.write(b'{"error": {"message": "a secret detail"}}')
+            return
+        if len(self.server.requests) <= self.server.empty_answers:
+            self.send_text("\n", "stop")
             return
         self.send_text(f"Answer {len(self.server.requests)}", None)
         finished.wait()
@@ -180,6 +185,7 @@ def example(model, tmp_path_factory):
 @pytest.fixture(autouse=True)
 def fresh_model(model):
     model.requests, model.status = [], 200
+    model.retry_after, model.empty_answers = "soon", 0
 
 
 def finish(chat, model, number):
@@ -229,6 +235,25 @@ def test_the_details_of_a_models_error_stay_in_the_log(example, model):
     model.status = 200
     chat.do("regenerate")
     finish(chat, model, 2)
+    assert chat.texts() == chat.thread() == ["One", "Answer 2 ends"]
+
+
+@pytest.mark.parametrize(
+    ("header", "seconds"), [("600", 600), ("3601", 3600), ("Fri, 01 Jan 2100 00:00:00 GMT", 3600)]
+)
+def test_the_next_attempt_waits_as_long_as_the_model_asks(example, model, header, seconds):
+    model.status, model.retry_after = 429, header
+    chat = Chat(example, "One")
+    tasks = example.hf.tasks.list(session_id=chat.id, values=True)
+    [task] = until(lambda: [task for task in tasks if task.attempts])
+    assert task.run_at - task.attempts[0].ended_at == timedelta(seconds=seconds)
+    example.hf.tasks.cancel(task.id)
+
+
+def test_an_empty_answer_is_not_stored(example, model):
+    model.empty_answers = 1
+    chat = Chat(example, "One")
+    assert finish(chat, model, 2).attempt == 2
     assert chat.texts() == chat.thread() == ["One", "Answer 2 ends"]
 
 
