@@ -27,13 +27,14 @@ def test_the_code_runs(program):
     with Cluster(size=1) as cluster:
         hf = cluster.client()
         env |= {"HOLDFAST_ENDPOINTS": cluster.endpoints[0], "PYTHONPATH": str(PACKAGE / "src")}
-        hf.tasks.create("janitor", id="cleaning")
+        hf.tasks.create("janitor")
         page = subprocess.Popen([sys.executable, program], env=env, stdout=subprocess.PIPE)
         try:
             # Each of the page's two workers runs until it gets SIGTERM.
-            for task_id, result in [("turn-2", "I have read 3."), ("cleaning", 0)]:
-                until(lambda task_id=task_id: hf.tasks.get(task_id) or page.poll())
-                assert hf.tasks.wait(task_id, wait_ms=PATIENCE_S * 1000).result == result
+            for agent_id, result in [("assistant", "I have read 3."), ("janitor", 0)]:
+                tasks = hf.tasks.list(agent_id=agent_id)
+                [task, *_] = until(lambda tasks=tasks: tasks.to_list() or page.poll())
+                assert hf.tasks.wait(task.id, wait_ms=PATIENCE_S * 1000).result == result
                 page.terminate()
             output, _ = page.communicate(timeout=PATIENCE_S)
         finally:

@@ -259,8 +259,9 @@ def test_the_code_of_the_page_runs_and_has_correct_types(cluster, hf, tmp_path):
     command = ["setpriv", "--pdeathsig=KILL", sys.executable, "-c", setup + code]
     with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True) as program:
         try:
-            until(lambda: hf.tasks.get("turn-3") or program.poll() is not None)
-            assert hf.tasks.wait("turn-3").result == "got 5"
+            tasks = hf.tasks.list(session_id="chat-7")
+            until(lambda: tasks.to_list() or program.poll() is not None)
+            assert hf.tasks.wait(tasks.to_list()[0].id).result == "got 5"
         finally:
             program.terminate()
         assert (program.stdout.read(), program.wait()) == ("got 3\n", 0)

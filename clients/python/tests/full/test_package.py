@@ -57,6 +57,9 @@ def test_the_code_of_the_readme_runs_in_a_new_environment(install, tmp_path):
             (tmp_path / "readme.py").write_text(code)
             if output is not None:
                 assert run("python readme.py", cwd=tmp_path, env=env) == output
+                if "Ada" in output:  # A second run answers its own question.
+                    (tmp_path / "readme.py").write_text(code.replace("Ada", "Bob"))
+                    assert run("python readme.py", cwd=tmp_path, env=env).endswith("Hello, Bob\n")
                 continue
             with subprocess.Popen(["python", "readme.py"], cwd=tmp_path, env=env) as worker:
                 try:
