@@ -26,11 +26,14 @@ clients_tests = \
 	clients/python/tests/full/_sync/test_methods.py \
 	clients/python/tests/full/test_example.py \
 	clients/python/tests/full/test_failover.py \
+	clients/python/tests/full/test_gevent.py \
 	clients/python/tests/full/test_langgraph.py \
 	clients/python/tests/full/test_langgraph_model.py \
 	clients/python/tests/full/test_langgraph_page.py \
 	clients/python/tests/full/test_openai_agents.py \
 	clients/python/tests/full/test_package.py \
+	clients/python/tests/full/test_recipes.py \
+	clients/python/tests/full/test_versions.py \
 	clients/typescript/test/full/ai-failures.test.js \
 	clients/typescript/test/full/ai-pages.test.js \
 	clients/typescript/test/full/ai-versions.test.js \

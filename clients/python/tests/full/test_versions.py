@@ -1,0 +1,68 @@
+"""The package works with the oldest versions that pyproject.toml accepts.
+
+All other tests run with the newest supported ones, which the requirements files pin.
+"""
+
+import ast
+import subprocess
+import sys
+import tomllib
+from importlib.metadata import packages_distributions, version
+from pathlib import Path
+
+import pytest
+from packaging.requirements import Requirement
+
+PACKAGE = Path(__file__).parents[2]
+PROJECT = tomllib.loads((PACKAGE / "pyproject.toml").read_text())["project"]
+# By extra: the tests, and the packages that only they need.
+TESTS = {
+    "": (["_async", "_sync", "test_traps.py", "test_worker.py"], []),
+    "langgraph": (
+        ["full/test_langgraph.py", "full/test_langgraph_model.py"],
+        ["langgraph-checkpoint-conformance"],
+    ),
+    "openai-agents": (["full/test_openai_agents.py"], ["mypy"]),
+}
+EXTRAS = ["", *PROJECT["optional-dependencies"]]
+
+
+def requirements_of(extra):
+    lines = PROJECT["optional-dependencies"][extra] if extra else PROJECT["dependencies"]
+    return [Requirement(line) for line in lines]
+
+
+def test_each_imported_package_is_declared():
+    owners = packages_distributions()
+    for path in (PACKAGE / "src").rglob("*.py"):
+        folder = path.parent.name.replace("_", "-")
+        declared = requirements_of("") + (requirements_of(folder) if folder in EXTRAS else [])
+        modules = set()
+        for node in ast.walk(ast.parse(path.read_text())):
+            if isinstance(node, ast.Import):
+                modules |= {each.name for each in node.names}
+            elif isinstance(node, ast.ImportFrom) and node.level == 0:
+                modules.add(node.module)
+        for top in {name.split(".")[0] for name in modules} - sys.stdlib_module_names:
+            assert any(each.name in owners[top] for each in declared), f"{path} imports {top}"
+
+
+@pytest.mark.parametrize("extra", EXTRAS)
+def test_each_range_has_two_ends_and_includes_the_pinned_version(extra):
+    for each in requirements_of(extra):
+        assert {bound.operator for bound in each.specifier} == {">=", "<"}
+        assert version(each.name) in each.specifier
+
+
+@pytest.mark.parametrize("extra", EXTRAS)
+def test_the_oldest_versions_pass_the_tests(extra, tmp_path):
+    files, tools = TESTS[extra]
+    pins = [str(each).replace(">=", "==") for each in requirements_of(extra)]
+    pins += [f"{name}=={version(name)}" for name in ["pytest", *tools]]
+    python = tmp_path / "bin/python"
+    for command in (
+        [sys.executable, "-m", "venv", tmp_path],
+        [python, "-m", "pip", "install", "-q", "--no-compile", *PROJECT["dependencies"], *pins],
+        [python, "-m", "pytest", "-q", "--tb=short", *files],
+    ):
+        subprocess.run(command, cwd=PACKAGE / "tests", check=True)
