@@ -27,8 +27,8 @@ class Cluster:
         allow_plain_http: bool,
         consistency: Consistency,
         deadline_ms: float,
-        around_request: Hook | None,
-        around_handler: Hook | None,
+        around_request: Hook | None = None,
+        around_handler: Hook | None = None,
     ) -> None:
         check.boolean(allow_plain_http, "allow_plain_http")
         check.consistency(consistency, "consistency")
