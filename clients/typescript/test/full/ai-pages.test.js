@@ -76,7 +76,9 @@ for (const [version, { HoldfastChatTransport: Transport }] of Object.entries({ c
   test(`${version} transport: an approval that later messages follow is refused`, async (t) => {
     const app = new App(t, hf)
     const page = await app.open(['pay', 'B'], { Transport })
-    await decide(page, true)
+    // In the oldest SDK, addToolApprovalResponse() looks only at the last message.
+    const call = callIn(page.messages[1])
+    Object.assign(call, { state: 'approval-responded', approval: { ...call.approval, approved: true } })
     await page.sendMessage()
     assert.match(page.error.message, /expired/)
     await page.sendMessage({ text: 'C' })
