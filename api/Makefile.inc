@@ -10,6 +10,7 @@ libapi_a_SOURCES = \
 	api/access/foreign_pages.c api/access/foreign_pages.h \
 	api/access/host.c api/access/host.h \
 	api/access/issuer_origins.c api/access/issuer_origins.h \
+	api/access/key_refresher.c api/access/key_refresher.h \
 	api/access/own_key.c api/access/own_key.h \
 	api/access/proxies.c api/access/proxies.h \
 	api/access/scope.c api/access/scope.h \
@@ -71,6 +72,7 @@ libapi_a_SOURCES = \
 	api/keys/jwt.c api/keys/jwt.h \
 	api/keys/jwt_key_files.c api/keys/jwt_key_files.h \
 	api/keys/jwt_keys.c api/keys/jwt_keys.h \
+	api/keys/key_fetch.c api/keys/key_fetch.h \
 	api/keys/known_issuers.c api/keys/known_issuers.h \
 	api/keys/recent_tokens.c api/keys/recent_tokens.h \
 	api/keys/server_names.c api/keys/server_names.h \

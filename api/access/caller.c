@@ -4,6 +4,7 @@
 
 #include <openssl/sha.h>
 
+#include "api/access/key_refresher.h"
 #include "api/keys/certificates.h"
 #include "api/keys/user_tokens.h"
 #include "api/thread/context.h"
@@ -130,6 +131,8 @@ static enum status find_user(const struct request *request, struct view *view, s
                                   .revision = user.revision,
                                   .expires_at_ms = user.expires_at_ms,
                                   .fault = find_fault(&user, error)};
+    } else if (status == STATUS_PERMISSION) {
+        key_refresher_note_miss(thread->key_refresher, user_tokens_take_miss(thread->user_tokens));
     }
     return status == STATUS_PERMISSION ? STATUS_INVALID : status;
 }

@@ -5,6 +5,7 @@
 #include "api/access/cors.h"
 #include "api/input/words.h"
 #include "api/keys/jwt_keys.h"
+#include "api/keys/key_fetch.h"
 #include "api/thread/node_status.h"
 #include "base/text/utf8.h"
 #include "storage/nouns/issuer.h"
@@ -179,11 +180,31 @@ static enum status take_claims(const struct place *place, enum fields_use use,
     return status;
 }
 
+static enum status take_keys_url(const struct place *place, enum fields_use use,
+                                 struct text_field *field)
+{
+    struct error error;
+    struct slice url;
+
+    if (!is_given(place, use, "keys_url", true, field)) {
+        if (api_feature_level(place->input->request->thread) < FEATURE_LEVEL_KEYS_URL) {
+            field->kind = FIELD_ABSENT; /* There is none to remove. */
+        }
+        return STATUS_OK;
+    }
+    url = slice_trim(place_string(place_get(place, "keys_url")));
+    if (key_fetch_check_stored(url, &error) != STATUS_OK) {
+        return place_refuse(place, "keys_url", error.text);
+    }
+    *field = (struct text_field){FIELD_SET, url};
+    return STATUS_OK;
+}
+
 enum status issuer_fields(struct input *input, const json_t *object, enum fields_use use,
                           struct issuer_operation *issuer)
 {
-    static const char *const names[] = {"issuer", "audience", "audience_claim", "subject",
-                                        "keys",   "rights",   "origins",        NULL};
+    static const char *const names[] = {"issuer", "audience", "audience_claim", "subject", "keys",
+                                        "rights", "origins",  "keys_url",       NULL};
     const struct place place = {input, object, ""};
     enum status status = fields_allow(input, object, "", names);
 
@@ -199,5 +220,5 @@ enum status issuer_fields(struct input *input, const json_t *object, enum fields
     if (status == STATUS_OK && is_given(&place, use, "origins", true, &issuer->origins)) {
         status = words_take(&place, &origins_rule, &issuer->origins);
     }
-    return status;
+    return status == STATUS_OK ? take_keys_url(&place, use, &issuer->keys_url) : status;
 }

@@ -112,7 +112,8 @@ static enum status refuse(const struct jwt_signature *signature, unsigned n_mean
     if (n_meant == 0) {
         return error_set(error, STATUS_PERMISSION,
                          "its \"kid\" does not match any of the issuer's keys: if the issuer has "
-                         "new keys, update them in the cluster too");
+                         "new keys, retry in a few seconds; without a keys_url, they must be set "
+                         "in the cluster");
     }
     if (n_fitting == 0) {
         return error_set(error, STATUS_PERMISSION, "its \"alg\" does not match the issuer's key");
@@ -155,4 +156,37 @@ enum status jwt_keys_verify(const struct jwt_keys *keys, const struct jwt_signat
         }
     }
     return refuse(signature, n_meant, n_named > n_other ? n_named : n_other, error);
+}
+
+/* --- Comparing --- */
+
+static bool has(const json_t *list, const json_t *key)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        if (json_equal(json_array_get(list, i), key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_all(const json_t *list, const json_t *keys)
+{
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        if (!has(list, json_array_get(keys, i))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool jwt_keys_are_same(const json_t *a, const json_t *b)
+{
+    const json_t *keys_a = json_object_get(a, "keys");
+    const json_t *keys_b = json_object_get(b, "keys");
+
+    if (!json_is_array(keys_a) || !json_is_array(keys_b)) {
+        return json_equal(a, b);
+    }
+    return has_all(keys_a, keys_b) && has_all(keys_b, keys_a);
 }

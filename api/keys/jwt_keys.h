@@ -6,6 +6,8 @@
 
 #include <stdbool.h>
 
+#include <jansson.h>
+
 #include "base/core/error.h"
 #include "base/core/slice.h"
 
@@ -15,6 +17,9 @@ struct jwt_keys;
  * the reason: no key can be used, or one is private. */
 MUST_USE enum status jwt_keys_parse(struct slice json, struct jwt_keys **keys, struct error *error);
 void jwt_keys_free(struct jwt_keys *keys); /* Accepts NULL. */
+
+/* Do two JWK sets have the same keys, in any order? */
+bool jwt_keys_are_same(const json_t *a, const json_t *b);
 
 /* A signature as a token has it (RFC 7515). */
 struct jwt_signature {

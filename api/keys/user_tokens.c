@@ -35,6 +35,7 @@ struct refused_token {
 struct user_tokens {
     struct known_issuers issuers;
     uint64_t now_ms;
+    uint64_t missed_revision;
     unsigned n;
     struct queue used;
     struct known_token *buckets[BUCKETS];
@@ -174,6 +175,7 @@ static enum status judge(struct user_tokens *tokens, const struct question *ques
     }
     if (status == STATUS_OK) {
         status = verify_signature(tokens, question, jwt, issuer, error);
+        tokens->missed_revision = status == STATUS_OK ? 0 : issuer->revision;
     }
     if (status == STATUS_OK) {
         made->issuer = issuer;
@@ -270,6 +272,14 @@ enum status user_tokens_find(struct user_tokens *tokens, struct view *view, stru
         .expires_at_ms = token->expires_at_ms,
     };
     return STATUS_OK;
+}
+
+uint64_t user_tokens_take_miss(struct user_tokens *tokens)
+{
+    uint64_t revision = tokens->missed_revision;
+
+    tokens->missed_revision = 0;
+    return revision;
 }
 
 /* --- Its life --- */

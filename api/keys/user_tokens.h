@@ -35,4 +35,7 @@ void user_tokens_set_time(struct user_tokens *tokens, uint64_t now_ms);
 MUST_USE enum status user_tokens_find(struct user_tokens *tokens, struct view *view,
                                       struct slice text, struct user *user, struct error *error);
 
+/* After a refusal: the revision of the token's issuer if only the signature has failed, else 0. */
+uint64_t user_tokens_take_miss(struct user_tokens *tokens);
+
 #endif

@@ -263,6 +263,9 @@ void metrics_write(const struct metrics_sources *sources, struct buffer *text)
     metric_number(text, "holdfast_http_sent_bytes_total", "counter", "Bytes sent to clients.",
                   sum(sources, offsetof(struct metrics, bytes_sent)));
     write_certificate(sources->certificates, text);
+    metric_number(text, "holdfast_issuer_keys_failing", "gauge",
+                  "Issuers whose keys_url this node could not fetch at its last attempt.",
+                  sources->failing_issuers);
     metrics_write_process(sources->started_ms, text);
     if (sources->node != NULL) {
         metrics_write_node(sources->node, text);

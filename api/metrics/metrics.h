@@ -34,6 +34,7 @@ struct metrics_sources {
     const char *version;
     uint64_t started_ms;               /* Since 1970. */
     unsigned connections_limit;        /* Of all threads. */
+    unsigned failing_issuers;
     struct certificates *certificates; /* NULL: none. */
     struct node *node;   /* NULL: nothing of agreement and execution. */
     struct store *store; /* NULL: nothing of storage. */

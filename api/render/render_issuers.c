@@ -32,5 +32,6 @@ void render_issuer(struct buffer *text, const struct issuer_row *row)
     render_member_number(text, ",\"revision\":", row->revision);
     render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
     render_member_text_or_null(text, ",\"audience_claim\":", issuer_audience_claim(row));
+    render_member_text_or_null(text, ",\"keys_url\":", row->keys_url);
     buffer_append_byte(text, '}');
 }

@@ -20,6 +20,7 @@
 
 #include "api/access/cors.h"
 #include "api/access/issuer_origins.h"
+#include "api/access/key_refresher.h"
 #include "api/access/proxies.h"
 #include "api/activity/activity.h"
 #include "api/dispatch/write.h"
@@ -80,6 +81,7 @@ struct server {
     struct activity *activity;
     struct client_rates *client_rates; /* NULL: no limit. */
     struct certificates *certificates;
+    struct key_refresher *key_refresher; /* It runs on the first thread. */
     struct node *node;
     struct store *store;
     struct warmer *warmer;
@@ -165,6 +167,9 @@ static void on_drain(struct message *message)
     thread->phase = DRAINING;
     for (unsigned i = 0; i < thread->n_listeners; i++) {
         acceptor_close(&thread->listeners[i], NULL);
+    }
+    if (thread->api.number == 0 && thread->api.key_refresher != NULL) {
+        key_refresher_stop(thread->api.key_refresher);
     }
     connections_drain(&thread->connections);
     subscription_wake_all(&thread->api.subscription);
@@ -384,6 +389,10 @@ static enum status add_thread(struct server *server, const struct server_options
         thread->api.polls = polls_new(&thread->api);
         thread->api.watches = watches_new(&thread->api);
         thread->api.issuer_origins = issuer_origins_new();
+        if (thread->api.number == 0) {
+            server->key_refresher = key_refresher_new(&thread->api);
+        }
+        thread->api.key_refresher = server->key_refresher;
     }
     server->metrics[server->n_threads] = thread->api.metrics;
     server->threads[server->n_threads++] = thread;
@@ -582,6 +591,7 @@ void server_write_metrics(struct server *server, struct buffer *text)
         .version = server->version,
         .started_ms = server->started_ms,
         .connections_limit = connections_limit(server),
+        .failing_issuers = key_refresher_count_failing(server->key_refresher),
         .certificates = server->certificates,
         .node = server->node,
         .store = server->store,
@@ -630,6 +640,7 @@ void server_close(struct server *server, unsigned timeout_ms)
         buffer_close(&server->shared.origins);
         client_rates_free(server->client_rates);
         buffer_close(&server->shared.proxies);
+        key_refresher_free(server->key_refresher);
         poll_turns_free(server->turns);
         activity_free(server->activity);
         certificates_close(server->certificates);

@@ -25,6 +25,7 @@ struct client_rates;
 struct warmer;
 struct watches;
 struct issuer_origins;
+struct key_refresher;
 struct user_tokens;
 
 struct api_thread {
@@ -44,6 +45,7 @@ struct api_thread {
     struct polls *polls;      /* Instances that wait for tasks (polls.h). */
     struct watches *watches;  /* Streams, feeds and waiting requests (watches.h). */
     struct issuer_origins *issuer_origins; /* NULL: none, in tests. */
+    struct key_refresher *key_refresher;   /* Shared. NULL: none, in tests. */
     struct certificates *certificates; /* Shared; thread-safe. NULL: none, in tests. */
     struct client_rates *client_rates; /* Shared; NULL: there is no limit. */
     struct user_tokens *user_tokens;   /* Made when the first one comes. */

@@ -36,6 +36,7 @@
 #define LIMIT_ISSUERS               256u        /* Each new token of a user is looked up there. */
 #define LIMIT_ISSUER_KEYS_BYTES     (64u << 10) /* Its JWK set. */
 #define LIMIT_ISSUER_TEXT_BYTES     512u        /* Its issuer, audience, or name of a claim. */
+#define LIMIT_ISSUER_URL_BYTES      2048u
 #define LIMIT_ISSUER_AUDIENCES      16u
 #define LIMIT_ORIGINS_BYTES         4096u       /* Of one issuer. */
 #define LIMIT_EXPORT_LINE_BYTES     (8u << 20)  /* An item of 4 MiB grows in a line. */

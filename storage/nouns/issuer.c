@@ -7,11 +7,17 @@
 #include "storage/state/view_walk.h"
 
 static const struct row_field issuer_row_fields[] = {
-    ROW_FIELD(issuer_row, name),          ROW_FIELD(issuer_row, issuer),
-    ROW_FIELD(issuer_row, audience),      ROW_FIELD(issuer_row, subject),
-    ROW_FIELD(issuer_row, keys),          ROW_FIELD(issuer_row, rights),
-    ROW_FIELD(issuer_row, origins),       ROW_FIELD(issuer_row, revision),
-    ROW_FIELD(issuer_row, created_at_ms), ROW_FIELD_SINCE(2, issuer_row, audience_claim),
+    ROW_FIELD(issuer_row, name),
+    ROW_FIELD(issuer_row, issuer),
+    ROW_FIELD(issuer_row, audience),
+    ROW_FIELD(issuer_row, subject),
+    ROW_FIELD(issuer_row, keys),
+    ROW_FIELD(issuer_row, rights),
+    ROW_FIELD(issuer_row, origins),
+    ROW_FIELD(issuer_row, revision),
+    ROW_FIELD(issuer_row, created_at_ms),
+    ROW_FIELD_SINCE(2, issuer_row, audience_claim),
+    ROW_FIELD_SINCE(3, issuer_row, keys_url),
 };
 DEFINE_ROW_CODEC(issuer_row)
 
@@ -236,6 +242,8 @@ static void change_row(const struct execution *execution, const struct issuer_op
     change_text(&given->rights, is_put, none, &row->rights);
     change_text(&given->origins, is_put, none, &row->origins);
     change_text(&given->audience_claim, is_put, none, &row->audience_claim);
+    /* Keys from another source must not be overwritten with those of the old URL. */
+    change_text(&given->keys_url, given->keys.kind == FIELD_SET, none, &row->keys_url);
 }
 
 /* Gives false, and the refusal, if there are too many. */

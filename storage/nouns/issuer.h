@@ -23,6 +23,7 @@ struct issuer_row {
     uint64_t revision;
     uint64_t created_at_ms;
     struct slice audience_claim; /* Empty: ISSUER_AUDIENCE. */
+    struct slice keys_url;       /* From which the nodes refresh the keys; empty: they do not. */
 };
 
 /* Take the first audience off @audiences; false if there is none left. */

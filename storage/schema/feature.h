@@ -70,6 +70,7 @@
  * - state transfers from the archive, and donors that report their progress (state_sender.h)
  * - a namespace's quota and mode can be set while a disk is low (command.h)
  * - a member that lags does not write the shared archive or the mirror (writers.h)
+ * - issuers keep the URL of their keys (nouns/issuer.h)
  * - a task that was released or retried still counts as started in its lane (tasks/create.c)
  * - more than two uncommitted entries if the majority is far (proposer.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
@@ -199,6 +200,9 @@
 
 /* The first at which a member that lags leaves the shared archive and the mirror to another. */
 #define FEATURE_LEVEL_CURRENT_WRITERS 4
+
+/* The first at which an issuer can have a URL for its keys. */
+#define FEATURE_LEVEL_KEYS_URL 4
 
 /* The first at which "replace" and "interrupt" treat a released or retried task as started. */
 #define FEATURE_LEVEL_EVER_STARTED 4

@@ -44,6 +44,9 @@ static unsigned issuer_level(const struct issuer_operation *issuer)
     if (rights_name_read_own(issuer->rights.value)) {
         level = highest(level, FEATURE_LEVEL_READ_OWN);
     }
+    if (issuer->keys_url.kind != FIELD_ABSENT) {
+        level = highest(level, FEATURE_LEVEL_KEYS_URL);
+    }
     return level;
 }
 

@@ -280,6 +280,7 @@ struct issuer_operation {
     struct text_field rights;
     struct text_field origins;
     struct text_field audience_claim;
+    struct text_field keys_url; /* Keys without it remove it. */
 };
 
 /* Separates the audiences of an issuer, which have no control characters. */

@@ -28,6 +28,7 @@
 
 /* Added to the kind of an issuer's origins. */
 #define CLAIM_FOLLOWS 128u
+#define URL_FOLLOWS   64u
 
 /* Added to the size of an event's data. */
 #define IS_COMPRESSED (1u << 31)
@@ -648,6 +649,7 @@ static void put_issuer(struct buffer *buffer, const struct operation *operation)
 {
     const struct issuer_operation *issuer = &operation->issuer;
     bool has_claim = issuer->audience_claim.kind != FIELD_ABSENT;
+    bool has_url = issuer->keys_url.kind != FIELD_ABSENT;
 
     wire_put_bytes(buffer, issuer->name);
     put_text(buffer, &issuer->issuer);
@@ -655,12 +657,16 @@ static void put_issuer(struct buffer *buffer, const struct operation *operation)
     put_text(buffer, &issuer->subject);
     put_text(buffer, &issuer->keys);
     put_text(buffer, &issuer->rights);
-    wire_put_u8(buffer, (uint8_t)(issuer->origins.kind | (has_claim ? CLAIM_FOLLOWS : 0)));
+    wire_put_u8(buffer, (uint8_t)(issuer->origins.kind | (has_claim ? CLAIM_FOLLOWS : 0) |
+                                  (has_url ? URL_FOLLOWS : 0)));
     if (issuer->origins.kind == FIELD_SET) {
         wire_put_bytes(buffer, issuer->origins.value);
     }
     if (has_claim) {
         put_text(buffer, &issuer->audience_claim);
+    }
+    if (has_url) {
+        put_text(buffer, &issuer->keys_url);
     }
 }
 
@@ -674,17 +680,21 @@ static void get_text_of_issuer(struct decoder *decoder, size_t limit, struct tex
         "invalid text of an issuer");
 }
 
-static void get_origins_and_claim(struct decoder *decoder, struct issuer_operation *issuer)
+static void get_origins_and_rest(struct decoder *decoder, struct issuer_operation *issuer)
 {
     unsigned kind = wire_get_u8(&decoder->reader);
 
-    issuer->origins.kind = known_field_kind(decoder, kind & ~CLAIM_FOLLOWS);
+    issuer->origins.kind = known_field_kind(decoder, kind & ~(CLAIM_FOLLOWS | URL_FOLLOWS));
     if (issuer->origins.kind == FIELD_SET) {
         issuer->origins.value = get_text_limited(decoder, LIMIT_ORIGINS_BYTES, "invalid origins");
     }
     if ((kind & CLAIM_FOLLOWS) != 0) {
         get_text_of_issuer(decoder, LIMIT_ISSUER_TEXT_BYTES, &issuer->audience_claim);
         decoder_require(decoder, issuer->audience_claim.kind != FIELD_ABSENT, "no audience claim");
+    }
+    if ((kind & URL_FOLLOWS) != 0) {
+        get_text_of_issuer(decoder, LIMIT_ISSUER_URL_BYTES, &issuer->keys_url);
+        decoder_require(decoder, issuer->keys_url.kind != FIELD_ABSENT, "no URL of keys");
     }
 }
 
@@ -700,7 +710,7 @@ static void get_issuer(struct decoder *decoder, struct operation *operation)
     get_text_of_issuer(decoder, LIMIT_ISSUER_TEXT_BYTES, &issuer->subject);
     get_text_of_issuer(decoder, LIMIT_ISSUER_KEYS_BYTES, &issuer->keys);
     get_words(decoder, RIGHTS_BYTES, &issuer->rights);
-    get_origins_and_claim(decoder, issuer);
+    get_origins_and_rest(decoder, issuer);
     decoder_require(decoder,
                     operation->kind != OPERATION_ISSUER_PUT ||
                         (issuer->issuer.kind == FIELD_SET && issuer->audience.kind == FIELD_SET &&

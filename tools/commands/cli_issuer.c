@@ -1,7 +1,9 @@
 /* holdfast issuer: what is known of those who vouch for an app's users, and their keys. */
 #include <string.h>
 
+#include "api/keys/jwt_keys.h"
 #include "base/core/check.h"
+#include "storage/schema/feature.h"
 #include "tools/commands/cli_access.h"
 #include "tools/commands/cli_catalog.h"
 #include "tools/commands/cli_resource.h"
@@ -95,6 +97,32 @@ static enum cli_exit check_source(struct cli *cli, const struct issuer_keys *key
                                                json_string_value(json_object_get(entry, "issuer")));
 }
 
+/* Let the nodes refresh @keys, if these came from a URL and the cluster can store it. */
+static enum cli_exit add_keys_url(struct cli *cli, json_t *document, const struct issuer_keys *keys)
+{
+    struct client_request request = {.method = "GET"};
+    json_t *cluster;
+    enum cli_exit code;
+
+    if (keys->url == NULL) {
+        return CLI_OK;
+    }
+    buffer_append_string(&request.path, "/v1/cluster");
+    code = cli_send_for_json(cli, &request, &cluster, NULL);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (cli_number_of(cluster, "feature_level") >= FEATURE_LEVEL_KEYS_URL) {
+        CHECK(json_object_set(document, "keys_url", keys->url) == 0);
+    } else if (cli->is_terminal) {
+        cli_warn("the cluster cannot refresh keys below feature level %d: until it is upgraded, "
+                 "set them again whenever they change",
+                 FEATURE_LEVEL_KEYS_URL);
+    }
+    json_decref(cluster);
+    return CLI_OK;
+}
+
 /* --- create --- */
 
 /* A configuration also gives the issuer's name, if @document lacks it. */
@@ -108,6 +136,9 @@ static enum cli_exit add_first_keys(struct cli *cli, json_t *document)
     }
     if (code == CLI_OK && keys.issuer != NULL && json_object_get(document, "issuer") == NULL) {
         CHECK(json_object_set(document, "issuer", keys.issuer) == 0);
+    }
+    if (code == CLI_OK) {
+        code = add_keys_url(cli, document, &keys);
     }
     issuer_keys_close(&keys);
     return code;
@@ -175,8 +206,10 @@ static enum cli_exit drop_known_keys(struct cli *cli, json_t *change, json_t **s
     enum cli_exit code = cli_send_for_json(cli, &request, stored, NULL);
 
     if (code == CLI_OK &&
-        issuer_keys_are_same(json_object_get(*stored, "keys"), json_object_get(change, "keys"))) {
+        strcmp(cli_text_of(*stored, "keys_url"), cli_text_of(change, "keys_url")) == 0 &&
+        jwt_keys_are_same(json_object_get(*stored, "keys"), json_object_get(change, "keys"))) {
         CHECK(json_object_del(change, "keys") == 0);
+        (void)json_object_del(change, "keys_url"); /* It may have none. */
     }
     return code;
 }
@@ -210,9 +243,9 @@ static void print_unchanged(struct cli *cli, json_t *stored)
 static enum cli_exit set(struct cli *cli, json_t *change, const struct issuer_keys *keys)
 {
     json_t *stored = NULL;
-    enum cli_exit code = CLI_OK;
+    enum cli_exit code = add_keys_url(cli, change, keys);
 
-    if (json_object_get(change, "keys") != NULL) {
+    if (code == CLI_OK && json_object_get(change, "keys") != NULL) {
         code = drop_known_keys(cli, change, &stored);
     }
     if (code == CLI_OK) {
@@ -364,9 +397,9 @@ const struct cli_command cli_issuer_commands[] = {
         .least_operands = 1,
         .most_operands = SIZE_MAX,
         .summary = "update an issuer or refresh its keys",
-        .text = "Settings that you do not specify are unchanged. Issuers rotate their keys, so run "
-                "this command with --keys periodically, for example once an hour. It changes "
-                "nothing if the keys are the same or cannot be fetched.\n"
+        .text = "Settings that you do not specify are unchanged. With --keys URL, the nodes follow "
+                "the issuer's key rotations from then on; with a file, they stop. The command "
+                "changes nothing if the keys cannot be fetched.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast issuer set users \\\n"

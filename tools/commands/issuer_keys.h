@@ -8,6 +8,7 @@
 struct issuer_keys {
     json_t *set;    /* The JWK set. */
     json_t *issuer; /* What the issuer calls itself, if its configuration led here; else NULL. */
+    json_t *url;    /* Of the set, if the nodes can fetch it too; else NULL. */
 };
 
 /* @from is -, a file or a URL: of a JWK set, a JWK, public keys or certificates in PEM format, or
@@ -15,8 +16,5 @@ struct issuer_keys {
  * success only. */
 enum cli_exit issuer_keys_read(struct cli *cli, const char *from, struct issuer_keys *keys);
 void issuer_keys_close(struct issuer_keys *keys);
-
-/* Are they the same, in any order? */
-bool issuer_keys_are_same(const json_t *a, const json_t *b);
 
 #endif

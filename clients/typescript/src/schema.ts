@@ -469,6 +469,8 @@ export interface components {
             created_at: string;
             /** @description The claim that contains the audience, such as client_id or azp. */
             audience_claim: string;
+            /** @description The https URL of the JWK set, from which the nodes refresh the keys. Setting keys without it removes it. Requires feature level 4. */
+            keys_url?: string | null;
         };
         /**
          * @example {
@@ -505,6 +507,8 @@ export interface components {
             origins?: string[] | null;
             /** @description The claim that contains the audience, such as client_id or azp. Default: "aud". */
             audience_claim?: string | null;
+            /** @description The https URL of the JWK set, from which the nodes refresh the keys. Setting keys without it removes it. Requires feature level 4. */
+            keys_url?: string | null;
         };
         IssuerPage: {
             items: components["schemas"]["Issuer"][];
@@ -528,6 +532,8 @@ export interface components {
             origins?: string[] | null;
             /** @description The claim that contains the audience, such as client_id or azp. */
             audience_claim?: string | null;
+            /** @description The https URL of the JWK set, from which the nodes refresh the keys. Setting keys without it removes it. Requires feature level 4. */
+            keys_url?: string | null;
         };
         ItemPage: {
             items: components["schemas"]["ItemRow"][];
@@ -969,7 +975,7 @@ export interface components {
         };
         Readiness: {
             ready: boolean;
-            /** @description Machine-readable warnings; later versions may add more: state-differs, states-split, clock-offset, archive-behind, archive-space-low, archive-retention-short, restore-slow, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, member-lags, transfer-failing, api-open, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
+            /** @description Machine-readable warnings; later versions may add more: state-differs, states-split, clock-offset, archive-behind, archive-space-low, archive-retention-short, restore-slow, mirror-behind, no-majority, no-leader, member-silent, member-unreachable, disk-nearly-full, member-not-encrypted, member-falls-behind, member-lags, member-copied, transfer-failing, api-open, certificate-expires, certificate-unusable, archives-differ, mirrors-differ, time-zone-missing. */
             warnings?: string[];
             /** @description Human-readable messages about members and certificates that need attention. */
             details?: string[];

@@ -9,6 +9,7 @@
 
 #include "api/access/access.h"
 #include "api/access/issuer_origins.h"
+#include "api/access/key_refresher.h"
 #include "api/dispatch/write.h"
 #include "api/keys/recent_tokens.h"
 #include "api/keys/user_tokens.h"
@@ -235,6 +236,28 @@ void reads_flush(struct reads *reads)
 void reads_free(struct reads *reads)
 {
     (void)reads;
+}
+
+struct key_refresher *key_refresher_new(struct api_thread *thread)
+{
+    (void)thread;
+    return NULL;
+}
+
+void key_refresher_stop(struct key_refresher *refresher)
+{
+    (void)refresher;
+}
+
+void key_refresher_free(struct key_refresher *refresher)
+{
+    (void)refresher;
+}
+
+unsigned key_refresher_count_failing(struct key_refresher *refresher)
+{
+    (void)refresher;
+    return 0;
 }
 
 struct writes *writes_new(struct api_thread *thread)

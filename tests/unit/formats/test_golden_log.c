@@ -252,6 +252,9 @@ static void operations_on_issuers(void **state)
     all.audience_claim = set("azp");
     check_operation("issuer_put-audiences", "",
                     (struct operation){OPERATION_ISSUER_PUT, .issuer = all});
+    all.keys_url = set("https://id.invalid/keys");
+    check_operation("issuer_put-keys_url", "",
+                    (struct operation){OPERATION_ISSUER_PUT, .issuer = all});
 }
 
 static void transaction_with_an_idempotency_key(void **state)

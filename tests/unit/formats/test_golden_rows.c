@@ -198,10 +198,12 @@ static void rows_are_as_they_were(void **state)
     check_issuer_row("issuer_row",
                      (struct issuer_row){TEXT("users"), TEXT("https://id.invalid"), TEXT("shop"),
                                          TEXT("uid"), TEXT("{\"keys\":[]}"), TEXT("own:shop"),
-                                         TEXT("https://shop.invalid"), 1, 2, TEXT("")});
+                                         TEXT("https://shop.invalid"), 1, 2, TEXT(""), TEXT("")});
     check_issuer_row("issuer_row-audiences", (struct issuer_row){.name = TEXT("users"),
                                                                  .audience = TEXT("web\nios"),
                                                                  .audience_claim = TEXT("azp")});
+    check_issuer_row("issuer_row-keys_url",
+                     (struct issuer_row){.keys_url = TEXT("https://id.invalid/keys")});
     check_issuers_row("issuers_row", (struct issuers_row){1, 2});
 }
 

@@ -59,6 +59,45 @@ static void an_audience_in_a_claim_belongs_to_one_entry(void **state)
     api_refuses(f, "PATCH", USERS, "", "{\"audience\":[\"a\",1]}", "invalid-field", "/audience");
 }
 
+static void a_keys_url_stays_until_it_or_the_keys_are_replaced(void **state)
+{
+#define URL "\"keys_url\":\"https://id.invalid/keys\""
+    static const char *const endings[] = {"{\"keys_url\":null}", "{\"keys\":" KEYS "}"};
+    struct api_fixture *f = *state;
+
+    (void)api_expect(f, "PUT", USERS, "", WHOLE, 201, "\"keys_url\":null");
+    for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
+        (void)api_expect(f, "PATCH", USERS, "", "{" URL "}", 200, URL);
+        (void)api_expect(f, "PATCH", USERS, "", "{\"rights\":[]}", 200, URL);
+        (void)api_expect(f, "PATCH", USERS, "", endings[i], 200, "\"keys_url\":null");
+    }
+}
+
+static void a_keys_url_must_be_protected_and_short(void **state)
+{
+    static const char *const bad[] = {"7",
+                                      "\"\"",
+                                      "\"https://\"",
+                                      "\"file:///keys\"",
+                                      "\"http://id.invalid/\"",
+                                      "\"http://localhost:80@id.invalid/\"",
+                                      "\"https://a:b@id.invalid/\"",
+                                      "\"https://id.invalid/\\r\\nA:b\""};
+    struct api_fixture *f = *state;
+    char body[LIMIT_ISSUER_URL_BYTES + 32];
+
+    (void)api_expect(f, "PUT", USERS, "", WHOLE, 201, NULL);
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
+        (void)snprintf(body, sizeof body, "{\"keys_url\":%s}", bad[i]);
+        api_refuses(f, "PATCH", USERS, "", body, "invalid-field", "/keys_url");
+    }
+    for (int extra = 0; extra <= 1; extra++) {
+        (void)snprintf(body, sizeof body, "{\"keys_url\":\"https://id.invalid/%0*d\"}",
+                       (int)(LIMIT_ISSUER_URL_BYTES - strlen("https://id.invalid/")) + extra, 0);
+        (void)api_expect(f, "PATCH", USERS, "", body, extra == 0 ? 200 : 400, NULL);
+    }
+}
+
 static unsigned set_audiences(struct api_fixture *f, unsigned n)
 {
     struct buffer body = BUFFER_EMPTY;
@@ -88,6 +127,8 @@ static void several_audiences_have_a_limit_and_need_their_feature_level(void **s
     assert_int_equal(set_audiences(f, 2), 503);
     (void)api_expect(f, "PATCH", USERS, "", "{\"audience_claim\":\"aud\"}", 200, NULL);
     (void)api_expect(f, "PATCH", USERS, "", "{\"audience_claim\":\"azp\"}", 503, NULL);
+    (void)api_expect(f, "PATCH", USERS, "", "{\"keys_url\":null}", 200, NULL);
+    (void)api_expect(f, "PATCH", USERS, "", "{" URL "}", 503, NULL);
 }
 
 static void read_own_needs_its_feature_level(void **state)
@@ -229,6 +270,10 @@ int main(void)
                                         api_teardown),
         cmocka_unit_test_setup_teardown(several_audiences_have_a_limit_and_need_their_feature_level,
                                         api_setup, api_teardown),
+        cmocka_unit_test_setup_teardown(a_keys_url_stays_until_it_or_the_keys_are_replaced,
+                                        api_setup, api_teardown),
+        cmocka_unit_test_setup_teardown(a_keys_url_must_be_protected_and_short, api_setup,
+                                        api_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
