@@ -70,6 +70,8 @@
  * - state transfers from the archive, and donors that report their progress (state_sender.h)
  * - a namespace's quota and mode can be set while a disk is low (command.h)
  * - a member that lags does not write the shared archive or the mirror (writers.h)
+ * - nodes tell each other how long their archives keep data (frame.h)
+ * - a session's finished task stays for some seconds, whatever its retention (tasks/life.c)
  * - issuers keep the URL of their keys (nouns/issuer.h)
  * - a task that was released or retried still counts as started in its lane (tasks/create.c)
  * - more than two uncommitted entries if the majority is far (proposer.h) */
@@ -203,6 +205,12 @@
 
 /* The first at which an issuer can have a URL for its keys. */
 #define FEATURE_LEVEL_KEYS_URL 4
+
+/* The first whose programs know FRAME_DUTIES_RETENTION. */
+#define FEATURE_LEVEL_RETENTION 4
+
+/* The first that keeps a session's finished task until its followers have seen it. */
+#define FEATURE_LEVEL_LAST_FRAME 4
 
 /* The first at which "replace" and "interrupt" treat a released or retried task as started. */
 #define FEATURE_LEVEL_EVER_STARTED 4

@@ -311,6 +311,10 @@ static enum status create(struct creation *creation, const struct new_task *give
     enum status status = task_read(execution->txn, execution->ns.id, given->id, &known);
 
     *id = given->id;
+    if (status == STATUS_OK && life_is_only_followed(execution, &known)) {
+        status = task_save(execution, &known, NULL); /* Its id is free. */
+        status = status == STATUS_OK ? STATUS_NOT_FOUND : status;
+    }
     if (status != STATUS_NOT_FOUND) {
         return status;
     }

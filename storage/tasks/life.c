@@ -269,6 +269,25 @@ uint64_t life_retention_ms(const struct task_row *row)
                : row->retention_ms;
 }
 
+/* Streams read a task after its change, so it must still be there. */
+#define FOLLOWED_MS 5000u
+
+static uint64_t kept_ms(const struct execution *execution, const struct task_row *row)
+{
+    bool is_followed =
+        execution->feature_level >= FEATURE_LEVEL_LAST_FRAME && row->session_id.size > 0;
+
+    return is_followed && life_retention_ms(row) < FOLLOWED_MS ? FOLLOWED_MS
+                                                               : life_retention_ms(row);
+}
+
+bool life_is_only_followed(const struct execution *execution, const struct task_row *row)
+{
+    return !task_is_unfinished(row) && row->blocks.size == 0 &&
+           kept_ms(execution, row) > life_retention_ms(row) &&
+           row->ended_at_ms + life_retention_ms(row) <= execution->now_ms;
+}
+
 enum status life_end(struct execution *execution, enum task_status end, const struct task_row *was,
                      struct task_row *row)
 {
@@ -281,7 +300,7 @@ enum status life_end(struct execution *execution, enum task_status end, const st
     row->is_active = false;
     row->cancelled_at_ms = 0;
     row->ended_at_ms = execution->now_ms;
-    row->due_ms = execution->now_ms + life_retention_ms(row);
+    row->due_ms = execution->now_ms + kept_ms(execution, row);
     row->was_ended = true;
     status = task_save(execution, was, row);
     if (status == STATUS_OK && row->lane.size > 0) {

@@ -22,6 +22,8 @@ MUST_USE enum status life_block(struct execution *execution, struct task_row *pa
 
 /* How long an ended task is kept. */
 uint64_t life_retention_ms(const struct task_row *row);
+/* Is its retention over, so that it is kept only for the streams of its session? */
+bool life_is_only_followed(const struct execution *execution, const struct task_row *row);
 
 /* Since when a task with PLACE_READY has been in the queue. */
 uint64_t life_ready_since_ms(const struct task_row *row);

@@ -169,6 +169,24 @@ static void at_level_3_a_released_task_is_replaced(void **state)
     assert_true(slice_equals_string(task_row_of(f, "t").user_id, "bob"));
 }
 
+static void a_finished_task_stays_for_followers_but_frees_its_id(void **state)
+{
+    struct execution_fixture *f = *state;
+    struct new_task task = of_user("t", "ann");
+
+    f->execution.feature_level = FEATURE_LEVEL_LAST_FRAME;
+    task.retention_ms = 0;
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(create_tasks(f, &task, 1), OUTCOME_CREATED);
+        assert_int_equal(task_step(f, OPERATION_TASK_COMPLETE, "t", 0), OUTCOME_OK);
+        task_wait_ms(f, 4999);
+        assert_int_equal(task_row_of(f, "t").status, TASK_SUCCEEDED);
+        tasks_check_records(f);
+    }
+    task_wait_ms(f, 1);
+    assert_int_equal(execution_count(f, KEY_TASK), 0);
+}
+
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, execution_fixture_setup, execution_fixture_teardown)
 
@@ -182,6 +200,7 @@ int main(void)
         TEST(a_released_task_is_not_replaced),
         TEST(a_released_task_is_interrupted),
         TEST(at_level_3_a_released_task_is_replaced),
+        TEST(a_finished_task_stays_for_followers_but_frees_its_id),
         TEST(at_level_2_only_the_payload_is_replaced),
     };
 
