@@ -355,6 +355,62 @@ static unsigned try_one(struct join *join, const struct address *member, unsigne
     return 0;
 }
 
+/* --- Members that have moved --- */
+
+static bool has_leader(const struct join *join)
+{
+    struct node_status *status = memory_new(sizeof *status);
+    bool is_led;
+
+    node_status(join->options.node, status);
+    is_led = (status->causes & NODE_CAUSE_NO_LEADER) == 0;
+    free(status);
+    return is_led;
+}
+
+static void ask_addresses(struct join *join, const struct address *member, const char *cluster_id)
+{
+    static const char *const names[] = {"holdfast-peer", "holdfast-leader-peer"};
+    const struct name_value field = {"Holdfast-Cluster", cluster_id};
+    char node[ADDRESS_URL_BYTES];
+    char url[ADDRESS_URL_BYTES + 32];
+    const struct exchange_request request = {.method = "GET",
+                                             .url = url,
+                                             .fields = &field,
+                                             .n_fields = 1,
+                                             .timeout_ms = FIRST_MS,
+                                             .max_body = MAX_ANSWER_BYTES};
+    struct exchange_answer answer;
+    struct error error;
+
+    (void)snprintf(url, sizeof url, "%s/readyz", address_format_url(member, node)); /* Fits. */
+    if (send_request(join, &request, &answer, &error) != STATUS_OK) {
+        log_debug("join", "could not ask {address}%s for peer addresses: %s", node, error.text);
+    }
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        struct slice value = exchange_field(&answer, names[i]);
+        char list[LIMIT_NAME_BYTES + LIMIT_ADDRESS_BYTES + 2];
+
+        if (value.size > 0 && value.size < sizeof list) {
+            (void)snprintf(list, sizeof list, "%.*s", (int)value.size, (const char *)value.data);
+            node_suggest_addresses(join->options.node, list);
+        }
+    }
+    exchange_answer_close(&answer);
+}
+
+/* If all members have moved, no leader can record their new addresses. */
+static void find_members(struct join *join)
+{
+    struct node_status *status = memory_new(sizeof *status);
+
+    node_status(join->options.node, status);
+    for (unsigned i = 0; rest(join, AGAIN_MS) && !has_leader(join); i++) {
+        ask_addresses(join, &join->members[i % join->n_members], status->cluster_id);
+    }
+    free(status);
+}
+
 /* --- The same cluster? --- */
 
 enum answer {
@@ -433,6 +489,9 @@ static void check_cluster(struct join *join)
             if (answer == ANSWER_OTHER) {
                 memcpy(other, last, sizeof other);
             }
+            if (answer == ANSWER_NONE && !has_leader(join)) {
+                ask_addresses(join, &join->members[i], own); /* It may need a leader to answer. */
+            }
             n_silent += answer == ANSWER_NONE;
         }
         if (other[0] != '\0' && !is_closing(join)) {
@@ -440,17 +499,6 @@ static void check_cluster(struct join *join)
             return;
         }
     } while (n_silent > 0 && rest(join, CHECK_MS));
-}
-
-static bool has_leader(const struct join *join)
-{
-    struct node_status *status = memory_new(sizeof *status);
-    bool is_led;
-
-    node_status(join->options.node, status);
-    is_led = (status->causes & NODE_CAUSE_NO_LEADER) == 0;
-    free(status);
-    return is_led;
 }
 
 /* A leader that does not know this temporary member any more refuses it. */
@@ -486,6 +534,7 @@ static void *run(void *data)
         watch_membership(join);
     } else if (!is_closing(join)) {
         check_cluster(join);
+        find_members(join);
     }
     return NULL;
 }

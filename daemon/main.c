@@ -29,6 +29,7 @@
 #include "base/os/files.h"
 #include "base/os/log.h"
 #include "base/os/saved_text.h"
+#include "base/os/thread.h"
 #include "base/os/watchdog.h"
 #include "daemon/encryption.h"
 #include "daemon/join.h"
@@ -60,9 +61,14 @@ enum exit_status {
 /* Then all is closed, but a look-up of a name may still hold up the C library's end. */
 #define EXIT_LIMIT_MS 1000
 
+/* Set when the process restarts itself: "drain" if a drain must stay, and else "start". */
+#define RESTART_VARIABLE "_HOLDFASTD_RESTART"
+
 struct process {
     pthread_t main_thread;
     struct budget budget;
+    struct node *node;
+    bool owns_drain; /* See struct node_options. */
     const char *temporary_directory; /* The data directory, with --temporary; else NULL. */
     atomic_bool ending; /* The node said that it cannot go on. */
     enum node_exit why; /* Written before ending is set. */
@@ -171,6 +177,7 @@ static enum status open_parts(const struct options *options, struct process *pro
         .replace_dead_ms = options->replace_dead_s * 1000,
         .replace_lost_ms = options->replace_lost_s * 1000,
         .is_temporary = options->temporary,
+        .owns_drain = process->owns_drain,
         .remove_temporary_ms = options->remove_temporary_s * 1000,
         .version = HOLDFAST_VERSION,
         .feature_level = FEATURE_LEVEL,
@@ -226,6 +233,7 @@ static enum status open_parts(const struct options *options, struct process *pro
     if (status != STATUS_OK) {
         return status;
     }
+    process->node = *node;
     sentry_use_directory();
     resources_keep_memory(&process->budget);
     authority_file_note(options->data_directory, options->authority);
@@ -244,15 +252,35 @@ static enum status open_parts(const struct options *options, struct process *pro
 
 /* Start this program again, as this process. What it holds is marked to close by that, its locks
  * with it; its threads end. Returns if that failed. */
-static void start_again(char **argv)
+static void start_again(char **argv, bool owns_drain)
 {
+    const char *mark = owns_drain ? RESTART_VARIABLE "=drain" : RESTART_VARIABLE "=start";
+    struct buffer variables = BUFFER_EMPTY; /* setenv() is not safe beside other threads. */
     const char *cause;
+    char **entry = environ;
 
+    buffer_append(&variables, &mark, sizeof mark);
+    do {
+        if (*entry == NULL || strncmp(*entry, mark, strlen(RESTART_VARIABLE "=")) != 0) {
+            buffer_append(&variables, entry, sizeof *entry);
+        }
+    } while (*entry++ != NULL);
     sentry_note_stop();
-    (void)execv("/proc/self/exe", argv);
+    (void)execve("/proc/self/exe", argv, (void *)variables.data);
     cause = strerror(errno);
+    buffer_close(&variables);
     incident_report(INCIDENT_FATAL, "exit", "could not restart the process", NULL);
     log_error("daemon", "could not restart the process: %s", cause);
+}
+
+static void continue_after_restart(struct process *process)
+{
+    const char *mark = getenv(RESTART_VARIABLE);
+
+    if (mark != NULL) {
+        thread_set_name("holdfastd"); /* The kernel has named the process "exe". */
+        process->owns_drain = strcmp(mark, "drain") == 0;
+    }
 }
 
 /* A node that joins asks the members that it was told of, or remembers. */
@@ -330,7 +358,7 @@ static void start_over(const struct process *process, char **argv)
         (void)fail(EXIT_FAILED, &error); /* The caller exits. */
         return;
     }
-    start_again(argv);
+    start_again(argv, node_owns_drain(process->node));
 }
 
 /* Nothing that the node says can be trusted any more; what is in flight stays open for its clients,
@@ -362,6 +390,7 @@ static int run(const struct options *options, const struct budget *budget, char 
     bool continues = false; /* A temporary member: then it has to leave, even if stopped now. */
     int received;
 
+    continue_after_restart(&process);
     process.temporary_directory = options->temporary ? options->data_directory : NULL;
     if ((options->temporary &&
          temporary_prepare(options->data_directory, &continues, &error) != STATUS_OK) ||

@@ -59,7 +59,7 @@ libraftroom_a_SOURCES = \
 	raft/net/dial.c raft/net/dial.h \
 	raft/net/known_places.c raft/net/known_places.h \
 	raft/net/peer.c raft/net/peer.h \
-	raft/net/peer_guests.c \
+	raft/net/peer_copies.c raft/net/peer_guests.c \
 	raft/net/peer_keys.c raft/net/peer_keys.h \
 	raft/net/peer_private.h \
 	raft/node/disk_room.c raft/node/disk_room.h \

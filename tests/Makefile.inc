@@ -173,6 +173,7 @@ cluster_tests = \
 	tests/cluster/backup/test_namespace_restore \
 	tests/cluster/backup/test_postgres \
 	tests/cluster/backup/test_snapshot \
+	tests/cluster/nodes/test_addresses \
 	tests/cluster/nodes/test_bootstrap \
 	tests/cluster/nodes/test_disk \
 	tests/cluster/nodes/test_distance \

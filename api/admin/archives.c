@@ -246,7 +246,8 @@ static bool has_archive(struct request *request)
         return true;
     }
     request_fail(request, PROBLEM_NOT_FOUND,
-                 "node %s has no archive: it was started with --archive none",
+                 "node %s has no archive: it was started with --archive none or --temporary; "
+                 "send the request to a member that has one",
                  request->thread->name);
     return false;
 }

@@ -210,7 +210,7 @@ static void append_cluster(struct buffer *text, const struct api_thread *thread,
     render_member_number(text, ",\"applied_index\":", view->state->applied_index);
     render_member_number(text, ",\"feature_level\":", status->feature_level);
     render_member_text_or_null(text,
-                               ",\"archive\":", slice_of_string(archives_where(thread->node)));
+                               ",\"archive\":", slice_of_string(archives_where(thread->node, status)));
     render_member_text_or_null(text, ",\"archived_by\":",
                                slice_of_string(archiving == NULL ? "" : archiving->name));
     render_member_number(text, ",\"archive_lag_ms\":", archives_lag_ms(thread->node, status));

@@ -7,9 +7,15 @@
 #include "api/render/page.h"
 #include "api/render/render.h"
 #include "api/thread/context.h"
+#include "api/thread/node_status.h"
 #include "api/thread/reads.h"
 #include "base/text/grammar.h"
 #include "storage/nouns/erasure.h"
+
+static uint64_t archives_ms(struct api_thread *thread)
+{
+    return archives_forget_after_ms(thread->node, api_node_status(thread));
+}
 
 static enum status erase_operation(struct input *input, struct operation *operation)
 {
@@ -51,7 +57,7 @@ static void look_up(struct request *request, struct view *view)
         return;
     }
     render_revision(&response, view->state->revision);
-    render_erasure(&response.body, &row, archives_forget_after_ms(request->thread->node));
+    render_erasure(&response.body, &row, archives_ms(request->thread));
     request_respond(request, &response);
 }
 
@@ -73,8 +79,7 @@ static bool add_row(void *data, const struct erasure_row *row)
     if (!page_begin_row(page)) {
         return false;
     }
-    render_erasure(&page->response.body, row,
-                   archives_forget_after_ms(page->request->thread->node));
+    render_erasure(&page->response.body, row, archives_ms(page->request->thread));
     return page_end_row(page);
 }
 

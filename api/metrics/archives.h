@@ -1,4 +1,4 @@
-/* What others say of this node's archive (metrics_archive.c). */
+/* The archives of all members, as this node knows them (metrics_archive.c). */
 #ifndef HOLDFAST_API_ARCHIVES_H
 #define HOLDFAST_API_ARCHIVES_H
 
@@ -14,14 +14,13 @@ struct node_status;
 /* The largest of this node's own repositories, and of the shared ones of all members. */
 uint64_t archives_lag_ms(struct node *node, const struct node_status *cluster);
 
-/* The member that writes to this node's first shared repository; NULL: there is none. */
+/* The member that writes to the first shared repository; NULL: there is none. */
 const struct node_member *archives_writer(struct node *node, const struct node_status *cluster);
 
-/* Where it is: "none", "local" (on this node alone), or "shared" (also where it outlives this node).
- */
-const char *archives_where(struct node *node);
+/* Where it is: "none", "local" (on the nodes' own disks), or "shared". */
+const char *archives_where(struct node *node, const struct node_status *cluster);
 
 /* How long the longest of them can still restore what was deleted; 0: there is none. */
-uint64_t archives_forget_after_ms(struct node *node);
+uint64_t archives_forget_after_ms(struct node *node, const struct node_status *cluster);
 
 #endif

@@ -21,8 +21,24 @@ uint64_t archives_lag_ms(struct node *node, const struct node_status *cluster)
     return lag_ms;
 }
 
+/* A shared repository of any member, or NULL. */
+static const struct shared_target *find_shared(const struct node_status *cluster)
+{
+    for (unsigned i = 0; i < cluster->n_members; i++) {
+        const struct member_duties *duties = &cluster->members[i].duties;
+
+        for (unsigned j = 0; j < duties->n_targets; j++) {
+            if (duties->targets[j].kind == TARGET_ARCHIVE) {
+                return &duties->targets[j];
+            }
+        }
+    }
+    return NULL;
+}
+
 const struct node_member *archives_writer(struct node *node, const struct node_status *cluster)
 {
+    const struct shared_target *shared = find_shared(cluster);
     const struct archive *archive = node_archive(node);
 
     for (size_t i = 0; i < archive_count(archive); i++) {
@@ -33,10 +49,10 @@ const struct node_member *archives_writer(struct node *node, const struct node_s
             return writers_current(cluster, writers_target_id(TARGET_ARCHIVE, status.url));
         }
     }
-    return NULL;
+    return shared == NULL ? NULL : writers_current(cluster, shared->id);
 }
 
-const char *archives_where(struct node *node)
+const char *archives_where(struct node *node, const struct node_status *cluster)
 {
     const struct archive *archive = node_archive(node);
 
@@ -48,10 +64,14 @@ const char *archives_where(struct node *node)
             return "shared";
         }
     }
-    return archive_count(archive) == 0 ? "none" : "local";
+    if (find_shared(cluster) != NULL) {
+        return "shared";
+    }
+    return archive_count(archive) > 0 || archives_forget_after_ms(node, cluster) > 0 ? "local"
+                                                                                     : "none";
 }
 
-uint64_t archives_forget_after_ms(struct node *node)
+uint64_t archives_forget_after_ms(struct node *node, const struct node_status *cluster)
 {
     const struct archive *archive = node_archive(node);
     uint64_t longest_ms = 0;
@@ -62,6 +82,11 @@ uint64_t archives_forget_after_ms(struct node *node)
         archiver_status(archive_at(archive, i), &status);
         if (status.forgets_after_ms > longest_ms) {
             longest_ms = status.forgets_after_ms;
+        }
+    }
+    for (unsigned i = 0; i < cluster->n_members; i++) {
+        if (cluster->members[i].duties.retention_ms > longest_ms) {
+            longest_ms = cluster->members[i].duties.retention_ms;
         }
     }
     return longest_ms;

@@ -69,6 +69,28 @@ static unsigned warnings_of(struct node *node, const struct node_status *status,
     return count;
 }
 
+/* For a member that looks for the others after all addresses have changed (daemon/join.c). It has no
+ * token, but knows the cluster's id. */
+static void add_addresses(const struct request *request, const struct node_status *status,
+                          struct response *response)
+{
+    struct slice id;
+
+    if (!request_header(request, "holdfast-cluster", &id) || id.size == 0 ||
+        !slice_equals_string(id, status->cluster_id)) {
+        return;
+    }
+    response_header(response, "Holdfast-Peer", "%s=%s", request->thread->name, status->peer_address);
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        if (member->id == status->leader_id && member->id != status->id) {
+            response_header(response, "Holdfast-Leader-Peer", "%s=%s", member->name,
+                            member->peer_address);
+        }
+    }
+}
+
 static void answer_ready(struct request *request, const struct node_status *status)
 {
     struct response response = {.status = 200};
@@ -98,6 +120,7 @@ static void answer_ready(struct request *request, const struct node_status *stat
     buffer_append_byte(&response.body, '}');
     buffer_close(&details);
     buffer_close(&codes);
+    add_addresses(request, status, &response);
     request_respond(request, &response);
 }
 
@@ -135,6 +158,7 @@ void readyz_get(struct request *request)
     }
     buffer_close(&details);
     problem_end(&response);
+    add_addresses(request, &status, &response);
     request_respond(request, &response);
 }
 

@@ -304,6 +304,7 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
         agreement_on_status(agreement, peer_id, &frame->status);
         return;
     case FRAME_DUTIES:
+    case FRAME_DUTIES_RETENTION:
         roster_find(&agreement->roster, peer_id)->duties = frame->duties;
         return;
     case FRAME_BACKLOG:

@@ -191,12 +191,15 @@ bool agreement_peer_knows(struct agreement *agreement, uint64_t id, unsigned fea
 /* An earlier program closes the connection on this frame. */
 static void send_duties(struct agreement *agreement)
 {
-    const struct frame frame = {.type = FRAME_DUTIES, .duties = agreement->duties};
+    struct frame frame = {.duties = agreement->duties};
 
     for (unsigned i = 0; i < agreement->roster.n_peers; i++) {
         uint64_t id = agreement->roster.peers[i].id;
 
         if (agreement_peer_knows(agreement, id, FEATURE_LEVEL_DUTIES)) {
+            frame.type = agreement_peer_knows(agreement, id, FEATURE_LEVEL_RETENTION)
+                             ? FRAME_DUTIES_RETENTION
+                             : FRAME_DUTIES;
             /* A lost one is followed by another. */
             (void)agreement->options.send(agreement->options.data, id, &frame);
         }

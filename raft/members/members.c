@@ -33,6 +33,7 @@ struct members {
     uint64_t configuration[LIMIT_MEMBERS];
     struct membership_table table;
     uint64_t version; /* Counts how often the table was read. */
+    struct initial_cluster suggested;
 };
 
 static void lock(struct members *members)
@@ -376,6 +377,50 @@ bool members_address(struct members *members, uint64_t id, char address[LIMIT_AD
     }
     unlock(members);
     return found;
+}
+
+static unsigned find_suggested(const struct initial_cluster *suggested, const char *name)
+{
+    unsigned i = 0;
+
+    while (i < suggested->n && strcmp(suggested->nodes[i].name, name) != 0) {
+        i++;
+    }
+    return i;
+}
+
+void members_suggest(struct members *members, const struct listed_node *node)
+{
+    unsigned i;
+
+    lock(members);
+    i = find_suggested(&members->suggested, node->name);
+    if (i < LIMIT_MEMBERS) {
+        members->suggested.nodes[i] = *node;
+        members->suggested.n += i == members->suggested.n ? 1 : 0;
+    }
+    unlock(members);
+}
+
+bool members_suggestion(struct members *members, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1])
+{
+    const struct initial_cluster *suggested = &members->suggested;
+    const struct known *known;
+    bool is_new = false;
+
+    lock(members);
+    known = find(members, id);
+    if (known != NULL) {
+        unsigned i = find_suggested(suggested, known->name);
+
+        is_new = i < suggested->n &&
+                 strcmp(suggested->nodes[i].peer_address, known->peer_address) != 0;
+        if (is_new) {
+            memcpy(address, suggested->nodes[i].peer_address, LIMIT_ADDRESS_BYTES + 1);
+        }
+    }
+    unlock(members);
+    return is_new;
 }
 
 unsigned members_others(struct members *members, uint64_t self, uint64_t ids[LIMIT_KNOWN_MEMBERS])

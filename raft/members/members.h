@@ -5,6 +5,7 @@
 
 #include "raft/model/identity.h"
 #include "raft/members/membership.h"
+#include "raft/model/initial_cluster.h"
 #include "raft/model/status.h"
 #include "storage/state/view.h"
 
@@ -46,6 +47,12 @@ bool members_meet(struct members *members, const struct frame_hello *hello);
 
 /* The address of member @id; false if it is unknown. */
 bool members_address(struct members *members, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1]);
+
+/* A member may have moved to this address while no leader could record that. */
+void members_suggest(struct members *members, const struct listed_node *node);
+/* The last such address of member @id; false unless it differs from the known one. */
+bool members_suggestion(struct members *members, uint64_t id,
+                        char address[LIMIT_ADDRESS_BYTES + 1]);
 
 /* The ids of all but @self. */
 unsigned members_others(struct members *members, uint64_t self, uint64_t ids[LIMIT_KNOWN_MEMBERS]);

@@ -64,6 +64,12 @@ static const char *own_address(const struct node_status *status)
     return "";
 }
 
+static bool has_moved(const struct node_status *status)
+{
+    return status->peer_address[0] != '\0' && own_address(status)[0] != '\0' &&
+           strcmp(status->peer_address, own_address(status)) != 0;
+}
+
 /* Who gets the vote of @dead by itself, as in membership_find_dead(); NULL: somebody has to act. */
 static const struct node_member *find_successor(const struct node_status *status,
                                                 const struct node_member *dead)
@@ -91,7 +97,10 @@ static void look_at_dead_voter(struct search *search, const struct node_member *
     uint64_t silent_s = silent_ms(member) / 1000;
     const char *disk = member->is_short_of_disk ? "; its disk was nearly full" : "";
 
-    if (!search->has_majority) {
+    if (!search->has_majority && has_moved(search->status)) {
+        add(search, WARNING_SILENT, member->id, "%s has not been seen at %s for %" PRIu64 " s",
+            name, member->peer_address, silent_s);
+    } else if (!search->has_majority) {
         add(search, WARNING_SILENT, member->id,
             "%s has not been seen for %" PRIu64 " s: restart it%s", name, silent_s, disk);
     } else if (successor != NULL) {
@@ -159,6 +168,12 @@ static void look_at_member(struct search *search, const struct node_member *memb
         look_at_silence(search, member);
         return;
     }
+    if (member->has_copy) {
+        add(search, WARNING_COPY, member->id,
+            "a second process with a copy of the data directory of %s was refused: delete that "
+            "copy, because it could lose acknowledged writes if it starts while the member is down",
+            name_of(member, (char[MEMBER_NAME_BYTES]){0}));
+    }
     if (member->unreached_ms >= PATIENCE_MS) {
         add(search, WARNING_UNREACHED, member->id,
             "%s is sending messages, but is unreachable at its peer address %s: check the address "
@@ -221,7 +236,13 @@ static void look_at_voters(struct search *search)
         }
     }
     search->has_majority = n_heard > n_voters / 2;
-    if (n_voters > 0 && !search->has_majority) {
+    if (n_voters > 0 && !search->has_majority && has_moved(status)) {
+        add(search, WARNING_NO_MAJORITY, 0,
+            "writes are unavailable: this node's address has changed, and it cannot reach %s. If "
+            "their addresses have changed too, restart the nodes with the new ones in --join or "
+            "--initial-cluster",
+            missing);
+    } else if (n_voters > 0 && !search->has_majority) {
         add(search, WARNING_NO_MAJORITY, 0,
             "writes are unavailable: %u of %u voters are required, but only %u %s reachable; "
             "unreachable: %s. Restart them or, if their data is permanently lost, see \"holdfast "
@@ -380,6 +401,7 @@ const char *warning_code(enum warning_kind kind)
         [WARNING_TIME_ZONE] = "time-zone-missing",
         [WARNING_TRANSFER] = "transfer-failing",
         [WARNING_LAGS] = "member-lags",
+        [WARNING_COPY] = "member-copied",
     };
 
     return codes[kind];
@@ -394,7 +416,7 @@ static void tell_end(const struct node_status *status, enum warning_kind kind, u
     for (unsigned i = 0; i < status->n_members; i++) {
         const struct node_member *member = &status->members[i];
 
-        if (member->id != id || is_silent(status, member)) {
+        if (member->id != id || is_silent(status, member) || kind == WARNING_COPY) {
             continue;
         }
         if (kind == WARNING_DISK) {

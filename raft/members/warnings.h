@@ -21,6 +21,7 @@ enum warning_kind {
     WARNING_TIME_ZONE,     /* The leader lacks the time zone of a schedule. */
     WARNING_TRANSFER,      /* The state cannot be sent to a member that needs it. */
     WARNING_LAGS,          /* A member responds, but its log is far behind. */
+    WARNING_COPY,          /* A second process has run as a member. */
     WARNING_KINDS
 };
 
@@ -30,7 +31,7 @@ struct warning {
     char text[ERROR_MAX_TEXT];
 };
 
-#define WARNINGS_MAX (4u * LIMIT_MEMBERS + 8u)
+#define WARNINGS_MAX (5u * LIMIT_MEMBERS + 8u)
 
 /* Fill in @list, the worst first; gives how many there are. */
 unsigned warnings_find(const struct node_status *status, struct warning list[WARNINGS_MAX]);

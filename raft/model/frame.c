@@ -395,6 +395,10 @@ static void code_fields(struct codec *codec, struct frame *frame)
     case FRAME_DUTIES:
         code_duties(codec, &frame->duties);
         return;
+    case FRAME_DUTIES_RETENTION:
+        code_duties(codec, &frame->duties);
+        code_u64(codec, &frame->duties.retention_ms);
+        return;
     case FRAME_SURVEY_ASK:
         code_u64(codec, &frame->survey.number);
         code_u8(codec, &frame->survey.question.topic);

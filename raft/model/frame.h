@@ -76,6 +76,8 @@ enum frame_type {
     FRAME_BACKUP_ASK = 43,    /* Receiver: I need an image, which may be a full backup. */
     FRAME_STATE_WATCH = 44,   /* Receiver: report your progress while I wait. */
     FRAME_STATE_WORKING = 45, /* Sender: I am making progress on your request. */
+    /* Control, between programs that know feature level 4. */
+    FRAME_DUTIES_RETENTION = 46, /* FRAME_DUTIES with the retention of the archives. */
     FRAME_TYPES
 };
 

@@ -253,10 +253,10 @@ enum status initial_cluster_compare(const char *list, const struct identity_memb
         return status;
     }
     count_members(&cluster, members, n_members, &n_same, &n_same_name);
-    /* Single nodes may have moved since; names stay. The only one may have, too. */
+    /* Some or all nodes may have moved since; names stay. */
     if (n_same_name == cluster.n && cluster.n == n_members && n_same > 0) {
         *fit = INITIAL_CLUSTER_SAME;
-    } else if (n_same > 0 || n_members == 0 || (n_members == 1 && n_same_name == 1)) {
+    } else if (n_same > 0 || n_members == 0 || n_same_name > n_members / 2) {
         *fit = INITIAL_CLUSTER_DIFFERS;
     } else {
         *fit = INITIAL_CLUSTER_FOREIGN;

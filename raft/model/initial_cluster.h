@@ -42,7 +42,7 @@ bool initial_cluster_is(const struct initial_cluster *cluster,
 enum initial_cluster_fit {
     INITIAL_CLUSTER_SAME,
     INITIAL_CLUSTER_DIFFERS, /* Members came, went or moved since the list was written. */
-    INITIAL_CLUSTER_FOREIGN, /* None of the members is in the list: that is another cluster. */
+    INITIAL_CLUSTER_FOREIGN, /* No address and few names are the same: another cluster. */
 };
 
 /* How the list fits a cluster of these members. */

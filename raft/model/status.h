@@ -67,6 +67,9 @@ struct member_duties {
     struct shared_target targets[MEMBER_TARGETS];
     /* It leads, and cannot run a schedule because it lacks this time zone; else "". */
     char missing_time_zone[MEMBER_TIME_ZONE_BYTES + 1];
+    /* How long its archives, also a local one, keep deleted data; 0: it has none, or does not say.
+     */
+    uint64_t retention_ms;
 };
 
 struct node_member {
@@ -92,6 +95,7 @@ struct node_member {
     uint64_t free_disk_bytes; /* ... with so much free; UINT64_MAX: it is not known. */
     bool needs_state;         /* It is further behind than the leader's log, or new and far, ... */
     struct state_progress receiving; /* ... and so far with getting another member's state. */
+    bool has_copy;                   /* A second process has recently run with its id. */
     bool is_drained;
     bool is_leaving; /* It is being removed. */
     bool is_temporary;
@@ -128,6 +132,7 @@ struct state_failure {
 struct node_status {
     char cluster_id[37]; /* UUID, or "" while forming. */
     uint64_t id;
+    char peer_address[LIMIT_ADDRESS_BYTES + 1]; /* Its own; the member table may have an old one. */
     enum node_state state;
     uint64_t leader_id; /* 0: none known. */
     uint64_t term;

@@ -64,6 +64,7 @@ static bool is_control(enum frame_type type)
     return (type >= FRAME_FORWARD && type <= FRAME_CHANGE_ANSWER) ||
            (type >= FRAME_READ_ANSWER_TIMED && type <= FRAME_MESSAGE) ||
            type == FRAME_CHANGE_ASK_INVITED || type == FRAME_BACKLOG ||
+           type == FRAME_DUTIES_RETENTION ||
            (type >= FRAME_STATUS_STEPS && type <= FRAME_SURVEY_ANSWER);
 }
 
@@ -86,6 +87,7 @@ static void on_frame_in(void *data, struct channel *channel, const struct frame 
         drop_in(member);
         return;
     }
+    member->heard_ms = uv_now(peers->loop);
     peers->options.on_frame(peers->options.data, member->id, frame);
 }
 
@@ -199,7 +201,11 @@ static void on_dialled(void *data, struct channel *channel, const struct frame_h
         member->replace_at_ms = uv_now(peers->loop) + AUTHORITY_LOOK_MS; /* It stays till then. */
         return;
     }
-    if (channel == NULL && error->status == STATUS_ABSENT && peers->options.on_absent != NULL) {
+    if (channel == NULL && error->status == PEER_IS_COPY && peers->options.on_copy != NULL) {
+        peers->options.on_copy(peers->options.data, error);
+    }
+    if (channel == NULL && error->status == STATUS_ABSENT && !member->is_suggested &&
+        peers->options.on_absent != NULL) {
         peers->options.on_absent(peers->options.data, member->id);
     }
     if (channel == NULL && error->status == STATUS_EXISTS) {
@@ -237,7 +243,9 @@ static void connect_member(struct member *member, enum dial_way way)
 
     member->has_called = false;
     retry_later(member, RETRY_REFUSED_MS);
-    if (!peers->options.lookup(peers->options.data, member->id, address)) {
+    member->is_suggested = !member->is_suggested && peers->options.suggest != NULL &&
+                           peers->options.suggest(peers->options.data, member->id, address);
+    if (!member->is_suggested && !peers->options.lookup(peers->options.data, member->id, address)) {
         return;
     }
     if (peers_dial(peers, &call, &member->dial, &error) != STATUS_OK &&

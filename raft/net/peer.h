@@ -28,6 +28,8 @@ struct peers_options {
     void (*describe)(void *data, struct frame_hello *hello);
     /* The address of member @id; false if it is unknown. */
     bool (*lookup)(void *data, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1]);
+    /* Another address, which every second dial tries; false if there is none. May be NULL. */
+    bool (*suggest)(void *data, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1]);
     /* A frame came from member @peer. */
     void (*on_frame)(void *data, uint64_t peer, const struct frame *frame);
     /* Frames can be sent to @peer, or those that it sent since the last time may be lost. */
@@ -46,6 +48,8 @@ struct peers_options {
     bool (*was_removed)(void *data, uint64_t id);
     /* A member says that this node is none any more. NULL: not of interest. */
     void (*on_removed)(void *data, const struct error *why);
+    /* A member says that another process is running as this node. May be NULL. */
+    void (*on_copy)(void *data, const struct error *why);
     /* Forming a cluster, or joining one (PURPOSE_JOIN): someone connected for that (before this
      * node describes itself), and asked something. False: end the connection. */
     bool (*on_bootstrap_hello)(void *data, const struct frame_hello *hello);
@@ -73,6 +77,9 @@ bool peers_address(const struct peers *peers, uint64_t id, char address[LIMIT_AD
 
 /* How frames are sent to member @id now. */
 enum node_link peers_link(const struct peers *peers, uint64_t id);
+
+/* Has a second process run as member @id in the last five minutes? */
+bool peers_saw_copy(const struct peers *peers, uint64_t id);
 
 struct peers_call {
     const char *address;

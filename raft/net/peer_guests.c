@@ -10,6 +10,7 @@
 #include "raft/net/peer_private.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -165,10 +166,25 @@ static enum status check_encryption(const struct guest *guest, enum frame_purpos
                      "--allow-insecure-peers is set");
 }
 
+/* It listens where it says, but at the IP address that it came from: its name may lead nowhere. */
+static struct sockaddr_storage origin_of(const struct guest *guest, const struct frame_hello *hello)
+{
+    struct sockaddr_storage socket;
+    struct address address;
+
+    if (!channel_peer(guest->channel, &socket) ||
+        address_parse(hello->peer_address, ADDRESS_REMOTE, 0, &address, NULL) != STATUS_OK) {
+        return (struct sockaddr_storage){.ss_family = AF_UNSPEC};
+    }
+    address_set_port(&socket, address.port);
+    return socket;
+}
+
 static enum status check_hello(const struct guest *guest, const struct frame *frame,
                                struct error *why)
 {
     const struct peers *peers = guest->peers;
+    struct sockaddr_storage origin;
     struct frame_hello own;
 
     if (frame->type != FRAME_HELLO) {
@@ -185,7 +201,12 @@ static enum status check_hello(const struct guest *guest, const struct frame *fr
         return STATUS_OK;
     }
     peer_describe_self(peers, frame->hello.purpose, 0, &own);
-    return check_member(peers, &frame->hello, &own, why);
+    if (check_member(peers, &frame->hello, &own, why) != STATUS_OK) {
+        return why->status;
+    }
+    origin = origin_of(guest, &frame->hello);
+    return peer_check_copy(peer_find(peers, frame->hello.id), &frame->hello, &origin,
+                           channel_key(guest->channel), why);
 }
 
 static void on_request(void *data, struct channel *channel, const struct frame *request)
@@ -237,27 +258,16 @@ static void become_visitor(struct guest *guest, const struct frame *hello)
     welcome(guest, &hello->hello);
 }
 
-/* It listens where it says, but at the IP address that it came from: its name may lead nowhere. */
-static void note_origin(struct member *member, const struct channel *channel,
-                        const struct frame_hello *hello)
-{
-    struct sockaddr_storage socket;
-    struct address address;
-
-    if (channel_peer(channel, &socket) &&
-        address_parse(hello->peer_address, ADDRESS_REMOTE, 0, &address, NULL) == STATUS_OK) {
-        address_set_port(&socket, address.port);
-        member->origin = socket;
-    }
-}
-
 static void become_control(struct guest *guest, const struct frame_hello *hello)
 {
     struct peers *peers = guest->peers;
     struct member *member = peer_find(peers, hello->id);
 
     welcome(guest, hello);
-    note_origin(member, guest->channel, hello);
+    member->origin = origin_of(guest, hello);
+    member->copy_since_ms = 0;
+    (void)snprintf(member->in_address, sizeof member->in_address, "%.*s",
+                   (int)hello->peer_address.size, (const char *)hello->peer_address.data);
     peer_hear(member, guest->channel);
     drop_guest(guest, true);
     if (member->out != NULL) {

@@ -29,6 +29,15 @@ struct member {
      * ss_family is 0: nowhere yet. */
     struct sockaddr_storage origin;
     struct sockaddr_storage reached;
+    bool is_suggested; /* The last dial went to a suggested address. */
+    /* Where the process behind "in" says that it listens, and when it last sent a frame. */
+    char in_address[LIMIT_ADDRESS_BYTES + 1];
+    uint64_t heard_ms;
+    /* Another process with this member's id; see peer_copies.c. */
+    struct sockaddr_storage copy_origin;
+    uint64_t copy_since_ms; /* Its first call during the life of "in"; 0: there was none. */
+    uint64_t copy_called_ms;
+    uint64_t copy_refused_ms; /* When both were last seen running; 0: never. */
 };
 
 struct peers {
@@ -59,6 +68,14 @@ void peer_describe_self(const struct peers *peers, enum frame_purpose purpose, u
                         struct frame_hello *hello);
 /* @member is heard on @channel from now on, and not on an older one. */
 void peer_hear(struct member *member, struct channel *channel);
+
+/* STATUS_OK unless @hello comes from another process than the one that @member is connected with.
+ * STATUS_BUSY: it may have moved. PEER_IS_COPY: both processes are running. @origin is the host
+ * that it came from, with the port that it names. */
+#define PEER_IS_COPY STATUS_UNCERTAIN
+MUST_USE enum status peer_check_copy(struct member *member, const struct frame_hello *hello,
+                                     const struct sockaddr_storage *origin, const char *key,
+                                     struct error *why);
 
 /* Someone has connected: takes @fd. */
 void peer_guest_comes(void *peers, int fd);

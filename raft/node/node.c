@@ -12,6 +12,7 @@
  * on_exit(), once; damage is marked in the data directory before. */
 #include "raft/node/node_private.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -150,10 +151,12 @@ static void publish_status(struct node *node)
         describe_transfer(node, next); /* First: agreement tells it to the others. */
         agreement_status(node->agreement, node_now_ms(node), next);
         members_describe(node->members, next);
+        (void)snprintf(next->peer_address, sizeof next->peer_address, "%s", node->peer_address);
         next->has_authority = peer_keys_exist(&node->keys);
         next->is_api_exposed = node->options.is_api_exposed;
         for (unsigned i = 0; i < next->n_members; i++) {
             next->members[i].link = peers_link(node->peers, next->members[i].id);
+            next->members[i].has_copy = peers_saw_copy(node->peers, next->members[i].id);
         }
     } else {
         next->time_ms = node_wall_ms();
@@ -433,6 +436,7 @@ static enum status copy_options(struct node *node, const struct node_options *op
         address_parse(slice_of_string(announced), ADDRESS_LISTEN, 0, &address, error);
 
     node->options = *options;
+    atomic_store(&node->owns_drain, options->owns_drain);
     node->name = memory_copy_string(options->name);
     node->data_directory = memory_copy_string(options->data_directory);
     node->api_address = memory_copy_string(options->api_address);
@@ -672,6 +676,11 @@ enum status node_change(struct node *node, struct member_change *change)
         atomic_store(&node->owns_drain, true); /* Also if this process has only just started. */
     }
     return inbox_submit(&node->inbox, &change->base, NODE_REQUEST_CHANGE);
+}
+
+bool node_owns_drain(struct node *node)
+{
+    return atomic_load(&node->owns_drain);
 }
 
 enum status node_read(struct node *node, struct read_ticket *ticket)

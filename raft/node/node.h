@@ -40,6 +40,7 @@ struct node_options {
     unsigned target_voters;      /* Up to so many are made of those that join. 0: 3. */
     uint64_t replace_dead_ms;    /* A voter silent for so long loses its seat; 0: never. */
     uint64_t replace_lost_ms;    /* A new node may replace a member silent for so long. 0: 30 s. */
+    bool owns_drain;             /* node_owns_drain() before the process restarted itself. */
     bool is_temporary;           /* It joins as a temporary member, and node_close() has it removed. */
     uint64_t remove_temporary_ms; /* So is a temporary member silent for so long. 0: 10 min. */
     uint64_t checkpoint_bytes;   /* Of the log between two checkpoints. 0: 64 MiB. */
@@ -92,6 +93,12 @@ void node_close(struct node *node);
 /* For a node that was offered a place in a cluster: the API addresses of its members, separated by
  * commas; "" for any other. As of node_open(); borrowed. */
 const char *node_join_addresses(const struct node *node);
+
+/* Any thread: while there is no leader, also look for members at "n1=HOST:PORT,...". */
+void node_suggest_addresses(struct node *node, const char *list);
+
+/* Any thread: has this node ended the drains that were requested before it started? */
+bool node_owns_drain(struct node *node);
 
 /* The state, for reading, and the applier, for visibility waits; the node owns both. */
 struct store *node_store(struct node *node);

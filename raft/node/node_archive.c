@@ -85,6 +85,9 @@ static void describe_archiver(struct archiver *archiver, struct member_duties *d
     struct archiver_status status;
 
     archiver_status(archiver, &status);
+    if (status.forgets_after_ms > duties->retention_ms) {
+        duties->retention_ms = status.forgets_after_ms;
+    }
     if (status.is_local) {
         return;
     }

@@ -114,10 +114,11 @@ enum status node_check_initial_cluster(struct node *node, struct error *error)
         status = compare_with_table(node, &fit, error);
     }
     if (status == STATUS_OK && fit == INITIAL_CLUSTER_DIFFERS) {
-        log_warn("cluster",
-                 "ignoring the initial cluster, which differs from the members of cluster=%s: it "
-                 "is only used to form a new cluster",
-                 identity->cluster_id);
+        log_warn(
+            "cluster",
+            "the initial cluster differs from the members of cluster=%s: it changes no member, "
+            "and its addresses are only tried while there is no leader",
+            identity->cluster_id);
     }
     if (status != STATUS_OK || fit != INITIAL_CLUSTER_FOREIGN) {
         return status;

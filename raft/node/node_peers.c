@@ -35,6 +35,29 @@ bool node_look_up(void *data, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1]
     return members_address(node->members, id, address);
 }
 
+/* With a leader, the member table is current, and the settings may be years old. */
+static bool on_suggest(void *data, uint64_t id, char address[LIMIT_ADDRESS_BYTES + 1])
+{
+    const struct node *node = data;
+
+    return (node->next.causes & NODE_CAUSE_NO_LEADER) != 0 &&
+           members_suggestion(node->members, id, address);
+}
+
+void node_suggest_addresses(struct node *node, const char *list)
+{
+    struct initial_cluster cluster;
+    struct error error;
+
+    if (initial_cluster_parse(list, &cluster, &error) != STATUS_OK) {
+        log_debug("peer", "ignoring suggested addresses: %s", error.text);
+        return;
+    }
+    for (unsigned i = 0; i < cluster.n; i++) {
+        members_suggest(node->members, &cluster.nodes[i]);
+    }
+}
+
 static void on_peer_frame(void *data, uint64_t peer, const struct frame *frame)
 {
     struct node *node = data;
@@ -157,6 +180,18 @@ static void on_removed(void *data, const struct error *why)
     node_exit_with(node, NODE_EXIT_REMOVED, &error);
 }
 
+static void on_copy(void *data, const struct error *why)
+{
+    struct node *node = data;
+    struct error error;
+
+    (void)error_set(&error, STATUS_EXISTS,
+                    "another process is running with a copy of this data directory (%s); to add a "
+                    "node, start it with another --name, an empty directory and --join",
+                    error_quote(why)); /* Reported below. */
+    node_exit_with(node, NODE_EXIT_SETTINGS, &error);
+}
+
 enum status node_open_peers(struct node *node, struct error *error)
 {
     const struct peers_options options = {
@@ -165,6 +200,7 @@ enum status node_open_peers(struct node *node, struct error *error)
         .data = node,
         .describe = on_describe,
         .lookup = node_look_up,
+        .suggest = on_suggest,
         .on_frame = on_peer_frame,
         .on_up = on_peer_up,
         .on_down = on_peer_down,
@@ -174,11 +210,15 @@ enum status node_open_peers(struct node *node, struct error *error)
         .on_stranger = on_stranger,
         .was_removed = on_was_removed,
         .on_removed = on_removed,
+        .on_copy = on_copy,
         .on_bootstrap_hello = node_on_bootstrap_hello,
         .on_bootstrap_request = node_on_bootstrap_request,
         .places = node->places,
     };
 
+    if (node->options.initial_cluster != NULL) {
+        node_suggest_addresses(node, node->options.initial_cluster);
+    }
     return peers_open(&node->loop, &options, &node->peers, error);
 }
 

@@ -33,7 +33,8 @@ struct watcher {
     struct view view;
     struct buffer texts; /* What options.self borrows from. */
     struct submission announcement;
-    atomic_bool is_announcing;
+    struct member_change undrain;
+    atomic_bool is_announcing; /* One of these two is in flight. */
     bool ends_drain; /* Of the announcement. */
     unsigned looks;
     unsigned led_looks; /* Those at which there was a leader. */
@@ -136,6 +137,7 @@ static void encode_announcement(const struct watcher *watcher, bool ends_drain,
 struct outlook {
     bool has_leader;
     bool has_caught_up;
+    bool needs_state;
 };
 
 static struct outlook look_around(const struct watcher *watcher)
@@ -145,6 +147,7 @@ static struct outlook look_around(const struct watcher *watcher)
 
     node_status(watcher->options.node, status);
     outlook.has_leader = status->leader_id != 0;
+    outlook.needs_state = (status->causes & NODE_CAUSE_NEEDS_STATE) != 0;
     outlook.has_caught_up = status->causes == 0;
     free(status);
     return outlook;
@@ -163,6 +166,33 @@ static void announce(struct watcher *watcher, bool ends_drain)
     encode_announcement(watcher, ends_drain, &submission->command);
     atomic_store(&watcher->is_announcing, true);
     if (node_submit(watcher->options.node, submission) != STATUS_OK) {
+        atomic_store(&watcher->is_announcing, false); /* Busy: at the next look. */
+    }
+}
+
+static void on_undrained(struct message *message)
+{
+    struct watcher *watcher = CONTAINER_OF(message, struct watcher, undrain.base.message);
+
+    if (watcher->undrain.base.status == STATUS_OK) {
+        atomic_store(watcher->options.owns_drain, true);
+    }
+    atomic_store(&watcher->is_announcing, false);
+}
+
+/* A node without the state cannot submit commands, possibly for hours. The leader can. */
+static void ask_to_undrain(struct watcher *watcher)
+{
+    struct slice name = watcher->options.self.name;
+
+    watcher->undrain = (struct member_change){
+        .base = {.message.deliver = on_undrained, .home = watcher->options.home},
+        .kind = MEMBER_CHANGE_UNDRAIN,
+    };
+    CHECK(name.size < sizeof watcher->undrain.name);
+    memcpy(watcher->undrain.name, name.data, name.size);
+    atomic_store(&watcher->is_announcing, true);
+    if (node_change(watcher->options.node, &watcher->undrain) != STATUS_OK) {
         atomic_store(&watcher->is_announcing, false); /* Busy: at the next look. */
     }
 }
@@ -192,8 +222,10 @@ static void look_at_members(struct watcher *watcher)
         return;
     }
     watcher->led_looks++;
-    if (!members_say(watcher->options.members, &watcher->options.self) ||
-        (!atomic_load(owns_drain) && (is_drained || watcher->led_looks > BEHIND_LOOKS))) {
+    if (outlook.needs_state && !atomic_load(owns_drain)) {
+        ask_to_undrain(watcher);
+    } else if (!members_say(watcher->options.members, &watcher->options.self) ||
+               (!atomic_load(owns_drain) && (is_drained || watcher->led_looks > BEHIND_LOOKS))) {
         announce(watcher, !atomic_load(owns_drain));
     }
 }

@@ -294,7 +294,8 @@ static void print_notes(struct cli *cli, const json_t *answer)
     }
     if (json_array_size(list) == 0) {
         buffer_append_string(&cli->out,
-                             "This node has no archive: it was started with --archive none.\n");
+                             "This node has no archive: it was started with --archive none or "
+                             "--temporary.\nOther members may have one: see \"holdfast status\".\n");
     } else if (is_all_local) {
         buffer_append_string(
             &cli->out,

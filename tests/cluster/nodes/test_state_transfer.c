@@ -15,6 +15,7 @@
 
 #include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/member_changes.h"
 #include "tests/lib/cluster/soon.h"
 #include "tests/lib/load/under_load.h"
 
@@ -177,6 +178,38 @@ static void a_transfer_has_the_priority_of_clients(void **state)
     f->passed = true;
 }
 
+static void the_restart_with_the_state_keeps_a_new_drain_and_the_process_name(void **state)
+{
+    struct under_load *f = *state;
+    const struct cluster_node *node = &f->cluster.nodes[a_follower(f)];
+    char target[64];
+    char path[64];
+
+    (void)snprintf(target, sizeof target, "/v1/cluster/members/%s", node->name);
+    (void)snprintf(path, sizeof path, "members[%s].drained", node->name);
+    member_change(&f->cluster, a_follower(f), "PATCH", target, "{\"drained\":true}");
+    expect_soon(&f->cluster.nodes[f->leader], path, "true");
+    leave_behind(f, a_follower(f));
+    expect_soon(&f->cluster.nodes[f->leader], path, "false");
+    assert_false(cluster_log_has(node, "replacing this node's state"));
+    pause_ms(KILL_AFTER_MS); /* The node repeats its request until the leader has confirmed it. */
+    member_change(&f->cluster, a_follower(f), "PATCH", target, "{\"drained\":true}");
+
+    assert_caught_up(f, a_follower(f));
+    pause_ms(KILL_AFTER_MS); /* It would have ended the drain by now. */
+    expect_soon(node, path, "true");
+    (void)snprintf(path, sizeof path, "/proc/%d/comm", (int)node->process.pid);
+    FILE *name = fopen(path, "re");
+    assert_non_null(name);
+    assert_string_equal(fgets(target, sizeof target, name), "holdfastd\n");
+    assert_int_equal(fclose(name), 0);
+}
+
+static int setup_transfer_of_seconds(void **state)
+{
+    return setup_with_rate(state, test_is_full() ? "16M" : "2M");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, under_load_teardown)
@@ -186,6 +219,9 @@ int main(void)
                                         setup_slow_transfer, under_load_teardown),
         TEST(it_gets_it_however_often_it_dies_meanwhile),
         TEST(it_gets_it_if_those_who_have_it_die_meanwhile),
+        cmocka_unit_test_setup_teardown(
+            the_restart_with_the_state_keeps_a_new_drain_and_the_process_name,
+            setup_transfer_of_seconds, under_load_teardown),
         TEST(a_transfer_has_the_priority_of_clients),
     };
 

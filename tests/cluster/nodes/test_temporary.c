@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include <cmocka.h>
@@ -81,7 +82,6 @@ static void they_join_together_never_vote_and_leave_together(void **state)
     start(f, FIRST, END);
     expect_soon(&f->cluster.nodes[0], "members[n4].temporary", "true");
     expect_soon(&f->cluster.nodes[0], "members[n1].temporary", "false");
-    expect_soon(&f->cluster.nodes[FIRST], "archive", "\"none\"");
     expect(&answer, &client, 409, "PATCH", "/v1/cluster/members/n4", NULL,
            "{\"role\":\"voter\",\"force\":true}");
     assert_string_equal(answer_string(&answer, "reason"), "role");
@@ -164,7 +164,7 @@ static void one_that_stops_while_it_restarts_with_the_state_is_not_left_behind(v
     assert_true(cluster_start(&f->cluster));
     expect_ballast(&f->cluster, 0, 1);
 
-    /* After the restart, the main thread has the name of /proc/self/exe. */
+    /* Early in the restart, the main thread has the name of /proc/self/exe. */
     f->cluster.preload = stall == NULL ? "./tests/lib/faults/stall.so" : stall;
     assert_true(cluster_break_disk(node, ".wait-exe"));
     assert_true(cluster_start_node(&f->cluster, FIRST));
@@ -270,6 +270,30 @@ static void one_waits_for_the_feature_level(void **state)
     f->passed = true;
 }
 
+static void one_reports_the_archives_of_the_others(void **state)
+{
+    struct under_load *f = prepare(state, NULL);
+    struct command_line cli = {.directory = f->cluster.directory};
+    struct cluster_node *node = &f->cluster.nodes[FIRST];
+    char shared[CLUSTER_MAX_PATH + 64];
+
+    assert_true(cluster_start(&f->cluster));
+    start(f, FIRST, FIRST + 1);
+    expect_soon(node, "archive", "\"local\"");
+    assert_true(
+        command_line_run(&cli, "-e 127.0.0.1:%u user delete ann --wait -o json", node->api_port));
+    assert_non_null(command_line_text(&cli, "archives_until"));
+    command_line_close(&cli);
+
+    (void)snprintf(shared, sizeof shared, "--archive=file://%s/all?shared", f->cluster.directory);
+    under_load_stop_node(f, 2);
+    f->cluster.nodes[2].extra[0] = shared;
+    assert_true(cluster_start_node(&f->cluster, 2));
+    expect_soon(node, "archive", "\"shared\"");
+    expect_soon(node, "archived_by", "\"n3\"");
+    f->passed = true;
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, under_load_teardown)
 
 int main(void)
@@ -281,6 +305,7 @@ int main(void)
         TEST(one_that_stops_while_it_restarts_with_the_state_is_not_left_behind),
         TEST(a_state_that_arrives_during_the_shutdown_delay_causes_no_restart),
         TEST(those_that_miss_more_removals_than_are_remembered_return),
+        TEST(one_reports_the_archives_of_the_others),
         TEST(one_waits_for_the_feature_level),
     };
 

@@ -303,6 +303,7 @@ static const struct number frame_types[] = {
     NUMBER(FRAME_BACKUP_ASK),
     NUMBER(FRAME_STATE_WATCH),
     NUMBER(FRAME_STATE_WORKING),
+    NUMBER(FRAME_DUTIES_RETENTION),
 };
 
 static const struct number frame_backups[] = {

@@ -139,7 +139,9 @@ static struct frame example(enum frame_type type)
         frame.survey = (struct frame_survey){.number = 7, .report = slice_of_string("report")};
         break;
     case FRAME_DUTIES:
+    case FRAME_DUTIES_RETENTION:
         frame.duties = (struct member_duties){
+            .retention_ms = 7,
             .n_targets = 2,
             .targets = {{1, 2, 3, TARGET_ARCHIVE, true}, {4, 5, 6, TARGET_MIRROR, false}},
             .missing_time_zone = "Europe/Kyiv"};
@@ -298,6 +300,7 @@ static void every_type_is_as_it_was(void **state)
         [FRAME_BACKUP_ASK] = "backup_ask",
         [FRAME_STATE_WATCH] = "state_watch",
         [FRAME_STATE_WORKING] = "state_working",
+        [FRAME_DUTIES_RETENTION] = "duties_retention",
     };
 
     (void)state;

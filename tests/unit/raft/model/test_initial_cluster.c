@@ -82,7 +82,8 @@ static void a_member_knows_its_own_list_from_another_clusters(void **state)
         {"n3=127.0.0.1:3 n2=127.0.0.1:9, n1=127.0.0.1:1", 3, INITIAL_CLUSTER_SAME}, /* Moved. */
         {"n1=127.0.0.1:1", 3, INITIAL_CLUSTER_DIFFERS},
         {"n1=127.0.0.1:1,n2=127.0.0.1:2,x3=127.0.0.1:3", 3, INITIAL_CLUSTER_DIFFERS},
-        {"n1=127.0.0.1:7,n2=127.0.0.1:8,n3=127.0.0.1:9", 3, INITIAL_CLUSTER_FOREIGN},
+        {"n1=127.0.0.1:7,n2=127.0.0.1:8,n3=127.0.0.1:9", 3, INITIAL_CLUSTER_DIFFERS},
+        {"n1=127.0.0.1:7,x2=127.0.0.1:8,x3=127.0.0.1:9", 3, INITIAL_CLUSTER_FOREIGN},
         {"x1=127.0.0.1:1", 3, INITIAL_CLUSTER_FOREIGN},
         /* A cluster of one, as a restore makes it, may have moved as a whole. */
         {"n1=127.0.0.1:7,n2=h:1", 1, INITIAL_CLUSTER_DIFFERS},
