@@ -134,6 +134,8 @@ export class Chat {
       // An answer is stopped only for an acceptable request. One that continues that answer can be checked only then.
       const messages = last.id === state.task_id ? [] : await plan(situationOf(snapshot, position), sending, position)
       if (state.task_id !== null) return this.#cancel(state.task_id)
+      // Once a new message follows, the last answer is not rewritten any more.
+      if (messages.length > state.entries.length && (await this.#repair(snapshot))) return undefined
       return this.#commit(snapshot, messages, { ...fields, payload: { body: sending.body, message_id: last.id } })
     })
   }
@@ -202,15 +204,16 @@ export class Chat {
     return messages.map((message) => ({ seq: 0, event_id: null, created_at: '', message }))
   }
 
-  /** Stores the last message in its final form, if its task ended while no worker had it. */
-  async #repair({ log, newest, state }: Snapshot): Promise<unknown> {
+  /** Stores the last message in its final form, if its task ended while no worker had it. False if it has that form. */
+  async #repair({ log, newest, state }: Snapshot): Promise<boolean> {
     const last = state.entries.at(-1)
-    if (state.task_id !== null || !newest || !last?.seq) return null
-    if (!log.isPartial(last) && isSame(last.message, log.entries().at(-1)?.message)) return null
-    return this.hf.transaction((tx) => {
+    if (state.task_id !== null || !last?.seq) return false
+    if (!log.isPartial(last) && isSame(last.message, log.entries().at(-1)?.message)) return false
+    await this.hf.transaction((tx) => {
       tx.sessions.rewind(this.id, state.last_seq, { expected_seq: state.last_seq }) // Only a check.
-      log.replaceLast(tx, incompleteEventOf(this.hf, newest.id, last.message))
+      log.replaceLast(tx, newest ? incompleteEventOf(this.hf, newest.id, last.message) : eventOf(last.message))
     })
+    return true
   }
 
   /** Replaces the snapshot's entries with these messages, and creates the task that answers the last one. */

@@ -163,6 +163,19 @@ for (const [approved, state] of [
   })
 }
 
+test('a message that cancels a queued answer closes its call in the log', async (t) => {
+  const app = new App(t, hf)
+  const page = await app.open(['pay'])
+  await app.worker.close()
+  await decide(page, true)
+  await app.task(2, Boolean)
+  void page.sendMessage({ text: 'No' })
+  await app.task(2)
+  app.startWorker()
+  await page.endsWith(hf, ['pay', '', 'No', 'No!'])
+  assert.deepEqual([callIn(page.messages[1]).state, app.executions], ['output-error', 0])
+})
+
 test('a chat that was stored with an approved call without a result works again', async (t) => {
   const app = new App(t, hf)
   const call = {
