@@ -20,7 +20,7 @@ test('the tested versions are the ends of the declared range', () => {
 for (const end of ['oldest', 'newest']) {
   for (const file of FILES) {
     test(`${file} with ai ${versionOf(end)}`, { skip: end === 'newest' && needsNode(20) }, () => {
-      const flags = [`--experimental-loader=${hooks}`, '--test-name-pattern=^(?!.*leader is killed)']
+      const flags = [`--experimental-loader=${hooks}`]
       const options = { env: { ...process.env, AI_SDK: end }, encoding: 'utf8', maxBuffer: Infinity }
       const { status, stdout, stderr } = spawnSync(
         process.execPath,
