@@ -55,6 +55,7 @@ libstorage_a_SOURCES = \
 	storage/archive/postgres/postgres_connection.c storage/archive/postgres/postgres_connection.h \
 	storage/archive/postgres/postgres_errors.c storage/archive/postgres/postgres_errors.h \
 	storage/archive/postgres/postgres_schema.c storage/archive/postgres/postgres_schema.h \
+	storage/archive/postgres/postgres_settings.c storage/archive/postgres/postgres_settings.h \
 	storage/archive/postgres/postgres_statement.c storage/archive/postgres/postgres_statement.h \
 	storage/archive/postgres/postgres_tables.c storage/archive/postgres/postgres_tables.h \
 	storage/archive/postgres/postgres_targets.c storage/archive/postgres/postgres_targets.h \

@@ -238,8 +238,11 @@ faults_scripts = \
 interop_programs = \
 	tests/interop/test_browser \
 	tests/interop/test_pages \
+	tests/interop/test_pgbouncer \
 	tests/interop/test_s3 \
 	tests/interop/test_user_pages
+tests_interop_test_pgbouncer_SOURCES = \
+	tests/interop/test_pgbouncer.c tests/lib/archive/mirror_rows_state.c
 interop_scripts = \
 	tests/interop/test_bench_compare \
 	tests/interop/test_bench_large \

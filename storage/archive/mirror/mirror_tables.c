@@ -137,7 +137,7 @@ static const char *const *const steps[] = {version_1, version_2};
 /* --- Sessions of PostgreSQL --- */
 
 /* Where a batch is copied to, before it is merged: temporary tables, which are found before others
- * of their names. */
+ * of their names. Behind a pooler, each transaction creates those that it needs, and drops them. */
 static const struct staging {
     const char *make;
     const char *copy;
@@ -145,7 +145,7 @@ static const struct staging {
 } stagings[MIRROR_TABLES] = {
 #define STAGING(name, columns)                                                                     \
     {                                                                                              \
-        "CREATE TEMPORARY TABLE IF NOT EXISTS " name " (" columns ") ON COMMIT DELETE ROWS",       \
+        "CREATE TEMPORARY TABLE IF NOT EXISTS " name " (" columns ")",                             \
             "COPY " name " FROM STDIN (FORMAT binary)", "TRUNCATE " name                           \
     }
     [MIRROR_NEW_NAMESPACES] = STAGING("new_namespaces", "LIKE namespaces"),
@@ -240,13 +240,17 @@ static enum status let_reader_read(struct postgres_connection *connection, struc
                : status;
 }
 
-static enum status make_staging(struct postgres_connection *connection, struct error *error)
+static enum status make_staging(struct postgres_connection *connection, size_t table,
+                                struct error *error)
 {
-    enum status status = STATUS_OK;
+    struct buffer sql = BUFFER_EMPTY;
+    enum status status;
 
-    for (size_t i = 0; i < MIRROR_TABLES && status == STATUS_OK; i++) {
-        status = postgres_run(connection, stagings[i].make, NULL, NULL, error);
-    }
+    buffer_append_format(&sql, "%s ON COMMIT %s", stagings[table].make,
+                         connection->is_pooled ? "DROP" : "DELETE ROWS");
+    buffer_append_byte(&sql, 0);
+    status = postgres_run(connection, (const char *)sql.data, NULL, NULL, error);
+    buffer_close(&sql);
     if (postgres_connection_lacks_right(connection, status)) {
         (void)error_prefix(error,
                            "an administrator has to run: GRANT TEMPORARY ON DATABASE \"%s\" TO "
@@ -258,17 +262,17 @@ static enum status make_staging(struct postgres_connection *connection, struct e
 
 /* Nobody counts the rows of temporary tables: by default the planner may take a few for many, and
  * read all of a large table. */
+static const char *const settings[] = {"enable_hashjoin = off", "enable_mergejoin = off",
+                                       "statement_timeout = '15min'", NULL};
+
 static enum status on_ready(struct postgres_connection *connection, struct error *error)
 {
-    static const char settings[] = "SELECT set_config('statement_timeout', '15min', false), "
-                                   "set_config('enable_hashjoin', 'off', false), "
-                                   "set_config('enable_mergejoin', 'off', false)";
     enum status status = let_reader_read(connection, error);
 
-    if (status == STATUS_OK) {
-        status = postgres_run(connection, settings, NULL, NULL, error);
+    for (size_t i = 0; i < MIRROR_TABLES && status == STATUS_OK && !connection->is_pooled; i++) {
+        status = make_staging(connection, i, error);
     }
-    return status == STATUS_OK ? make_staging(connection, error) : status;
+    return status;
 }
 
 const struct postgres_schema mirror_tables = {
@@ -276,6 +280,7 @@ const struct postgres_schema mirror_tables = {
     .steps = steps,
     .n_steps = sizeof steps / sizeof steps[0],
     .needs_utf8 = true,
+    .settings = settings,
     .on_ready = on_ready,
 };
 
@@ -325,7 +330,7 @@ enum status mirror_tables_begin(struct postgres_connection *connection,
                                 struct mirror_position *position, struct error *error)
 {
     PGresult *result = NULL;
-    enum status status = postgres_run(connection, "BEGIN", NULL, NULL, error);
+    enum status status = postgres_begin(connection, error);
 
     if (status == STATUS_OK) {
         status = postgres_run(connection, SELECT_POSITION, NULL, &result, error);
@@ -487,6 +492,20 @@ static const struct merge {
      "excluded.raw"},
 };
 
+static bool has_namespaces(const struct mirror_batch *batch)
+{
+    return mirror_batch_count(batch, MIRROR_GONE_NAMESPACES) > 0 ||
+           mirror_batch_count(batch, MIRROR_NEW_NAMESPACES) > 0;
+}
+
+/* Whether merging @batch reads the staging @table. */
+static bool is_needed(const struct mirror_batch *batch, enum mirror_table table)
+{
+    return table == MIRROR_GONE_NAMESPACES || table == MIRROR_NEW_NAMESPACES
+               ? has_namespaces(batch)
+               : mirror_batch_count(batch, table) > 0;
+}
+
 /* What the batch before in the same transaction left there is removed. */
 static enum status stage(struct postgres_connection *connection, struct mirror_batch *batch,
                          struct mirror_written *written, struct error *error)
@@ -498,6 +517,8 @@ static enum status stage(struct postgres_connection *connection, struct mirror_b
 
         if (written->is_staged[i]) {
             status = postgres_run(connection, stagings[i].clear, NULL, NULL, error);
+        } else if (connection->is_pooled && is_needed(batch, (enum mirror_table)i)) {
+            status = make_staging(connection, i, error);
         }
         if (status == STATUS_OK && has_rows) {
             status = postgres_copy(connection, stagings[i].copy,
@@ -513,8 +534,7 @@ static enum status merge_all(struct postgres_connection *connection,
 {
     enum status status = STATUS_OK;
 
-    if (mirror_batch_count(batch, MIRROR_GONE_NAMESPACES) > 0 ||
-        mirror_batch_count(batch, MIRROR_NEW_NAMESPACES) > 0) {
+    if (has_namespaces(batch)) {
         status = drop_namespaces(connection, error);
     }
     for (size_t i = 0; i < sizeof merges / sizeof merges[0] && status == STATUS_OK; i++) {

@@ -25,9 +25,8 @@
  *
  * Without INSERT, UPDATE and DELETE it can be read from, to restore; also from a standby.
  *
- * A pooler in between (PgBouncer, say) must give a session to each client, as settings are made for
- * the session. The server must not be told fsync=off; with a synchronous standby, an object is on
- * both when it counts as created. */
+ * A pooler in between, such as PgBouncer, may pool sessions or transactions. The server must not be
+ * told fsync=off; with a synchronous standby, an object is on both when it counts as created. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_POSTGRES_H
 #define HOLDFAST_STORAGE_ARCHIVE_POSTGRES_H
 

@@ -12,6 +12,7 @@
 #include "base/os/clock.h"
 #include "base/os/log.h"
 #include "storage/archive/postgres/postgres_schema.h"
+#include "storage/archive/postgres/postgres_settings.h"
 #include "storage/archive/postgres/postgres_statement.h"
 #include "storage/archive/repository/repository_private.h"
 
@@ -261,50 +262,34 @@ static enum status finish_connecting(struct postgres_connection *connection, uin
                                                     : postgres_connection_lose(connection, error);
 }
 
-/* The role or the database may have settings of its own. The schema alone: what others made
- * elsewhere is not mistaken for ours. */
-static enum status set_session(struct postgres_connection *connection, bool *is_read_only,
-                               struct error *error)
+/* A pooler has to route cancel requests, so it announces a process id of its own at login. It does
+ * not reveal its pooling mode. */
+static enum status inspect_server(struct postgres_connection *connection, bool *is_read_only,
+                                  struct error *error)
 {
-    static const char sql[] = "SELECT set_config('search_path', $1, false), "
-                              "set_config('lock_timeout', '10s', false), "
-                              "set_config('statement_timeout', '60s', false), "
-                              "set_config('idle_in_transaction_session_timeout', '30s', false), "
-                              "set_config('tcp_keepalives_idle', '30', false), "
-                              "set_config('tcp_keepalives_interval', '10', false), "
-                              "set_config('tcp_keepalives_count', '3', false), "
-                              "set_config('default_transaction_isolation', 'read committed', "
-                              "false), set_config('synchronous_commit', 'on', false), "
-                              "(current_setting('transaction_read_only') = 'on')::integer";
-    struct postgres_params params = {.n = 0};
-    struct buffer path = BUFFER_EMPTY;
+    static const char sql[] =
+        "SELECT pg_backend_pid(), (current_setting('transaction_read_only') = 'on')::integer";
     PGresult *result = NULL;
     enum status status;
 
-    buffer_append_format(&path, "\"%s\"", connection->url->schema);
-    buffer_append_byte(&path, 0);
-    postgres_params_text(&params, (const char *)path.data);
-    status = postgres_run(connection, sql, &params, &result, error);
+    connection->is_pooled = false;
+    status = postgres_run(connection, sql, NULL, &result, error);
     if (status == STATUS_OK) {
-        *is_read_only = postgres_number(result, 0, PQnfields(result) - 1) != 0;
+        connection->is_pooled = postgres_number(result, 0, 0) != PQbackendPID(connection->pg);
+        *is_read_only = postgres_number(result, 0, 1) != 0;
     }
     PQclear(result); /* Accepts NULL. */
-    buffer_close(&path);
     return status;
 }
 
-/* The same for what only later servers know. */
-static enum status set_later_timeouts(struct postgres_connection *connection, struct error *error)
+static enum status set_session(struct postgres_connection *connection, struct error *error)
 {
-    int version = PQserverVersion(connection->pg);
-    enum status status = STATUS_OK;
+    struct buffer sql = BUFFER_EMPTY;
+    enum status status;
 
-    if (version >= 140000) {
-        status = postgres_run(connection, "SET idle_session_timeout = 0", NULL, NULL, error);
-    }
-    if (status == STATUS_OK && version >= 170000) {
-        status = postgres_run(connection, "SET transaction_timeout = 0", NULL, NULL, error);
-    }
+    postgres_settings_write(connection, &sql);
+    status = postgres_run_script(connection, (const char *)sql.data, error);
+    buffer_close(&sql);
     return status;
 }
 
@@ -351,10 +336,10 @@ static enum status open_target(struct postgres_connection *connection,
     connection->pg = begin(connection, options, target);
     status = finish_connecting(connection, limit_ms, error);
     if (status == STATUS_OK) {
-        status = set_session(connection, &is_read_only, error);
+        status = inspect_server(connection, &is_read_only, error);
     }
-    if (status == STATUS_OK) {
-        status = set_later_timeouts(connection, error);
+    if (status == STATUS_OK && !connection->is_pooled) {
+        status = set_session(connection, error);
     }
     if (status == STATUS_OK && is_read_only && connection->n_tried < connection->targets.n) {
         status = STATUS_END;
@@ -439,6 +424,9 @@ enum status postgres_connection_attempt(struct postgres_connection *connection,
 
         if (status == STATUS_OK) {
             status = attempt(connection, data, error);
+        }
+        if (connection->is_pooled && PQtransactionStatus(connection->pg) != PQTRANS_IDLE) {
+            postgres_connection_close(connection); /* It would occupy a session of the pool. */
         }
         failing_since_ms = n_tries == 0 ? clock_ms() : failing_since_ms;
         end_ms = patience_ms != 0 ? begun_ms + patience_ms

@@ -31,6 +31,9 @@ struct postgres_connection {
     unsigned retry_ms;
     unsigned answer_ms;
     unsigned renew_ms;
+    /* Read-only, while it is open: each transaction may run in another session of the server, which
+     * other clients use too. Nothing may then be left in a session, or be expected there. */
+    bool is_pooled;
     /* Private. */
     PGconn *pg;         /* NULL: none. */
     uint64_t opened_ms; /* By clock_ms(). */

@@ -141,7 +141,7 @@ static enum status make(struct postgres_connection *connection, struct error *er
 {
     static const char lock[] = "SELECT pg_advisory_xact_lock(" LOCK ", hashtext($1))";
     struct postgres_params params = {.n = 0};
-    enum status status = postgres_run(connection, "BEGIN", NULL, NULL, error);
+    enum status status = postgres_begin(connection, error);
 
     postgres_params_text(&params, connection->url->schema);
     if (status == STATUS_OK) {

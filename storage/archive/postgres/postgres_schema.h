@@ -21,6 +21,8 @@ struct postgres_schema {
     const char *const *const *steps;
     size_t n_steps;
     bool needs_utf8; /* The database has to have this encoding. */
+    /* More settings (postgres_settings.h), each as "NAME = VALUE", then NULL; may be NULL. */
+    const char *const *settings;
     /* On each new connection, when the tables are there; may be NULL. */
     enum status (*on_ready)(struct postgres_connection *connection, struct error *error);
 };

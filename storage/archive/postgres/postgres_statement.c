@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/core/check.h"
+#include "storage/archive/postgres/postgres_settings.h"
 
 #define TYPE_BYTEA    17
 #define TYPE_BIGINT   20
@@ -168,17 +169,21 @@ static enum status take_results(struct postgres_connection *connection, PGresult
 
 /* --- Statements --- */
 
+static enum status prepare_to_send(struct postgres_connection *connection, struct error *error)
+{
+    CHECK(connection->pg != NULL);
+    connection->remedy = POSTGRES_NONE;
+    return postgres_connection_go_on(connection, error);
+}
+
 static enum status send_statement(struct postgres_connection *connection, const char *sql,
                                   const struct postgres_params *params, struct error *error)
 {
     static const struct postgres_params none = {.n = 0};
     const char *values[POSTGRES_PARAMS] = {NULL};
-    enum status status;
+    enum status status = prepare_to_send(connection, error);
 
-    CHECK(connection->pg != NULL);
-    connection->remedy = POSTGRES_NONE;
     params = params == NULL ? &none : params;
-    status = postgres_connection_go_on(connection, error);
     if (status != STATUS_OK) {
         return status;
     }
@@ -189,16 +194,68 @@ static enum status send_statement(struct postgres_connection *connection, const 
                : postgres_connection_lose(connection, error);
 }
 
+static enum status send_script(struct postgres_connection *connection, const char *sql,
+                               struct error *error)
+{
+    enum status status = prepare_to_send(connection, error);
+
+    return status != STATUS_OK || PQsendQuery(connection->pg, sql) == 1
+               ? status
+               : postgres_connection_lose(connection, error);
+}
+
+enum status postgres_run_script(struct postgres_connection *connection, const char *sql,
+                                struct error *error)
+{
+    enum status status = send_script(connection, sql, error);
+
+    return status == STATUS_OK ? take_results(connection, NULL, NULL, NULL, error) : status;
+}
+
+enum status postgres_begin(struct postgres_connection *connection, struct error *error)
+{
+    struct buffer sql = BUFFER_EMPTY;
+    enum status status;
+
+    if (!connection->is_pooled) {
+        return postgres_run_script(connection, "BEGIN", error);
+    }
+    buffer_append_string(&sql, "BEGIN ISOLATION LEVEL READ COMMITTED; ");
+    postgres_settings_write(connection, &sql);
+    status = postgres_run_script(connection, (const char *)sql.data, error);
+    buffer_close(&sql);
+    return status;
+}
+
+/* Behind a pooler, a single statement needs a transaction to carry its settings. */
+static enum status run_statement(struct postgres_connection *connection, const char *sql,
+                                 const struct postgres_params *params, PGresult **result,
+                                 postgres_row_cb on_row, void *data, struct error *error)
+{
+    bool is_wrapped = connection->is_pooled && PQtransactionStatus(connection->pg) == PQTRANS_IDLE;
+    enum status status = is_wrapped ? postgres_begin(connection, error) : STATUS_OK;
+
+    if (status == STATUS_OK) {
+        status = send_statement(connection, sql, params, error);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (on_row != NULL && PQsetSingleRowMode(connection->pg) != 1) {
+        return postgres_connection_lose(connection, error);
+    }
+    status = take_results(connection, result, on_row, data, error);
+    return status == STATUS_OK && is_wrapped ? postgres_run_script(connection, "COMMIT", error)
+                                             : status;
+}
+
 enum status postgres_run(struct postgres_connection *connection, const char *sql,
                          const struct postgres_params *params, PGresult **result,
                          struct error *error)
 {
     PGresult *taken = NULL;
-    enum status status = send_statement(connection, sql, params, error);
+    enum status status = run_statement(connection, sql, params, &taken, NULL, NULL, error);
 
-    if (status == STATUS_OK) {
-        status = take_results(connection, &taken, NULL, NULL, error);
-    }
     if (status == STATUS_OK && result != NULL) {
         *result = taken;
     } else {
@@ -211,15 +268,7 @@ enum status postgres_run_rows(struct postgres_connection *connection, const char
                               const struct postgres_params *params, postgres_row_cb on_row,
                               void *data, struct error *error)
 {
-    enum status status = send_statement(connection, sql, params, error);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    if (PQsetSingleRowMode(connection->pg) != 1) {
-        return postgres_connection_lose(connection, error);
-    }
-    return take_results(connection, NULL, on_row, data, error);
+    return run_statement(connection, sql, params, NULL, on_row, data, error);
 }
 
 /* Until all is with the kernel: what is not stays in memory, as much as it is. */
@@ -260,7 +309,7 @@ enum status postgres_copy(struct postgres_connection *connection, const char *sq
                           struct slice data, struct error *error)
 {
     PGresult *begun = NULL;
-    enum status status = send_statement(connection, sql, NULL, error);
+    enum status status = send_script(connection, sql, error);
 
     if (status == STATUS_OK) {
         status = next_result(connection, &begun, error);

@@ -39,6 +39,14 @@ MUST_USE enum status postgres_run_rows(struct postgres_connection *connection, c
                                        const struct postgres_params *params, postgres_row_cb on_row,
                                        void *data, struct error *error);
 
+/* Statements without parameters, separated by ";". Behind a pooler, they have the connection's
+ * settings only inside a transaction; so do COPY and pipelines. */
+MUST_USE enum status postgres_run_script(struct postgres_connection *connection, const char *sql,
+                                         struct error *error);
+
+/* Begin a transaction with the connection's settings. */
+MUST_USE enum status postgres_begin(struct postgres_connection *connection, struct error *error);
+
 /* COPY ... FROM STDIN, the statement @sql, of @data. In its failures as postgres_run(). */
 MUST_USE enum status postgres_copy(struct postgres_connection *connection, const char *sql,
                                    struct slice data, struct error *error);

@@ -100,7 +100,7 @@ static enum status skip_numbers(struct postgres_connection *connection, struct u
     status = postgres_run(connection, "DELETE FROM uploads WHERE object_id = $1 AND name = $2",
                           &row, NULL, error);
     if (status == STATUS_OK) {
-        status = postgres_run(connection, "BEGIN", NULL, NULL, error);
+        status = postgres_begin(connection, error);
     }
     if (status == STATUS_OK) {
         status = postgres_run(connection,
@@ -225,7 +225,7 @@ static enum status renew(struct sending *sending, struct error *error)
 {
     struct postgres_params params = params_of_id(sending->upload->object_id);
     uint64_t n_rows = 0;
-    enum status status = postgres_pipeline_send(sending->connection, "BEGIN", NULL, error);
+    enum status status = postgres_begin(sending->connection, error);
 
     postgres_params_text(&params, sending->upload->name);
     if (status == STATUS_OK) {
@@ -233,9 +233,6 @@ static enum status renew(struct sending *sending, struct error *error)
                                         "UPDATE uploads SET renewed_at = now() "
                                         "WHERE object_id = $1 AND name = $2",
                                         &params, error);
-    }
-    if (status == STATUS_OK) {
-        status = postgres_pipeline_receive(sending->connection, NULL, error);
     }
     if (status == STATUS_OK) {
         status = postgres_pipeline_receive(sending->connection, &n_rows, error);
@@ -359,7 +356,7 @@ static enum status finish(struct postgres_connection *connection, struct upload 
                           struct error *error)
 {
     struct outcome outcome = {.was_pending = false};
-    enum status status = postgres_run(connection, "BEGIN", NULL, NULL, error);
+    enum status status = postgres_begin(connection, error);
 
     if (status == STATUS_OK) {
         status = move_row(connection, upload, &outcome, error);

@@ -108,19 +108,16 @@ static bool make_directory(struct postgres_server *server)
            (server->uid == 0 || chown(server->directory, server->uid, server->gid) == 0);
 }
 
-/* One of its programs, with up to 20 arguments, as its user. The parent's death ends it: changing
- * the user would undo that, and so setpriv is told to keep it. */
-static bool start_program(struct postgres_server *server, struct process *process, const char *name,
-                          const char *const more[])
+/* The parent's death ends it: changing the user would undo that, so setpriv is told to keep it. */
+bool postgres_server_run(const struct postgres_server *server, struct process *process,
+                         const char *program, const char *const more[])
 {
-    char program[MAX_ARGUMENT + 16];
     char uid[32];
     char gid[32];
     char log[MAX_ARGUMENT];
     const char *arguments[32] = {SETPRIV, uid, gid, "--clear-groups", "--pdeathsig", "keep"};
     size_t n = server->uid == 0 ? 0 : 6;
 
-    (void)snprintf(program, sizeof program, "%s/%s", server->programs, name);
     (void)snprintf(uid, sizeof uid, "--reuid=%u", server->uid);
     (void)snprintf(gid, sizeof gid, "--regid=%u", server->gid);
     (void)snprintf(log, sizeof log, "%s/log", server->directory);
@@ -131,6 +128,15 @@ static bool start_program(struct postgres_server *server, struct process *proces
     }
     arguments[n] = NULL;
     return process_start(process, arguments, NULL, log);
+}
+
+static bool start_program(struct postgres_server *server, struct process *process, const char *name,
+                          const char *const more[])
+{
+    char program[MAX_ARGUMENT + 16];
+
+    (void)snprintf(program, sizeof program, "%s/%s", server->programs, name);
+    return postgres_server_run(server, process, program, more);
 }
 
 /* Who may log in, and how. */

@@ -40,6 +40,10 @@ bool postgres_server_start(struct postgres_server *server);
 /* Make and start one. False, with the reason printed, if that fails or PostgreSQL is missing. */
 bool postgres_server_open(struct postgres_server *server);
 
+/* Start @program with up to 20 arguments as the server's user. It writes to the server's log. */
+bool postgres_server_run(const struct postgres_server *server, struct process *process,
+                         const char *program, const char *const more[]);
+
 /* With SIGINT (at once, in order) or SIGQUIT (as if it crashed); until it has ended. */
 bool postgres_server_stop(struct postgres_server *server, int number);
 
