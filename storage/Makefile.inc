@@ -45,6 +45,7 @@ libstorage_a_SOURCES = \
 	storage/archive/mirror/mirror.c storage/archive/mirror/mirror.h \
 	storage/archive/mirror/mirror_batch.c storage/archive/mirror/mirror_batch.h \
 	storage/archive/mirror/mirror_delete.c storage/archive/mirror/mirror_delete.h \
+	storage/archive/mirror/mirror_history.c storage/archive/mirror/mirror_history.h \
 	storage/archive/mirror/mirror_reader.c storage/archive/mirror/mirror_reader.h \
 	storage/archive/mirror/mirror_round.c storage/archive/mirror/mirror_round.h \
 	storage/archive/mirror/mirror_sink.h \

@@ -39,6 +39,7 @@
 #define RETRY_MS        500u
 #define RETRY_MOST_MS   30000u
 #define STAND_IN_MS     60000u
+#define AHEAD_SHARE     6u      /* Tables may be ahead for this fraction of that time. */
 #define STAND_IN_FOR_MS 600000u /* Then it is looked whether the other one does it. */
 
 struct mirror {
@@ -54,6 +55,8 @@ struct mirror {
     char cluster_id[NAMES_CLUSTER_BYTES + 1];
     bool has_position; /* transaction.position is what this node left, or found. */
     uint64_t confirm_due_ms;
+    uint64_t ahead_since_ms; /* Since when the tables are ahead of ahead_of; 0: they are not. */
+    uint64_t ahead_of;       /* A revision of the state. */
     unsigned n_retries;
     unsigned random;
     /* While another node should mirror. */
@@ -206,6 +209,30 @@ static enum status write_tables(struct mirror *mirror, struct error *error)
                                        &mirror->transaction, error);
 }
 
+/* Until the state changes, a cluster that was rolled back looks like a node that is cut off, which
+ * must not replace the tables with its older rows. */
+static enum status check_ahead(struct mirror *mirror, struct error *error)
+{
+    const struct mirror_transaction *transaction = &mirror->transaction;
+
+    if (transaction->outcome != MIRROR_AHEAD) {
+        mirror->ahead_since_ms = 0;
+        return STATUS_OK;
+    }
+    if (mirror->ahead_since_ms == 0 || mirror->ahead_of != transaction->state_revision) {
+        mirror->ahead_since_ms = clock_ms();
+        mirror->ahead_of = transaction->state_revision;
+    }
+    if (clock_ms() - mirror->ahead_since_ms < mirror->options.stand_in_ms / AHEAD_SHARE) {
+        return STATUS_OK;
+    }
+    return error_set(error, STATUS_MISMATCH,
+                     "the mirror is ahead of this node, which stays at revision %" PRIu64
+                     ". If the cluster was rolled back, correct its clocks; the next write then "
+                     "starts a new copy",
+                     transaction->state_revision);
+}
+
 /* --- While another node should mirror --- */
 
 struct look {
@@ -301,6 +328,9 @@ static void turn(struct mirror *mirror)
             return;
         }
         status = write_tables(mirror, &error);
+    }
+    if (status == STATUS_OK) {
+        status = check_ahead(mirror, &error);
     }
     if (status == STATUS_OK) {
         succeed(mirror);

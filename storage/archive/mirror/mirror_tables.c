@@ -303,11 +303,12 @@ static enum status read_position(const PGresult *result, struct mirror_position 
     position->revision = (uint64_t)postgres_number(result, 0, 1);
     position->newest_revision = (uint64_t)postgres_number(result, 0, 2);
     position->time_ms = (uint64_t)(postgres_number(result, 0, 3) / 1000 + EPOCH_MS);
+    position->updated_ms = (uint64_t)(postgres_number(result, 0, 4) / 1000 + EPOCH_MS);
     return STATUS_OK;
 }
 
 #define SELECT_POSITION                                                                            \
-    "SELECT cluster_id::text, revision, newest_revision, time FROM position FOR UPDATE"
+    "SELECT cluster_id::text, revision, newest_revision, time, updated_at FROM position FOR UPDATE"
 
 /* A row that is locked is skipped. */
 enum status mirror_tables_look(struct postgres_connection *connection,
@@ -345,6 +346,14 @@ enum status mirror_tables_begin(struct postgres_connection *connection,
     return status;
 }
 
+enum status mirror_tables_invalidate(struct postgres_connection *connection, struct error *error)
+{
+    enum status status =
+        postgres_run(connection, "UPDATE position SET cluster_id = NULL", NULL, NULL, error);
+
+    return status == STATUS_OK ? postgres_commit(connection, error) : status;
+}
+
 enum status mirror_tables_rollback(struct postgres_connection *connection, struct error *error)
 {
     return postgres_run(connection, "ROLLBACK", NULL, NULL, error);
@@ -375,7 +384,7 @@ enum status mirror_tables_commit(struct postgres_connection *connection,
     static const char sql[] =
         "UPDATE position SET cluster_id = $1::text::uuid, revision = $2, newest_revision = $3, "
         "time = to_timestamp(0) + $4 * interval '1 millisecond', node = $5, "
-        "updated_at = clock_timestamp()";
+        "updated_at = greatest(clock_timestamp(), to_timestamp(0) + $6 * interval '1 millisecond')";
     struct postgres_params params = {.n = 0};
     enum status status;
 
@@ -384,6 +393,7 @@ enum status mirror_tables_commit(struct postgres_connection *connection,
     postgres_params_number(&params, (int64_t)position->newest_revision);
     postgres_params_number(&params, (int64_t)position->time_ms);
     postgres_params_text(&params, node);
+    postgres_params_number(&params, (int64_t)position->updated_ms);
     status = postgres_run(connection, sql, &params, NULL, error);
     if (status == STATUS_OK) {
         status = notify(connection, position, written, error);

@@ -30,6 +30,7 @@ struct mirror_position {
     uint64_t revision;                         /* All changes up to this one are in the tables. */
     uint64_t newest_revision;                  /* No row is newer; the same: they are exact. */
     uint64_t time_ms;                          /* Of the revision; the cluster's. */
+    uint64_t updated_ms;                       /* Not before the time of newest_revision. */
 };
 
 /* What a transaction has written. Zeroed at its beginning. */
@@ -67,6 +68,10 @@ MUST_USE enum status mirror_tables_commit(struct postgres_connection *connection
                                           const struct mirror_position *position, const char *node,
                                           const struct mirror_written *written,
                                           struct error *error);
+
+/* Commit that the rows belong to no cluster: they are not exact, and the next writer copies. */
+MUST_USE enum status mirror_tables_invalidate(struct postgres_connection *connection,
+                                              struct error *error);
 
 /* Nothing was to be done. */
 MUST_USE enum status mirror_tables_rollback(struct postgres_connection *connection,

@@ -3,13 +3,15 @@
  * 3. The position is set, and all is committed.
  *
  * Anew, before that: all rows are deleted, and all of the state is read (mirror_walk.h) and merged.
- * It is what happens with empty tables, and when the change log does not reach back to the
- * position. */
+ * It is what happens with empty tables, when the change log does not reach back to the position,
+ * and when the position is from another history (mirror_history.h). */
 #include "storage/archive/mirror/mirror_transaction.h"
 
 #include <inttypes.h>
 
 #include "base/os/clock.h"
+#include "base/os/log.h"
+#include "storage/archive/mirror/mirror_history.h"
 #include "storage/archive/mirror/mirror_walk.h"
 #include "storage/state/change.h"
 
@@ -200,15 +202,53 @@ uint64_t mirror_transaction_lag(struct mirror_transaction *transaction, uint64_t
     return status == STATUS_OK ? distance : newest - revision; /* The next round reports it. */
 }
 
+/* Rows of another history are invalidated in a transaction of their own, because the copy may take
+ * hours or be interrupted. The position is locked again afterwards. */
+static enum status check_history(struct mirror_transaction *transaction,
+                                 struct postgres_connection *connection, struct error *error)
+{
+    enum status status = view_begin(transaction->store, &transaction->view, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    transaction->state_revision = transaction->view.state->revision;
+    if (strcmp(transaction->position.cluster_id, transaction->cluster_id) == 0) {
+        status = mirror_history_check(&transaction->view, &transaction->position);
+    }
+    view_end(&transaction->view);
+    if (status != STATUS_MISMATCH) {
+        return explain(status, error);
+    }
+    log_warn("mirror",
+             "the mirror does not match the history of this cluster, which may have been rolled "
+             "back or cloned: copying all data again url=%s revision=%" PRIu64,
+             connection->url->shown, transaction->position.revision);
+    status = mirror_tables_invalidate(connection, error);
+    return status == STATUS_OK ? mirror_tables_begin(connection, &transaction->position, error)
+                               : status;
+}
+
+static enum status stamp_position(struct mirror_transaction *transaction, struct error *error)
+{
+    enum status status = view_begin(transaction->store, &transaction->view, error);
+
+    if (status == STATUS_OK) {
+        status = explain(mirror_history_stamp(&transaction->view, &transaction->position), error);
+        view_end(&transaction->view);
+    }
+    return status;
+}
+
 /* STATUS_END: nothing is to be written. */
 static enum status write_all(struct mirror_transaction *transaction,
                              struct postgres_connection *connection, struct error *error)
 {
     const struct mirror_position *position = &transaction->position;
-    enum status status = check_cluster(transaction, connection, error);
+    enum status status = check_history(transaction, connection, error);
 
     if (status == STATUS_OK) {
-        status = mirror_transaction_look(transaction, error);
+        status = check_cluster(transaction, connection, error);
     }
     if (status != STATUS_OK) {
         return status;
@@ -246,6 +286,9 @@ enum status mirror_transaction_run(struct postgres_connection *connection, void 
     }
     if (status == STATUS_END) {
         return mirror_tables_rollback(connection, error);
+    }
+    if (status == STATUS_OK) {
+        status = stamp_position(transaction, error);
     }
     if (status == STATUS_OK) {
         return mirror_tables_commit(connection, &transaction->position, transaction->node,

@@ -442,6 +442,95 @@ static void a_node_that_is_behind_waits(void **state)
     mirror_fixture_check(f);
 }
 
+/* --- Another history --- */
+
+/* Mirror three writes, and replace the state with one that has only the first. */
+static void roll_back(struct mirror_fixture *f)
+{
+    state_work_put_item(f->state, "kept", "1");
+    f->state->now_ms += 1000;
+    state_work_put_item(f->state, "lost1", "1");
+    state_work_put_item(f->state, "lost2", "1");
+    state_commit(f->state);
+    mirror_fixture_begin(f);
+    mirror_fixture_check(f);
+    mirror_fixture_end(f);
+    state_free(f->state);
+    f->state = state_new();
+    state_work_put_item(f->state, "kept", "1");
+    state_commit(f->state);
+}
+
+static void write_later(struct mirror_fixture *f, uint64_t later_ms, unsigned n_writes)
+{
+    f->state->now_ms += later_ms;
+    for (unsigned i = 0; i < n_writes; i++) {
+        state_work_put_item(f->state, "new", "1");
+    }
+    state_commit(f->state);
+}
+
+static void check_copied_again(struct mirror_fixture *f)
+{
+    mirror_fixture_check(f);
+    assert_int_equal(mirror_fixture_status(f).copies, 1);
+}
+
+static void a_rollback_is_noticed_after_the_cluster_has_passed_the_tables(void **state)
+{
+    roll_back(*state);
+    write_later(*state, 2000, 3);
+    mirror_fixture_begin(*state);
+    check_copied_again(*state);
+}
+
+static void a_rollback_is_noticed_at_the_same_revision_with_an_earlier_clock(void **state)
+{
+    roll_back(*state);
+    write_later(*state, 500, 2);
+    mirror_fixture_begin(*state);
+    check_copied_again(*state);
+}
+
+static void a_rollback_is_reported_until_the_first_write_and_then_repaired(void **state)
+{
+    struct mirror_fixture *f = *state;
+
+    roll_back(f);
+    f->stand_in_ms = 100;
+    mirror_fixture_begin(f);
+    assert_true(await_condition(mirror_fixture_has_failed, f));
+    assert_int_equal(postgres_fixture_count(f->pg, "FROM items"), 3);
+
+    write_later(f, 2000, 1);
+    check_copied_again(f);
+}
+
+static void a_rollback_is_noticed_if_only_rows_beyond_the_position_are_lost(void **state)
+{
+    struct mirror_fixture *f = *state;
+
+    roll_back(f);
+    mirror_fixture_ask(f, "UPDATE %s.position SET revision = revision - 2, updated_at = time, "
+                          "time = (SELECT updated_at FROM %s.items WHERE key = 'kept')");
+    write_later(f, 2000, 3);
+    mirror_fixture_begin(f);
+    check_copied_again(f);
+}
+
+static void tables_of_another_history_are_not_exact_if_the_copy_fails(void **state)
+{
+    struct mirror_fixture *f = *state;
+
+    roll_back(f);
+    mirror_fixture_ask(f, "ALTER TABLE %s.items ADD CHECK (key <> 'new')");
+    write_later(f, 2000, 3);
+    mirror_fixture_begin(f);
+
+    assert_true(await_condition(mirror_fixture_has_failed, f));
+    assert_int_equal(postgres_fixture_count(f->pg, "FROM position WHERE NOT exact"), 1);
+}
+
 /* --- Who listens --- */
 
 static void who_listens_hears_of_each_transaction(void **state)
@@ -505,6 +594,11 @@ int main(void)
         TEST(only_a_copy_may_read_for_minutes_between_statements),
         TEST(who_reads_sees_the_old_rows_until_a_copy_is_done),
         TEST(a_node_that_is_behind_waits),
+        TEST(a_rollback_is_noticed_after_the_cluster_has_passed_the_tables),
+        TEST(a_rollback_is_noticed_at_the_same_revision_with_an_earlier_clock),
+        TEST(a_rollback_is_reported_until_the_first_write_and_then_repaired),
+        TEST(a_rollback_is_noticed_if_only_rows_beyond_the_position_are_lost),
+        TEST(tables_of_another_history_are_not_exact_if_the_copy_fails),
         TEST(who_listens_hears_of_each_transaction),
     };
 

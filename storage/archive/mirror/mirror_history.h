@@ -1,0 +1,20 @@
+/* Whether a mirror's position belongs to this cluster's history. After all disks were reverted to a
+ * snapshot, the cluster has the same id, and uses the lost revisions again for other changes.
+ *
+ * Within one history, a revision has the same time on all nodes, and time never decreases. So the
+ * times in a position identify its history. Both functions fail with STATUS_CORRUPT or
+ * STATUS_UNSUPPORTED. Any thread. */
+#ifndef HOLDFAST_STORAGE_ARCHIVE_MIRROR_HISTORY_H
+#define HOLDFAST_STORAGE_ARCHIVE_MIRROR_HISTORY_H
+
+#include "storage/archive/mirror/mirror_tables.h"
+#include "storage/state/view.h"
+
+/* Set the times of a @position that is about to be committed. */
+MUST_USE enum status mirror_history_stamp(struct view *view, struct mirror_position *position);
+
+/* STATUS_MISMATCH: @position is from another history. A node that merely lags never gets that. */
+MUST_USE enum status mirror_history_check(struct view *view,
+                                          const struct mirror_position *position);
+
+#endif
