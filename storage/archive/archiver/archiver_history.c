@@ -9,53 +9,91 @@
 #include "base/core/check.h"
 #include "base/os/clock.h"
 #include "storage/archive/archiver/archiver_private.h"
+#include "storage/state/view.h"
 
 /* Of deltas: nobody who archives is so far behind another one who did. */
 #define AHEAD_INTERVALS 6
 
-/* The hash that the state had here at @index. False: that is not known, or not yet. */
-static bool find_hash(struct journal *journal, uint64_t index, uint64_t hash[2])
+/* The step that includes @index, without its entry. A run of indexes does not change the state.
+ * False: it is not known, or not yet. */
+static bool find_step(struct journal *journal, uint64_t index, struct step *step)
 {
     struct buffer steps = BUFFER_EMPTY;
-    struct slice walk;
-    struct step step = {.index = 0};
+    bool is_found = index > 0 && journal_read(journal, index - 1, 1, &steps, NULL) == STATUS_OK;
 
-    if (journal_read(journal, index - 1, 1, &steps, NULL) == STATUS_OK) {
-        walk = buffer_slice(&steps);
-        CHECK(step_take(&walk, &step) == STATUS_OK); /* The journal has checked it. */
-        hash[0] = step.hash[0];
-        hash[1] = step.hash[1];
+    if (is_found) {
+        struct slice walk = buffer_slice(&steps);
+
+        CHECK(step_take(&walk, step) == STATUS_OK); /* The journal has checked it. */
+        step->entry = (struct slice){.size = 0};
     }
     buffer_close(&steps);
-    return step.index == index;
+    return is_found;
 }
 
 enum status archiver_live_hash(struct archiver *archiver, uint64_t index, uint64_t hash[2],
                                struct error *error)
 {
     enum status status = job_read_hash(archiver->options.store, hash, error);
-    uint64_t recorded[2];
+    struct step step;
 
-    if (find_hash(archiver->options.journal, index, recorded)) {
-        memcpy(hash, recorded, sizeof recorded);
+    if (find_step(archiver->options.journal, index, &step)) {
+        memcpy(hash, step.hash, sizeof step.hash);
     }
     return status;
+}
+
+static enum status refuse_history(const struct archiver *archiver, uint64_t index,
+                                  struct error *error)
+{
+    return error_set(error, STATUS_MISMATCH,
+                     "\"%s\" in %s does not match this cluster: at log index %" PRIu64
+                     " the states differ. The cluster was rolled back or cloned, and cannot "
+                     "continue in this archive: archive to another repository",
+                     archiver->base, archiver->status.url, index);
 }
 
 enum status archiver_check_history(struct archiver *archiver, const struct delta_facts *facts,
                                    struct error *error)
 {
-    uint64_t hash[2] = {0, 0};
+    struct step step;
 
-    if (facts->last_index == 0 || !find_hash(archiver->options.journal, facts->last_index, hash) ||
-        (hash[0] == facts->last_hash[0] && hash[1] == facts->last_hash[1])) {
+    if (!find_step(archiver->options.journal, facts->last_index, &step)) {
+        archiver->knows_history = false; /* This node may not have reached that index yet. */
         return STATUS_OK;
     }
-    return error_set(error, STATUS_MISMATCH,
-                     "\"%s\" in %s does not match this cluster: at log index %" PRIu64
-                     " the states differ. The cluster was rolled back or cloned, and cannot "
-                     "continue in this archive: archive to another repository",
-                     archiver->base, archiver->status.url, facts->last_index);
+    return memcmp(step.hash, facts->last_hash, sizeof step.hash) == 0
+               ? STATUS_OK
+               : refuse_history(archiver, facts->last_index, error);
+}
+
+/* The newest point in the repository, which a backup of any kind may have. It has no hash. */
+static struct step newest_point(const struct archiver *archiver)
+{
+    const struct catalog *catalog = &archiver->catalog;
+    const struct catalog_full *full = &archiver->status.last_full;
+
+    if (full->index > catalog->last_index) {
+        return (struct step){
+            .index = full->index, .revision = full->revision, .time_ms = full->time_ms};
+    }
+    return (struct step){.index = catalog->last_index,
+                         .revision = catalog->last_revision,
+                         .time_ms = catalog->last_time_ms};
+}
+
+/* The journal ends before the state after a state transfer, and briefly after each entry. */
+static enum status read_applied_index(struct store *store, uint64_t *index, struct error *error)
+{
+    struct view view = {.txn = NULL};
+    enum status status = view_begin(store, &view, error);
+
+    if (status == STATUS_OK) {
+        *index = view.state->applied_index;
+        view_end(&view);
+    }
+    view_close(&view);
+    return status;
 }
 
 /* Not at once: another one may have archived what this node is just about to execute. */
@@ -75,32 +113,49 @@ static enum status refuse_when_ahead(struct archiver *archiver, uint64_t last_in
         "\"%s\" in %s goes up to log index %" PRIu64 ", but this cluster is only at %" PRIu64
         ". The cluster was rolled back, and cannot continue in this archive: archive to another "
         "repository",
-        archiver->base, archiver->status.url, archiver->catalog.last_index, last_index);
+        archiver->base, archiver->status.url, newest_point(archiver).index, last_index);
 }
 
-enum status archiver_check_end(struct archiver *archiver, struct error *error)
+static enum status compare_end(struct archiver *archiver, const struct step *newest,
+                               struct error *error)
 {
     const struct catalog *catalog = &archiver->catalog;
-    struct journal_statistics journal;
     struct delta_facts facts;
     char name[NAMES_BYTES];
+    struct step step;
     enum status status;
-    bool is_known;
 
-    journal_statistics(archiver->options.journal, &journal);
-    is_known = catalog->n_deltas > 0 && journal.last_index > 0;
-    if (is_known && journal.last_index < catalog->last_index) {
-        return refuse_when_ahead(archiver, journal.last_index, error);
+    if (find_step(archiver->options.journal, newest->index, &step) &&
+        (step.revision != newest->revision || step.time_ms != newest->time_ms)) {
+        return refuse_history(archiver, newest->index, error);
     }
-    archiver->ahead_since_ms = 0;
-    if (!is_known || archiver->knows_history) {
+    if (catalog->n_deltas == 0) {
         return STATUS_OK;
     }
     names_delta(archiver->base, catalog->deltas[catalog->n_deltas - 1].first_index, name);
     status = delta_look(archiver->repository, name, archiver->options.keys, &facts, error);
-    if (status == STATUS_OK) {
-        status = archiver_check_history(archiver, &facts, error);
+    return status == STATUS_OK ? archiver_check_history(archiver, &facts, error) : status;
+}
+
+enum status archiver_check_end(struct archiver *archiver, struct error *error)
+{
+    const struct step newest = newest_point(archiver);
+    struct journal_statistics journal;
+    enum status status = STATUS_OK;
+
+    journal_statistics(archiver->options.journal, &journal);
+    if (journal.last_index < newest.index) {
+        uint64_t applied_index = 0;
+
+        archiver->knows_history = false;
+        status = read_applied_index(archiver->options.store, &applied_index, error);
+        if (status == STATUS_OK && applied_index < newest.index) {
+            return refuse_when_ahead(archiver, applied_index, error);
+        }
+    } else if (!archiver->knows_history && newest.index > 0) {
+        status = compare_end(archiver, &newest, error);
+        archiver->knows_history = status == STATUS_OK;
     }
-    archiver->knows_history = status == STATUS_OK;
+    archiver->ahead_since_ms = 0;
     return status;
 }

@@ -28,6 +28,10 @@ static enum status make_deltas(struct archiver *archiver, bool is_forced, struct
     enum status status = STATUS_OK;
 
     journal_statistics(archiver->options.journal, &journal);
+    if (!archiver->knows_history) { /* The journal may have reached the chain's end just now. */
+        status = archiver_check_end(archiver, error);
+        status = status == STATUS_NOT_FOUND ? STATUS_IO : status; /* It is no gap in the journal. */
+    }
     archiver_note_lag(archiver);
     while (status == STATUS_OK && !archiver_is_canceled(archiver) &&
            archiver_end_of_chain(archiver) < journal.last_index &&

@@ -249,6 +249,11 @@ static void a_copy_that_differs_from_the_live_state_is_not_published(void **stat
     struct state_fixture *other = state_new();
     const struct operation put = item_put("other", "history");
 
+    /* Only the content differs. Another revision or time would be reported as a rollback. */
+    while (machine_revision(other->machine) + 1 < machine_revision(f->state->machine)) {
+        (void)state_operate(other, &put);
+    }
+    other->now_ms = f->state->now_ms;
     other->index = f->state->index - 1;
     assert_int_equal(machine_skip_to(other->machine, other->index, 3, &f->error), STATUS_OK);
     (void)state_operate(other, &put);

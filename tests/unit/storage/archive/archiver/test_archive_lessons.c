@@ -284,6 +284,51 @@ static void a_cluster_that_was_set_back_is_told(void **state)
     assert_int_equal(archive_fixture_teardown((void *[]){back}), 0);
 }
 
+static void a_rollback_is_noticed_if_the_archive_ends_with_a_full_backup(void **state)
+{
+    struct archive_fixture *f = *state;
+    struct archive_fixture *back;
+
+    archive_fixture_use_shared(f);
+    archive_fixture_go_on(f, 40);
+    archive_fixture_open_archiver(f);
+    archive_fixture_await_first_full(f);
+    archive_fixture_close_archiver(f);
+
+    back = open_copy(f);
+    archive_fixture_go_on(back, 10);
+    archive_fixture_open_archiver(back);
+    await_failure(back, "was rolled back");
+    archive_fixture_close_archiver(back);
+    archive_fixture_go_on(back, 60);
+    archive_fixture_open_archiver(back);
+    await_failure(back, "does not match this cluster");
+    archive_fixture_check_latest(f);
+    assert_int_equal(archive_fixture_teardown((void *[]){back}), 0);
+}
+
+/* archive_fixture_go_on() skips three log indexes after its fifth entry, as elections do. */
+static void a_rollback_is_noticed_if_the_archive_ends_at_an_index_without_an_entry(void **state)
+{
+    struct archive_fixture *f = *state;
+    struct archive_fixture *back;
+
+    archive_fixture_use_shared(f);
+    archive_fixture_open_archiver(f);
+    archive_fixture_await_first_full(f);
+    archive_fixture_go_on(f, 5);
+    archive_fixture_go_on(f, 1);
+    archive_fixture_catch_up(f);
+    archive_fixture_close_archiver(f);
+
+    back = open_copy(f);
+    archive_fixture_go_on(back, 10);
+    archive_fixture_open_archiver(back);
+    await_failure(back, "does not match this cluster");
+    archive_fixture_check_latest(f);
+    assert_int_equal(archive_fixture_teardown((void *[]){back}), 0);
+}
+
 /* What was ahead is not there any more. */
 static void a_chain_of_another_history_that_is_removed_begins_anew(void **state)
 {
@@ -378,6 +423,8 @@ int main(void)
         TEST(a_restore_whose_archive_is_cut_down_is_told),
         TEST(a_restored_cluster_archives_from_its_first_moment_on),
         TEST(a_cluster_that_was_set_back_is_told),
+        TEST(a_rollback_is_noticed_if_the_archive_ends_with_a_full_backup),
+        TEST(a_rollback_is_noticed_if_the_archive_ends_at_an_index_without_an_entry),
         TEST(a_chain_of_another_history_that_is_removed_begins_anew),
         TEST(a_restored_cluster_leaves_the_archive_of_the_first_alone),
         TEST(a_copy_of_all_disks_is_told),
