@@ -152,7 +152,8 @@ static enum status check_file(const char *path, struct error *error)
     if (!S_ISREG(facts.st_mode)) {
         return error_set(error, STATUS_INVALID, "\"%s\" is not a file", path);
     }
-    if ((facts.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+    /* The group may read: Kubernetes mounts a Secret for root and the pod's group. */
+    if ((facts.st_mode & (S_IWGRP | S_IRWXO)) != 0) {
         return error_set(
             error, STATUS_PERMISSION,
             "\"%s\" contains keys, but other users have access to it; run chmod 600 on it", path);

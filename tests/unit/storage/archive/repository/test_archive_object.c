@@ -405,8 +405,13 @@ static void key_files_that_are_wrong_are_told_by_line(void **state)
     buffer_append_byte(&longest, 0);
     assert_int_equal(open_keys(f, (const char *)longest.data, &keys), STATUS_INVALID);
     assert_int_equal(master_keys_open(path_of(f, ".no"), &keys, &f->error), STATUS_NOT_FOUND);
-    write_file(path_of(f, ".keys"), slice_of_string("a " HEX_A "\n"), 0640);
+    write_file(path_of(f, ".keys"), slice_of_string("a " HEX_A "\n"), 0644);
     assert_int_equal(master_keys_open(path_of(f, ".keys"), &keys, &f->error), STATUS_PERMISSION);
+    assert_int_equal(chmod(path_of(f, ".keys"), 0660), 0);
+    assert_int_equal(master_keys_open(path_of(f, ".keys"), &keys, &f->error), STATUS_PERMISSION);
+    assert_int_equal(chmod(path_of(f, ".keys"), 0440), 0); /* As Kubernetes mounts a Secret. */
+    assert_int_equal(master_keys_open(path_of(f, ".keys"), &keys, &f->error), STATUS_OK);
+    master_keys_close(keys);
     buffer_close(&longest);
 }
 
