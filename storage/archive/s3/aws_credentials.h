@@ -56,7 +56,8 @@ struct aws_credentials_options {
 struct aws_credentials *aws_credentials_open(const struct aws_credentials_options *options);
 
 /* A key that is good at @now_s; borrowed until the next call. Waits for a network from case 3
- * on, some seconds at most. STATUS_PERMISSION: there is none. STATUS_CANCELED. */
+ * on, some seconds at most. STATUS_PERMISSION: there is none. STATUS_BUSY: the source of keys has a
+ * transient failure. STATUS_CANCELED. */
 MUST_USE enum status aws_credentials_get(struct aws_credentials *credentials, int64_t now_s,
                                          const struct aws_key **key, struct error *error);
 

@@ -6,6 +6,7 @@
 
 #include "base/os/saved_text.h"
 #include "storage/archive/s3/aws_secret.h"
+#include "storage/archive/s3/s3_answer.h"
 
 #define MAX_TOKEN      (16u << 10) /* Of a file with a token. */
 #define MAX_ANSWER     (64u << 10)
@@ -19,6 +20,9 @@
 #define IMDS_TTL_S     "21600"
 #define MAX_URL        1024u
 #define MAX_ROLE       256u
+
+#define TOKEN_PARAMETER "WebIdentityToken"
+#define QUOTE_BYTES     16u
 
 void aws_endpoints_open(struct aws_endpoints *endpoints,
                         const struct aws_credentials_options *options)
@@ -37,6 +41,7 @@ void aws_endpoints_open(struct aws_endpoints *endpoints,
     outside.ca_file = aws_environment("AWS_CA_BUNDLE");
     endpoints->inside = exchange_open(&inside);
     endpoints->outside = exchange_open(&outside);
+    endpoints->is_instance = false;
 }
 
 void aws_endpoints_close(struct aws_endpoints *endpoints)
@@ -57,6 +62,48 @@ static enum status check_length(const char *variable, size_t most_bytes, struct 
     return STATUS_OK;
 }
 
+/* STS reports some transient failures with status 400. */
+static bool is_transient(unsigned http_status, const char *code)
+{
+    return (http_status >= 500 && http_status != 501) || http_status == 408 || http_status == 429 ||
+           strstr(code, "Throttl") != NULL || strcmp(code, "RequestLimitExceeded") == 0 ||
+           strcmp(code, "IDPCommunicationError") == 0;
+}
+
+/* Whether @message quotes the start of the web identity token in @url. */
+static bool quotes_token(const char *message, const char *url)
+{
+    const char *token = strstr(url, TOKEN_PARAMETER "=");
+
+    if (token == NULL) {
+        return false;
+    }
+    token += sizeof TOKEN_PARAMETER;
+    return memmem(message, strlen(message), token, strnlen(token, QUOTE_BYTES)) != NULL;
+}
+
+static enum status explain_refusal(const struct exchange_answer *answer, const char *url,
+                                   struct error *error)
+{
+    struct s3_problem problem = {.code = ""};
+
+    if (s3_problem_parse(buffer_slice(&answer->body), &problem) &&
+        quotes_token(problem.message, url)) {
+        problem.message[0] = '\0';
+    }
+    return s3_problem_explain(
+        &problem, answer->status,
+        is_transient(answer->status, problem.code) ? STATUS_BUSY : STATUS_PERMISSION, error);
+}
+
+/* STATUS_BUSY for a failure that is worth another attempt, and otherwise STATUS_PERMISSION. */
+static enum status classify(enum status status)
+{
+    return status == STATUS_BUSY || status == STATUS_IO || status == STATUS_TIMEOUT
+               ? STATUS_BUSY
+               : STATUS_PERMISSION;
+}
+
 /* The body of the answer to a request, if that is 200. */
 static enum status ask(struct exchange_client *client, const char *method, const char *url,
                        const struct name_value *field, struct buffer *body, struct error *error)
@@ -72,8 +119,7 @@ static enum status ask(struct exchange_client *client, const char *method, const
     if (status == STATUS_OK && answer.status == 200) {
         *body = buffer_take(&answer.body);
     } else if (status == STATUS_OK) {
-        status = error_set(error, STATUS_PERMISSION, "the server returned HTTP status %u",
-                           answer.status);
+        status = explain_refusal(&answer, url, error);
     }
     aws_close_secret(&answer.body);
     exchange_answer_close(&answer);
@@ -165,7 +211,7 @@ static enum status ask_sts(struct aws_endpoints *endpoints, const char *role, co
         {"RoleArn", role},
         {"RoleSessionName", session == NULL ? "holdfast" : session},
         {"Version", "2011-06-15"},
-        {"WebIdentityToken", token},
+        {TOKEN_PARAMETER, token},
     };
     struct buffer url = BUFFER_EMPTY;
     struct buffer body = BUFFER_EMPTY;
@@ -216,7 +262,7 @@ static enum status find_by_web_identity(struct aws_endpoints *endpoints, struct 
         if (status != STATUS_OK && status != STATUS_CANCELED) {
             (void)error_prefix(error, "could not get AWS keys for the web identity in \"%s\"",
                                path);
-            status = STATUS_PERMISSION;
+            status = classify(status);
         }
     }
     aws_close_secret(&token);
@@ -284,7 +330,7 @@ static enum status find_in_container(struct aws_endpoints *endpoints, struct aws
         status = ask_key(endpoints, url, token.size > 1 ? &field : NULL, key, error);
         if (status != STATUS_OK && status != STATUS_CANCELED) {
             (void)error_prefix(error, "could not get the container's AWS credentials");
-            status = STATUS_PERMISSION;
+            status = classify(status);
         }
     }
     aws_close_secret(&token);
@@ -331,6 +377,7 @@ static enum status ask_instance(struct aws_endpoints *endpoints, const char *hos
     (void)snprintf(url, sizeof url, "%s" IMDS_TOKEN, host);
     status = ask(endpoints->inside, "PUT", url, &lifetime, &token, error);
     if (status == STATUS_OK) {
+        endpoints->is_instance = true;
         buffer_append_byte(&token, 0);
         field.value = (const char *)token.data;
         if (!aws_is_plain(field.value)) {
@@ -377,7 +424,9 @@ static enum status find_in_instance(struct aws_endpoints *endpoints, struct aws_
             "found no AWS keys in the environment (AWS_ACCESS_KEY_ID), in the shared credentials "
             "file or for a container, and could not get any from the instance metadata at %s",
             host);
-        status = STATUS_PERMISSION;
+        /* Outside of EC2, nothing answers at that address, and waiting would not help. */
+        status = status == STATUS_BUSY || endpoints->is_instance ? classify(status)
+                                                                 : STATUS_PERMISSION;
     }
     return status;
 }

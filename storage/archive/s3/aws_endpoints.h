@@ -11,13 +11,14 @@ struct aws_endpoints {
     /* Private. */
     struct exchange_client *inside;  /* For endpoints of this machine. */
     struct exchange_client *outside; /* For STS. */
+    bool is_instance;                /* The instance metadata service has answered before. */
 };
 
 void aws_endpoints_open(struct aws_endpoints *endpoints,
                         const struct aws_credentials_options *options);
 
 /* A key of the first of them that the environment names. STATUS_NOT_FOUND: it names none.
- * STATUS_PERMISSION: there is none to be had. STATUS_CANCELED. */
+ * STATUS_PERMISSION: there is none to be had. STATUS_BUSY: try again. STATUS_CANCELED. */
 MUST_USE enum status aws_endpoints_find(struct aws_endpoints *endpoints, struct aws_key *key,
                                         struct error *error);
 

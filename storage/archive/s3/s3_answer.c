@@ -24,9 +24,9 @@ static bool take_fact(void *data, const struct xml_element *xml)
     struct s3_problem *problem = data;
     struct slice text = xml->text;
 
-    if (xml_is_at(xml, "Error/Code")) {
+    if (xml_is_at(xml, "Error/Code") || xml_is_at(xml, "ErrorResponse/Error/Code")) {
         s3_copy_printable(text, problem->code, sizeof problem->code);
-    } else if (xml_is_at(xml, "Error/Message")) {
+    } else if (xml_is_at(xml, "Error/Message") || xml_is_at(xml, "ErrorResponse/Error/Message")) {
         s3_copy_printable(text, problem->message, sizeof problem->message);
     } else if (xml_is_at(xml, "Error/Region")) {
         s3_copy_printable(text, problem->region, sizeof problem->region);
@@ -47,6 +47,16 @@ bool s3_problem_parse(struct slice body, struct s3_problem *problem)
     }
     *problem = found;
     return true;
+}
+
+enum status s3_problem_explain(const struct s3_problem *problem, unsigned http_status,
+                               enum status status, struct error *error)
+{
+    if (problem->code[0] == '\0') {
+        return error_set(error, status, "the server returned HTTP status %u", http_status);
+    }
+    return error_set(error, status, "the server returned HTTP status %u, %s%s%s", http_status,
+                     problem->code, problem->message[0] == '\0' ? "" : ": ", problem->message);
 }
 
 /* --- Listings --- */

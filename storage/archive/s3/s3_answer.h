@@ -18,8 +18,12 @@ struct s3_problem {
  * is too long. */
 void s3_copy_printable(struct slice from, char *to, size_t capacity);
 
-/* False: it is not an <Error> with a <Code>; @problem is untouched. */
+/* False: it is not an <Error> of S3 or STS with a <Code>; @problem is untouched. */
 bool s3_problem_parse(struct slice body, struct s3_problem *problem);
+
+/* Describe @problem, whose code may be empty, in @error. Returns @status. */
+enum status s3_problem_explain(const struct s3_problem *problem, unsigned http_status,
+                               enum status status, struct error *error);
 
 /* One page of a listing. */
 struct s3_page {

@@ -224,12 +224,7 @@ static enum status tell(const struct s3_service *service, struct s3_call *call, 
     if (strcmp(problem->code, "NoSuchBucket") == 0) {
         return error_set(error, status, "bucket \"%s\" does not exist", service->settings.bucket);
     }
-    if (problem->code[0] == '\0') {
-        return error_set(error, status, "the server returned HTTP status %u", call->answer.status);
-    }
-    return error_set(error, status, "the server returned HTTP status %u, %s%s%s",
-                     call->answer.status, problem->code, problem->message[0] == '\0' ? "" : ": ",
-                     problem->message);
+    return s3_problem_explain(problem, call->answer.status, status, error);
 }
 
 /* How far the server's clock is before ours, by its field Date. False: it has none that can be
@@ -414,7 +409,7 @@ static enum status attempt(struct s3_service *service, struct s3_call *call, enu
     enum status status =
         aws_credentials_get(service->credentials, s3_service_now(service), &key, error);
 
-    *conduct = CONDUCT_END;
+    *conduct = status == STATUS_BUSY ? CONDUCT_AGAIN : CONDUCT_END;
     if (status != STATUS_OK) {
         return status;
     }

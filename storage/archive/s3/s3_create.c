@@ -253,8 +253,9 @@ static enum status try_out(struct s3_service *service, struct error *error)
     }
     if (status == STATUS_OK) {
         return error_set(error, STATUS_UNSUPPORTED,
-                         "the server ignores \"If-None-Match: *\" and lets two nodes create the "
-                         "same object, perhaps because versioning is enabled for the bucket");
+                         "the server ignores \"If-None-Match: *\", so backups could be "
+                         "overwritten: use another store. Google Cloud Storage always ignores this "
+                         "header, and Ceph 16 does so in versioned buckets");
     }
     if (status != STATUS_EXISTS) {
         return status;

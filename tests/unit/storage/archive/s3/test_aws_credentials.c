@@ -13,6 +13,7 @@
 
 #include "storage/archive/s3/aws_credentials.h"
 #include "tests/lib/api/stub_server.h"
+#include "tests/lib/archive/s3_fixture.h"
 
 #define KEY(access, end)                                                                           \
     "{\"Code\":\"Success\",\"AccessKeyId\":\"" access "\",\"SecretAccessKey\":\"hush\","           \
@@ -221,7 +222,7 @@ static void a_container_asks_with_its_token_and_renews_before_the_end(void **sta
     assert_string_equal(f->key->access_key, "AK2");
     assert_int_equal(get(f, 7199), STATUS_OK); /* It cannot be renewed, and is good yet. */
     assert_string_equal(f->key->access_key, "AK2");
-    assert_int_equal(get(f, 7200), STATUS_PERMISSION);
+    assert_int_equal(get(f, 7200), STATUS_BUSY);
     assert_told(
         f,
         "could not get the container's AWS credentials: the server returned HTTP status 500");
@@ -268,6 +269,70 @@ static void a_web_identity_is_shown_to_sts(void **state)
     (void)setenv("AWS_ENDPOINT_URL_STS", "http://keys.invalid", 1);
     assert_int_equal(get(f, 3600), STATUS_PERMISSION);
     assert_told(f, "must start with https://, or be an address of this machine");
+}
+
+#define STS_ERROR(code, message)                                                                   \
+    "<ErrorResponse xmlns=\"x\"><Error><Code>" code "</Code><Message>" message                     \
+    "</Message></Error></ErrorResponse>"
+
+static void use_sts(struct fixture *f, const struct stub_step *script)
+{
+    write_file(f, "hush.jwt\n");
+    (void)setenv("AWS_WEB_IDENTITY_TOKEN_FILE", f->path, 1);
+    (void)setenv("AWS_ROLE_ARN", "arn:aws:iam::1:role/r", 1);
+    serve(f, script, "AWS_ENDPOINT_URL_STS", "");
+    (void)setenv("AWS_EC2_METADATA_DISABLED", "true", 1);
+}
+
+static void a_refusal_of_sts_has_its_reason_but_not_the_token(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 400, NULL, STS_ERROR("InvalidIdentityToken", "wrong audience")},
+        {STUB_ANSWER, 400, NULL, STS_ERROR("ValidationError", "'hush.jwt' is too short")},
+        STUB_LAST};
+    struct fixture *f = *state;
+
+    use_sts(f, script);
+    assert_int_equal(get(f, 0), STATUS_PERMISSION);
+    assert_told(f, "400, InvalidIdentityToken: wrong audience");
+    assert_int_equal(get(f, 0), STATUS_PERMISSION);
+    assert_told(f, "400, ValidationError");
+}
+
+static void a_request_to_s3_outlasts_transient_failures_of_sts(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_CLOSE, 0, NULL, NULL},
+        {STUB_ANSWER, 503, NULL, NULL},
+        {STUB_ANSWER, 400, NULL, STS_ERROR("Throttling", "Rate exceeded")},
+        {STUB_ANSWER, 200, NULL, STS("hush", "2100-01-01T00:00:00Z")},
+        STUB_LAST};
+    struct fixture *f = *state;
+    void *s3;
+
+    assert_int_equal(s3_fixture_setup(&s3), 0);
+    (void)unsetenv("AWS_ACCESS_KEY_ID");
+    (void)unsetenv("AWS_SECRET_ACCESS_KEY");
+    use_sts(f, script);
+
+    assert_int_equal(s3_fixture_put(s3, "x"), STATUS_OK);
+    s3_fixture_assert_sent(s3, 0, "AKWEB", true);
+    assert_int_equal(s3_fixture_teardown(&s3), 0);
+}
+
+static void instance_metadata_is_retried_only_where_it_has_answered(void **state)
+{
+    static const struct stub_step script[] = {{STUB_CLOSE, 0, NULL, NULL},
+                                              {STUB_ANSWER, 429, NULL, NULL},
+                                              {STUB_ANSWER, 200, NULL, "hush-session"},
+                                              {STUB_CUT, 200, NULL, "archiver"},
+                                              STUB_LAST};
+    struct fixture *f = *state;
+
+    serve(f, script, "AWS_EC2_METADATA_SERVICE_ENDPOINT", "");
+    assert_int_equal(get(f, 0), STATUS_PERMISSION);
+    assert_int_equal(get(f, 0), STATUS_BUSY);
+    assert_int_equal(get(f, 0), STATUS_BUSY);
 }
 
 static void tokens_are_not_sent_in_the_clear_to_anywhere(void **state)
@@ -426,6 +491,9 @@ int main(void)
         TEST(who_has_no_keys_is_told_where_they_are_looked_for),
         TEST(a_container_asks_with_its_token_and_renews_before_the_end),
         TEST(a_web_identity_is_shown_to_sts),
+        TEST(a_refusal_of_sts_has_its_reason_but_not_the_token),
+        TEST(a_request_to_s3_outlasts_transient_failures_of_sts),
+        TEST(instance_metadata_is_retried_only_where_it_has_answered),
         TEST(tokens_are_not_sent_in_the_clear_to_anywhere),
         TEST(an_instance_is_asked_with_a_session),
         TEST(the_instance_metadata_can_be_disabled_in_any_case),

@@ -142,6 +142,7 @@ static void a_server_is_tried_out_before_the_first_object(void **state)
     s3_set_limits(f->repository, &limits);
     S3_PLAN(f, {.fault = S3_CARELESS}, {.fault = S3_CARELESS});
     assert_int_equal(s3_fixture_put(f, "x"), STATUS_UNSUPPORTED);
+    s3_fixture_assert_told(f, "Google Cloud Storage always ignores");
     s3_fixture_assert_told(f, "could not create \"x\" in s3://archive");
     S3_PLAN(f, {S3_SAY, 403, NULL, S3_ERROR("AccessDenied")});
     assert_int_equal(s3_fixture_put(f, "x"), STATUS_PERMISSION);
