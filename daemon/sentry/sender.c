@@ -1,8 +1,8 @@
 /* The thread sends one report at a time: first those of exits, then the errors.
  *
  * What can go wrong:
- * - No answer, or an error status: the same report is sent again after a pause that grows.
- * - 400 or 413: the server will never accept this report, so it is dropped.
+ * - No answer, 408, 429 or 5xx: the same report is sent again after a pause that grows.
+ * - Any other status: the server will never accept this report, so it is dropped.
  * - A rate limit: nothing is sent until it ends. Errors are dropped meanwhile, as Sentry asks of
  *   its clients; the reports of exits wait. */
 #include "daemon/sentry/sender.h"
@@ -29,8 +29,8 @@
 #define MAX_ANSWER_BYTES 4096u
 #define MAX_EXITS        (EXIT_FILE_SLOTS + 1)
 
-#define BAD_REQUEST       400u
-#define CONTENT_TOO_LARGE 413u
+#define REQUEST_TIMEOUT   408u
+#define TOO_MANY_REQUESTS 429u
 
 /* A report, and where it is stored. */
 struct item {
@@ -167,6 +167,13 @@ static enum status post(struct exchange_answer *answer, struct error *error)
     return status;
 }
 
+/* @http_status is below 200 if there was no final response. */
+static bool is_transient(unsigned http_status)
+{
+    return http_status < 200 || http_status >= 500 || http_status == REQUEST_TIMEOUT ||
+           http_status == TOO_MANY_REQUESTS;
+}
+
 static void send_current(void)
 {
     struct exchange_answer answer;
@@ -175,8 +182,7 @@ static void send_current(void)
     uint64_t limit_s = rate_limit_s(&answer, clock_wall_ms() / 1000);
     uint64_t now_ms = clock_ms();
     bool is_accepted = answer.status / 100 == 2;
-    bool is_settled =
-        is_accepted || answer.status == BAD_REQUEST || answer.status == CONTENT_TOO_LARGE;
+    bool is_settled = !is_transient(answer.status);
 
     if (status == STATUS_OK) {
         (void)error_set(&error, STATUS_IO, "the server returned status %u", answer.status);

@@ -308,11 +308,14 @@ static void a_reason_stays_until_a_server_accepts_it(void **state)
 
 static void a_report_that_the_server_rejects_does_not_block_the_next(void **state)
 {
-    static const struct stub_step rejects[] = {
-        {STUB_ANSWER, 400, NULL, NULL}, {STUB_ANSWER, 200, NULL, "{}"}, STUB_LAST};
+    static const struct stub_step rejects[] = {{STUB_ANSWER, 400, NULL, NULL},
+                                               {STUB_ANSWER, 403, NULL, NULL},
+                                               {STUB_ANSWER, 200, NULL, "{}"},
+                                               STUB_LAST};
 
     (void)state;
     serve(is_broken);
+    start_and_kill();
     start_and_kill();
     start_and_kill();
 
@@ -320,7 +323,7 @@ static void a_report_that_the_server_rejects_does_not_block_the_next(void **stat
     start();
 
     expect_metric_soon(f.node, SENT, 1);
-    expect_metric_soon(f.node, DROPPED, 1);
+    expect_metric_soon(f.node, DROPPED, 2);
     f.passed = true;
 }
 
