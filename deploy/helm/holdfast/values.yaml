@@ -6,8 +6,39 @@ image: ""
 # Name of the Secret that contains the cluster key, authority.pem.
 authoritySecret: ""
 
-# Name of a Secret with additional holdfastd settings (environment variables such as HOLDFAST_ARCHIVE) and archive keys.
+# Name of a Secret with additional holdfastd settings (environment variables such as HOLDFAST_ARCHIVE) and credentials.
 settingsSecret: ""
+
+# Name of a Secret that contains archive.keys, the keys that encrypt the archive.
+archiveKeySecret: ""
+
+# Secrets for a private registry, such as [{name: registry}].
+imagePullSecrets: []
+
+# Service account of the nodes, to which you can bind a cloud role for the archive's bucket.
+serviceAccount:
+  create: false
+  name: ""              # empty: the release's name with "create", and otherwise "default"
+  annotations: {}       # with "create"
+
+# Never run two voters on one machine. Recommended for production; it needs as many machines as voters. Otherwise,
+# voters are spread over the machines that exist when they start, even if that is only one.
+oneVoterPerMachine: false
+
+# Scheduling of all pods, as in a pod's specification.
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""
+
+# Additional metadata for the pods of voters and standbys, and for the clients' service.
+podAnnotations: {}
+podLabels: {}
+service:
+  annotations: {}
+
+# Listen on IPv6 instead of IPv4. Set this if the primary addresses of pods and services are IPv6.
+ipv6: false
 
 # Omit the user and group ids (65532) from the pods, for platforms that assign them, such as OpenShift.
 userFromPlatform: false
@@ -38,7 +69,7 @@ standbys:
   min: 1
   max: 7
   cpuPercent: 70        # target, as a percentage of requests.cpu
-  resources:            # overrides for the voters' resources
+  resources:            # overrides for the voters' resources; requests.ephemeral-storage defaults to storage.size
     requests:
       cpu: "1"
 

@@ -13,6 +13,33 @@ securityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile:
     type: RuntimeDefault
+{{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+{{- with get $.Values $field }}
+{{ toYaml (dict $field .) }}
+{{- end }}
+{{- end }}
+{{- with include "holdfast.service-account" . }}
+serviceAccountName: {{ . | quote }}
+{{- end }}
+{{- end }}
+
+{{/* Empty for the default account. "helm upgrade --reuse-values" omits values that the installed chart lacks. */}}
+{{- define "holdfast.service-account" -}}
+{{- $account := .Values.serviceAccount | default dict }}
+{{- if $account.name }}{{ $account.name }}{{ else if $account.create }}{{ .Release.Name }}{{ end }}
+{{- end }}
+
+{{/* Continues the labels of a node's pod with the user's labels and annotations. */}}
+{{- define "holdfast.metadata" -}}
+{{- range $key, $value := .Values.podLabels }}
+{{- if hasKey (include "holdfast.standby-labels" $ | fromYaml) $key }}
+{{- fail (printf "podLabels must not contain %s: the chart selects pods by this label" $key) }}
+{{- end }}
+  {{ $key | quote }}: {{ $value | quote }}
+{{- end }}
+{{- with .Values.podAnnotations }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
 {{- end }}
 
 {{/* Of all containers. */}}
@@ -41,8 +68,18 @@ securityContext:
 {{- end }}
 - name: HOLDFAST_JOIN
   value: {{ join "," $urls | quote }}
+{{- if .Values.ipv6 }}
+- name: HOLDFAST_API_ADDRESS
+  value: "[::]:7080"
+- name: HOLDFAST_PEER_ADDRESS
+  value: "[::]:7081"
+{{- end }}
 - name: HOLDFAST_METRICS_ADDRESS
-  value: 0.0.0.0:7082
+  value: {{ if .Values.ipv6 }}"[::]:7082"{{ else }}0.0.0.0:7082{{ end }}
+{{- if .Values.archiveKeySecret }}
+- name: HOLDFAST_ARCHIVE_KEY_FILE
+  value: /etc/holdfast-archive/archive.keys
+{{- end }}
 # Until services have noticed that the pod ends.
 - name: HOLDFAST_SHUTDOWN_DELAY
   value: 5s
@@ -91,14 +128,25 @@ volumeMounts:
   - name: authority # As a directory: nodes see when the key is replaced.
     mountPath: /etc/holdfast
     readOnly: true
+  {{- if .Values.archiveKeySecret }}
+  - name: archive-keys
+    mountPath: /etc/holdfast-archive
+    readOnly: true
+  {{- end }}
 {{- end }}
 
-{{/* The volume with the key of the cluster. */}}
-{{- define "holdfast.authority" -}}
+{{/* The volumes with the keys of the cluster and the archive. */}}
+{{- define "holdfast.keys" -}}
 - name: authority
   secret:
     secretName: {{ .Values.authoritySecret | quote }}
     defaultMode: 0440
+{{- with .Values.archiveKeySecret }}
+- name: archive-keys
+  secret:
+    secretName: {{ . | quote }}
+    defaultMode: 0440
+{{- end }}
 {{- end }}
 
 {{/* Selects the voters. Standbys have their labels too, so that the services include them. */}}

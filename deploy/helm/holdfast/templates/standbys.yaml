@@ -9,6 +9,16 @@
 {{- if not (dig "requests" "cpu" "" $resources) }}
 {{- fail "standbys.resources.requests.cpu is missing: the autoscaler needs it to calculate CPU utilization" }}
 {{- end }}
+{{- /* Installed standbys that request no disk stay that way: their machines may not have that much. */}}
+{{- $requestsDisk := not (dig "limits" "ephemeral-storage" "" $resources) }}
+{{- with lookup "apps/v1" "Deployment" .Release.Namespace $name }}
+{{- $requestsDisk = and $requestsDisk (dig "resources" "requests" "ephemeral-storage" "" (first .spec.template.spec.containers)) }}
+{{- end }}
+{{- if and $requestsDisk (not (hasKey $resources.requests "ephemeral-storage")) }}
+{{- $_ := set $resources.requests "ephemeral-storage" .Values.storage.size }}
+{{- end }}
+{{- $host := "$(POD_IP)" }}
+{{- if .Values.ipv6 }}{{ $host = "[$(POD_IP)]" }}{{ end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -26,6 +36,7 @@ spec:
   template:
     metadata:
       labels: {{- include "holdfast.standby-labels" . | nindent 8 }}
+      {{- with include "holdfast.metadata" . }}{{ indent 6 . }}{{ end }}
     spec:
       {{- include "holdfast.pod" . | nindent 6 }}
       containers:
@@ -40,16 +51,16 @@ spec:
                 fieldRef:
                   fieldPath: status.podIP
             - name: HOLDFAST_API_ADVERTISE
-              value: $(POD_IP):7080
+              value: "{{ $host }}:7080"
             - name: HOLDFAST_PEER_ADVERTISE
-              value: $(POD_IP):7081
+              value: "{{ $host }}:7081"
           resources: {{- toYaml $resources | nindent 12 }}
           {{- include "holdfast.node" . | nindent 10 }}
       volumes:
         - name: data
           emptyDir:
             sizeLimit: {{ .Values.storage.size }}
-        {{- include "holdfast.authority" . | nindent 8 }}
+        {{- include "holdfast.keys" . | nindent 8 }}
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler

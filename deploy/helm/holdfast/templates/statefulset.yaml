@@ -22,11 +22,15 @@ spec:
   template:
     metadata:
       labels: {{- include "holdfast.labels" . | nindent 8 }}
+      {{- with include "holdfast.metadata" . }}{{ indent 6 . }}{{ end }}
     spec:
       {{- include "holdfast.pod" . | nindent 6 }}
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
+          {{- if .Values.oneVoterPerMachine }}
+          minDomains: {{ .Values.voters }}
+          {{- end }}
           whenUnsatisfiable: DoNotSchedule
           nodeTaintsPolicy: Honor # Voters may not run on the machines of the control plane.
           labelSelector: {{- include "holdfast.voters" . | nindent 12 }}
@@ -52,7 +56,7 @@ spec:
           resources: {{- toYaml .Values.resources | nindent 12 }}
           {{- include "holdfast.node" . | nindent 10 }}
       volumes:
-        {{- include "holdfast.authority" . | nindent 8 }}
+        {{- include "holdfast.keys" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: data
