@@ -113,11 +113,24 @@ static enum cli_exit run_selection(struct cli *cli, const struct action *action)
 static enum cli_exit run_retry(struct cli *cli)
 {
     static const struct action retry = {"/retry", "retried", "failed tasks were requeued"};
+    struct client_request request;
+    bool has_selections;
+    enum cli_exit code;
+    json_t *agent;
 
-    /* Without a selection, the request is one that all versions know. */
-    return cli_given(cli->options, CLI_ERROR) || cli_given(cli->options, CLI_MAX_REVISION)
-               ? run_selection(cli, &retry)
-               : repeat(cli, &retry, NULL);
+    if (cli_given(cli->options, CLI_ERROR) || cli_given(cli->options, CLI_MAX_REVISION)) {
+        return run_selection(cli, &retry);
+    }
+    request = cli_request_for(cli, "GET", "agents/", "");
+    code = cli_send_for_json(cli, &request, &agent, NULL);
+    if (code != CLI_OK) {
+        return code;
+    }
+    /* Only a selection leaves out the tasks that fail again meanwhile. It requires feature level 3,
+     * from which an agent has this field. */
+    has_selections = json_object_get(agent, "manual") != NULL;
+    json_decref(agent);
+    return has_selections ? run_selection(cli, &retry) : repeat(cli, &retry, NULL);
 }
 
 static enum cli_exit run_cancel(struct cli *cli)

@@ -118,16 +118,20 @@ static void a_cancel_takes_the_revision_that_is_given(void **state)
 
 static void an_earlier_node_is_not_sent_a_selection(void **state)
 {
-    static const struct stub_step script[] = {
-        NOT_FOUND,   ANSWER(ROW), ANSWER("{\"retried\":5,\"more\":false}"),
-        ANSWER(ROW), NOT_FOUND,   STUB_LAST};
+    static const struct stub_step script[] = {NOT_FOUND,
+                                              ANSWER(ROW),
+                                              ANSWER("{\"id\":\"a\"}"),
+                                              ANSWER("{\"retried\":5,\"more\":false}"),
+                                              ANSWER(ROW),
+                                              NOT_FOUND,
+                                              STUB_LAST};
     struct cli_fixture *f = *state;
     struct stub_server *server = cli_serve(f, script);
 
     assert_int_equal(cli_call(f, "agent", "retry", "a", "--error", "e", NULL), CLI_FAILURE);
     assert_non_null(strstr(f->cli.error.text, "nothing was changed"));
     assert_int_equal(cli_call(f, "agent", "retry", "a", NULL), CLI_OK);
-    cli_assert_request(server, 2, "POST " AGENT "/retry" HTTP, "");
+    cli_assert_request(server, 3, "POST " AGENT "/retry" HTTP, "");
     expect_output(f, "5 failed tasks were requeued");
     assert_int_equal(cli_call(f, "agent", "get", "a", NULL), CLI_OK);
     expect_output(f, "QUEUED");
