@@ -85,11 +85,40 @@ static struct slice format_ip(const struct in6_addr *address, char text[INET6_AD
     return slice_of_string(text);
 }
 
+/* Where the id of a user begins in the target of an erasure; NULL for other requests. This does not
+ * use the route, which a rejected request may lack. */
+static const uint8_t *find_erased_user(const struct request *request)
+{
+    static const char base[] = "/v1/namespaces/";
+    static const char users[] = "/users/";
+    const uint8_t *end = request->target.data + request->target.size;
+    const uint8_t *at = memmem(request->target.data, request->target.size, base, strlen(base));
+
+    if (at != NULL) {
+        at += strlen(base);
+        at = memchr(at, '/', (size_t)(end - at));
+    }
+    return at != NULL && slice_starts_with(slice_of(at, (size_t)(end - at)), slice_of_string(users))
+               ? at + strlen(users)
+               : NULL;
+}
+
+/* Users who try to erase themselves are not named either. */
+static struct slice caller_of(const struct request *request)
+{
+    return find_erased_user(request) != NULL ? request_token_name(request)
+                                             : slice_of(request->caller, request->caller_size);
+}
+
 static struct slice path_of(const struct request *request)
 {
-    const uint8_t *query = memchr(request->target.data, '?', request->target.size);
-    size_t size = query == NULL ? request->target.size : (size_t)(query - request->target.data);
+    const uint8_t *user = find_erased_user(request);
+    size_t size = user == NULL ? request->target.size : (size_t)(user - request->target.data);
+    const uint8_t *query = memchr(request->target.data, '?', size);
 
+    if (query != NULL) {
+        size = (size_t)(query - request->target.data);
+    }
     return slice_of(request->target.data, size < PATH_BYTES ? size : PATH_BYTES);
 }
 
@@ -97,7 +126,7 @@ static void add_fields(struct log_fields *fields, const struct request *request,
                        const struct response *response, const char *address)
 {
     log_fields_add_text(fields, "http.request.id", slice_of_string(request->id));
-    log_fields_add_text(fields, "user.name", slice_of(request->caller, request->caller_size));
+    log_fields_add_text(fields, "user.name", caller_of(request));
     if (strcmp(address, "-") != 0) {
         log_fields_add_text(fields, "client.address", slice_of_string(address));
     }
@@ -127,8 +156,7 @@ void access_audit(const struct request *request, const struct response *response
     }
     traceparent_add_fields(&trace, &fields);
     /* A user's id may have blanks, which end a word of the line. */
-    percent_encode(slice_of(request->caller, request->caller_size), PERCENT_UNRESERVED "/()",
-                   &caller);
+    percent_encode(caller_of(request), PERCENT_UNRESERVED "/()", &caller);
     log_write_with_fields(
         LOG_INFO, "audit", &fields,
         "%s token=%.*s address=%s method=%s path=%.*s status=%u revision=%" PRIu64 "%s%.*s%s%s",

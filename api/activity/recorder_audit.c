@@ -8,6 +8,7 @@
 #include "api/dispatch/deletions.h"
 
 #define AGENT_ROUTE   "/v1/namespaces/{ns}/agents/{a}"
+#define IMPORT_ROUTE  "/v1/namespaces/{ns}/import"
 #define SESSION_ROUTE "/v1/namespaces/{ns}/sessions/{s}"
 
 struct task_action {
@@ -129,7 +130,8 @@ static void keep_administration(struct recorder *recorder, const struct request 
     struct request_record record = recorder_describe(request, response);
     const char *action = request->right == RIGHT_BACKUP ? "backup" : "administer";
 
-    if (request->method == METHOD_DELETE && request->ns.size > 0) {
+    if (request->method == METHOD_DELETE && request->ns.size > 0 &&
+        !is_below(request, IMPORT_ROUTE)) {
         action = "delete-namespace";
     }
     record.texts[RECORD_ACTION] = slice_of_string(action);

@@ -18,6 +18,8 @@ static const char *action_of(const struct operation *operation)
         return "delete-prefix";
     case OPERATION_USER_ERASE:
         return "erase-user";
+    case OPERATION_IMPORT_BEGIN:
+        return operation->import_begin.mode == IMPORT_REPLACE ? "replace-namespace" : NULL;
     default:
         return NULL;
     }
@@ -61,6 +63,8 @@ static void note(struct request *request, const struct operation *operation,
                              operation->trim.seq);
     } else if (operation->kind == OPERATION_ITEM_DELETE_PREFIX && !is_of_user) {
         target = operation->item.key; /* A user's prefix contains the user's id. */
+    } else if (operation->kind == OPERATION_IMPORT_BEGIN) {
+        target = operation->import_begin.name;
     } else if (result->row_kind == ROW_ERASURE &&
                erasure_row_decode(result->row, &erasure) == STATUS_OK) {
         buffer_append_format(&detail, "erasure:%" PRIu64, erasure.id);

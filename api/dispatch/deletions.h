@@ -1,5 +1,6 @@
 /* The operations of a write that are audited: those that delete a session, events, the items below
- * a prefix, or all data of a user. The thread of the request. */
+ * a prefix, all data of a user, or a namespace that an import replaces. The thread of the request.
+ */
 #ifndef HOLDFAST_API_DELETIONS_H
 #define HOLDFAST_API_DELETIONS_H
 

@@ -169,9 +169,12 @@ static void add_change(struct table *table, const json_t *item)
     const char *target = cli_text_of(item, "target");
     const char *detail = cli_text_of(item, "detail");
     const char *noun = strstr(cli_text_of(item, "route"), "/v1/");
+    const bool is_generic = strcmp(cli_text_of(item, "action"), "administer") == 0 && noun != NULL;
     struct buffer text = BUFFER_EMPTY;
 
-    if (strcmp(cli_text_of(item, "action"), "administer") == 0 && noun != NULL) {
+    if (is_generic && strstr(noun, "{ns}/") != NULL) {
+        add_route(table, item);
+    } else if (is_generic) {
         noun += strlen("/v1/");
         table_add_format(table, "%s %.*s", cli_text_of(item, "method"), (int)strcspn(noun, "/"),
                          noun);
