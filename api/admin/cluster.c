@@ -161,33 +161,56 @@ static void add_warning(struct buffer *text, unsigned *n)
     buffer_append_string(text, (*n)++ > 0 ? ",\"" : "\"");
 }
 
-/* Add to the @n warnings at the end of @text. The totals are some seconds old, so each namespace is
- * looked up again. Its name needs no escapes. */
-static void warn_of_imports(struct buffer *text, unsigned n, struct node *node, struct view *view)
+/* The name of a namespace needs no escapes. */
+static void describe_mode(struct buffer *text, struct slice name, enum namespace_mode mode)
 {
-    struct totals *totals = node_totals(node);
-    struct totals_sums *sums = memory_new(sizeof *sums); /* Large for a stack. */
-    uint64_t n_importing = totals != NULL && totals_get(totals, sums) ? sums->n_importing : 0;
+    buffer_append_format(text, "namespace %.*s ", (int)name.size, (const char *)name.data);
+    if (mode == NAMESPACE_IMPORTING) {
+        buffer_append_string(text,
+                             "is unavailable until its import has finished; if the import was "
+                             "abandoned, repeat it with --replace or delete the namespace\"");
+    } else {
+        buffer_append_format(text,
+                             "is read-only, so it rejects writes and starts no tasks; to reopen "
+                             "it, run holdfast namespace patch %.*s --mode open\"",
+                             (int)name.size, (const char *)name.data);
+    }
+}
+
+/* The totals are some seconds old, so each namespace is looked up again. */
+static void warn_of_mode(struct buffer *text, unsigned *n, struct view *view,
+                         const struct totals_sums *sums, enum namespace_mode mode)
+{
+    const struct totals_mode *found = &sums->modes[mode];
     struct namespace_row row;
     struct slice name;
 
-    render_reopen(text);
-    for (uint64_t i = 0; i < n_importing && i < TOTALS_IMPORTING; i++) {
-        if (view_namespace_name(view, sums->importing[i], &name) == STATUS_OK &&
-            view_namespace(view, name, &row) == STATUS_OK && row.mode == NAMESPACE_IMPORTING) {
-            add_warning(text, &n);
-            buffer_append_format(
-                text,
-                "namespace %.*s is unavailable until its import has finished; if the import was "
-                "abandoned, repeat it with --replace or delete the namespace\"",
-                (int)name.size, (const char *)name.data);
+    for (uint64_t i = 0; i < found->count && i < TOTALS_NAMED; i++) {
+        if (view_namespace_name(view, found->ids[i], &name) == STATUS_OK &&
+            view_namespace(view, name, &row) == STATUS_OK && row.mode == mode) {
+            add_warning(text, n);
+            describe_mode(text, name, mode);
         }
     }
-    if (n_importing > TOTALS_IMPORTING) {
-        add_warning(text, &n);
-        buffer_append_format(
-            text, "other namespaces that are unavailable during an import: %" PRIu64 "\"",
-            n_importing - TOTALS_IMPORTING);
+    if (found->count > TOTALS_NAMED) {
+        add_warning(text, n);
+        buffer_append_format(text, "other namespaces that are %s: %" PRIu64 "\"",
+                             mode == NAMESPACE_IMPORTING ? "unavailable during an import"
+                                                         : "read-only",
+                             found->count - TOTALS_NAMED);
+    }
+}
+
+/* Add to the @n warnings at the end of @text. */
+static void warn_of_modes(struct buffer *text, unsigned n, struct node *node, struct view *view)
+{
+    struct totals *totals = node_totals(node);
+    struct totals_sums *sums = memory_new(sizeof *sums); /* Large for a stack. */
+
+    render_reopen(text);
+    if (totals != NULL && totals_get(totals, sums)) {
+        warn_of_mode(text, &n, view, sums, NAMESPACE_IMPORTING);
+        warn_of_mode(text, &n, view, sums, NAMESPACE_READ_ONLY);
     }
     buffer_append_byte(text, ']');
     free(sums);
@@ -219,7 +242,7 @@ static void append_cluster(struct buffer *text, const struct api_thread *thread,
     append_members(text, status, zones);
     buffer_append_string(text, ",\"warnings\":");
     n_warnings = cluster_warnings_append(text, status, thread, false);
-    warn_of_imports(text, n_warnings, thread->node, view);
+    warn_of_modes(text, n_warnings, thread->node, view);
     render_member_bool(text, ",\"ready\":", status->causes == 0);
     append_if_known(text, ",\"leader_contact_ms\":", status->leader_contact_ms);
     render_member_time_or_null(text, ",\"applied_time\":", view->state->time_ms);

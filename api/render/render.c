@@ -306,6 +306,7 @@ static void render_claimed(struct buffer *text, const struct claimed_row *row)
 void render_erasure(struct buffer *text, const struct erasure_row *row, uint64_t archives_ms)
 {
     bool is_archived = row->purged_at_ms != 0 && archives_ms != 0;
+    uint64_t user_hash = row->user_id.size > 0 ? erasure_hash_user(row->user_id) : row->user_hash;
 
     render_member_number(text, "{\"id\":\"", row->id);
     render_member_time_or_null(text, "\",\"requested_at\":", row->requested_at_ms);
@@ -313,6 +314,9 @@ void render_erasure(struct buffer *text, const struct erasure_row *row, uint64_t
     render_member_time_or_null(text, ",\"traces_until\":", erasure_traces_until_ms(row));
     render_member_time_or_null(
         text, ",\"archives_until\":", is_archived ? row->purged_at_ms + archives_ms : 0);
+    if (user_hash != 0) {
+        render_member_number(text, ",\"user_hash\":", user_hash);
+    }
     render_member_number(text, ",\"deleted\":{\"sessions\":", row->sessions);
     render_member_number(text, ",\"items\":", row->items);
     render_member_number(text, ",\"tasks\":", row->tasks);

@@ -7,15 +7,11 @@
 static void render_reason(struct buffer *text, enum wait_reason reason, uint64_t until_ms)
 {
     static const char *const names[WAIT_REASONS] = {
-        [WAIT_BLOCKED] = "blocked",
-        [WAIT_LANE] = "lane",
-        [WAIT_BACKOFF] = "backoff",
-        [WAIT_SCHEDULED] = "scheduled",
-        [WAIT_PAUSED] = "paused",
-        [WAIT_NO_WORKER] = "no-worker",
-        [WAIT_MAX_RUNNING] = "max-running",
-        [WAIT_RATE] = "rate",
-        [WAIT_BUSY] = "busy",
+        [WAIT_BLOCKED] = "blocked",     [WAIT_LANE] = "lane",
+        [WAIT_BACKOFF] = "backoff",     [WAIT_SCHEDULED] = "scheduled",
+        [WAIT_READ_ONLY] = "read-only", [WAIT_PAUSED] = "paused",
+        [WAIT_NO_WORKER] = "no-worker", [WAIT_MAX_RUNNING] = "max-running",
+        [WAIT_RATE] = "rate",           [WAIT_BUSY] = "busy",
     };
 
     render_member_text_or_null(text, "{\"reason\":", slice_of_string(names[reason]));

@@ -209,6 +209,23 @@ bool export_object_string(const struct export_object *object, const char *name,
     return true;
 }
 
+/* PostgreSQL, MySQL and base64(1) break lines after 76 characters. */
+static struct slice without_line_breaks(const struct export_object *object, struct slice text)
+{
+    struct buffer *joined;
+
+    if (text.size == 0 || memchr(text.data, '\n', text.size) == NULL) {
+        return text;
+    }
+    joined = export_object_buffer(object);
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] != '\n' && text.data[i] != '\r') {
+            buffer_append_byte(joined, text.data[i]);
+        }
+    }
+    return buffer_slice(joined);
+}
+
 bool export_object_base64(const struct export_object *object, const char *name, struct slice *bytes)
 {
     struct buffer *buffer = export_object_buffer(object);
@@ -217,7 +234,7 @@ bool export_object_base64(const struct export_object *object, const char *name, 
     if (!export_object_string(object, name, &text)) {
         return false;
     }
-    if (!base64_decode(BASE64_STANDARD, text, buffer)) {
+    if (!base64_decode(BASE64_STANDARD, without_line_breaks(object, text), buffer)) {
         return export_refuse(object, name, "must be base64 with padding");
     }
     *bytes = buffer_slice(buffer);

@@ -4,6 +4,7 @@
 #include "storage/import/operations.h"
 #include "storage/nouns/erasure.h"
 #include "storage/nouns/namespace.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/origin.h"
 #include "storage/state/import_progress.h"
 
@@ -63,15 +64,19 @@ static enum status check_erasures(struct execution *execution,
 
 /* @ns has the id 0 if it does not exist. */
 static void check_namespace(const struct import_begin_operation *begin,
-                            const struct namespace_row *ns, struct operation_result *result)
+                            const struct namespace_row *ns, unsigned level,
+                            struct operation_result *result)
 {
     if (begin->mode == IMPORT_CREATE && ns->id != 0) {
         refuse(result, OUTCOME_IMPORT_CONFLICT,
                "the namespace already exists; replace it, or import under another name");
     } else if (begin->mode == IMPORT_MERGE && ns->id == 0) {
         result->outcome = OUTCOME_NAMESPACE_NOT_FOUND;
-    } else if (begin->mode == IMPORT_MERGE && ns->mode != NAMESPACE_OPEN) {
-        result->outcome = ns->mode == NAMESPACE_READ_ONLY ? OUTCOME_READ_ONLY : OUTCOME_IMPORTING;
+    } else if (begin->mode == IMPORT_MERGE && ns->mode == NAMESPACE_IMPORTING) {
+        result->outcome = OUTCOME_IMPORTING;
+    } else if (begin->mode == IMPORT_MERGE && ns->mode == NAMESPACE_READ_ONLY &&
+               level < FEATURE_LEVEL_READ_ONLY_REPAIR) {
+        result->outcome = OUTCOME_READ_ONLY;
     }
 }
 
@@ -152,7 +157,7 @@ enum status execute_import_begin(struct execution *execution, const struct opera
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
     }
-    check_namespace(begin, &ns, result);
+    check_namespace(begin, &ns, execution->feature_level, result);
     status = result->outcome == OUTCOME_OK && ns.id != 0 && !begin->with_erased
                  ? check_erasures(execution, begin, ns.id, result)
                  : STATUS_OK;

@@ -6,6 +6,7 @@
 #include "storage/import/batch.h"
 #include "storage/nouns/event_log.h"
 #include "storage/nouns/session.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/origin.h"
 #include "storage/state/event_id.h"
 
@@ -161,15 +162,28 @@ static void set_numbers(const struct import_batch *batch, const struct session_r
     row->next_seq = highest(next_seq, row->numbers_above + 1);
 }
 
+/* The session's position in lists with sort=updated. All later writes must sort after it. A file
+ * from another system has only times, which fit: its import raises the revision far above them. */
+static uint64_t updated_revision(const struct import_batch *batch, const struct session_row *given,
+                                 uint64_t updated_at_ms)
+{
+    const struct execution *execution = batch->execution;
+    uint64_t position = given->updated_revision;
+
+    if (position == 0 && execution->feature_level >= FEATURE_LEVEL_IMPORT_ORDER) {
+        position = updated_at_ms;
+    }
+    return batch->row.mode != IMPORT_MERGE && position != 0 && position <= execution->revision
+               ? position
+               : execution->revision;
+}
+
 static struct session_row make_session(const struct import_batch *batch,
                                        const struct session_row *given)
 {
     struct import_times times =
         import_times(batch, (struct import_times){given->ttl_ms, given->created_at_ms,
                                                   given->updated_at_ms, given->expires_at_ms});
-    /* All later writes must sort after the updates of the file. */
-    bool keeps_order = batch->row.mode != IMPORT_MERGE && given->updated_revision != 0 &&
-                       given->updated_revision <= batch->execution->revision;
     struct session_row row = batch->row.log;
 
     row.id = given->id;
@@ -182,7 +196,7 @@ static struct session_row make_session(const struct import_batch *batch,
     row.sliding = given->sliding;
     row.write_policy = given->write_policy;
     row.revision = batch->execution->revision;
-    row.updated_revision = keeps_order ? given->updated_revision : row.revision;
+    row.updated_revision = updated_revision(batch, given, times.updated_at_ms);
     row.ttl_ms = times.ttl_ms;
     row.created_at_ms = times.created_at_ms;
     row.updated_at_ms = times.updated_at_ms;

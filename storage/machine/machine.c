@@ -499,7 +499,7 @@ static enum status execute_command(struct machine *machine, const struct entry *
     if (status != STATUS_OK) {
         return status;
     }
-    admission = namespace_admit(&machine->execution.ns, command);
+    admission = namespace_admit(&machine->execution, command);
     if (admission != OUTCOME_IMPORTING) {
         status = find_answer(machine, command, &answered);
     }

@@ -41,6 +41,7 @@ static bool add_namespace(void *data, const struct namespace_row *row)
 {
     struct sum *sum = data;
     struct totals_sums *sums = sum->sums;
+    struct totals_mode *mode = &sums->modes[row->mode];
     struct namespace_counters counters;
 
     sum->status = view_counters(sum->view, row->id, &counters);
@@ -54,8 +55,8 @@ static bool add_namespace(void *data, const struct namespace_row *row)
         sums->tasks_by_status[i] += counters.tasks_by_status[i];
     }
     sums->answer_bytes += counters.answer_bytes;
-    if (row->mode == NAMESPACE_IMPORTING && sums->n_importing++ < TOTALS_IMPORTING) {
-        sums->importing[sums->n_importing - 1] = row->id;
+    if (mode->count++ < TOTALS_NAMED) {
+        mode->ids[mode->count - 1] = row->id;
     }
     ranking_offer_namespace(&sums->rankings[RANKING_BYTES], row, &counters);
     ranking_offer_namespace(&sums->rankings[RANKING_QUOTA], row, &counters);

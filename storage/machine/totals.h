@@ -12,7 +12,13 @@
 
 struct totals;
 
-#define TOTALS_IMPORTING 8u
+#define TOTALS_NAMED 8u
+
+/* The namespaces in one mode. */
+struct totals_mode {
+    uint64_t count;
+    uint64_t ids[TOTALS_NAMED]; /* Of the first ones. */
+};
 
 struct totals_sums {
     uint64_t sessions_by_status[SESSION_STATUSES];
@@ -23,8 +29,7 @@ struct totals_sums {
     uint64_t longest_wait_ms;
     double quota_used; /* The used part of the quota that is the fullest; 0: there is none. */
     struct ranking rankings[RANKING_KINDS];
-    uint64_t n_importing;                 /* Namespaces in that mode, ... */
-    uint64_t importing[TOTALS_IMPORTING]; /* ... and the ids of the first of them. */
+    struct totals_mode modes[NAMESPACE_MODES];
 };
 
 /* Add up @store at @now_ms of the cluster's time. It is read in several views, between which it may

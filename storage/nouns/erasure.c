@@ -7,11 +7,13 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <xxhash.h>
 
 #include "base/core/check.h"
 #include "storage/nouns/item.h"
 #include "storage/nouns/operations.h"
 #include "storage/nouns/session.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/state/import_progress.h"
 #include "storage/state/item_record.h"
@@ -35,6 +37,11 @@ static struct key key_of(uint64_t namespace_id, uint64_t id)
     char text[ID_TEXT_BYTES];
 
     return key_erasure(namespace_id, id_text(id, text));
+}
+
+uint64_t erasure_hash_user(struct slice user_id)
+{
+    return 1 + XXH3_64bits(user_id.data, user_id.size) % (ERASURE_HASHES - 1);
 }
 
 enum status erasure_read(struct txn *txn, uint64_t namespace_id, uint64_t id,
@@ -278,6 +285,9 @@ static enum status finish(struct execution *execution, struct erasure_row *row, 
     char text[ID_TEXT_BYTES];
     enum status status;
 
+    if (row->user_id.size > 0 && execution->feature_level >= FEATURE_LEVEL_ERASURE_HASH) {
+        row->user_hash = erasure_hash_user(row->user_id);
+    }
     row->user_id = slice_of(NULL, 0);
     row->purged_at_ms = at_ms;
     status = write_row(execution, row);

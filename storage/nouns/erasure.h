@@ -17,6 +17,11 @@ static inline uint64_t erasure_traces_until_ms(const struct erasure_row *row)
     return row->purged_at_ms == 0 ? 0 : row->purged_at_ms + LIMIT_IDEMPOTENCY_MS + 60000;
 }
 
+/* A number from 1 to ERASURE_HASHES - 1. It lets a restore rule out that it contains an erased
+ * user. It is short on purpose: many ids share each value. Stored: never change it. */
+#define ERASURE_HASHES 65536u
+uint64_t erasure_hash_user(struct slice user_id);
+
 /* The id of an erasure is its number as text. STATUS_NOT_FOUND. */
 MUST_USE enum status view_erasure(struct view *view, uint64_t namespace_id, uint64_t id,
                                   struct erasure_row *row);

@@ -8,6 +8,7 @@
 #include "base/core/limits.h"
 #include "storage/nouns/noun.h"
 #include "storage/nouns/operations.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
 #include "storage/schema/origin.h"
 #include "storage/state/expiry.h"
@@ -224,7 +225,7 @@ enum status execute_namespace_delete(struct execution *execution, const struct o
 
 /* --- Modes --- */
 
-static bool mode_allows(enum namespace_mode mode, enum operation_kind kind)
+static bool mode_allows(enum namespace_mode mode, enum operation_kind kind, unsigned level)
 {
     switch (kind) {
     case OPERATION_ITEM_CHECK:
@@ -233,7 +234,7 @@ static bool mode_allows(enum namespace_mode mode, enum operation_kind kind)
     case OPERATION_SESSION_GET:
         return mode != NAMESPACE_IMPORTING;
     case OPERATION_IMPORT_PUT:
-        return mode != NAMESPACE_READ_ONLY;
+        return mode != NAMESPACE_READ_ONLY || level >= FEATURE_LEVEL_READ_ONLY_REPAIR;
     case OPERATION_IMPORT_END:
     case OPERATION_IMPORT_DISCARD:
         return true;
@@ -242,10 +243,12 @@ static bool mode_allows(enum namespace_mode mode, enum operation_kind kind)
     }
 }
 
-enum outcome namespace_admit(const struct namespace_row *ns, const struct command *command)
+enum outcome namespace_admit(const struct execution *execution, const struct command *command)
 {
+    const struct namespace_row *ns = &execution->ns;
+
     for (uint32_t i = 0; ns->mode != NAMESPACE_OPEN && i < command->n_operations; i++) {
-        if (!mode_allows(ns->mode, command->operations[i].kind)) {
+        if (!mode_allows(ns->mode, command->operations[i].kind, execution->feature_level)) {
             return ns->mode == NAMESPACE_READ_ONLY ? OUTCOME_READ_ONLY : OUTCOME_IMPORTING;
         }
     }

@@ -14,8 +14,9 @@ MUST_USE enum status namespace_make(struct execution *execution, struct slice na
 /* The row of the namespace @name; it borrows from the state. STATUS_NOT_FOUND. */
 MUST_USE enum status namespace_read(struct txn *txn, struct slice name, struct namespace_row *row);
 
-/* OUTCOME_OK if the mode of @ns allows @command, else OUTCOME_READ_ONLY or OUTCOME_IMPORTING. */
-enum outcome namespace_admit(const struct namespace_row *ns, const struct command *command);
+/* OUTCOME_OK if the mode of the current namespace allows @command, else OUTCOME_READ_ONLY or
+ * OUTCOME_IMPORTING. A read-only namespace accepts imports, so that an operator can repair it. */
+enum outcome namespace_admit(const struct execution *execution, const struct command *command);
 
 /* Make the namespace @name in the mode NAMESPACE_IMPORTING, without quotas, and enter it. If one of
  * that name exists, it is deleted first, also the default one. Takes execution->revision. Neither

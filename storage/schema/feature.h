@@ -69,6 +69,9 @@
  * - a long purge delays neither lost tasks, erasures nor the change log (nouns/maintenance.c)
  * - state transfers from the archive, and donors that report their progress (state_sender.h)
  * - a namespace's quota and mode can be set while a disk is low (command.h)
+ * - a read-only namespace accepts restores, and its tasks lose no attempts (nouns/namespace.h)
+ * - a finished erasure keeps a short hash of its user (nouns/erasure.h)
+ * - imported sessions without updated_revision are ordered by their times (import/sessions.c)
  * - a member that lags does not write the shared archive or the mirror (writers.h)
  * - nodes tell each other how long their archives keep data (frame.h)
  * - a session's finished task stays for some seconds, whatever its retention (tasks/life.c)
@@ -193,6 +196,15 @@
 
 /* The first at which a namespace's quota and mode can be set while a disk is low. */
 #define FEATURE_LEVEL_LOW_DISK 4
+
+/* The first at which a read-only namespace accepts a merge, and its tasks lose no attempts. */
+#define FEATURE_LEVEL_READ_ONLY_REPAIR 4
+
+/* The first at which a finished erasure keeps a short hash of its user. */
+#define FEATURE_LEVEL_ERASURE_HASH 4
+
+/* The first that orders imported sessions by updated_at if they have no updated_revision. */
+#define FEATURE_LEVEL_IMPORT_ORDER 4
 
 /* The first at which maintenance does urgent work before long purges. */
 #define FEATURE_LEVEL_PURGE_ORDER 4

@@ -152,6 +152,7 @@ static const struct row_field erasure_row_fields[] = {
     ROW_FIELD(erasure_row, tasks),
     ROW_FIELD(erasure_row, sessions),
     ROW_FIELD(erasure_row, items),
+    ROW_FIELD_SINCE(2, erasure_row, user_hash),
 };
 
 DEFINE_ROW_CODEC(namespace_row)

@@ -170,6 +170,7 @@ struct erasure_row {
     uint64_t tasks;
     uint64_t sessions;
     uint64_t items;
+    uint64_t user_hash; /* By erasure_hash_user(), once it is done; 0: not recorded. */
 };
 
 /* Of a cluster that began with the state of another one: after a restore or a recovery. */

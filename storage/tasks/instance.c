@@ -322,7 +322,8 @@ enum status instance_purge_held(struct execution *execution, const struct purge 
             status = STATUS_OK;
         } else if (status == STATUS_OK) {
             task_spend(budget);
-            status = free_one(execution, id, purge_held_counts(purge));
+            status =
+                free_one(execution, id, purge_held_counts(purge) && !life_is_frozen(execution));
             status = status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
         }
     }

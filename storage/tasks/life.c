@@ -339,6 +339,12 @@ static uint64_t backoff(const struct execution *execution, const struct task_row
     return earlier(ms, longest_ms);
 }
 
+bool life_is_frozen(const struct execution *execution)
+{
+    return execution->ns.mode == NAMESPACE_READ_ONLY &&
+           execution->feature_level >= FEATURE_LEVEL_READ_ONLY_REPAIR;
+}
+
 /* An attempt that does not count is not kept, unless it ends because the task is cancelled. */
 static enum status keep_attempt(struct execution *execution, const struct life_return *how,
                                 struct task_row *row)
@@ -499,7 +505,8 @@ enum status life_make_due(struct execution *execution, struct task_row *row)
 
 static enum status on_due(struct execution *execution, struct task_row *row)
 {
-    const struct life_return timed_out = {.is_counted = row->cancelled_at_ms == 0};
+    const struct life_return timed_out = {.is_counted = row->cancelled_at_ms == 0 &&
+                                                        !life_is_frozen(execution)};
     struct task_row was = *row;
     enum status status;
 
@@ -510,7 +517,7 @@ static enum status on_due(struct execution *execution, struct task_row *row)
         status = life_wait(execution, row);
         return status == STATUS_OK ? task_save(execution, &was, row) : status;
     }
-    if (row->cancelled_at_ms == 0) {
+    if (timed_out.is_counted) {
         row->error_type = slice_of_string(TASK_ERROR_TIMEOUT);
         row->error_message = slice_of_string("the attempt took longer than timeout_ms");
     }

@@ -86,4 +86,8 @@ MUST_USE enum status life_make_due(struct execution *execution, struct task_row 
 MUST_USE enum status life_on_due(struct execution *execution, uint64_t namespace_id,
                                  struct slice id, uint32_t *budget);
 
+/* Workers cannot report to a read-only namespace, so an attempt that times out there, or whose
+ * worker is lost, does not count. */
+bool life_is_frozen(const struct execution *execution);
+
 #endif

@@ -18,6 +18,7 @@ struct maker {
     struct summary *summary;
     struct agent_row agent;
     struct agent_counts counts;
+    enum namespace_mode mode;
     uint64_t now_ms;
     unsigned n_read;        /* By the present walk. */
     bool is_cut;            /* It has met one task too many. */
@@ -51,7 +52,7 @@ static bool add_queued(void *data, const struct task_row *task)
 {
     struct maker *maker = data;
     const struct waiting waiting =
-        waiting_judge(task, &maker->agent, &maker->counts, maker->now_ms);
+        waiting_judge(task, &maker->agent, &maker->counts, maker->mode, maker->now_ms);
     struct waiting_group *group = &maker->summary->waiting[waiting.reason];
 
     if (!admit(maker)) {
@@ -157,6 +158,9 @@ enum status summary_make(struct view *view, uint64_t namespace_id, struct slice 
     enum status status = look_agent(view, namespace_id, agent_id, &maker.agent, &maker.counts);
 
     memset(summary, 0, sizeof *summary);
+    if (status == STATUS_OK) {
+        status = waiting_read_mode(view, namespace_id, &maker.mode);
+    }
     if (status == STATUS_OK) {
         status = walk(view, namespace_id, &queued, add_queued, &maker);
         summary->has_all_waiting = !maker.is_cut;

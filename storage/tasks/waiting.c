@@ -18,8 +18,24 @@ static uint64_t waits_since_ms(const struct task_row *task, uint64_t now_ms)
     return task->started_at_ms != 0 ? task->started_at_ms : task->created_at_ms;
 }
 
+enum status waiting_read_mode(struct view *view, uint64_t namespace_id, enum namespace_mode *mode)
+{
+    struct namespace_row row;
+    struct slice name;
+    enum status status = view_namespace_name(view, namespace_id, &name);
+
+    if (status == STATUS_OK) {
+        status = view_namespace(view, name, &row);
+    }
+    if (status == STATUS_OK) {
+        *mode = row.mode;
+    }
+    return status;
+}
+
 struct waiting waiting_judge(const struct task_row *task, const struct agent_row *agent,
-                             const struct agent_counts *counts, uint64_t now_ms)
+                             const struct agent_counts *counts, enum namespace_mode mode,
+                             uint64_t now_ms)
 {
     struct waiting waiting = {.since_ms = waits_since_ms(task, now_ms)};
 
@@ -30,6 +46,8 @@ struct waiting waiting_judge(const struct task_row *task, const struct agent_row
     } else if (task->run_at_ms > now_ms) {
         waiting.reason = task->started_at_ms != 0 ? WAIT_BACKOFF : WAIT_SCHEDULED;
         waiting.until_ms = task->run_at_ms;
+    } else if (mode == NAMESPACE_READ_ONLY) {
+        waiting.reason = WAIT_READ_ONLY;
     } else if (agent->paused_until_ms > now_ms) {
         waiting.reason = WAIT_PAUSED;
         waiting.until_ms = agent->paused_until_ms;
@@ -89,15 +107,19 @@ enum status waiting_explain(struct view *view, uint64_t namespace_id, const stru
 {
     struct agent_counts counts;
     struct agent_row agent;
+    enum namespace_mode mode = NAMESPACE_OPEN;
     enum status status = agent_read(view->txn, namespace_id, task->agent_id, &agent);
 
     if (status == STATUS_OK) {
         status = agent_read_counts(view->txn, agent.object_id, &counts);
     }
+    if (status == STATUS_OK) {
+        status = waiting_read_mode(view, namespace_id, &mode);
+    }
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
     }
-    *waiting = waiting_judge(task, &agent, &counts, now_ms);
+    *waiting = waiting_judge(task, &agent, &counts, mode, now_ms);
     if (waiting->reason == WAIT_BLOCKED) {
         return find_unfinished(view, namespace_id,
                                key_task_index_prefix(namespace_id, TASK_BY_BLOCKED, task->id),

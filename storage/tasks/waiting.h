@@ -12,6 +12,7 @@ enum wait_reason {
     WAIT_LANE,
     WAIT_BACKOFF,
     WAIT_SCHEDULED,
+    WAIT_READ_ONLY,
     WAIT_PAUSED,
     WAIT_NO_WORKER,
     WAIT_MAX_RUNNING,
@@ -33,9 +34,14 @@ struct waiting {
  * of a higher priority is not found. */
 #define WAITING_READY_TASKS 64u
 
+/* The @mode for waiting_judge(). */
+MUST_USE enum status waiting_read_mode(struct view *view, uint64_t namespace_id,
+                                       enum namespace_mode *mode);
+
 /* For a queued @task at the cluster's time @now_ms, without task_id. Pure. */
 struct waiting waiting_judge(const struct task_row *task, const struct agent_row *agent,
-                             const struct agent_counts *counts, uint64_t now_ms);
+                             const struct agent_counts *counts, enum namespace_mode mode,
+                             uint64_t now_ms);
 
 /* The same with task_id. */
 MUST_USE enum status waiting_explain(struct view *view, uint64_t namespace_id,

@@ -37,6 +37,7 @@ static const char *explain(const char *reason)
         {"lane", "another task is ahead of it in its lane"},
         {"backoff", "an attempt failed and its backoff has not elapsed"},
         {"scheduled", "it is scheduled for later"},
+        {"read-only", "its namespace is read-only"},
         {"paused", "its agent is paused"},
         {"no-worker", "its agent has no live workers"},
         {"max-running", "its agent has reached max_running"},

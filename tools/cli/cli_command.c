@@ -182,6 +182,8 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
                      "delete the current contents of the namespace"},
     [CLI_EDITED] = {"edited", 0, VALUE_NONE, NULL, SCOPE_LISTED,
                     "accept an export whose end line is incorrect or missing"},
+    [CLI_PAUSED] = {"paused", 0, VALUE_NONE, NULL, SCOPE_LISTED,
+                    "pause the imported agents and schedules"},
     [CLI_WITH_ERASED] = {"with-erased", 0, VALUE_NONE, NULL, SCOPE_LISTED,
                          "continue even if this may restore data of erased users"},
     [CLI_FULL_SPEED] = {"full-speed", 0, VALUE_NONE, NULL, SCOPE_LISTED,

@@ -107,6 +107,7 @@ enum cli_flag {
     CLI_AS,
     CLI_REPLACE,
     CLI_EDITED,
+    CLI_PAUSED,
     CLI_WITH_ERASED,
     CLI_FULL_SPEED,
     N_CLI_FLAGS

@@ -143,7 +143,8 @@ static enum cli_exit begin_rotation(struct cli *cli, json_t *token)
     if (json_array_size(hashes) > 1) {
         code = cli_fail(cli, CLI_CONFLICT,
                         "\"%s\" already has a second secret: revoke the old one with \"holdfast "
-                        "token rotate %s --finish\", or the new one with --undo",
+                        "token rotate %s --finish\", or the new one with --undo (if it was lost or "
+                        "never printed)",
                         name, name);
     } else {
         make_secret(&secret);

@@ -1,34 +1,86 @@
 /* holdfast namespace import and cancel-import. */
+#include "base/text/grammar.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/client/interruption.h"
 #include "tools/tenant/cli_tenant_commands.h"
 #include "tools/tenant/import_target.h"
 #include "tools/tenant/importer.h"
 
-static enum cli_exit import_file(struct cli *cli, struct export_file *file)
+static enum cli_exit check_target(struct importer *importer, struct import_target *replaced)
 {
-    const bool replaces = cli_given(cli->options, CLI_REPLACE);
-    struct importer importer = {
-        .cli = cli, .ns = cli->options->operands[0], .mode = replaces ? "replace" : "create"};
-    enum status status = export_file_open(file, &cli->error);
+    return cli_given(importer->cli->options, CLI_REPLACE)
+               ? import_target_read(importer->cli, importer->ns, replaced)
+               : import_target_check_new(
+                     importer->cli, importer->ns,
+                     "choose another name, or add --replace to delete its current contents",
+                     &importer->mode);
+}
+
+/* For an import under another name than that of the exported namespace @ns. */
+static enum cli_exit check_copy(const struct importer *importer, const struct export_file *file,
+                                const char *ns)
+{
+    struct import_target source;
+    enum cli_exit code = import_target_read(importer->cli, ns, &source);
+
+    if (code != CLI_OK || !source.exists) {
+        return code;
+    }
+    code = import_target_check_erasures(importer->cli, ns, file->header.time_ms, &file->check.users,
+                                        false);
+    if (code == CLI_OK && !importer->is_paused &&
+        file->check.counts[IMPORT_SCHEDULE] + file->check.counts[IMPORT_TASK] > 0) {
+        cli_warn("the schedules and tasks of \"%s\" will also run in this copy; to prevent that, "
+                 "import it with --replace --paused",
+                 ns);
+    }
+    return code;
+}
+
+static enum cli_exit check_source(const struct importer *importer, const struct export_file *file)
+{
+    struct buffer name = BUFFER_EMPTY;
     enum cli_exit code;
 
-    if (status != STATUS_OK) {
-        return cli_archive_exit(status);
+    if (!grammar_is_namespace(file->header.name) ||
+        slice_equals_string(file->header.name, importer->ns)) {
+        return CLI_OK;
     }
-    code =
-        import_target_check(cli, importer.ns, replaces ? TARGET_ANY : TARGET_NEW,
-                            "choose another name, or add --replace to delete its current contents");
+    buffer_append_slice(&name, file->header.name);
+    buffer_append_byte(&name, '\0');
+    code = check_copy(importer, file, (const char *)name.data);
+    buffer_close(&name);
+    return code;
+}
+
+static enum cli_exit import_file(struct cli *cli, struct export_file *file)
+{
+    struct importer importer = {.cli = cli,
+                                .ns = cli->options->operands[0],
+                                .mode = "replace",
+                                .is_paused = cli_given(cli->options, CLI_PAUSED)};
+    struct import_target replaced = {0};
+    enum status status = export_file_open(file, &cli->error);
+    enum cli_exit code =
+        status == STATUS_OK ? check_target(&importer, &replaced) : cli_archive_exit(status);
+
     if (code != CLI_OK) {
         return code;
     }
     status = export_file_check(file, cli_given(cli->options, CLI_EDITED), &cli->error);
-    if (status != STATUS_OK) {
-        return cli_archive_exit(status);
+    code = status == STATUS_OK ? check_source(&importer, file) : cli_archive_exit(status);
+    if (code == CLI_OK) { /* Again, because checking a large file takes long. */
+        code = check_target(&importer, &replaced);
     }
-    code = import_target_check_erasures(cli, importer.ns, file->header.time_ms, false);
+    if (code == CLI_OK && replaced.exists) {
+        code = import_target_check_erasures(cli, importer.ns, file->header.time_ms, NULL, false);
+    }
+    if (code != CLI_OK) {
+        return code;
+    }
+    import_target_warn_of_settings(&replaced, &file->header);
     interruption_catch();
-    return code == CLI_OK ? importer_run_whole(&importer, file) : code;
+    return importer_run_whole(&importer, file);
 }
 
 static enum cli_exit run_import(struct cli *cli)
@@ -79,7 +131,7 @@ const struct cli_command cli_import_commands[] = {
                 "Examples:\n"
                 "  holdfast namespace import shop shop.jsonl.zst\n"
                 "  holdfast namespace import shop repaired.jsonl --replace --edited\n",
-        .flags = CLI_FLAG(REPLACE) | CLI_FLAG(EDITED) | CLI_FLAG(WITH_ERASED) |
+        .flags = CLI_FLAG(REPLACE) | CLI_FLAG(EDITED) | CLI_FLAG(PAUSED) | CLI_FLAG(WITH_ERASED) |
                  CLI_FLAG(FULL_SPEED) | CLI_FLAG(WORK_DIR),
         .run = run_import,
     },

@@ -70,14 +70,22 @@ static enum cli_exit replace(struct cli *cli, const char *ns, struct export_file
                              bool *needs_yes)
 {
     struct importer importer = {.cli = cli, .ns = ns, .mode = "replace"};
-    enum cli_exit code = CLI_OK;
+    struct import_target target;
+    enum cli_exit code = import_target_check_erasures(cli, ns, file->header.time_ms, NULL, false);
 
+    if (code == CLI_OK) {
+        code = import_target_read(cli, ns, &target);
+    }
+    if (code != CLI_OK) {
+        return code;
+    }
+    import_target_warn_of_settings(&target, &file->header);
     *needs_yes = !cli_given(cli->options, CLI_YES);
     if (!cli->options->as_json) {
-        code = append_present(cli, ns);
+        code = target.mode == NAMESPACE_IMPORTING ? CLI_OK : append_present(cli, ns);
         if (code == CLI_OK) {
             buffer_append_string(&cli->out, "import  ");
-            export_file_append_counts(file, &cli->out);
+            export_file_append_counts(file->check.counts, &cli->out);
             buffer_append_byte(&cli->out, '\n');
             code = flush_output(cli);
         }
@@ -85,23 +93,35 @@ static enum cli_exit replace(struct cli *cli, const char *ns, struct export_file
     return code != CLI_OK || *needs_yes ? code : importer_run_whole(&importer, file);
 }
 
+static enum cli_exit check_copy(struct cli *cli, const char **mode)
+{
+    return import_target_check_new(cli, cli->options->values[CLI_AS],
+                                   "delete it, or choose another name", mode);
+}
+
+static enum cli_exit copy(struct cli *cli, const char *ns, struct export_file *file)
+{
+    struct importer importer = {.cli = cli, .ns = cli->options->values[CLI_AS], .is_paused = true};
+    enum cli_exit code =
+        import_target_check_erasures(cli, ns, file->header.time_ms, &file->check.users, false);
+
+    if (code == CLI_OK) {
+        code = check_copy(cli, &importer.mode);
+    }
+    return code == CLI_OK ? importer_run_whole(&importer, file) : code;
+}
+
 static enum cli_exit restore_file(struct cli *cli, const char *ns, struct export_file *file)
 {
-    struct importer copy = {
-        .cli = cli, .ns = cli->options->values[CLI_AS], .mode = "create", .is_paused = true};
     bool needs_yes = false;
     enum cli_exit code = print_source(cli, &file->header);
 
-    if (code == CLI_OK) {
-        code =
-            import_target_check_erasures(cli, ns, file->header.time_ms, is_partial(cli->options));
-    }
     if (code != CLI_OK) {
         return code;
     }
     interruption_catch();
-    if (copy.ns != NULL) {
-        return importer_run_whole(&copy, file);
+    if (cli_given(cli->options, CLI_AS)) {
+        return copy(cli, ns, file);
     }
     code = is_partial(cli->options) ? restore_objects(cli, ns, file, &needs_yes)
                                     : replace(cli, ns, file, &needs_yes);
@@ -111,21 +131,30 @@ static enum cli_exit restore_file(struct cli *cli, const char *ns, struct export
                : code;
 }
 
+/* Fail before the source is read, which can take hours. */
+static enum cli_exit check_target(struct cli *cli, const char *ns)
+{
+    struct import_target target;
+    const char *mode;
+    enum cli_exit code;
+
+    if (cli_given(cli->options, CLI_AS)) {
+        return check_copy(cli, &mode);
+    }
+    code = import_target_read(cli, ns, &target);
+    if (code != CLI_OK || !is_partial(cli->options)) {
+        return code;
+    }
+    return target.exists ? import_target_check_idle(cli, ns) : CLI_NOT_FOUND;
+}
+
 static enum cli_exit run_restore(struct cli *cli)
 {
     const char *ns = cli->options->operands[0];
-    const char *copy = cli->options->values[CLI_AS];
     struct export_file file = {.name = cli->options->operands[1],
                                .work_directory = cli_archive_work_directory(cli)};
-    enum cli_exit code =
-        copy != NULL
-            ? import_target_check(cli, copy, TARGET_NEW, "delete it, or choose another name")
-            : import_target_check(cli, ns, is_partial(cli->options) ? TARGET_EXISTING : TARGET_ANY,
-                                  NULL);
+    enum cli_exit code = check_target(cli, ns);
 
-    if (code == CLI_OK && is_partial(cli->options)) {
-        code = import_target_check_idle(cli, ns);
-    }
     if (code == CLI_OK) {
         code = restore_source_open(cli, ns, &file);
     }

@@ -3,7 +3,9 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
+#include "base/core/check.h"
 #include "base/core/limits.h"
+#include "storage/tasks/schedule.h"
 
 #define EDITED_ADVICE "if you edited it, or another program wrote it, add --edited"
 
@@ -24,6 +26,40 @@ refuse(struct error *error, uint64_t number, const char *field, const char *form
                      detail);
 }
 
+static bool contains(struct slice text, const char *part)
+{
+    return memmem(text.data, text.size, part, strlen(part)) != NULL;
+}
+
+/* The usual reasons why a file from another program is not JSON Lines. Empty if none fits. */
+static const char *likely_cause(const struct export_text *text, const char *field)
+{
+    static const char doubled[] = "; if PostgreSQL's COPY wrote the file, it doubled the "
+                                  "backslashes: run the SELECT with psql -At instead";
+    const struct slice line = slice_trim(text->text);
+    const uint8_t last = line.data[line.size - 1];
+
+    if (field[0] != '\0') {
+        return strstr(field, "base64") != NULL && contains(line, "\\\\n") ? doubled : "";
+    }
+    if (line.data[0] == '[') {
+        return "; the file must have one object per line, not an array: convert it with jq -c "
+               "'.[]'";
+    }
+    if (text->is_unfinished) {
+        return "; the file ends in the middle of this line, so it is probably truncated";
+    }
+    if (line.data[0] != '{') {
+        return "; each line must be a JSON object, without headings or CSV quoting: if psql wrote "
+               "the file, run the SELECT with psql -At";
+    }
+    if (last != '}') {
+        return "; each object must be on one line: if the file is pretty-printed, convert it with "
+               "jq -c .";
+    }
+    return contains(line, "\\\\\"") ? doubled : "";
+}
+
 enum status export_check_parse(struct export_parser *parser, const struct export_text *text,
                                struct export_line *line, struct error *error)
 {
@@ -33,9 +69,7 @@ enum status export_check_parse(struct export_parser *parser, const struct export
         return STATUS_OK;
     }
     return refuse(error, text->number, refusal.field, "%s%s", refusal.detail,
-                  text->is_unfinished && refusal.field[0] == '\0'
-                      ? "; the file ends in the middle of this line, so it is probably truncated"
-                      : "");
+                  likely_cause(text, refusal.field));
 }
 
 /* --- Names --- */
@@ -134,8 +168,9 @@ static enum status check_session_of(const struct export_check *check, uint64_t n
         return STATUS_OK;
     }
     return refuse(error, number, "session_id",
-                  "the line must follow the line of its session \"%.*s\"", (int)session_id.size,
-                  (const char *)session_id.data);
+                  "the line must follow the line of its session \"%.*s\": sort the file so that "
+                  "each session is directly followed by its own events",
+                  (int)session_id.size, (const char *)session_id.data);
 }
 
 static enum status check_event(struct export_check *check, uint64_t number,
@@ -158,6 +193,25 @@ static enum status check_event(struct export_check *check, uint64_t number,
                       LIMIT_LOG_BYTES >> 20);
     }
     return STATUS_OK;
+}
+
+static struct slice user_of(const struct import_record *record)
+{
+    struct new_task task;
+
+    switch (record->kind) {
+    case IMPORT_SESSION:
+        return record->session.user_id;
+    case IMPORT_ITEM:
+        return record->item.user_id;
+    case IMPORT_TASK:
+        return record->task.row.user_id;
+    case IMPORT_SCHEDULE:
+        CHECK(new_task_decode(record->schedule.task, &task) == STATUS_OK); /* The parser made it. */
+        return task.user_id;
+    default:
+        return slice_of(NULL, 0);
+    }
 }
 
 static enum status check_record(struct export_check *check, uint64_t number,
@@ -185,6 +239,7 @@ static enum status check_record(struct export_check *check, uint64_t number,
     }
     check->kind = record->kind;
     check->counts[record->kind]++;
+    user_set_add(&check->users, user_of(record));
     return status == STATUS_OK ? check_name(check, number, record, error) : status;
 }
 

@@ -6,6 +6,7 @@
 
 #include "tools/tenant/export_lines.h"
 #include "tools/tenant/name_set.h"
+#include "tools/tenant/user_set.h"
 
 /* Zero it, and set the first two members. */
 struct export_check {
@@ -14,6 +15,7 @@ struct export_check {
     /* What was found. */
     bool is_edited;
     uint64_t counts[IMPORT_ANSWER + 1];
+    struct user_set users;
     /* Private. */
     uint64_t last_number;
     bool has_end;

@@ -7,20 +7,76 @@
 
 #define NAMED_ERASURES 5u
 
-enum cli_exit import_target_check(struct cli *cli, const char *ns, enum import_target wanted,
-                                  const char *advice)
+enum cli_exit import_target_read(struct cli *cli, const char *ns, struct import_target *target)
 {
     struct client_request request = importer_request(cli, "GET", ns, "");
     json_t *row;
     const enum cli_exit code = cli_send_for_json(cli, &request, &row, NULL);
 
+    *target = (struct import_target){.ns = ns, .exists = code == CLI_OK};
     if (code != CLI_OK) {
-        return code == CLI_NOT_FOUND && wanted != TARGET_EXISTING ? CLI_OK : code;
+        return code == CLI_NOT_FOUND ? CLI_OK : code;
+    }
+    if (strcmp(cli_text_of(row, "mode"), "importing") == 0) {
+        target->mode = NAMESPACE_IMPORTING;
+    } else if (strcmp(cli_text_of(row, "mode"), "read-only") == 0) {
+        target->mode = NAMESPACE_READ_ONLY;
+    }
+    for (enum quota quota = 0; quota < QUOTAS; quota++) {
+        target->quotas[quota] =
+            (uint64_t)cli_number_of(json_object_get(row, "quotas"), quota_name(quota));
     }
     json_decref(row);
-    return wanted == TARGET_NEW
-               ? cli_fail(cli, CLI_CONFLICT, "namespace \"%s\" already exists: %s", ns, advice)
-               : CLI_OK;
+    return CLI_OK;
+}
+
+enum cli_exit import_target_check_new(struct cli *cli, const char *ns, const char *advice,
+                                      const char **mode)
+{
+    struct import_target target;
+    /* In this order, an import that finishes between the two requests is not replaced. */
+    enum cli_exit code = import_target_check_idle(cli, ns);
+
+    if (code == CLI_OK) {
+        code = import_target_read(cli, ns, &target);
+    }
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (target.exists && target.mode != NAMESPACE_IMPORTING) {
+        return cli_fail(cli, CLI_CONFLICT, "namespace \"%s\" already exists: %s", ns, advice);
+    }
+    *mode = target.exists ? "replace" : "create";
+    return CLI_OK;
+}
+
+void import_target_warn_of_settings(const struct import_target *target,
+                                    const struct export_header *header)
+{
+    static const enum cli_flag flags[QUOTAS] = {
+        [QUOTA_BYTES] = CLI_MAX_BYTES,
+        [QUOTA_TASKS] = CLI_MAX_TASKS,
+        [QUOTA_WRITES] = CLI_WRITES_PER_S,
+        [QUOTA_ANSWER_BYTES] = CLI_MAX_ANSWER_BYTES,
+    };
+    struct buffer lost = BUFFER_EMPTY;
+
+    for (enum quota quota = 0; quota < QUOTAS; quota++) {
+        const char *flag = cli_flags[flags[quota]].name;
+
+        if (target->quotas[quota] != 0 && target->quotas[quota] != header->quotas[quota]) {
+            buffer_append_format(&lost, " --%s %" PRIu64, flag, target->quotas[quota]);
+        }
+    }
+    if (target->mode == NAMESPACE_READ_ONLY) {
+        buffer_append_string(&lost, " --mode read-only");
+    }
+    if (lost.size > 0) {
+        cli_warn("a replaced namespace is open and has the quotas of the source; to get its "
+                 "current settings back afterward, run holdfast namespace patch %s%.*s",
+                 target->ns, (int)lost.size, (const char *)lost.data);
+    }
+    buffer_close(&lost);
 }
 
 enum cli_exit import_target_check_idle(struct cli *cli, const char *ns)
@@ -44,6 +100,7 @@ enum cli_exit import_target_check_idle(struct cli *cli, const char *ns)
 
 struct erasures {
     uint64_t since_ms;
+    const struct user_set *users;
     bool is_partial;
     uint64_t n;
     struct buffer names;
@@ -56,6 +113,10 @@ static void note_erasure(struct erasures *found, const json_t *row)
     if (timestamp_parse(cli_text_of(row, found->is_partial ? "purged_at" : "requested_at"),
                         &at_ms) &&
         at_ms < found->since_ms) {
+        return;
+    }
+    if (found->users != NULL &&
+        !user_set_may_have(found->users, (uint64_t)cli_number_of(row, "user_hash"))) {
         return;
     }
     if (++found->n <= NAMED_ERASURES) {
@@ -89,11 +150,22 @@ static enum cli_exit find_erasures(struct cli *cli, const char *ns, struct erasu
 }
 
 enum cli_exit import_target_check_erasures(struct cli *cli, const char *ns, uint64_t time_ms,
-                                           bool is_partial)
+                                           const struct user_set *users, bool is_partial)
 {
-    struct erasures found = {.since_ms = time_ms, .is_partial = is_partial};
-    enum cli_exit code = find_erasures(cli, ns, &found);
+    struct erasures found = {.since_ms = time_ms, .users = users, .is_partial = is_partial};
+    struct import_target target;
+    enum cli_exit code = import_target_read(cli, ns, &target);
 
+    if (code != CLI_OK || !target.exists) {
+        return code;
+    }
+    if (target.mode == NAMESPACE_IMPORTING) { /* That import has deleted the earlier records. */
+        if (users != NULL) {
+            cli_warn("the erasures of namespace \"%s\" cannot be checked during its import", ns);
+        }
+        return CLI_OK;
+    }
+    code = find_erasures(cli, ns, &found);
     if (found.n > NAMED_ERASURES) {
         buffer_append_format(&found.names, ", and %" PRIu64 " more", found.n - NAMED_ERASURES);
     }

@@ -3,21 +3,37 @@
 #define HOLDFAST_TOOLS_IMPORT_TARGET_H
 
 #include "tools/cli/cli_run.h"
+#include "tools/tenant/export_file.h"
 
-enum import_target { TARGET_ANY, TARGET_NEW, TARGET_EXISTING };
+/* A namespace as the cluster shows it. */
+struct import_target {
+    const char *ns;
+    bool exists;
+    enum namespace_mode mode;
+    uint64_t quotas[QUOTAS];
+};
 
-/* Fail early if the cluster cannot be used, or the namespace @ns is not as @wanted. If it exists
- * though it must be new, the message ends with @advice. */
-enum cli_exit import_target_check(struct cli *cli, const char *ns, enum import_target wanted,
-                                  const char *advice);
+/* A missing namespace is not a failure, but cli->error then describes it. */
+enum cli_exit import_target_read(struct cli *cli, const char *ns, struct import_target *target);
+
+/* Fail unless @ns is missing or only holds the remains of a cancelled import. The message then ends
+ * with @advice. *@mode is the mode of the import that creates it. */
+enum cli_exit import_target_check_new(struct cli *cli, const char *ns, const char *advice,
+                                      const char **mode);
+
+/* Warn of the settings that @target loses if a file with @header replaces it. */
+void import_target_warn_of_settings(const struct import_target *target,
+                                    const struct export_header *header);
 
 /* Fail if an import into @ns is running. */
 enum cli_exit import_target_check_idle(struct cli *cli, const char *ns);
 
-/* Would data of @time_ms (0: not known) bring back users that @ns has erased since? That is a
- * failure which names the erasures, or with --with-erased a warning. An erasure that was running at
- * that time counts only if @is_partial: a whole namespace contains it, and runs it again. */
+/* Would data of @time_ms (0: not known) bring back any of @users that @ns has erased since? That is
+ * a failure which names the erasures, or with --with-erased a warning. An erasure that was running
+ * at that time counts only if @is_partial: a whole namespace contains it, and runs it again.
+ *
+ * @users is NULL if @ns is replaced. All erasures then count, because their records are deleted. */
 enum cli_exit import_target_check_erasures(struct cli *cli, const char *ns, uint64_t time_ms,
-                                           bool is_partial);
+                                           const struct user_set *users, bool is_partial);
 
 #endif

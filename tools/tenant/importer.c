@@ -16,6 +16,13 @@
 #define MS_NS           1000000ull
 #define LONGEST_REST_MS 100u /* A batch that takes longer has waited, as for an election. */
 
+/* What is not imported if a line is skipped: a session takes its events with it. */
+struct tally {
+    enum import_kind kind;
+    uint64_t n_events;
+    uint64_t n_event_ids;
+};
+
 struct run {
     struct importer *importer;
     struct progress progress;
@@ -24,6 +31,8 @@ struct run {
     uint64_t n_batches;
     struct buffer batch;
     size_t n_lines;
+    struct tally tallies[BATCH_LINES];
+    struct tally held;     /* Of @session. */
     uint64_t rest_ns;      /* What is left of the last rest. */
     struct buffer session; /* The line that is held back; empty: none. */
     struct buffer rewritten;
@@ -73,7 +82,8 @@ static enum status send_request(struct run *run, struct client_request *request)
 static enum status begin(struct run *run, const struct export_file *file)
 {
     const struct importer *importer = run->importer;
-    const bool with_erased = cli_given(importer->cli->options, CLI_WITH_ERASED);
+    const bool with_erased =
+        importer->check_erasures != NULL || cli_given(importer->cli->options, CLI_WITH_ERASED);
     struct client_request request =
         importer_request(importer->cli, "POST", importer->ns, "/import");
 
@@ -147,6 +157,19 @@ static void warn_of(struct run *run, const json_t *skipped)
     export_parser_close(&parser);
 }
 
+static void subtract_line(struct run *run, json_int_t number)
+{
+    uint64_t *imported = run->importer->imported;
+
+    if (number >= 1 && (size_t)number <= run->n_lines) {
+        const struct tally *tally = &run->tallies[number - 1];
+
+        imported[tally->kind]--;
+        imported[IMPORT_EVENT] -= tally->n_events;
+        imported[IMPORT_EVENT_ID] -= tally->n_event_ids;
+    }
+}
+
 static void count_skipped(struct run *run)
 {
     const json_t *list = json_object_get(run->import, "last_skipped");
@@ -154,6 +177,7 @@ static void count_skipped(struct run *run)
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *skipped = json_array_get(list, i);
 
+        subtract_line(run, cli_number_of(skipped, "line"));
         if (strcmp(cli_text_of(skipped, "reason"), "expired") == 0) {
             run->importer->n_expired++;
         } else {
@@ -197,23 +221,29 @@ static enum status send_batch(struct run *run, struct error *error)
     return status;
 }
 
-static enum status add_line(struct run *run, struct slice line, struct error *error)
+static enum status add_line(struct run *run, struct slice line, struct tally tally,
+                            struct error *error)
 {
     enum status status = STATUS_OK;
 
     if (run->n_lines == BATCH_LINES || run->batch.size + line.size > BATCH_BYTES) {
         status = send_batch(run, error);
     }
+    if (status != STATUS_OK) {
+        return status;
+    }
     buffer_append_slice(&run->batch, line);
     buffer_append_byte(&run->batch, '\n');
-    run->n_lines++;
-    return status;
+    run->tallies[run->n_lines++] = tally;
+    run->importer->imported[tally.kind]++;
+    return STATUS_OK;
 }
 
 static enum status end_session(struct run *run, struct error *error)
 {
-    const enum status status =
-        run->session.size == 0 ? STATUS_OK : add_line(run, buffer_slice(&run->session), error);
+    const enum status status = run->session.size == 0
+                                   ? STATUS_OK
+                                   : add_line(run, buffer_slice(&run->session), run->held, error);
 
     buffer_clear(&run->session);
     return status;
@@ -238,14 +268,20 @@ static enum status add_record(void *data, const struct import_record *record,
         export_record_write(&chosen, &run->rewritten);
         text = buffer_slice(&run->rewritten);
     }
-    if (record->kind != IMPORT_EVENT && record->kind != IMPORT_EVENT_ID) {
+    if (record->kind == IMPORT_EVENT) {
+        run->held.n_events++;
+    } else if (record->kind == IMPORT_EVENT_ID) {
+        run->held.n_event_ids++;
+    } else {
         status = end_session(run, error);
     }
     if (status == STATUS_OK && record->kind == IMPORT_SESSION) {
         buffer_append_slice(&run->session, text);
+        run->held = (struct tally){.kind = IMPORT_SESSION};
         return STATUS_OK;
     }
-    return status == STATUS_OK ? add_line(run, text, error) : status;
+    return status == STATUS_OK ? add_line(run, text, (struct tally){.kind = record->kind}, error)
+                               : status;
 }
 
 /* --- The whole import --- */
@@ -295,8 +331,8 @@ static void give_up(const struct run *run)
     if (strcmp(importer->mode, "merge") == 0) {
         cli_warn("the restore is incomplete; run the command again to finish it");
     } else {
-        cli_warn("the import is incomplete, so namespace \"%s\" remains closed: import it again "
-                 "with --replace, or delete it",
+        cli_warn("the import is incomplete, so namespace \"%s\" remains closed: run the command "
+                 "again, or delete it",
                  importer->ns);
     }
     importer->cli->error = first;
@@ -308,7 +344,11 @@ enum cli_exit importer_run(struct importer *importer, struct export_file *file)
     enum status status = begin(&run, file);
 
     if (status == STATUS_OK) {
-        status = send_all(&run, file, &importer->cli->error);
+        if (importer->check_erasures != NULL &&
+            !cli_given(importer->cli->options, CLI_WITH_ERASED)) {
+            run.code = importer->check_erasures(importer->data);
+        }
+        status = run.code == CLI_OK ? send_all(&run, file, &importer->cli->error) : STATUS_IO;
         if (status != STATUS_OK) {
             give_up(&run);
         }
@@ -320,18 +360,25 @@ enum cli_exit importer_run(struct importer *importer, struct export_file *file)
     return status == STATUS_OK || run.code != CLI_OK ? run.code : cli_archive_exit(status);
 }
 
-static void print_json(const struct importer *importer, const struct export_file *file)
+static json_t *counts_to_json(const uint64_t counts[IMPORT_ANSWER + 1])
 {
-    json_t *counts = json_object();
-    json_t *json;
+    json_t *json = json_object();
 
     for (enum import_kind kind = IMPORT_AGENT; kind <= IMPORT_ANSWER; kind++) {
-        (void)json_object_set_new(counts, export_kind_name(kind),
-                                  json_integer((json_int_t)file->check.counts[kind]));
+        (void)json_object_set_new(json, export_kind_name(kind),
+                                  json_integer((json_int_t)counts[kind]));
     }
-    json = json_pack("{s:s, s:o, s:b, s:I, s:I}", "namespace", importer->ns, "lines", counts,
-                     "edited", (int)file->check.is_edited, "expired",
-                     (json_int_t)importer->n_expired, "left_out", (json_int_t)importer->n_reported);
+    return json;
+}
+
+static void print_json(const struct importer *importer, const struct export_file *file)
+{
+    json_t *json = json_pack("{s:s, s:o, s:o, s:b, s:I, s:I}", "namespace", importer->ns, "lines",
+                             counts_to_json(file->check.counts), "imported",
+                             counts_to_json(importer->imported), "edited",
+                             (int)file->check.is_edited, "expired", (json_int_t)importer->n_expired,
+                             "left_out", (json_int_t)importer->n_reported);
+
     cli_print_json(importer->cli, json);
     json_decref(json);
 }
@@ -353,7 +400,7 @@ enum cli_exit importer_run_whole(struct importer *importer, struct export_file *
         return CLI_OK;
     }
     buffer_append_format(out, "imported %s: ", importer->ns);
-    export_file_append_counts(file, out);
+    export_file_append_counts(importer->imported, out);
     if (importer->n_expired > 0) {
         buffer_append_format(out, "; expired records skipped: %" PRIu64, importer->n_expired);
     }

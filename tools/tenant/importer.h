@@ -15,7 +15,12 @@ struct importer {
     /* Which records are sent; NULL: all. STATUS_END leaves one out. May set @replaces. */
     enum status (*choose)(void *data, const struct import_record *record, uint64_t *replaces,
                           struct error *error);
+    /* For a merge; may be NULL. Replaces the cluster's check, which counts the erasures of all
+     * users. It runs when the import has begun, because from then on a new erasure discards the
+     * import. */
+    enum cli_exit (*check_erasures)(void *data);
     void *data;
+    uint64_t imported[IMPORT_ANSWER + 1]; /* Records that the cluster stored, by kind. */
     /* Records that the cluster left out: */
     uint64_t n_expired;
     uint64_t n_reported; /* For other reasons. Each got a warning. */

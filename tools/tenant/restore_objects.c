@@ -9,6 +9,7 @@
 #include "storage/json/document.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/client/interruption.h"
+#include "tools/tenant/import_target.h"
 #include "tools/tenant/importer.h"
 #include "tools/tenant/live_object.h"
 
@@ -22,6 +23,8 @@ struct plan {
     bool was_found[2][CLI_MAX_REPEATS]; /* For each --session, and each --items. */
     bool is_in_session;                 /* The lines belong to a session that is wanted. */
     struct session_print session;
+    uint64_t time_ms;      /* Of the source. */
+    struct user_set users; /* Of the selected objects. */
     struct progress progress;
     struct buffer line;
     enum cli_exit code; /* Of the request that failed. */
@@ -127,10 +130,12 @@ static enum status compare_record(void *data, const struct import_record *record
         return status;
     }
     if (record->kind == IMPORT_SESSION) {
+        user_set_add(&plan->users, record->session.user_id);
         session_print_begin(&plan->session, &record->session);
         plan->is_in_session = true;
         return STATUS_OK;
     }
+    user_set_add(&plan->users, record->item.user_id);
     plan->code = live_item_compare(plan->cli, plan->ns, &record->item, &state);
     return note(plan, IMPORT_ITEM, record->item.key, state, error);
 }
@@ -186,6 +191,13 @@ static enum cli_exit check_all_found(struct plan *plan)
         }
     }
     return CLI_OK;
+}
+
+static enum cli_exit check_erasures(void *data)
+{
+    const struct plan *plan = data;
+
+    return import_target_check_erasures(plan->cli, plan->ns, plan->time_ms, &plan->users, true);
 }
 
 static enum cli_exit compare_all(struct plan *plan, struct export_file *file)
@@ -256,8 +268,12 @@ static void print_summary(const struct plan *plan, uint64_t n_written)
 
 static enum cli_exit write_all(struct plan *plan, struct export_file *file, uint64_t n_wanted)
 {
-    struct importer importer = {
-        .cli = plan->cli, .ns = plan->ns, .mode = "merge", .choose = choose, .data = plan};
+    struct importer importer = {.cli = plan->cli,
+                                .ns = plan->ns,
+                                .mode = "merge",
+                                .choose = choose,
+                                .check_erasures = check_erasures,
+                                .data = plan};
     const enum cli_exit code = importer_run(&importer, file);
     const uint64_t n_left_out = importer.n_reported + importer.n_expired;
 
@@ -274,12 +290,18 @@ static enum cli_exit write_all(struct plan *plan, struct export_file *file, uint
 enum cli_exit restore_objects(struct cli *cli, const char *ns, struct export_file *file,
                               bool *needs_yes)
 {
-    struct plan plan = {.cli = cli, .ns = ns, .overwrites = cli_given(cli->options, CLI_OVERWRITE)};
+    struct plan plan = {.cli = cli,
+                        .ns = ns,
+                        .time_ms = file->header.time_ms,
+                        .overwrites = cli_given(cli->options, CLI_OVERWRITE)};
     enum cli_exit code = read_revision(&plan);
     uint64_t n_wanted;
 
     if (code == CLI_OK) {
         code = compare_all(&plan, file);
+    }
+    if (code == CLI_OK) {
+        code = check_erasures(&plan);
     }
     n_wanted = plan.counts[LIVE_MISSING] + (plan.overwrites ? plan.counts[LIVE_DIFFERS] : 0);
     *needs_yes = n_wanted > 0 && !cli_given(cli->options, CLI_YES);

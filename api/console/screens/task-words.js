@@ -16,6 +16,7 @@ const REASONS = {
 	lane: ['info', 'Behind another task', 'An earlier task of the same session or lane is running or waiting.'],
 	backoff: ['bad', 'Between attempts', 'The last attempt failed.'],
 	scheduled: ['grey', 'Not due yet', 'The start is set to a later time.'],
+	'read-only': ['warn', 'Read-only', 'No task starts while the namespace is read-only.'],
 	paused: ['warn', 'Paused', 'The agent is paused.'],
 	'no-worker': ['bad', 'No worker', 'No worker of this agent is alive. Start one.'],
 	'max-running': ['warn', 'At the limit', 'The agent is running as many tasks as it allows.'],

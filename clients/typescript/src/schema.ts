@@ -100,7 +100,7 @@ export interface components {
             };
         };
         /** @enum {string} */
-        WaitingReason: "blocked" | "lane" | "backoff" | "scheduled" | "paused" | "no-worker" | "max-running" | "rate" | "busy";
+        WaitingReason: "blocked" | "lane" | "backoff" | "scheduled" | "read-only" | "paused" | "no-worker" | "max-running" | "rate" | "busy";
         /** @description A JSON merge patch: omitted fields are unchanged, and null resets a field. */
         AgentPatch: {
             metadata?: components["schemas"]["MetadataPatch"] | null;
@@ -326,6 +326,8 @@ export interface components {
              * @description Until this time, the archive can restore the user's data. Null if there is no archive, or the erasure is unfinished.
              */
             archives_until: string | null;
+            /** @description A hash of the user_id from 1 to 65535, which many ids share. Absent if it was not recorded. */
+            user_hash?: number;
             /** @description The number deleted, by resource type. */
             deleted: components["schemas"]["ErasureCounts"];
         };
@@ -939,7 +941,7 @@ export interface components {
             /** @description With kind=slow: the sum of the waits. */
             duration_ms?: number;
             waits?: components["schemas"]["RequestWaits"];
-            /** @description With kind=audit: delete-session, delete-events, delete-prefix, erase-user, retry-tasks, cancel-tasks, purge-tasks, delete-namespace, administer, backup or refused. */
+            /** @description With kind=audit: delete-session, delete-events, delete-prefix, erase-user, retry-tasks, cancel-tasks, purge-tasks, delete-namespace, replace-namespace, administer, backup or refused. */
             action?: string;
             /** @description With kind=audit: the session, prefix, agent or other name. */
             target?: string | null;

@@ -263,7 +263,7 @@ static void the_cluster_warns_of_closed_namespaces(void **state)
 
     (void)api_expect(f, "DELETE", run.path, "", NULL, 200, "\"status\":\"discarded\"");
     import_send(&run, ITEM("a"), 409, "discarded");
-    for (unsigned i = 0; i < TOTALS_IMPORTING; i++) {
+    for (unsigned i = 0; i < TOTALS_NAMED; i++) {
         (void)snprintf(base, sizeof base, SHOP "%u", i);
         (void)import_begin(f, base, IMPORT_BODY("create"));
     }
