@@ -260,6 +260,10 @@ EXTRA_DIST += tests/interop/bulk_api.py tests/interop/generated_client.py tests/
 	tests/interop/requirements.txt tests/interop/schemathesis.toml tests/interop/schemathesis_hooks.py
 
 manual_scripts = \
+	tests/manual/commands/test_advice.py \
+	tests/manual/commands/test_interruptions.py \
+	tests/manual/commands/test_inventory.py \
+	tests/manual/commands/test_repairs.py \
 	tests/manual/test_manual \
 	tests/manual/test_manual_archive \
 	tests/manual/test_manual_cli \
@@ -270,6 +274,8 @@ manual_scripts = \
 	tests/manual/test_manual_workers \
 	tests/manual/test_missing_packages \
 	tests/manual/test_runbooks
+EXTRA_DIST += tests/manual/commands/conftest.py tests/manual/commands/other-advice.txt \
+	tests/manual/commands/shell.py tests/manual/commands/tap.py
 
 deploy_scripts = \
 	tests/deploy/test_alerts \
