@@ -44,7 +44,7 @@ export function nodeTransport(ca: string | undefined): Transport {
   const plain = new http.Agent(pool)
   const secure = new https.Agent({ ...pool, ca, rejectUnauthorized: true })
 
-  return ({ url, method, headers, body }, onProgress) => {
+  return ({ url, method, headers, body }, onProgress = () => undefined) => {
     const isSecure = url.startsWith('https:')
     const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }
     const options = { method, headers: { ...headers, ...length }, agent: isSecure ? secure : plain }

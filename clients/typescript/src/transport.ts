@@ -26,7 +26,7 @@ export interface Exchange {
 }
 
 /** Calls `onProgress` whenever it sees a part of either body move. */
-export type Transport = (request: HttpRequest, onProgress: () => void) => Exchange
+export type Transport = (request: HttpRequest, onProgress?: () => void) => Exchange
 
 /** The part of fetch() that the client uses, so that Expo's and undici's fit, too. */
 export type Fetch = (
@@ -84,7 +84,7 @@ function wrap(response: Awaited<ReturnType<Fetch>>, onProgress: () => void): Htt
 }
 
 export function fetchTransport(fetch: Fetch): Transport {
-  return ({ url, method, headers, body }, onProgress) => {
+  return ({ url, method, headers, body }, onProgress = () => undefined) => {
     const controller = new AbortController()
     let mayBeSent = true
     // Expo on Android replaces a missing body with one zero byte. An empty string would get a Content-Type.
