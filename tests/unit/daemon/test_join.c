@@ -64,6 +64,12 @@ void node_status(struct node *node, struct node_status *status)
     memcpy(status->cluster_id, is_member ? OWN_CLUSTER : "", is_member ? sizeof OWN_CLUSTER : 1);
 }
 
+void node_suggest_addresses(struct node *node, const char *list)
+{
+    (void)node;
+    fail_msg("a node with a leader has looked for addresses: %s", list);
+}
+
 static void on_refused(void *data, enum node_exit why, const struct error *error)
 {
     struct fixture *f = data;
