@@ -218,6 +218,7 @@ int transfer_setup(void **state)
     assert_int_equal(image_spools_open(&options, &f->spools, &f->state->error), STATUS_OK);
     assert_int_equal(mailbox_init(&f->home, &f->peer->loop, NULL), STATUS_OK);
     f->hello = peer_good_hello(PURPOSE_BULK).hello;
+    f->hello.peer_address = slice_of_string(f->peer->nodes[1].address);
     transfer_current = f;
     transfer_open_sender(f);
     transfer_open_receiver(f);

@@ -113,7 +113,8 @@ static struct operation make_operation_on_access(enum operation_kind kind)
     default:
         operation.issuer = (struct issuer_operation){
             TEXT("i"),       set(TEXT("a")), set(TEXT("b")),       set(TEXT("c")),
-            set(TEXT("{}")), set(TEXT("")),  set(TEXT("http://d")), set(TEXT("azp")), {FIELD_SET, slice_of_string("https://id.invalid/keys")}};
+            set(TEXT("{}")), set(TEXT("")),  set(TEXT("http://d")), set(TEXT("azp")),
+            set(TEXT("https://id.invalid/keys"))};
         break;
     }
     return operation;
