@@ -21,6 +21,7 @@ static const char *const pages[PROBLEMS] = {
     [PROBLEM_TLS_REQUIRED] =
         "The token was sent over an unencrypted connection, so others may have read it. The node "
         "did not check it. Use an https URL, and replace the token with \"holdfast token rotate\". "
+        "The old secret stays valid until you run \"holdfast token rotate --finish\". "
         "If a load balancer terminates TLS for the node, start the node with --proxies and the "
         "balancer's address.",
     [PROBLEM_NOT_FOUND] =

@@ -6,6 +6,7 @@
 #include <strings.h>
 #include <sys/stat.h>
 
+#include "base/net/authority_file.h"
 #include "base/os/saved_text.h"
 #include "base/text/hex.h"
 
@@ -43,8 +44,7 @@ static void warn_of_readers(const char *path)
 {
     struct stat facts;
 
-    if (stat(path, &facts) == 0 && S_ISREG(facts.st_mode) &&
-        (facts.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+    if (stat(path, &facts) == 0 && S_ISREG(facts.st_mode) && authority_file_is_exposed(path)) {
         (void)fprintf(stderr,
                       "holdfast: warning: other users of this machine can read the token in this "
                       "file; run:\n  chmod 600 %s\n",

@@ -18,6 +18,16 @@ static enum cli_exit print_erasure(struct cli *cli, json_t *erasure)
     return CLI_OK;
 }
 
+/* Adds to the error how to continue waiting. */
+static enum cli_exit stop_waiting(struct cli *cli, const char *id)
+{
+    (void)error_prefix(&cli->error,
+                       "stopped waiting for the erasure (to continue, run \"holdfast user erasure "
+                       "%s -n %s --wait\")",
+                       id, cli->options->ns); /* Only the text is used. */
+    return CLI_UNAVAILABLE;
+}
+
 /* With --wait, ask until it is done. */
 static enum cli_exit show_erasure(struct cli *cli, const char *id)
 {
@@ -29,17 +39,15 @@ static enum cli_exit show_erasure(struct cli *cli, const char *id)
         enum cli_exit code = cli_send_for_json(cli, &request, &erasure, NULL);
 
         if (code != CLI_OK) {
-            return code;
+            return waits && code == CLI_UNAVAILABLE ? stop_waiting(cli, id) : code;
         }
         if (!waits || !json_is_null(json_object_get(erasure, "purged_at"))) {
             return print_erasure(cli, erasure);
         }
         json_decref(erasure);
         if (!client_has_time(cli->client)) {
-            return cli_fail(cli, CLI_UNAVAILABLE,
-                            "the erasure is still running and did not finish within --timeout; to "
-                            "wait for it, run holdfast user erasure %s --wait",
-                            id);
+            (void)cli_fail(cli, CLI_UNAVAILABLE, "it is still running after --timeout");
+            return stop_waiting(cli, id);
         }
         clock_sleep_ms(AGAIN_MS);
     }
