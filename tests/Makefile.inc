@@ -261,6 +261,8 @@ EXTRA_DIST += tests/interop/bulk_api.py tests/interop/generated_client.py tests/
 
 manual_scripts = \
 	tests/manual/commands/test_advice.py \
+	tests/manual/commands/test_advice_progress.py \
+	tests/manual/commands/test_advice_setup.py \
 	tests/manual/commands/test_interruptions.py \
 	tests/manual/commands/test_inventory.py \
 	tests/manual/commands/test_repairs.py \

@@ -12,6 +12,7 @@ from cluster import DAEMON, PATIENCE_S, take_port, until
 TOP = Path(__file__).parents[3]
 FEATURES = (TOP / "storage/schema/feature.h").read_text()
 LEVEL = int(re.search(r"#define FEATURE_LEVEL (\d+)", FEATURES)[1])
+READY = "holdfast ping -e $API --ready --wait -t $PATIENCE_S"
 FUNCTIONS = r"""
 # printed WORDS [ARGUMENT...]: run the command in $MESSAGE that begins with the words.
 printed() {
@@ -36,6 +37,7 @@ class Shell:
         self.directory = directory
         self.processes = []
         self.node = None
+        self.prefix = []
         self.env = variables | {
             "PATH": f"{DAEMON.parent}:{os.environ['PATH']}",
             "PATIENCE_S": str(PATIENCE_S),
@@ -65,9 +67,18 @@ class Shell:
         self.env["ADDRESSES"] = f"--api-address {api} --peer-address {peer}"
         self.run("holdfast namespace create $N")
 
+    def enter_network(self, *addresses):
+        """Runs all further commands in an isolated network namespace with these addresses."""
+        holder = self.start("unshare --map-root-user --net sleep infinity", "network").pid
+        self.run(f"await has ^sleep /proc/{holder}/comm")
+        self.prefix = ["nsenter", f"--target={holder}", "--user", "--net", "--preserve-credentials"]
+        self.run("ip link set lo up")
+        for address in addresses:
+            self.run(f"ip address add {address} dev lo")
+
     def _spawn(self, script, output, variables):
         return subprocess.Popen(
-            ["bash", "-euo", "pipefail", "-c", FUNCTIONS + script],
+            [*self.prefix, "bash", "-euo", "pipefail", "-c", FUNCTIONS + script],
             cwd=self.directory,
             env=self.env | variables,
             text=True,

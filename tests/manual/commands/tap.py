@@ -20,6 +20,7 @@ class Connection(socketserver.BaseRequestHandler):
 
     def relay(self, client, node):
         request = None
+        response_bytes = 0
         while True:
             source = select.select([client, node], [], [])[0][0]
             if not (data := source.recv(1 << 16)):
@@ -32,16 +33,27 @@ class Connection(socketserver.BaseRequestHandler):
                 self.server.requests.append(request)
                 self.server.on_response(request)
                 request = None
+            if source is node:
+                response_bytes += len(data)
+                if self.server.cuts(response_bytes):
+                    return
             (node if source is client else client).sendall(data)
 
 
 class Tap(socketserver.ThreadingTCPServer):
-    def __init__(self, shell, on_response=lambda request: None, drops=lambda request: False):
+    def __init__(
+        self,
+        shell,
+        on_response=lambda request: None,
+        drops=lambda request: False,
+        cuts=lambda response_bytes: False,
+    ):
         super().__init__(("127.0.0.1", 0), Connection)
         self.node = ("127.0.0.1", shell.cluster.nodes[0].api)
         self.url = f"http://127.0.0.1:{self.server_address[1]}"
         self.on_response = on_response
         self.drops = drops
+        self.cuts = cuts
         self.requests = []
         threading.Thread(target=self.serve_forever, args=[0.01], daemon=True).start()
 

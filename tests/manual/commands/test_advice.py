@@ -5,9 +5,9 @@ import signal
 
 import pytest
 
+from shell import READY
 from tap import Tap, interrupt
 
-READY = "holdfast ping -e $API --ready --wait -t $PATIENCE_S"
 STATUS = "holdfast status -o json | jq -r '.warnings[]'"
 
 

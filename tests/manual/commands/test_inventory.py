@@ -9,7 +9,7 @@ from shell import TOP
 HERE = Path(__file__).parent
 LITERAL = r'"((?:[^"\\\n]|\\.)*)"'
 TOKEN = rf"/\*.*?\*/|'(?:\\.|[^'\n])'|(?:{LITERAL}[\s\\]*(?:(?:PRI\w+|JSON_INTEGER_FORMAT)\s*)?)+"
-ADVICE = r'\S.*\bholdfastd? [a-z-]|\b(add|use|it with) --|\brun ("|\w+ command again)'
+ADVICE = r'\S.*\bholdfastd? [a-z-]|\b(add|use|it with) --|\brun ("|\w+ command again)|\bchmod '
 # These hold help texts, which test_manual_cli runs.
 HELP = (
     "tools/bench/",
