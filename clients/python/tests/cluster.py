@@ -20,6 +20,8 @@ from holdfast_client import AsyncHoldfast, Holdfast
 PATIENCE_S = 120
 DAEMON = Path(os.environ.get("HOLDFASTD", "holdfastd")).resolve()
 
+# Each claim is a descriptor, so a test that takes thousands of ports keeps only the latest.
+MOST_CLAIMS = 256
 _claims = []
 # A node ends with the thread that has started it, so one thread that lasts starts them all.
 _starter = ThreadPoolExecutor(1)
@@ -40,7 +42,7 @@ def until(condition):
 
 
 def take_port():
-    """A free port that no other test gets while this process runs, as tools/free-ports.sh does."""
+    """A free port that no other test gets while it is claimed, as tools/free-ports.sh does."""
     while True:
         port = random.SystemRandom().randrange(10240, 32240)
         claim = socket.socket(socket.AF_UNIX)
@@ -51,6 +53,8 @@ def take_port():
             claim.close()
         else:
             _claims.append(claim)
+            if len(_claims) > MOST_CLAIMS:
+                _claims.pop(0).close()
             return port
 
 
