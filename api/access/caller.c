@@ -132,7 +132,8 @@ static enum status find_user(const struct request *request, struct view *view, s
                                   .expires_at_ms = user.expires_at_ms,
                                   .fault = find_fault(&user, error)};
     } else if (status == STATUS_PERMISSION) {
-        key_refresher_note_miss(thread->key_refresher, user_tokens_take_miss(thread->user_tokens));
+        key_refresher_note_miss(thread->key_refresher, user_tokens_take_miss(thread->user_tokens),
+                                token);
     }
     return status == STATUS_PERMISSION ? STATUS_INVALID : status;
 }

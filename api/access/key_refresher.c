@@ -1,6 +1,7 @@
 #include "api/access/key_refresher.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 
 #include "api/keys/jwt_key_files.h"
 #include "api/keys/jwt_keys.h"
@@ -21,6 +22,9 @@
 #define PERIOD_MS    300000u /* Unless the response has a shorter max-age. */
 #define TIMEOUT_MS   10000u
 #define MAX_JOBS     8u
+#define QUIET_MS     60000u /* Between two fetches for key ids that have come only once. */
+#define HEADERS      1024u
+#define REPEATED     3u /* Misses, of which one refused request causes two. */
 
 /* An issuer with a URL. */
 struct source {
@@ -30,6 +34,8 @@ struct source {
     uint64_t listed_at; /* The last revision of all issuers at which it had a URL. */
     uint64_t allowed_ms;
     uint64_t due_ms;
+    uint64_t quiet_until_ms;
+    bool was_missed; /* Since its last fetch began. */
     bool is_failing;
     struct job *job; /* NULL: none is running. */
 };
@@ -57,6 +63,11 @@ struct key_refresher {
     unsigned n_jobs;
     pthread_mutex_t mutex; /* For changing the sources, and for reading them on other threads. */
     struct queue sources;
+    /* Recent headers of refused tokens. Those of a new key repeat, and random ones do not. */
+    struct {
+        uint32_t hash;
+        uint32_t misses;
+    } headers[HEADERS];
 };
 
 /* The one after @source, or the first after NULL. */
@@ -291,6 +302,8 @@ static struct source *take_due(struct key_refresher *refresher)
     if (due != NULL) {
         due->allowed_ms = now_ms + PAUSE_MS;
         due->due_ms = now_ms + PERIOD_MS;
+        due->quiet_until_ms = due->was_missed ? now_ms + QUIET_MS : 0;
+        due->was_missed = false;
     }
     CHECK(pthread_mutex_unlock(&refresher->mutex) == 0);
     return due;
@@ -365,7 +378,20 @@ void key_refresher_free(struct key_refresher *refresher)
     free(refresher);
 }
 
-void key_refresher_note_miss(struct key_refresher *refresher, uint64_t revision)
+static bool is_repeated(struct key_refresher *refresher, struct slice token)
+{
+    struct slice header = slice_take_until(&token, '.');
+    uint32_t hash = XXH32(header.data, header.size, 0);
+    unsigned i = hash % HEADERS;
+
+    if (refresher->headers[i].hash != hash) {
+        refresher->headers[i].hash = hash;
+        refresher->headers[i].misses = 0;
+    }
+    return ++refresher->headers[i].misses >= REPEATED;
+}
+
+void key_refresher_note_miss(struct key_refresher *refresher, uint64_t revision, struct slice token)
 {
     if (refresher == NULL) {
         return;
@@ -373,7 +399,10 @@ void key_refresher_note_miss(struct key_refresher *refresher, uint64_t revision)
     CHECK(pthread_mutex_lock(&refresher->mutex) == 0);
     for (struct source *source = NULL; (source = next_source(refresher, source)) != NULL;) {
         if (source->revision == revision) {
-            source->due_ms = 0;
+            uint64_t due_ms = is_repeated(refresher, token) ? 0 : source->quiet_until_ms;
+
+            source->due_ms = due_ms < source->due_ms ? due_ms : source->due_ms;
+            source->was_missed = true;
         }
     }
     CHECK(pthread_mutex_unlock(&refresher->mutex) == 0);

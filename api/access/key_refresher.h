@@ -8,7 +8,7 @@
 #ifndef HOLDFAST_API_KEY_REFRESHER_H
 #define HOLDFAST_API_KEY_REFRESHER_H
 
-#include <stdint.h>
+#include "base/core/slice.h"
 
 struct api_thread;
 struct key_refresher;
@@ -20,8 +20,9 @@ void key_refresher_stop(struct key_refresher *refresher);
 /* After all api threads have ended. Accepts NULL. */
 void key_refresher_free(struct key_refresher *refresher);
 
-/* Any thread: the keys of the issuer with this revision did not verify a token. Accepts NULL. */
-void key_refresher_note_miss(struct key_refresher *refresher, uint64_t revision);
+/* Any thread: the keys of the issuer with this revision did not verify @token. Accepts NULL. */
+void key_refresher_note_miss(struct key_refresher *refresher, uint64_t revision,
+                             struct slice token);
 
 /* Any thread: for how many issuers the last fetch has failed. Accepts NULL. */
 unsigned key_refresher_count_failing(struct key_refresher *refresher);

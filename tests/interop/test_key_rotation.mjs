@@ -15,6 +15,7 @@ import Provider from 'oidc-provider'
 import { Cluster, until } from '../../clients/typescript/test/lib/cluster.js'
 
 const PAUSE_MS = 4000
+const QUIET_MS = 60_000
 const AUDIENCE = 'urn:shop'
 const cluster = await Cluster.start()
 const hf = cluster.client()
@@ -137,8 +138,13 @@ test('10 000 unknown key ids cause few fetches, no write, and none for an issuer
   await until(() => issuer.fetches >= 3)
   const took_ms = Math.round(performance.now() - start)
   t.diagnostic(`${issuer.fetches} fetches by three nodes in ${took_ms} ms`)
-  assert.ok(issuer.fetches <= 3 * (1 + Math.ceil(took_ms / PAUSE_MS)))
+  assert.ok(issuer.fetches <= 3 * (1 + Math.ceil(took_ms / QUIET_MS)))
   assert.deepEqual([pinned.fetches, await issuer.stored()], [0, before])
+
+  issuer.publish(NEW)
+  const [rotated, fresh] = [performance.now(), await issuer.token()]
+  await until(() => allAccept(fresh))
+  t.diagnostic(`a rotation right afterwards takes ${Math.round(performance.now() - rotated)} ms`)
 })
 
 test('a withdrawn key stops working without any request with the new one', async (t) => {
