@@ -19,6 +19,7 @@ EXTRA_DIST += \
 	tools/free-ports.sh \
 	tools/lint \
 	tools/metrics-reference \
+	tools/release \
 	tools/run-compose \
 	tools/run-example \
 	tools/run-nodes \
