@@ -236,7 +236,8 @@ void bench_chat_read(struct bench_chat *chat, const struct bench_chat_task *task
 {
     begin_request(chat, "GET", "sessions/", out);
     buffer_append_string(out, task->session_id);
-    buffer_append_string(out, "/events?order=desc&limit=20");
+    buffer_append_string(out, "/events?order=desc&limit=");
+    buffer_append_number(out, BENCH_CHAT_READ_EVENTS);
     end_request(chat, 0, out);
 }
 

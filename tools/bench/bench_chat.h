@@ -9,7 +9,8 @@
 #include "base/core/limits.h"
 #include "tools/bench/bench_options.h"
 
-#define BENCH_CHAT_FILL_EVENTS 8 /* In each session that bench_chat_fill() stores. */
+#define BENCH_CHAT_FILL_EVENTS 8  /* In each session that bench_chat_fill() stores. */
+#define BENCH_CHAT_READ_EVENTS 20 /* The newest events, which bench_chat_read() requests. */
 
 struct bench_chat {
     /* Private. */

@@ -277,6 +277,18 @@ static enum status take_task(struct client *client, struct slice answer)
     return STATUS_OK;
 }
 
+/* After many questions have queued in one session, their answers can fill the whole page. */
+static bool is_valid_history(struct slice page)
+{
+    if (bench_answer_after(page, "\"type\":\"question\"").size > 0) {
+        return true;
+    }
+    for (unsigned i = 0; i < BENCH_CHAT_READ_EVENTS && page.size > 0; i++) {
+        page = bench_answer_after(page, "\"type\":\"answer\"");
+    }
+    return page.size > 0;
+}
+
 static void count_turn(const struct client *client, uint64_t now_ns)
 {
     const struct run *run = client->run;
@@ -312,7 +324,7 @@ static enum status take_answer(struct client *client, struct slice answer, uint6
     case POLL:
         return take_task(client, answer);
     case READ:
-        if (bench_answer_after(answer, "\"type\":\"question\"").size == 0) {
+        if (!is_valid_history(answer)) {
             return refuse_answer(client, "returned no question", answer);
         }
         bench_chat_answer(&run->chat, &client->task, clock_wall_ms(), begin_step(client, ANSWER));

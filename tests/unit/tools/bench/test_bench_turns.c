@@ -197,6 +197,31 @@ static void a_request_is_repeated_unchanged_until_it_is_answered_or_refused(void
     assert_contains(stub_server_request(f->server, 8), "t1/complete\",\"body\":{\"epoch\":9}");
 }
 
+static const char *error_after_answers(struct fixture *f, unsigned n_answers)
+{
+    static char page[1024];
+    static const struct stub_step script[] = {{STUB_ANSWER, 200, NULL, STATS(0, 0, 0)},
+                                              {STUB_ANSWER, 201, NULL, "{\"epoch\":4}"},
+                                              {STUB_ANSWER, 200, NULL, "{}"},
+                                              {STUB_ANSWER, 200, NULL, TASK},
+                                              {STUB_ANSWER, 200, NULL, page},
+                                              {STUB_ANSWER, 409, NULL, "fenced"},
+                                              STUB_LAST};
+    char *end = stpcpy(page, "{\"items\":[");
+
+    for (unsigned i = 1; i <= n_answers; i++) {
+        end = stpcpy(stpcpy(end, "{\"type\":\"answer\"}"), i < n_answers ? "," : "]}");
+    }
+    assert_int_equal(run(f, script, "--duration 1h"), STATUS_INVALID);
+    return f->error.text;
+}
+
+static void only_a_full_page_of_answers_may_lack_the_question(void **state)
+{
+    assert_contains(error_after_answers(*state, BENCH_CHAT_READ_EVENTS - 1), "no question");
+    assert_contains(error_after_answers(*state, BENCH_CHAT_READ_EVENTS), "rejected: fenced");
+}
+
 static void a_turn_waits_until_it_is_due(void **state)
 {
     static const struct stub_step script[] = {
@@ -235,6 +260,7 @@ int main(void)
         TEST(another_run_has_the_same_sessions_and_other_keys),
         TEST(filling_adds_the_missing_sessions_and_checks_their_events),
         TEST(a_request_is_repeated_unchanged_until_it_is_answered_or_refused),
+        TEST(only_a_full_page_of_answers_may_lack_the_question),
         TEST(a_turn_waits_until_it_is_due),
         TEST(flags_that_do_not_fit_are_refused),
     };
