@@ -35,6 +35,23 @@ include tools/Makefile.inc
 include tests/Makefile.inc
 include clients/Makefile.inc
 
+# --- the version ------------------------------------------------------------------------------------
+
+EXTRA_DIST += .gitattributes
+CLEANFILES += version.c
+noinst_LIBRARIES += libversion.a
+nodist_libversion_a_SOURCES = version.c
+
+# The file is written only if it changes.
+version.c: always
+	$(AM_V_at)version=$$($(top_srcdir)/tools/version --full) && { grep -qsF "\"$$version\"" $@ || \
+		printf '#include "base/core/version.h"\nconst char version_with_commit[] = "%s";\n' "$$version" >$@; }
+always:
+
+dist-commit:
+	$(AM_V_at)$(top_srcdir)/tools/version --commit >'$(distdir)/COMMIT'
+.PHONY: always dist-commit
+
 # --- running the tests ------------------------------------------------------------------------------
 
 # What all targets for tests say without it.
@@ -111,6 +128,8 @@ clean-local:
 
 product_objects = $(libbase_a_OBJECTS) $(libstorage_a_OBJECTS) $(libraftroom_a_OBJECTS) $(libapi_a_OBJECTS) \
 	$(holdfastd_OBJECTS) $(libtools_a_OBJECTS) $(holdfast_OBJECTS) $(holdfast_bench_OBJECTS)
+$(product_objects): $(top_srcdir)/VERSION
+
 check-includes: $(product_objects)
 	$(AM_V_at)$(top_srcdir)/tools/check-includes $(top_srcdir) $(product_objects)
 

@@ -1,5 +1,7 @@
 AC_PREREQ([2.71])
-AC_INIT([holdfast], [0.1.0], [], [holdfast])
+AC_INIT([holdfast], m4_esyscmd_s([tools/version]), [], [holdfast])
+dnl As an included file, VERSION is distributed, and a change to it generates configure again.
+m4_divert_text([KILL], [m4_include([VERSION])])
 AC_CONFIG_SRCDIR([daemon/main.c])
 AC_CONFIG_AUX_DIR([build-aux])
 AM_INIT_AUTOMAKE([1.16 foreign nostdinc subdir-objects tar-pax dist-xz no-dist-gzip -Wall -Werror])

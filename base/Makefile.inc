@@ -17,6 +17,7 @@ libbase_a_SOURCES = \
 	base/core/queue.h \
 	base/core/shortage.c base/core/shortage.h \
 	base/core/slice.h \
+	base/core/version.c base/core/version.h \
 	base/core/wire.c base/core/wire.h \
 	base/net/acceptor.c base/net/acceptor.h \
 	base/net/address.c base/net/address.h \

@@ -65,6 +65,6 @@ clients_tests = \
 	tests/released/test_clients
 
 # Without what npm and the compiler have put there.
-dist-hook:
+dist-hook: dist-commit
 	into=$$(cd '$(distdir)' && pwd) && cd $(top_srcdir) && find clients examples tests/console \( -name node_modules -o -name dist -o -name __pycache__ \) -prune -o \
 		-type f ! -name '*.tgz' ! -name '*.log' ! -name '*.trs' -print | tar -cf - -T - | tar -xf - --skip-old-files -C "$$into"

@@ -34,7 +34,7 @@ holdfastd_SOURCES = \
 	daemon/supervisor.c daemon/supervisor.h \
 	daemon/temporary.c daemon/temporary.h \
 	$(SENTRY_PARTS) $(SETTINGS)
-holdfastd_LDADD = $(ROOMS)
+holdfastd_LDADD = libversion.a $(ROOMS)
 
 # --- tests ------------------------------------------------------------------------------------------
 

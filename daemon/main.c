@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "api/server/server.h"
+#include "base/core/version.h"
 #include "base/net/authority_file.h"
 #include "base/core/check.h"
 #include "base/core/incident.h"
@@ -179,7 +180,7 @@ static enum status open_parts(const struct options *options, struct process *pro
         .is_temporary = options->temporary,
         .owns_drain = process->owns_drain,
         .remove_temporary_ms = options->remove_temporary_s * 1000,
-        .version = HOLDFAST_VERSION,
+        .version = version_with_commit,
         .feature_level = FEATURE_LEVEL,
         .shown_level = (unsigned)options->feature_level,
         .feature_delay_ms = options->feature_delay_s * 1000,
@@ -225,7 +226,7 @@ static enum status open_parts(const struct options *options, struct process *pro
         .certificate_look_ms = node_options.authority_look_ms,
         .advertised = node_options.api_address,
         .name = options->name,
-        .version = HOLDFAST_VERSION,
+        .version = version_with_commit,
     };
     char *local_socket;
     enum status status = node_open(&node_options, node, error);
@@ -406,7 +407,7 @@ static int run(const struct options *options, const struct budget *budget, char 
         signals_guard_stop(&guard);
     }
     log_info("daemon", "started version=%s api={api_address}%s peer={peer_address}%s",
-             HOLDFAST_VERSION, options->api_address, options->peer_address);
+             version_with_commit, options->api_address, options->peer_address);
     supervisor_tell(SUPERVISOR_READY); /* With a quorum would be too late: the first node of a
                                           cluster would wait for the others to be started. */
 
@@ -545,7 +546,7 @@ int main(int argc, char **argv)
         options_print_help();
         break;
     case OPTIONS_VERSION:
-        (void)puts("holdfastd " HOLDFAST_VERSION);
+        (void)printf("holdfastd %s\n", version_with_commit);
         break;
     case OPTIONS_CHECK:
         result = check(&options);

@@ -25,6 +25,7 @@ EXTRA_DIST += \
 	tools/run-nodes \
 	tools/run-tests \
 	tools/screenshot-console.mjs \
+	tools/version \
 	tools/compare/bench-compare \
 	tools/compare/bench-recovery \
 	tools/compare/consoles.mjs \
@@ -119,9 +120,9 @@ libtools_a_SOURCES = \
 	tools/tenant/work_file.c tools/tenant/work_file.h
 
 holdfast_SOURCES = tools/commands/holdfast.c
-holdfast_LDADD = libtools.a $(ROOMS)
+holdfast_LDADD = libtools.a libversion.a $(ROOMS)
 holdfast_bench_SOURCES = tools/bench/holdfast-bench.c
-holdfast_bench_LDADD = libtools.a $(ROOMS)
+holdfast_bench_LDADD = libtools.a libversion.a $(ROOMS)
 tools_compare_bench_delivery_SOURCES = tools/compare/bench-delivery.c
 tools_compare_bench_delivery_LDADD = libbase.a
 tools_compare_bench_etcd_SOURCES = tools/compare/bench-etcd.c
@@ -169,7 +170,8 @@ unit_scripts += \
 	tests/unit/tools/test_check_links \
 	tests/unit/tools/test_dev \
 	tests/unit/tools/test_man_page \
-	tests/unit/tools/test_metrics_reference
+	tests/unit/tools/test_metrics_reference \
+	tests/unit/tools/test_version
 
 reference: reference-metrics
 reference-metrics:

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/core/version.h"
 #include "base/os/files.h"
 #include "base/core/memory.h"
 #include "tools/bench/bench_chat.h"
@@ -101,7 +102,7 @@ static int run(const struct bench_options *options, enum bench_action action)
         (void)fputs(bench_options_help(), stdout); /* Nobody to tell. */
         return EXIT_WELL;
     case BENCH_VERSION:
-        (void)puts("holdfast-bench " HOLDFAST_VERSION);
+        (void)printf("holdfast-bench %s\n", version_with_commit);
         return EXIT_WELL;
     case BENCH_FAILOVER:
         if (bench_failover_run(options, &error) != STATUS_OK) {

@@ -1,5 +1,6 @@
 #include "tools/commands/cli_catalog.h"
 
+#include "base/core/version.h"
 #include "tools/agents/cli_agent_commands.h"
 #include "tools/backup/cli_backup_commands.h"
 #include "tools/check/cli_check.h"
@@ -7,9 +8,14 @@
 #include "tools/cli/cli_run.h"
 #include "tools/tenant/cli_tenant_commands.h"
 
+void cli_append_version(struct buffer *out)
+{
+    buffer_append_format(out, "holdfast %s\n", version_with_commit);
+}
+
 static enum cli_exit run_version(struct cli *cli)
 {
-    buffer_append_string(&cli->out, CLI_VERSION_LINE);
+    cli_append_version(&cli->out);
     return CLI_OK;
 }
 

@@ -4,7 +4,7 @@
 
 #include "tools/cli/cli_command.h"
 
-#define CLI_VERSION_LINE "holdfast " HOLDFAST_VERSION "\n"
+void cli_append_version(struct buffer *out);
 
 /* The arrays of all folders, in the order of the help; see cli_command_at(). */
 extern const struct cli_command *const cli_catalog[];

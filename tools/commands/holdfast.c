@@ -87,7 +87,7 @@ static enum cli_exit show(const struct cli_options *options, enum cli_action act
     struct buffer out = BUFFER_EMPTY;
 
     if (action == CLI_SHOW_VERSION) {
-        buffer_append_string(&out, CLI_VERSION_LINE);
+        cli_append_version(&out);
     } else if (action == CLI_SHOW_COMMAND_HELP) {
         cli_append_command_help(&out, options->command);
     } else if (options->n_operands == 0 ||

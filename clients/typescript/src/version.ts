@@ -1,5 +1,5 @@
-// A test keeps this equal to the version in package.json.
-const VERSION = '0.1.0'
+// tools/version writes this.
+const VERSION = '0.4.0'
 
 /** Browsers keep their own: some drop the header, and others need a preflight request for it. */
 export function userAgentHeader(): Record<string, string> {

@@ -56,6 +56,7 @@ from ._rows import (
 )
 from ._sync.rows import Rows
 from ._sync.transaction import Transaction
+from ._version import __version__ as __version__
 from ._worker import Worker
 
 __all__ = [

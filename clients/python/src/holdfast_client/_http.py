@@ -10,8 +10,9 @@ import httpcore2
 
 from ._settings import Endpoint
 from ._time import now
+from ._version import __version__
 
-USER_AGENT = "holdfast-client-python/0.1.0"  # The version in pyproject.toml.
+USER_AGENT = f"holdfast-client-python/{__version__}"
 PIECE_BYTES = 1 << 16
 # More calls than these wait for their turn. Streams and polls have a pool without a limit.
 MOST_CALLS = 100

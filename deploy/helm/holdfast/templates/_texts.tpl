@@ -12,10 +12,10 @@ app.kubernetes.io/component: standby
 
 "image" is missing: build the image in a clone of the Holdfast repository and push it to your registry.
 
-    docker build -f deploy/Containerfile -t REGISTRY/holdfast:1 .
-    docker push REGISTRY/holdfast:1
+    docker build -f deploy/Containerfile -t REGISTRY/holdfast:{{ .Chart.AppVersion }} .
+    docker push REGISTRY/holdfast:{{ .Chart.AppVersion }}
 
-Then add --set image=REGISTRY/holdfast:1
+Then add --set image=REGISTRY/holdfast:{{ .Chart.AppVersion }}
 {{ end }}
 
 {{- define "holdfast.no-authority" }}

@@ -1,0 +1,3 @@
+"""The version, which tools/version writes."""
+
+__version__ = "0.4.0"
