@@ -46,18 +46,22 @@ AC_ARG_ENABLE([mutations],
 
 # libraft 0.15, which Debian 12 itself has, loses acknowledged writes.
 given_raft_libs=$RAFT_LIBS
-PKG_CHECK_MODULES([RAFT], [raft >= 0.22], [],
-    [AC_MSG_ERROR([libraft 0.22 or later is needed, and was not found: $RAFT_PKG_ERRORS
+PKG_CHECK_MODULES([RAFT], [raft >= 0.22 raft < 0.23], [],
+    [AC_MSG_ERROR([libraft 0.22.x is needed, and was not found: $RAFT_PKG_ERRORS
 On Debian 12 it is in bookworm-backports: apt-get install -t bookworm-backports libraft-dev
 On Debian 13: apt-get install libraft-dev
-"tools/dev setup" does this. (libraft 0.15, which Debian 12 itself has, loses acknowledged writes.)])])
+"tools/dev setup" does this. For other systems, see docs/platforms.md.
+(libraft 0.15, which Debian 12 itself has, loses acknowledged writes.)])])
 PKG_CHECK_MODULES([UV], [libuv >= 1.44])
 # Linked into the programs, libraft can use the checksum of raft/log/segments.c, which is several times faster than
 # its own: that is where a twentieth of the processor time of writes would go. And Debian 12 has no package of
 # libraft that a package of Holdfast could depend on.
 AS_IF([test -z "$given_raft_libs"], [
     AC_MSG_CHECKING([whether libraft can be linked into the programs])
-    linked_raft='-Wl,--wrap=byteCrc32 -l:libraft.a -llz4'
+    # Outside the system's directories, name the file: a search could find the system's older libraft instead.
+    raft_dir=`$PKG_CONFIG --libs-only-L raft | sed 's/^-L//; s/ .*//'`
+    AS_IF([test -n "$raft_dir"], [raft_archive=$raft_dir/libraft.a], [raft_archive=-l:libraft.a])
+    linked_raft="-Wl,--wrap=byteCrc32 $raft_archive -llz4"
     saved_libs=$LIBS
     LIBS="$linked_raft $UV_LIBS $LIBS"
     AC_LINK_IFELSE([AC_LANG_SOURCE([[
