@@ -11,8 +11,8 @@ import { PATIENCE_MS } from './cluster.js'
 const RULES = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice']
 
 export function launchBrowser(...flags) {
-  const executablePath = process.env.PATH.split(':')
-    .map((folder) => join(folder, 'chromium'))
+  const executablePath = ['chromium', 'google-chrome', 'chromium-browser']
+    .flatMap((name) => process.env.PATH.split(':').map((folder) => join(folder, name)))
     .find(existsSync)
   assert.ok(executablePath, 'Chromium is missing: "tools/dev setup --tests" installs it')
   return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic', ...flags] })

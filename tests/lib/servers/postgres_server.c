@@ -31,7 +31,8 @@ static bool find_programs(char *programs, size_t size)
     int newest = 0;
 
     if (glob(PROGRAMS, 0, NULL, &found) != 0) {
-        return false;
+        (void)snprintf(programs, size, "/usr/bin"); /* As on Fedora and Arch Linux. */
+        return access("/usr/bin/postgres", X_OK) == 0;
     }
     for (size_t i = 0; i < found.gl_pathc; i++) {
         int version = atoi(found.gl_pathv[i] + strlen("/usr/lib/postgresql/"));
