@@ -15,16 +15,20 @@ EXTRA_DIST += \
 	tools/check-links.mjs \
 	tools/build-client \
 	tools/configure-in \
+	tools/container-cli \
+	tools/containers.sh \
 	tools/dev \
 	tools/free-ports.sh \
 	tools/lint \
 	tools/metrics-reference \
 	tools/release \
 	tools/run-compose \
+	tools/run-container \
 	tools/run-example \
 	tools/run-nodes \
 	tools/run-tests \
 	tools/screenshot-console.mjs \
+	tools/system-packages \
 	tools/version \
 	tools/compare/bench-compare \
 	tools/compare/bench-recovery \
@@ -169,6 +173,7 @@ unit_scripts += \
 	tests/unit/tools/test_check_includes \
 	tests/unit/tools/test_check_links \
 	tests/unit/tools/test_dev \
+	tests/unit/tools/test_system_packages \
 	tests/unit/tools/test_man_page \
 	tests/unit/tools/test_metrics_reference \
 	tests/unit/tools/test_version
