@@ -33,6 +33,7 @@ libbase_a_SOURCES = \
 	base/os/backtrace.c base/os/backtrace.h \
 	base/os/clock.c base/os/clock.h \
 	base/os/cron.c base/os/cron.h \
+	base/os/file_tree.c base/os/file_tree.h \
 	base/os/files.c base/os/files.h \
 	base/os/interposed.c base/os/interposed.h \
 	base/os/log.c base/os/log.h \

@@ -22,6 +22,9 @@ SENTRY_PARTS = \
 	daemon/sentry/segments.c daemon/sentry/segments.h
 
 holdfastd_SOURCES = \
+	daemon/dev.c daemon/dev.h \
+	daemon/dev_directory.c daemon/dev_directory.h \
+	daemon/dev_sockets.c daemon/dev_sockets.h \
 	daemon/encryption.c daemon/encryption.h \
 	daemon/join.c daemon/join.h \
 	daemon/main.c \

@@ -32,6 +32,7 @@
 #include "base/os/saved_text.h"
 #include "base/os/thread.h"
 #include "base/os/watchdog.h"
+#include "daemon/dev.h"
 #include "daemon/encryption.h"
 #include "daemon/join.h"
 #include "daemon/options.h"
@@ -528,6 +529,21 @@ static int start(struct options *options, char **argv)
     return run(options, &budget, argv);
 }
 
+static int start_dev(const struct options *options)
+{
+    struct error error;
+    int result;
+
+    log_configure(options->log_level, options->log_format);
+    log_set_node(options->name);
+    log_warnings(options);
+    if (dev_run(options, &result, &error) != STATUS_OK) {
+        complain("", slice_of_string(error.text));
+        return error.status == STATUS_INVALID ? EXIT_USAGE : EXIT_FAILED;
+    }
+    return result;
+}
+
 int main(int argc, char **argv)
 {
     enum options_action action = OPTIONS_RUN;
@@ -550,6 +566,9 @@ int main(int argc, char **argv)
         break;
     case OPTIONS_CHECK:
         result = check(&options);
+        break;
+    case OPTIONS_DEV:
+        result = start_dev(&options);
         break;
     case OPTIONS_RUN:
     default:

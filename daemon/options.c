@@ -5,6 +5,8 @@
  * 3. The environment, then the flags, go through it as well and so overwrite it.
  * 4. check_together() looks at what must fit together.
  *
+ * With --dev, the file and the environment are not read: they may belong to a real node.
+ *
  * What can go wrong is always told with the place that the value came from. */
 #include "daemon/options.h"
 
@@ -26,6 +28,7 @@
 #include "raft/members/leader_zones.h"
 
 #define MAX_ENVIRONMENT_BYTES 64u
+#define MAX_FLAGS             (SETTINGS_MAX + 8) /* See list_flags(). */
 
 static void set_defaults(struct options *options)
 {
@@ -132,21 +135,30 @@ static void warn_of_variables(struct options *options)
 
 /* --- The flags --- */
 
-enum { FLAG_CONFIG = SETTINGS_MAX + 1, FLAG_CHECK, FLAG_HELP, FLAG_VERSION };
+enum { FLAG_CONFIG = SETTINGS_MAX + 1, FLAG_CHECK, FLAG_HELP, FLAG_VERSION, FLAG_DEV, FLAG_EOF };
 
 /* What the flags said, before they are applied on top of file and environment. */
 struct flags {
     struct buffer values[SETTINGS_MAX]; /* With a NUL; empty: not given. */
     bool has_dropped[SETTINGS_MAX];     /* An earlier list was replaced. */
     const char *config;
+    bool is_dev;
+    bool stops_on_eof;
     enum options_action action;
 };
 
-static void list_flags(struct option known[SETTINGS_MAX + 5])
+static size_t index_of(const char *name)
+{
+    return (size_t)(setting_find(slice_of_string(name)) - setting_at(0));
+}
+
+static void list_flags(struct option known[MAX_FLAGS])
 {
     static const struct option others[] = {
         {"config", required_argument, NULL, FLAG_CONFIG},
         {"check-config", no_argument, NULL, FLAG_CHECK},
+        {"dev", no_argument, NULL, FLAG_DEV},
+        {"stop-on-eof", no_argument, NULL, FLAG_EOF},
         {"help", no_argument, NULL, FLAG_HELP},
         {"version", no_argument, NULL, FLAG_VERSION},
         {NULL, 0, NULL, 0},
@@ -159,6 +171,8 @@ static void list_flags(struct option known[SETTINGS_MAX + 5])
             setting->name, setting->kind == SETTING_SWITCH ? optional_argument : required_argument,
             NULL, (int)n + 1};
     }
+    /* A released abbreviation, which --dev would make ambiguous. */
+    known[n++] = (struct option){"d", required_argument, NULL, (int)index_of("data-dir") + 1};
     memcpy(&known[n], others, sizeof others);
 }
 
@@ -205,7 +219,7 @@ static void take_value(struct flags *flags, size_t i, const char *text)
 
 static enum status read_flags(int argc, char **argv, struct flags *flags, struct error *error)
 {
-    struct option known[SETTINGS_MAX + 5];
+    struct option known[MAX_FLAGS];
     int found;
 
     list_flags(known);
@@ -230,6 +244,10 @@ static enum status read_flags(int argc, char **argv, struct flags *flags, struct
             flags->config = optarg;
         } else if (found == FLAG_CHECK) {
             flags->action = OPTIONS_CHECK;
+        } else if (found == FLAG_DEV) {
+            flags->is_dev = true;
+        } else if (found == FLAG_EOF) {
+            flags->stops_on_eof = true;
         } else {
             size_t i = (size_t)found - 1;
 
@@ -388,6 +406,57 @@ static void hide_credentials(struct error *error)
     }
 }
 
+static void add_dev_defaults(struct flags *flags)
+{
+    static const char *const defaults[][2] = {
+        {"name", "dev"},     {"api-address", "127.0.0.1:0"}, {"peer-address", "127.0.0.1:0"},
+        {"archive", "none"}, {"free-disk-floor", "16M"},     {"log-level", "warn"},
+    };
+
+    for (size_t i = 0; i < sizeof defaults / sizeof defaults[0]; i++) {
+        size_t at = index_of(defaults[i][0]);
+
+        if (flags->values[at].size == 0) {
+            take_value(flags, at, defaults[i][1]);
+        }
+    }
+}
+
+static enum status refuse_with_dev(const char *flag, struct error *error)
+{
+    return error_set(error, STATUS_INVALID,
+                     "--%s cannot be used with --dev, which runs a single unencrypted node in a "
+                     "temporary directory",
+                     flag);
+}
+
+static enum status parse_dev(struct flags *flags, struct options *options, struct error *error)
+{
+    static const char *const refused[] = {
+        "data-dir",  "peer-advertise", "initial-cluster", "join",    "invitation", "replace-lost",
+        "temporary", "authority",      "tls-cert",        "tls-key", NULL};
+    const struct setting *setting;
+    enum status status;
+
+    if (flags->config != NULL || flags->action == OPTIONS_CHECK) {
+        return refuse_with_dev(flags->config != NULL ? "config" : "check-config", error);
+    }
+    add_dev_defaults(flags);
+    for (size_t i = 0; (setting = setting_at(i)) != NULL; i++) {
+        if (flags->values[i].size == 0) {
+            continue;
+        }
+        if (is_one_of(setting->name, refused)) {
+            return refuse_with_dev(setting->name, error);
+        }
+        buffer_append_format(&options->dev_flags, "--%s=", setting->name);
+        buffer_append(&options->dev_flags, flags->values[i].data, flags->values[i].size);
+    }
+    options->stops_on_eof = flags->stops_on_eof;
+    status = apply_flags(options, flags, error);
+    return status == STATUS_OK ? check_together(options, error) : status;
+}
+
 static enum status parse(int argc, char **argv, struct flags *flags, struct options *options,
                          enum options_action *action, struct error *error)
 {
@@ -402,6 +471,13 @@ static enum status parse(int argc, char **argv, struct flags *flags, struct opti
     *action = flags->action;
     if (flags->action == OPTIONS_HELP || flags->action == OPTIONS_VERSION) {
         return STATUS_OK;
+    }
+    if (flags->is_dev) {
+        *action = OPTIONS_DEV;
+        return parse_dev(flags, options, error);
+    }
+    if (flags->stops_on_eof) {
+        return error_set(error, STATUS_INVALID, "--stop-on-eof requires --dev");
     }
     if (flags->config == NULL) {
         flags->config = getenv(SETTING_PREFIX "CONFIG");
@@ -425,7 +501,7 @@ static void find_how_to_report(int argc, char **argv, struct options *options,
                                enum options_action *action)
 {
     const struct setting *format = setting_find(slice_of_string("log-format"));
-    struct option known[SETTINGS_MAX + 5];
+    struct option known[MAX_FLAGS];
     char variable[SETTING_VARIABLE_BYTES];
     const char *text = getenv(setting_variable(format->name, variable));
     int found;
@@ -467,5 +543,6 @@ void options_close(struct options *options)
     for (size_t i = 0; (setting = setting_at(i)) != NULL; i++) {
         setting_clear(setting, options);
     }
+    buffer_close(&options->dev_flags);
     buffer_close(&options->warnings);
 }

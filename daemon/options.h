@@ -13,7 +13,7 @@
 #include "base/core/error.h"
 #include "base/os/log.h"
 
-enum options_action { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_CHECK };
+enum options_action { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_CHECK, OPTIONS_DEV };
 
 /* Strings are owned by the struct, and NULL where not set. Addresses are HOST:PORT, IPv6 hosts in
  * brackets. Paths are absolute. */
@@ -75,6 +75,8 @@ struct options {
     char *sentry_environment;
     enum log_level log_level;
     enum log_format log_format;
+    bool stops_on_eof;       /* With OPTIONS_DEV. */
+    struct buffer dev_flags; /* With OPTIONS_DEV: each "--flag=value" for the node, with a NUL. */
     struct buffer warnings; /* A line for each thing that may not be meant. */
 };
 

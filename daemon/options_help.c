@@ -58,6 +58,7 @@ void options_print_help(void)
                 "and sessions on three or more nodes.\n"
                 "\n"
                 "usage: holdfastd --name NAME [FLAG...]\n"
+                "       holdfastd --dev [FLAG...]\n"
                 "\n"
                 "To run three nodes on one machine, start each in its own terminal. For n1:\n"
                 "  holdfastd --name n1 --data-dir n1 --api-address 127.0.0.1:7080 \\\n"
@@ -79,6 +80,10 @@ void options_print_help(void)
         print_setting(setting);
     }
     (void)fputs("\nOther flags:\n", stdout);
+    print_flag("--dev", "run a disposable node for development and tests on a free loopback port, "
+                        "and print its URL; ignores the file and the variables, and deletes its "
+                        "data when it stops");
+    print_flag("--stop-on-eof", "with --dev: also stop when standard input is closed");
     print_flag("--config FILE", "read settings from FILE");
     print_flag("--check-config", "validate the settings without using the network, and exit");
     print_flag("--help, --version", "print this help or the version, and exit");

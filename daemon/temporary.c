@@ -1,19 +1,16 @@
 #include "daemon/temporary.h"
 
-#include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os/file_tree.h"
 #include "base/os/files.h"
 #include "raft/model/identity.h"
 
-#define FILE_MARK        "/" IDENTITY_TEMPORARY
-#define FILE_CONTINUE    "/continue"
-#define OPEN_DIRECTORIES 8
+#define FILE_MARK     "/" IDENTITY_TEMPORARY
+#define FILE_CONTINUE "/continue"
 
 /* What a node writes; see raft/model/identity.h. */
 static const char *const entries[] = {"/identity", "/damaged", "/removed",        "/addresses",
@@ -72,26 +69,6 @@ static enum status create(const char *directory, const char *entry, struct error
     return status;
 }
 
-static int remove_one(const char *path, const struct stat *facts, int kind, struct FTW *place)
-{
-    (void)facts;
-    (void)kind;
-    (void)place;
-    return remove(path);
-}
-
-static enum status remove_entry(const char *directory, const char *entry, struct error *error)
-{
-    char *path = files_join(directory, entry);
-    enum status status = STATUS_OK;
-
-    if (nftw(path, remove_one, OPEN_DIRECTORIES, FTW_DEPTH | FTW_PHYS) != 0 && errno != ENOENT) {
-        status = files_error("remove", path, error);
-    }
-    free(path);
-    return status;
-}
-
 static enum status prepare_locked(const char *directory, bool *continues, struct error *error)
 {
     bool is_marked;
@@ -104,9 +81,9 @@ static enum status prepare_locked(const char *directory, bool *continues, struct
     if (!is_marked) {
         return create(directory, FILE_MARK, error);
     }
-    status = remove_entry(directory, FILE_CONTINUE, error);
+    status = file_tree_remove(directory, FILE_CONTINUE, error);
     for (size_t i = 0; status == STATUS_OK && !*continues && entries[i] != NULL; i++) {
-        status = remove_entry(directory, entries[i], error);
+        status = file_tree_remove(directory, entries[i], error);
     }
     return status;
 }

@@ -1,0 +1,12 @@
+/* Directories with everything in them. Any thread that may wait for a disk. */
+#ifndef HOLDFAST_BASE_FILE_TREE_H
+#define HOLDFAST_BASE_FILE_TREE_H
+
+#include "base/core/error.h"
+
+/* Remove the file or directory "@directory@entry", if it exists. Symbolic links are removed, and
+ * not followed. */
+MUST_USE enum status file_tree_remove(const char *directory, const char *entry,
+                                      struct error *error);
+
+#endif
