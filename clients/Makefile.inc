@@ -8,6 +8,7 @@ client_tests = \
 	clients/python/tests/_sync/test_conformance.py \
 	clients/python/tests/test_chat_turn.py \
 	clients/python/tests/test_contract.py \
+	clients/python/tests/test_testing.py \
 	clients/python/tests/test_traps.py \
 	clients/python/tests/test_worker.py \
 	clients/typescript/test/ai-model.test.js \
@@ -17,6 +18,7 @@ client_tests = \
 	clients/typescript/test/conformance.test.js \
 	clients/typescript/test/hooks.test.js \
 	clients/typescript/test/lock.test.js \
+	clients/typescript/test/testing.test.js \
 	clients/typescript/test/worker.test.js \
 	tests/console/test_console.js
 
@@ -24,8 +26,10 @@ client_tests = \
 clients_tests = \
 	clients/python/tests/full/_async/test_methods.py \
 	clients/python/tests/full/_sync/test_methods.py \
+	clients/python/tests/full/test_dev_node.py \
 	clients/python/tests/full/test_example.py \
 	clients/python/tests/full/test_failover.py \
+	clients/python/tests/full/test_fixtures.py \
 	clients/python/tests/full/test_gevent.py \
 	clients/python/tests/full/test_langgraph.py \
 	clients/python/tests/full/test_langgraph_model.py \
@@ -51,6 +55,7 @@ clients_tests = \
 	clients/typescript/test/full/openai-agents.test.js \
 	clients/typescript/test/full/package.test.js \
 	clients/typescript/test/full/recipes.test.js \
+	clients/typescript/test/full/runners.test.js \
 	tests/console/full/actions.test.js \
 	tests/console/full/failover.test.js \
 	tests/console/full/questions.test.js \
@@ -62,7 +67,8 @@ clients_tests = \
 	tests/console/full/waiting.test.js \
 	tests/console/full/ways-in.test.js \
 	tests/console/full/writes.test.js \
-	tests/released/test_clients
+	tests/released/test_clients \
+	tests/released/test_helpers
 
 # Without what npm and the compiler have put there.
 dist-hook: dist-commit

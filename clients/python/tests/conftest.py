@@ -4,10 +4,12 @@ import os
 
 import pytest
 
+from dev_nodes import DevNodes
 from fake import Fake
 
 for name in ("ENDPOINT", "ENDPOINTS", "NAMESPACE", "TOKEN", "CA"):
     os.environ.pop(f"HOLDFAST_{name}", None)
+    os.environ.pop(f"HOLDFAST_TEST_{name}", None)
 
 
 @pytest.fixture
@@ -15,6 +17,12 @@ def fake(monkeypatch):
     fake = Fake(monkeypatch)
     yield fake
     fake.close()
+
+
+@pytest.fixture
+def dev(tmp_path_factory):
+    with DevNodes(tmp_path_factory.mktemp("dev")) as nodes:
+        yield nodes
 
 
 def pytest_pyfunc_call(pyfuncitem):

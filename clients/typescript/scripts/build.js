@@ -1,4 +1,4 @@
-// Compiles src/ to dist/esm and dist/cjs.
+// Compiles src/ to dist/esm and dist/cjs. With --noCheck, the frameworks need not be installed.
 import { execFileSync } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -9,7 +9,7 @@ const compiler = createRequire(import.meta.url).resolve('typescript/bin/tsc')
 const tsc = (...flags) => execFileSync(process.execPath, [compiler, ...flags], { stdio: ['ignore', 2, 2] })
 
 rmSync('dist', { recursive: true, force: true })
-tsc()
+tsc(...process.argv.slice(2))
 // The first run has checked the types.
 tsc('--module', 'commonjs', '--moduleResolution', 'node10', '--noCheck', '--outDir', 'dist/cjs')
 writeFileSync('dist/cjs/package.json', '{ "type": "commonjs" }\n')

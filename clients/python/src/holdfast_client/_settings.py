@@ -33,6 +33,12 @@ class Endpoint:
         return host if is_usual else f"{host}:{self.port}"
 
     @property
+    def url_with_port(self) -> str:
+        """For HOLDFAST_ENDPOINTS, where a URL without a port means port 7080."""
+        host = self.authority.removesuffix(f":{self.port}")
+        return f"{self.scheme}://{host}:{self.port}{self.prefix}"
+
+    @property
     def is_loopback(self) -> bool:
         try:
             return ipaddress.ip_address(self.host).is_loopback

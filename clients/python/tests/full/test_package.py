@@ -43,9 +43,18 @@ def test_the_code_of_the_readme_runs_in_a_new_environment(install, tmp_path):
     )
     run(f"{sys.executable} -m venv venv", cwd=tmp_path)
     env = os.environ | {"PATH": f"{tmp_path}/venv/bin:{os.environ['PATH']}", "PYTHONPATH": ""}
-    run(install.replace("PATH", str(clone)), cwd=tmp_path, env=env)
+    if install.endswith(".whl"):
+        run(f"pip wheel --no-deps {clone}/clients/python", cwd=tmp_path, env=env)
+    install = install.replace("PATH", str(clone)).replace("URL", clone.as_uri())
+    run(install, cwd=tmp_path, env=env)
     shutil.rmtree(clone)
     assert len([*tmp_path.glob("venv/lib/*/site-packages/holdfast_client/py.typed")]) == 1
+
+    page = (PACKAGE / "../../docs/testing-applications.md").read_text()
+    code, command = re.search(r"(?s)```python\n(.*?)```\s+([^\n]*)", page).groups()
+    (tmp_path / command.split()[-1]).write_text(code)
+    run(f"pip install pytest=={pytest.__version__}", env=env)
+    assert "2 passed" in run(command, cwd=tmp_path, env=env)
 
     with Cluster() as cluster:
         hf = cluster.client()

@@ -5,11 +5,10 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 
 import { Cluster } from '../lib/cluster.js'
-import { PACKAGE, Project, codeOf } from '../lib/project.js'
+import { PACKAGE, Project, TOP, codeOf } from '../lib/project.js'
 
 const README = join(PACKAGE, 'README.md')
 const project = new Project()
-const clone = join(project.source, '../..')
 
 // What the blocks print, in their order.
 const OUTPUTS = [
@@ -22,9 +21,9 @@ const OUTPUTS = [
 ]
 
 test('the commands of the README install the package, and nothing else', async () => {
-  const [pack, install] = readFileSync(README, 'utf8').match(/(?<=^ {4}).*npm .*/gm)
-  await project.run(pack, clone)
-  await project.run(install.replace('PATH', clone))
+  const text = readFileSync(README, 'utf8')
+  await project.run(`${/npm ci[^`]*/.exec(text)[0]} && cp ./*.tgz '${project.application}'`, project.source)
+  await project.run(/npm install .*tgz/.exec(text)[0])
   assert.deepEqual(readdirSync(join(project.application, 'node_modules')), ['.package-lock.json', 'holdfast-client'])
 })
 
@@ -48,6 +47,13 @@ for (const extension of ['mjs', 'cjs']) {
     for (const node of cluster.nodes) await cluster.stopNode(node)
   })
 }
+
+test('the test of "Testing your application" passes', async () => {
+  const page = join(TOP, 'docs/testing-applications.md')
+  const [command, file] = /node --test (.*)/.exec(readFileSync(page, 'utf8'))
+  project.write(file, codeOf(page)[0])
+  assert.match(await project.run(command), /pass 1/)
+})
 
 test('the types check in a strict project, without those of Node', async () => {
   const code = readFileSync(new URL('usage.ts', import.meta.url))
