@@ -23,6 +23,7 @@ libbase_a_SOURCES = \
 	base/net/address.c base/net/address.h \
 	base/net/authority.c base/net/authority.h \
 	base/net/authority_file.c base/net/authority_file.h \
+	base/net/ca_store.c base/net/ca_store.h \
 	base/net/certificate.c base/net/certificate.h \
 	base/net/exchange.c base/net/exchange.h \
 	base/net/invitation.c base/net/invitation.h \

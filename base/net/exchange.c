@@ -16,6 +16,7 @@
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
+#include "base/net/ca_store.h"
 #include "base/net/pem.h"
 #include "base/os/clock.h"
 
@@ -28,6 +29,7 @@ struct exchange_client {
     struct exchange_options options;
     struct curl_slist *connect_to; /* NULL: as the URL says. */
     CURL *curl;
+    const char *ca_store;  /* The host's CA file; NULL if libcurl was built to use none. */
     struct buffer trusted; /* What options.ca_file holds; empty: not read yet. */
     struct stat ca_facts;  /* Of that file when it was read. */
 };
@@ -70,6 +72,7 @@ struct exchange_client *exchange_open(const struct exchange_options *options)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct exchange_client *client = memory_new_zeroed(1, sizeof *client);
+    char *built_in = NULL;
 
     CHECK(pthread_once(&once, initialize) == 0);
     client->options = *options;
@@ -78,6 +81,8 @@ struct exchange_client *exchange_open(const struct exchange_options *options)
     }
     client->curl = curl_easy_init();
     CHECK(client->curl != NULL); /* It fails for want of memory only. */
+    CHECK(curl_easy_getinfo(client->curl, CURLINFO_CAINFO, &built_in) == CURLE_OK);
+    client->ca_store = built_in == NULL ? NULL : ca_store_find(built_in);
     return client;
 }
 
@@ -276,6 +281,14 @@ static enum status read_trusted(struct exchange_client *client, const char *url,
     return status;
 }
 
+static void set_ca_store(const struct exchange_client *client)
+{
+    if (client->ca_store != NULL) {
+        SET(client->curl, CURLOPT_CAINFO, client->ca_store);
+        SET(client->curl, CURLOPT_PROXY_CAINFO, client->ca_store);
+    }
+}
+
 /* libcurl would trust the system's directory of certificates beside them. */
 static void set_trust(const struct exchange_client *client)
 {
@@ -283,7 +296,9 @@ static void set_trust(const struct exchange_client *client)
         client->options.ca.data != NULL ? client->options.ca : buffer_slice(&client->trusted);
     struct curl_blob ca = {.data = (void *)pem.data, .len = pem.size};
 
+    set_ca_store(client);
     if (client->options.ca.data != NULL || pem.size > 0) {
+        SET(client->curl, CURLOPT_CAINFO, NULL);
         SET(client->curl, CURLOPT_CAPATH, NULL);
         SET(client->curl, CURLOPT_CAINFO_BLOB, &ca);
     }

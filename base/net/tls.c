@@ -8,6 +8,7 @@
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
+#include "base/net/ca_store.h"
 #include "base/net/certificate.h"
 #include "base/net/pem.h"
 
@@ -274,9 +275,10 @@ enum status tls_trust_open(const char *ca_file, struct tls_trust **trust, struct
 
     if (ca_file != NULL) {
         status = trust_file(context, ca_file, error);
-    } else if (SSL_CTX_set_default_verify_paths(context) != 1) {
-        status = error_set(error, STATUS_INVALID, "could not read certificates from \"%s\"",
-                           X509_get_default_cert_file());
+    } else {
+        CHECK(SSL_CTX_set_default_verify_dir(context) == 1); /* Fails only without memory. */
+        /* A host may have only the directory. With neither, each handshake reports the cause. */
+        (void)SSL_CTX_load_verify_file(context, ca_store_for_openssl());
     }
     ERR_clear_error();
     if (status != STATUS_OK) {

@@ -9,6 +9,7 @@
 
 #include "base/core/buffer.h"
 #include "base/core/check.h"
+#include "base/net/ca_store.h"
 #include "base/os/clock.h"
 #include "base/os/log.h"
 #include "storage/archive/postgres/postgres_schema.h"
@@ -182,6 +183,34 @@ static void on_notice(void *data, const PGresult *notice)
              connection->url->shown);
 }
 
+/* The value of a parameter in the URL, or else in its environment variable; NULL if neither. */
+static const char *find_parameter(const PQconninfoOption *options, const char *keyword)
+{
+    for (; options->keyword != NULL; options++) {
+        if (strcmp(options->keyword, keyword) == 0) {
+            return options->val != NULL ? options->val : getenv(options->envvar);
+        }
+    }
+    return NULL;
+}
+
+/* sslrootcert=system selects the host's CA store, and makes verify-full the default. libpq 15 takes
+ * it for a file name, and later versions look only where OpenSSL was built to look. A weaker
+ * sslmode, and a store that the user has put in SSL_CERT_DIR, are left to libpq. */
+static void add_ca_store(struct keywords *keywords, const PQconninfoOption *options)
+{
+    const char *root = find_parameter(options, "sslrootcert");
+    const char *mode = find_parameter(options, "sslmode");
+
+    if (root == NULL || strcmp(root, "system") != 0 ||
+        (mode != NULL && strcmp(mode, "verify-full") != 0) ||
+        (PQlibVersion() >= 160000 && getenv("SSL_CERT_DIR") != NULL)) {
+        return;
+    }
+    add_keyword(keywords, "sslrootcert", ca_store_for_openssl());
+    add_keyword(keywords, "sslmode", "verify-full");
+}
+
 /* libpq is told to begin. */
 static PGconn *begin(struct postgres_connection *connection, const PQconninfoOption *options,
                      const struct postgres_target *target)
@@ -194,10 +223,10 @@ static PGconn *begin(struct postgres_connection *connection, const PQconninfoOpt
     add_keyword(&keywords, "keepalives_interval", "10");
     add_keyword(&keywords, "keepalives_count", "3");
     add_keyword(&keywords, "tcp_user_timeout", "30000");
-    for (; options->keyword != NULL; options++) {
-        add_keyword(&keywords, options->keyword,
-                    is_of_target(options->keyword) ? NULL : options->val);
+    for (const PQconninfoOption *option = options; option->keyword != NULL; option++) {
+        add_keyword(&keywords, option->keyword, is_of_target(option->keyword) ? NULL : option->val);
     }
+    add_ca_store(&keywords, options);
     add_keyword(&keywords, "host", target->host);
     add_keyword(&keywords, "hostaddr", target->address);
     add_keyword(&keywords, "port", target->port);
@@ -213,17 +242,12 @@ static PGconn *begin(struct postgres_connection *connection, const PQconninfoOpt
 static uint64_t connect_limit_ms(const struct postgres_connection *connection,
                                  const PQconninfoOption *options)
 {
-    const char *text = NULL;
+    const char *text = find_parameter(options, "connect_timeout");
     uint64_t now_ms = clock_ms();
     unsigned n_left = connection->targets.n - connection->next;
     uint64_t limit_ms;
     uint64_t share_ms;
 
-    for (; options->keyword != NULL; options++) {
-        if (strcmp(options->keyword, "connect_timeout") == 0) {
-            text = options->val == NULL ? getenv("PGCONNECT_TIMEOUT") : options->val;
-        }
-    }
     limit_ms = text == NULL ? 0 : 1000 * strtoull(text, NULL, 10);
     limit_ms = limit_ms == 0 || limit_ms > MAX_CONNECT_MS ? CONNECT_MS : limit_ms;
     /* All get their turn before whoever waits gives up. */

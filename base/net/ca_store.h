@@ -1,0 +1,15 @@
+/* Finds the file with the CA certificates that this host trusts.
+ *
+ * OpenSSL and libcurl only know the path of the distribution that compiled them, but the release
+ * tarball takes them to other distributions. Any thread may call these functions. */
+#ifndef HOLDFAST_BASE_NET_CA_STORE_H
+#define HOLDFAST_BASE_NET_CA_STORE_H
+
+/* Returns @built_in, a library's default path, unless that file is missing and the host has a store
+ * elsewhere. */
+const char *ca_store_find(const char *built_in);
+
+/* The same for OpenSSL's default path, which the variable SSL_CERT_FILE overrides. */
+const char *ca_store_for_openssl(void);
+
+#endif
