@@ -24,6 +24,7 @@ libraftroom_a_SOURCES = \
 	raft/agreement/changes_steps.c \
 	raft/agreement/changes_temporary.c \
 	raft/log/disk.c raft/log/disk.h \
+	raft/log/kernel_aio.c raft/log/kernel_aio.h \
 	raft/log/loaded.c raft/log/loaded.h \
 	raft/log/log_submitter.c raft/log/log_submitter.h \
 	raft/log/nowhere.c raft/log/nowhere.h \

@@ -195,7 +195,8 @@ cluster_tests = \
 	tests/cluster/nodes/test_temporary \
 	tests/cluster/nodes/test_state_transfer \
 	tests/cluster/nodes/test_voters \
-	tests/cluster/nodes/test_watchdog
+	tests/cluster/nodes/test_watchdog \
+	tests/cluster/nodes/test_without_aio
 EXTRA_DIST += tests/cluster/README.md
 
 tests_cluster_api_test_cut_off_SOURCES = tests/cluster/api/test_cut_off.c $(CLIENT) $(STREAM_CLIENT)

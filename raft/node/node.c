@@ -26,6 +26,7 @@
 #include "base/os/thread.h"
 #include "base/os/watchdog.h"
 #include "base/core/wire.h"
+#include "raft/log/kernel_aio.h"
 
 #define TICK_MS               10
 #define WANT_STATE_MS         100
@@ -538,6 +539,9 @@ enum status node_open(const struct node_options *options, struct node **node, st
     opened->members = members_open();
     opened->drafts = draft_table_open(LIMIT_DRAFTS_BYTES);
     status = copy_options(opened, options, error);
+    if (status == STATUS_OK) {
+        status = kernel_aio_check(error);
+    }
     if (status == STATUS_OK) {
         status = node_open_identity(opened, error);
     }

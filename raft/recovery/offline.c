@@ -25,6 +25,7 @@
 #include "base/os/files.h"
 #include "base/core/limits.h"
 #include "base/core/memory.h"
+#include "raft/log/kernel_aio.h"
 #include "raft/recovery/received.h"
 #include "raft/seam/seed.h"
 #include "raft/log/segments.h"
@@ -445,8 +446,11 @@ enum status offline_recover(const char *path, struct offline_made *made, struct 
 {
     struct offline_facts *facts = memory_new_zeroed(1, sizeof *facts); /* Large for a stack. */
     struct identity_directory *directory;
-    enum status status = open_member(path, RECOVER, &directory, facts, error);
+    enum status status = kernel_aio_check(error);
 
+    if (status == STATUS_OK) {
+        status = open_member(path, RECOVER, &directory, facts, error);
+    }
     if (status == STATUS_OK) {
         status = recover(directory, facts, made, error);
         identity_close(directory);
@@ -614,8 +618,11 @@ enum status offline_restore(const struct offline_restore *options, struct offlin
 {
     struct identity_directory *directory;
     struct source source;
-    enum status status = open_source(options, &source, error);
+    enum status status = kernel_aio_check(error);
 
+    if (status == STATUS_OK) {
+        status = open_source(options, &source, error);
+    }
     if (status != STATUS_OK) {
         return status;
     }
