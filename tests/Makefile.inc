@@ -287,7 +287,9 @@ deploy_scripts = \
 	tests/deploy/test_image \
 	tests/deploy/test_package \
 	tests/deploy/test_package_on_debian_13 \
-	tests/deploy/test_proxies
+	tests/deploy/test_proxies \
+	tests/deploy/test_release \
+	tests/deploy/test_tarball
 
 faults_tests = $(faults_programs) $(faults_scripts)
 # The balancers are a subject of both suites.
