@@ -16,7 +16,7 @@ const root = {
   ...Object.fromEntries(Object.entries(client).filter(([field]) => !NOT_COPIED.includes(field))),
   private: true,
   files: [...client.files, 'package.json', 'README.md'].map((name) => `${FOLDER}/${name}`),
-  scripts: { prepare: `node ${FOLDER}/scripts/build.js --noCheck` },
+  scripts: { prepare: `node ${FOLDER}/scripts/build.js --noCheck --noResolve` },
   devDependencies,
   overrides,
 }
