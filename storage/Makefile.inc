@@ -173,6 +173,7 @@ libstorage_a_SOURCES = \
 	storage/schema/rows.c storage/schema/rows.h \
 	storage/schema/tasks/codec.c \
 	storage/schema/tasks/fields.h \
+	storage/schema/tasks/new_task.c storage/schema/tasks/new_task.h \
 	storage/schema/tasks/result.c storage/schema/tasks/result.h \
 	storage/schema/tasks/rows.c storage/schema/tasks/rows.h \
 	storage/snapshot/image.c storage/snapshot/image.h \

@@ -350,9 +350,9 @@ bool render_row(struct buffer *text, const struct operation_result *operation, u
     case ROW_TASK:
         RENDER_DECODED(task_row, render_task(text, &row, NULL, level));
     case ROW_POLLED:
-        return render_polled(text, operation->row);
+        return render_polled(text, operation->row, level);
     case ROW_TASKS:
-        return render_created(text, operation->row);
+        return render_created(text, operation->row, level);
     case ROW_RETRIED:
         RENDER_DECODED(retried_row, render_retried(text, &row));
     case ROW_BULK:

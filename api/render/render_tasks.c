@@ -100,9 +100,6 @@ static void render_attempts(struct buffer *text, struct slice agent_id, struct s
     buffer_append_byte(text, ']');
 }
 
-const char *const task_statuses[TASK_STATUSES] = {"queued", "running", "succeeded", "failed",
-                                                  "cancelled"};
-
 static void render_status(struct buffer *text, const struct task_row *row)
 {
     render_member_text_or_null(text, ",\"status\":", slice_of_string(task_statuses[row->status]));
@@ -120,22 +117,38 @@ void render_task_status(struct buffer *text, const struct task_row *row)
     buffer_append_byte(text, '}');
 }
 
-/* Without its end. */
-static void begin_task(struct buffer *text, const struct task_row *row)
+static void render_field(struct buffer *text, const struct task_field *field, const void *value)
 {
-    render_member_text_or_null(text, "{\"id\":", row->id);
-    render_member_text_or_null(text, ",\"agent_id\":", row->agent_id);
-    render_member_text_or_null(text, ",\"type\":", row->type);
-    render_member_text_or_null(text, ",\"session_id\":", row->session_id);
-    render_member_text_or_null(text, ",\"user_id\":", row->user_id);
-    render_member_text_or_null(text, ",\"lane\":", row->lane);
-    render_member_number(text, ",\"parallel\":", row->parallel);
-    render_member_text_or_null(text, ",\"blocks\":", row->blocks);
+    buffer_append_string(text, text->data[text->size - 1] == '{' ? "\"" : ",\"");
+    buffer_append_string(text, field->name);
+    if (field->form == TASK_FORM_ID || field->form == TASK_FORM_LABEL) {
+        render_member_text_or_null(text, "\":", *(const struct slice *)value);
+    } else if (field->form == TASK_FORM_JSON) {
+        member_json_or_null(text, "\":", *(const struct slice *)value);
+    } else if (field->form == TASK_FORM_WORD) {
+        render_member_text_or_null(text,
+                                   "\":", slice_of_string(field->words[*(const unsigned *)value]));
+    } else if (field->form == TASK_FORM_TIME) {
+        render_member_time_or_null(text, "\":", *(const uint64_t *)value);
+    } else if (field->least > 0) {
+        render_member_number_or_null(text, "\":", *(const uint64_t *)value);
+    } else {
+        render_member_number(text, "\":", *(const uint64_t *)value);
+    }
+}
+
+/* Without its end. */
+static void begin_task(struct buffer *text, const struct task_row *row, unsigned level)
+{
+    buffer_append_byte(text, '{');
+    for (const struct task_field *field = task_fields; field->name != NULL; field++) {
+        if (field->is_in_row && level >= field->shown_level) {
+            render_field(text, field, (const uint8_t *)row + field->row_offset);
+        }
+    }
     render_member_number(text, ",\"blocked_by\":", row->blocked_by);
-    render_member_number(text, ",\"priority\":", row->priority);
     render_status(text, row);
     render_member_number(text, ",\"attempt\":", row->attempt);
-    render_member_number(text, ",\"max_attempts\":", row->max_attempts);
     render_member_number(text, ",\"epoch\":", row->epoch);
     render_holder(text, row->agent_id, row->holder);
     render_member_bool(text, ",\"cancelling\":", row->cancelled_at_ms != 0);
@@ -150,7 +163,7 @@ static void begin_task(struct buffer *text, const struct task_row *row)
 void render_task(struct buffer *text, const struct task_row *row, const struct task_values *values,
                  unsigned level)
 {
-    begin_task(text, row);
+    begin_task(text, row, level);
     if (values != NULL && level >= FEATURE_LEVEL_ATTEMPT_HISTORY) {
         render_attempts(text, row->agent_id, values->attempts);
     }
@@ -166,25 +179,15 @@ void render_task(struct buffer *text, const struct task_row *row, const struct t
 
 static void render_scheduled_task(struct buffer *text, const struct new_task *task)
 {
-    static const char *const when_busy[WHEN_BUSY_KINDS] = {"queue", "replace", "interrupt",
-                                                           "reject"};
+    buffer_append_string(text, ",\"task\":{");
+    for (const struct task_field *field = task_fields; field->name != NULL; field++) {
+        const void *value = (const uint8_t *)task + field->offset;
 
-    render_member_text_or_null(text, ",\"task\":{\"agent_id\":", task->agent_id);
-    render_member_text_or_null(text, ",\"type\":", task->type);
-    member_json_or_null(text, ",\"payload\":", task->payload);
-    render_member_text_or_null(text, ",\"session_id\":", task->session_id);
-    render_member_text_or_null(text, ",\"user_id\":", task->user_id);
-    render_member_text_or_null(text, ",\"lane\":", task->lane);
-    render_member_number(text, ",\"parallel\":", task->parallel);
-    render_member_text_or_null(text,
-                               ",\"when_busy\":", slice_of_string(when_busy[task->when_busy]));
-    render_member_number(text, ",\"priority\":", task->priority);
-    render_member_number(text, ",\"max_attempts\":", task->max_attempts);
-    render_member_number(text, ",\"backoff_ms\":", task->backoff_ms);
-    render_member_number_or_null(text, ",\"timeout_ms\":", task->timeout_ms);
-    render_member_number(text, ",\"retention_ms\":", task->retention_ms);
-    if (task->max_backoff_ms != 0) {
-        render_member_number(text, ",\"max_backoff_ms\":", task->max_backoff_ms);
+        /* Without unset fields of later levels, older nodes accept the object in a PUT. */
+        if ((field->flags & TASK_IN_SCHEDULE) != 0 &&
+            (field->level == 0 || task_field_is_set(field, value))) {
+            render_field(text, field, value);
+        }
     }
     buffer_append_byte(text, '}');
 }
@@ -239,7 +242,7 @@ void render_bulk(struct buffer *text, const struct bulk_row *row)
     buffer_close(&position);
 }
 
-bool render_polled(struct buffer *text, struct slice list)
+bool render_polled(struct buffer *text, struct slice list, unsigned level)
 {
     static const char *const reasons[POLLED_KINDS] = {"", "\"cancelled\"", "\"gone\""};
     struct buffer stop = BUFFER_EMPTY;
@@ -258,7 +261,7 @@ bool render_polled(struct buffer *text, struct slice list)
             buffer_append_byte(text, ',');
         }
         is_first = false;
-        begin_task(text, &polled.row);
+        begin_task(text, &polled.row, level);
         member_json_or_null(text, ",\"payload\":", polled.payload);
         member_json_or_null(text, ",\"progress\":", polled.progress);
         buffer_append_byte(text, '}');
@@ -270,7 +273,7 @@ bool render_polled(struct buffer *text, struct slice list)
     return list.size == 0;
 }
 
-bool render_created(struct buffer *text, struct slice list)
+bool render_created(struct buffer *text, struct slice list, unsigned level)
 {
     struct created_task created;
     bool is_first = true;
@@ -281,7 +284,7 @@ bool render_created(struct buffer *text, struct slice list)
             buffer_append_byte(text, ',');
         }
         is_first = false;
-        begin_task(text, &created.row);
+        begin_task(text, &created.row, level);
         if (created.is_duplicate) {
             buffer_append_string(text, ",\"duplicate\":true");
         }

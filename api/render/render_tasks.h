@@ -3,10 +3,8 @@
 #define HOLDFAST_API_RENDER_TASKS_H
 
 #include "base/core/buffer.h"
+#include "storage/schema/tasks/new_task.h"
 #include "storage/tasks/look.h"
-
-/* By enum task_status. */
-extern const char *const task_statuses[TASK_STATUSES];
 
 /* @counts may be NULL. Members that the feature level @level does not have are left out. */
 void render_agent(struct buffer *text, const struct agent_row *row,
@@ -26,7 +24,7 @@ void render_bulk(struct buffer *text, const struct bulk_row *row);
 uint64_t render_bulk_hash(struct slice agent_id, enum bulk_action action, enum task_status status);
 
 /* The lists of tasks/result.h. False if one is damaged. */
-bool render_polled(struct buffer *text, struct slice list);
-bool render_created(struct buffer *text, struct slice list);
+bool render_polled(struct buffer *text, struct slice list, unsigned level);
+bool render_created(struct buffer *text, struct slice list, unsigned level);
 
 #endif

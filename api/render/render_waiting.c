@@ -25,7 +25,7 @@ enum status render_read_task(struct buffer *text, const struct render_scene *sce
 {
     struct waiting waiting;
     unsigned level = 0;
-    enum status status = values != NULL ? view_feature_level(scene->view, &level) : STATUS_OK;
+    enum status status = view_feature_level(scene->view, &level);
 
     if (status != STATUS_OK) {
         return status;

@@ -104,10 +104,6 @@ static enum status take_zone(const struct place *place, struct schedule_operatio
 static enum status take_scheduled_task(const struct place *place, struct slice id,
                                        struct slice *encoded)
 {
-    static const char *const names[] = {
-        "agent_id",   "type",       "payload",      "session_id",     "user_id",
-        "lane",       "parallel",   "when_busy",    "priority",       "max_attempts",
-        "backoff_ms", "timeout_ms", "retention_ms", "max_backoff_ms", NULL};
     const struct place inner = {place->input, json_object_get(place->object, "task"), "/task"};
     struct buffer buffer = BUFFER_EMPTY;
     struct new_task task;
@@ -119,7 +115,7 @@ static enum status take_scheduled_task(const struct place *place, struct slice i
     if (!json_is_object(inner.object)) {
         return place_refuse(place, "task", "task must be an object with the fields of a task");
     }
-    status = task_fields_one(&inner, names, &task);
+    status = task_fields_one(&inner, TASK_IN_SCHEDULE, &task);
     if (status != STATUS_OK) {
         return status;
     }

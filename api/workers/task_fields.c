@@ -9,7 +9,6 @@
 #include "base/text/timestamp.h"
 #include "base/text/utf8.h"
 #include "base/text/uuid.h"
-#include "storage/schema/feature.h"
 
 const struct outline task_fields_one_outline[] = {OUTLINE_TEXT("payload"), {0}};
 const struct outline task_fields_outline[] = {
@@ -19,39 +18,51 @@ const struct outline task_fields_outline[] = {
     OUTLINE_TEXT("result"),
     {0}};
 
-static enum status take_when_busy(const struct place *place, struct new_task *task)
+/* The detail is the name of @field, @problem and @more. */
+static enum status refuse_field(const struct place *place, const struct task_field *field,
+                                const char *problem, const char *more)
 {
-    static const char *const names[WHEN_BUSY_KINDS] = {"queue", "replace", "interrupt", "reject"};
-    const json_t *value = place_get(place, "when_busy");
+    char detail[ERROR_MAX_TEXT];
 
-    for (unsigned i = 0; i < WHEN_BUSY_KINDS && json_is_string(value); i++) {
-        if (slice_equals_string(place_string(value), names[i])) {
-            task->when_busy = (enum when_busy)i;
-            return STATUS_OK;
-        }
-    }
-    return value == NULL ? STATUS_OK
-                         : place_refuse(place, "when_busy",
-                                        "when_busy must be queue, replace, interrupt or reject");
+    (void)snprintf(detail, sizeof detail, "%s %s%s", field->name, problem, more); /* Fits. */
+    return place_refuse(place, field->name, detail);
 }
 
-static enum status take_run_at(const struct place *place, uint64_t *run_at_ms)
+static enum status take_word(const struct place *place, const struct task_field *field,
+                             unsigned *number)
 {
-    const json_t *value = place_get(place, "run_at");
+    const json_t *value = place_get(place, field->name);
+    char list[128] = "";
+
+    for (unsigned i = 0; field->words[i] != NULL; i++) {
+        const char *separator = field->words[i + 1] == NULL ? " or " : ", ";
+        size_t size = strlen(list);
+
+        if (json_is_string(value) && slice_equals_string(place_string(value), field->words[i])) {
+            *number = i;
+            return STATUS_OK;
+        }
+        (void)snprintf(list + size, sizeof list - size, "%s%s", i == 0 ? "" : separator,
+                       field->words[i]);
+    }
+    return refuse_field(place, field, "must be ", list);
+}
+
+static enum status take_time(const struct place *place, const struct task_field *field,
+                             uint64_t *time_ms)
+{
+    const json_t *value = place_get(place, field->name);
     int64_t ms;
 
-    if (value == NULL) {
-        return STATUS_OK;
-    }
     if (!json_is_string(value) || !timestamp_parse_signed(json_string_value(value), &ms)) {
-        return place_refuse(place, "run_at",
-                            "run_at must be a time with a UTC offset, like " TIMESTAMP_EXAMPLE
+        return refuse_field(place, field,
+                            "must be a time with a UTC offset, like " TIMESTAMP_EXAMPLE,
                             "; for a local time, append its offset, like +01:00");
     }
-    *run_at_ms = ms < 0 ? 0 : (uint64_t)ms;
-    return *run_at_ms <= LIMIT_TIME_MS
+    *time_ms = ms < 0 ? 0 : (uint64_t)ms;
+    return *time_ms <= field->most
                ? STATUS_OK
-               : place_refuse(place, "run_at", "run_at must be before the year 10000 in UTC");
+               : refuse_field(place, field, "must be before the year 10000 in UTC", "");
 }
 
 static struct slice make_id(struct input *input)
@@ -62,139 +73,94 @@ static struct slice make_id(struct input *input)
     return arena_copy(&input->arena, slice_of(text, UUID_TEXT_BYTES));
 }
 
-/* Each of these is a segment of some path. */
-static enum status refuse_dot_segments(const struct place *place, const struct new_task *task)
+static enum status take_value(const struct place *place, const struct task_field *field,
+                              void *value)
 {
-    const char *const names[] = {"id", "agent_id", "session_id", "user_id"};
-    const struct slice values[] = {task->id, task->agent_id, task->session_id, task->user_id};
-    enum status status = STATUS_OK;
+    const struct duration_range range = {field->least, field->most, field->form == TASK_FORM_DELAY};
 
-    for (size_t i = 0; i < sizeof names / sizeof *names && status == STATUS_OK; i++) {
-        status = fields_no_dot_segment(place->input, place->pointer, names[i], values[i]);
+    switch (field->form) {
+    case TASK_FORM_ID:
+        return place_id(place, field->name, value);
+    case TASK_FORM_LABEL:
+        return place_label(place, field->name, value);
+    case TASK_FORM_JSON:
+        return place_json(place, field->name, field->most, value);
+    case TASK_FORM_WORD:
+        return take_word(place, field, value);
+    case TASK_FORM_NUMBER:
+        return place_number(place, field->name, field->least, field->most, value);
+    case TASK_FORM_TIME:
+        return take_time(place, field, value);
+    case TASK_FORM_DURATION:
+    case TASK_FORM_DELAY:
+        break;
     }
-    return status;
+    return place_duration(place, field->name, range, value);
 }
 
-static enum status take_names(const struct place *place, struct new_task *task)
+static enum status take_field(const struct place *place, const struct task_field *field,
+                              void *value)
 {
-    const json_t *lane = json_object_get(place->object, "lane");
-    enum status status = place_id(place, "id", &task->id);
+    uint64_t least = 0;
+    enum status status;
 
-    if (status == STATUS_OK) {
-        status = place_id(place, "agent_id", &task->agent_id);
+    if (place_get(place, field->name) == NULL) {
+        if (field->otherwise != 0) {
+            *(uint64_t *)value = field->otherwise;
+        }
+        return STATUS_OK;
     }
-    if (status == STATUS_OK) {
-        status = place_label(place, "type", &task->type);
+    if (place->input->feature_level < field->level) {
+        place->input->feature_level = field->level;
     }
-    if (status == STATUS_OK) {
-        status = place_id(place, "session_id", &task->session_id);
+    status = take_value(place, field, value);
+    if (status == STATUS_OK && (field->flags & TASK_IS_SEGMENT) != 0) {
+        return fields_no_dot_segment(place->input, place->pointer, field->name,
+                                     *(struct slice *)value);
     }
-    if (status == STATUS_OK) {
-        status = place_label(place, "user_id", &task->user_id);
-    }
-    if (status == STATUS_OK) {
-        status = place_id(place, "blocks", &task->blocks);
-    }
-    if (status == STATUS_OK) {
-        status = refuse_dot_segments(place, task);
-    }
-    if (status != STATUS_OK) {
+    if (status != STATUS_OK || field->not_below == NULL) {
         return status;
     }
-    if (lane == NULL) {
-        task->lane = task->session_id; /* null: none. */
-    }
-    return place_label(place, "lane", &task->lane);
-}
-
-static enum status take_backoff(const struct place *place, struct new_task *task)
-{
-    enum status status = place_duration(place, "backoff_ms", DURATION_DELAY, &task->backoff_ms);
-
-    if (status == STATUS_OK) {
-        status = place_duration(place, "max_backoff_ms", DURATION_POSITIVE, &task->max_backoff_ms);
-    }
-    if (status != STATUS_OK || task->max_backoff_ms == 0) {
-        return status;
-    }
-    if (task->max_backoff_ms < task->backoff_ms && place_get(place, "backoff_ms") != NULL) {
-        return place_refuse(place, "max_backoff_ms",
-                            "max_backoff_ms must not be less than backoff_ms");
-    }
-    if (place->input->feature_level < FEATURE_LEVEL_LONG_BACKOFF) {
-        place->input->feature_level = FEATURE_LEVEL_LONG_BACKOFF;
-    }
-    return STATUS_OK;
-}
-
-static enum status take_times(const struct place *place, struct new_task *task)
-{
-    /* Not negative: -1 often means "for ever", and must not remove the task at once. */
-    const struct duration_range retention = {0, LIMIT_TTL_MS, false};
-    enum status status = place_number(place, "parallel", 1, LIMIT_LANE_PARALLEL, &task->parallel);
-
-    if (status == STATUS_OK) {
-        status = place_number(place, "priority", 0, LIMIT_TASK_PRIORITY, &task->priority);
-    }
-    if (status == STATUS_OK) {
-        status = place_duration(place, "delay_ms", DURATION_DELAY, &task->delay_ms);
-    }
-    if (status == STATUS_OK) {
-        status = take_run_at(place, &task->run_at_ms);
-    }
-    if (status == STATUS_OK) {
-        status = place_number(place, "max_attempts", 1, LIMIT_TASK_ATTEMPTS, &task->max_attempts);
-    }
-    if (status == STATUS_OK) {
-        status = take_backoff(place, task);
-    }
-    if (status == STATUS_OK) {
-        status = place_duration(place, "timeout_ms", DURATION_POSITIVE, &task->timeout_ms);
-    }
-    return status == STATUS_OK
-               ? place_duration(place, "retention_ms", retention, &task->retention_ms)
+    status = place_duration(place, field->not_below, DURATION_DELAY, &least);
+    return *(uint64_t *)value < least
+               ? refuse_field(place, field, "must not be less than ", field->not_below)
                : status;
 }
 
-enum status task_fields_one(const struct place *place, const char *const *names,
-                            struct new_task *task)
+enum status task_fields_one(const struct place *place, unsigned flags, struct new_task *task)
 {
-    enum status status = fields_allow(place->input, place->object, place->pointer, names);
+    const char *names[TASK_MAX_FIELDS + 1] = {NULL};
+    const struct task_field *field;
+    size_t n_names = 0;
+    enum status status;
 
-    *task = (struct new_task){
-        .parallel = 1,
-        .max_attempts = TASK_DEFAULT_ATTEMPTS,
-        .backoff_ms = TASK_DEFAULT_BACKOFF_MS,
-        .retention_ms = TASK_DEFAULT_RETENTION_MS,
-    };
-    if (status == STATUS_OK) {
-        status = take_names(place, task);
+    for (field = task_fields; field->name != NULL; field++) {
+        if ((field->flags & flags) == flags) {
+            names[n_names++] = field->name;
+        }
+    }
+    status = fields_allow(place->input, place->object, place->pointer, names);
+    memset(task, 0, sizeof *task);
+    for (field = task_fields; field->name != NULL && status == STATUS_OK; field++) {
+        status = take_field(place, field, (uint8_t *)task + field->offset);
     }
     if (status == STATUS_OK && task->agent_id.size == 0) {
         return place_refuse(place, "agent_id",
                             "a task requires an agent_id: the agent that should run it");
     }
-    if (status == STATUS_OK) {
-        status = place_json(place, "payload", LIMIT_TASK_BYTES, &task->payload);
-    }
-    if (status == STATUS_OK) {
-        status = take_when_busy(place, task);
+    if (json_object_get(place->object, "lane") == NULL) {
+        task->lane = task->session_id; /* null: none. */
     }
     if (task->id.size == 0) {
         task->id = make_id(place->input);
     }
-    return status == STATUS_OK ? take_times(place, task) : status;
+    return status;
 }
 
 enum status task_fields_create(struct input *input, const json_t *object,
                                struct tasks_operation *tasks)
 {
     static const char *const names[] = {"tasks", NULL};
-    static const char *const task_names[] = {
-        "id",     "agent_id",     "type",       "payload",    "session_id",   "user_id",
-        "lane",   "parallel",     "when_busy",  "blocks",     "priority",     "delay_ms",
-        "run_at", "max_attempts", "backoff_ms", "timeout_ms", "retention_ms", "max_backoff_ms",
-        NULL};
     const json_t *list = json_object_get(object, "tasks");
     size_t n = json_array_size(list);
     enum status status = fields_allow(input, object, "", names);
@@ -214,7 +180,7 @@ enum status task_fields_create(struct input *input, const json_t *object,
 
         (void)snprintf(pointer, sizeof pointer, "/tasks/%zu", i);
         status = json_is_object(place.object)
-                     ? task_fields_one(&place, task_names, &tasks->tasks[i])
+                     ? task_fields_one(&place, 0, &tasks->tasks[i])
                      : input_refuse_body(input, PROBLEM_INVALID_FIELD, pointer,
                                          "a task must be an object");
     }

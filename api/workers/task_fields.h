@@ -4,15 +4,16 @@
 
 #include "api/input/place.h"
 #include "storage/schema/command.h"
+#include "storage/schema/tasks/new_task.h"
 
 /* What clients keep in a task stays text. */
 extern const struct outline task_fields_outline[];
 
 MUST_USE enum status task_fields_create(struct input *input, const json_t *object,
                                         struct tasks_operation *tasks);
-/* One task to be created, which may have the fields @names. */
+/* One task to be created, which may have the fields that have all of @flags. */
 extern const struct outline task_fields_one_outline[];
-MUST_USE enum status task_fields_one(const struct place *place, const char *const *names,
+MUST_USE enum status task_fields_one(const struct place *place, unsigned flags,
                                      struct new_task *task);
 /* What the steps of one task are given; @kind says which. */
 MUST_USE enum status task_fields_step(struct input *input, const json_t *object,

@@ -27,6 +27,8 @@ extern const struct export_kind export_kind_answer;
 extern const struct export_kind export_kind_agent;
 extern const struct export_kind export_kind_task;
 extern const struct export_kind export_kind_schedule;
+/* Call this before the fields of a task or a schedule are used. */
+void export_prepare_task_kinds(void);
 
 /* line.c */
 extern const struct export_text_rule export_rule_id;

@@ -1,4 +1,5 @@
 /* The lines of agents, tasks and schedules: see kinds.h. */
+#include <pthread.h>
 #include <stdio.h>
 
 #include "base/core/wire.h"
@@ -6,28 +7,12 @@
 #include "base/text/grammar.h"
 #include "storage/export/kinds.h"
 #include "storage/json/jsontext.h"
+#include "storage/schema/tasks/new_task.h"
 #include "storage/tasks/attempts.h"
 
-/* What a task and the template of a schedule have in common. @in leads to the members. */
-/* clang-format off */
-#define SHARED_TASK_FIELDS(in)                                                                     \
-    FIELD_OWN_ID("agent_id", in agent_id),                                                         \
-    FIELD_LABEL("type", in type),                                                                  \
-    FIELD_ID("session_id", in session_id),                                                         \
-    FIELD_LABEL("user_id", in user_id),                                                            \
-    FIELD_LABEL("lane", in lane),                                                                  \
-    FIELD("parallel", FORM_NUMBER, in parallel, .least = 1, .most = LIMIT_LANE_PARALLEL,           \
-          .otherwise = 1),                                                                         \
-    FIELD("priority", FORM_NUMBER, in priority, .most = LIMIT_TASK_PRIORITY),                      \
-    FIELD("max_attempts", FORM_NUMBER, in max_attempts, .least = 1, .most = LIMIT_TASK_ATTEMPTS,   \
-          .otherwise = TASK_DEFAULT_ATTEMPTS),                                                     \
-    FIELD("backoff_ms", FORM_NUMBER, in backoff_ms, .most = LIMIT_TTL_MS,                          \
-          .otherwise = TASK_DEFAULT_BACKOFF_MS),                                                   \
-    FIELD_DURATION("max_backoff_ms", in max_backoff_ms),                                           \
-    FIELD_DURATION("timeout_ms", in timeout_ms),                                                   \
-    FIELD("retention_ms", FORM_NUMBER, in retention_ms, .most = LIMIT_TTL_MS,                      \
-          .otherwise = TASK_DEFAULT_RETENTION_MS)
-/* clang-format on */
+/* make_tables() fills these from task_fields[]. */
+static struct export_field task_line_fields[EXPORT_MEMBERS];
+static struct export_field template_fields[TASK_MAX_FIELDS + 1];
 
 /* --- The error and the holder of a task or an attempt --- */
 
@@ -209,19 +194,6 @@ static bool parse_attempts(const struct export_object *object, struct slice *att
 
 /* --- The template of a schedule --- */
 
-static const char *const when_busy_words[WHEN_BUSY_KINDS + 1] = {"queue", "replace", "interrupt",
-                                                                 "reject"};
-
-#define FIELD_BASE struct new_task
-static const struct export_field template_fields[] = {
-    SHARED_TASK_FIELDS(),
-    FIELD("when_busy", FORM_WORD, when_busy, .words = when_busy_words,
-          .otherwise = WHEN_BUSY_REPLACE),
-    FIELD("payload", FORM_JSON, payload, .most = LIMIT_TASK_BYTES),
-    {0},
-};
-#undef FIELD_BASE
-
 static bool write_template(const void *base, struct buffer *text)
 {
     struct new_task task;
@@ -245,6 +217,9 @@ static bool parse_template(const struct export_object *object, struct schedule_r
     }
     if (!export_object_has(&inner, "lane")) {
         task.lane = schedule->id;
+    }
+    if (export_object_get(&inner, "when_busy").size == 0) {
+        task.when_busy = WHEN_BUSY_REPLACE;
     }
     encoded = export_object_buffer(object);
     new_task_encode(&task, encoded);
@@ -304,16 +279,10 @@ static bool write_cancelling(const void *base, struct buffer *text)
     return true;
 }
 
-static const char *const status_words[TASK_STATUSES + 1] = {"queued", "running", "succeeded",
-                                                            "failed", "cancelled"};
-
-static const struct export_field task_fields[] = {
-    FIELD_KIND,
-    FIELD_OWN_ID("id", task.row.id),
-    SHARED_TASK_FIELDS(task.row.),
-    FIELD_ID("blocks", task.row.blocks),
+/* They follow the fields with which the task was created. */
+static const struct export_field progress_fields[] = {
     FIELD_COUNT("blocked_by", task.row.blocked_by),
-    FIELD("status", FORM_WORD, task.row.status, .words = status_words),
+    FIELD("status", FORM_WORD, task.row.status, .words = task_statuses),
     FIELD("attempt", FORM_NUMBER, task.row.attempt, .most = LIMIT_TASK_ATTEMPTS),
     FIELD_COUNT("epoch", task.row.epoch),
     FIELD_OTHER("holder", write_task_holder),
@@ -332,6 +301,55 @@ static const struct export_field task_fields[] = {
     FIELD_IGNORED("waiting"),
     {0},
 };
+
+static struct export_field field_at(const struct task_field *field, size_t offset)
+{
+    static const enum export_form forms[] = {
+        [TASK_FORM_ID] = FORM_TEXT,       [TASK_FORM_LABEL] = FORM_TEXT,
+        [TASK_FORM_JSON] = FORM_JSON,     [TASK_FORM_WORD] = FORM_WORD,
+        [TASK_FORM_NUMBER] = FORM_NUMBER, [TASK_FORM_DURATION] = FORM_NUMBER,
+        [TASK_FORM_DELAY] = FORM_NUMBER,  [TASK_FORM_TIME] = FORM_TIME};
+
+    return (struct export_field){
+        .name = field->name,
+        .form = forms[field->form],
+        .flags = (field->flags & TASK_IS_REQUIRED) != 0 ? FIELD_IS_REQUIRED : 0,
+        .offset = offset,
+        .least = field->least,
+        .most = field->most,
+        .otherwise = field->otherwise,
+        .rule = field->form == TASK_FORM_ID ? &export_rule_id : &export_rule_label,
+        .words = field->words,
+    };
+}
+
+_Static_assert(1 + TASK_MAX_FIELDS + sizeof progress_fields / sizeof *progress_fields <=
+                   EXPORT_MEMBERS,
+               "the fields of a task fit into a table");
+
+static void make_tables(void)
+{
+    struct export_field *line = task_line_fields;
+    struct export_field *scheduled = template_fields;
+
+    *line++ = (struct export_field)FIELD_KIND;
+    for (const struct task_field *field = task_fields; field->name != NULL; field++) {
+        if (field->is_in_row) {
+            *line++ = field_at(field, offsetof(struct import_record, task.row) + field->row_offset);
+        }
+        if ((field->flags & TASK_IN_SCHEDULE) != 0) {
+            *scheduled++ = field_at(field, field->offset);
+        }
+    }
+    memcpy(line, progress_fields, sizeof progress_fields);
+}
+
+void export_prepare_task_kinds(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    CHECK(pthread_once(&once, make_tables) == 0);
+}
 
 static bool finish_task(const struct export_object *object, struct import_record *record)
 {
@@ -354,7 +372,7 @@ static bool finish_task(const struct export_object *object, struct import_record
            parse_attempts(object, &record->task.texts[TASK_ATTEMPTS]);
 }
 
-const struct export_kind export_kind_task = {"task", task_fields, finish_task, NULL};
+const struct export_kind export_kind_task = {"task", task_line_fields, finish_task, NULL};
 
 /* --- schedule --- */
 

@@ -160,6 +160,7 @@ void export_record_write(const struct import_record *record, struct buffer *text
 {
     const struct export_kind *kind = kinds[record->kind];
 
+    export_prepare_task_kinds();
     begin_line(export_kind_name(record->kind), text);
     export_fields_write(kind->fields, record, text);
     if (kind->write_more != NULL) {
@@ -171,6 +172,7 @@ void export_record_write(const struct import_record *record, struct buffer *text
 static bool parse_record(const struct export_object *object, struct slice name,
                          struct import_record *record)
 {
+    export_prepare_task_kinds();
     for (enum import_kind number = IMPORT_AGENT; number <= IMPORT_ANSWER; number++) {
         const struct export_kind *kind = kinds[number];
 

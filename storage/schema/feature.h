@@ -35,7 +35,7 @@
  * - commands are deferred when their entry has done enough work (execution.h)
  * - a task that waits in its lane keeps its place when it is queued again (tasks/life.c)
  * - a task of another lane that reuses an id is not the newest of a lane (tasks/create.c)
- * - a back-off can be longer than an hour; max_backoff_ms (tasks/life.c)
+ * - a back-off can be longer than an hour, or have its own limit (tasks/life.c)
  * - a task that is replaced gets the user, session and settings of the new one (tasks/create.c)
  * - a part is kept for the task that it blocks, and blocks it again on retry (tasks/join.h)
  * - an agent's counts of ended tasks are those of its stored tasks (tasks/agent.c)
@@ -121,7 +121,7 @@
 /* The first whose programs evaluate extended cron expressions, and offsets as time zones. */
 #define FEATURE_LEVEL_EXTENDED_CRON 3
 
-/* The first at which a back-off can be longer than an hour, and that knows max_backoff_ms. */
+/* The first at which a back-off can be longer than an hour, or have its own limit. */
 #define FEATURE_LEVEL_LONG_BACKOFF 3
 
 /* The first at which all that describes a payload goes with it when a task is replaced. */
@@ -226,6 +226,9 @@
 
 /* The first at which "replace" and "interrupt" treat a released or retried task as started. */
 #define FEATURE_LEVEL_EVER_STARTED 4
+
+/* The first at which all nodes show a task's timeout, backoff and retention. */
+#define FEATURE_LEVEL_TASK_SETTINGS 4
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

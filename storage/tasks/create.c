@@ -8,6 +8,7 @@
  * The machine takes back what was written if one is refused. */
 #include "base/core/check.h"
 #include "storage/schema/feature.h"
+#include "storage/schema/tasks/new_task.h"
 #include "storage/schema/tasks/result.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/life.h"
@@ -143,16 +144,10 @@ static enum status take_description(struct execution *execution, const struct ne
 {
     enum status status;
 
-    row->session_id = given->session_id;
-    row->user_id = given->user_id;
-    row->max_attempts = given->max_attempts;
-    row->backoff_ms = given->backoff_ms;
-    row->max_backoff_ms = given->max_backoff_ms;
-    row->timeout_ms = given->timeout_ms;
-    row->retention_ms = given->retention_ms;
     row->error_type = slice_of(NULL, 0);
     row->error_message = slice_of(NULL, 0);
-    life_set_priority(row, given->priority);
+    life_set_priority(row, given->priority); /* First: it needs the previous priority. */
+    new_task_copy(given, TASK_IS_REPLACED, row);
     if (row->holder.size > 0) { /* Its worker has left, and could still complete the old payload. */
         life_end_epoch(execution, row);
     }
@@ -272,28 +267,15 @@ static enum status make(struct creation *creation, const struct agent_row *agent
 {
     struct execution *execution = creation->execution;
     struct task_row row = {
-        .id = given->id,
         .object_id = txn_state(execution->txn)->next_object_id++,
-        .agent_id = given->agent_id,
         .agent_object_id = agent->object_id,
-        .type = given->type,
-        .session_id = given->session_id,
-        .user_id = given->user_id,
-        .lane = given->lane,
-        .blocks = given->blocks,
-        .parallel = given->parallel,
-        .priority = given->priority,
         .status = TASK_QUEUED,
-        .max_attempts = given->max_attempts,
-        .backoff_ms = given->backoff_ms,
-        .max_backoff_ms = given->max_backoff_ms,
-        .timeout_ms = given->timeout_ms,
-        .retention_ms = given->retention_ms,
         .run_at_ms = first_time(execution, given),
         .created_at_ms = execution->now_ms,
     };
     enum status status = task_write_text(execution->txn, &row, TASK_PAYLOAD, given->payload);
 
+    new_task_copy(given, 0, &row);
     creation->n_created++;
     if (status == STATUS_OK && !creation->has_blockers) {
         status = life_wait(execution, &row);

@@ -1273,6 +1273,14 @@ export interface components {
             status: components["schemas"]["TaskStatus"];
             attempt: number;
             max_attempts: number;
+            /** @description The delay after the first failed attempt. Omitted below feature level 4. */
+            backoff_ms?: number;
+            /** @description The maximum backoff, or null for the default. Omitted below feature level 4. */
+            max_backoff_ms?: number | null;
+            /** @description The time limit for one attempt. Omitted below feature level 4. */
+            timeout_ms?: number | null;
+            /** @description How long the finished task is kept. Omitted below feature level 4. */
+            retention_ms?: number;
             epoch: number;
             /** @description The instance that has the task, as AGENT/INSTANCE. */
             holder: string | null;

@@ -4,6 +4,7 @@
 #include "base/core/wire.h"
 #include "base/text/grammar.h"
 #include "storage/kv/row_format.h"
+#include "storage/schema/tasks/new_task.h"
 
 /* --- The fields, in the order in which they are written: see row_format.h --- */
 
@@ -75,7 +76,7 @@ static const struct row_field item_fields[] = {
     ROW_FIELD(import_record, item.value),
 };
 
-static const struct row_field task_fields[] = {
+static const struct row_field task_record_fields[] = {
     ROW_FIELD(import_record, task.row.id),
     ROW_FIELD(import_record, task.row.agent_id),
     ROW_FIELD(import_record, task.row.type),
@@ -236,21 +237,9 @@ static bool are_valid_attempts(struct slice attempts)
     return true;
 }
 
-static bool has_valid_names(const struct task_row *row)
+static bool has_valid_progress(const struct task_row *row)
 {
-    return grammar_is_id(row->id) && grammar_is_id(row->agent_id) && is_optional_label(row->type) &&
-           is_optional_id(row->session_id) && is_optional_label(row->user_id) &&
-           is_optional_label(row->lane) && is_optional_id(row->blocks) &&
-           is_optional_id(row->holder);
-}
-
-static bool has_valid_numbers(const struct task_row *row)
-{
-    return row->parallel > 0 && row->parallel <= LIMIT_LANE_PARALLEL &&
-           row->priority <= LIMIT_TASK_PRIORITY && row->max_attempts > 0 &&
-           row->max_attempts <= LIMIT_TASK_ATTEMPTS && row->attempt <= LIMIT_TASK_ATTEMPTS &&
-           is_duration(row->backoff_ms) && is_duration(row->max_backoff_ms) &&
-           is_duration(row->timeout_ms) && is_duration(row->retention_ms) &&
+    return is_optional_id(row->holder) && row->attempt <= LIMIT_TASK_ATTEMPTS &&
            is_time(row->cancelled_at_ms) && is_time(row->run_at_ms) &&
            is_time(row->created_at_ms) && is_time(row->started_at_ms) && is_time(row->ended_at_ms);
 }
@@ -260,7 +249,7 @@ static bool is_valid_task(const struct import_record *record)
     const struct task_row *row = &record->task.row;
     const struct slice *texts = record->task.texts;
 
-    return has_valid_names(row) && has_valid_numbers(row) &&
+    return task_row_has_valid_fields(row) && has_valid_progress(row) &&
            has_valid_error(row->error_type, row->error_message) &&
            texts[TASK_PAYLOAD].size <= LIMIT_TASK_BYTES &&
            texts[TASK_PROGRESS].size <= LIMIT_TASK_BYTES &&
@@ -314,7 +303,7 @@ static const struct {
     [IMPORT_EVENT] = {ROW_FORMAT(event_fields), is_valid_event},
     [IMPORT_EVENT_ID] = {ROW_FORMAT(event_id_fields), is_valid_event_id},
     [IMPORT_ITEM] = {ROW_FORMAT(item_fields), is_valid_item},
-    [IMPORT_TASK] = {ROW_FORMAT(task_fields), is_valid_task},
+    [IMPORT_TASK] = {ROW_FORMAT(task_record_fields), is_valid_task},
     [IMPORT_SCHEDULE] = {ROW_FORMAT(schedule_fields), is_valid_schedule},
     [IMPORT_ERASURE] = {ROW_FORMAT(erasure_fields), is_valid_erasure},
     [IMPORT_DELETED_SESSION] = {ROW_FORMAT(deleted_session_fields), is_valid_deleted_session},

@@ -3,7 +3,7 @@
 
 #include "base/core/memory.h"
 #include "base/text/grammar.h"
-#include "storage/schema/operation_codec.h"
+#include "storage/schema/tasks/new_task.h"
 
 #define FLAG_MAX_RUNNING 1u
 #define FLAG_PAUSE       2u
@@ -16,9 +16,6 @@
 #define FLAG_DELAY 2u
 #define FLAG_NOW   4u
 #define TASK_FLAGS 8u
-
-/* Added to when_busy of a new task: max_backoff_ms follows its other fields. */
-#define HAS_MAX_BACKOFF 128u
 
 /* --- Shared --- */
 
@@ -293,88 +290,13 @@ const struct operation_body operation_body_poll = {put_poll, get_poll, close_pol
 
 /* --- Tasks --- */
 
-static void put_new_task(struct buffer *buffer, const struct new_task *task)
-{
-    wire_put_bytes(buffer, task->id);
-    wire_put_bytes(buffer, task->agent_id);
-    wire_put_bytes(buffer, task->type);
-    wire_put_bytes(buffer, task->session_id);
-    wire_put_bytes(buffer, task->user_id);
-    wire_put_bytes(buffer, task->lane);
-    wire_put_bytes(buffer, task->blocks);
-    wire_put_bytes(buffer, task->payload);
-    wire_put_u8(buffer,
-                (uint8_t)(task->when_busy | (task->max_backoff_ms != 0 ? HAS_MAX_BACKOFF : 0)));
-    wire_put_u8(buffer, (uint8_t)task->parallel);
-    wire_put_u8(buffer, (uint8_t)task->priority);
-    wire_put_u64(buffer, task->delay_ms);
-    wire_put_u64(buffer, task->run_at_ms);
-    wire_put_u64(buffer, task->max_attempts);
-    wire_put_u64(buffer, task->backoff_ms);
-    wire_put_u64(buffer, task->timeout_ms);
-    wire_put_u64(buffer, task->retention_ms);
-    if (task->max_backoff_ms != 0) {
-        wire_put_u64(buffer, task->max_backoff_ms);
-    }
-}
-
-static void get_new_task(struct decoder *decoder, struct new_task *task)
-{
-    unsigned when_busy;
-    bool has_max_backoff;
-
-    task->id = get_id(decoder);
-    task->agent_id = get_id(decoder);
-    task->type = get_optional_label(decoder);
-    task->session_id = get_optional_id(decoder);
-    task->user_id = get_optional_label(decoder);
-    task->lane = get_optional_label(decoder);
-    task->blocks = get_optional_id(decoder);
-    task->payload = get_limited(decoder, LIMIT_TASK_BYTES);
-    when_busy = wire_get_u8(&decoder->reader);
-    has_max_backoff = (when_busy & HAS_MAX_BACKOFF) != 0;
-    when_busy &= ~HAS_MAX_BACKOFF;
-    if (when_busy >= WHEN_BUSY_KINDS) {
-        decoder_refuse(decoder, STATUS_UNSUPPORTED, "unknown value of when_busy");
-        when_busy = WHEN_BUSY_QUEUE;
-    }
-    task->when_busy = (enum when_busy)when_busy;
-    task->parallel = wire_get_u8(&decoder->reader);
-    decoder_require(decoder, task->parallel > 0 && task->parallel <= LIMIT_LANE_PARALLEL,
-                    "a number is out of range");
-    task->priority = wire_get_u8(&decoder->reader);
-    decoder_require(decoder, task->priority <= LIMIT_TASK_PRIORITY, "a number is out of range");
-    task->delay_ms = get_number(decoder, 0, LIMIT_TTL_MS);
-    task->run_at_ms = get_number(decoder, 0, LIMIT_TIME_MS);
-    task->max_attempts = get_number(decoder, 1, LIMIT_TASK_ATTEMPTS);
-    task->backoff_ms = get_number(decoder, 0, LIMIT_TTL_MS);
-    task->timeout_ms = get_number(decoder, 0, LIMIT_TTL_MS);
-    task->retention_ms = get_number(decoder, 0, LIMIT_TTL_MS);
-    task->max_backoff_ms = has_max_backoff ? get_number(decoder, 1, LIMIT_TTL_MS) : 0;
-}
-
-void new_task_encode(const struct new_task *task, struct buffer *buffer)
-{
-    put_new_task(buffer, task);
-}
-
-enum status new_task_decode(struct slice bytes, struct new_task *task)
-{
-    struct decoder decoder = {.reader = wire_reader_of(bytes)};
-    enum status status;
-
-    get_new_task(&decoder, task);
-    status = wire_done(&decoder.reader);
-    return decoder.refusal != NULL ? decoder.status : status;
-}
-
 static void put_tasks(struct buffer *buffer, const struct operation *operation)
 {
     const struct tasks_operation *tasks = &operation->tasks;
 
     wire_put_u32(buffer, tasks->n_tasks);
     for (uint32_t i = 0; i < tasks->n_tasks; i++) {
-        put_new_task(buffer, &tasks->tasks[i]);
+        new_task_encode(&tasks->tasks[i], buffer);
     }
 }
 
@@ -389,7 +311,7 @@ static void get_tasks(struct decoder *decoder, struct operation *operation)
     operation->tasks.tasks = memory_new_zeroed(n, sizeof *operation->tasks.tasks);
     operation->tasks.n_tasks = n;
     for (uint32_t i = 0; i < n; i++) {
-        get_new_task(decoder, &operation->tasks.tasks[i]);
+        new_task_get(decoder, &operation->tasks.tasks[i]);
     }
 }
 

@@ -173,6 +173,10 @@ class TaskRow(TaskChange):
     result: Any
     attempts: list[TaskAttempt] | None = dataclasses.field(default=None, kw_only=True)
     waiting: Waiting | None = dataclasses.field(default=None, kw_only=True)
+    backoff_ms: int | None = dataclasses.field(default=None, kw_only=True)
+    max_backoff_ms: int | None = dataclasses.field(default=None, kw_only=True)
+    timeout_ms: int | None = dataclasses.field(default=None, kw_only=True)
+    retention_ms: int | None = dataclasses.field(default=None, kw_only=True)
 
 
 @dataclass(frozen=True)

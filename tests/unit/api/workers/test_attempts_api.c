@@ -38,7 +38,7 @@ static void the_longest_backoff_needs_level_3_and_is_not_below_the_first(void **
     (void)api_expect(f, "PUT", NS "/schedules/s", "",
                      "{\"cron\":\"@daily\",\"task\":{\"agent_id\":\"a\","
                      "\"when_busy\":\"reject\",\"max_backoff_ms\":7000}}",
-                     201, "\"max_backoff_ms\":7000}");
+                     201, "\"max_backoff_ms\":7000,");
     post(f, TASKS, task, 201, NULL);
     f->node->status.feature_level = 2;
     post(f, TASKS, task, 503, "not-ready");

@@ -16,14 +16,16 @@ static void a_schedule_is_kept_as_it_was_given(void **state)
 {
     struct api_fixture *f = *state;
 
-    (void)api_expect(f, "PUT", SCHEDULE, "",
-                     "{\"cron\":\" 0 9 * * mon-fri \",\"time_zone\":\"Europe/Berlin\","
-                     "\"task\":{\"agent_id\":\"a\",\"payload\":{\"n\":1e400}}}",
-                     201,
-                     "{\"id\":\"report\",\"cron\":\"0 9 * * mon-fri\",\"time_zone\":"
-                     "\"Europe/Berlin\",\"task\":{\"agent_id\":\"a\",\"type\":null,\"payload\":"
-                     "{\"n\":1e400},\"session_id\":null,\"user_id\":null,\"lane\":\"report\","
-                     "\"parallel\":1,\"when_busy\":\"replace\",");
+    (void)api_expect(
+        f, "PUT", SCHEDULE, "",
+        "{\"cron\":\" 0 9 * * mon-fri \",\"time_zone\":\"Europe/Berlin\","
+        "\"task\":{\"agent_id\":\"a\",\"payload\":{\"n\":1e400}}}",
+        201,
+        "{\"id\":\"report\",\"cron\":\"0 9 * * mon-fri\",\"time_zone\":"
+        "\"Europe/Berlin\",\"task\":{\"agent_id\":\"a\",\"type\":null,"
+        "\"session_id\":null,\"user_id\":null,\"lane\":\"report\",\"parallel\":1,"
+        "\"priority\":0,\"max_attempts\":3,\"backoff_ms\":1000,\"timeout_ms\":null,"
+        "\"retention_ms\":86400000,\"when_busy\":\"replace\",\"payload\":{\"n\":1e400}}");
     (void)api_expect(f, "GET", SCHEDULE, "", NULL, 200, ":00:00.000Z\",\"last_at\":null");
     (void)api_expect(f, "PATCH", SCHEDULE, "If-Match: \"2\"\r\n",
                      "{\"paused\":true,\"time_zone\":null}", 200,
