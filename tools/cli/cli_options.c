@@ -493,6 +493,10 @@ static enum status set_endpoints(struct cli_options *options, struct error *erro
 
     if (options->command->target == CLI_TARGET_DIRECTORY) {
         options->directory = options->values[CLI_ENDPOINT];
+        if (options->directory == NULL && options->n_operands == 0 && variable != NULL &&
+            node_socket_is_meant(variable)) {
+            options->directory = variable;
+        }
         return STATUS_OK;
     }
     if (options->endpoint_texts.count == 0 && asks_no_node(options)) {

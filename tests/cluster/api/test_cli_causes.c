@@ -68,6 +68,7 @@ static void https_to_a_plain_node_is_explained(void **state)
         skip();
     }
     expect_message("hf tls ca -e .", CLI_NOT_FOUND, "is not encrypted");
+    expect_message("HOLDFAST_ENDPOINTS=. $program tls ca", CLI_NOT_FOUND, "is not encrypted");
     expect_message("$program tls new key && $program tls ca key >ca && hf --ca ca status",
                    CLI_UNAVAILABLE, "plain HTTP, not HTTPS; use http://");
 }
