@@ -38,7 +38,6 @@ static bool add(void *data, const struct issuer_row *row)
 /* Read them again if an issuer has changed. */
 static enum status update(struct issuer_origins *origins, struct view *view)
 {
-    struct buffer position = BUFFER_EMPTY;
     struct issuers_row issuers;
     enum status status = view_issuers_summary(view, &issuers);
 
@@ -46,10 +45,7 @@ static enum status update(struct issuer_origins *origins, struct view *view)
         return status;
     }
     buffer_clear(&origins->list);
-    do {
-        status = view_issuers(view, ORDER_ASC, &position, add, &origins->list);
-    } while (status == STATUS_OK && position.size > 0);
-    buffer_close(&position);
+    status = view_all_issuers(view, add, &origins->list);
     origins->revision = status == STATUS_OK ? issuers.revision : 0;
     return status;
 }

@@ -264,7 +264,6 @@ static bool on_row(void *data, const struct issuer_row *row)
 
 static enum status list_sources(struct key_refresher *refresher, struct view *view)
 {
-    struct buffer position = BUFFER_EMPTY;
     struct issuers_row summary;
     enum status status = view_issuers_summary(view, &summary);
 
@@ -272,11 +271,7 @@ static enum status list_sources(struct key_refresher *refresher, struct view *vi
         return status;
     }
     refresher->revision = summary.revision;
-    do {
-        status = view_issuers(view, ORDER_ASC, &position, on_row, refresher);
-    } while (status == STATUS_OK && position.size > 0);
-    buffer_close(&position);
-    return status;
+    return view_all_issuers(view, on_row, refresher);
 }
 
 /* Of the due sources, the one whose last fetch is oldest, or NULL. Removes those that are gone. */

@@ -85,18 +85,6 @@ static bool on_row(void *data, const struct issuer_row *row)
     return true;
 }
 
-static enum status read_all(struct refresh *refresh, struct view *view)
-{
-    struct buffer position = BUFFER_EMPTY;
-    enum status status;
-
-    do {
-        status = view_issuers(view, ORDER_ASC, &position, on_row, refresh);
-    } while (status == STATUS_OK && position.size > 0);
-    buffer_close(&position);
-    return status;
-}
-
 enum status known_issuers_refresh(struct known_issuers *issuers, struct view *view,
                                   known_issuer_cb forget, void *data)
 {
@@ -108,7 +96,7 @@ enum status known_issuers_refresh(struct known_issuers *issuers, struct view *vi
         return status;
     }
     refresh.next.revision = summary.revision;
-    status = read_all(&refresh, view);
+    status = view_all_issuers(view, on_row, &refresh);
     for (unsigned i = 0; i < issuers->n; i++) {
         if (issuers->list[i] != NULL) {
             forget(data, issuers->list[i]);

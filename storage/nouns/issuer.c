@@ -334,3 +334,15 @@ enum status execute_issuer_delete(struct execution *execution, const struct oper
     status = txn_delete(execution->txn, key_slice(&key));
     return status == STATUS_OK ? write_summary(execution, found.count - 1) : status;
 }
+
+enum status view_all_issuers(struct view *view, issuer_row_cb cb, void *data)
+{
+    struct buffer position = BUFFER_EMPTY;
+    enum status status;
+
+    do {
+        status = view_issuers(view, ORDER_ASC, &position, cb, data);
+    } while (status == STATUS_OK && position.size > 0);
+    buffer_close(&position);
+    return status;
+}

@@ -40,6 +40,8 @@ MUST_USE enum status view_issuer(struct view *view, struct slice name, struct is
 typedef bool (*issuer_row_cb)(void *data, const struct issuer_row *row);
 MUST_USE enum status view_issuers(struct view *view, enum list_order order, struct buffer *position,
                                   issuer_row_cb cb, void *data);
+/* All pages of that list. */
+MUST_USE enum status view_all_issuers(struct view *view, issuer_row_cb cb, void *data);
 
 /* What is known of all of them together. */
 struct issuers_row {
