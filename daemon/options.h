@@ -28,7 +28,7 @@ struct options {
     char *initial_cluster;
     char *join; /* URLs of members' APIs: a list. */
     char *invitation; /* To the cluster of join; NULL: none, or of no use any more. */
-    bool replace_lost; /* With join: see docs/operations.md. */
+    bool replace_lost; /* With join: see docs/members.md. */
     bool temporary;    /* The same. */
     char *role;       /* "auto" or "standby": with join. */
     char *zone;

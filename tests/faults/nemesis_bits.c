@@ -392,7 +392,7 @@ static bool restore_state(struct chaos *chaos)
                        directory, directory, directory, directory, directory);
 }
 
-/* As docs/operations.md says. */
+/* As docs/members.md says. */
 static bool replace_node(struct chaos *chaos)
 {
     const struct cluster_node *node = &chaos->cluster.nodes[chaos->victim];
