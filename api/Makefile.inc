@@ -77,14 +77,12 @@ libapi_a_SOURCES = \
 	api/keys/recent_tokens.c api/keys/recent_tokens.h \
 	api/keys/server_names.c api/keys/server_names.h \
 	api/keys/user_tokens.c api/keys/user_tokens.h \
-	api/metrics/archives.h \
+	api/metrics/archives.c api/metrics/archives.h \
+	api/metrics/metric_table.c api/metrics/metric_table.h \
+	api/metrics/metric_text.c \
+	api/metrics/metric_values.c api/metrics/metric_values.h \
 	api/metrics/metrics.c api/metrics/metrics.h \
-	api/metrics/metrics_archive.c \
-	api/metrics/metrics_mirror.c \
-	api/metrics/metrics_node.c api/metrics/metrics_node.h \
-	api/metrics/metrics_process.c \
-	api/metrics/metrics_state.c \
-	api/metrics/mirrors.h \
+	api/metrics/mirrors.c api/metrics/mirrors.h \
 	api/render/page.c api/render/page.h \
 	api/render/ranked_list.c api/render/ranked_list.h \
 	api/render/render.c api/render/render.h \
@@ -267,6 +265,7 @@ unit_tests += \
 	tests/unit/api/keys/test_jwt_keys \
 	tests/unit/api/keys/test_recent_tokens \
 	tests/unit/api/keys/test_user_tokens \
+	tests/unit/api/metrics/test_metrics_page \
 	tests/unit/api/render/test_render \
 	tests/unit/api/server/test_console \
 	tests/unit/api/server/test_listener \
@@ -408,3 +407,9 @@ tests_unit_api_workers_test_schedules_api_SOURCES = tests/unit/api/workers/test_
 tests_unit_api_workers_test_task_patterns_api_SOURCES = \
 	tests/unit/api/workers/test_task_patterns_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_tasks_api_SOURCES = tests/unit/api/workers/test_tasks_api.c $(FAKE_NODE)
+
+reference: reference-metrics
+reference-metrics: tests/unit/api/metrics/test_metrics_page
+	$(AM_V_GEN)tests/unit/api/metrics/test_metrics_page --print >metrics.md.new && \
+		mv metrics.md.new $(top_srcdir)/docs/metrics.md
+.PHONY: reference-metrics

@@ -44,6 +44,7 @@ libstorage_a_SOURCES = \
 	storage/archive/feed/feed_private.h storage/archive/feed/feed_source.c \
 	storage/archive/mirror/mirror.c storage/archive/mirror/mirror.h \
 	storage/archive/mirror/mirror_batch.c storage/archive/mirror/mirror_batch.h \
+	storage/archive/mirror/mirror_columns.c storage/archive/mirror/mirror_columns.h \
 	storage/archive/mirror/mirror_delete.c storage/archive/mirror/mirror_delete.h \
 	storage/archive/mirror/mirror_history.c storage/archive/mirror/mirror_history.h \
 	storage/archive/mirror/mirror_reader.c storage/archive/mirror/mirror_reader.h \
@@ -235,6 +236,7 @@ unit_tests += \
 	tests/unit/storage/archive/backup/test_archive_merge_faults \
 	tests/unit/storage/archive/backup/test_large_fulls \
 	tests/unit/storage/archive/mirror/test_mirror_batch \
+	tests/unit/storage/archive/mirror/test_mirror_columns \
 	tests/unit/storage/archive/mirror/test_mirror_source \
 	tests/unit/storage/archive/postgres/test_postgres_url \
 	tests/unit/storage/archive/repository/test_archive_directory \

@@ -26,6 +26,7 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/base/ecs_lines.c tests/lib/base/ecs_lines.h \
 	tests/lib/base/fault.c tests/lib/base/fault.h \
 	tests/lib/base/fstab.c tests/lib/base/fstab.h \
+	tests/lib/base/generated_file.c tests/lib/base/generated_file.h \
 	tests/lib/base/golden.c tests/lib/base/golden.h \
 	tests/lib/base/patience.c tests/lib/base/patience.h \
 	tests/lib/base/ports.c tests/lib/base/ports.h \

@@ -20,7 +20,6 @@ EXTRA_DIST += \
 	tools/dev \
 	tools/free-ports.sh \
 	tools/lint \
-	tools/metrics-reference \
 	tools/release \
 	tools/run-compose \
 	tools/run-container \
@@ -175,14 +174,7 @@ unit_scripts += \
 	tests/unit/tools/test_dev \
 	tests/unit/tools/test_system_packages \
 	tests/unit/tools/test_man_page \
-	tests/unit/tools/test_metrics_reference \
 	tests/unit/tools/test_version
-
-reference: reference-metrics
-reference-metrics:
-	$(AM_V_GEN)$(top_srcdir)/tools/metrics-reference $(top_srcdir) >metrics.md.tmp
-	$(AM_V_at)mv metrics.md.tmp $(top_srcdir)/docs/metrics.md
-.PHONY: reference reference-metrics
 
 # Tests of time limits.
 STOPPED_CLOCK = $(AM_LDFLAGS) -Wl,--wrap=clock_ms,--wrap=clock_sleep_ms,--wrap=exchange_run

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "api/keys/certificates.h"
-#include "api/metrics/metrics_node.h"
+#include "api/metrics/metric_table.h"
 #include "base/core/check.h"
 #include "base/os/clock.h"
 #include "base/core/memory.h"
@@ -159,8 +159,6 @@ static void write_request_counts(const struct metrics_sources *sources, struct b
 {
     const struct metrics *first = sources->threads[0];
 
-    metric_begin(text, "holdfast_http_requests_total", "counter",
-                 "HTTP requests completed, by route, method and status.");
     for (unsigned row = 0; row <= first->n_routes; row++) {
         for (enum method method = 0; method < METHODS; method++) {
             for (size_t s = 0; s < N_STATUSES; s++) {
@@ -213,10 +211,6 @@ static void write_histogram(const struct metrics_sources *sources, unsigned row,
 
 static void write_histograms(const struct metrics_sources *sources, struct buffer *text)
 {
-    metric_begin(
-        text, "holdfast_http_request_duration_seconds", "histogram",
-        "Time from the last byte of a request to its response, by route and method. Long polls, "
-        "streams and snapshots are counted in holdfast_http_requests_total, but not timed.");
     for (unsigned row = 0; row <= sources->threads[0]->n_routes; row++) {
         for (enum method method = 0; method < METHODS; method++) {
             write_histogram(sources, row, method, text);
@@ -224,53 +218,30 @@ static void write_histograms(const struct metrics_sources *sources, struct buffe
     }
 }
 
-static void write_certificate(struct certificates *certificates, struct buffer *text)
-{
-    int64_t end_s;
-
-    if (certificates_end_s(certificates, &end_s)) {
-        metric_begin(text, "holdfast_certificate_expiry_seconds", "gauge",
-                     "Time until the certificate in --tls-cert expires; negative if it has "
-                     "expired. Only with --tls-cert.");
-        buffer_append_format(text, "holdfast_certificate_expiry_seconds %lld\n",
-                             (long long)(end_s - (int64_t)(clock_wall_ms() / 1000)));
-    }
-}
-
 void metrics_write(const struct metrics_sources *sources, struct buffer *text)
 {
-    metric_begin(text, "holdfast_build_info", "gauge",
-                 "Always 1; the label is the version of this node.");
-    buffer_append_format(text, "holdfast_build_info{version=\"%s\"} 1\n", sources->version);
-    write_request_counts(sources, text);
-    write_histograms(sources, text);
-    metric_number(text, "holdfast_http_connections", "gauge",
-                  "Open client connections; compare with holdfast_http_connections_limit.",
-                  sum(sources, offsetof(struct metrics, connections)));
-    metric_number(text, "holdfast_http_connections_limit", "gauge",
-                  "Maximum number of client connections, as set by --max-connections and the open "
-                  "file limit.",
-                  sources->connections_limit);
-    metric_number(text, "holdfast_streams", "gauge",
-                  "Open event streams and change feeds on this node.",
-                  sum(sources, offsetof(struct metrics, streams)));
-    metric_number(text, "holdfast_http_connections_total", "counter",
-                  "Client connections accepted.",
-                  sum(sources, offsetof(struct metrics, connections_total)));
-    metric_number(text, "holdfast_http_received_bytes_total", "counter",
-                  "Bytes received from clients.",
-                  sum(sources, offsetof(struct metrics, bytes_received)));
-    metric_number(text, "holdfast_http_sent_bytes_total", "counter", "Bytes sent to clients.",
-                  sum(sources, offsetof(struct metrics, bytes_sent)));
-    write_certificate(sources->certificates, text);
-    metric_number(text, "holdfast_issuer_keys_failing", "gauge",
-                  "Issuers whose keys_url this node could not fetch at its last attempt.",
-                  sources->failing_issuers);
-    metrics_write_process(sources->started_ms, text);
-    if (sources->node != NULL) {
-        metrics_write_node(sources->node, text);
-    }
-    if (sources->store != NULL) {
-        metrics_write_store(sources->store, text);
-    }
+    struct metric_values values = {
+        .has[METRIC_SERVER] = true,
+        .connections = sum(sources, offsetof(struct metrics, connections)),
+        .connections_total = sum(sources, offsetof(struct metrics, connections_total)),
+        .streams = sum(sources, offsetof(struct metrics, streams)),
+        .bytes_received = sum(sources, offsetof(struct metrics, bytes_received)),
+        .bytes_sent = sum(sources, offsetof(struct metrics, bytes_sent)),
+        .connections_limit = sources->connections_limit,
+        .failing_issuers = sources->failing_issuers,
+        .started_ms = sources->started_ms,
+    };
+    int64_t end_s = 0;
+
+    values.has[METRIC_CERTIFICATE] = certificates_end_s(sources->certificates, &end_s);
+    values.certificate_left_s = end_s - (int64_t)(clock_wall_ms() / 1000);
+    buffer_append_format(&values.build_info, "holdfast_build_info{version=\"%s\"} 1\n",
+                         sources->version);
+    write_request_counts(sources, &values.requests);
+    write_histograms(sources, &values.durations);
+    metric_values_read(sources->node, sources->store, &values);
+    metric_table_write(&values, text);
+    buffer_close(&values.build_info);
+    buffer_close(&values.requests);
+    buffer_close(&values.durations);
 }

@@ -157,6 +157,7 @@ static void count(struct mirror *mirror)
     status->sessions += wrote ? transaction->written.sessions : 0;
     status->events += wrote ? transaction->written.events : 0;
     status->items += wrote ? transaction->written.items : 0;
+    status->tasks += wrote ? transaction->written.tasks : 0;
     unlock(mirror);
     if (wrote && transaction->is_copy) {
         log_info("mirror", "initial copy to the mirror finished url=%s revision=%" PRIu64,
@@ -414,7 +415,8 @@ static void fill(struct mirror *mirror, const struct mirror_options *options)
     mirror->random = (unsigned)clock_ms() ^ (unsigned)getpid();
     (void)snprintf(mirror->status.url, sizeof mirror->status.url, "%s",
                    mirror->url.shown); /* Cut, it still says which. */
-    postgres_connection_init(&mirror->connection, &mirror->url, &mirror->canceling, &mirror_tables);
+    postgres_connection_init(&mirror->connection, &mirror->url, &mirror->canceling,
+                             mirror_tables());
     mirror->connection.retry_ms = PATIENCE_MS;
     mirror->connection.answer_ms = MIRROR_ANSWER_MS;
     mirror->connection.renew_ms = RENEW_MS;

@@ -68,6 +68,7 @@ struct mirror_status {
     uint64_t sessions; /* Rows written or deleted. */
     uint64_t events;
     uint64_t items;
+    uint64_t tasks;
     uint64_t copies; /* Times that all was copied. */
     uint64_t failures;
 };

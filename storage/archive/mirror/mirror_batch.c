@@ -3,6 +3,7 @@
 #include <endian.h>
 #include <string.h>
 
+#include "base/core/check.h"
 #include "base/text/utf8.h"
 
 /* What a file for COPY begins with (PostgreSQL's manual, "COPY", binary format): the signature,
@@ -190,11 +191,6 @@ static void put_json(struct buffer *rows, struct slice json, bool fits)
     buffer_append_slice(rows, json);
 }
 
-static struct slice or_empty(struct slice json)
-{
-    return json.size == 0 ? slice_of_string(EMPTY_OBJECT) : json;
-}
-
 /* --- Rows --- */
 
 static struct buffer *begin_row(struct mirror_batch *batch, enum mirror_table table, int16_t fields)
@@ -209,18 +205,119 @@ static struct buffer *begin_row(struct mirror_batch *batch, enum mirror_table ta
     return rows;
 }
 
+/* The JSON columns of a row so far. */
+struct documents {
+    const char *names[3];
+    struct slice texts[3]; /* Empty: null. */
+    size_t n;
+    bool needs_raw;
+};
+
+static void put_document(struct buffer *rows, const struct mirror_column *column, struct slice json,
+                         struct documents *documents)
+{
+    bool fits = mirror_batch_fits_jsonb(json);
+
+    if (json.size == 0 && column->type == COLUMN_OBJECT) {
+        json = slice_of_string(EMPTY_OBJECT);
+    }
+    CHECK(documents->n < sizeof documents->texts / sizeof *documents->texts);
+    documents->names[documents->n] = column->name;
+    documents->texts[documents->n++] = json;
+    documents->needs_raw = documents->needs_raw || !fits;
+    put_json(rows, json, fits && json.size > 0);
+}
+
+/* Several documents become one object. */
+static void put_raw(struct buffer *rows, const struct documents *documents)
+{
+    struct buffer raw = BUFFER_EMPTY;
+
+    if (!documents->needs_raw || documents->n == 1) {
+        put_text_or_null(rows, documents->needs_raw ? documents->texts[0] : slice_of(NULL, 0));
+        return;
+    }
+    for (size_t i = 0; i < documents->n; i++) {
+        buffer_append_format(&raw, "%s\"%s\":", i == 0 ? "{" : ",", documents->names[i]);
+        buffer_append_slice(&raw, documents->texts[i].size == 0 ? slice_of_string("null")
+                                                                : documents->texts[i]);
+    }
+    buffer_append_byte(&raw, '}');
+    put_bytes(rows, buffer_slice(&raw));
+    buffer_close(&raw);
+}
+
+static void put_optional(struct buffer *rows, const struct slice *bytes)
+{
+    if (bytes == NULL) {
+        put_null(rows);
+    } else {
+        put_bytes(rows, *bytes);
+    }
+}
+
+static void put_column(struct buffer *rows, const struct mirror_column *column, const void *value,
+                       struct documents *documents)
+{
+    switch (column->type) {
+    case COLUMN_NAME:
+    case COLUMN_TEXT:
+        put_bytes(rows, *(const struct slice *)value);
+        break;
+    case COLUMN_TEXT_OR_NULL:
+        put_text_or_null(rows, *(const struct slice *)value);
+        break;
+    case COLUMN_MESSAGE:
+        put_repaired_text_or_null(rows, *(const struct slice *)value);
+        break;
+    case COLUMN_WORD:
+        put_bytes(rows, slice_of_string(column->words[*(const unsigned *)value]));
+        break;
+    case COLUMN_NUMBER:
+        put_number(rows, *(const uint64_t *)value);
+        break;
+    case COLUMN_NUMBER_OR_NULL:
+        put_number_or_null(rows, *(const uint64_t *)value);
+        break;
+    case COLUMN_TIME:
+        put_time(rows, *(const uint64_t *)value);
+        break;
+    case COLUMN_TIME_OR_NULL:
+        put_time_or_null(rows, *(const uint64_t *)value);
+        break;
+    case COLUMN_BOOL:
+        put_bool(rows, *(const bool *)value);
+        break;
+    case COLUMN_BYTES:
+        put_optional(rows, *(const struct slice *const *)value);
+        break;
+    case COLUMN_JSON:
+    case COLUMN_OBJECT:
+        put_document(rows, column, *(const struct slice *)value, documents);
+        break;
+    case COLUMN_RAW:
+        put_raw(rows, documents);
+        break;
+    }
+}
+
+static void put_record(struct mirror_batch *batch, enum mirror_table table,
+                       const struct mirror_record *record)
+{
+    const struct mirror_layout *layout = &mirror_layouts[table];
+    struct buffer *rows = begin_row(batch, table, (int16_t)layout->n_columns);
+    struct documents documents = {.n = 0};
+
+    for (size_t i = 0; i < layout->n_columns; i++) {
+        const struct mirror_column *column = &layout->columns[i];
+
+        put_column(rows, column, (const uint8_t *)record + column->offset, &documents);
+    }
+}
+
 static void put_namespace(void *data, const struct namespace_row *row)
 {
-    struct buffer *rows = begin_row(data, MIRROR_NEW_NAMESPACES, 6);
-    struct slice metadata = or_empty(row->metadata);
-    bool fits = mirror_batch_fits_jsonb(metadata);
-
-    put_bytes(rows, row->name);
-    put_number(rows, row->id);
-    put_number(rows, row->revision);
-    put_json(rows, metadata, fits);
-    put_time(rows, row->created_at_ms);
-    put_text_or_null(rows, fits ? slice_of(NULL, 0) : metadata);
+    put_record(data, MIRROR_NEW_NAMESPACES, &(struct mirror_record){.space = *row});
 }
 
 static void drop_namespace(void *data, struct slice name)
@@ -228,57 +325,10 @@ static void drop_namespace(void *data, struct slice name)
     put_bytes(begin_row(data, MIRROR_GONE_NAMESPACES, 1), name);
 }
 
-/* Both documents as one, if one of them does not fit. */
-static void put_raw_session(struct buffer *rows, struct slice metadata, struct slice state)
-{
-    struct buffer raw = BUFFER_EMPTY;
-
-    buffer_append_string(&raw, "{\"metadata\":");
-    buffer_append_slice(&raw, metadata);
-    buffer_append_string(&raw, ",\"state\":");
-    buffer_append_slice(&raw, state);
-    buffer_append_byte(&raw, '}');
-    put_bytes(rows, buffer_slice(&raw));
-    buffer_close(&raw);
-}
-
 static void put_session(void *data, const struct mirror_namespace *ns,
                         const struct session_row *row)
 {
-    static const char *const statuses[SESSION_STATUSES] = {"active", "paused", "closed"};
-    struct buffer *rows = begin_row(data, MIRROR_NEW_SESSIONS, 23);
-    struct slice metadata = or_empty(row->metadata);
-    struct slice state = or_empty(row->state);
-    bool metadata_fits = mirror_batch_fits_jsonb(metadata);
-    bool state_fits = mirror_batch_fits_jsonb(state);
-
-    put_bytes(rows, ns->name);
-    put_bytes(rows, row->id);
-    put_number(rows, ns->id);
-    put_number(rows, row->object_id);
-    put_text_or_null(rows, row->agent_id);
-    put_text_or_null(rows, row->user_id);
-    put_bytes(rows, slice_of_string(statuses[row->status]));
-    put_json(rows, metadata, metadata_fits);
-    put_json(rows, state, state_fits);
-    put_number_or_null(rows, row->ttl_ms);
-    put_bool(rows, row->sliding);
-    put_bytes(rows, slice_of_string(row->write_policy == WRITE_POLICY_OWNER ? "owner" : "any"));
-    put_number(rows, row->revision);
-    put_number(rows, row->updated_revision);
-    put_number_or_null(rows, row->first_seq);
-    put_number(rows, row->last_seq);
-    put_number(rows, row->event_count);
-    put_number(rows, row->event_bytes);
-    put_number(rows, row->epoch);
-    put_time(rows, row->created_at_ms);
-    put_time(rows, row->updated_at_ms);
-    put_time_or_null(rows, row->expires_at_ms);
-    if (metadata_fits && state_fits) {
-        put_null(rows);
-    } else {
-        put_raw_session(rows, metadata, state);
-    }
+    put_record(data, MIRROR_NEW_SESSIONS, &(struct mirror_record){.ns = *ns, .session = *row});
 }
 
 static void drop_session(void *data, const struct mirror_namespace *ns, struct slice id)
@@ -292,19 +342,8 @@ static void drop_session(void *data, const struct mirror_namespace *ns, struct s
 static void put_event(void *data, const struct mirror_namespace *ns,
                       const struct session_row *session, const struct event_row *row)
 {
-    struct buffer *rows = begin_row(data, MIRROR_NEW_EVENTS, 9);
-    struct slice json = or_empty(row->data);
-    bool fits = mirror_batch_fits_jsonb(json);
-
-    put_bytes(rows, ns->name);
-    put_bytes(rows, session->id);
-    put_number(rows, row->seq);
-    put_number(rows, session->object_id);
-    put_text_or_null(rows, row->id);
-    put_bytes(rows, row->type);
-    put_json(rows, json, fits);
-    put_time(rows, row->created_at_ms);
-    put_text_or_null(rows, fits ? slice_of(NULL, 0) : json);
+    put_record(data, MIRROR_NEW_EVENTS,
+               &(struct mirror_record){.ns = *ns, .session = *session, .event = *row});
 }
 
 static void cut_events(void *data, const struct mirror_namespace *ns, struct slice session_id,
@@ -320,28 +359,15 @@ static void cut_events(void *data, const struct mirror_namespace *ns, struct sli
 
 static void put_item(void *data, const struct mirror_namespace *ns, const struct item_row *row)
 {
-    struct buffer *rows = begin_row(data, MIRROR_NEW_ITEMS, 14);
-    bool is_json = row->content == CONTENT_JSON;
-    bool fits = is_json && mirror_batch_fits_jsonb(row->value);
+    struct mirror_record record = {.ns = *ns, .item = *row};
 
-    put_bytes(rows, ns->name);
-    put_bytes(rows, row->key);
-    put_number(rows, ns->id);
-    put_number(rows, row->revision);
-    put_bytes(rows, is_json ? slice_of_string("application/json") : row->content_type);
-    put_number(rows, row->size_bytes);
-    put_text_or_null(rows, row->user_id);
-    put_number_or_null(rows, row->ttl_ms);
-    put_json(rows, row->value, fits);
-    if (is_json) {
-        put_null(rows);
+    if (row->content == CONTENT_JSON) {
+        record.item.content_type = slice_of_string(CONTENT_JSON_TYPE);
     } else {
-        put_bytes(rows, row->value); /* Empty is not NULL. */
+        record.item.value = slice_of(NULL, 0);
+        record.bytes = &row->value; /* Empty is not NULL. */
     }
-    put_time(rows, row->created_at_ms);
-    put_time(rows, row->updated_at_ms);
-    put_time_or_null(rows, row->expires_at_ms);
-    put_text_or_null(rows, is_json && !fits ? row->value : slice_of(NULL, 0));
+    put_record(data, MIRROR_NEW_ITEMS, &record);
 }
 
 static void drop_item(void *data, const struct mirror_namespace *ns, struct slice key)
@@ -354,19 +380,7 @@ static void drop_item(void *data, const struct mirror_namespace *ns, struct slic
 
 static void put_agent(void *data, const struct mirror_namespace *ns, const struct agent_row *row)
 {
-    struct buffer *rows = begin_row(data, MIRROR_NEW_AGENTS, 9);
-    struct slice metadata = or_empty(row->metadata);
-    bool fits = mirror_batch_fits_jsonb(metadata);
-
-    put_bytes(rows, ns->name);
-    put_bytes(rows, row->id);
-    put_number(rows, ns->id);
-    put_json(rows, metadata, fits);
-    put_number_or_null(rows, row->max_running);
-    put_time_or_null(rows, row->paused_until_ms);
-    put_number(rows, row->revision);
-    put_time(rows, row->created_at_ms);
-    put_text_or_null(rows, fits ? slice_of(NULL, 0) : metadata);
+    put_record(data, MIRROR_NEW_AGENTS, &(struct mirror_record){.ns = *ns, .agent = *row});
 }
 
 static void drop_agent(void *data, const struct mirror_namespace *ns, struct slice id)
@@ -377,79 +391,11 @@ static void drop_agent(void *data, const struct mirror_namespace *ns, struct sli
     put_bytes(rows, id);
 }
 
-struct document {
-    const char *name;
-    struct slice json; /* Empty: null. */
-    bool fits;
-};
-
-/* All of them as one, if one does not fit. */
-static void put_raw_documents(struct buffer *rows, const struct document *documents, size_t n)
-{
-    struct buffer raw = BUFFER_EMPTY;
-
-    for (size_t i = 0; i < n; i++) {
-        buffer_append_format(&raw, "%s\"%s\":", i == 0 ? "{" : ",", documents[i].name);
-        buffer_append_slice(&raw, documents[i].json.size == 0 ? slice_of_string("null")
-                                                              : documents[i].json);
-    }
-    buffer_append_byte(&raw, '}');
-    put_bytes(rows, buffer_slice(&raw));
-    buffer_close(&raw);
-}
-
-static void put_documents(struct buffer *rows, const struct task_values *values)
-{
-    struct document documents[] = {{"payload", values->payload, false},
-                                   {"progress", values->progress, false},
-                                   {"result", values->result, false}};
-    bool all_fit = true;
-
-    for (size_t i = 0; i < sizeof documents / sizeof *documents; i++) {
-        struct document *document = &documents[i];
-
-        document->fits = document->json.size == 0 || mirror_batch_fits_jsonb(document->json);
-        all_fit = all_fit && document->fits;
-        put_json(rows, document->json, document->fits && document->json.size > 0);
-    }
-    if (all_fit) {
-        put_null(rows);
-    } else {
-        put_raw_documents(rows, documents, sizeof documents / sizeof *documents);
-    }
-}
-
 static void put_task(void *data, const struct mirror_namespace *ns, const struct task_row *row,
                      const struct task_values *values)
 {
-    static const char *const statuses[TASK_STATUSES] = {"queued", "running", "succeeded", "failed",
-                                                        "cancelled"};
-    struct buffer *rows = begin_row(data, MIRROR_NEW_TASKS, 27);
-
-    put_bytes(rows, ns->name);
-    put_bytes(rows, row->id);
-    put_number(rows, ns->id);
-    put_bytes(rows, row->agent_id);
-    put_text_or_null(rows, row->type);
-    put_text_or_null(rows, row->session_id);
-    put_text_or_null(rows, row->user_id);
-    put_text_or_null(rows, row->lane);
-    put_number(rows, row->parallel);
-    put_text_or_null(rows, row->blocks);
-    put_number(rows, row->priority);
-    put_bytes(rows, slice_of_string(statuses[row->status]));
-    put_number(rows, row->attempt);
-    put_number(rows, row->max_attempts);
-    put_number(rows, row->epoch);
-    put_text_or_null(rows, row->holder);
-    put_text_or_null(rows, row->error_type);
-    put_repaired_text_or_null(rows, row->error_message);
-    put_time(rows, row->run_at_ms);
-    put_time(rows, row->created_at_ms);
-    put_time_or_null(rows, row->started_at_ms);
-    put_time_or_null(rows, row->ended_at_ms);
-    put_number(rows, row->revision);
-    put_documents(rows, values);
+    put_record(data, MIRROR_NEW_TASKS,
+               &(struct mirror_record){.ns = *ns, .task = *row, .values = *values});
 }
 
 static void drop_task(void *data, const struct mirror_namespace *ns, struct slice id)

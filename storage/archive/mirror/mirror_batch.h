@@ -7,23 +7,7 @@
 #ifndef HOLDFAST_STORAGE_ARCHIVE_MIRROR_BATCH_H
 #define HOLDFAST_STORAGE_ARCHIVE_MIRROR_BATCH_H
 
-#include "storage/archive/mirror/mirror_sink.h"
-
-enum mirror_table {
-    MIRROR_NEW_NAMESPACES,
-    MIRROR_NEW_SESSIONS,
-    MIRROR_NEW_EVENTS,
-    MIRROR_NEW_ITEMS,
-    MIRROR_NEW_AGENTS,
-    MIRROR_NEW_TASKS,
-    MIRROR_GONE_NAMESPACES, /* name */
-    MIRROR_GONE_SESSIONS,   /* namespace, id */
-    MIRROR_GONE_ITEMS,      /* namespace, key */
-    MIRROR_GONE_AGENTS,     /* namespace, id */
-    MIRROR_GONE_TASKS,      /* namespace, id */
-    MIRROR_GONE_EVENTS,     /* namespace, session_id, after_seq, before_seq */
-    MIRROR_TABLES
-};
+#include "storage/archive/mirror/mirror_columns.h"
 
 struct mirror_batch {
     struct mirror_sink sink; /* Into here. */

@@ -1,8 +1,10 @@
 #include "storage/archive/mirror/mirror_tables.h"
 
 #include <inttypes.h>
+#include <pthread.h>
 #include <stdio.h>
 
+#include "base/core/check.h"
 #include "storage/archive/mirror/mirror_delete.h"
 #include "storage/archive/postgres/postgres_statement.h"
 
@@ -12,9 +14,8 @@
 
 #define NAME "text COLLATE \"C\" NOT NULL"
 
-/* The columns and their order are those of mirror_batch.c. Names sort by their bytes, as in the
- * API, whatever the language of the database. */
-static const char *const version_1[] = {
+/* fill_steps() adds the tables of mirror_columns.h. Each step ends with NULL. */
+static const char *version_1[7] = {
     "CREATE TABLE position ("
     "is_only boolean PRIMARY KEY DEFAULT true CHECK (is_only), "
     "cluster_id uuid, "
@@ -26,113 +27,18 @@ static const char *const version_1[] = {
     "node text, "
     "updated_at timestamptz)",
     "INSERT INTO position (revision, newest_revision) VALUES (0, 0)",
-    "CREATE TABLE namespaces ("
-    "name " NAME " PRIMARY KEY, "
-    "namespace_id bigint NOT NULL, "
-    "revision bigint NOT NULL, "
-    "metadata jsonb, "
-    "created_at timestamptz NOT NULL, "
-    "raw text)",
-    "CREATE TABLE sessions ("
-    "namespace " NAME ", "
-    "id " NAME ", "
-    "namespace_id bigint NOT NULL, "
-    "object_id bigint NOT NULL, "
-    "agent_id text, "
-    "user_id text, "
-    "status text NOT NULL, "
-    "metadata jsonb, "
-    "state jsonb, "
-    "ttl_ms bigint, "
-    "sliding boolean NOT NULL, "
-    "write_policy text NOT NULL, "
-    "revision bigint NOT NULL, "
-    "updated_revision bigint NOT NULL, "
-    "first_seq bigint, "
-    "last_seq bigint NOT NULL, "
-    "event_count bigint NOT NULL, "
-    "event_bytes bigint NOT NULL, "
-    "epoch bigint NOT NULL, "
-    "created_at timestamptz NOT NULL, "
-    "updated_at timestamptz NOT NULL, "
-    "expires_at timestamptz, "
-    "raw text, "
-    "PRIMARY KEY (namespace, id))",
-    "CREATE TABLE events ("
-    "namespace " NAME ", "
-    "session_id " NAME ", "
-    "seq bigint NOT NULL, "
-    "object_id bigint NOT NULL, "
-    "id text, "
-    "type text NOT NULL, "
-    "data jsonb, "
-    "created_at timestamptz NOT NULL, "
-    "raw text, "
-    "PRIMARY KEY (namespace, session_id, seq))",
-    "CREATE TABLE items ("
-    "namespace " NAME ", "
-    "key " NAME ", "
-    "namespace_id bigint NOT NULL, "
-    "revision bigint NOT NULL, "
-    "content_type text NOT NULL, "
-    "size_bytes bigint NOT NULL, "
-    "user_id text, "
-    "ttl_ms bigint, "
-    "doc jsonb, "
-    "value bytea, "
-    "created_at timestamptz NOT NULL, "
-    "updated_at timestamptz NOT NULL, "
-    "expires_at timestamptz, "
-    "raw text, "
-    "PRIMARY KEY (namespace, key))",
-    NULL,
 };
-
-static const char *const version_2[] = {
-    "CREATE TABLE agents ("
-    "namespace " NAME ", "
-    "id " NAME ", "
-    "namespace_id bigint NOT NULL, "
-    "metadata jsonb, "
-    "max_running bigint, "
-    "paused_until timestamptz, "
-    "revision bigint NOT NULL, "
-    "created_at timestamptz NOT NULL, "
-    "raw text, "
-    "PRIMARY KEY (namespace, id))",
-    "CREATE TABLE tasks ("
-    "namespace " NAME ", "
-    "id " NAME ", "
-    "namespace_id bigint NOT NULL, "
-    "agent_id text NOT NULL, "
-    "type text, "
-    "session_id text, "
-    "user_id text, "
-    "lane text, "
-    "parallel bigint NOT NULL, "
-    "blocks text, "
-    "priority bigint NOT NULL, "
-    "status text NOT NULL, "
-    "attempt bigint NOT NULL, "
-    "max_attempts bigint NOT NULL, "
-    "epoch bigint NOT NULL, "
-    "holder text, "
-    "error_type text, "
-    "error_message text, "
-    "run_at timestamptz NOT NULL, "
-    "created_at timestamptz NOT NULL, "
-    "started_at timestamptz, "
-    "ended_at timestamptz, "
-    "revision bigint NOT NULL, "
-    "payload jsonb, "
-    "progress jsonb, "
-    "result jsonb, "
-    "raw text, "
-    "PRIMARY KEY (namespace, id))",
-    NULL,
-};
-
+static const char *version_2[3];
 static const char *const *const steps[] = {version_1, version_2};
+
+static void fill_steps(void)
+{
+    for (enum mirror_table table = MIRROR_NEW_NAMESPACES; table <= MIRROR_NEW_ITEMS; table++) {
+        version_1[2 + table] = mirror_create_sql(table);
+    }
+    version_2[0] = mirror_create_sql(MIRROR_NEW_AGENTS);
+    version_2[1] = mirror_create_sql(MIRROR_NEW_TASKS);
+}
 
 /* --- Sessions of PostgreSQL --- */
 
@@ -275,7 +181,7 @@ static enum status on_ready(struct postgres_connection *connection, struct error
     return status;
 }
 
-const struct postgres_schema mirror_tables = {
+static const struct postgres_schema definition = {
     .marker = "position",
     .steps = steps,
     .n_steps = sizeof steps / sizeof steps[0],
@@ -283,6 +189,14 @@ const struct postgres_schema mirror_tables = {
     .settings = settings,
     .on_ready = on_ready,
 };
+
+const struct postgres_schema *mirror_tables(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    CHECK(pthread_once(&once, fill_steps) == 0);
+    return &definition;
+}
 
 /* --- The position --- */
 
@@ -459,47 +373,6 @@ static const struct merge {
      "DELETE FROM agents a USING gone_agents g WHERE a.namespace = g.namespace AND a.id = g.id"},
     {MIRROR_GONE_TASKS,
      "DELETE FROM tasks t USING gone_tasks g WHERE t.namespace = g.namespace AND t.id = g.id"},
-    {MIRROR_NEW_NAMESPACES,
-     "INSERT INTO namespaces SELECT * FROM new_namespaces ON CONFLICT (name) DO UPDATE SET "
-     "namespace_id = excluded.namespace_id, revision = excluded.revision, metadata = "
-     "excluded.metadata, created_at = excluded.created_at, raw = excluded.raw"},
-    {MIRROR_NEW_SESSIONS,
-     "INSERT INTO sessions SELECT * FROM new_sessions ON CONFLICT (namespace, id) DO UPDATE SET "
-     "namespace_id = excluded.namespace_id, object_id = excluded.object_id, agent_id = "
-     "excluded.agent_id, user_id = excluded.user_id, status = excluded.status, metadata = "
-     "excluded.metadata, state = excluded.state, ttl_ms = excluded.ttl_ms, sliding = "
-     "excluded.sliding, write_policy = excluded.write_policy, revision = excluded.revision, "
-     "updated_revision = excluded.updated_revision, first_seq = excluded.first_seq, last_seq = "
-     "excluded.last_seq, event_count = excluded.event_count, event_bytes = excluded.event_bytes, "
-     "epoch = excluded.epoch, created_at = excluded.created_at, updated_at = excluded.updated_at, "
-     "expires_at = excluded.expires_at, raw = excluded.raw"},
-    {MIRROR_NEW_EVENTS,
-     "INSERT INTO events SELECT * FROM new_events ON CONFLICT (namespace, session_id, seq) DO "
-     "NOTHING"},
-    {MIRROR_NEW_ITEMS,
-     "INSERT INTO items SELECT * FROM new_items ON CONFLICT (namespace, key) DO UPDATE SET "
-     "namespace_id = excluded.namespace_id, revision = excluded.revision, content_type = "
-     "excluded.content_type, size_bytes = excluded.size_bytes, user_id = excluded.user_id, ttl_ms "
-     "= excluded.ttl_ms, doc = excluded.doc, value = excluded.value, created_at = "
-     "excluded.created_at, updated_at = excluded.updated_at, expires_at = excluded.expires_at, raw "
-     "= excluded.raw"},
-    {MIRROR_NEW_AGENTS,
-     "INSERT INTO agents SELECT * FROM new_agents ON CONFLICT (namespace, id) DO UPDATE SET "
-     "namespace_id = excluded.namespace_id, metadata = excluded.metadata, max_running = "
-     "excluded.max_running, paused_until = excluded.paused_until, revision = "
-     "excluded.revision, created_at = excluded.created_at, raw = excluded.raw"},
-    {MIRROR_NEW_TASKS,
-     "INSERT INTO tasks SELECT * FROM new_tasks ON CONFLICT (namespace, id) DO UPDATE SET "
-     "namespace_id = excluded.namespace_id, agent_id = excluded.agent_id, type = "
-     "excluded.type, session_id = excluded.session_id, user_id = excluded.user_id, lane = "
-     "excluded.lane, parallel = excluded.parallel, blocks = excluded.blocks, priority = "
-     "excluded.priority, status = excluded.status, attempt = excluded.attempt, max_attempts "
-     "= excluded.max_attempts, epoch = excluded.epoch, holder = excluded.holder, error_type "
-     "= excluded.error_type, error_message = excluded.error_message, run_at = "
-     "excluded.run_at, created_at = excluded.created_at, started_at = excluded.started_at, "
-     "ended_at = excluded.ended_at, revision = excluded.revision, payload = "
-     "excluded.payload, progress = excluded.progress, result = excluded.result, raw = "
-     "excluded.raw"},
 };
 
 static bool has_namespaces(const struct mirror_batch *batch)
@@ -550,6 +423,11 @@ static enum status merge_all(struct postgres_connection *connection,
     for (size_t i = 0; i < sizeof merges / sizeof merges[0] && status == STATUS_OK; i++) {
         if (mirror_batch_count(batch, merges[i].table) > 0) {
             status = postgres_run(connection, merges[i].sql, NULL, NULL, error);
+        }
+    }
+    for (enum mirror_table table = 0; table < MIRROR_LAYOUTS && status == STATUS_OK; table++) {
+        if (mirror_batch_count(batch, table) > 0) {
+            status = postgres_run(connection, mirror_upsert_sql(table), NULL, NULL, error);
         }
     }
     return status;

@@ -23,7 +23,7 @@
 #define MIRROR_ANSWER_MS 930000u
 
 /* The tables, the settings of a session, and the rights of the URL's reader. */
-extern const struct postgres_schema mirror_tables;
+const struct postgres_schema *mirror_tables(void);
 
 struct mirror_position {
     char cluster_id[MIRROR_CLUSTER_BYTES + 1]; /* "": nothing was mirrored yet. */

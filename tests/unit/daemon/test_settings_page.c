@@ -1,20 +1,9 @@
 /* docs/settings.md matches the table of settings. With --print, this program prints the page
  * instead, for "make reference". */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
-#include "base/core/buffer.h"
-#include "base/os/saved_text.h"
 #include "daemon/setting.h"
-
-#define MAX_PAGE_BYTES (1U << 20)
+#include "tests/lib/base/generated_file.h"
 
 static const char introduction[] =
     "# Settings\n\n"
@@ -82,36 +71,10 @@ static void write_page(struct buffer *page)
     }
 }
 
-static void the_page_is_up_to_date(void **state)
-{
-    struct buffer expected = BUFFER_EMPTY;
-    struct buffer found = BUFFER_EMPTY;
-    bool is_same;
-
-    (void)state;
-    write_page(&expected);
-    is_same = saved_text_read(HOLDFAST_SOURCE "/docs/settings.md", MAX_PAGE_BYTES, &found, NULL) ==
-                  STATUS_OK &&
-              slice_equals(buffer_slice(&expected), buffer_slice(&found));
-    buffer_close(&expected);
-    buffer_close(&found);
-    if (!is_same) {
-        fail_msg("docs/settings.md is out of date: run \"make reference\" in the build directory");
-    }
-}
-
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_page_is_up_to_date)};
+    const struct generated_file file = {HOLDFAST_SOURCE "/docs/settings.md", write_page,
+                                        "run \"make reference\" in the build directory"};
 
-    if (argc == 2 && strcmp(argv[1], "--print") == 0) {
-        struct buffer page = BUFFER_EMPTY;
-        bool is_written;
-
-        write_page(&page);
-        is_written = fwrite(page.data, 1, page.size, stdout) == page.size && fflush(stdout) == 0;
-        buffer_close(&page);
-        return is_written ? EXIT_SUCCESS : EXIT_FAILURE;
-    }
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return generated_file_main(argc, argv, file);
 }

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "api/metrics/metrics_node.h"
+#include "api/metrics/metric_table.h"
 #include "storage/machine/totals.h"
 #include "tests/lib/api/api_fixture.h"
 #include "tests/lib/base/patience.h"
@@ -185,13 +185,15 @@ static void the_thread_has_the_sums_for_metrics(void **state)
 {
     struct api_fixture *f = *state;
     struct buffer text = BUFFER_EMPTY;
+    struct metric_values values = {0};
     struct totals *totals;
     struct error error;
 
     create_task(f, "");
     assert_int_equal(totals_open(f->node->state->store, &totals, &error), STATUS_OK);
     assert_true(await_condition(has_sums, totals));
-    metrics_write_totals(totals, &text);
+    values.has[METRIC_TOTALS] = totals_get(totals, &values.totals);
+    metric_table_write(&values, &text);
     totals_close(totals);
     buffer_append_byte(&text, '\0');
 
