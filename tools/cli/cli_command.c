@@ -1,5 +1,6 @@
 #include "tools/cli/cli_command.h"
 
+#include "storage/schema/tasks/new_task.h"
 #include "tools/client/endpoint.h"
 
 const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
@@ -188,6 +189,8 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
                          "continue even if this may restore data of erased users"},
     [CLI_FULL_SPEED] = {"full-speed", 0, VALUE_NONE, NULL, SCOPE_LISTED,
                         "import at full speed, without pausing for other tenants' writes"},
+    [CLI_SET] = {"set", 0, VALUE_REQUIRED, "FIELD=VALUE", SCOPE_LISTED,
+                 "set a field of the task, such as timeout_ms=5m; may be repeated"},
 };
 
 const struct cli_command *cli_command_at(const struct cli_command *const *catalog, size_t n)
@@ -205,4 +208,10 @@ const struct cli_command *cli_command_at(const struct cli_command *const *catalo
 bool cli_flag_fits(enum cli_flag flag, const struct cli_command *command)
 {
     return cli_flags[flag].scope == SCOPE_ALL || (command->flags >> flag & 1) != 0;
+}
+
+bool cli_field_fits(const struct task_field *field, const struct cli_command *command)
+{
+    return field->form != TASK_FORM_JSON && strcmp(field->name, "agent_id") != 0 &&
+           ((field->flags & TASK_IN_SCHEDULE) != 0 || strcmp(command->group, "task") == 0);
 }

@@ -15,6 +15,7 @@
 
 struct cli;
 struct cli_options;
+struct task_field;
 
 /* Each flag's value goes into the field of struct cli_options of the same name. */
 enum cli_flag {
@@ -110,6 +111,7 @@ enum cli_flag {
     CLI_PAUSED,
     CLI_WITH_ERASED,
     CLI_FULL_SPEED,
+    CLI_SET,
     N_CLI_FLAGS
 };
 
@@ -164,6 +166,8 @@ struct cli_command {
 const struct cli_command *cli_command_at(const struct cli_command *const *catalog, size_t n);
 
 bool cli_flag_fits(enum cli_flag flag, const struct cli_command *command);
+/* Does --set of @command accept @field? The agent and the payload are operands instead. */
+bool cli_field_fits(const struct task_field *field, const struct cli_command *command);
 
 /* cli_help.c: append the help of all commands, of those of a group, or of one. */
 void cli_append_help(struct buffer *out, const struct cli_command *const *catalog);

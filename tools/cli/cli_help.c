@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "storage/schema/tasks/new_task.h"
 #include "tools/cli/cli_command.h"
 
 #define WIDTH 80
@@ -155,6 +156,20 @@ bool cli_append_group_help(struct buffer *out, const struct cli_command *const *
     return true;
 }
 
+static void append_task_fields(struct buffer *out, const struct cli_command *command)
+{
+    struct buffer text = BUFFER_EMPTY;
+
+    for (const struct task_field *field = task_fields; field->name != NULL; field++) {
+        if (cli_field_fits(field, command)) {
+            buffer_append_format(&text, "%s %s", text.size == 0 ? "Fields:" : ",", field->name);
+        }
+    }
+    buffer_append_byte(&text, 0);
+    append_row(out, "", (const char *)text.data);
+    buffer_close(&text);
+}
+
 void cli_append_command_help(struct buffer *out, const struct cli_command *command)
 {
     bool has_own = false;
@@ -171,6 +186,9 @@ void cli_append_command_help(struct buffer *out, const struct cli_command *comma
             buffer_append_string(out, has_own ? "" : "Flags:\n");
             has_own = true;
             append_flag(out, &cli_flags[flag]);
+            if (flag == CLI_SET) {
+                append_task_fields(out, command);
+            }
         }
     }
     buffer_append_string(out, has_own ? "\nGlobal flags:\n" : "Global flags:\n");

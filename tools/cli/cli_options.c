@@ -254,6 +254,8 @@ static enum status apply(struct cli_options *options, enum cli_flag flag, const 
         return add_text(&options->sessions, flag, text, error);
     case CLI_ITEMS:
         return add_text(&options->item_prefixes, flag, text, error);
+    case CLI_SET:
+        return add_text(&options->task_fields, flag, text, error);
     case CLI_IF_MATCH:
         return check_revision(text, error);
     case CLI_MAX_BYTES:

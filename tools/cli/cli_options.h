@@ -38,6 +38,7 @@ struct cli_options {
     struct cli_texts origins;
     struct cli_texts sessions;
     struct cli_texts item_prefixes;
+    struct cli_texts task_fields;
     /* The last value of each flag; NULL: not given. Of a flag without a value: "". */
     const char *values[N_CLI_FLAGS];
 };

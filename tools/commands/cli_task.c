@@ -1,8 +1,11 @@
 /* holdfast task and schedule: what operators and scripts need of them. */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/os/clock.h"
+#include "base/text/quantity.h"
+#include "storage/schema/tasks/new_task.h"
 #include "tools/agents/cli_task_output.h"
 #include "tools/cli/cli_run.h"
 #include "tools/commands/cli_catalog.h"
@@ -70,6 +73,53 @@ static void print_schedule_page(struct cli *cli, const json_t *page)
 
 /* --- Tasks --- */
 
+/* NULL if @text is not what @expected describes. The server checks the limits. */
+static json_t *parse_value(enum task_form form, const char *text, const char **expected)
+{
+    uint64_t number = 0;
+    enum status status;
+
+    if (form == TASK_FORM_NUMBER) {
+        *expected = "a whole number";
+        status = quantity_parse_count(text, &number);
+    } else if (form == TASK_FORM_DURATION || form == TASK_FORM_DELAY) {
+        *expected = QUANTITY_TIMES;
+        status = quantity_parse_duration(text, QUANTITY_MS, &number);
+    } else {
+        *expected = "UTF-8";
+        return text[0] == '\0' ? json_null() : json_string(text);
+    }
+    return status == STATUS_OK && number <= INT64_MAX ? json_integer((json_int_t)number) : NULL;
+}
+
+/* @text is a value of --set. */
+static enum cli_exit set_field(struct cli *cli, const char *text, json_t *task)
+{
+    const struct task_field *field = task_fields;
+    size_t size = strcspn(text, "=");
+    const char *expected;
+    json_t *value;
+
+    if (text[size] != '=') {
+        return cli_fail(cli, CLI_USAGE, "--set: \"%s\" is not FIELD=VALUE", text);
+    }
+    while (field->name != NULL &&
+           (strlen(field->name) != size || strncasecmp(field->name, text, size) != 0)) {
+        field++;
+    }
+    if (field->name == NULL || !cli_field_fits(field, cli->options->command)) {
+        return cli_fail(cli, CLI_USAGE, "--set: cannot set \"%.*s\" (--help lists the fields)",
+                        (int)size, text);
+    }
+    if (json_object_get(task, field->name) != NULL) {
+        return cli_fail(cli, CLI_USAGE, "--set: %s is given twice", field->name);
+    }
+    value = parse_value(field->form, text + size + 1, &expected);
+    return json_object_set_new(task, field->name, value) == 0
+               ? CLI_OK
+               : cli_fail(cli, CLI_USAGE, "--set: %s must be %s", field->name, expected);
+}
+
 /* The fields of a task for the agent @agent, with @payload unless it is NULL. */
 static enum cli_exit make_task(struct cli *cli, const char *agent, const char *payload,
                                json_t **task)
@@ -77,7 +127,10 @@ static enum cli_exit make_task(struct cli *cli, const char *agent, const char *p
     static const struct {
         enum cli_flag flag;
         const char *name;
-    } texts[] = {{CLI_TYPE, "type"}, {CLI_USER, "user_id"}, {CLI_SESSION, "session_id"}};
+    } texts[] = {{CLI_EVENT_ID, "id"},
+                 {CLI_TYPE, "type"},
+                 {CLI_USER, "user_id"},
+                 {CLI_SESSION, "session_id"}};
     const struct cli_options *options = cli->options;
     struct buffer json = BUFFER_EMPTY;
     enum cli_exit code = CLI_OK;
@@ -92,6 +145,9 @@ static enum cli_exit make_task(struct cli *cli, const char *agent, const char *p
                                 json_string(options->values[texts[i].flag])) != 0) {
             code = cli_fail(cli, CLI_USAGE, "--%s must be UTF-8", cli_flags[texts[i].flag].name);
         }
+    }
+    for (size_t i = 0; i < options->task_fields.count && code == CLI_OK; i++) {
+        code = set_field(cli, options->task_fields.list[i], *task);
     }
     if (code == CLI_OK && payload != NULL) {
         code = cli_read_json(cli, "payload", payload, cli_given(options, CLI_STRING), &json);
@@ -123,11 +179,6 @@ static enum cli_exit run_task_create(struct cli *cli)
 
     if (code != CLI_OK) {
         return code;
-    }
-    if (options->event_ids.count > 0 &&
-        json_object_set_new(task, "id", json_string(options->event_ids.list[0])) != 0) {
-        json_decref(task);
-        return cli_fail(cli, CLI_USAGE, "--id must be UTF-8");
     }
     request = cli_request(cli, "POST", "tasks", NULL);
     cli_set_json(&request, json_pack("{s:[o]}", "tasks", task));
@@ -391,9 +442,10 @@ const struct cli_command cli_task_commands[] = {
                 "Examples:\n"
                 "  holdfast task create greeter '{\"name\": \"Ada\"}' --id hello\n"
                 "  holdfast task create assistant '\"hi\"' --session chat-1\n"
+                "  holdfast task create mailer --set priority=5 --set delay_ms=10m\n"
                 "  holdfast task get hello --wait -o json | jq .result\n",
         .flags = CLI_FLAG(STRING) | CLI_FLAG(USER) | CLI_FLAG(TYPE) | CLI_FLAG(EVENT_ID) |
-                 CLI_FLAG(SESSION),
+                 CLI_FLAG(SESSION) | CLI_FLAG(SET),
         .check = check_task_create,
         .run = run_task_create,
     },
@@ -464,7 +516,8 @@ const struct cli_command cli_task_commands[] = {
                 "Examples:\n"
                 "  holdfast schedule create r '0 9 * * mon-fri' reporter --time-zone Asia/Tokyo\n"
                 "  holdfast schedule create tidy '@every 10m' janitor '{\"deep\": true}'\n",
-        .flags = CLI_FLAG(STRING) | CLI_FLAG(USER) | CLI_FLAG(TYPE) | CLI_FLAG(TIME_ZONE),
+        .flags = CLI_FLAG(STRING) | CLI_FLAG(USER) | CLI_FLAG(TYPE) | CLI_FLAG(TIME_ZONE) |
+                 CLI_FLAG(SET),
         .run = run_schedule_create,
     },
     {
