@@ -108,3 +108,36 @@ test('a session shows a draft, and then its event as text', async () => {
   await page.locator('.draft').waitFor({ state: 'detached' })
   assert.equal(await page.locator('.message pre').last().textContent(), '<b>Good</b> \\u202enews')
 })
+
+test("a task's page shows every field with which it was created", async () => {
+  // The value that is sent, and the text that shows it.
+  const fields = {
+    id: ['all-fields', /all-fields/],
+    agent_id: ['writer', /Agent\swriter/],
+    type: ['report', /Type\sreport/],
+    payload: ['quarterly', /quarterly/],
+    session_id: ['s1', /Session\ss1/],
+    user_id: ['ada', /User\sada/],
+    lane: ['reports', /Lane\sreports/],
+    parallel: [2, /Parallel\s2/],
+    blocks: ['whole', /Blocks\swhole/],
+    priority: [7, /Priority\s7/],
+    run_at: ['2100-01-01T00:00:00Z', /Attempt 1 is due/],
+    max_attempts: [5, /Max attempts\s5/],
+    backoff_ms: [0, /Backoff\s0\sms/],
+    max_backoff_ms: [9000, /Max backoff\s9\ss/],
+    timeout_ms: [300_000, /Timeout\s5\smin/],
+    retention_ms: [7_200_000, /Retention\s2\sh/],
+  }
+  const { NewTask, Task } = (await cluster.api('GET', '/openapi.json')).components.schemas
+  const kept = Object.keys(NewTask.properties).filter((name) => name in Task.properties)
+  assert.deepEqual(Object.keys(fields).sort(), kept.sort())
+  const task = Object.fromEntries(kept.map((name) => [name, fields[name][0]]))
+  await cluster.api('POST', '/v1/namespaces/default/tasks', { tasks: [{ id: 'whole', agent_id: 'editor' }, task] })
+
+  await visit(page, 'agents?ns=default&id=writer&task=all-fields')
+  await shows('quarterly')
+
+  const text = await page.locator('body').innerText()
+  for (const [, shown] of Object.values(fields)) assert.match(text, shown)
+})

@@ -1,6 +1,6 @@
 // One task: why it waits, its attempts, and its payload.
 import {
-	between, callout, command, commandLine, count, facts, h, isAhead, json, link, linkWith, loaded, panel, pathIn,
+	between, callout, command, commandLine, count, duration, facts, h, isAhead, json, link, linkWith, loaded, panel, pathIn,
 	read, section, time, until
 } from '../kit.js'
 import { taskButtons } from '../actions/agent.js'
@@ -55,6 +55,7 @@ function history(task) {
 /** @param {string} ns @param {Task} task */
 function details(ns, task) {
 	const { agent_id, session_id, user_id, lane, blocks } = task
+	const span = (/** @type {number | null | undefined} */ ms) => typeof ms === 'number' && duration(ms)
 	return facts([
 		['Agent', link('agents', { ns, id: agent_id, task: task.id }, agent_id)],
 		['Type', task.type],
@@ -62,7 +63,13 @@ function details(ns, task) {
 		['User', user_id && link('sessions', { ns, user: user_id }, h('code', user_id))],
 		['Lane', lane !== session_id && lane],
 		['Blocks', blocks && taskLink(blocks)],
-		['Priority', task.priority]
+		['Priority', task.priority],
+		['Parallel', lane && task.parallel],
+		['Max attempts', task.max_attempts],
+		['Backoff', span(task.backoff_ms)],
+		['Max backoff', span(task.max_backoff_ms)],
+		['Timeout', span(task.timeout_ms)],
+		['Retention', span(task.retention_ms)]
 	])
 }
 
