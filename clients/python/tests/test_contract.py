@@ -101,3 +101,7 @@ def test_each_method_sends_a_path_and_parameters_of_the_document(fake):
         known = {resolve(each)["name"] for each in operations[method.lower()].get("parameters", [])}
         assert set(re.findall(r"(\w+)=", query)) <= known, request.line
     assert len(fake.requests) == 30
+
+
+def test_a_schedule_has_the_fields_of_its_schema():
+    assert set(_builders.SCHEDULE) == fields_of(DOCUMENT["components"]["schemas"]["ScheduleFields"])

@@ -36,7 +36,7 @@ const checkFields = is.object({
   max_starts_per_minute: is.orNull(is.integer(1)),
   manual: is.orNull(is.boolean),
   pause_ms: is.orNull(is.milliseconds),
-})
+} satisfies is.ShapeOf<AgentFields & AgentPatch>)
 
 /** An agent is a kind of worker, with its queue of tasks. Its first task or worker creates it. */
 export class Agents {

@@ -5,6 +5,8 @@ import { isId } from './ids.js'
 
 export type Rule = (value: unknown, name: string) => void
 export type Shape = Readonly<Record<string, Rule>>
+/** A rule for each field of a schema, and for no other. */
+export type ShapeOf<Fields> = Readonly<Record<keyof Fields, Rule>>
 
 const DEEPEST_JSON = 64
 

@@ -6,6 +6,7 @@ import type {
   Conditions,
   NewEvent,
   NewTask,
+  ScheduleFields,
   SessionConditions,
   SessionFields,
   SessionId,
@@ -33,10 +34,10 @@ export const sessionFields = is.object({
   ttl_ms: is.orNull(is.milliseconds),
   sliding: is.orNull(is.boolean),
   write_policy: is.orNull(is.oneOf('any', 'owner')),
-})
+} satisfies is.ShapeOf<SessionFields & SessionPatch>)
 
 /** The fields that the task of a schedule has, too. */
-export const TASK: is.Shape = {
+export const TASK: is.ShapeOf<ScheduleFields['task']> = {
   agent_id: is.id,
   type: is.orNull(is.label),
   payload: is.json,
@@ -60,10 +61,11 @@ const newTask = is.object(
     blocks: is.orNull(is.id),
     delay_ms: is.orNull(is.milliseconds),
     run_at: is.orNull(is.time),
-  },
+  } satisfies is.ShapeOf<NewTask>,
   ['agent_id'],
 )
-const newEvents = is.listOf(is.object({ id: is.orNull(is.id), type: is.label, data: is.json }, ['type', 'data']), 256)
+const EVENT: is.ShapeOf<NewEvent> = { id: is.orNull(is.id), type: is.label, data: is.json }
+const newEvents = is.listOf(is.object(EVENT, ['type', 'data']), 256)
 
 export function pathOf(collection: string, id: SessionId): string {
   is.id(id, 'id')
@@ -95,7 +97,7 @@ function builders(reads: is.Shape, writes: is.Shape) {
     expected_seq: is.orNull(is.integer()),
     truncate_after: is.orNull(is.integer()),
     state_patch: is.orNull(is.jsonObject),
-  })
+  } satisfies is.ShapeOf<AppendFields>)
 
   function writeItem(method: string, key: string, value: unknown, given: ItemOptions, add?: number): Operation {
     checkItem(given)

@@ -8,7 +8,7 @@ import { LIST, List, type ListOptions } from './list.js'
 import type { Operation } from './operation.js'
 import type { Conditions, ReadOptions, Schedule, ScheduleFields, SchedulePatch, WriteOptions } from './types.js'
 
-const FIELDS: is.Shape = {
+const FIELDS: is.ShapeOf<ScheduleFields & SchedulePatch> = {
   cron: is.text,
   time_zone: is.orNull(is.text),
   paused: is.orNull(is.boolean),

@@ -1,5 +1,6 @@
 // A bad argument is refused with its name, before anything is sent.
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 
@@ -104,4 +105,9 @@ test('rule 9: safeId hashes long ids with SHA-256', () => {
     const id = '|'.repeat(length)
     assert.equal(safeId(id), `@@${createHash('sha256').update(id).digest('hex')}`)
   }
+})
+
+test('the types against which the rules are compiled are those of openapi.json', () => {
+  const options = { cwd: new URL('..', import.meta.url) }
+  assert.doesNotThrow(() => execFileSync(process.execPath, ['scripts/generate-types.js', '--check'], options))
 })

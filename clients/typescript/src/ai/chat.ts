@@ -5,7 +5,7 @@ import type { Client } from '../client.js'
 import { Conflict, PreconditionFailed, unlessAbsent } from '../errors.js'
 import { safeId } from '../ids.js'
 import { hasEnded } from '../tasks.js'
-import type { Append, NewTask, Session, SessionFields, Task } from '../types.js'
+import type { Append, NewTask, ScheduleFields, Session, SessionFields, Task } from '../types.js'
 import { withEndedCallsClosed } from './delta.js'
 import { ANSWER, Log, eventOf, failureOf, incompleteEventOf, isLeftBy, isOvertaken } from './log.js'
 import type { AnswerPayload, ChatState, Entry, TaskState } from './log.js'
@@ -19,9 +19,10 @@ const RETENTION_MS = 60_000
 const MOST_ATTEMPTS = 10
 
 export type ChatSessionFields = Pick<SessionFields, 'metadata' | 'state' | 'ttl_ms' | 'sliding'>
-export type ChatTaskFields = Pick<
-  NewTask,
-  'priority' | 'max_attempts' | 'backoff_ms' | 'max_backoff_ms' | 'timeout_ms' | 'retention_ms'
+/** The handler sets the other fields itself. */
+export type ChatTaskFields = Omit<
+  ScheduleFields['task'],
+  'agent_id' | 'type' | 'payload' | 'session_id' | 'user_id' | 'lane' | 'parallel' | 'when_busy'
 >
 
 /** The application's choices for one request. */

@@ -57,10 +57,9 @@ const orFunction =
     typeof value === 'function' ? undefined : check(value, name)
 
 const checkSession = only(['metadata', 'state', 'ttl_ms', 'sliding'], sessionFields)
-const checkTask = only(
-  ['priority', 'max_attempts', 'backoff_ms', 'max_backoff_ms', 'timeout_ms', 'retention_ms'],
-  is.object(TASK),
-)
+const { priority, max_attempts, backoff_ms, max_backoff_ms, timeout_ms, retention_ms } = TASK
+const CHAT_TASK = { priority, max_attempts, backoff_ms, max_backoff_ms, timeout_ms, retention_ms }
+const checkTask = is.object(CHAT_TASK satisfies is.ShapeOf<ChatTaskFields>)
 const checkOptions = is.object(
   {
     agent_id: is.id,
