@@ -43,6 +43,17 @@ static void append_pointer(char place[MAX_POINTER], const char *pointer, struct 
     place[size] = '\0';
 }
 
+static enum status refuse_unknown(struct input *input, const char *place, const char *const *names)
+{
+    char list[sizeof input->refusal.detail] = "";
+
+    for (size_t size = 0; *names != NULL; names++, size = strlen(list)) {
+        (void)snprintf(list + size, sizeof list - size, "%s %s",
+                       size == 0 ? "; expected one of:" : ",", *names); /* May be cut. */
+    }
+    return input_refuse_body(input, PROBLEM_INVALID_FIELD, place, "unknown field%s", list);
+}
+
 enum status fields_allow(struct input *input, const json_t *object, const char *pointer,
                          const char *const *names)
 {
@@ -59,7 +70,7 @@ enum status fields_allow(struct input *input, const json_t *object, const char *
         }
         if (*known == NULL) {
             append_pointer(place, pointer, name);
-            return input_refuse_body(input, PROBLEM_INVALID_FIELD, place, "unknown field");
+            return refuse_unknown(input, place, names);
         }
     }
     return STATUS_OK;
@@ -575,17 +586,17 @@ const struct outline fields_namespace_outline[] = {
 enum status fields_namespace(struct input *input, const json_t *object, enum fields_use use,
                              struct namespace_operation *ns)
 {
-    static const char *const names[] = {"metadata", "quotas", "mode", NULL};
-    enum status status = fields_allow(input, object, "", names);
+    static const char *const names[] = {"mode", "metadata", "quotas", NULL};
+    enum status status = take_mode(input, object, use, ns);
 
+    if (status == STATUS_OK) {
+        status = fields_allow(input, object, "", use == FIELDS_PUT ? names + 1 : names);
+    }
     if (status == STATUS_OK) {
         status = take_metadata(input, object, "", use, &ns->metadata);
     }
     if (status == STATUS_OK) {
         status = take_quotas(input, object, use, ns);
-    }
-    if (status == STATUS_OK) {
-        status = take_mode(input, object, use, ns);
     }
     /* A cluster that does not know this quota yet has none to remove. */
     if (ns->quotas[QUOTA_ANSWER_BYTES] == 0 &&
