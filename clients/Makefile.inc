@@ -20,7 +20,9 @@ client_tests = \
 	clients/typescript/test/lock.test.js \
 	clients/typescript/test/testing.test.js \
 	clients/typescript/test/worker.test.js \
+	tests/cluster/api/test_fields.py \
 	tests/console/test_console.js
+EXTRA_DIST += tests/cluster/api/test_fields.py
 
 # The suite "clients".
 clients_tests = \

@@ -52,11 +52,18 @@ struct node *fake_node_new(void)
     return node;
 }
 
+static void close_spools(struct node *node)
+{
+    image_spools_close(node->exports);
+    image_spools_close(node->spools);
+    node->exports = NULL;
+    node->spools = NULL;
+}
+
 void fake_node_free(struct node *node)
 {
     fake_node_release(node);
-    image_spools_close(node->exports);
-    image_spools_close(node->spools);
+    close_spools(node);
     drafts_close(node->drafts);
     free(node->drafts);
     draft_table_close(node->draft_table);
@@ -67,7 +74,7 @@ void fake_node_free(struct node *node)
 
 void fake_node_reopen(struct node *node)
 {
-    CHECK(node->spools == NULL && node->exports == NULL);
+    close_spools(node);
     state_flush(node->state);
     state_reopen(node->state);
     machine_watch(node->state->machine, on_command, node->rates);
@@ -75,6 +82,7 @@ void fake_node_reopen(struct node *node)
 
 void fake_node_restore(struct node *node)
 {
+    close_spools(node);
     state_flush(node->state);
     state_rebase(node->state, machine_revision(node->state->machine) + 1000);
     machine_watch(node->state->machine, on_command, node->rates);

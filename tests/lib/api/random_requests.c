@@ -6,6 +6,7 @@
 
 #include "base/core/check.h"
 #include "storage/nouns/erasure.h"
+#include "storage/state/import_progress.h"
 #include "storage/tasks/held.h"
 #include "storage/tasks/look.h"
 #include "storage/tasks/task.h"
@@ -36,7 +37,7 @@ static const struct {
     {"quota", "(null|null|null|100000|<extreme>)"},
     {"namespace",
      "{'metadata':<labels>(|,'quotas':{}|,'quotas':{'max_bytes':(300|<quota>),'max_tasks':(3|"
-     "<quota>),'max_answer_bytes':(5000|<quota>)})}"},
+     "<quota>),'max_answer_bytes':(5000|<quota>),'writes_per_s':(null|1000000)})}"},
     {"session_fields",
      "{'metadata':<labels>(|,'agent_id':('<agent>'|null))(|,'user_id':('<user>'|'<user>'|null))"
      "(|||,'status':'(active|paused|closed)')(|,'state':<object>)"
@@ -54,10 +55,11 @@ static const struct {
     {"item", "items/<key>(||?ttl_ms=<ms>|?user_id=<user>|?ttl_ms=<ms>&user_id=<user>)"},
     {"count", "items/<key>?(touch(|&ttl_ms=<ms>)|add=(<n>|<extreme>)(|&ttl_ms=<ms>)"
               "(|&user_id=<user>))"},
-    {"agent_fields",
-     "{'metadata':<labels>(|,'max_running':(null|<n>))(||,'pause_ms':(null|<ms>))}"},
+    {"agent_fields", "{'metadata':<labels>(|,'max_running':(null|<n>))(||,'pause_ms':(null|<ms>))"
+                     "(||,'max_starts_per_minute':(null|<n>))(|||,'manual':(true|false))}"},
     {"work", "'agent_id':'<agent>'(|,'payload':<value>)(||,'session_id':'<session>')"
              "(||,'user_id':'<user>')(|<lane>|<lane>)(||,'priority':<n>)(|,'max_attempts':<n>)"
+             "(|||,'type':'t')(||||,'max_backoff_ms':<ms>)"
              "(|,'backoff_ms':(0|0|<ms>))(||,'timeout_ms':<ms>),'retention_ms':(0|0|1000|<ms>)"},
     {"lane", ",'lane':'(l|l|m)'(||,'parallel':<n>)"
              "(|,'when_busy':'(queue|replace|interrupt|reject)')"},
@@ -86,6 +88,20 @@ static const struct {
     {"read_op", "('GET','path':'(items/<key>|sessions/<session>)'|"
                 "'CHECK','path':'(items/<key>|sessions/<session>)','headers':{'If-Match':'*'})"},
     {"op", "{'method':(<session_op>|<session_op>|<item_op>|<item_op>|<task_op>|<read_op>)}"},
+    {"bulk", "'max_revision':<revision>(|||,'cursor':(null|'x'))"},
+    {"line", "{'kind':('agent','id':'<agent>'|'item','key':'<key>','value':<value>|"
+             "'session','id':'<session>'(|}\n{'kind':'event','session_id':'<session>',<event>)|"
+             "'task','id':'<free_task>',<work>(||,'blocks':'<task>')|"
+             "'schedule','id':'c',<cron>,'task':{<work>})}\n"},
+    {"rights", "'rights':['(read|write):<ns>']"},
+    {"hex", "0123456789abcde(0|f)"},
+    {"issuer",
+     "{'issuer':'https://id.invalid','audience':'app',<rights>,'keys':{'keys':[{'kty':'OKP',"
+     "'crv':'Ed25519','x':'11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo'}]}"
+     "(|,'subject':'uid','audience_claim':'azp','keys_url':null)"
+     "(|,'origins':['https://app.invalid'])}"},
+    {"addresses", "'peer_address':'n4.invalid:<n>','api_address':'n4.invalid:7080'"},
+    {"role", "'role':'(voter|standby|spare)'"},
     {"task_ops", "{'method':<task_op>},{'method':<task_op>}(|,<task_ops>)"},
 };
 
@@ -127,8 +143,13 @@ static const struct kind {
      "{'ops':[{'method':'GET','path':'(items?<page>|sessions/<session>/events)'}]}"},
     {3, "(PUT|PATCH)", "<in>/agents/<agent>", "<once>", "<agent_fields>"},
     {2, "DELETE", "<in>/agents/<agent>", "<once>", ""},
-    {2, "POST", "<in>/agents/<agent>/retry", "<once>", ""},
-    {8, "PUT", "<worker>", "<once>", "{'ttl_ms':(5000|90000|90000|<ms>)(|,'metadata':<labels>)}"},
+    {2, "POST", "<in>/agents/<agent>/retry", "<once>", "(|{<bulk>(|,'error_type':'(t|)')})"},
+    {2, "POST", "<in>/agents/<agent>/cancel", "<once>", "{<bulk>(|,'type':'t')}"},
+    {2, "POST", "<in>/agents/<agent>/purge", "<once>",
+     "{<bulk>,'status':'(succeeded'|cancelled'|failed'(|,'error_type':'t'))}"},
+    {2, "GET", "(<in>/agents/<agent>/summary|/v1/agents?sort=(wait|failure))", "", ""},
+    {8, "PUT", "<worker>", "<once>",
+     "{'ttl_ms':(5000|90000|90000|<ms>)(|,'metadata':<labels>)(|,'address':'h:1')}"},
     {2, "DELETE", "<worker>(|?epoch=<instance_epoch>)", "<once>", ""},
     {2, "GET", "(<in>/agents(?<page>|/<agent>|/<agent>/instances?<page>)|<worker>)", "", ""},
     {30, "POST", "<worker>/poll", "",
@@ -142,7 +163,7 @@ static const struct kind {
     {8, "POST", "<in>/tasks/<task>/fail", "<once>", "<fail>"},
     {8, "POST", "<in>/tasks/<task>/release", "<once>", "{'epoch':<task_epoch><delay>}"},
     {6, "POST", "<in>/tasks/<task>/cancel", "<once>", ""},
-    {8, "POST", "<in>/tasks/<task>/retry", "<once>", ""},
+    {8, "POST", "<in>/tasks/<task>/retry", "<once>", "(|{'now':(true|false)})"},
     {5, "GET",
      "<in>/tasks(/<task>|?<page>(|&agent_id=<agent>)(||&session_id=<session>)(||&user_id=<user>)"
      "(||&blocks=<task>)(|&status=(queued|running|succeeded|failed|cancelled))(|&values=true))",
@@ -153,7 +174,33 @@ static const struct kind {
     {1, "DELETE", "<in>/schedules/(c|d)", "<write>", ""},
     {1, "GET", "<in>/schedules(/c|?<page>)", "", ""},
     {3, "DELETE", "<in>/users/<user>", "<once><fence>", ""},
-    {1, "GET", "<in>/erasures/<erasure>", "", ""},
+    {1, "GET", "<in>/erasures(/<erasure>|?<page>)", "", ""},
+    {3, "PATCH", "<in>", "<once>", "{'mode':'(open|open|open|open|open|open|open|read-only)'}"},
+    {1, "GET", "<in>/(export|import|changes(|?after=<revision>|?prefix=k))", "", ""},
+    {2, "POST", "<in>/import", "<once>",
+     "{'mode':'(create|replace|merge)'(|,'paused':true)(|,'with_erased':true),"
+     "'header':{'kind':'header','format':1,'cluster_id':'other','revision':<n>}}"},
+    {3, "PUT", "<in>/import/<import>/batches/(1|1|<n>)", "Content-Type: application/x-ndjson\r\n",
+     "<line>(|<line>)"},
+    {3, "POST", "<in>/import/<import>/end", "", ""},
+    {1, "DELETE", "<in>/import/<import>", "", ""},
+    {1, "(PUT|PATCH)", "/v1/tokens/t", "<once><if>",
+     "{<rights>,'sha256':['<hex><hex><hex><hex>'](|,'ttl_ms':<ms>)}"},
+    {1, "(PUT|PATCH)", "/v1/issuers/i", "<once><if>", "<issuer>"},
+    {2, "(GET|DELETE)", "/v1/(tokens/t|issuers/i)", "<if>", ""},
+    {1, "GET", "/v1/(tokens|issuers)?<page>", "", ""},
+    {1, "POST", "/v1/cluster/members", "",
+     "{'name':'n4',<addresses>(|,<role>)(|,'zone':'z')"
+     "(|,'invitation':<value>|,'replace_lost':true|,'temporary':true)}"},
+    {1, "PATCH", "/v1/cluster/members/n<n>", "",
+     "{(<role>|<addresses>|'drained':true(|,'for_restart':true))(|,'force':true)}"},
+    {1, "DELETE", "/v1/cluster/members/n<n>(|?force=true)", "", ""},
+    {1, "POST", "/v1/(cluster/transfer|archives)", "", "(|{'to':'n<n>'})"},
+    {2, "GET",
+     "/v1/(cluster|cluster/rates|requests?kind=(slow|audit)|snapshot|whoami|archives(|/<n>|/<n>/"
+     "content))",
+     "", ""},
+    {1, "GET", "/(livez|readyz|problems/busy|openapi.json|ui/|ui|)", "", ""},
 };
 
 unsigned random_requests_kinds(void)
@@ -237,6 +284,13 @@ static uint64_t newest_erasure(struct random_requests *r)
         id--;
     }
     return id;
+}
+
+static uint64_t newest_import(struct random_requests *r)
+{
+    struct import_row row;
+
+    return was_found(import_read(r->view->txn, namespace_id(r), &row)) ? row.id : 0;
 }
 
 /* Mostly @current; sometimes 0 or a number next to it. */
@@ -339,6 +393,8 @@ static void add_value(struct random_requests *r, struct slice name, struct buffe
         add_near(r, session_of(r).last_seq / (one_in(r, 3) ? 2 : 1), out);
     } else if (slice_equals_string(name, "erasure")) {
         add_near(r, newest_erasure(r), out);
+    } else if (slice_equals_string(name, "import")) {
+        add_near(r, newest_import(r), out);
     } else if (slice_equals_string(name, "holding")) {
         add_holding(r, out);
     } else {
@@ -430,7 +486,7 @@ void random_requests_seed(struct random_requests *r, uint64_t seed)
     r->task = "t0";
     /* Some states are reached only if the requests that undo them are rare. */
     r->left_out = 0;
-    for (unsigned i = 0; i < N_OF(kinds); i++) {
+    for (unsigned i = 0; i < 64; i++) {
         r->left_out |= (uint64_t)one_in(r, 4) << i;
     }
 }
@@ -443,14 +499,27 @@ void random_requests_close(struct random_requests *r)
     buffer_close(&r->body);
 }
 
+static bool is_closed(struct random_requests *r)
+{
+    struct namespace_row row;
+
+    return was_found(view_namespace(r->view, slice_of_string("main"), &row)) &&
+           row.mode != NAMESPACE_OPEN;
+}
+
 static unsigned choose_kind(struct random_requests *r)
 {
+    bool should_open = is_closed(r); /* Otherwise most requests would be refused. */
     unsigned chosen = 0;
     unsigned sum = 0;
 
     for (unsigned i = 0; i < N_OF(kinds); i++) {
-        unsigned weight = kinds[i].weight * ((r->left_out >> i & 1) != 0 ? 1 : 16);
+        unsigned weight = kinds[i].weight * ((r->left_out >> i % 64 & 1) != 0 ? 1 : 16);
 
+        if (should_open && (strstr(kinds[i].target, "/import") != NULL ||
+                            strstr(kinds[i].body, "read-only") != NULL)) {
+            weight = kinds[i].weight * 256;
+        }
         sum += weight;
         chosen = random_requests_below(r, sum) < weight ? i : chosen;
     }

@@ -1,4 +1,4 @@
-/* Random API requests for all routes of a namespace. They use so few ids that they collide in every
+/* Random API requests for all routes. They use so few ids that they collide in every
  * order. Most are valid and carry the current epochs; some have stale epochs or extreme numbers. */
 #ifndef HOLDFAST_TESTS_LIB_RANDOM_REQUESTS_H
 #define HOLDFAST_TESTS_LIB_RANDOM_REQUESTS_H
@@ -16,7 +16,7 @@ struct random_requests {
     struct buffer body;
     /* Private. */
     uint64_t random;
-    uint64_t left_out; /* A bit for each kind that this seed rarely makes. */
+    uint64_t left_out; /* Bit kind % 64: this seed rarely makes that kind. */
     struct view *view;
     const char *ns; /* The ids that were chosen last, to which epochs refer. */
     const char *agent;

@@ -91,10 +91,113 @@ static const struct route *harmless_routes(void)
     return table;
 }
 
+#define IN "/v1/namespaces/{ns}"
+
+/* What each request requires. It is not derived from routes[], so that a mistake there shows. */
+static const struct requirement {
+    const char *pattern;
+    const char *methods;
+    enum right right;
+    enum { WHOLE, PART } scope; /* PART: a right for some sessions or items can be enough. */
+} requirements[] = {
+    {IN, "GET", RIGHT_READ, WHOLE},
+    {IN, "PUT PATCH DELETE", RIGHT_ADMIN, WHOLE},
+    {IN "/agents", "GET", RIGHT_READ, WHOLE},
+    {IN "/agents/{a}", "GET", RIGHT_READ, WHOLE},
+    {IN "/agents/{a}", "PUT PATCH DELETE", RIGHT_WRITE, WHOLE},
+    {IN "/agents/{a}/cancel", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/agents/{a}/instances", "GET", RIGHT_READ, WHOLE},
+    {IN "/agents/{a}/instances/{i}", "GET", RIGHT_READ, WHOLE},
+    {IN "/agents/{a}/instances/{i}", "PUT DELETE", RIGHT_WRITE, WHOLE},
+    {IN "/agents/{a}/instances/{i}/poll", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/agents/{a}/purge", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/agents/{a}/retry", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/agents/{a}/summary", "GET", RIGHT_READ, WHOLE},
+    {IN "/changes", "GET", RIGHT_READ, PART},
+    {IN "/erasures", "GET", RIGHT_READ, WHOLE},
+    {IN "/erasures/{id}", "GET", RIGHT_READ, WHOLE},
+    {IN "/export", "GET", RIGHT_BACKUP, WHOLE},
+    {IN "/import", "GET POST", RIGHT_ADMIN, WHOLE},
+    {IN "/import/{id}", "DELETE", RIGHT_ADMIN, WHOLE},
+    {IN "/import/{id}/batches/{n}", "PUT", RIGHT_ADMIN, WHOLE},
+    {IN "/import/{id}/end", "POST", RIGHT_ADMIN, WHOLE},
+    {IN "/items", "GET POST", RIGHT_READ, PART},
+    {IN "/items", "DELETE", RIGHT_WRITE, PART},
+    {IN "/items/{key...}", "GET", RIGHT_READ, PART},
+    {IN "/items/{key...}", "PUT POST PATCH DELETE", RIGHT_WRITE, PART},
+    {IN "/schedules", "GET", RIGHT_READ, WHOLE},
+    {IN "/schedules/{id}", "GET", RIGHT_READ, WHOLE},
+    {IN "/schedules/{id}", "PUT PATCH DELETE", RIGHT_WRITE, WHOLE},
+    {IN "/sessions", "GET", RIGHT_READ, PART},
+    {IN "/sessions", "POST", RIGHT_WRITE, PART},
+    {IN "/sessions/{s}", "GET", RIGHT_READ, PART},
+    {IN "/sessions/{s}", "PUT PATCH DELETE", RIGHT_WRITE, PART},
+    {IN "/sessions/{s}/claim", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/sessions/{s}/drafts/{id}", "POST", RIGHT_WRITE, PART},
+    {IN "/sessions/{s}/events", "GET", RIGHT_READ, PART},
+    {IN "/sessions/{s}/events", "POST DELETE", RIGHT_WRITE, PART},
+    {IN "/sessions/{s}/release", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/sessions/{s}/touch", "POST", RIGHT_WRITE, PART},
+    {IN "/stats", "GET", RIGHT_READ, WHOLE},
+    {IN "/tasks", "GET", RIGHT_READ, WHOLE},
+    {IN "/tasks", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/tasks/{t}", "GET", RIGHT_READ, WHOLE},
+    {IN "/tasks/{t}/cancel", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/tasks/{t}/complete", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/tasks/{t}/fail", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/tasks/{t}/progress", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/tasks/{t}/release", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/tasks/{t}/retry", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/transactions", "POST", RIGHT_READ, PART}, /* Each write in it is checked. */
+    {IN "/users/{u}", "DELETE", RIGHT_WRITE, WHOLE},
+    {"/v1/agents", "GET", RIGHT_MONITOR, WHOLE},
+    {"/v1/archives", "GET", RIGHT_LIST_BACKUPS, WHOLE},
+    {"/v1/archives", "POST", RIGHT_BACKUP, WHOLE},
+    {"/v1/archives/{id}", "GET", RIGHT_LIST_BACKUPS, WHOLE},
+    {"/v1/archives/{id}/content", "GET", RIGHT_BACKUP, WHOLE},
+    {"/v1/cluster", "GET", RIGHT_MONITOR, WHOLE},
+    {"/v1/cluster/members", "POST", RIGHT_FREE, WHOLE}, /* The handler checks the caller. */
+    {"/v1/cluster/members/{name}", "PATCH DELETE", RIGHT_ADMIN, WHOLE},
+    {"/v1/cluster/rates", "GET", RIGHT_MONITOR, WHOLE},
+    {"/v1/cluster/transfer", "POST", RIGHT_ADMIN, WHOLE},
+    {"/v1/issuers", "GET", RIGHT_ADMIN, WHOLE},
+    {"/v1/issuers/{name}", "GET PUT PATCH DELETE", RIGHT_ADMIN, WHOLE},
+    {"/v1/namespaces", "GET", RIGHT_MONITOR, WHOLE},
+    {"/v1/requests", "GET", RIGHT_ADMIN, WHOLE},
+    {"/v1/snapshot", "GET", RIGHT_BACKUP, WHOLE},
+    {"/v1/tokens", "GET", RIGHT_ADMIN, WHOLE},
+    {"/v1/tokens/{name}", "GET PUT PATCH DELETE", RIGHT_ADMIN, WHOLE},
+    {"/v1/whoami", "GET", RIGHT_FREE, WHOLE},
+    {"/", "GET", RIGHT_FREE, WHOLE},
+    {"/livez", "GET", RIGHT_FREE, WHOLE},
+    {"/metrics", "GET", RIGHT_MONITOR, WHOLE},
+    {"/openapi.json", "GET", RIGHT_FREE, WHOLE},
+    {"/problems/{name}", "GET", RIGHT_FREE, WHOLE},
+    {"/readyz", "GET", RIGHT_FREE, WHOLE},
+    {"/ui", "GET", RIGHT_FREE, WHOLE},
+    {"/ui/{file...}", "GET", RIGHT_FREE, WHOLE},
+};
+
+static enum right required_right(const struct route *route, enum method method)
+{
+    for (size_t i = 0; i < sizeof requirements / sizeof *requirements; i++) {
+        const struct requirement *row = &requirements[i];
+
+        if (strcmp(row->pattern, route->pattern) == 0 &&
+            strstr(row->methods, method_name(method)) != NULL &&
+            route->in_part == (row->scope == PART)) {
+            return row->right;
+        }
+    }
+    fail_msg("requirements[] lacks %s %s, or has another scope", method_name(method),
+             route->pattern);
+    return RIGHT_ADMIN;
+}
+
 static void try_route(struct api_fixture *f, const struct route *route, enum method method,
                       enum right given)
 {
-    enum right needed = route_handler(route, method).right;
+    enum right needed = required_right(route, method);
     bool may = needed == RIGHT_FREE || given == RIGHT_ADMIN || needed == given ||
                (needed == RIGHT_READ && given == RIGHT_WRITE) ||
                (needed == RIGHT_LIST_BACKUPS && (given == RIGHT_MONITOR || given == RIGHT_BACKUP));
@@ -102,7 +205,6 @@ static void try_route(struct api_fixture *f, const struct route *route, enum met
     unsigned status;
 
     fill_in(route->pattern, target, sizeof target);
-    assert_int_not_equal(needed, 0);
     status = status_of(f, method_name(method), target, BEARER);
     if (status != (may ? 204u : 403u)) {
         fail_msg("%s %s: %u", method_name(method), target, status);

@@ -1,6 +1,6 @@
-/* No sequence of requests stops a node: execution never fails, only a quota causes a 5xx,
- * maintenance ends, the counters stay exact, and deleting the namespaces leaves none of their
- * records.
+/* No sequence of requests stops a node: execution never fails, only a quota or a namespace's mode
+ * causes a 5xx, maintenance ends, the counters stay exact, and deleting the namespaces leaves none
+ * of their records.
  *
  * HOLDFAST_TEST_ROUNDS multiplies the 20 runs, and HOLDFAST_TEST_SEED says which is the first.
  * With HOLDFAST_TEST_TRACE, each step is printed. */
@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "api/server/routes.h"
 #include "base/core/memory.h"
 #include "base/os/log.h"
 #include "raft/protocols/due_schedules.h"
@@ -26,15 +27,18 @@
 #include "tests/lib/storage/task_fixture.h"
 #include "tests/lib/storage/walked_counters.h"
 
-#define STEPS  2000
-#define ROUNDS 20
-#define DAY_MS (24ull * 3600 * 1000)
+#define STEPS      2400
+#define ROUNDS     20
+#define MAX_ROUTES 128
+#define DAY_MS     (24ull * 3600 * 1000)
 
 struct run {
     struct api_fixture *f;
     struct state_fixture *state;
     struct random_requests requests;
     unsigned *n_accepted; /* For each kind of request. */
+    bool was_sent[MAX_ROUTES][METHOD_OPTIONS];
+    bool was_accepted[MAX_ROUTES][METHOD_OPTIONS];
     bool is_traced;
     uint64_t lease; /* The one that is chosen to end. */
     unsigned n_leases;
@@ -50,6 +54,12 @@ static void trace(const struct run *run, const char *what, uint64_t number)
     if (run->is_traced) {
         (void)fprintf(stderr, "%s %" PRIu64 "\n", what, number);
     }
+}
+
+/* The fake node has no archive, and does not rank agents. */
+static bool is_unavailable(const char *path)
+{
+    return strstr(path, "/v1/archives") == path || strstr(path, "/v1/agents") == path;
 }
 
 static void send_last_request(struct run *run)
@@ -68,10 +78,16 @@ static void send_last_request(struct run *run)
     if (run->is_traced) {
         (void)fprintf(stderr, "  %u %s\n", reply->status, reply_body(reply));
     }
-    if (reply->status >= 500 && strstr(reply_body(reply), "/problems/quota-exceeded") == NULL) {
+    if (reply->status >= 500 && !(reply->status == 503 && is_unavailable(target)) &&
+        strstr(reply_body(reply), "/problems/quota-exceeded") == NULL &&
+        strstr(reply_body(reply), "/problems/importing") == NULL &&
+        strstr(reply_body(reply), "/problems/read-only") == NULL) {
         fail_msg("%s %s %s: %s", method, target, body, reply_body(reply));
     }
     run->n_accepted[r->kind] += reply->status < 300 ? 1 : 0;
+    assert_in_range(reply->request.route_number, 0, MAX_ROUTES - 1);
+    run->was_sent[reply->request.route_number][reply->request.method] = true;
+    run->was_accepted[reply->request.route_number][reply->request.method] |= reply->status < 400;
 }
 
 static void send_request(struct run *run)
@@ -199,10 +215,11 @@ static void maintain_all(struct run *run)
     state_view_end(run->state);
 }
 
-/* Delete the namespaces, and wait until all that is kept for a time has expired. */
+/* Delete what was created, and wait until all that is kept for a time has expired. */
 static void empty(struct run *run)
 {
-    static const char *const targets[] = {"/v1/namespaces/main", "/v1/namespaces/other"};
+    static const char *const targets[] = {"/v1/namespaces/main", "/v1/namespaces/other",
+                                          "/v1/tokens/t", "/v1/issuers/i"};
 
     for (size_t i = 0; i < sizeof targets / sizeof *targets; i++) {
         unsigned status = api_call(run->f, "DELETE", targets[i], "", NULL)->status;
@@ -285,7 +302,8 @@ static void run_seed(struct run *run, uint64_t seed)
     empty(run);
     count_records(run, after);
     for (unsigned kind = 1; kind < UINT8_MAX; kind++) {
-        if (after[kind] != before[kind]) {
+        /* The one record that counts the issuers stays. */
+        if (after[kind] != before[kind] && kind != KEY_ISSUERS) {
             fail_msg("%" PRIu64 " records of kind %u are left", after[kind], kind);
         }
     }
@@ -298,6 +316,30 @@ static uint64_t number_of(const char *variable, uint64_t otherwise)
     const char *text = getenv(variable);
 
     return text == NULL ? otherwise : strtoull(text, NULL, 10);
+}
+
+/* A new route needs a row in kinds[] of random_requests.c. */
+static void check_routes(const struct run *run)
+{
+    unsigned n_missing = 0;
+
+    for (unsigned i = 0; routes[i].pattern != NULL; i++) {
+        bool is_refused = is_unavailable(routes[i].pattern);
+
+        assert_true(i < MAX_ROUTES);
+        if (strcmp(routes[i].pattern, "/metrics") == 0) {
+            continue; /* It reads the threads of a real server. */
+        }
+        for (enum method method = METHOD_GET; method < METHOD_OPTIONS; method++) {
+            if (method != METHOD_HEAD && route_handler(&routes[i], method).call != NULL &&
+                !(is_refused ? run->was_sent : run->was_accepted)[i][method]) {
+                print_error("no random request succeeds for %s %s\n", method_name(method),
+                            routes[i].pattern);
+                n_missing++;
+            }
+        }
+    }
+    assert_int_equal(n_missing, 0);
 }
 
 static void no_sequence_of_requests_stops_a_node(void **state)
@@ -314,6 +356,7 @@ static void no_sequence_of_requests_stops_a_node(void **state)
         print_message("seed %" PRIu64 "\n", seed);
         run_seed(&run, seed);
     }
+    check_routes(&run);
     /* A pattern that the API always refuses would test nothing. */
     for (unsigned kind = 0; rounds >= ROUNDS && kind < random_requests_kinds(); kind++) {
         if (run.n_accepted[kind] == 0) {
