@@ -1,28 +1,20 @@
-"""Real nodes for tests. HOLDFASTD is the program."""
+"""A real cluster with clients, for pytest."""
 
 import os
-import random
 import shutil
 import signal
-import socket
-import subprocess
 import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from dataclasses import dataclass
 from pathlib import Path
 
 from holdfast_client import AsyncHoldfast, Holdfast
+from launcher import DAEMON, PATIENCE_S, Launcher, take_port
 
-# The one limit for waiting, as in tests/lib/base/patience.h. It only detects a hang.
-PATIENCE_S = 120
-DAEMON = Path(os.environ.get("HOLDFASTD", "holdfastd")).resolve()
+__all__ = ["DAEMON", "PATIENCE_S", "Cluster", "rounds", "take_port", "until"]
 
-# Each claim is a descriptor, so a test that takes thousands of ports keeps only the latest.
-MOST_CLAIMS = 256
-_claims = []
 # A node ends with the thread that has started it, so one thread that lasts starts them all.
 _starter = ThreadPoolExecutor(1)
 
@@ -41,53 +33,14 @@ def until(condition):
     return value
 
 
-def take_port():
-    """A free port that no other test gets while it is claimed, as tools/free-ports.sh does."""
-    while True:
-        port = random.SystemRandom().randrange(10240, 32240)
-        claim = socket.socket(socket.AF_UNIX)
-        try:
-            claim.bind(f"\0holdfast-port-{port}")
-            socket.create_server(("127.0.0.1", port)).close()
-        except OSError:
-            claim.close()
-        else:
-            _claims.append(claim)
-            if len(_claims) > MOST_CLAIMS:
-                _claims.pop(0).close()
-            return port
-
-
-@dataclass
-class Node:
-    name: str
-    api: int
-    peer: int
-    url: str
-    directory: Path
-    process: subprocess.Popen | None = None
-
-
-class Cluster:
+class Cluster(Launcher):
     """A context manager. With `secure`, `ca` is its certificate and `token` may do everything."""
 
     def __init__(self, size=3, secure=False, flags=()):
-        self.directory = Path(tempfile.mkdtemp(prefix="holdfast-python."))
-        self.ca = self.token = None
-        self.kills = 0
-        self.nodes = []
-        for name in (f"n{i + 1}" for i in range(size)):
-            api = take_port()
-            url = f"{'https' if secure else 'http'}://127.0.0.1:{api}"
-            self.nodes.append(Node(name, api, take_port(), url, self.directory / name))
+        super().__init__(Path(tempfile.mkdtemp(prefix="holdfast-python.")), secure)
+        self._flags = [self.prepare(size), "--archive=none", *flags]
         self.endpoints = [node.url for node in self.nodes]
-        members = ",".join(f"{node.name}=127.0.0.1:{node.peer}" for node in self.nodes)
-        self._flags = [f"--initial-cluster={members}", "--archive=none", *flags]
-        if secure:
-            authority = self.directory / "authority.pem"
-            self.cli("tls", "new", authority)
-            self.ca = self.cli("tls", "ca", authority)
-            self._flags.append(f"--authority={authority}")
+        self.kills = 0
 
     def __enter__(self):
         for node in self.nodes:
@@ -95,9 +48,7 @@ class Cluster:
         for node in self.nodes:
             self._await_ready(node)
         if self.ca:
-            self.token = self.cli(
-                "-e", self.nodes[0].directory, "token", "create", "tests", "admin"
-            ).strip()
+            self.create_admin("tests")
         return self
 
     def __exit__(self, kind, error, traceback):
@@ -116,16 +67,8 @@ class Cluster:
     def async_client(self, **options) -> AsyncHoldfast:
         return self.client(**options).as_async()
 
-    def cli(self, *words):
-        command = [DAEMON.with_name("holdfast"), *words]
-        return subprocess.run(command, capture_output=True, text=True, check=True).stdout
-
     def _spawn(self, node):
-        command = ["setpriv", "--pdeathsig=KILL", DAEMON, f"--name={node.name}", *self._flags]
-        command += [f"--data-dir={node.directory}", f"--api-address=127.0.0.1:{node.api}"]
-        command += [f"--peer-address=127.0.0.1:{node.peer}"]
-        with node.directory.with_suffix(".log").open("a") as log:
-            node.process = _starter.submit(subprocess.Popen, command, stderr=log).result()
+        _starter.submit(self.launch, node, [], self._flags).result()
 
     def _await_ready(self, node):
         self.client(endpoints=node.url).request("GET", "/readyz", deadline_ms=PATIENCE_S * 1000)

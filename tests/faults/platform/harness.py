@@ -14,10 +14,9 @@ import traceback
 from pathlib import Path
 
 from large import cgroups
+from launcher import DAEMON, PATIENCE_S
 from regions import sites
 
-# How long a test waits for anything that must happen. Only a failing test waits this long.
-PATIENCE_S = 120
 EXIT_SKIPPED = 77
 SOURCE = Path(__file__).resolve().parents[3]
 
@@ -148,7 +147,7 @@ def argument_parser(description):
     parser.add_argument(
         "--build",
         type=lambda text: Path(text).resolve(),
-        default=str(Path(os.environ.get("HOLDFASTD", "./holdfastd")).parent),
+        default=DAEMON.parent,
         help="the directory of holdfastd and holdfast (default: that of $HOLDFASTD, or this one)",
     )
     parser.add_argument(

@@ -79,7 +79,7 @@ async def _read(client):
 async def _crowd(cluster, client):
     """Many clients upload at once, and many others ask for large answers and do not read them."""
     node = cluster.nodes[0]
-    headers = {"Authorization": f"Bearer {cluster.admin_token}"}
+    headers = {"Authorization": f"Bearer {cluster.token}"}
     keys = {"keys": [f"wide/{n}" for n in range(ITEMS)]}
     request = encode_request("POST", "/v1/namespaces/default/items", headers, keys)
     body = json.dumps(_text(BODY_BYTES)).encode()
@@ -93,7 +93,7 @@ async def _crowd(cluster, client):
 
 
 async def send_all(cluster):
-    client = Client(cluster, "large", token=cluster.admin_token, attempt_s=PATIENCE_S)
+    client = Client(cluster, "large", token=cluster.token, attempt_s=PATIENCE_S)
     for step in (_write_items, _transact, _write_sessions_and_tasks, _send_refused_bodies, _read):
         await step(client)
     await _crowd(cluster, client)
@@ -101,7 +101,7 @@ async def send_all(cluster):
 
 
 async def verify(cluster):
-    client = Client(cluster, "large-reader", token=cluster.admin_token, attempt_s=PATIENCE_S)
+    client = Client(cluster, "large-reader", token=cluster.token, attempt_s=PATIENCE_S)
     for node in cluster.nodes:
         item = await client.get(f"items/wide/{ITEMS - 1}", node=node)
         require(item.body.endswith(b'"turn":2}'), f"{node.name} lacks the last large transaction")

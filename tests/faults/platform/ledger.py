@@ -21,7 +21,7 @@ class Ledger:
         self._tasks = []
 
     def _client(self, name):
-        return Client(self._cluster, name, NAMESPACE, self._cluster.admin_token)
+        return Client(self._cluster, name, NAMESPACE, self._cluster.token)
 
     async def start(self, nodes):
         """Start one writer for each node. It uses no other."""

@@ -3,8 +3,9 @@
 import asyncio
 import os
 import signal
-import subprocess
+import ssl
 
+import launcher
 from connection import LOST, Connection, encode_request
 from harness import PATIENCE_S, Failure, eventually, require
 from regions import sites
@@ -15,21 +16,15 @@ ANSWER_LIMIT_S = 30
 PROBES = 6
 
 
-class Node:
-    def __init__(self, run, name, port, command, tls, site=None):
-        self.name = name
+class Node(launcher.Node):
+    def __init__(self, run, name, ca, site=None, api=None):
+        host = "127.0.0.1" if site is None else sites.address(site)
+        super().__init__(name, run.directory, bool(ca), host, api)
         self.site = site
-        self.host = "127.0.0.1" if site is None else sites.address(site)
-        self.port = port
-        self.address = f"{self.host}:{port}"
-        self.url = f"{'https' if tls else 'http'}://{self.address}"
-        self.command = command
-        self.tls = tls
-        self.log = run.directory / f"{name}.log"
+        self.tls = ssl.create_default_context(cadata=ca) if ca else None
         self.pid = None
         self.is_frozen = False
         self._run = run
-        self._process = None  # None if another program started the node.
         self._pidfd = None
         self._exited = None
         self._may_exit = False
@@ -38,10 +33,8 @@ class Node:
 
     def start(self):
         self._run.record(f"{self.name} starts")
-        with self.log.open("a") as log:
-            command = ["setpriv", "--pdeathsig", "KILL", *self.command]
-            self._process = subprocess.Popen(command, stderr=log, start_new_session=True)
-        self.attach(self._process.pid)
+        super().start()
+        self.attach(self.process.pid)
 
     def attach(self, pid):
         loop = asyncio.get_running_loop()
@@ -54,8 +47,8 @@ class Node:
     def _on_exit(self):
         asyncio.get_running_loop().remove_reader(self._pidfd)
         os.close(self._pidfd)
-        status = self._process.wait() if self._process else None
-        self.pid = self._process = None
+        status = self.process.wait() if self.process else None
+        self.pid = self.process = None
         self._close_idle()
         self._exited.set_result(status)
         if not self._may_exit:
@@ -102,12 +95,12 @@ class Node:
         if self.pid is not None:
             asyncio.get_running_loop().remove_reader(self._pidfd)
             os.close(self._pidfd)
-        if self._process is not None:
-            self._process.kill()
-            self._process.wait()
+        if self.process is not None:
+            self.process.kill()
+            self.process.wait()
 
     async def connect(self):
-        return await Connection.open(self.port, self.tls, self.host)
+        return await Connection.open(self.api, self.tls, self.host)
 
     async def _exchange(self, request, is_probe):
         connection = None

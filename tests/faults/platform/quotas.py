@@ -19,7 +19,7 @@ class Quotas(Tenant):
 
     async def round(self, name):
         namespace = f"/v1/namespaces/{name}"
-        token = self.cluster.admin_token
+        token = self.cluster.token
         clients = [Client(self.cluster, f"{name}-{n}", name, token) for n in range(3)]
         reader = clients[0]
         await self.admin.put(

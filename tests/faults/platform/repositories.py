@@ -6,10 +6,10 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from cluster import take_port
 from harness import Skipped, eventually, require
 from large import programs
 from large.postgres_server import PostgresServer
+from launcher import take_port
 
 CEPH = Path(__file__).parents[2] / "lib/servers/ceph-rgw"
 

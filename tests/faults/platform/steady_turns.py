@@ -24,7 +24,7 @@ class SteadyTurns:
         self._history = history
         self._progress = collections.Counter()
         self._clients = [
-            Client(cluster, f"chat{n}", token=cluster.admin_token, attempt_s=ANSWER_LIMIT_S)
+            Client(cluster, f"chat{n}", token=cluster.token, attempt_s=ANSWER_LIMIT_S)
             for n in range(CLIENTS)
         ]
         self._tasks = [self._run.spawn(self._chat(client)) for client in self._clients]

@@ -42,7 +42,7 @@ class Tenant:
     def __init__(self, cluster):
         self.cluster = cluster
         self.run = cluster.run
-        self.admin = Client(cluster, f"{self.namespace}-admin", token=cluster.admin_token)
+        self.admin = Client(cluster, f"{self.namespace}-admin", token=cluster.token)
         self._token = None
         self._key = self.run.directory / f"{self.namespace}.key"
 
