@@ -64,7 +64,6 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/raft/peer_fixture.c tests/lib/raft/peer_fixture.h \
 	tests/lib/raft/transfer_fixture.c tests/lib/raft/transfer_fixture.h \
 	tests/lib/servers/archive_place.c tests/lib/servers/archive_place.h \
-	tests/lib/servers/browser.c tests/lib/servers/browser.h \
 	tests/lib/servers/postgres_fixture.c tests/lib/servers/postgres_fixture.h \
 	tests/lib/servers/postgres_server.c tests/lib/servers/postgres_server.h \
 	tests/lib/servers/rgw_server.c tests/lib/servers/rgw_server.h \
@@ -238,11 +237,8 @@ faults_scripts = \
 	tests/faults/platform/test_resource_limits
 
 interop_programs = \
-	tests/interop/test_browser \
-	tests/interop/test_pages \
 	tests/interop/test_pgbouncer \
-	tests/interop/test_s3 \
-	tests/interop/test_user_pages
+	tests/interop/test_s3
 tests_interop_test_pgbouncer_SOURCES = \
 	tests/interop/test_pgbouncer.c tests/lib/archive/mirror_rows_state.c
 interop_scripts = \
@@ -254,6 +250,7 @@ interop_scripts = \
 	tests/interop/test_key_rotation.mjs \
 	tests/interop/test_large_state_s3 \
 	tests/interop/test_log_shipper \
+	tests/interop/test_pages.mjs \
 	tests/interop/test_schemathesis \
 	tests/interop/test_stream_libraries \
 	tests/interop/test_tls_clients

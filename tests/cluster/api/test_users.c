@@ -30,7 +30,7 @@ static int start_users(void **state)
 {
     struct users_fixture *f = users_open();
 
-    users_start(f, "");
+    users_start(f);
     *state = f;
     return 0;
 }
@@ -75,7 +75,7 @@ static void a_node_with_a_wrong_clock_takes_the_same_tokens(void **state)
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         shift_clock(&f->cluster.nodes[i], i == 1 ? HOUR_S : 0);
     }
-    users_start(f, "");
+    users_start(f);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         assert_int_equal(users_ask(f, i, NS "sessions/s1", users_headers(f, "ann", 300)), 404);
         assert_int_equal(users_ask(f, i, NS "sessions/s1", users_headers(f, "ann", -300)), 401);

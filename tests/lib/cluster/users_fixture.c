@@ -67,18 +67,17 @@ static bool is_closed(void *data)
     return true;
 }
 
-void users_start(struct users_fixture *f, const char *origin)
+void users_start(struct users_fixture *f)
 {
     struct http_client client = cluster_client(&f->cluster.nodes[0]);
     struct buffer issuer = BUFFER_EMPTY;
     struct attempt attempt = {.f = f};
 
     assert_true(cluster_start(&f->cluster));
-    buffer_append_format(
-        &issuer,
-        "{\"issuer\":\"" USERS_ISSUER
-        "\",\"audience\":\"shop\",\"keys\":%s,\"rights\":" USERS_RIGHTS ",\"origins\":[%s%s%s]}",
-        f->issuer.keys, origin[0] == '\0' ? "" : "\"", origin, origin[0] == '\0' ? "" : "\"");
+    buffer_append_format(&issuer,
+                         "{\"issuer\":\"" USERS_ISSUER
+                         "\",\"audience\":\"shop\",\"keys\":%s,\"rights\":" USERS_RIGHTS "}",
+                         f->issuer.keys);
     buffer_append_byte(&issuer, 0);
     attempt.issuer = (const char *)issuer.data;
     assert_true(await_condition(has_put_issuer, &attempt));
@@ -111,7 +110,7 @@ void users_close(struct users_fixture *f)
     free(f);
 }
 
-const char *users_token(struct users_fixture *f, const char *user, int ends_in_s)
+static const char *users_token(struct users_fixture *f, const char *user, int ends_in_s)
 {
     long long now_s = (long long)time(NULL);
     char claims[256];

@@ -23,17 +23,14 @@ struct users_fixture {
 
 /* Names and ports, and an issuer with a key; nothing runs yet. */
 struct users_fixture *users_open(void);
-/* Start the nodes, let the users in, and the pages of @origin ("": there are none), and close the
- * cluster to others. */
-void users_start(struct users_fixture *f, const char *origin);
+/* Start the nodes, let the users in, and close the cluster to others. */
+void users_start(struct users_fixture *f);
 void users_close(struct users_fixture *f);
 
 /* The status of a node's answer to a GET, on a connection of its own. */
 unsigned users_ask(struct users_fixture *f, unsigned node, const char *target, const char *headers);
 
-/* A token of @user that ends in so many seconds; valid until the next one. */
-const char *users_token(struct users_fixture *f, const char *user, int ends_in_s);
-/* The header with such a token. */
+/* The header with a token of @user that ends in so many seconds; valid until the next one. */
 const char *users_headers(struct users_fixture *f, const char *user, int ends_in_s);
 
 #endif
