@@ -134,6 +134,7 @@ libapi_a_SOURCES = \
 	api/workers/polls.c api/workers/polls.h \
 	api/workers/schedule_fields.c api/workers/schedule_fields.h \
 	api/workers/schedules.c \
+	api/workers/step_reads.c \
 	api/workers/task_fields.c api/workers/task_fields.h \
 	api/workers/task_reads.c \
 	api/workers/tasks.c \
@@ -303,6 +304,7 @@ unit_tests += \
 	tests/unit/api/workers/test_polls_api \
 	tests/unit/api/workers/test_rankings_api \
 	tests/unit/api/workers/test_schedules_api \
+	tests/unit/api/workers/test_steps_api \
 	tests/unit/api/workers/test_waiting_api \
 	tests/unit/api/workers/test_task_patterns_api \
 	tests/unit/api/workers/test_tasks_api
@@ -392,6 +394,7 @@ tests_unit_api_workers_test_agent_actions_api_SOURCES = \
 	tests/unit/api/workers/test_agent_actions_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_attempts_api_SOURCES = \
 	tests/unit/api/workers/test_attempts_api.c $(FAKE_NODE)
+tests_unit_api_workers_test_steps_api_SOURCES = tests/unit/api/workers/test_steps_api.c $(FAKE_NODE)
 tests_unit_api_workers_test_computed_input_api_SOURCES = \
 	tests/unit/api/workers/test_computed_input_api.c $(FAKE_NODE)
 tests_unit_api_data_test_cold_history_SOURCES = \

@@ -198,6 +198,7 @@ libstorage_a_SOURCES = \
 	storage/state/quota_check.c storage/state/quota_check.h \
 	storage/state/view.c storage/state/view.h \
 	storage/state/view_walk.h \
+	storage/tasks/action.c storage/tasks/action.h \
 	storage/tasks/agent.c storage/tasks/agent.h \
 	storage/tasks/attempts.c storage/tasks/attempts.h \
 	storage/tasks/bulk.c \
@@ -212,7 +213,8 @@ libstorage_a_SOURCES = \
 	storage/tasks/owner.c storage/tasks/owner.h \
 	storage/tasks/poll.c \
 	storage/tasks/schedule.c storage/tasks/schedule.h \
-	storage/tasks/steps.c \
+	storage/tasks/step.c storage/tasks/step.h \
+	storage/tasks/step_operations.c \
 	storage/tasks/summary.c storage/tasks/summary.h \
 	storage/tasks/waiting.c storage/tasks/waiting.h \
 	storage/tasks/task.c storage/tasks/task.h
@@ -254,6 +256,7 @@ unit_tests += \
 	tests/unit/storage/import/test_import_round_trip \
 	tests/unit/storage/import/test_import_steps \
 	tests/unit/storage/import/test_import_tasks \
+	tests/unit/storage/import/test_import_waits \
 	tests/unit/storage/json/test_document \
 	tests/unit/storage/json/test_jsontext \
 	tests/unit/storage/json/test_outline \

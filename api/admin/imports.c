@@ -11,6 +11,7 @@
 #include "api/render/render_imports.h"
 #include "api/thread/node_status.h"
 #include "storage/export/line.h"
+#include "storage/schema/feature.h"
 #include "storage/state/import_progress.h"
 
 /* What a command has besides the record of an answer: its namespace, and the numbers of the import
@@ -154,6 +155,9 @@ static enum status take_line(struct input *input, struct export_parser *parser, 
     } else if (record->kind == IMPORT_ANSWER &&
                record->answer.stored.size > LIMIT_COMMAND_BYTES - ENVELOPE_BYTES) {
         record->answer.stored = slice_of(NULL, 0); /* Execution reports it as skipped. */
+    }
+    if (import_record_needs_steps(record)) {
+        input->feature_level = FEATURE_LEVEL_STEPS;
     }
     import_record_encode(record, records);
     return STATUS_OK;

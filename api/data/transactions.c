@@ -68,6 +68,8 @@ static const struct allowed {
     {task_fail, "POST", task_fail_operation, NULL},
     {task_release, "POST", task_release_operation, NULL},
     {task_cancel, "POST", task_cancel_operation, NULL},
+    {steps_list, "POST", steps_create_operation, NULL},
+    {task_signal, "POST", task_signal_operation, NULL},
 };
 
 /* The refusals of a step speak of its place in the transaction. */
@@ -286,6 +288,10 @@ static enum status take_operation(struct transaction *transaction, uint32_t inde
     }
     if (is_get(op) && json_object_size(op) > 2) {
         return refuse(transaction, index, "", "a GET operation can only have method and path");
+    }
+    if (make == steps_create_operation && json_object_get(op, "else") != NULL) {
+        return refuse(transaction, index, "/else",
+                      "a step cannot be skipped, because its effects would be applied again");
     }
     status = take_headers(transaction, index, json_object_get(op, "headers"));
     if (status == STATUS_OK) {

@@ -25,6 +25,11 @@
     X(FENCED, "fenced", 409, "The epoch or fence is out of date")                                  \
     X(LEASE_LOST, "lease-lost", 409, "The lease has expired")                                      \
     X(BUSY, "busy", 409, "The task conflicts with another task")                                   \
+    X(STEP_EXISTS, "step-exists", 409, "The step is already stored")                               \
+    X(STEPS_FULL, "steps-full", 409, "The task cannot store more steps")                           \
+    X(TASK_FINISHED, "task-finished", 409, "The task has finished")                                \
+    X(SIGNAL_EXISTS, "signal-exists", 409, "The signal was already sent")                          \
+    X(WAIT_EXPIRED, "wait-expired", 409, "The wait has timed out")                                 \
     X(SESSION_CLOSED, "session-closed", 409, "The session is closed")                              \
     X(SESSION_FULL, "session-full", 409, "The session's log is full")                              \
     X(NOT_JSON, "not-json", 409, "The item's value has the wrong type")                            \

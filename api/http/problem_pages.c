@@ -63,6 +63,16 @@ static const char *const pages[PROBLEMS] = {
     [PROBLEM_BUSY] = "The new task's lane has an unfinished task and \"when_busy\" is \"reject\", "
                      "or the task in \"blocks\" may already have started. Nothing was created. "
                      "\"task_id\" identifies the conflicting task.",
+    [PROBLEM_STEP_EXISTS] = "The task already has a step with this name, and nothing was stored. "
+                            "Read the step, and continue with its stored outcome.",
+    [PROBLEM_STEPS_FULL] = "A task can store 2000 steps and waits, with 32 MiB in total. Continue "
+                           "in a new task, or store large values as items.",
+    [PROBLEM_TASK_FINISHED] = "The task has succeeded, failed or been cancelled, so it accepts no "
+                              "signals. Nothing was stored.",
+    [PROBLEM_SIGNAL_EXISTS] = "The task already has a signal with this name, and keeps the first "
+                              "value. Use a different name for each question.",
+    [PROBLEM_WAIT_EXPIRED] = "The signal came after the deadline of its wait, and was not stored. "
+                             "The task continues without it.",
     [PROBLEM_SESSION_CLOSED] = "The session's status is \"closed\", so events cannot be appended. "
                                "To reopen the session, set its status to \"active\" with PATCH.",
     [PROBLEM_SESSION_FULL] =

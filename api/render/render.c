@@ -349,6 +349,8 @@ bool render_row(struct buffer *text, const struct operation_result *operation, u
         RENDER_DECODED(instance_row, render_instance(text, &row));
     case ROW_TASK:
         RENDER_DECODED(task_row, render_task(text, &row, NULL, level));
+    case ROW_STEP:
+        RENDER_DECODED(step_row, render_step(text, &row, false));
     case ROW_POLLED:
         return render_polled(text, operation->row, level);
     case ROW_TASKS:

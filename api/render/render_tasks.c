@@ -114,6 +114,7 @@ void render_task_status(struct buffer *text, const struct task_row *row)
     render_member_text_or_null(text, ",\"agent_id\":", row->agent_id);
     render_member_number(text, ",\"attempt\":", row->attempt);
     render_member_bool(text, ",\"cancelling\":", row->cancelled_at_ms != 0);
+    render_member_bool(text, ",\"suspended\":", row->suspended_on.size > 0);
     buffer_append_byte(text, '}');
 }
 
@@ -153,6 +154,11 @@ static void begin_task(struct buffer *text, const struct task_row *row, unsigned
     render_holder(text, row->agent_id, row->holder);
     render_member_bool(text, ",\"cancelling\":", row->cancelled_at_ms != 0);
     render_error(text, row->error_type, row->error_message);
+    if (level >= FEATURE_LEVEL_STEPS || row->steps > 0) {
+        render_member_number(text, ",\"steps\":", row->steps);
+        render_member_number(text, ",\"step_bytes\":", row->step_bytes);
+        render_member_text_or_null(text, ",\"suspended_on\":", row->suspended_on);
+    }
     render_member_time_or_null(text, ",\"run_at\":", row->run_at_ms);
     render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
     render_member_time_or_null(text, ",\"started_at\":", row->started_at_ms);
@@ -172,6 +178,22 @@ void render_task(struct buffer *text, const struct task_row *row, const struct t
         member_json_or_null(text, ",\"progress\":", values->progress);
         member_json_or_null(text, ",\"result\":", values->result);
     }
+    buffer_append_byte(text, '}');
+}
+
+void render_step(struct buffer *text, const struct step_row *row, bool with_value)
+{
+    render_member_text_or_null(text, "{\"kind\":", slice_of_string(step_kinds[row->kind]));
+    render_member_text_or_null(text, ",\"name\":", row->name);
+    render_member_number(text, ",\"seq\":", row->seq);
+    render_member_text_or_null(text, ",\"status\":", slice_of_string(step_statuses[row->status]));
+    if (with_value) {
+        member_json_or_null(text, ",\"value\":", row->value);
+    }
+    render_error(text, row->error_type, row->error_message);
+    render_member_time_or_null(text, ",\"until\":", row->until_ms);
+    render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
+    render_member_time_or_null(text, ",\"ended_at\":", row->ended_at_ms);
     buffer_append_byte(text, '}');
 }
 

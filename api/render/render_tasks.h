@@ -13,6 +13,7 @@ void render_instance(struct buffer *text, const struct instance_row *row);
 /* @values may be NULL: the row alone. @level is as for an agent. */
 void render_task(struct buffer *text, const struct task_row *row, const struct task_values *values,
                  unsigned level);
+void render_step(struct buffer *text, const struct step_row *row, bool with_value);
 /* Its id, status and error. */
 void render_task_status(struct buffer *text, const struct task_row *row);
 

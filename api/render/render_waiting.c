@@ -12,6 +12,7 @@ static void render_reason(struct buffer *text, enum wait_reason reason, uint64_t
         [WAIT_READ_ONLY] = "read-only", [WAIT_PAUSED] = "paused",
         [WAIT_NO_WORKER] = "no-worker", [WAIT_MAX_RUNNING] = "max-running",
         [WAIT_RATE] = "rate",           [WAIT_BUSY] = "busy",
+        [WAIT_SUSPENDED] = "suspended",
     };
 
     render_member_text_or_null(text, "{\"reason\":", slice_of_string(names[reason]));

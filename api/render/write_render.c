@@ -46,6 +46,8 @@ static const char *detail_of_fence(struct slice reason)
         [FENCE_SUCCEEDED] = "the task has already succeeded",
         [FENCE_FAILED] = "the task has already failed",
         [FENCE_CANCELLED] = "the task was cancelled",
+        [FENCE_NO_HOLDER] = "no worker holds the task, and only a worker can store its steps or end "
+                            "a task that has some; send a signal, or cancel the task",
     };
 
     for (enum fence_reason i = 0; i < FENCE_REASONS; i++) {
@@ -103,6 +105,16 @@ static const char *detail_of(const struct request *request,
                    ? "the task named in blocks may have started; it must be created in the same "
                      "request, or still be blocked by another task"
                    : "the lane has an unfinished task; see task_id";
+    case OUTCOME_STEP_EXISTS:
+        return "the task already has a step with this name, which keeps its first outcome";
+    case OUTCOME_STEPS_FULL:
+        return "a task can store 2000 steps and waits, with 32 MiB in total; continue in a new task";
+    case OUTCOME_TASK_FINISHED:
+        return "a finished task accepts no signals";
+    case OUTCOME_SIGNAL_EXISTS:
+        return "the task already has a signal with this name, which keeps its first value";
+    case OUTCOME_WAIT_EXPIRED:
+        return "the wait with this name has timed out, and the task continues without the signal";
     case OUTCOME_FENCED:
         return detail_of_fence(operation->text);
     case OUTCOME_OWNED:

@@ -42,6 +42,9 @@ void schedule_patch(struct request *request);
 void schedule_delete(struct request *request);
 void schedules_list(struct request *request);
 
+/* step_reads.c */
+void steps_list(struct request *request);
+
 /* task_reads.c */
 void tasks_list(struct request *request);
 void task_get(struct request *request);
@@ -54,6 +57,11 @@ void task_fail(struct request *request);
 void task_release(struct request *request);
 void task_cancel(struct request *request);
 void task_retry(struct request *request);
+void steps_create(struct request *request);
+void task_suspend(struct request *request);
+void task_signal(struct request *request);
+MUST_USE enum status steps_create_operation(struct input *input, struct operation *operation);
+MUST_USE enum status task_signal_operation(struct input *input, struct operation *operation);
 MUST_USE enum status tasks_create_operation(struct input *input, struct operation *operation);
 MUST_USE enum status task_progress_operation(struct input *input, struct operation *operation);
 MUST_USE enum status task_complete_operation(struct input *input, struct operation *operation);

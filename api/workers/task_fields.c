@@ -16,6 +16,7 @@ const struct outline task_fields_outline[] = {
     OUTLINE_OBJECT("error", NULL),
     OUTLINE_TEXT("progress"),
     OUTLINE_TEXT("result"),
+    OUTLINE_TEXT("value"),
     {0}};
 
 /* The detail is the name of @field, @problem and @more. */
@@ -257,6 +258,34 @@ static enum status take_retry(const struct place *place, struct task_operation *
     return status;
 }
 
+/* The record of a step, a wait or a signal. */
+static enum status take_record(const struct place *place, enum operation_kind kind,
+                               struct task_operation *task)
+{
+    enum status status = place_label(place, "name", &task->name);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (task->name.size == 0) {
+        return place_refuse(place, "name", "name is required");
+    }
+    if (kind == OPERATION_TASK_SUSPEND) {
+        return place_get(place, "timeout_ms") == NULL
+                   ? place_refuse(place, "timeout_ms",
+                                  "timeout_ms is required: every wait has a deadline")
+                   : place_duration(place, "timeout_ms", DURATION_DELAY, &task->delay_ms);
+    }
+    status =
+        place_json(place, "value",
+                   kind == OPERATION_TASK_STEP ? LIMIT_BODY_BYTES : LIMIT_TASK_BYTES, &task->value);
+    task->has_error = place_get(place, "error") != NULL;
+    if (status == STATUS_OK && task->has_error && task->value.size > 0) {
+        return place_refuse(place, "error", "a step has either a value or an error");
+    }
+    return status == STATUS_OK ? take_error(place, task) : status;
+}
+
 static const char *const *names_of(enum operation_kind kind)
 {
     static const char *const progress[] = {"epoch", "progress", NULL};
@@ -264,6 +293,9 @@ static const char *const *names_of(enum operation_kind kind)
     static const char *const fail[] = {"epoch", "error", "retry", "delay_ms", NULL};
     static const char *const release[] = {"epoch", "delay_ms", NULL};
     static const char *const retry[] = {"now", NULL};
+    static const char *const step[] = {"epoch", "name", "value", "error", NULL};
+    static const char *const suspend[] = {"epoch", "name", "timeout_ms", NULL};
+    static const char *const signal[] = {"name", "value", NULL};
     static const char *const none[] = {NULL};
 
     switch (kind) {
@@ -277,13 +309,19 @@ static const char *const *names_of(enum operation_kind kind)
         return release;
     case OPERATION_TASK_RETRY:
         return retry;
+    case OPERATION_TASK_STEP:
+        return step;
+    case OPERATION_TASK_SUSPEND:
+        return suspend;
+    case OPERATION_TASK_SIGNAL:
+        return signal;
     default:
         return none;
     }
 }
 
-enum status task_fields_step(struct input *input, const json_t *object, enum operation_kind kind,
-                             struct task_operation *task)
+enum status task_fields_action(struct input *input, const json_t *object, enum operation_kind kind,
+                               struct task_operation *task)
 {
     const char *const *names = names_of(kind);
     const struct place place = {input, object, ""};
@@ -295,11 +333,17 @@ enum status task_fields_step(struct input *input, const json_t *object, enum ope
     if (kind == OPERATION_TASK_RETRY) {
         return place_bool(&place, "now", &task->is_now);
     }
+    if (kind == OPERATION_TASK_SIGNAL) {
+        return take_record(&place, kind, task);
+    }
     if (place_get(&place, "epoch") == NULL) {
         return place_refuse(&place, "epoch",
                             "epoch is missing: send the epoch that came with the task");
     }
     status = place_number(&place, "epoch", 0, INT64_MAX, &task->epoch);
+    if (status == STATUS_OK && (kind == OPERATION_TASK_STEP || kind == OPERATION_TASK_SUSPEND)) {
+        return take_record(&place, kind, task);
+    }
     if (status == STATUS_OK && kind == OPERATION_TASK_PROGRESS) {
         status = place_json(&place, "progress", LIMIT_PROGRESS_BYTES, &task->value);
     }

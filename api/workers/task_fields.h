@@ -15,9 +15,9 @@ MUST_USE enum status task_fields_create(struct input *input, const json_t *objec
 extern const struct outline task_fields_one_outline[];
 MUST_USE enum status task_fields_one(const struct place *place, unsigned flags,
                                      struct new_task *task);
-/* What the steps of one task are given; @kind says which. */
-MUST_USE enum status task_fields_step(struct input *input, const json_t *object,
-                                      enum operation_kind kind, struct task_operation *task);
+/* The body of an action on one task; @kind says which. */
+MUST_USE enum status task_fields_action(struct input *input, const json_t *object,
+                                        enum operation_kind kind, struct task_operation *task);
 
 /* The id of the task in the path. */
 MUST_USE enum status task_fields_path_id(struct input *input, struct slice *id);

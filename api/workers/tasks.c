@@ -1,4 +1,4 @@
-/* Creating tasks, and the steps that workers and others take with one. */
+/* Creating tasks, and the actions of workers and others on one. */
 #include "api/access/access.h"
 #include "api/dispatch/write.h"
 #include "api/input/params.h"
@@ -32,8 +32,8 @@ enum status tasks_create_operation(struct input *input, struct operation *operat
     return status == STATUS_OK ? task_fields_create(input, object, &operation->tasks) : status;
 }
 
-static enum status step_operation(struct input *input, enum operation_kind kind,
-                                  struct operation *operation)
+static enum status action_operation(struct input *input, enum operation_kind kind,
+                                    struct operation *operation)
 {
     const json_t *object;
     enum status status = input_allow(input, no_parameters);
@@ -48,37 +48,52 @@ static enum status step_operation(struct input *input, enum operation_kind kind,
     if (status == STATUS_OK) {
         status = input_object(input, true, task_fields_outline, &object);
     }
-    return status == STATUS_OK ? task_fields_step(input, object, kind, &operation->task) : status;
+    return status == STATUS_OK ? task_fields_action(input, object, kind, &operation->task) : status;
 }
 
 enum status task_progress_operation(struct input *input, struct operation *operation)
 {
-    return step_operation(input, OPERATION_TASK_PROGRESS, operation);
+    return action_operation(input, OPERATION_TASK_PROGRESS, operation);
 }
 
 enum status task_complete_operation(struct input *input, struct operation *operation)
 {
-    return step_operation(input, OPERATION_TASK_COMPLETE, operation);
+    return action_operation(input, OPERATION_TASK_COMPLETE, operation);
 }
 
 enum status task_fail_operation(struct input *input, struct operation *operation)
 {
-    return step_operation(input, OPERATION_TASK_FAIL, operation);
+    return action_operation(input, OPERATION_TASK_FAIL, operation);
 }
 
 enum status task_release_operation(struct input *input, struct operation *operation)
 {
-    return step_operation(input, OPERATION_TASK_RELEASE, operation);
+    return action_operation(input, OPERATION_TASK_RELEASE, operation);
 }
 
 enum status task_cancel_operation(struct input *input, struct operation *operation)
 {
-    return step_operation(input, OPERATION_TASK_CANCEL, operation);
+    return action_operation(input, OPERATION_TASK_CANCEL, operation);
 }
 
 static enum status retry_operation(struct input *input, struct operation *operation)
 {
-    return step_operation(input, OPERATION_TASK_RETRY, operation);
+    return action_operation(input, OPERATION_TASK_RETRY, operation);
+}
+
+enum status steps_create_operation(struct input *input, struct operation *operation)
+{
+    return action_operation(input, OPERATION_TASK_STEP, operation);
+}
+
+static enum status task_suspend_operation(struct input *input, struct operation *operation)
+{
+    return action_operation(input, OPERATION_TASK_SUSPEND, operation);
+}
+
+enum status task_signal_operation(struct input *input, struct operation *operation)
+{
+    return action_operation(input, OPERATION_TASK_SIGNAL, operation);
 }
 
 void tasks_create(struct request *request)
@@ -114,4 +129,19 @@ void task_cancel(struct request *request)
 void task_retry(struct request *request)
 {
     write_request(request, retry_operation, WRITE_ANSWER_ROW);
+}
+
+void steps_create(struct request *request)
+{
+    write_request(request, steps_create_operation, WRITE_ANSWER_ROW);
+}
+
+void task_suspend(struct request *request)
+{
+    write_request(request, task_suspend_operation, WRITE_ANSWER_ROW);
+}
+
+void task_signal(struct request *request)
+{
+    write_request(request, task_signal_operation, WRITE_ANSWER_ROW);
 }

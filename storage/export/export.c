@@ -138,6 +138,21 @@ static enum status drop_reused_id(const struct export_walk *walk, struct task_ro
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
+struct steps_walk {
+    struct export_walk *walk;
+    struct slice task_id;
+};
+
+static enum status take_step(void *data, struct slice key, struct slice payload)
+{
+    const struct steps_walk *steps = data;
+    struct import_record record = {.kind = IMPORT_STEP, .step.task_id = steps->task_id};
+    enum status status = step_row_decode(payload, &record.step.row);
+
+    (void)key; /* The row has it. */
+    return status == STATUS_OK ? export_walk_add(steps->walk, &record) : status;
+}
+
 /* An entry of the index, which is in the order of object ids. */
 static enum status take_task(void *data, struct slice key, struct slice id)
 {
@@ -156,7 +171,12 @@ static enum status take_task(void *data, struct slice key, struct slice id)
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
     }
-    return export_walk_add(walk, &record);
+    status = export_walk_add(walk, &record);
+    if (status != STATUS_OK || task->row.steps == 0) {
+        return status;
+    }
+    return export_walk_records(walk->view, key_prefix_of_id(KEY_STEP, task->row.object_id),
+                               take_step, &(struct steps_walk){walk, id});
 }
 
 static enum status take_schedule(void *data, struct slice key, struct slice payload)

@@ -42,7 +42,7 @@ enum export_form {
 
 #define FIELD_IS_REQUIRED 1u
 #define FIELD_IS_COMPUTED 2u /* An import computes it: any value is accepted, and ignored. */
-#define FIELD_IS_RARE     4u /* A number that is not written when it is 0. */
+#define FIELD_IS_RARE     4u /* Not written when it is 0 or empty. */
 
 struct export_text_rule {
     bool (*is_valid)(struct slice text);

@@ -65,6 +65,9 @@ static bool write_value(const struct export_field *field, const void *base, stru
     case FORM_JSON:
     case FORM_DOCUMENT:
     case FORM_METADATA:
+        if (((const struct slice *)value)->size == 0 && (field->flags & FIELD_IS_RARE) != 0) {
+            return false;
+        }
         write_slice(field->form, *(const struct slice *)value, text);
         break;
     case FORM_NUMBER:

@@ -26,6 +26,7 @@ extern const struct export_kind export_kind_answer;
 /* kinds_tasks.c */
 extern const struct export_kind export_kind_agent;
 extern const struct export_kind export_kind_task;
+extern const struct export_kind export_kind_step;
 extern const struct export_kind export_kind_schedule;
 /* Call this before the fields of a task or a schedule are used. */
 void export_prepare_task_kinds(void);

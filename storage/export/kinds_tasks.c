@@ -298,6 +298,10 @@ static const struct export_field progress_fields[] = {
     FIELD("payload", FORM_JSON, task.texts[TASK_PAYLOAD], .most = LIMIT_TASK_BYTES),
     FIELD("progress", FORM_JSON, task.texts[TASK_PROGRESS], .most = LIMIT_PROGRESS_BYTES),
     FIELD("result", FORM_JSON, task.texts[TASK_RESULT], .most = LIMIT_TASK_BYTES),
+    FIELD("suspended_on", FORM_TEXT, task.row.suspended_on, .rule = &export_rule_label,
+          .flags = FIELD_IS_RARE),
+    FIELD_IGNORED("steps"),
+    FIELD_IGNORED("step_bytes"),
     FIELD_IGNORED("waiting"),
     {0},
 };
@@ -373,6 +377,44 @@ static bool finish_task(const struct export_object *object, struct import_record
 }
 
 const struct export_kind export_kind_task = {"task", task_line_fields, finish_task, NULL};
+
+/* --- step --- */
+
+static bool write_step_error(const void *base, struct buffer *text)
+{
+    const struct step_row *row = &((const struct import_record *)base)->step.row;
+
+    return write_error((struct failure){row->error_type, row->error_message}, text);
+}
+
+static const struct export_field step_fields[] = {
+    FIELD_KIND,
+    FIELD_OWN_ID("task_id", step.task_id),
+    FIELD("step_kind", FORM_WORD, step.row.kind, .words = step_kinds),
+    FIELD("name", FORM_TEXT, step.row.name, .rule = &export_rule_label, .flags = FIELD_IS_REQUIRED),
+    FIELD("seq", FORM_NUMBER, step.row.seq, .least = 1, .most = LIMIT_TASK_STEPS),
+    FIELD("status", FORM_WORD, step.row.status, .words = step_statuses),
+    FIELD_OTHER("error", write_step_error),
+    FIELD("until", FORM_TIME, step.row.until_ms),
+    FIELD("created_at", FORM_TIME, step.row.created_at_ms),
+    FIELD("ended_at", FORM_TIME, step.row.ended_at_ms),
+    FIELD("value", FORM_JSON, step.row.value, .most = LIMIT_BODY_BYTES),
+    {0},
+};
+
+static bool finish_step(const struct export_object *object, struct import_record *record)
+{
+    struct step_row *row = &record->step.row;
+    const char *contradiction;
+
+    if (!parse_error(object, &row->error_type, &row->error_message)) {
+        return false;
+    }
+    contradiction = import_step_contradiction(row);
+    return contradiction == NULL || export_refuse(object, "status", "%s", contradiction);
+}
+
+const struct export_kind export_kind_step = {"step", step_fields, finish_step, NULL};
 
 /* --- schedule --- */
 

@@ -25,11 +25,12 @@ static const struct export_kind *const kinds[] = {
     [IMPORT_ERASURE] = &export_kind_erasure,
     [IMPORT_DELETED_SESSION] = &export_kind_deleted_session,
     [IMPORT_ANSWER] = &export_kind_answer,
+    [IMPORT_STEP] = &export_kind_step,
 };
 
 const char *export_kind_name(enum import_kind kind)
 {
-    CHECK(kind >= IMPORT_AGENT && kind <= IMPORT_ANSWER);
+    CHECK(kind >= IMPORT_AGENT && kind < IMPORT_KINDS);
     return kinds[kind]->name;
 }
 
@@ -173,7 +174,7 @@ static bool parse_record(const struct export_object *object, struct slice name,
                          struct import_record *record)
 {
     export_prepare_task_kinds();
-    for (enum import_kind number = IMPORT_AGENT; number <= IMPORT_ANSWER; number++) {
+    for (enum import_kind number = IMPORT_AGENT; number < IMPORT_KINDS; number++) {
         const struct export_kind *kind = kinds[number];
 
         if (slice_equals_string(name, kind->name)) {
@@ -183,8 +184,8 @@ static bool parse_record(const struct export_object *object, struct slice name,
         }
     }
     return export_refuse(object, "kind",
-                         "must be header, agent, session, event, event_id, item, task, schedule, "
-                         "erasure, deleted_session, answer or end");
+                         "must be header, agent, session, event, event_id, item, task, step, "
+                         "schedule, erasure, deleted_session, answer or end");
 }
 
 /* --- Any line --- */

@@ -31,6 +31,7 @@ MUST_USE enum status import_deleted_session(struct import_batch *batch,
 /* In tasks.c: */
 MUST_USE enum status import_agent(struct import_batch *batch, const struct agent_row *given);
 MUST_USE enum status import_task(struct import_batch *batch, const struct import_task *given);
+MUST_USE enum status import_task_step(struct import_batch *batch, const struct import_step *given);
 MUST_USE enum status import_schedule(struct import_batch *batch, const struct schedule_row *given);
 
 /* --- What these functions share --- */

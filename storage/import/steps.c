@@ -77,7 +77,7 @@ static const char *check_kind(const struct import_row *row, enum import_kind kin
     if (row->log.object_id != 0 && !is_of_session) {
         return "kind must be session, to complete the preceding events";
     }
-    if (row->is_erasing && kind < IMPORT_ERASURE) {
+    if (row->is_erasing && import_kind_rank(kind) < IMPORT_ERASURE) {
         return "kind must come before the erasures";
     }
     return NULL;
@@ -98,6 +98,8 @@ static enum status store(struct import_batch *batch, const struct import_record 
         return import_item(batch, record);
     case IMPORT_TASK:
         return import_task(batch, &record->task);
+    case IMPORT_STEP:
+        return import_task_step(batch, &record->step);
     case IMPORT_SCHEDULE:
         return import_schedule(batch, &record->schedule);
     case IMPORT_ERASURE:

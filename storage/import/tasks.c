@@ -8,6 +8,7 @@
 #include "storage/tasks/join.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/schedule.h"
+#include "storage/tasks/step.h"
 
 /* --- Agents --- */
 
@@ -66,6 +67,9 @@ static struct task_row make_task(const struct import_batch *batch, const struct 
     row.created_at_ms = import_time(batch, row.created_at_ms);
     row.run_at_ms = row.run_at_ms != 0 ? row.run_at_ms : row.created_at_ms;
     row.cancelled_at_ms = 0;
+    if (row.status != TASK_QUEUED) {
+        row.suspended_on = slice_of(NULL, 0);
+    }
     if (slice_equals(row.blocks, row.id)) {
         row.blocks = slice_of(NULL, 0);
     }
@@ -222,6 +226,33 @@ enum status import_task(struct import_batch *batch, const struct import_task *gi
         return status;
     }
     return row.status == TASK_QUEUED ? save_queued(execution, &row) : save_ended(execution, &row);
+}
+
+/* The limit on bytes does not apply: signals to existing waits can exceed it. */
+enum status import_task_step(struct import_batch *batch, const struct import_step *given)
+{
+    struct execution *execution = batch->execution;
+    struct step_row step = given->row;
+    struct task_row was;
+    struct task_row task;
+    enum status status = task_read(execution->txn, execution->ns.id, given->task_id, &was);
+
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? import_skip(batch, IMPORT_SKIP_EXPIRED) : status;
+    }
+    status = step_read(execution->txn, &was, step.kind, step.name, &step);
+    if (status != STATUS_NOT_FOUND) {
+        return status == STATUS_OK ? import_refuse(batch, "name duplicates an earlier step")
+                                   : status;
+    }
+    if (was.steps >= LIMIT_TASK_STEPS) {
+        return import_skip(batch, IMPORT_SKIP_TOO_LARGE);
+    }
+    task = was;
+    step.created_at_ms = import_time(batch, step.created_at_ms);
+    step.ended_at_ms = step.status == STEP_WAITING ? 0 : import_time(batch, step.ended_at_ms);
+    status = step_add(execution, &task, &step);
+    return status == STATUS_OK ? task_save(execution, &was, &task) : status;
 }
 
 /* --- Schedules --- */

@@ -247,7 +247,8 @@ static bool is_skipped(const struct operation *operation, enum outcome outcome)
     return operation->is_optional &&
            (outcome == OUTCOME_PRECONDITION_FAILED || outcome == OUTCOME_FENCED ||
             outcome == OUTCOME_SEQUENCE_CONFLICT || outcome == OUTCOME_NOT_FOUND ||
-            outcome == OUTCOME_DELETED);
+            outcome == OUTCOME_DELETED || outcome == OUTCOME_TASK_FINISHED ||
+            outcome == OUTCOME_SIGNAL_EXISTS || outcome == OUTCOME_WAIT_EXPIRED);
 }
 
 static enum status execute_operation(struct execution *execution, const struct operation *operation,

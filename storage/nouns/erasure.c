@@ -1,7 +1,7 @@
 /* 1. A request leaves a record and an entry in the queue of what to purge.
  * 2. Each step of maintenance walks on through the records that may be the user's: indexes lead to
  *    the tasks and sessions, but schedules and items have none and are all looked at.
- * 3. The events of the sessions are purged by entries of their own, which come first in the queue.
+ * 3. Events and the steps of tasks are purged by entries of their own, which are chosen first.
  *    So when the erasure's has its turn again, they are gone, and it is done. */
 #include "storage/nouns/erasure.h"
 

@@ -118,8 +118,9 @@ static enum status purge_one(struct execution *execution, const struct purge *pu
 
 static enum status choose_purge(struct execution *execution, struct purge *purge)
 {
-    /* An erasure relies on the events of its sessions being purged before its next turn. */
-    static const enum purge_kind order[] = {PURGE_HELD, PURGE_EVENTS, PURGE_AGENT, PURGE_USER};
+    /* An erasure relies on its events and steps being purged before its next turn. */
+    static const enum purge_kind order[] = {PURGE_HELD, PURGE_EVENTS, PURGE_STEPS, PURGE_AGENT,
+                                            PURGE_USER};
     enum status status = purge_next(execution->txn, purge);
 
     if (status != STATUS_OK || execution->feature_level < FEATURE_LEVEL_PURGE_ORDER) {

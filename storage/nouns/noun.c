@@ -13,6 +13,7 @@
 #include "storage/tasks/join.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/schedule.h"
+#include "storage/tasks/step.h"
 
 /* A deleted namespace is emptied in this order, on every node: add below, never change it. */
 static const struct noun nouns[] = {
@@ -127,6 +128,12 @@ static const struct noun nouns[] = {
         .key = KEY_SCHEDULE,
         .due = DUE_PARKED,
         .expire = schedule_unpark,
+    },
+    {
+        .name = "steps",
+        .key = KEY_STEP,
+        .purge_kind = PURGE_STEPS,
+        .purge = step_purge,
     },
 };
 

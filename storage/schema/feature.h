@@ -77,6 +77,7 @@
  * - a session's finished task stays for some seconds, whatever its retention (tasks/life.c)
  * - issuers keep the URL of their keys (nouns/issuer.h)
  * - a task that was released or retried still counts as started in its lane (tasks/create.c)
+ * - durable steps, waits and signals (tasks/step.h)
  * - more than two uncommitted entries if the majority is far (proposer.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
@@ -229,6 +230,9 @@
 
 /* The first at which all nodes show a task's timeout, backoff and retention. */
 #define FEATURE_LEVEL_TASK_SETTINGS 4
+
+/* The first that knows the steps and waits of tasks. */
+#define FEATURE_LEVEL_STEPS 4
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

@@ -247,6 +247,15 @@ struct key key_task_text(uint64_t task, enum task_text text)
     return key;
 }
 
+struct key key_step(uint64_t task, unsigned kind, struct slice name)
+{
+    struct key key = key_prefix_of_id(KEY_STEP, task);
+
+    put_u8(&key, (uint8_t)kind);
+    put_bytes(&key, name);
+    return key;
+}
+
 struct key key_task_index_prefix(uint64_t namespace_id, unsigned attribute, struct slice value)
 {
     struct key key = key_prefix_of_id(KEY_TASK_INDEX, namespace_id);

@@ -54,6 +54,7 @@ enum key_kind {
     KEY_ORDERED_EVENT_ID = 37, /* 16 bytes of a UUID, object id of the session: see event_id.h */
     KEY_JUMP = 38,             /* first revision that was skipped -> see change.h */
     KEY_IMPORT = 39,           /* namespace id -> import_row */
+    KEY_STEP = 40,             /* object id of the task, enum step_kind, name -> step_row */
 };
 
 struct key {
@@ -136,6 +137,7 @@ struct key key_task_text(uint64_t task, enum task_text text);
 /* @value: without NUL; empty with TASK_BY_NONE. */
 struct key key_task_index(uint64_t namespace_id, unsigned attribute, struct slice value,
                           uint64_t task);
+struct key key_step(uint64_t task, unsigned kind, struct slice name);
 struct key key_task_ready(uint64_t agent, uint64_t place, uint64_t task);
 struct key key_lane(uint64_t agent, struct slice lane);
 /* A task that is active in its lane (its object id), or waits there (its place). */

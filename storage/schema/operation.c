@@ -130,5 +130,6 @@ unsigned operation_feature_level(const struct operation *operation)
 
 bool operation_is_about_tasks(enum operation_kind kind)
 {
-    return kind == OPERATION_TASKS_CREATE || operation_type(kind)->body == &operation_body_task;
+    return kind == OPERATION_TASKS_CREATE || operation_type(kind)->body == &operation_body_task ||
+           operation_type(kind)->body == &operation_body_step;
 }

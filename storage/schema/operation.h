@@ -88,6 +88,9 @@
     X(37, TASK_RELEASE, 2, IN_NAMESPACE, KEEPS, task, execute_task_release)                        \
     X(38, TASK_CANCEL, 2, IN_NAMESPACE, KEEPS, task, execute_task_cancel)                          \
     X(39, TASK_RETRY, 2, IN_NAMESPACE, KEEPS, task, execute_task_retry)                            \
+    X(59, TASK_STEP, 4, IN_NAMESPACE, ADDS, step, execute_task_step)                               \
+    X(60, TASK_SUSPEND, 4, IN_NAMESPACE, KEEPS, step, execute_task_suspend)                        \
+    X(61, TASK_SIGNAL, 4, IN_NAMESPACE, ADDS, step, execute_task_signal)                           \
     X(43, SCHEDULE_PUT, 2, IN_NAMESPACE, ADDS, schedule, execute_schedule_put)                     \
     X(44, SCHEDULE_PATCH, 2, IN_NAMESPACE, ADDS, schedule, execute_schedule_patch)                 \
     X(45, SCHEDULE_DELETE, 2, IN_NAMESPACE, KEEPS, schedule, execute_schedule_delete)              \
@@ -343,7 +346,7 @@ const struct operation_type *operation_type(unsigned number);
 /* The feature level that the cluster needs to execute @operation. */
 unsigned operation_feature_level(const struct operation *operation);
 
-/* Does it create tasks, or take a step with one? Session-Epoch is then that of their session. */
+/* Does it create tasks, or change one? Session-Epoch is then that of their session. */
 bool operation_is_about_tasks(enum operation_kind kind);
 
 #endif

@@ -52,6 +52,7 @@ extern const struct operation_body operation_body_leases;
 extern const struct operation_body operation_body_poll;
 extern const struct operation_body operation_body_tasks;
 extern const struct operation_body operation_body_task;
+extern const struct operation_body operation_body_step;
 extern const struct operation_body operation_body_claim;
 extern const struct operation_body operation_body_schedule;
 extern const struct operation_body operation_body_runs;

@@ -44,7 +44,12 @@
     X(31, ERASED_SINCE, 409, "erased-since") /* number: how many; text: the first ids */           \
     /* number: its line in the batch, 0 for the header; text: a sentence, the field first */       \
     X(32, INVALID_RECORD, 400, "invalid-field")                                                    \
-    X(33, OLD_CURSOR, 400, "invalid-field")
+    X(33, OLD_CURSOR, 400, "invalid-field")                                                        \
+    X(34, STEP_EXISTS, 409, "step-exists")                                                         \
+    X(35, STEPS_FULL, 409, "steps-full")                                                           \
+    X(36, TASK_FINISHED, 409, "task-finished")                                                     \
+    X(37, SIGNAL_EXISTS, 409, "signal-exists")                                                     \
+    X(38, WAIT_EXPIRED, 409, "wait-expired")
 
 enum outcome {
 #define OUTCOME_ENUM(number, name, status, problem) OUTCOME_##name = (number),
@@ -91,6 +96,7 @@ enum row_kind {
     ROW_ISSUER = 22,   /* issuer_row */
     ROW_BULK = 23,     /* bulk_row */
     ROW_IMPORT = 24,   /* import_row */
+    ROW_STEP = 25,     /* step_row, without value */
     ROW_KINDS
 };
 

@@ -150,6 +150,13 @@ enum status purge_add_agent(struct txn *txn, uint64_t agent)
     return put_purge(txn, &purge);
 }
 
+enum status purge_add_steps(struct txn *txn, uint64_t task)
+{
+    struct purge purge = {.kind = PURGE_STEPS, .id = task};
+
+    return put_purge(txn, &purge);
+}
+
 /* Erasures are worked off in the order of their requests. */
 enum status purge_add_user(struct txn *txn, uint64_t id, uint64_t namespace_id)
 {

@@ -66,7 +66,8 @@ enum purge_kind {
     PURGE_NAMESPACE = 2,
     PURGE_HELD = 3,
     PURGE_AGENT = 4,
-    PURGE_USER = 5 /* Behind PURGE_EVENTS: erasure.c relies on it. */
+    PURGE_USER = 5, /* Behind PURGE_EVENTS: erasure.c relies on it. */
+    PURGE_STEPS = 6
 };
 
 struct purge {
@@ -84,6 +85,9 @@ bool purge_held_counts(const struct purge *purge);
 
 /* Purge what is left of a deleted agent. */
 MUST_USE enum status purge_add_agent(struct txn *txn, uint64_t agent);
+
+/* Purge the steps and waits of the removed task with this object id. */
+MUST_USE enum status purge_add_steps(struct txn *txn, uint64_t task);
 
 /* Erase a user: the erasure @id, a number, of this namespace (erasure.h). */
 MUST_USE enum status purge_add_user(struct txn *txn, uint64_t id, uint64_t namespace_id);

@@ -90,10 +90,12 @@ static enum status find_newest(struct execution *execution, uint64_t agent, stru
     return status == STATUS_OK ? find_last(execution, agent, lane, false, newest) : status;
 }
 
+/* A replacing payload must not inherit results, or an early signal. */
 static bool counts_as_started(const struct execution *execution, const struct task_row *row)
 {
-    return execution->feature_level >= FEATURE_LEVEL_EVER_STARTED ? task_has_started(row)
-                                                                  : row->attempt > 0;
+    return execution->feature_level >= FEATURE_LEVEL_EVER_STARTED
+               ? task_has_started(row) || row->steps > 0
+               : row->attempt > 0;
 }
 
 /* Cancel the tasks of @lane that have started. */

@@ -6,6 +6,7 @@
 #include "storage/state/expiry.h"
 #include "storage/tasks/attempts.h"
 #include "storage/tasks/join.h"
+#include "storage/tasks/step.h"
 
 #define PRIORITY_MS         3600000ull /* A step of priority counts like an hour of waiting. */
 #define MAX_BACKOFF_MS      3600000ull /* Unless the task has its own, or a longer first one. */
@@ -100,6 +101,9 @@ static bool keeps_place(const struct execution *execution, const struct task_row
 enum status life_wait(struct execution *execution, struct task_row *row)
 {
     CHECK(row->status == TASK_QUEUED);
+    if (row->run_at_ms <= execution->now_ms) {
+        row->suspended_on = slice_of(NULL, 0);
+    }
     if (keeps_place(execution, row)) {
         return STATUS_OK;
     }
@@ -295,6 +299,7 @@ enum status life_end(struct execution *execution, enum task_status end, const st
 
     CHECK(task_is_unfinished(row));
     row->status = end;
+    row->suspended_on = slice_of(NULL, 0);
     row->place = PLACE_NONE;
     row->place_number = 0;
     row->is_active = false;
@@ -514,7 +519,11 @@ static enum status on_due(struct execution *execution, struct task_row *row)
         return join_remove_or_keep(execution, row);
     }
     if (row->status == TASK_QUEUED) {
-        status = life_wait(execution, row);
+        status = row->suspended_on.size > 0 ? step_time_out(execution, row, row->suspended_on)
+                                            : STATUS_OK;
+        if (status == STATUS_OK) {
+            status = life_wait(execution, row);
+        }
         return status == STATUS_OK ? task_save(execution, &was, row) : status;
     }
     if (timed_out.is_counted) {

@@ -296,7 +296,7 @@ enum status task_write_text(struct txn *txn, struct task_row *row, enum task_tex
 static uint64_t bytes_of(const struct task_row *row)
 {
     return row->id.size + row->payload_bytes + row->progress_bytes + row->result_bytes +
-           row->attempts_bytes;
+           row->attempts_bytes + row->step_bytes;
 }
 
 /* Count @row in or out of the namespace. */
@@ -335,6 +335,9 @@ static enum status remove_records(struct txn *txn, uint64_t namespace_id,
     }
     if (status == STATUS_OK) {
         status = count_in_lane(txn, row, NULL);
+    }
+    if (status == STATUS_OK && row->steps > 0) {
+        status = purge_add_steps(txn, row->object_id);
     }
     for (unsigned i = 0; i < TASK_TEXTS && status == STATUS_OK; i++) {
         status = task_write_text(txn, &copy, (enum task_text)i, slice_of(NULL, 0));

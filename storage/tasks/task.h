@@ -4,6 +4,7 @@
  *   task row                   by namespace and id
  *   payload, progress, result  by object id, each if it is not null
  *   earlier attempts           likewise, if one did not succeed (attempts.h)
+ *   steps and waits            likewise (step.h)
  *   index entries              in the order of creation: of all, by agent, session, user, the task
  *                              that waits for it, and by agent and status (but for "succeeded")
  *   kept                       by the task that it is kept for, after its retention
@@ -33,7 +34,7 @@ static inline bool task_is_unfinished(const struct task_row *row)
 /* A release or a retry lowers "attempt" to 0. An imported task may lack the time. */
 static inline bool task_has_started(const struct task_row *row)
 {
-    return row->attempt > 0 || row->started_at_ms != 0;
+    return row->attempt > 0 || row->started_at_ms != 0 || row->suspended_on.size > 0;
 }
 
 /* Its retention is over, but the task that it blocks has not ended (join.h). */

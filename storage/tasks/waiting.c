@@ -43,6 +43,9 @@ struct waiting waiting_judge(const struct task_row *task, const struct agent_row
         waiting.reason = WAIT_BLOCKED;
     } else if (task->place == PLACE_LANE) {
         waiting.reason = WAIT_LANE;
+    } else if (task->suspended_on.size > 0) {
+        waiting.reason = WAIT_SUSPENDED;
+        waiting.until_ms = task->run_at_ms;
     } else if (task->run_at_ms > now_ms) {
         waiting.reason = task->started_at_ms != 0 ? WAIT_BACKOFF : WAIT_SCHEDULED;
         waiting.until_ms = task->run_at_ms;

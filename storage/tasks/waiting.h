@@ -10,6 +10,7 @@
 enum wait_reason {
     WAIT_BLOCKED,
     WAIT_LANE,
+    WAIT_SUSPENDED,
     WAIT_BACKOFF,
     WAIT_SCHEDULED,
     WAIT_READ_ONLY,

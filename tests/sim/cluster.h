@@ -194,6 +194,7 @@ struct cluster_counts {
     uint64_t configurations; /* That leaders wrote. */
     uint64_t given;          /* Tasks, to workers. */
     uint64_t completed;      /* Tasks. */
+    uint64_t records;        /* Steps, suspensions and signals. */
     uint64_t ended_leases;   /* Of the crowd. */
     uint64_t departed;       /* Temporary members that stopped and left. */
     uint64_t killed;         /* Those that were killed instead. */

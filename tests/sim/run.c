@@ -298,7 +298,8 @@ void run_print_counts(const struct cluster_counts *counts)
         "maintenance steps, %llu logs cut off, %llu states compared, %llu histories checked, "
         "%llu changes of members, %llu configurations, %llu dead voters replaced, %llu feature "
         "levels raised, %llu commands "
-        "above the level, %llu tasks given out, %llu completed, %llu temporary members left, %llu "
+        "above the level, %llu tasks given out, %llu completed, %llu steps and signals, "
+        "%llu temporary members left, %llu "
         "were killed\n",
         (unsigned long long)counts->acknowledged, (unsigned long long)counts->refused,
         (unsigned long long)counts->uncertain, (unsigned long long)counts->reads,
@@ -310,6 +311,7 @@ void run_print_counts(const struct cluster_counts *counts)
         (unsigned long long)counts->changes, (unsigned long long)counts->configurations,
         (unsigned long long)counts->replaced, (unsigned long long)counts->raised,
         (unsigned long long)counts->unsupported, (unsigned long long)counts->given,
-        (unsigned long long)counts->completed, (unsigned long long)counts->departed,
+        (unsigned long long)counts->completed, (unsigned long long)counts->records,
+        (unsigned long long)counts->departed,
         (unsigned long long)counts->killed);
 }

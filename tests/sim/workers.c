@@ -5,6 +5,8 @@
  * - a task is given with a higher epoch than ever before, and not after it has ended;
  * - of a lane, no second task is given before the first one has ended;
  * - a task is completed once, with the epoch that it was given last;
+ * - a step is stored once, by the worker that has the task, and a wait takes one signal;
+ * - a task is not suspended after its signal, and a worker learns of all records;
  * - a lease does not end before its time after the last poll that was answered, unless that saw its
  *   end. */
 #include <inttypes.h>
@@ -15,6 +17,7 @@
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "storage/schema/command.h"
+#include "storage/schema/operation_codec.h"
 #include "storage/schema/result.h"
 #include "storage/schema/tasks/result.h"
 #include "storage/tasks/task.h"
@@ -31,6 +34,9 @@ struct known_task {
     uint64_t epoch;        /* Of who got it last, ... */
     uint64_t holder_epoch; /* ... and of his registration. */
     bool has_ended;
+    unsigned steps; /* A bit for each name, as in the next two. */
+    unsigned waits;
+    unsigned signals;
 };
 
 struct worker {
@@ -108,6 +114,11 @@ static void check_given(struct cluster *cluster, const struct polled *polled)
                "task %u is given to two workers with one epoch", task);
     SIM_EXPECT(cluster->sim, *active == 0 || *active == task + 1,
                "task %u is given out while task %u has its lane", task, *active - 1);
+    SIM_EXPECT(cluster->sim,
+               (int)polled->row.steps ==
+                       __builtin_popcount(known->steps) + __builtin_popcount(known->waits) &&
+                   polled->row.suspended_on.size == 0,
+               "task %u is given out while it is suspended, or without all its records", task);
     *active = task + 1;
     known->epoch = polled->row.epoch;
     known->holder_epoch = polled->row.holder_epoch;
@@ -141,6 +152,31 @@ static void check_end(struct cluster *cluster, const struct operation *operation
         cluster->counts.completed += known->has_ended ? 0 : 1;
         end_task(workers, task);
     }
+}
+
+static void check_record(struct cluster *cluster, const struct operation *operation,
+                         const struct operation_result *result)
+{
+    unsigned task = task_of(operation->task.id);
+    struct known_task *known = &cluster->workers->tasks[task];
+    unsigned name = 1U << (operation->task.name.data[0] - 'a');
+    unsigned *stored = operation->kind == OPERATION_TASK_STEP ? &known->steps : &known->signals;
+    struct task_row row;
+
+    cluster->counts.records++;
+    SIM_EXPECT(cluster->sim,
+               !known->has_ended && (operation->kind == OPERATION_TASK_SIGNAL ||
+                                     operation->task.epoch == known->epoch),
+               "task %u gets a record after its end, or from a replaced worker", task);
+    known->waits |= operation->kind == OPERATION_TASK_STEP ? 0 : name;
+    if (operation->kind == OPERATION_TASK_SUSPEND) {
+        CHECK(task_row_decode(result->row, &row) == STATUS_OK);
+        SIM_EXPECT(cluster->sim, (known->signals & name) == 0 || row.place == PLACE_READY,
+                   "task %u misses its signal", task);
+        return;
+    }
+    SIM_EXPECT(cluster->sim, (*stored & name) == 0, "task %u stores a step or signal twice", task);
+    *stored |= name;
 }
 
 static void check_leases(struct cluster *cluster, uint64_t index,
@@ -182,6 +218,8 @@ bool workers_executed(struct cluster *cluster, uint64_t index, const struct comm
     } else if (operation->kind == OPERATION_TASK_COMPLETE ||
                operation->kind == OPERATION_TASK_FAIL) {
         check_end(cluster, operation, &result);
+    } else if (operation_type(operation->kind)->body == &operation_body_step) {
+        check_record(cluster, operation, &result);
     }
     return true;
 }
@@ -358,12 +396,12 @@ static void end_work(struct worker *worker, struct node *node)
     submit(begin_errand(worker, node), &operation, on_ended);
 }
 
-static void on_created(struct message *message)
+static void on_answered(struct message *message)
 {
     struct errand *errand = CONTAINER_OF(message, struct errand, submission.base.message);
     struct operation_result result;
 
-    (void)end_errand(errand, &result); /* If it was lost, there is no such task. */
+    (void)end_errand(errand, &result); /* It was checked when it was executed. */
     free_errand(errand);
 }
 
@@ -382,7 +420,25 @@ static void create(struct worker *worker, struct node *node)
     name_task(workers->n_tasks++, id);
     task.id = slice_of_string(id);
     task.lane = slice_of_string(lane);
-    submit(begin_errand(worker, node), &operation, on_created);
+    submit(begin_errand(worker, node), &operation, on_answered);
+}
+
+/* A step or a wait of the worker's task, or a signal to the task that has some lane. */
+static void record(struct worker *worker, struct node *node, enum operation_kind kind)
+{
+    struct sim *sim = worker->cluster->sim;
+    struct operation operation = {.kind = kind};
+    char name = (char)sim_between(sim, 'a', 'b');
+    unsigned active = worker->cluster->workers->active[sim_between(sim, 0, N_LANES - 1)];
+    char id[16];
+
+    name_task(kind == OPERATION_TASK_SIGNAL && active > 0 ? active - 1 : worker->task, id);
+    operation.task = (struct task_operation){.id = slice_of_string(id),
+                                             .epoch = worker->task_epoch,
+                                             .name = slice_of(&name, 1),
+                                             .delay_ms = sim_between(sim, 0, LEASE_MS)};
+    submit(begin_errand(worker, node), &operation,
+           kind == OPERATION_TASK_SUSPEND ? on_ended : on_answered);
 }
 
 /* --- The loop of a worker --- */
@@ -400,6 +456,11 @@ static void act(struct worker *worker)
         start_registering(worker, node);
     } else if (worker->task != MAX_TASKS && sim_once_in(cluster->sim, 3)) {
         end_work(worker, node);
+    } else if (worker->task != MAX_TASKS && sim_once_in(cluster->sim, 3)) {
+        record(worker, node,
+               sim_once_in(cluster->sim, 4) ? OPERATION_TASK_SUSPEND : OPERATION_TASK_STEP);
+    } else if (sim_once_in(cluster->sim, 10)) {
+        record(worker, node, OPERATION_TASK_SIGNAL);
     } else if (cluster->workers->n_tasks < MAX_TASKS && sim_once_in(cluster->sim, 3)) {
         create(worker, node);
     } else {

@@ -100,26 +100,23 @@ static enum cli_exit check_source(struct cli *cli, const struct issuer_keys *key
 /* Let the nodes refresh @keys, if these came from a URL and the cluster can store it. */
 static enum cli_exit add_keys_url(struct cli *cli, json_t *document, const struct issuer_keys *keys)
 {
-    struct client_request request = {.method = "GET"};
-    json_t *cluster;
+    unsigned level = 0;
     enum cli_exit code;
 
     if (keys->url == NULL) {
         return CLI_OK;
     }
-    buffer_append_string(&request.path, "/v1/cluster");
-    code = cli_send_for_json(cli, &request, &cluster, NULL);
+    code = cli_feature_level(cli, &level);
     if (code != CLI_OK) {
         return code;
     }
-    if (cli_number_of(cluster, "feature_level") >= FEATURE_LEVEL_KEYS_URL) {
+    if (level >= FEATURE_LEVEL_KEYS_URL) {
         CHECK(json_object_set(document, "keys_url", keys->url) == 0);
     } else if (cli->is_terminal) {
         cli_warn("the cluster cannot refresh keys below feature level %d: until it is upgraded, "
                  "set them again whenever they change",
                  FEATURE_LEVEL_KEYS_URL);
     }
-    json_decref(cluster);
     return CLI_OK;
 }
 

@@ -78,10 +78,11 @@ static enum status refuse_twice(const struct export_check *check, struct error *
 {
     const uint64_t *tags = check->names.twice;
     const enum import_kind first = (enum import_kind)(tags[0] & ((1u << KIND_BITS) - 1));
+    const char *field = first == IMPORT_ITEM || first == IMPORT_ANSWER ? "key" : "id";
 
-    return refuse(
-        error, tags[1] >> KIND_BITS, first == IMPORT_ITEM || first == IMPORT_ANSWER ? "key" : "id",
-        "duplicate of the %s in line %" PRIu64 "", export_kind_name(first), tags[0] >> KIND_BITS);
+    return refuse(error, tags[1] >> KIND_BITS, first == IMPORT_STEP ? "name" : field,
+                  "duplicate of the %s in line %" PRIu64 "", export_kind_name(first),
+                  tags[0] >> KIND_BITS);
 }
 
 /* Append what no other record may have. False: it has nothing of the kind. */
@@ -112,6 +113,11 @@ static bool append_name(const struct import_record *record, struct buffer *name)
         return true;
     case IMPORT_TASK:
         buffer_append_slice(name, record->task.row.id);
+        return true;
+    case IMPORT_STEP:
+        buffer_append_slice(name, record->step.task_id);
+        buffer_append_byte(name, (uint8_t)record->step.row.kind); /* No id has such a byte. */
+        buffer_append_slice(name, record->step.row.name);
         return true;
     case IMPORT_SCHEDULE:
         buffer_append_slice(name, record->schedule.id);
@@ -152,12 +158,14 @@ static bool is_of_session(enum import_kind kind)
 static enum status check_order(const struct export_check *check, uint64_t number,
                                enum import_kind kind, struct error *error)
 {
-    if (kind >= check->kind || (kind == IMPORT_SESSION && is_of_session(check->kind))) {
+    if (import_kind_rank(kind) >= import_kind_rank(check->kind) ||
+        (kind == IMPORT_SESSION && is_of_session(check->kind))) {
         return STATUS_OK;
     }
     return refuse(error, number, "kind",
                   "\"%s\" cannot follow \"%s\": the order is agent, session (each with its event "
-                  "and event_id lines), item, task, schedule, erasure, deleted_session, answer",
+                  "and event_id lines), item, task (each with its step lines), schedule, erasure, "
+                  "deleted_session, answer",
                   export_kind_name(kind), export_kind_name(check->kind));
 }
 
@@ -233,7 +241,14 @@ static enum status check_record(struct export_check *check, uint64_t number,
         }
     } else if (record->kind == IMPORT_EVENT_ID) {
         status = check_session_of(check, number, record->event_id.session_id, error);
+    } else if (record->kind == IMPORT_TASK) {
+        buffer_clear(&check->task_id);
+        buffer_append_slice(&check->task_id, record->task.row.id);
+    } else if (record->kind == IMPORT_STEP && check->stray_step_line == 0 &&
+               !slice_equals(record->step.task_id, buffer_slice(&check->task_id))) {
+        check->stray_step_line = number;
     }
+    check->needs_steps = check->needs_steps || import_record_needs_steps(record);
     if (status == STATUS_OK) {
         status = check_order(check, number, record->kind, error);
     }
@@ -309,4 +324,5 @@ void export_check_close(struct export_check *check)
     name_set_close(&check->names);
     buffer_close(&check->name);
     buffer_close(&check->session_id);
+    buffer_close(&check->task_id);
 }

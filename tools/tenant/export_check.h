@@ -14,7 +14,9 @@ struct export_check {
     struct name_set names;
     /* What was found. */
     bool is_edited;
-    uint64_t counts[IMPORT_ANSWER + 1];
+    bool needs_steps;         /* It requires FEATURE_LEVEL_STEPS. */
+    uint64_t stray_step_line; /* The first step that does not follow its task; 0: none. */
+    uint64_t counts[IMPORT_KINDS];
     struct user_set users;
     /* Private. */
     uint64_t last_number;
@@ -22,6 +24,7 @@ struct export_check {
     enum import_kind kind; /* Of the last record; 0: there was none. */
     struct buffer name;
     struct buffer session_id;
+    struct buffer task_id;
     uint64_t seq;
     uint64_t log_events;
     uint64_t log_bytes;

@@ -154,10 +154,11 @@ enum status export_file_each(struct export_file *file, struct progress *progress
     return status == STATUS_OK ? STATUS_OK : error_prefix(error, "%s", shown_name(file));
 }
 
-void export_file_append_counts(const uint64_t counts[IMPORT_ANSWER + 1], struct buffer *out)
+void export_file_append_counts(const uint64_t counts[IMPORT_KINDS], struct buffer *out)
 {
     static const enum import_kind kinds[] = {IMPORT_SESSION, IMPORT_EVENT, IMPORT_ITEM,
-                                             IMPORT_AGENT,   IMPORT_TASK,  IMPORT_SCHEDULE};
+                                             IMPORT_AGENT,   IMPORT_TASK,  IMPORT_STEP,
+                                             IMPORT_SCHEDULE};
     const size_t start = out->size;
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {

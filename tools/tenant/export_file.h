@@ -36,7 +36,7 @@ MUST_USE enum status export_file_each(struct export_file *file, struct progress 
                                       export_record_cb cb, void *data, struct error *error);
 
 /* Append "3 sessions, 20 events, 1 item", or "no data". */
-void export_file_append_counts(const uint64_t counts[IMPORT_ANSWER + 1], struct buffer *out);
+void export_file_append_counts(const uint64_t counts[IMPORT_KINDS], struct buffer *out);
 
 void export_file_close(struct export_file *file);
 

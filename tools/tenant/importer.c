@@ -5,6 +5,7 @@
 #include "base/core/limits.h"
 #include "base/os/clock.h"
 #include "base/text/percent.h"
+#include "storage/schema/feature.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/client/interruption.h"
 
@@ -360,11 +361,11 @@ enum cli_exit importer_run(struct importer *importer, struct export_file *file)
     return status == STATUS_OK || run.code != CLI_OK ? run.code : cli_archive_exit(status);
 }
 
-static json_t *counts_to_json(const uint64_t counts[IMPORT_ANSWER + 1])
+static json_t *counts_to_json(const uint64_t counts[IMPORT_KINDS])
 {
     json_t *json = json_object();
 
-    for (enum import_kind kind = IMPORT_AGENT; kind <= IMPORT_ANSWER; kind++) {
+    for (enum import_kind kind = IMPORT_AGENT; kind < IMPORT_KINDS; kind++) {
         (void)json_object_set_new(json, export_kind_name(kind),
                                   json_integer((json_int_t)counts[kind]));
     }
@@ -383,11 +384,35 @@ static void print_json(const struct importer *importer, const struct export_file
     json_decref(json);
 }
 
+/* Before the import begins, because that may delete the namespace. */
+static enum cli_exit check_steps(struct cli *cli, const struct export_check *check)
+{
+    unsigned level = FEATURE_LEVEL_STEPS;
+    const enum cli_exit code = check->needs_steps ? cli_feature_level(cli, &level) : CLI_OK;
+
+    if (level < FEATURE_LEVEL_STEPS) {
+        (void)error_set(&cli->error, STATUS_UNSUPPORTED,
+                        "the file has tasks with steps, which require feature level %d, but the "
+                        "cluster is at level %u: upgrade all nodes first",
+                        FEATURE_LEVEL_STEPS, level);
+        return CLI_FAILURE;
+    }
+    if (check->stray_step_line != 0) {
+        cli_warn("the step in line %llu does not follow its task; such steps are skipped unless "
+                 "their task comes earlier in the file",
+                 (unsigned long long)check->stray_step_line);
+    }
+    return code;
+}
+
 enum cli_exit importer_run_whole(struct importer *importer, struct export_file *file)
 {
     struct buffer *out = &importer->cli->out;
-    const enum cli_exit code = importer_run(importer, file);
+    enum cli_exit code = check_steps(importer->cli, &file->check);
 
+    if (code == CLI_OK) {
+        code = importer_run(importer, file);
+    }
     if (code != CLI_OK) {
         return code;
     }

@@ -20,7 +20,7 @@ struct importer {
      * import. */
     enum cli_exit (*check_erasures)(void *data);
     void *data;
-    uint64_t imported[IMPORT_ANSWER + 1]; /* Records that the cluster stored, by kind. */
+    uint64_t imported[IMPORT_KINDS]; /* Records that the cluster stored, by kind. */
     /* Records that the cluster left out: */
     uint64_t n_expired;
     uint64_t n_reported; /* For other reasons. Each got a warning. */

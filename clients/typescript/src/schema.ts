@@ -100,7 +100,7 @@ export interface components {
             };
         };
         /** @enum {string} */
-        WaitingReason: "blocked" | "lane" | "backoff" | "scheduled" | "read-only" | "paused" | "no-worker" | "max-running" | "rate" | "busy";
+        WaitingReason: "blocked" | "lane" | "suspended" | "backoff" | "scheduled" | "read-only" | "paused" | "no-worker" | "max-running" | "rate" | "busy";
         /** @description A JSON merge patch: omitted fields are unchanged, and null resets a field. */
         AgentPatch: {
             metadata?: components["schemas"]["MetadataPatch"] | null;
@@ -756,7 +756,7 @@ export interface components {
             /** @description A binary item value, in base64. */
             body_base64?: string;
             /**
-             * @description If the conditions fail, skip this operation and execute the others. An outdated Session-Epoch, Task-Epoch or epoch always fails the transaction with 409 fenced.
+             * @description If the conditions fail, skip this operation and execute the others. An outdated Session-Epoch, Task-Epoch or epoch always fails the transaction with 409 fenced. It also skips a refused signal, and is invalid on a step.
              * @enum {string}
              */
             else?: "skip";
@@ -817,7 +817,7 @@ export interface components {
             causes?: string[];
             /** @description In a transaction: the index of the failed operation. */
             op?: number;
-            /** @description A machine-readable reason. With member-refused: unreachable, name-taken, address-taken, other-cluster, not-joining, version, clock, removed, too-many, last-voter, quorum, incomplete, unhealthy, role, drained, busy, running. With fenced, for a task: no-task, restored, unknown-epoch, taken-over, worker-lost, timeout, requeued, succeeded, failed, cancelled. */
+            /** @description A machine-readable reason. With member-refused: unreachable, name-taken, address-taken, other-cluster, not-joining, version, clock, removed, too-many, last-voter, quorum, incomplete, unhealthy, role, drained, busy, running. With fenced, for a task: no-task, restored, unknown-epoch, taken-over, worker-lost, timeout, requeued, succeeded, failed, cancelled, no-holder. */
             reason?: string;
             /** @description With not-ready: human-readable messages about members that need attention. */
             details?: string[];
@@ -1253,6 +1253,54 @@ export interface components {
             instances: number;
             tasks: components["schemas"]["TaskCounts"];
         };
+        SignalRequest: {
+            /** @description The name of the wait. */
+            name: string;
+            /** @description Any JSON value, up to 256 KiB. */
+            value?: unknown;
+        };
+        /** @enum {string} */
+        StepKind: "step" | "wait";
+        StepPage: {
+            items: components["schemas"]["StepRecord"][];
+            next_cursor: string | null;
+        };
+        /** @description A stored step or wait of a task. */
+        StepRecord: {
+            kind: components["schemas"]["StepKind"];
+            name: string;
+            /** @description Counts the task's records in order of creation. */
+            seq: number;
+            /** @enum {string} */
+            status: "done" | "failed" | "waiting" | "timed_out";
+            /** @description Any JSON value. Omitted by writes, and by lists without values. */
+            value?: unknown;
+            error: components["schemas"]["TaskError"] | null;
+            /**
+             * Format: date-time
+             * @description The deadline of a wait.
+             */
+            until: string | null;
+            /** Format: date-time */
+            created_at: string;
+            /** Format: date-time */
+            ended_at: string | null;
+        };
+        StepRequest: {
+            /** @description The epoch delivered with the task. */
+            epoch: number;
+            name: string;
+            /** @description Any JSON value. It must be null if there is an error. */
+            value?: unknown;
+            error?: components["schemas"]["ErrorFields"] | null;
+        };
+        SuspendRequest: {
+            /** @description The epoch delivered with the task. */
+            epoch: number;
+            name: string;
+            /** @description How long to wait. Ignored if the wait already exists. */
+            timeout_ms: number;
+        };
         /**
          * @description cancelled: stop the work and end the task. gone: the attempt has ended, or another instance has the task.
          * @enum {string}
@@ -1307,6 +1355,12 @@ export interface components {
             /** @description Any JSON value. Omitted by writes, and by lists without values. */
             result?: unknown;
             waiting?: components["schemas"]["Waiting"];
+            /** @description The number of its steps and waits. Omitted below feature level 4. */
+            steps?: number;
+            /** @description The size of their names, values and errors. Omitted below feature level 4. */
+            step_bytes?: number;
+            /** @description The name of the wait for which the task is queued. Omitted below feature level 4. */
+            suspended_on?: string | null;
         };
         TaskAttempt: {
             attempt: number;
@@ -1339,6 +1393,8 @@ export interface components {
             agent_id: string;
             attempt: number;
             cancelling: boolean;
+            /** @description Whether the task waits for a signal. Omitted by nodes before version 0.4.0. */
+            suspended?: boolean;
         };
         TaskPage: {
             items: components["schemas"]["Task"][];

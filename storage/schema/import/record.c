@@ -105,6 +105,21 @@ static const struct row_field task_record_fields[] = {
     ROW_FIELD(import_record, task.texts[TASK_PROGRESS]),
     ROW_FIELD(import_record, task.texts[TASK_RESULT]),
     ROW_FIELD(import_record, task.texts[TASK_ATTEMPTS]),
+    ROW_FIELD_SINCE(2, import_record, task.row.suspended_on),
+};
+
+static const struct row_field step_fields[] = {
+    ROW_FIELD(import_record, step.task_id),
+    ROW_ENUM(import_record, step.row.kind, STEP_KINDS),
+    ROW_ENUM(import_record, step.row.status, STEP_STATUSES),
+    ROW_FIELD(import_record, step.row.name),
+    ROW_FIELD(import_record, step.row.seq),
+    ROW_FIELD(import_record, step.row.until_ms),
+    ROW_FIELD(import_record, step.row.created_at_ms),
+    ROW_FIELD(import_record, step.row.ended_at_ms),
+    ROW_FIELD(import_record, step.row.error_type),
+    ROW_FIELD(import_record, step.row.error_message),
+    ROW_FIELD(import_record, step.row.value),
 };
 
 static const struct row_field schedule_fields[] = {
@@ -239,9 +254,10 @@ static bool are_valid_attempts(struct slice attempts)
 
 static bool has_valid_progress(const struct task_row *row)
 {
-    return is_optional_id(row->holder) && row->attempt <= LIMIT_TASK_ATTEMPTS &&
-           is_time(row->cancelled_at_ms) && is_time(row->run_at_ms) &&
-           is_time(row->created_at_ms) && is_time(row->started_at_ms) && is_time(row->ended_at_ms);
+    return is_optional_id(row->holder) && is_optional_label(row->suspended_on) &&
+           row->attempt <= LIMIT_TASK_ATTEMPTS && is_time(row->cancelled_at_ms) &&
+           is_time(row->run_at_ms) && is_time(row->created_at_ms) && is_time(row->started_at_ms) &&
+           is_time(row->ended_at_ms);
 }
 
 static bool is_valid_task(const struct import_record *record)
@@ -254,6 +270,39 @@ static bool is_valid_task(const struct import_record *record)
            texts[TASK_PAYLOAD].size <= LIMIT_TASK_BYTES &&
            texts[TASK_PROGRESS].size <= LIMIT_TASK_BYTES &&
            texts[TASK_RESULT].size <= LIMIT_TASK_BYTES && are_valid_attempts(texts[TASK_ATTEMPTS]);
+}
+
+bool import_record_needs_steps(const struct import_record *record)
+{
+    return record->kind == IMPORT_STEP ||
+           (record->kind == IMPORT_TASK && record->task.row.suspended_on.size > 0);
+}
+
+const char *import_step_contradiction(const struct step_row *step)
+{
+    if (step->status != STEP_DONE &&
+        (step->kind == STEP_KIND_STEP) != (step->status == STEP_FAILED)) {
+        return "must be done or failed for a step, and waiting, done or timed_out for a wait";
+    }
+    if (step->status != STEP_DONE && step->value.size > 0) {
+        return "must be done if there is a value";
+    }
+    if (step->status != STEP_FAILED && step->error_type.size + step->error_message.size > 0) {
+        return "must be failed if there is an error";
+    }
+    return step->status == STEP_WAITING && step->until_ms == 0 ? "cannot be waiting without until"
+                                                               : NULL;
+}
+
+static bool is_valid_step(const struct import_record *record)
+{
+    const struct step_row *row = &record->step.row;
+
+    return grammar_is_id(record->step.task_id) && grammar_is_label(row->name) &&
+           row->seq <= LIMIT_TASK_STEPS && row->value.size <= LIMIT_BODY_BYTES &&
+           has_valid_error(row->error_type, row->error_message) && is_time(row->until_ms) &&
+           is_time(row->created_at_ms) && is_time(row->ended_at_ms) &&
+           import_step_contradiction(row) == NULL;
 }
 
 static bool is_valid_schedule(const struct import_record *record)
@@ -308,6 +357,7 @@ static const struct {
     [IMPORT_ERASURE] = {ROW_FORMAT(erasure_fields), is_valid_erasure},
     [IMPORT_DELETED_SESSION] = {ROW_FORMAT(deleted_session_fields), is_valid_deleted_session},
     [IMPORT_ANSWER] = {ROW_FORMAT(answer_fields), is_valid_answer},
+    [IMPORT_STEP] = {ROW_FORMAT(step_fields), is_valid_step},
 };
 
 #define KINDS (sizeof kinds / sizeof *kinds)

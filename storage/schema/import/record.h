@@ -21,8 +21,16 @@ enum import_kind {
     IMPORT_SCHEDULE = 7,
     IMPORT_ERASURE = 8,
     IMPORT_DELETED_SESSION = 9,
-    IMPORT_ANSWER = 10
+    IMPORT_ANSWER = 10,
+    IMPORT_STEP = 11
 };
+#define IMPORT_KINDS (IMPORT_STEP + 1)
+
+/* The kinds follow each other in this order. Steps are among the tasks. */
+static inline enum import_kind import_kind_rank(enum import_kind kind)
+{
+    return kind == IMPORT_STEP ? IMPORT_TASK : kind;
+}
 
 struct import_event {
     struct slice session_id;
@@ -47,6 +55,11 @@ struct import_event_id {
 struct import_task {
     struct task_row row;
     struct slice texts[TASK_TEXTS]; /* As they are stored; empty: null. */
+};
+
+struct import_step {
+    struct slice task_id;
+    struct step_row row;
 };
 
 /* See storage/nouns/tombstone.h. It expires LIMIT_TOMBSTONE_MS after deleted_at_ms. */
@@ -76,12 +89,19 @@ struct import_record {
         struct import_event_id event_id;
         struct item_row item;
         struct import_task task;
+        struct import_step step;
         struct schedule_row schedule;
         struct erasure_row erasure;
         struct import_deleted_session deleted_session;
         struct import_answer answer;
     };
 };
+
+/* Does @record require FEATURE_LEVEL_STEPS? */
+bool import_record_needs_steps(const struct import_record *record);
+
+/* NULL, or why the status of @step contradicts its other fields. */
+const char *import_step_contradiction(const struct step_row *step);
 
 /* Append the encoded @record. Records can follow each other without a separator. */
 void import_record_encode(const struct import_record *record, struct buffer *buffer);

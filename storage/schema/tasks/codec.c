@@ -356,6 +356,43 @@ static void get_task(struct decoder *decoder, struct operation *operation)
 
 const struct operation_body operation_body_task = {put_task, get_task, NULL};
 
+static void put_step(struct buffer *buffer, const struct operation *operation)
+{
+    const struct task_operation *step = &operation->task;
+
+    wire_put_bytes(buffer, step->id);
+    wire_put_bytes(buffer, step->name);
+    wire_put_u64(buffer, step->epoch);
+    wire_put_u64(buffer, step->delay_ms);
+    wire_put_u8(buffer, step->has_error ? 1 : 0);
+    if (step->has_error) {
+        wire_put_bytes(buffer, step->error_type);
+        wire_put_bytes(buffer, step->error_message);
+    } else {
+        wire_put_bytes(buffer, step->value);
+    }
+}
+
+static void get_step(struct decoder *decoder, struct operation *operation)
+{
+    struct task_operation *step = &operation->task;
+
+    *step = (struct task_operation){.id = get_id(decoder)};
+    step->name = get_optional_label(decoder);
+    decoder_require(decoder, step->name.size > 0, "a step has no name");
+    step->epoch = wire_get_u64(&decoder->reader);
+    step->delay_ms = get_number(decoder, 0, LIMIT_TTL_MS);
+    step->has_error = decoder_get_known(decoder, 2, "unknown flag of a step") == 1;
+    if (step->has_error) {
+        step->error_type = get_optional_label(decoder);
+        step->error_message = get_limited(decoder, LIMIT_TASK_ERROR_BYTES);
+    } else {
+        step->value = get_limited(decoder, LIMIT_BODY_BYTES);
+    }
+}
+
+const struct operation_body operation_body_step = {put_step, get_step, NULL};
+
 /* --- Sessions that are claimed --- */
 
 static void put_claim(struct buffer *buffer, const struct operation *operation)

@@ -51,6 +51,9 @@ struct task_operation {
     bool has_delay;
     uint64_t delay_ms;
     bool is_now; /* RETRY: a queued task becomes due. Needs FEATURE_LEVEL_RETRY_NOW. */
+    /* STEP has a value or an error, SUSPEND its timeout as the delay, and SIGNAL a value. */
+    struct slice name;
+    bool has_error;
 };
 
 struct poll_operation {

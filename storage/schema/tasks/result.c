@@ -69,6 +69,7 @@ const char *fence_reason_name(enum fence_reason reason)
         [FENCE_SUCCEEDED] = "succeeded",
         [FENCE_FAILED] = "failed",
         [FENCE_CANCELLED] = "cancelled",
+        [FENCE_NO_HOLDER] = "no-holder",
     };
 
     return names[reason];

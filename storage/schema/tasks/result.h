@@ -39,6 +39,7 @@ enum fence_reason {
     FENCE_SUCCEEDED,
     FENCE_FAILED,
     FENCE_CANCELLED,
+    FENCE_NO_HOLDER,
     FENCE_REASONS
 };
 const char *fence_reason_name(enum fence_reason reason);

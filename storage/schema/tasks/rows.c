@@ -89,6 +89,25 @@ static const struct row_field task_row_fields[] = {
     ROW_FIELD_SINCE(3, task_row, attempts_bytes),
     ROW_FIELD_SINCE(3, task_row, revision_before_bulk),
     ROW_FIELD_SINCE(4, task_row, has_earlier_parts),
+    ROW_FIELD_SINCE(5, task_row, steps),
+    ROW_FIELD_SINCE(5, task_row, step_bytes),
+    ROW_FIELD_SINCE(5, task_row, suspended_on),
+};
+
+const char *const step_kinds[STEP_KINDS + 1] = {"step", "wait"};
+const char *const step_statuses[STEP_STATUSES + 1] = {"done", "failed", "waiting", "timed_out"};
+
+static const struct row_field step_row_fields[] = {
+    ROW_ENUM(step_row, kind, STEP_KINDS),
+    ROW_ENUM(step_row, status, STEP_STATUSES),
+    ROW_FIELD(step_row, name),
+    ROW_FIELD(step_row, seq),
+    ROW_FIELD(step_row, until_ms),
+    ROW_FIELD(step_row, created_at_ms),
+    ROW_FIELD(step_row, ended_at_ms),
+    ROW_FIELD(step_row, error_type),
+    ROW_FIELD(step_row, error_message),
+    ROW_FIELD(step_row, value),
 };
 
 static const struct row_field attempt_row_fields[] = {
@@ -135,6 +154,7 @@ DEFINE_ROW_CODEC(agent_counts)
 DEFINE_ROW_CODEC(instance_row)
 DEFINE_ROW_CODEC(lease_row)
 DEFINE_ROW_CODEC(task_row)
+DEFINE_ROW_CODEC(step_row)
 DEFINE_ROW_CODEC(lane_row)
 DEFINE_ROW_CODEC(schedule_row)
 DEFINE_ROW_CODEC(retried_row)

@@ -107,6 +107,38 @@ struct task_row {
     enum task_place place;
     uint64_t place_number; /* What it is sorted by there. */
     uint64_t due_ms;       /* The next time at which something happens to it; 0: none. */
+    uint64_t steps;        /* Its records of steps and waits. */
+    uint64_t step_bytes;
+    struct slice suspended_on; /* The wait that it is queued for; empty: null. */
+};
+
+/* Stored: never change or reuse a number. */
+enum step_kind { STEP_KIND_STEP = 0, STEP_KIND_WAIT = 1, STEP_KINDS };
+/* Stored: never change or reuse a number. */
+enum step_status {
+    STEP_DONE = 0,
+    STEP_FAILED = 1,
+    STEP_WAITING = 2,
+    STEP_TIMED_OUT = 3,
+    STEP_STATUSES
+};
+
+/* Their names. Both end with NULL. */
+extern const char *const step_kinds[STEP_KINDS + 1];
+extern const char *const step_statuses[STEP_STATUSES + 1];
+
+/* A step or a wait of a task. Only one that is waiting changes. */
+struct step_row {
+    enum step_kind kind;
+    enum step_status status;
+    struct slice name;
+    uint64_t seq;       /* From 1, in the order of creation. */
+    struct slice value; /* JSON; empty: null. */
+    struct slice error_type;
+    struct slice error_message;
+    uint64_t until_ms; /* The deadline of a wait; 0: null. */
+    uint64_t created_at_ms;
+    uint64_t ended_at_ms; /* 0: null. */
 };
 
 /* An attempt that did not succeed. */
@@ -163,6 +195,7 @@ ROW_CODEC(agent_counts);
 ROW_CODEC(instance_row);
 ROW_CODEC(lease_row);
 ROW_CODEC(task_row);
+ROW_CODEC(step_row);
 ROW_CODEC(lane_row);
 ROW_CODEC(schedule_row);
 ROW_CODEC(retried_row);

@@ -201,7 +201,7 @@ def probes(schema):
     elif schema.get("additionalProperties") is False:
         # The retry of an agent ignores a body that mentions none of its fields.
         yield "", set(fields_of(schema)), {"stray": " ".join(fields_of(schema))}
-        valid = {"epoch": 1, "cron": "@daily", "events": [{"type": "t", "data": 1}]}
+        valid = {"epoch": 1, "name": "n", "cron": "@daily", "events": [{"type": "t", "data": 1}]}
         others = {name: valid[name] for name in schema.get("required", []) if name in valid}
         for name, inner in fields_of(schema).items():
             for pointer, names, body in probes(inner):

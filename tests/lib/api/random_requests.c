@@ -83,8 +83,11 @@ static const struct {
                 "'PUT','path':'<item>','body_base64':'AAEC'|'DELETE','path':'items/<key>')<rider>"},
     {"task_op", "'POST','path':'tasks(','body':<new_tasks>|','body':<new_tasks>|/<task>/cancel'|"
                 "/<task>/(complete|progress)','body':{'epoch':<task_epoch>}|"
+                "/<task>/steps','body':<step>|/<task>/signal','body':<signal>|"
                 "/<task>/fail','body':<fail>|/<task>/release','body':{'epoch':<task_epoch><delay>})"
                 "(|||,'else':'skip')"},
+    {"step", "{'epoch':<task_epoch>,'name':'(a|b|c)'(|,'value':<value>|,'error':{'type':'e'})}"},
+    {"signal", "{'name':'(a|b|c)'(|,'value':<value>)}"},
     {"read_op", "('GET','path':'(items/<key>|sessions/<session>)'|"
                 "'CHECK','path':'(items/<key>|sessions/<session>)','headers':{'If-Match':'*'})"},
     {"op", "{'method':(<session_op>|<session_op>|<item_op>|<item_op>|<task_op>|<read_op>)}"},
@@ -162,6 +165,11 @@ static const struct kind {
     {6, "POST", "<in>/tasks/<task>/complete", "<once>", "{'epoch':<task_epoch>,'result':<value>}"},
     {8, "POST", "<in>/tasks/<task>/fail", "<once>", "<fail>"},
     {8, "POST", "<in>/tasks/<task>/release", "<once>", "{'epoch':<task_epoch><delay>}"},
+    {8, "POST", "<in>/tasks/<task>/steps", "<once>", "<step>"},
+    {2, "GET", "<in>/tasks/<task>/steps(|?values|?kind=wait|?name=a&limit=1)", "", ""},
+    {8, "POST", "<in>/tasks/<task>/suspend", "<once>",
+     "{'epoch':<task_epoch>,'name':'(a|b|c)','timeout_ms':(0|50|5000)}"},
+    {4, "POST", "<in>/tasks/<task>/signal", "<once>", "<signal>"},
     {6, "POST", "<in>/tasks/<task>/cancel", "<once>", ""},
     {8, "POST", "<in>/tasks/<task>/retry", "<once>", "(|{'now':(true|false)})"},
     {5, "GET",

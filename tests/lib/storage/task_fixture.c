@@ -253,6 +253,7 @@ static void expect_task(struct expected *expected, const struct task_row *row)
     expected->queued += count_if(is_queued);
     expected->running += count_if(row->status == TASK_RUNNING);
     assert_true(is_queued || row->place == PLACE_NONE);
+    assert_true(row->suspended_on.size == 0 || (is_queued && row->due_ms == row->run_at_ms));
     assert_true(row->place != PLACE_READY || row->blocked_by == 0);
     assert_true(row->lane.size > 0 || !row->is_active);
     assert_true(row->lane.size == 0 || row->is_active ||

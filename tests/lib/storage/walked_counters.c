@@ -99,6 +99,15 @@ static void on_session(struct walk *walk, struct slice payload)
     buffer_close(&position);
 }
 
+static void on_step(struct walk *walk, struct slice payload)
+{
+    struct step_row row;
+
+    CHECK(step_row_decode(payload, &row) == STATUS_OK);
+    walk->found.bytes +=
+        row.name.size + row.value.size + row.error_type.size + row.error_message.size;
+}
+
 static void on_task(struct walk *walk, struct slice payload)
 {
     struct task_row row;
@@ -106,6 +115,7 @@ static void on_task(struct walk *walk, struct slice payload)
     CHECK(task_row_decode(payload, &row) == STATUS_OK);
     walk->found.tasks_by_status[row.status]++;
     walk->found.bytes += row.id.size;
+    each(walk, key_prefix_of_id(KEY_STEP, row.object_id), on_step);
     for (unsigned i = 0; i < TASK_TEXTS; i++) {
         walk->found.bytes += size_of(walk->txn, key_task_text(row.object_id, (enum task_text)i));
     }

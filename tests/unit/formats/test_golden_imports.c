@@ -114,6 +114,10 @@ static void records_of_tasks(void **state)
     check_record("agent", (struct import_record){IMPORT_AGENT, .agent = agent});
     check_record("task", (struct import_record){IMPORT_TASK,
                                                 .task = {task, {TEXT("1"), TEXT("2"), TEXT("3")}}});
+    check_record(
+        "step", (struct import_record){IMPORT_STEP, .step = {TEXT("t"),
+                                                             {STEP_KIND_WAIT, STEP_DONE, TEXT("w"),
+                                                              1, TEXT("2"), .until_ms = 3, 4, 5}}});
     check_record("schedule", (struct import_record){
                                  IMPORT_SCHEDULE, .schedule = {TEXT("s"), TEXT("@daily"),
                                                                TEXT("UTC"), buffer_slice(&template),

@@ -81,7 +81,7 @@ static const struct number row_kinds[] = {
     NUMBER(ROW_TASKS),     NUMBER(ROW_TASK),       NUMBER(ROW_RETRIED),
     NUMBER(ROW_CLAIMED),   NUMBER(ROW_SCHEDULE),   NUMBER(ROW_ERASURE),
     NUMBER(ROW_TOKEN),     NUMBER(ROW_ISSUER),     NUMBER(ROW_BULK),
-    NUMBER(ROW_IMPORT),
+    NUMBER(ROW_IMPORT),    NUMBER(ROW_STEP),
 };
 
 static const struct number change_actions[] = {
@@ -135,6 +135,7 @@ static const struct number key_kinds[] = {
     NUMBER(KEY_ORDERED_EVENT_ID),
     NUMBER(KEY_JUMP),
     NUMBER(KEY_IMPORT),
+    NUMBER(KEY_STEP),
 };
 
 static const struct number task_attributes[] = {
@@ -142,6 +143,11 @@ static const struct number task_attributes[] = {
     NUMBER(TASK_BY_USER),   NUMBER(TASK_BY_BLOCKED), NUMBER(TASK_BY_AGENT_STATUS),
     NUMBER(TASK_BY_KEEPER),
 };
+
+static const struct number kinds_of_steps[] = {NUMBER(STEP_KIND_STEP), NUMBER(STEP_KIND_WAIT)};
+
+static const struct number statuses_of_steps[] = {NUMBER(STEP_DONE), NUMBER(STEP_FAILED),
+                                                  NUMBER(STEP_WAITING), NUMBER(STEP_TIMED_OUT)};
 
 static const struct number task_texts[] = {
     NUMBER(TASK_PAYLOAD),
@@ -207,7 +213,7 @@ static const struct number import_kinds[] = {
     NUMBER(IMPORT_AGENT),    NUMBER(IMPORT_SESSION), NUMBER(IMPORT_EVENT),
     NUMBER(IMPORT_EVENT_ID), NUMBER(IMPORT_ITEM),    NUMBER(IMPORT_TASK),
     NUMBER(IMPORT_SCHEDULE), NUMBER(IMPORT_ERASURE), NUMBER(IMPORT_DELETED_SESSION),
-    NUMBER(IMPORT_ANSWER),
+    NUMBER(IMPORT_ANSWER),   NUMBER(IMPORT_STEP),
 };
 
 static const struct number import_modes[] = {
@@ -237,7 +243,7 @@ static const struct number due_kinds[] = {
 
 static const struct number purge_kinds[] = {
     NUMBER(PURGE_EVENTS), NUMBER(PURGE_NAMESPACE), NUMBER(PURGE_HELD),
-    NUMBER(PURGE_AGENT),  NUMBER(PURGE_USER),
+    NUMBER(PURGE_AGENT),  NUMBER(PURGE_USER),      NUMBER(PURGE_STEPS),
 };
 
 static const struct number image_kinds[] = {
@@ -394,6 +400,8 @@ static const struct {
     SOME(key_kinds),
     SOME(task_attributes),
     ALL(task_texts, TASK_TEXTS),
+    ALL(kinds_of_steps, STEP_KINDS),
+    ALL(statuses_of_steps, STEP_STATUSES),
     ALL(bulk_actions, BULK_ACTIONS),
     ALL(task_statuses, TASK_STATUSES),
     ALL(task_places, TASK_PLACES),

@@ -94,7 +94,8 @@ static void result_with_each_kind_of_row(void **state)
     check("rows-tokens", &operations[of_erasures + 1], of_tokens - of_erasures, false);
     check("rows-issuers", &operations[of_tokens + 1], of_issuers - of_tokens, false);
     check("rows-bulk", &operations[of_issuers + 1], of_bulk - of_issuers, false);
-    check("rows-imports", &operations[of_bulk + 1], ROW_KINDS - of_bulk - 1, false);
+    check("rows-imports", &operations[of_bulk + 1], ROW_IMPORT - of_bulk, false);
+    check("rows-steps", &operations[ROW_STEP], ROW_KINDS - ROW_STEP, false);
 }
 
 int main(void)

@@ -85,8 +85,8 @@ static void operations_on_tasks(void **state)
         {TEXT("t1"), TEXT("a"), TEXT("type"), TEXT("s"), TEXT("user"), TEXT("lane"), TEXT("t0"),
          TEXT("{\"n\":1}"), WHEN_BUSY_INTERRUPT, 2, 3, 4, 5, 6, 7, 8, 9, 0},
         {.id = TEXT("t2"), .agent_id = TEXT("a"), .parallel = 1, .max_attempts = 1}};
-    const struct task_operation task = {TEXT("t1"), 1,     TEXT("[1]"), TEXT("type"), TEXT("no"),
-                                        true,       false, 2,           false};
+    const struct task_operation task = {TEXT("t1"), 1,     TEXT("[1]"), TEXT("type"),   TEXT("no"),
+                                        true,       false, 2,           .is_now = false};
     const struct task_operation delayed = {.id = TEXT("t1"), .has_delay = true, .delay_ms = 3};
 
     (void)state;
@@ -96,6 +96,19 @@ static void operations_on_tasks(void **state)
                     (struct operation){OPERATION_TASK_PROGRESS, .task = task});
     check_operation("task_complete", "ns",
                     (struct operation){OPERATION_TASK_COMPLETE, .task = task});
+    check_operation(
+        "task_step", "ns",
+        (struct operation){OPERATION_TASK_STEP,
+                           .task = {TEXT("t1"), .name = TEXT("n"), .epoch = 1, .has_error = true,
+                                    .error_type = TEXT("e"), .error_message = TEXT("m")}});
+    check_operation(
+        "task_suspend", "ns",
+        (struct operation){OPERATION_TASK_SUSPEND,
+                           .task = {TEXT("t1"), .name = TEXT("n"), .epoch = 1, .delay_ms = 2}});
+    check_operation(
+        "task_signal", "ns",
+        (struct operation){OPERATION_TASK_SIGNAL,
+                           .task = {TEXT("t1"), .name = TEXT("n"), .value = TEXT("3")}});
     check_operation("task_fail", "ns", (struct operation){OPERATION_TASK_FAIL, .task = task});
     check_operation("task_release", "ns",
                     (struct operation){OPERATION_TASK_RELEASE, .task = delayed});
@@ -185,6 +198,7 @@ DEFINE_CHECK(task_row)
 DEFINE_CHECK(lane_row)
 DEFINE_CHECK(retried_row)
 DEFINE_CHECK(attempt_row)
+DEFINE_CHECK(step_row)
 DEFINE_CHECK(bulk_row)
 DEFINE_CHECK(claimed_row)
 DEFINE_CHECK(schedule_row)
@@ -248,6 +262,12 @@ static void rows(void **state)
     check_task_row(
         "task_row-attempts",
         (struct task_row){.id = TEXT("t1"), .attempts_bytes = 1, .revision_before_bulk = 2});
+    check_task_row("task_row-steps",
+                   (struct task_row){
+                       .id = TEXT("t1"), .steps = 1, .step_bytes = 2, .suspended_on = TEXT("w")});
+    check_step_row("step_row",
+                   (struct step_row){STEP_KIND_WAIT, STEP_TIMED_OUT, TEXT("w"), 1, TEXT("2"),
+                                     TEXT("error"), TEXT("message"), 3, 4, 5});
     check_attempt_row("attempt_row",
                       (struct attempt_row){1, TEXT("i"), 2, 3, TEXT("error"), TEXT("message")});
     check_bulk_row("bulk_row", (struct bulk_row){TEXT("a"), BULK_PURGE, TASK_FAILED, 4, 5, 0});

@@ -148,6 +148,10 @@ static const struct requirement {
     {IN "/tasks/{t}/progress", "POST", RIGHT_WRITE, WHOLE},
     {IN "/tasks/{t}/release", "POST", RIGHT_WRITE, WHOLE},
     {IN "/tasks/{t}/retry", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/tasks/{t}/signal", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/tasks/{t}/steps", "GET", RIGHT_READ, WHOLE},
+    {IN "/tasks/{t}/steps", "POST", RIGHT_WRITE, WHOLE},
+    {IN "/tasks/{t}/suspend", "POST", RIGHT_WRITE, WHOLE},
     {IN "/transactions", "POST", RIGHT_READ, PART}, /* Each write in it is checked. */
     {IN "/users/{u}", "DELETE", RIGHT_WRITE, WHOLE},
     {"/v1/agents", "GET", RIGHT_MONITOR, WHOLE},

@@ -184,13 +184,15 @@ static void tasks_of_the_session_are_told(void **state)
     take_all(&follower);
     assert_string_equal((const char *)follower.client.task.data,
                         "{\"id\":\"t1\",\"status\":\"queued\",\"error\":null,\"type\":null,"
-                        "\"agent_id\":\"a\",\"attempt\":0,\"cancelling\":false}");
+                        "\"agent_id\":\"a\",\"attempt\":0,\"cancelling\":false,"
+                        "\"suspended\":false}");
     (void)api_expect(follower.f, "POST", NS "/tasks/t1/cancel", "", "{}", 200, NULL);
     turn(&follower);
     take_all(&follower);
     assert_string_equal((const char *)follower.client.task.data,
                         "{\"id\":\"t1\",\"status\":\"cancelled\",\"error\":null,\"type\":null,"
-                        "\"agent_id\":\"a\",\"attempt\":0,\"cancelling\":false}");
+                        "\"agent_id\":\"a\",\"attempt\":0,\"cancelling\":false,"
+                        "\"suspended\":false}");
     leave(&follower);
     buffer_clear(&follower.client.task);
     take_all(&follower); /* Who returns hears of the newest one. */

@@ -2,15 +2,17 @@
  *
  * Only the epoch counts: whoever names the current one may end the task, also if its lease has
  * ended meanwhile and nobody has taken the task since. */
+#include "storage/tasks/action.h"
+
 #include "base/core/mutation.h"
 #include "storage/schema/feature.h"
+#include "storage/schema/tasks/result.h"
 #include "storage/tasks/epoch.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
 
-/* False: nothing is to be done, as *@status or @result says. */
-static bool find_for(struct execution *execution, const struct operation *operation,
-                     struct task_row *row, struct operation_result *result, enum status *status)
+bool action_find(struct execution *execution, const struct operation *operation,
+                 struct task_row *row, struct operation_result *result, enum status *status)
 {
     *status = task_read(execution->txn, execution->ns.id, operation->task.id, row);
     if (*status == STATUS_NOT_FOUND) {
@@ -22,7 +24,7 @@ static bool find_for(struct execution *execution, const struct operation *operat
            preconditions_match(&operation->preconditions, row->revision, result);
 }
 
-static void answer(struct execution *execution, const struct task_row *row,
+void action_answer(struct execution *execution, const struct task_row *row,
                    struct operation_result *result)
 {
     buffer_clear(&execution->row);
@@ -32,12 +34,31 @@ static void answer(struct execution *execution, const struct task_row *row,
     result->row = buffer_slice(&execution->row);
 }
 
+bool action_is_by_holder(const struct execution *execution, const struct task_operation *given,
+                         const struct task_row *row, struct operation_result *result)
+{
+    if (!epoch_is_current(row, given->epoch, execution->numbers_above, result)) {
+        return false;
+    }
+    if (row->holder.size > 0 && given->epoch != 0) { /* After a restore, the epoch is 0. */
+        return true;
+    }
+    result->outcome = OUTCOME_FENCED;
+    result->number = given->epoch;
+    result->text = slice_of_string(fence_reason_name(FENCE_NO_HOLDER));
+    return false;
+}
+
 /* Does @given name the current epoch of an unfinished task? */
 static bool is_current(const struct execution *execution, const struct task_operation *given,
                        const struct task_row *row, struct operation_result *result)
 {
     if (MUTATION(task_epoch_ignored) && task_is_unfinished(row)) {
         return true;
+    }
+    if (row->steps > 0 && task_has_started(row)) {
+        /* Anyone else would skip the rest of its handler. */
+        return action_is_by_holder(execution, given, row, result);
     }
     return epoch_is_current(row, given->epoch, execution->numbers_above, result);
 }
@@ -73,12 +94,12 @@ enum status execute_task_complete(struct execution *execution, const struct oper
     struct task_row row;
     enum status status;
 
-    if (!find_for(execution, operation, &row, result, &status)) {
+    if (!action_find(execution, operation, &row, result, &status)) {
         return status;
     }
     status = life_complete(execution, &operation->task, &row, result);
     if (result->outcome != OUTCOME_FENCED) {
-        answer(execution, &row, result);
+        action_answer(execution, &row, result);
     }
     return status;
 }
@@ -91,7 +112,7 @@ static enum status give_back(struct execution *execution, const struct operation
     struct task_row row;
     enum status status;
 
-    if (!find_for(execution, operation, &was, result, &status) ||
+    if (!action_find(execution, operation, &was, result, &status) ||
         !is_current(execution, &operation->task, &was, result)) {
         return status;
     }
@@ -106,7 +127,7 @@ static enum status give_back(struct execution *execution, const struct operation
         row.error_message = given->error_message;
     }
     status = life_return(execution, how, &was, &row);
-    answer(execution, &row, result);
+    action_answer(execution, &row, result);
     return status;
 }
 
@@ -139,7 +160,7 @@ enum status execute_task_progress(struct execution *execution, const struct oper
     struct task_row row;
     enum status status;
 
-    if (!find_for(execution, operation, &was, result, &status) ||
+    if (!action_find(execution, operation, &was, result, &status) ||
         !is_current(execution, &operation->task, &was, result)) {
         return status;
     }
@@ -148,7 +169,7 @@ enum status execute_task_progress(struct execution *execution, const struct oper
     if (status == STATUS_OK) {
         status = task_save(execution, &was, &row);
     }
-    answer(execution, &row, result);
+    action_answer(execution, &row, result);
     return status;
 }
 
@@ -158,11 +179,11 @@ enum status execute_task_cancel(struct execution *execution, const struct operat
     struct task_row row;
     enum status status;
 
-    if (!find_for(execution, operation, &row, result, &status)) {
+    if (!action_find(execution, operation, &row, result, &status)) {
         return status;
     }
     status = life_cancel(execution, &row);
-    answer(execution, &row, result);
+    action_answer(execution, &row, result);
     return status;
 }
 
@@ -172,7 +193,7 @@ enum status execute_task_retry(struct execution *execution, const struct operati
     struct task_row row;
     enum status status;
 
-    if (!find_for(execution, operation, &row, result, &status)) {
+    if (!action_find(execution, operation, &row, result, &status)) {
         return status;
     }
     if (row.status == TASK_FAILED || row.status == TASK_CANCELLED) {
@@ -180,6 +201,6 @@ enum status execute_task_retry(struct execution *execution, const struct operati
     } else if (row.status == TASK_QUEUED && operation->task.is_now) {
         status = life_make_due(execution, &row);
     }
-    answer(execution, &row, result);
+    action_answer(execution, &row, result);
     return status;
 }
