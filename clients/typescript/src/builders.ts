@@ -172,6 +172,13 @@ function builders(reads: is.Shape, writes: is.Shape) {
       checkConditions(given)
       return write('POST', `${pathOf('tasks', id)}/cancel`, undefined, given)
     },
+    signalTask(id: string, name: string, value: unknown, given: object): Operation {
+      const path = `${pathOf('tasks', id)}/signal`
+      is.label(name, 'name')
+      if (value !== undefined) is.json(value, 'value')
+      checkWrite(given)
+      return write('POST', path, { name, value })
+    },
     retryTask(id: string, given: Conditions & { now?: boolean }): Operation {
       checkRetry(given)
       return write('POST', `${pathOf('tasks', id)}/retry`, given.now ? { now: true } : undefined, given)

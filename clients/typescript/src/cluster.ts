@@ -14,6 +14,8 @@ export class Cluster {
   readonly transport: Transport
   readonly uuid: () => string
   readonly hostname: () => string
+  readonly nextTurn: Platform['nextTurn']
+  readonly stepContext: Platform['stepContext']
   readonly askForToken: TokenSource
   readonly hasTokenFunction: boolean
   readonly headers = userAgentHeader()
@@ -36,6 +38,8 @@ export class Cluster {
     this.transport = platform.transport(options)
     this.uuid = uuidMaker(platform.fillRandom)
     this.hostname = platform.hostname
+    this.nextTurn = platform.nextTurn
+    this.stepContext = platform.stepContext
     this.askForToken = typeof token === 'function' ? token : () => token
     this.hasTokenFunction = typeof token === 'function'
     this.aroundRequest = options.aroundRequest

@@ -1,7 +1,7 @@
 import * as is from './arguments.js'
 import { call } from './call.js'
 import type { Scope } from './cluster.js'
-import { HoldfastError, OutcomeUnknown, Unavailable } from './errors.js'
+import { Fenced, HoldfastError, OutcomeUnknown, Unavailable } from './errors.js'
 import { write, type Operation } from './operation.js'
 import { now, sleep } from './time.js'
 
@@ -52,6 +52,16 @@ export class Draft<Part = unknown> {
   /** Sends nothing more. Call it before the event is appended; a worker does that for the drafts of its task. */
   stop(): void {
     this.#stopper.abort()
+  }
+
+  /** Stops the draft, and removes it from those who follow the session. For a draft that no event will replace. */
+  end(): void {
+    this.stop()
+    if (this.#sent_at === -Infinity) return
+    const request = { ...this.#request, body: '{"from":0,"parts":[]}' }
+    call(this.#scope, request, { background: true }).catch((error: unknown) => {
+      if (!(error instanceof Fenced)) this.#scope.cluster.report(error) // Otherwise it has ended with its task.
+    })
   }
 
   #fail(error: unknown): void {

@@ -125,6 +125,10 @@ export function isRefusal(error: unknown): boolean {
   return status >= 400 && status < 500 && status !== 408 && status !== 429
 }
 
+/** These statuses reject the request itself, so they would also reject that of another attempt. */
+export const isInvalidRequest = (error: unknown): boolean =>
+  error instanceof HoldfastError && [400, 413, 414].includes(error.status ?? 0)
+
 /** Turns the absence of the resource into undefined. */
 export async function unlessAbsent<T>(call: Promise<T>): Promise<T | undefined> {
   try {

@@ -3,9 +3,12 @@ import { Client } from './client.js'
 import { Cluster } from './cluster.js'
 import { InvalidArgument } from './errors.js'
 import type { HoldfastOptions, Platform } from './settings.js'
+import type { StepBody } from './step-body.js'
 import { fetchTransport } from './transport.js'
 
 export * from './exports.js'
+
+let executing: StepBody | undefined
 
 const platform: Platform = {
   transport(options) {
@@ -18,6 +21,19 @@ const platform: Platform = {
   },
   fillRandom: (bytes) => crypto.getRandomValues(bytes),
   hostname: () => 'web',
+  nextTurn: () => new Promise((resolve) => setTimeout(resolve, 0)),
+  // Without AsyncLocalStorage, a step's function is known only until its first `await`.
+  stepContext: {
+    run(body, work) {
+      executing = body
+      try {
+        return work()
+      } finally {
+        executing = undefined
+      }
+    },
+    getStore: () => executing,
+  },
   withDefaults: (options) => options,
 }
 

@@ -1,5 +1,5 @@
 import * as is from './arguments.js'
-import { bodyOf } from './call.js'
+import { bodyOf, type SendOptions } from './call.js'
 import type { Scope } from './cluster.js'
 import { read, type Query } from './operation.js'
 import type { Order, ReadOptions } from './types.js'
@@ -22,8 +22,13 @@ export interface Page<Row> {
 export class List<Row, Extra = unknown> implements AsyncIterable<Row> {
   readonly #page: (cursor: string | undefined) => Promise<Page<Row> & Extra>
 
-  constructor(scope: Scope, path: string, options: ListOptions, convert = (row: object): Row => row as Row) {
-    const { signal, deadline_ms, consistency, min_revision, ...query } = options
+  constructor(
+    scope: Scope,
+    path: string,
+    options: ListOptions & Pick<SendOptions, 'background'>,
+    convert = (row: object): Row => row as Row,
+  ) {
+    const { signal, deadline_ms, consistency, min_revision, background, ...query } = options
     this.#page = async (cursor) => {
       const operation = read(path, { ...(query as Query), cursor })
       const page = await bodyOf<Page<object> & Extra>(scope, operation, {
@@ -31,6 +36,7 @@ export class List<Row, Extra = unknown> implements AsyncIterable<Row> {
         deadline_ms,
         consistency,
         min_revision,
+        background,
       })
       return { ...page, items: page.items.map(convert) }
     }

@@ -1,7 +1,9 @@
 // What a client uses of Node: its HTTP client, files and environment variables.
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { X509Certificate, randomFillSync } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { setImmediate } from 'node:timers/promises'
 
 import type { Rule } from './arguments.js'
 import { InvalidArgument, messageOf } from './errors.js'
@@ -53,6 +55,8 @@ export const platform: Platform = {
   },
   fillRandom: (bytes) => randomFillSync(bytes),
   hostname,
+  nextTurn: () => setImmediate(),
+  stepContext: new AsyncLocalStorage(),
   withDefaults: (given) => ({
     ...given,
     endpoints: given.endpoints ?? endpointsOfVariable('HOLDFAST_ENDPOINTS') ?? endpointsOfVariable('HOLDFAST_ENDPOINT'),

@@ -6,76 +6,28 @@ import type { Client } from './client.js'
 import type { Cluster, Scope } from './cluster.js'
 import type { Completions } from './completions.js'
 import { Draft, type DraftOptions } from './draft.js'
-import { HoldfastError, InvalidArgument, KnownError, messageOf } from './errors.js'
+import { Fenced, HoldfastError, InvalidArgument, isInvalidRequest, messageOf } from './errors.js'
 import { runInside } from './hooks.js'
-import { write, type Operation } from './operation.js'
+import { repeatable, write, type Operation } from './operation.js'
+import type { RunningStep } from './step-body.js'
+import { STEPS, Steps, failureAfterRefusal, labelOf, type Ending, type Suspension } from './steps.js'
+import {
+  Fail,
+  HandlerStuck,
+  LONGEST_MESSAGE,
+  Release,
+  StepFailed,
+  TaskStopped,
+  type StopReason,
+} from './task-errors.js'
 import { Backoff, TIMED_OUT, sleep, within } from './time.js'
-import { collectInto, transactionOf, type Step, type Transaction } from './transaction.js'
-import type { ErrorFields, Task } from './types.js'
+import { collectInto, intercept, transactionOf, type Step, type Transaction } from './transaction.js'
+import type { ErrorFields, Stored, Task } from './types.js'
 
-// The nodes keep the first 2048 bytes.
-const LONGEST_MESSAGE = 2048
 // How long a stopped handler may take before it is reported. Nodes wait 30 s for a cancelled one.
-const STUCK_MS = { lost: 5000, cancelled: 30_000 }
-// These statuses reject the request itself, so they would also reject that of another attempt.
-const INVALID = [400, 413, 414]
+const STUCK_MS = { lost: 5000, ended: 5000, cancelled: 30_000 }
 
-/**
- * - `cancelled`: somebody has cancelled the task. The effects are kept if the handler returns within 30 s.
- * - `lost`: the task has ended, or another worker may have it.
- * - `shutdown`: the worker is closing, and its grace period is over.
- */
-export type StopReason = 'cancelled' | 'lost' | 'shutdown'
-
-/** The reason of a task's signal. */
-export class TaskStopped extends KnownError {
-  protected static override readonly kinds = ['TaskStopped']
-  override name = 'AbortError' // What other libraries look for.
-
-  constructor(readonly reason: StopReason) {
-    super(`the task was stopped: ${reason}`)
-  }
-}
-
-/** Reported once for a handler that ignores its signal. */
-export class HandlerStuck extends KnownError {
-  protected static override readonly kinds = ['HandlerStuck']
-  readonly task_id: string
-
-  constructor({ id, agent_id }: Task, reason: StopReason, waited_ms: number) {
-    super(
-      `the handler of task ${id} (agent ${agent_id}) is still running ${waited_ms / 1000} s after it was told to stop ` +
-        `(${reason}), and occupies one of the worker's slots: pass task.signal to the calls that it waits for`,
-    )
-    this.task_id = id
-  }
-}
-
-/** Thrown by a handler to fail its task without a further attempt (`retry: false`), or with a delay of its own. */
-export class Fail extends KnownError {
-  protected static override readonly kinds = ['Fail']
-  readonly retry: boolean | undefined
-  readonly delay_ms: number | undefined
-
-  constructor(message: string, options: { retry?: boolean; delay_ms?: number; cause?: unknown } = {}) {
-    is.object({ retry: is.boolean, delay_ms: is.milliseconds, cause: () => undefined })(options, 'options')
-    super(message, options)
-    this.retry = options.retry
-    this.delay_ms = options.delay_ms
-  }
-}
-
-/** Thrown by a handler to return its task to the queue. The attempt does not count, and the effects are discarded. */
-export class Release extends KnownError {
-  protected static override readonly kinds = ['Release']
-  readonly delay_ms: number | undefined
-
-  constructor(options: { delay_ms?: number } = {}) {
-    is.object({ delay_ms: is.milliseconds })(options, 'options')
-    super('the handler has released the task')
-    this.delay_ms = options.delay_ms
-  }
-}
+type Outcome = Ending | { result: unknown }
 
 /** What a handler gets: the task's row, and the means to work on it. */
 export interface RunningTask<Payload = unknown> extends Omit<Task, 'payload' | 'result' | 'duplicate'> {
@@ -93,6 +45,12 @@ export interface RunningTask<Payload = unknown> extends Omit<Task, 'payload' | '
   draft<Part = unknown>(options?: DraftOptions): Draft<Part>
   /** Stores up to 16 KiB of JSON, which the next attempt finds in `progress`. */
   saveProgress(progress: unknown): Promise<void>
+  /** Executes `work` and stores its value under `name`. Later runs of the handler get that value without executing it. */
+  step<Value>(name: string, work: (step: RunningStep) => Value): Promise<Stored<Awaited<Value>>>
+  /** Waits for `tasks.signal()` without holding a worker; the handler then runs again. Undefined after the timeout. */
+  waitFor<Value = unknown>(name: string, options: { timeout_ms: number }): Promise<{ value: Value } | undefined>
+  /** A wait without a result. A signal with this name ends it early. */
+  sleep(name: string, ms: number): Promise<void>
 }
 
 /** Its return value is the task's result. */
@@ -128,6 +86,9 @@ export class Run {
   /** The error that says why the result or an effect can never be stored. */
   #unstorable: { error: unknown } | undefined
   #stopWatching: (() => void) | undefined
+  /** Ends the wait for the handler. */
+  #leaveHandler: ((outcome: undefined) => void) | undefined
+  #steps: Steps | undefined
 
   constructor(
     context: RunContext,
@@ -139,7 +100,7 @@ export class Run {
   /** Does nothing after the handler has returned. */
   stop(reason: StopReason): void {
     if (this.state === 'ending') return
-    if (reason !== 'cancelled') {
+    if (reason === 'lost' || reason === 'shutdown') {
       this.#isAbandoned = true
       for (const draft of this.#drafts) draft.stop()
     }
@@ -151,56 +112,88 @@ export class Run {
   async #watch(reason: keyof typeof STUCK_MS): Promise<void> {
     const { cluster, silenced } = this.#context
     const returned = new Promise<void>((resolve) => (this.#stopWatching = resolve))
-    if ((await within(returned, STUCK_MS[reason], silenced)) === TIMED_OUT)
-      cluster.warn(new HandlerStuck(this.row, reason, STUCK_MS[reason]))
+    if ((await within(returned, STUCK_MS[reason], silenced)) !== TIMED_OUT) return
+    cluster.warn(new HandlerStuck(this.row, reason, STUCK_MS[reason]))
+    if (this.#steps?.ending) this.#leaveHandler?.(undefined)
+  }
+
+  /** Resolves with undefined if the handler outlives the end of its run. */
+  #callHandler(): Promise<Outcome | undefined> {
+    const { handler, cluster } = this.#context
+    const run = async (task: RunningTask<never>): Promise<Outcome> => {
+      try {
+        const result = await (cluster.aroundHandler
+          ? runInside(cluster.aroundHandler, 'options.aroundHandler', task, () => this.#unlessSuspended(task))
+          : handler(task))
+        return { result }
+      } catch (error) {
+        this.#steps?.endWith(error)
+        return { error }
+      }
+    }
+    return new Promise((resolve) => {
+      this.#leaveHandler = resolve
+      void run(this.#task()).then(resolve)
+    })
+  }
+
+  /** Calls the handler for a hook, which sees the error that has ended the run. A suspension is not an error. */
+  async #unlessSuspended(task: RunningTask<never>): Promise<unknown> {
+    const { handler } = this.#context
+    try {
+      const result = await handler(task)
+      if (this.#steps?.ending === undefined) return result
+    } catch (error) {
+      if (this.#steps?.ending === undefined) throw error
+    }
+    if ('error' in this.#steps.ending) throw this.#steps.ending.error
+    return undefined
   }
 
   /** Calls `onReturn` when the handler has returned, and resolves when the end was answered. Never rejects. */
   async execute(onReturn: () => void): Promise<void> {
-    const { handler, cluster } = this.#context
     this.state = 'running'
-    let end: () => Promise<void>
-    try {
-      const task = this.#task() as RunningTask<never>
-      const result = await (cluster.aroundHandler
-        ? runInside(cluster.aroundHandler, 'options.aroundHandler', task, () => handler(task))
-        : handler(task))
-      end = () => this.#succeed(result)
-    } catch (error) {
-      if (!(error instanceof Release) && this.stop_reason === undefined) cluster.report(error)
-      end = () => this.#endAfter(error)
+    const returned = await this.#callHandler()
+    if (this.#steps) await this.#steps.close(returned !== undefined)
+    const outcome = this.#steps?.ending ?? (returned as Outcome)
+    if ('error' in outcome && (this.stop_reason ?? 'ended') === 'ended') {
+      // The cause of a StepFailed was reported when it occurred.
+      const { error } = outcome
+      if (!(error instanceof Release || error instanceof StepFailed)) this.#context.cluster.report(error)
     }
+    if (this.#steps?.ending) this.stop('ended')
     this.state = 'ending'
     this.#stopWatching?.()
     Object.freeze(this.#effects)
     for (const draft of this.#drafts) draft.stop()
     onReturn()
-    if (!this.#isAbandoned) await end().catch((error: unknown) => this.#endAfterRefusal(error))
+    if (!this.#isAbandoned) await this.#end(outcome).catch((error: unknown) => this.#endAfterRefusal(error))
+  }
+
+  #end(outcome: Outcome): Promise<void> {
+    if ('result' in outcome) return this.#succeed(outcome.result)
+    return 'wait' in outcome ? this.#suspend(outcome.wait) : this.#endAfter(outcome.error)
   }
 
   /** Gives back a task whose handler has not started. Never rejects. */
   async decline(): Promise<void> {
     this.state = 'ending'
     if (!this.#isAbandoned)
-      await this.#send(this.#step('release', {})).catch((error: unknown) => this.#endAfterRefusal(error))
+      await this.#send(this.#request('release', {})).catch((error: unknown) => this.#endAfterRefusal(error))
   }
 
-  #task(): RunningTask {
-    const { cluster, clientOf } = this.#context
-    const { id, epoch, session_id } = this.row
-    const scope = { cluster, fence: `${id}=${epoch}` }
+  #task(): RunningTask<never> & { [STEPS]: () => Steps } {
+    const { clientOf } = this.#context
+    const scope = this.#scope()
     // Most handlers use few of these, so each is made when it is first needed.
     let effects: Transaction | undefined
     let client: Client | undefined
-    const getEffects = (): Transaction => (effects ??= this.#guarded(collectInto(this.#effects)))
+    const getEffects = (): Transaction =>
+      (effects ??= intercept(collectInto(this.#effects), (add) => this.#addEffect(add)))
     const getReason = (): StopReason | undefined => this.stop_reason
-    const getSignal = (): AbortSignal => {
-      this.#stopper ??= new AbortController()
-      if (this.stop_reason !== undefined) this.#stopper.abort(new TaskStopped(this.stop_reason))
-      return this.#stopper.signal
-    }
+    const getSignal = (): AbortSignal => this.#signal()
     return {
-      ...(this.row as Task & { payload: unknown }),
+      ...(this.row as Task & { payload: never }),
       get signal() {
         return getSignal()
       },
@@ -219,19 +212,51 @@ export class Run {
       get client() {
         return (client ??= clientOf(scope))
       },
-      draft: <Part>(options: DraftOptions = {}) => {
-        if (session_id === null)
-          throw new InvalidArgument('task.session_id', 'is null, but a draft belongs to a session')
-        const draft = new Draft<Part>(scope, pathOf('sessions', session_id), options)
-        if (this.#isAbandoned || this.state === 'ending') draft.stop()
-        else this.#drafts.push(draft as Draft<never>)
-        return draft
-      },
+      draft: (options) => this.#draft(options),
       saveProgress: async (progress) => {
         is.json(progress, 'progress')
-        await call(scope, this.#step('progress', { progress }))
+        await call(scope, this.#request('progress', { progress }))
       },
+      step: (name, work) => this.#getSteps().step(name, work) as Promise<never>,
+      waitFor: (name, options) => this.#getSteps().wait(name, options) as Promise<never>,
+      sleep: (name, ms) => this.#getSteps().wait(name, { timeout_ms: ms }, () => undefined) as Promise<void>,
+      [STEPS]: () => this.#getSteps(),
     }
+  }
+
+  #scope(): Scope {
+    return { cluster: this.#context.cluster, fence: `${this.row.id}=${this.row.epoch}` }
+  }
+
+  #signal(): AbortSignal {
+    this.#stopper ??= new AbortController()
+    if (this.stop_reason !== undefined) this.#stopper.abort(new TaskStopped(this.stop_reason))
+    return this.#stopper.signal
+  }
+
+  #draft<Part>(options: DraftOptions = {}): Draft<Part> {
+    const { session_id } = this.row
+    if (session_id === null) throw new InvalidArgument('task.session_id', 'is null, but a draft belongs to a session')
+    const draft = new Draft<Part>(this.#scope(), pathOf('sessions', session_id), options)
+    if (this.#isAbandoned || this.state === 'ending') draft.stop()
+    else this.#drafts.push(draft as Draft<never>)
+    return draft
+  }
+
+  #getSteps(): Steps {
+    if (this.#steps) return this.#steps
+    this.#steps = new Steps({
+      cluster: this.#context.cluster,
+      row: this.row,
+      signal: this.#signal(),
+      silenced: this.#context.silenced,
+      newDraft: (options) => this.#draft(options),
+      isAbandoned: () => this.#isAbandoned,
+      describe: (error) => this.#describe(error),
+      stop: (reason) => this.stop(reason),
+    })
+    if (this.state === 'ending') void this.#steps.close(true)
+    return this.#steps
   }
 
   /** Running the handler again would repeat its work, only to be rejected in the same way. */
@@ -244,17 +269,12 @@ export class Run {
     }
   }
 
-  /** Runs the methods of the effects through `#encode`. */
-  #guarded(effects: Transaction): Transaction {
-    const groups: Record<string, (...values: never[]) => number>[] = [effects.sessions, effects.items, effects.tasks]
-    for (const group of groups) {
-      for (const [name, method] of Object.entries(group))
-        group[name] = (...values) => this.#encode(() => method(...values))
-    }
-    return effects
+  #addEffect(add: () => number): number {
+    this.#steps?.refuseInsideStep('task.effects', 'use step.effects, which commit with the step')
+    return this.#encode(add)
   }
 
-  #step(name: string, fields: object): Operation {
+  #request(name: string, fields: object): Operation {
     return write('POST', `${pathOf('tasks', this.row.id)}/${name}`, { epoch: this.row.epoch, ...fields })
   }
 
@@ -266,22 +286,31 @@ export class Run {
     const isCancelled = this.stop_reason === 'cancelled'
     const end = this.#encode(() => {
       if (result !== undefined && !isCancelled) is.json(result, 'result')
-      return isCancelled ? this.#step('release', {}) : this.#step('complete', { result })
+      return isCancelled ? this.#request('release', {}) : this.#request('complete', { result })
     })
     const effects = this.#effects.filter((_, index) => !this.#discarded?.has(index))
     try {
       if (effects.length > 0) await this.#send(transactionOf([...effects, end]))
       else await (isCancelled ? this.#send(end) : this.#context.completions.send(end))
     } catch (error) {
-      if (INVALID.includes(statusOf(error))) this.#unstorable = { error }
+      if (isInvalidRequest(error)) this.#unstorable = { error }
       throw error
     }
   }
 
+  async #suspend(wait: Suspension): Promise<void> {
+    try {
+      await this.#send(repeatable(this.#request('suspend', wait)))
+    } catch (error) {
+      // A repeated request is fenced, because the first one has changed the epoch.
+      if (!(error instanceof Fenced)) throw failureAfterRefusal(labelOf('wait', wait.name), error)
+    }
+  }
+
   #endAfter(error: unknown): Promise<void> {
-    if (this.stop_reason === 'cancelled') return this.#send(this.#step('release', {}))
+    if (this.stop_reason === 'cancelled') return this.#send(this.#request('release', {}))
     return error instanceof Release
-      ? this.#send(this.#step('release', { delay_ms: error.delay_ms }))
+      ? this.#send(this.#request('release', { delay_ms: error.delay_ms }))
       : this.#fail(error)
   }
 
@@ -294,6 +323,7 @@ export class Run {
 
   #describe(error: unknown): ErrorFields | undefined {
     const { describeError, cluster } = this.#context
+    if (error instanceof StepFailed) return { type: error.type, message: error.message }
     try {
       const name = (Object(error) as { name?: unknown }).name
       const { type, message } = describeError?.(error, this.row) ?? {
@@ -316,12 +346,12 @@ export class Run {
     let fields: object = { error: this.#describe(cause), ...choices }
     for (let refusals = 0; !silenced.aborted;) {
       try {
-        return await this.#send(this.#step('fail', fields))
+        return await this.#send(this.#request('fail', fields))
       } catch (error) {
         const status = statusOf(error)
         if (status === 404 || status === 409 || silenced.aborted) return
         cluster.report(error)
-        const isInvalid = INVALID.includes(status)
+        const isInvalid = isInvalidRequest(error)
         if (isInvalid) fields = ++refusals === 1 ? choices : { retry: choices.retry }
         if (!isInvalid || refusals > 2) await sleep(backoff.next(), silenced)
       }

@@ -5,6 +5,7 @@ import { isBytes } from './encoding.js'
 import { InvalidArgument } from './errors.js'
 import type { Hook, OutgoingRequest } from './hooks.js'
 import type { RunningTask } from './run.js'
+import type { StepBody } from './step-body.js'
 import type { Fetch, Transport } from './transport.js'
 import type { Consistency } from './types.js'
 
@@ -40,6 +41,13 @@ export interface Platform {
   transport(options: HoldfastOptions): Transport
   fillRandom(bytes: Uint8Array): unknown
   hostname(): string
+  /** Resolves in the next turn of the event loop. */
+  nextTurn(): Promise<void>
+  /** Tracks which step's function is executing, like Node's `AsyncLocalStorage`. */
+  stepContext: {
+    run<T>(body: StepBody, work: () => T): T
+    getStore(): StepBody | undefined
+  }
   /** Adds what the environment says. */
   withDefaults(options: HoldfastOptions): HoldfastOptions
 }

@@ -7,7 +7,16 @@ import { LIST, List, type ListOptions } from './list.js'
 import { read, write } from './operation.js'
 import { now } from './time.js'
 import { collectInto, commit, type Step, type Transaction } from './transaction.js'
-import type { CallOptions, Conditions, NewTask, ReadOptions, Task, TaskStatus, WriteOptions } from './types.js'
+import type {
+  CallOptions,
+  Conditions,
+  NewTask,
+  ReadOptions,
+  StepRecord,
+  Task,
+  TaskStatus,
+  WriteOptions,
+} from './types.js'
 
 const LONGEST_WAIT_MS = 30_000
 
@@ -19,6 +28,13 @@ export interface TaskFilters extends ListOptions {
   blocks?: string
   status?: TaskStatus
   /** Adds `payload`, `progress` and `result` to each row. */
+  values?: boolean
+}
+
+export interface StepFilters extends Omit<ListOptions, 'order'> {
+  kind?: StepRecord['kind']
+  name?: string
+  /** Adds `value` to each record. */
   values?: boolean
 }
 
@@ -40,6 +56,14 @@ const checkFilters = is.object({
   status: is.oneOf('queued', 'running', 'succeeded', 'failed', 'cancelled'),
   values: is.boolean,
   ...LIST,
+})
+
+const checkStepFilters = is.object({
+  kind: is.oneOf('step', 'wait'),
+  name: is.label,
+  values: is.boolean,
+  limit: LIST['limit'] as is.Rule,
+  ...is.READ,
 })
 
 export const hasEnded = ({ status }: { status: TaskStatus }): boolean => status !== 'queued' && status !== 'running'
@@ -93,6 +117,21 @@ export class Tasks {
   /** Queues a failed or cancelled task again. With `now`, a queued one skips its back-off. */
   async retry(id: string, options: Conditions & WriteOptions & { now?: boolean } = {}): Promise<Task> {
     return bodyOf(this.#scope, build.retryTask(id, options), options)
+  }
+
+  /**
+   * Ends the task's wait with this name, even if it has not begun yet. Throws `NotFound`, or `Conflict` with the type
+   * `task-finished`, `signal-exists`, `wait-expired` or `steps-full`.
+   */
+  async signal(id: string, name: string, value?: unknown, options: WriteOptions = {}): Promise<StepRecord> {
+    return bodyOf(this.#scope, build.signalTask(id, name, value, options), options)
+  }
+
+  /** The task's stored steps and waits, by kind and name. `seq` gives their order of creation. */
+  steps<Value = unknown>(id: string, options: StepFilters = {}): List<StepRecord<Value>> {
+    const path = `${pathOf('tasks', id)}/steps`
+    checkStepFilters(options, 'options')
+    return new List(this.#scope, path, options)
   }
 
   /** Completes a queued task for a person. Of two who decide, the second gets `Fenced`. */

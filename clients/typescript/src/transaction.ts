@@ -63,6 +63,7 @@ export interface Transaction {
   tasks: {
     create(tasks: NewTask | readonly NewTask[], options?: Skippable): number
     cancel(id: string, options?: Conditions & Skippable): number
+    signal(id: string, name: string, value?: unknown, options?: Skippable): number
   }
   /** Fails the transaction with `PreconditionFailed` unless the lock is still held. */
   check(lock: { key: string; token: number }): number
@@ -105,12 +106,22 @@ export function collectInto(steps: Step[]): Transaction {
     tasks: {
       create: (tasks, options = {}) => add(build.createTasks(tasks, options), options),
       cancel: (id, options = {}) => add(build.cancelTask(id, options), options),
+      signal: (id, name, value, options = {}) => add(build.signalTask(id, name, value, options), options),
     },
     check(lock) {
       is.integer(1)((lock as typeof lock | undefined)?.token, 'lock.token')
       return check(itemPath(lock.key), { if_match: lock.token }, is.CONDITIONS)
     },
   }
+}
+
+/** Makes every method of the transaction add its operation through `around`. */
+export function intercept(tx: Transaction, around: (add: () => number) => number): Transaction {
+  const groups: Record<string, (...values: never[]) => number>[] = [tx.sessions, tx.items, tx.tasks]
+  for (const group of groups) {
+    for (const [name, method] of Object.entries(group)) group[name] = (...values) => around(() => method(...values))
+  }
+  return { ...tx, check: (lock) => around(() => tx.check(lock)) }
 }
 
 function encodeStep({ method, path, headers = {}, body, else: otherwise }: Step): string {

@@ -21,6 +21,7 @@ export type NewTask<Payload = unknown> = With<Schemas['NewTask'], { payload?: Pa
 export type Task<Payload = unknown, Result = unknown> = With<Schemas['Task'], { payload?: Payload; result?: Result }>
 export type TaskStatus = Schemas['TaskStatus']
 export type TaskChange = Schemas['TaskFrame']
+export type StepRecord<Value = unknown> = With<Schemas['StepRecord'], { value?: Value }>
 export type ErrorFields = Schemas['ErrorFields']
 export type Agent = Schemas['Agent']
 export type AgentRow = Schemas['AgentRow']
@@ -36,6 +37,30 @@ export type SchedulePatch = Schemas['SchedulePatch']
 export type Change = Schemas['Change']
 /** The result of one operation of a transaction. Bytes are a `Uint8Array` in `body`. */
 export type OperationResult = Omit<Schemas['OperationResult'], 'body_base64'>
+
+type NotJson = void | symbol | ((...values: never[]) => unknown)
+type Json = string | number | boolean | null | Json[] | { [name: string]: Json | undefined }
+type StoredName<Name, Value> = Name extends symbol
+  ? never
+  : unknown extends Value
+    ? Name
+    : [Value] extends [NotJson]
+      ? never
+      : Name
+type StoredMember<Value> = unknown extends Value ? Value : Value extends NotJson ? undefined : Stored<Value>
+
+/** A value after encoding and decoding as JSON: a `Date` is a string, methods are gone, and undefined is null. */
+export type Stored<Value> = unknown extends Value
+  ? Value
+  : Value extends Json
+    ? Value
+    : Value extends { toJSON(): infer Encoded }
+      ? Stored<Encoded>
+      : Value extends NotJson
+        ? null
+        : Value extends readonly unknown[]
+          ? { [Index in keyof Value]: Stored<Value[Index]> }
+          : { [Name in keyof Value as StoredName<Name, Value[Name]>]: StoredMember<Value[Name]> }
 
 /** Null is refused. The type allows it, so that a task's `session_id` can be passed as it is. */
 export type SessionId = string | null

@@ -2,7 +2,7 @@
 import { RetryError, streamText, type LanguageModel } from 'ai'
 
 import { messageOf } from '../errors.js'
-import { Fail, Release } from '../run.js'
+import { Fail, Release } from '../task-errors.js'
 
 /** The text of every `error` chunk, unless the application chooses another. */
 const MASKED = 'An error occurred.'

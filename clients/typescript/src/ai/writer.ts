@@ -5,7 +5,8 @@
 import type { UIMessage, UIMessageChunk } from 'ai'
 
 import { messageOf } from '../errors.js'
-import { Fail, type RunningTask } from '../run.js'
+import type { RunningTask } from '../run.js'
+import { Fail } from '../task-errors.js'
 import { callsOf, failedCall, interrupted, mapCalls, upToLastResult, withDecisionsClosed } from './calls.js'
 import { Log, PARTIAL_MESSAGE, eventOf, incompleteEventOf, sizeOf, whyUnstorable, type Entry } from './log.js'
 import { Merger } from './merger.js'

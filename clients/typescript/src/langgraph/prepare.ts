@@ -2,7 +2,8 @@
 import type { RunnableConfig } from '@langchain/core/runnables'
 import { INTERRUPT } from '@langchain/langgraph-checkpoint'
 
-import { Fail, type RunningTask } from '../run.js'
+import type { RunningTask } from '../run.js'
+import { Fail } from '../task-errors.js'
 import { Attempt, interruptIds, isInterruptId } from './attempt.js'
 import { ATTEMPT, checkpointIdOf } from './config.js'
 import { lastSegmentOf, type RunRecord } from './layout.js'
