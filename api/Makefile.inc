@@ -192,6 +192,7 @@ console_files = \
 	api/console/screens/session.js \
 	api/console/screens/sessions.js \
 	api/console/screens/sign-in.js \
+	api/console/screens/task-steps.js \
 	api/console/screens/task-words.js \
 	api/console/screens/task.js \
 	api/console/styles/base.css \

@@ -21,6 +21,7 @@ declare global {
 	type Session = With<Api['SessionRow'], { state?: string }>
 	type SessionEvent = With<Api['Event'], { data: string }>
 	type Task = With<Api['Task'], { payload?: string; progress?: string; result?: string }>
+	type StepRecord = With<Api['StepRecord'], { value?: string }>
 	type Status = Task['status']
 	type Attempt = NonNullable<Task['attempts']>[number]
 	type Summary = Api['AgentSummary']

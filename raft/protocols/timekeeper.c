@@ -349,7 +349,7 @@ struct timekeeper *timekeeper_open(struct store *store)
 
 enum status timekeeper_start(struct timekeeper *keeper, struct error *error)
 {
-    enum status status = thread_start(&keeper->thread, "leases", run, keeper, error);
+    enum status status = thread_start(&keeper->thread, "timekeeper", run, keeper, error);
 
     keeper->has_thread = status == STATUS_OK;
     return status;

@@ -141,3 +141,32 @@ test("a task's page shows every field with which it was created", async () => {
   const text = await page.locator('body').innerText()
   for (const [, shown] of Object.values(fields)) assert.match(text, shown)
 })
+
+test('a suspended task shows its steps in order, and takes a signal', async () => {
+  const api = (method, path, body) => cluster.api(method, `/v1/namespaces/default/${path}`, body)
+  await api('POST', 'tasks', { tasks: [{ id: 'refund', agent_id: 'refunds' }] })
+  const instance = await api('PUT', 'agents/refunds/instances/i', {})
+  const [{ epoch }] = (await api('POST', 'agents/refunds/instances/i/poll', { epoch: instance.epoch, take: 1 })).tasks
+  for (const first of [0, 250]) {
+    const step = (n) => ({ method: 'POST', path: 'tasks/refund/steps', body: { epoch, name: `<b>${first + n}` } })
+    await api('POST', 'transactions', { ops: Array.from({ length: 250 }, (_, n) => step(n)) })
+  }
+  await api('POST', 'tasks/refund/suspend', { epoch, name: 'approval', timeout_ms: 86_400_000 })
+
+  await visit(page, 'agents?ns=default&id=refunds&task=refund')
+  await shows('Wait for approval: waiting')
+  assert.deepEqual((await page.locator('.steps code').allTextContents()).slice(-3), ['<b>498', '<b>499', 'approval'])
+  assert.equal(await page.locator('.callout.warn').count(), 0)
+  await page.getByRole('button', { name: 'Show earlier steps' }).click()
+  await shows('<b>301: done')
+
+  await page.getByRole('button', { name: 'Send signal…' }).click()
+  await page.getByLabel('Value (JSON)').fill('1,"name":"other"')
+  await page.keyboard.press('Enter')
+  await shows('The value must be JSON')
+  await page.getByLabel('Value (JSON)').fill('12345678901234567891')
+  await page.keyboard.press('Enter')
+  await shows('Wait for approval: done')
+  await page.getByRole('button', { name: 'Show value' }).last().click()
+  await page.locator('.steps').getByText('12345678901234567891').waitFor()
+})

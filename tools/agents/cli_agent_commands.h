@@ -6,5 +6,6 @@
 
 extern const struct cli_command cli_agent_commands[];
 extern const struct cli_command cli_agent_bulk_commands[];
+extern const struct cli_command cli_step_commands[];
 
 #endif

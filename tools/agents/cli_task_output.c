@@ -35,6 +35,7 @@ static const char *explain(const char *reason)
     static const char *const reasons[][2] = {
         {"blocked", "the tasks that block it have not finished"},
         {"lane", "another task is ahead of it in its lane"},
+        {"suspended", "its handler waits for a signal or a deadline"},
         {"backoff", "an attempt failed and its backoff has not elapsed"},
         {"scheduled", "it is scheduled for later"},
         {"read-only", "its namespace is read-only"},

@@ -189,6 +189,7 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
                          "continue even if this may restore data of erased users"},
     [CLI_FULL_SPEED] = {"full-speed", 0, VALUE_NONE, NULL, SCOPE_LISTED,
                         "import at full speed, without pausing for other tenants' writes"},
+    [CLI_VALUES] = {"values", 0, VALUE_NONE, NULL, SCOPE_LISTED, "also show the stored values"},
     [CLI_SET] = {"set", 0, VALUE_REQUIRED, "FIELD=VALUE", SCOPE_LISTED,
                  "set a field of the task, such as timeout_ms=5m; may be repeated"},
 };

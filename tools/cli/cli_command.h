@@ -112,6 +112,7 @@ enum cli_flag {
     CLI_WITH_ERASED,
     CLI_FULL_SPEED,
     CLI_SET,
+    CLI_VALUES,
     N_CLI_FLAGS
 };
 
@@ -156,6 +157,7 @@ struct cli_command {
     const char *text;   /* Paragraphs and examples for --help. */
     cli_flag_set flags; /* Beside those of all commands. */
     enum cli_target target;
+    bool lists_all; /* It reads all pages of a list without --all. */
     bool is_long; /* The default of --timeout does not limit its wait for a repository. */
     /* Its own rules for flags and operands: STATUS_INVALID if one is broken. May be NULL. */
     enum status (*check)(const struct cli_options *options, struct error *error);

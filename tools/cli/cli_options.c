@@ -273,7 +273,10 @@ static enum status apply(struct cli_options *options, enum cli_flag flag, const 
 static enum status parse_flags(int argc, char **argv, struct cli_options *options,
                                struct error *error)
 {
-    struct option flags[N_CLI_FLAGS + 1] = {{0}};
+    struct option flags[N_CLI_FLAGS + 3] = {
+        /* Released abbreviations, which --set and --values would make ambiguous. */
+        [N_CLI_FLAGS] = {"se", required_argument, NULL, FIRST_FLAG + CLI_SESSION},
+        {"v", no_argument, NULL, FIRST_FLAG + CLI_VERSION}};
     char letters[2 * N_CLI_FLAGS + 2] = ":";
     enum status status;
     int found;

@@ -153,6 +153,7 @@ static const struct outline outline[] = {OUTLINE_ARRAY("items", LIMIT_PAGE_ROWS,
                                          OUTLINE_OBJECT("task", task_outline),
                                          OUTLINE_TEXT("state"),
                                          OUTLINE_TEXT("payload"),
+                                         OUTLINE_TEXT("value"),
                                          OUTLINE_TEXT("progress"),
                                          OUTLINE_TEXT("result"),
                                          {0}};
@@ -221,6 +222,11 @@ static size_t count_missing(const struct cli *cli, const json_t *page)
     return wanted > n ? wanted - n : 0;
 }
 
+static bool wants_all(const struct cli *cli)
+{
+    return cli_given(cli->options, CLI_ALL) || cli->options->command->lists_all;
+}
+
 enum cli_exit cli_fetch_list(struct cli *cli, struct client_request *request, json_t **page)
 {
     const char *cursor = cli->options->values[CLI_CURSOR];
@@ -261,7 +267,7 @@ enum cli_exit cli_fetch_list(struct cli *cli, struct client_request *request, js
             break;
         }
         if (cursor == NULL ||
-            (!cli_given(cli->options, CLI_ALL) && count_missing(cli, whole) == 0)) {
+            (!wants_all(cli) && count_missing(cli, whole) == 0)) {
             break;
         }
         if (i == MAX_PAGES) {

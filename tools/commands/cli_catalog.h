@@ -16,6 +16,7 @@ extern const struct cli_command cli_item_commands[];
 extern const struct cli_command cli_watch_commands[];
 extern const struct cli_command cli_session_commands[];
 extern const struct cli_command cli_task_commands[];
+extern const struct cli_command cli_schedule_commands[];
 extern const struct cli_command cli_user_commands[];
 extern const struct cli_command cli_namespace_commands[];
 extern const struct cli_command cli_token_commands[];

@@ -287,7 +287,9 @@ static void explain_cancel(const json_t *task)
 
 static void explain_retry(const json_t *task)
 {
-    if (has_status(task, "queued")) {
+    if (json_is_string(json_object_get(task, "suspended_on"))) {
+        cli_warn("nothing was changed: the task is waiting for a signal");
+    } else if (has_status(task, "queued")) {
         cli_warn("nothing was changed: the task has not failed permanently and is queued to run at "
                  "%s. To skip a backoff or delay, add --now",
                  cli_text_of(task, "run_at"));
@@ -304,6 +306,8 @@ static void explain_retry_now(const json_t *task)
 
     if (!has_status(task, "queued")) {
         explain_retry(task);
+    } else if (strcmp(reason, "suspended") == 0) {
+        cli_warn("the handler runs again, but its wait continues until a signal or the deadline");
     } else if (reason[0] != '\0' && strcmp(reason, "backoff") != 0 &&
                strcmp(reason, "scheduled") != 0) {
         cli_warn("the task is waiting for another reason (%s), which --now does not skip", reason);
@@ -503,6 +507,10 @@ const struct cli_command cli_task_commands[] = {
         .flags = CLI_FLAG(NOW),
         .run = run_task_retry,
     },
+    {.name = NULL},
+};
+
+const struct cli_command cli_schedule_commands[] = {
     {
         .group = "schedule",
         .name = "create",

@@ -1,5 +1,5 @@
 // Actions on an agent, one task or a schedule.
-import { choice, command, count, duration, field, h, icon, isAhead, pathIn, write } from '../kit.js'
+import { Failure, choice, command, count, duration, field, h, icon, isAhead, pathIn, write } from '../kit.js'
 import { actionButton, confirmAction, directAction } from './action.js'
 
 const PAUSE_MINUTES = [5, 15, 60, 360, 1440]
@@ -65,6 +65,37 @@ export function limitButton(ns, agent, label = 'Limit…', style = '') {
 	return actionButton(label, { right: `write:${ns}`, style }, open)
 }
 
+/** The value is sent as it was typed, so that long numbers keep their digits. @param {Values} values */
+function signalBody({ name, value }) {
+	const text = value.trim() || 'null'
+	try {
+		JSON.parse(text)
+	} catch {
+		throw new Failure(400, { detail: 'The value must be JSON, such as true, 42 or "text" with its quotes' })
+	}
+	return `{"name":${JSON.stringify(name)},"value":${text}}`
+}
+
+/** @param {string} ns @param {Task} task */
+function signalButton(ns, { id, suspended_on }) {
+	const values = { name: suspended_on ?? '', value: '' }
+	const open = () =>
+		confirmAction({
+			title: `Send a signal to ${id}`,
+			ns,
+			text: 'Only the first signal with a name counts, and it cannot be taken back.',
+			fields: [field('Name', { name: 'name', value: values.name, required: true }), field('Value (JSON)', { name: 'value', placeholder: 'null' })],
+			values,
+			verb: 'Send signal',
+			command: ({ name, value }) => command(ns, 'task signal', [id, name, value.trim() || 'null']),
+			async run(typed) {
+				await write('POST', pathIn(ns, 'tasks', id, 'signal'), signalBody(typed))
+				return `The signal was sent to ${id}.`
+			}
+		})
+	return actionButton('Send signal…', { right: `write:${ns}`, style: suspended_on ? 'primary' : '' }, open)
+}
+
 /** @param {string} ns @param {Task} task */
 export function taskButtons(ns, task) {
 	const { id, status } = task
@@ -88,8 +119,9 @@ export function taskButtons(ns, task) {
 		})
 	return h(
 		'div.tools', status === 'failed' || status === 'cancelled'
-			? retry('Retry', 'starts over', undefined)
-			: status === 'queued' && task.attempts && isAhead(task.run_at) && retry('Run now', 'is due now', { now: true }),
+			? retry('Retry', task.steps ? 'continues after its stored steps' : 'starts over', undefined)
+			: status === 'queued' && task.attempts && !task.suspended_on && isAhead(task.run_at) && retry('Run now', 'is due now', { now: true }),
+		(status === 'queued' || status === 'running') && 'steps' in task && signalButton(ns, task),
 		(status === 'queued' || status === 'running') && !task.cancelling && actionButton('Cancel task…', { right }, cancel)
 	)
 }

@@ -94,7 +94,7 @@ function newKey() {
 
 /**
  * Repeats a write with one Idempotency-Key until it is answered. Its Failure says whether it may have been executed.
- * @param {string} method @param {string} path @param {object} [fields] @param {number} [revision] For If-Match.
+ * @param {string} method @param {string} path @param {object | string} [fields] Or their JSON. @param {number} [revision] For If-Match.
  */
 export async function write(method, path, fields, revision) {
 	const deadline = performance.now() + WRITE_DEADLINE_MS
@@ -107,7 +107,7 @@ export async function write(method, path, fields, revision) {
 	for (let attempt = 0; ; attempt++) {
 		const signal = AbortSignal.timeout(Math.ceil(Math.min(ATTEMPT_MS, Math.max(1000, deadline - performance.now()))))
 		try {
-			return await bodyOf(await send(path, { method, headers, body: JSON.stringify(fields), signal }))
+			return await bodyOf(await send(path, { method, headers, body: typeof fields === 'string' ? fields : JSON.stringify(fields), signal }))
 		} catch (error) {
 			const failure = asFailure(error)
 			mayBeExecuted ||= failure.isUncertain

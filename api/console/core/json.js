@@ -1,6 +1,6 @@
 // JSON that clients have written stays text, because JSON.parse would round long numbers.
 
-const CLIENT_MEMBERS = ['"data"', '"payload"', '"progress"', '"result"', '"state"']
+const CLIENT_MEMBERS = ['"data"', '"payload"', '"progress"', '"result"', '"state"', '"value"']
 
 /** The strings, punctuation and literals of valid JSON. @param {string} text */
 function* tokens(text) {

@@ -2,10 +2,10 @@
 import { command, dot, empty, heading, isAhead, link, list, number, pathIn, readPage, roughly } from '../kit.js'
 
 /** @param {Agent} agent */
-function stateOf({ paused_until, manual, instances, queued, running, max_running }) {
+function stateOf({ paused_until, manual, instances, oldest_wait_ms, queued, running, max_running }) {
 	if (isAhead(paused_until)) return dot('warn', 'Paused')
 	if (manual) return dot('violet', 'For people')
-	if (instances === 0) return dot(queued > 0 ? 'bad' : 'grey', 'No worker')
+	if (instances === 0) return dot(queued > 0 && oldest_wait_ms !== null ? 'bad' : 'grey', 'No worker')
 	if (running >= (max_running ?? Infinity)) return dot('warn', 'At the limit')
 	return dot('good', running > 0 ? 'Working' : 'Idle')
 }

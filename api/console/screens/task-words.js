@@ -14,6 +14,7 @@ export const STATUSES = {
 const REASONS = {
 	blocked: ['violet', 'Blocked', 'Another task must finish first.'],
 	lane: ['info', 'Behind another task', 'An earlier task of the same session or lane is running or waiting.'],
+	suspended: ['grey', 'Suspended', 'The handler waits for a signal or a deadline, without a worker.'],
 	backoff: ['bad', 'Between attempts', 'The last attempt failed.'],
 	scheduled: ['grey', 'Not due yet', 'The start is set to a later time.'],
 	'read-only': ['warn', 'Read-only', 'No task starts while the namespace is read-only.'],
@@ -31,8 +32,10 @@ export function reasonOf(reason) {
 }
 
 /** @param {Task} task */
-export const statusBadge = ({ status, cancelling }) =>
-	badge(`dot ${STATUSES[status][0]}`, cancelling && status === 'running' ? 'Cancelling' : STATUSES[status][1])
+export const statusBadge = ({ status, cancelling, suspended_on }) =>
+	suspended_on
+		? badge('dot grey', 'Suspended')
+		: badge(`dot ${STATUSES[status][0]}`, cancelling && status === 'running' ? 'Cancelling' : STATUSES[status][1])
 
 /** A holder is AGENT/INSTANCE. @param {string | null} holder */
 export const onWorker = holder => (holder ? ` on ${holder.split('/').pop()}` : '')

@@ -4,14 +4,17 @@ import {
 	read, section, time, until
 } from '../kit.js'
 import { taskButtons } from '../actions/agent.js'
+import { stepList } from './task-steps.js'
 import { STATUSES, onWorker, reasonOf, statusBadge } from './task-words.js'
 
 /** @param {string} id */
 const taskLink = id => h('a', { href: linkWith({ task: id }) }, h('code', id))
 
 /** @param {Task} task */
-function whyItWaits({ waiting, attempt, max_attempts, blocked_by }) {
+function whyItWaits({ waiting, attempt, max_attempts, blocked_by, suspended_on }) {
 	if (!waiting) return null
+	if (suspended_on && waiting.until)
+		return callout('info', 'Suspended', 'It waits for the signal ', h('code', suspended_on), `, for at most ${until(waiting.until)}.`)
 	const { name, explanation } = reasonOf(waiting.reason)
 	const due =
 		waiting.until &&
@@ -41,7 +44,7 @@ function history(task) {
 		'ol.history', step('', 'Created', task.created_at),
 		attempts.map(it => step('bad', [h('b', `Attempt ${it.attempt}`), ending(it)], it.ended_at, errorOf(it))),
 		attempts.length === 0 && error && step('bad', 'The last error', null, errorOf({ error, holder: null })),
-		status === 'queued' && isAhead(task.run_at) && step('', `Attempt ${attempt + 1} is due`, task.run_at),
+		status === 'queued' && !task.suspended_on && isAhead(task.run_at) && step('', `Attempt ${attempt + 1} is due`, task.run_at),
 		status === 'running' && step('info', [current, ` started${onWorker(task.holder)}`], started_at),
 		ended_at &&
 			step(
@@ -81,6 +84,7 @@ export function taskPanel(ns, id) {
 		text && text !== 'null' && section(title, json(`${id}-${title.toLowerCase()}`, text))
 	const body = (/** @type {Task} */ task) => [
 		h('section', whyItWaits(task), taskButtons(ns, task)), section('History', history(task)),
+		Boolean(task.steps) && section('Steps', stepList(ns, id)),
 		h('section', details(ns, task)), value('Payload', task.payload), value('Progress', task.progress),
 		value('Result', task.result),
 		section('On the command line', commandLine(command(ns, 'task get', [id])))

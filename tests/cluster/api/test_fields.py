@@ -324,6 +324,30 @@ def test_schedule_create_sets_every_field_of_its_task(ns):
     assert ns.read("schedule")["task"] == task
 
 
+def test_steps_are_listed_in_order_and_keep_every_field_in_an_export(ns, tmp_path):
+    ns.cli("task", "create", "a", "--id=x")
+    poll = {"epoch": ns.call("PUT", "/agents/a/instances/i", {})["epoch"], "take": 1}
+    epoch = ns.call("POST", "/agents/a/instances/i/poll", poll)["tasks"][0]["epoch"]
+    large = "x" * ((4 << 20) - 100)
+    ns.call("POST", "/tasks/x/steps", {"epoch": epoch, "name": "z", "value": large})
+    assert "not waiting" in ns.cli("task", "signal", "x", "é &", str(10**30))
+    error = {"type": "E", "message": "m"}
+    ns.call("POST", "/tasks/x/steps", {"epoch": epoch, "name": "a", "error": error})
+    task = ns.call("POST", "/tasks/x/suspend", {"epoch": epoch, "name": "a", "timeout_ms": 10**9})
+    copy = Namespace(ns.url)
+
+    ns.cli("namespace", "export", ns.name, tmp_path / "export.jsonl")
+    assert "4 steps" in copy.cli("namespace", "import", copy.name, tmp_path / "export.jsonl")
+
+    listed = [json.loads(it.cli("task", "steps", "x", "--values", "-ojson")) for it in (ns, copy)]
+    assert listed[0] == listed[1]
+    assert [record["value"] for record in listed[1]["items"]] == [large, 10**30, None, None]
+    assert_has(copy.read("task"), without(task, {"epoch", "revision"}))
+    assert "waits for a signal" in copy.cli("task", "get", "x")
+    assert "not waiting" not in copy.cli("task", "signal", "x", "a", "yes", "--string")
+    assert re.search(r"wait +a +done .* yes", copy.cli("task", "steps", "x", "a", "--values"))
+
+
 def test_help_lists_every_field(filled):
     for group, schema in ("task", "NewTask"), ("schedule", "ScheduledTaskFields"):
         listed = re.search(r"Fields:([\w\s,]+?)\n\n", filled.cli(group, "create", "--help"))[1]

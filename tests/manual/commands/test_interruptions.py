@@ -37,6 +37,8 @@ session touch s
 session delete s
 session append t 1 --create
 task create a --id t
+task signal t go
+task steps t
 agent set a --max-running 1
 agent delete idle
 schedule create c @yearly a

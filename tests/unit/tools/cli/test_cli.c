@@ -257,6 +257,8 @@ static void help_is_found_from_everywhere(void **state)
     assert_int_equal(f->action, CLI_SHOW_COMMAND_HELP);
     assert_int_equal(parse(f, "session", "--help", NULL), STATUS_OK);
     assert_int_equal(f->action, CLI_SHOW_HELP);
+    assert_int_equal(parse(f, "task", "list", "--se", "s", NULL), STATUS_OK);
+    assert_int_equal(parse(f, "--v", NULL), STATUS_OK);
     assert_int_equal(parse(f, "--version", NULL), STATUS_OK);
     assert_int_equal(f->action, CLI_SHOW_VERSION);
 }
