@@ -31,7 +31,8 @@ AC_ARG_ENABLE([werror],
     [AS_HELP_STRING([--enable-werror], [make every warning an error (as CI does)])],
     [], [enable_werror=no])
 AC_ARG_ENABLE([sanitizers],
-    [AS_HELP_STRING([--enable-sanitizers], [build with the address and undefined-behaviour sanitizers])],
+    [AS_HELP_STRING([--enable-sanitizers@<:@=thread@:>@],
+        [build with the address and undefined-behaviour sanitizers, or with ThreadSanitizer])],
     [], [enable_sanitizers=no])
 AC_ARG_ENABLE([fuzzers],
     [AS_HELP_STRING([--enable-fuzzers], [build the fuzz targets (needs CC=clang)])],
@@ -118,7 +119,8 @@ AM_CONDITIONAL([LLHTTP_FROM_SOURCES], [test "x$llhttp_sources" != xno])
 HOLDFAST_CFLAGS="-std=gnu11 -Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla -fno-strict-aliasing -pthread"
 AS_IF([test "x$enable_werror" = xyes], [HOLDFAST_CFLAGS="$HOLDFAST_CFLAGS -Werror"])
 AS_IF([test "x$enable_sanitizers" = xyes],
-    [SANITIZERS="-fsanitize=address,undefined -fno-sanitize-recover=undefined -fno-omit-frame-pointer"])
+    [SANITIZERS="-fsanitize=address,undefined -fno-sanitize-recover=undefined -fno-omit-frame-pointer"],
+    [test "x$enable_sanitizers" = xthread], [SANITIZERS="-fsanitize=thread -DHOLDFAST_THREAD_SANITIZER"])
 AS_IF([test "x$enable_fuzzers" = xyes],
     [AC_LANG_PUSH([C])
      saved_CFLAGS=$CFLAGS

@@ -64,7 +64,6 @@ static void *run(void *data)
     for (;;) {
         struct write write = take_first();
 
-        write.request->aio_rw_flags &= ~RWF_NOWAIT;
         /* A disk that fails is told with the end of the write. What is refused here is a request
          * that makes no sense, or a context that is full, which libraft does not let happen. */
         CHECK(real_syscall()(SYS_io_submit, write.context, 1L, &write.request) == 1);
@@ -139,6 +138,7 @@ static bool hand_over(aio_context_t context, struct iocb *request)
     CHECK(pthread_mutex_lock(&mutex) == 0);
     has_room = n_waiting < MOST_WAITING;
     if (has_room) {
+        request->aio_rw_flags &= ~RWF_NOWAIT;
         waiting[(first + n_waiting) % MOST_WAITING] = (struct write){context, request};
         n_waiting++;
     }
@@ -159,6 +159,13 @@ __attribute__((weak, no_sanitize_address)) long syscall(long number, ...)
         arguments[i] = va_arg(list, long);
     }
     va_end(list);
+#ifdef HOLDFAST_THREAD_SANITIZER
+    /* libuv closes descriptors this way. Unless the sanitizer sees that, it reports a race with the
+     * next thread that gets the same number. */
+    if (number == SYS_close) {
+        return close((int)arguments[0]);
+    }
+#endif
     if (number == SYS_io_submit && arguments[1] == 1 && atomic_load(&is_running)) {
         struct iocb *request = *(struct iocb **)arguments[2]; // NOLINT: what it is called with.
 
