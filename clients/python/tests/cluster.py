@@ -6,14 +6,25 @@ import signal
 import tempfile
 import threading
 import time
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
+from urllib.parse import quote
 
 from holdfast_client import AsyncHoldfast, Holdfast
 from launcher import DAEMON, PATIENCE_S, Launcher, take_port
 
-__all__ = ["DAEMON", "PATIENCE_S", "Cluster", "rounds", "take_port", "until"]
+__all__ = [
+    "DAEMON",
+    "PATIENCE_S",
+    "Cluster",
+    "empty_client",
+    "erase",
+    "rounds",
+    "take_port",
+    "until",
+]
 
 # A node ends with the thread that has started it, so one thread that lasts starts them all.
 _starter = ThreadPoolExecutor(1)
@@ -31,6 +42,18 @@ def until(condition):
         assert time.monotonic() < end, "the condition did not come true"
         time.sleep(0.02)
     return value
+
+
+def erase(hf, user_id):
+    erasure = hf.request("DELETE", f"users/{quote(user_id, safe='')}").body["id"]
+    until(lambda: hf.request("GET", f"erasures/{erasure}").body["purged_at"])
+
+
+def empty_client(cluster):
+    """A client for a new namespace."""
+    namespace = uuid.uuid4().hex
+    cluster.client().request("PUT", f"/v1/namespaces/{namespace}")
+    return cluster.client(namespace=namespace)
 
 
 class Cluster(Launcher):
@@ -58,6 +81,12 @@ class Cluster(Launcher):
             shutil.rmtree(self.directory)
         else:
             error.add_note(f"the logs and the data are in {self.directory}")
+
+    def restore(self, snapshot):
+        """Fills the only node's directory, before the cluster is entered."""
+        [node] = self.nodes
+        self.cli("restore", snapshot, *node.identity())
+        del self._flags[0]  # --initial-cluster
 
     def client(self, **options):
         return Holdfast(

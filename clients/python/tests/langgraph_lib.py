@@ -3,12 +3,12 @@
 import asyncio
 import os
 import uuid
-from urllib.parse import quote
 
 from langgraph.checkpoint.base import empty_checkpoint
 from langgraph.graph import END, START, MessagesState, StateGraph
 
-from cluster import until
+from cluster import empty_client as empty_client
+from cluster import erase as erase
 
 # With these, LangChain sends traces to its makers.
 for name in [name for name in os.environ if name.startswith(("LANGCHAIN_", "LANGSMITH_"))]:
@@ -59,18 +59,6 @@ def put(saver, config, values, metadata=None):
 
 def values_of(saver, config):
     return saver.get(config)["channel_values"]
-
-
-def erase(hf, user_id):
-    erasure = hf.request("DELETE", f"users/{quote(user_id, safe='')}").body["id"]
-    until(lambda: hf.request("GET", f"erasures/{erasure}").body["purged_at"])
-
-
-def empty_client(cluster):
-    """A client for a new namespace."""
-    namespace = uuid.uuid4().hex
-    cluster.client().request("PUT", f"/v1/namespaces/{namespace}")
-    return cluster.client(namespace=namespace)
 
 
 def run_task(hf, handler, **fields):

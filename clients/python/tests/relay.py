@@ -35,6 +35,9 @@ class Handler(BaseHTTPRequestHandler):
                 answer = connection.getresponse()
                 status, data = answer.status, answer.read()
                 content_type = answer.getheader("Content-Type", content_type)
+        if self.server.drops(request):
+            self.close_connection = True
+            return
         self.send_response(status)
         self.send_header("Content-Type", content_type)
         self.send_header("Content-Length", str(len(data)))
@@ -56,6 +59,7 @@ class Relay(ThreadingHTTPServer):
         self.endpoint = f"http://127.0.0.1:{self.server_port}"
         self.requests = []
         self.refuses = lambda request: False
+        self.drops = lambda request: False  # The response, after the node has sent it.
         threading.Thread(target=self.serve_forever, args=[0.01], daemon=True).start()
 
     def __exit__(self, *error):

@@ -13,7 +13,7 @@ from holdfast_client import _builders, _options
 
 DOCUMENT = json.loads((Path(__file__).parents[3] / "docs/openapi.json").read_text())
 SAME = "Append Change Event ItemRow OperationResult Schedule Session SessionOwner TaskError Trim"
-SAME += " Agent AgentRow AgentSummary FailureGroup Instance WaitingGroup"
+SAME += " Agent AgentRow AgentSummary FailureGroup Instance StepRecord WaitingGroup"
 ROWS = {name: name for name in SAME.split()} | {
     "TaskRow": "Task",
     "TaskAttempt": "TaskAttempt",
@@ -39,6 +39,8 @@ def fields_of(schema):
 @pytest.mark.parametrize(("row", "schema"), ROWS.items())
 def test_a_row_has_the_fields_of_its_schema(row, schema):
     names = {field.name.rstrip("_") for field in dataclasses.fields(getattr(library, row))}
+    if row == "TaskRow":
+        names.remove("suspended")  # Inherited from TaskChange, and derived from suspended_on.
     assert names == fields_of(DOCUMENT["components"]["schemas"][schema])
 
 
@@ -80,6 +82,8 @@ def test_each_method_sends_a_path_and_parameters_of_the_document(fake):
         for name in names.split():
             getattr(getattr(hf, group), name)("x")
     hf.items.put("x", 1, ttl_ms=1, user_id="u"), hf.items.patch("x", 1), hf.items.add("x", 1)
+    hf.tasks.signal("x", "n", 1)
+    hf.tasks.steps("x", kind="step", name="n", values=True, limit=1).page("c")
     hf.sessions.create(), hf.sessions.append("x", [{"type": "t", "data": 1}])
     hf.sessions.rewind("x", 1, expected_seq=1), hf.sessions.trim("x", 1)
     hf.schedules.put("x", cron="@daily", task={"agent_id": "a"}), hf.schedules.list().page("c")
@@ -100,7 +104,7 @@ def test_each_method_sends_a_path_and_parameters_of_the_document(fake):
         )
         known = {resolve(each)["name"] for each in operations[method.lower()].get("parameters", [])}
         assert set(re.findall(r"(\w+)=", query)) <= known, request.line
-    assert len(fake.requests) == 30
+    assert len(fake.requests) == 32
 
 
 def test_a_schedule_has_the_fields_of_its_schema():

@@ -3,7 +3,9 @@
 from ._async.rows import AsyncRows
 from ._async.transaction import AsyncTransaction
 from ._background.draft import DraftWriter
-from ._background.run import Fail, Release, StopReason
+from ._background.endings import Fail, Release, RunEnded, StepFailed
+from ._background.run import StopReason
+from ._background.step import Step
 from ._client import AsyncHoldfast, AsyncTask, Holdfast, Task
 from ._collector import Lock, Operations
 from ._errors import (
@@ -46,6 +48,8 @@ from ._rows import (
     SessionFrame,
     SessionOwner,
     SessionRow,
+    Signal,
+    StepRecord,
     TaskAttempt,
     TaskChange,
     TaskError,
@@ -102,6 +106,7 @@ __all__ = [
     "Reset",
     "Rewind",
     "Rows",
+    "RunEnded",
     "Schedule",
     "ScheduledTask",
     "Session",
@@ -109,7 +114,11 @@ __all__ = [
     "SessionFrame",
     "SessionOwner",
     "SessionRow",
+    "Signal",
     "Snapshot",
+    "Step",
+    "StepFailed",
+    "StepRecord",
     "StopReason",
     "Task",
     "TaskAttempt",

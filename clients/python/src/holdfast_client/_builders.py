@@ -166,6 +166,14 @@ def create_tasks(tasks: Sequence[Options], options: Options, more: Shape) -> Ope
     return write("POST", "tasks", {"tasks": [pick(task, TASK) for task in tasks]}, options)
 
 
+def signal(id: str, name: str, value: Any, options: Options, more: Shape) -> Operation:
+    path = f"{path_of('tasks', id)}/signal"
+    check.label(name, "name")
+    check.json(value, "value")
+    check.keywords(options, more)
+    return write("POST", path, {"name": name, "value": value}, options)
+
+
 def write_schedule(method: str, id: str, options: Options) -> Operation:
     required = ["cron", "task"] if method == "PUT" else []
     check.keywords(options, SCHEDULE, check.CONDITIONS, check.WRITE, required=required)

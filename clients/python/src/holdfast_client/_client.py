@@ -13,13 +13,16 @@ from ._async.client import AsyncClient
 from ._background.draft import DraftWriter
 from ._background.poller import WorkerSettings
 from ._background.run import DescribeError, Run, StopReason
+from ._background.step import Step
+from ._background.steps import steps_of
 from ._cluster import Cluster, Scope
 from ._collector import Operations
 from ._hooks import RequestInfo, wrap_handler
 from ._operation import given
 from ._options import Consistency, TokenSource
-from ._rows import TaskRow
+from ._rows import Signal, TaskRow
 from ._settings import Certificates
+from ._step_calls import arun_step, arun_wait, run_step, run_wait
 from ._sync.call import call
 from ._sync.client import Client
 from ._worker import Worker
@@ -188,7 +191,19 @@ class Task(_RunningTask):
     def save_progress(self, progress: Any) -> None:
         """Stores up to 16 KiB of JSON, which the next attempt finds in `progress`."""
         check.json(progress, "progress")
-        call(self._run.scope, self._run.step("progress", progress=progress), {})
+        call(self._run.scope, self._run.action("progress", progress=progress), {})
+
+    def step(self, name: str, work: Callable[[Step], object]) -> Any:
+        """Calls `work` and stores its value as JSON. Later runs return the stored value."""
+        return run_step(steps_of(self._run), name, work)
+
+    def wait_for(self, name: str, *, timeout_ms: float) -> Signal | None:
+        """Returns the signal, or None after the timeout. Until then, the task is suspended."""
+        return run_wait(steps_of(self._run), name, timeout_ms)
+
+    def sleep(self, name: str, ms: float) -> None:
+        """Suspends the task for this time, or until a signal with this name."""
+        self.wait_for(name, timeout_ms=ms)
 
 
 class AsyncTask(_RunningTask):
@@ -202,4 +217,19 @@ class AsyncTask(_RunningTask):
     async def save_progress(self, progress: Any) -> None:
         """Stores up to 16 KiB of JSON, which the next attempt finds in `progress`."""
         check.json(progress, "progress")
-        await async_call(self._run.scope, self._run.step("progress", progress=progress), {})
+        await async_call(self._run.scope, self._run.action("progress", progress=progress), {})
+
+    async def step(self, name: str, work: Callable[[Step], object]) -> Any:
+        """Calls `work` and stores its value as JSON. Later runs return the stored value.
+
+        An awaitable value is awaited. Once `work` has begun, only the task's stop cancels it.
+        """
+        return await arun_step(steps_of(self._run), name, work)
+
+    async def wait_for(self, name: str, *, timeout_ms: float) -> Signal | None:
+        """Returns the signal, or None after the timeout. Until then, the task is suspended."""
+        return await arun_wait(steps_of(self._run), name, timeout_ms)
+
+    async def sleep(self, name: str, ms: float) -> None:
+        """Suspends the task for this time, or until a signal with this name."""
+        await self.wait_for(name, timeout_ms=ms)

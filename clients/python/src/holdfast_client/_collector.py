@@ -134,6 +134,12 @@ class TaskOperations(_Group):
         path = f"{build.path_of('tasks', id)}/cancel"
         return self._add(build.plain("POST", path, options, check.CONDITIONS, STEP))
 
+    @_operation
+    def signal(
+        self, id: str, name: str, value: Any = None, **options: Unpack[opt.Skippable]
+    ) -> int:
+        return self._add(build.signal(id, name, value, options, STEP))
+
 
 class Operations:
     """Each method returns the index of its operation in the results.
@@ -145,6 +151,7 @@ class Operations:
         self._steps: list[Operation | None] = []
         self._mutex = Mutex()  # A handler may add its effects from several threads.
         self._is_sealed = False
+        self._before_change: Callable[[], None] | None = None
         self._rejections: WeakSet[InvalidArgument] = WeakSet()
         self.sessions = SessionOperations(self._add, self._rejections)
         self.items = ItemOperations(self._add, self._rejections)
@@ -166,12 +173,16 @@ class Operations:
             raise InvalidArgument("the transaction", "was already sent")
 
     def _add(self, operation: Operation) -> int:
+        if self._before_change is not None:
+            self._before_change()
         with self._mutex:
             self._require_open()
             self._steps.append(operation)
             return len(self._steps) - 1
 
     def _discard(self, index: int) -> None:
+        if self._before_change is not None:
+            self._before_change()
         with self._mutex:
             self._require_open()
             check.integer(0, len(self._steps) - 1)(index, "index")

@@ -6,10 +6,10 @@ import inspect
 import threading
 from collections import deque
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 
 from ._background import thread
-from ._background.run import Outcome, Release, Run
+from ._background.endings import Outcome, Release
+from ._background.run import Run
 from ._errors import InvalidArgument
 
 OnReturn = Callable[[Outcome], None]
@@ -71,18 +71,15 @@ class LoopHandlers:
     def close(self) -> None:
         """The application's loop ends what is left."""
 
-    def _cancel(self, task: asyncio.Task[None]) -> None:
-        with suppress(RuntimeError):  # The loop is closed, and its tasks have ended.
-            self._loop.call_soon_threadsafe(task.cancel)
-
     async def _call(self, run: Run, on_return: OnReturn) -> None:
         task = asyncio.current_task()
         assert task is not None
-        run.interrupt = lambda: self._cancel(task)
+        run.interrupt = lambda: thread.cancel(task)
         try:
             if run.stopping.is_set():
                 raise Release
-            on_return(Outcome(await self._handler(run)))
+            # A step that the handler has just passed to create_task() begins first.
+            self._loop.call_soon(on_return, Outcome(await self._handler(run)))
         except asyncio.CancelledError as error:
             # A loop that ends cancels all its tasks. That is no fault of this one.
             on_return(Outcome(error=Release() if self.is_closing else error))

@@ -15,6 +15,7 @@ UNSET: Final = Unset.UNSET
 
 Consistency = Literal["linearizable", "own-writes", "stale"]
 SessionStatus = Literal["active", "paused", "closed"]
+StepKind = Literal["step", "wait"]
 TaskStatus = Literal["queued", "running", "succeeded", "failed", "cancelled"]
 TokenSource = Callable[[], str | None] | Callable[[bool], str | None]
 """Called before each attempt, from any thread. Its argument, if any, is True after a 401."""
@@ -184,6 +185,13 @@ class TaskFilters(ListOptions, total=False):
     blocks: str | None
     status: TaskStatus | None
     values: bool | None
+
+
+class StepFilters(ReadOptions, total=False):
+    kind: StepKind | None
+    name: str | None
+    values: bool | None
+    limit: int | None
 
 
 class ChangeFilters(TypedDict, total=False):

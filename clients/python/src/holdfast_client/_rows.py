@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Generic, Literal, TypeVar
 
-from ._options import SessionStatus, TaskStatus
+from ._options import SessionStatus, StepKind, TaskStatus
 
 Row = TypeVar("Row")
 
@@ -146,6 +146,7 @@ class TaskChange:
     attempt: int
     cancelling: bool
     error: TaskError | None
+    suspended: bool = dataclasses.field(default=False, kw_only=True)
 
 
 @dataclass(frozen=True)
@@ -177,6 +178,32 @@ class TaskRow(TaskChange):
     max_backoff_ms: int | None = dataclasses.field(default=None, kw_only=True)
     timeout_ms: int | None = dataclasses.field(default=None, kw_only=True)
     retention_ms: int | None = dataclasses.field(default=None, kw_only=True)
+    steps: int | None = dataclasses.field(default=None, kw_only=True)
+    """The number of stored steps and waits. None below feature level 4."""
+    step_bytes: int | None = dataclasses.field(default=None, kw_only=True)
+    suspended_on: str | None = dataclasses.field(default=None, kw_only=True)
+
+
+@dataclass(frozen=True)
+class StepRecord:
+    """A stored step or wait. `value` is None unless it was asked for."""
+
+    kind: StepKind
+    name: str
+    seq: int
+    status: Literal["done", "failed", "waiting", "timed_out"]
+    value: Any
+    error: TaskError | None
+    until: datetime | None
+    created_at: datetime
+    ended_at: datetime | None
+
+
+@dataclass(frozen=True)
+class Signal:
+    """The answer to a wait."""
+
+    value: Any
 
 
 @dataclass(frozen=True)
@@ -363,7 +390,8 @@ def _member(data: Mapping[str, Any], name: str) -> Any:
         return base64.b64decode(data[f"{name}_base64"])
     value = data.get(name.removesuffix("_"))
     if value is None:
-        return None
+        # Only frames have `suspended`, but a TaskRow is a TaskChange too.
+        return data.get("suspended_on") is not None if name == "suspended" else None
     if name.endswith(("_at", "until")) or name in ("time", "since"):
         return datetime.fromisoformat(value)
     kind = _NESTED.get(name)

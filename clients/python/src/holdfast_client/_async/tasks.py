@@ -11,7 +11,7 @@ from .._cluster import Scope
 from .._collector import Operations
 from .._errors import Fenced
 from .._operation import Options, read, write
-from .._rows import TaskRow, load
+from .._rows import StepRecord, TaskRow, load
 from .._time import has_passed, now
 from .call import call, call_unless_absent
 from .rows import AsyncRows
@@ -26,6 +26,7 @@ FILTERS = {
     "status": check.one_of("queued", "running", "succeeded", "failed", "cancelled"),
     "values": check.boolean,
 }
+STEP_FILTERS = {"kind": check.one_of("step", "wait"), "name": check.label, "values": check.boolean}
 
 
 class AsyncTasks:
@@ -87,6 +88,18 @@ class AsyncTasks:
         check.keywords(options, check.CONDITIONS, check.WRITE)
         operation = write("POST", f"{build.path_of('tasks', id)}/retry", {"now": True}, options)
         return load(TaskRow, (await call(self._scope, operation, options)).body)
+
+    async def signal(
+        self, id: str, name: str, value: Any = None, **options: Unpack[opt.WriteOptions]
+    ) -> StepRecord:
+        """Answers the task's wait with this name, even before it begins. Only the first counts."""
+        operation = build.signal(id, name, value, options, check.WRITE)
+        return load(StepRecord, (await call(self._scope, operation, options)).body)
+
+    def steps(self, id: str, **filters: Unpack[opt.StepFilters]) -> AsyncRows[StepRecord]:
+        """The task's stored steps and waits, ordered by kind and name."""
+        path = f"{build.path_of('tasks', id)}/steps"
+        return AsyncRows(self._scope, path, StepRecord, filters, STEP_FILTERS)
 
     async def decide(
         self,

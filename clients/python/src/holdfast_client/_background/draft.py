@@ -1,3 +1,4 @@
+import json
 import math
 import threading
 from concurrent.futures import Future
@@ -7,10 +8,10 @@ from typing import Any
 from .. import _checks as check
 from .._async.call import call
 from .._cluster import Scope
-from .._errors import HoldfastError, InvalidArgument, OutcomeUnknown, Unavailable, logger
+from .._errors import Fenced, HoldfastError, InvalidArgument, OutcomeUnknown, Unavailable, logger
 from .._ids import new_id
 from .._io_async import sleep_until
-from .._operation import encode, write
+from .._operation import Operation, encode, write
 from .._time import now
 from . import thread
 
@@ -28,6 +29,7 @@ class DraftWriter:
         self.parts: list[Any] = []
         """All that were added, whether or not they were sent."""
         self._scope = scope
+        self._events_path = f"{session_path}/events"
         self._request = write("POST", f"{session_path}/drafts/{self.id}", options=options)
         self._mutex = threading.RLock()
         self._encoded: list[bytes] = []
@@ -55,6 +57,23 @@ class DraftWriter:
             self._is_stopped = True
             if self._sending is not None:
                 self._sending.cancel()
+
+    def _is_replaced_by(self, effect: Operation) -> bool:
+        if effect.path != self._events_path or effect.body is None or effect.or_skip:
+            return False
+        return any(event.get("id") == self.id for event in json.loads(effect.body)["events"])
+
+    async def _withdraw(self) -> None:
+        """Removes a stopped draft from its followers' views."""
+        if self._sent_at == -math.inf:
+            return
+        request = replace(self._request, kind="repeatable", body=b'{"from":0,"parts":[]}')
+        try:
+            await call(self._scope, request, {})
+        except Fenced:
+            return  # The draft has ended with its epoch.
+        except HoldfastError as error:
+            logger.warning("a draft was not ended: %s", error)
 
     def _fail(self, error: Exception) -> None:
         logger.warning("a draft is no longer sent: %s", error)

@@ -17,7 +17,9 @@ from .._operation import Operation, with_query, write
 from .._rows import TaskRow, load
 from .._time import Backoff, now
 from . import thread
-from .run import DescribeError, Outcome, Release, Run, StopReason
+from .endings import Outcome, Release
+from .run import DescribeError, Run, StopReason
+from .steps import GRACE_S
 
 MOST_TAKEN = 32
 LONGEST_WAIT_MS = 30_000
@@ -26,7 +28,7 @@ SHORT_WAIT_MS = 200  # The return of a stopped handler wakes no poll.
 LAST_ENDS_MS = 2500
 LEAVE_MS = 5000
 # How long a handler may take to return after it was told to stop, before the worker warns.
-STUCK_AFTER_S = {"lost": 5, "cancelled": 30}
+STUCK_AFTER_S = {"lost": 5, "cancelled": 30, "ended": GRACE_S}
 FOREVER = {"deadline_ms": math.inf}
 
 Launch = Callable[[Run, Callable[[Outcome], None]], None]
@@ -204,7 +206,7 @@ class Poller:
             if earlier.row.epoch == row.epoch:
                 return
             self._stop(earlier, "lost")
-        run = Run(self._scope.cluster, row, self._settings.describe_error)
+        run = Run(self._scope.cluster, row, self._settings.describe_error, self._end_overdue)
         self._holding[row.id] = run
         self._waiting.append(run)
 
@@ -216,10 +218,19 @@ class Poller:
 
     def _start(self, run: Run) -> None:
         def on_return(outcome: Outcome) -> None:
+            if run.steps is None or run.has_returned:
+                on_settled(outcome)
+            else:
+                run.steps.settle(outcome, lambda: on_settled(outcome))
+
+        def on_settled(outcome: Outcome) -> None:
             self._running.discard(run)
             if (timer := self._stuck_timers.pop(run, None)) is not None:
                 timer.cancel()
-            self._end(run, outcome)
+            if run.has_returned:  # It was overdue.
+                self._changed.set()
+            else:
+                self._end(run, outcome)
             self._start_waiting()
 
         self._running.add(run)
@@ -235,6 +246,13 @@ class Poller:
         ending = thread.spawn(run.end(outcome))
         self._ending.add(ending)
         ending.add_done_callback(on_answer)
+
+    def _end_overdue(self, run: Run) -> None:
+        """The handler keeps its slot until it returns."""
+        self._warn_stuck(run, "ended")
+        self._end(run, Outcome())
+        if run.interrupt is not None and not run.is_interrupted:
+            run.interrupt()
 
     def _stop(self, run: Run, reason: StopReason) -> None:
         run.stop(reason)

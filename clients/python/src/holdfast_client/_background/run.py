@@ -3,56 +3,45 @@
 import math
 import threading
 from collections.abc import Callable
-from dataclasses import dataclass
-from typing import Any, Literal
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Literal
 
 from .. import _checks as check
 from .._async.call import call
 from .._cluster import Cluster, Scope
 from .._collector import Operations
-from .._errors import HoldfastError, InvalidArgument, logger
+from .._errors import Fenced, HoldfastError, InvalidArgument, logger
 from .._io_async import sleep_until
 from .._operation import Operation, transaction_of, write
 from .._rows import TaskError, TaskRow
 from .._time import Backoff, now
 from .draft import DraftWriter
+from .endings import (
+    NEVER_STORED,
+    Fail,
+    Outcome,
+    Release,
+    StepFailed,
+    Suspension,
+    outcome_of_refusal,
+)
+
+if TYPE_CHECKING:
+    from .steps import Steps
 
 LONGEST_MESSAGE = 2048  # The nodes keep so many bytes.
-NEVER_STORED = (400, 413, 414)  # Other rejections depend on the state, so a retry may succeed.
 
-StopReason = Literal["cancelled", "lost", "shutdown"]
+StopReason = Literal["cancelled", "lost", "shutdown", "ended"]
 DescribeError = Callable[[BaseException, TaskRow], TaskError]
-
-
-class Fail(Exception):
-    """Raised by a handler to fail its task without a further attempt, or with a delay."""
-
-    def __init__(
-        self, message: str = "", *, retry: bool = True, delay_ms: float | None = None
-    ) -> None:
-        self.choices = {"retry": retry, "delay_ms": delay_ms}
-        check.keywords(self.choices, {"retry": check.boolean, "delay_ms": check.milliseconds})
-        super().__init__(message)
-
-
-class Release(Exception):
-    """Raised by a handler to return its task to the queue. The attempt does not count."""
-
-    def __init__(self, delay_ms: float | None = None) -> None:
-        check.keywords({"delay_ms": delay_ms}, {"delay_ms": check.milliseconds})
-        super().__init__(delay_ms)
-        self.delay_ms = delay_ms
-
-
-@dataclass(frozen=True)
-class Outcome:
-    result: Any = None
-    error: BaseException | None = None
 
 
 class Run:
     def __init__(
-        self, cluster: Cluster, row: TaskRow, describe_error: DescribeError | None
+        self,
+        cluster: Cluster,
+        row: TaskRow,
+        describe_error: DescribeError | None,
+        on_overdue: Callable[["Run"], None],
     ) -> None:
         self.row = row
         self.scope = Scope(cluster, f"{row.id}={row.epoch}")
@@ -62,20 +51,26 @@ class Run:
         self.interrupt: Callable[[], object] | None = None
         """Cancels an async handler."""
         self.has_returned = False
+        self.on_overdue = on_overdue
+        """Sends the run's ending without waiting any longer for the handler."""
+        self.steps: Steps | None = None
+        """Created by the first step or wait."""
+        self.mutex = threading.RLock()
+        """Guards `steps`, and makes a stop atomic for them."""
         self._describe_error = describe_error
         self._drafts: list[DraftWriter] = []
-        self._is_abandoned = False  # Nothing is sent for the task.
+        self.is_abandoned = False  # Nothing is sent for the task.
 
     def draft(self, session_epoch: int | None) -> DraftWriter:
         if self.row.session_id is None:
             raise InvalidArgument("task.session_id", "is None, but a draft belongs to a session")
         draft = DraftWriter(self.scope, f"sessions/{self.row.session_id}", session_epoch)
         self._drafts.append(draft)
-        if self._is_abandoned or self.has_returned:
+        if self.is_abandoned or self.has_returned:
             draft.stop()
         return draft
 
-    def step(self, name: str, **fields: Any) -> Operation:
+    def action(self, name: str, /, **fields: Any) -> Operation:
         given = {field: value for field, value in fields.items() if value is not None}
         return write("POST", f"tasks/{self.row.id}/{name}", {"epoch": self.row.epoch, **given})
 
@@ -83,14 +78,22 @@ class Run:
         """Does nothing after the handler has returned."""
         if self.has_returned:
             return
-        if reason != "cancelled":
-            self._is_abandoned = True
-            self._stop_drafts()
-        if self.stop_reason is None:
-            self.stop_reason = reason
-            self.stopping.set()
-            if self.interrupt is not None:
-                self.interrupt()
+        with self.mutex:
+            if reason in ("lost", "shutdown"):
+                self.is_abandoned = True
+                self._stop_drafts()
+            if not self.is_interrupted:
+                self.stop_reason = reason
+                self.stopping.set()
+                if self.interrupt is not None and reason != "ended":
+                    self.interrupt()
+            if self.steps is not None:
+                self.steps.on_stop()
+
+    @property
+    def is_interrupted(self) -> bool:
+        """The task was cancelled or lost, or the worker has stopped it."""
+        return self.stop_reason not in (None, "ended")
 
     def _stop_drafts(self) -> None:
         for draft in [*self._drafts]:
@@ -100,34 +103,51 @@ class Run:
         """Returns when the end was answered. A task that was merely dropped would come again."""
         self._stop_drafts()
         effects = self.effects._seal()
-        error = outcome.error
+        ending = None if self.steps is None else self.steps.close()
         is_cancelled = self.stop_reason == "cancelled"
-        if self._is_abandoned:
+        if self.is_abandoned:
             return
+        if isinstance(ending, Suspension):
+            await self._suspend(ending)
+            return
+        outcome = ending or outcome
+        error = outcome.error
         if error is not None and not is_cancelled and not isinstance(error, Release):
             logger.error("the handler of task %r failed", self.row.id, exc_info=error)
-            await self._fail(error, is_final=self.effects._has_raised(error))
+            await self._fail(error, is_final=outcome.is_final or self.effects._has_raised(error))
             return
         try:
             if is_cancelled or isinstance(error, Release):
-                end = self.step(
+                end = self.action(
                     "release", delay_ms=error.delay_ms if isinstance(error, Release) else None
                 )
             else:
                 check.json(outcome.result, "result")
-                end = self.step("complete", result=outcome.result)
-            await self._send(transaction_of([*effects, end]) if effects and error is None else end)
+                end = self.action("complete", result=outcome.result)
+            await self.send(transaction_of([*effects, end]) if effects and error is None else end)
         except Exception as refusal:
             logger.warning("the outcome of task %r was rejected: %s", self.row.id, refusal)
             is_final = not isinstance(refusal, HoldfastError) or refusal.status in NEVER_STORED
             await self._fail(refusal, is_final=is_final and error is None)
 
-    async def _send(self, operation: Operation) -> None:
+    async def _suspend(self, wait: Suspension) -> None:
+        try:
+            await self.send(replace(self.action("suspend", **vars(wait)), kind="repeatable"))
+        except Fenced:
+            return  # An earlier request has succeeded, or the task is no longer ours.
+        except HoldfastError as refusal:
+            outcome = outcome_of_refusal(f"wait {wait.name!r}", refusal)
+            logger.error("task %r failed: %s", self.row.id, refusal)
+            await self._fail(refusal, is_final=outcome.is_final)
+
+    async def send(self, operation: Operation) -> None:
         await call(Scope(self.scope.cluster), operation, {"deadline_ms": math.inf})
 
-    def _describe(self, error: BaseException) -> dict[str, str | None] | None:
+    def describe(self, error: BaseException) -> dict[str, str | None] | None:
         try:
-            if self._describe_error is None:
+            if isinstance(error, StepFailed):
+                described = TaskError(error.type, error.message)
+            elif self._describe_error is None:
                 described = TaskError(type(error).__name__, str(error))
             else:
                 described = self._describe_error(error, self.row)
@@ -143,14 +163,14 @@ class Run:
             choices = {"retry": False}
         # After each 400 or 413, the next request says less.
         forms: list[dict[str, Any]] = [
-            {"error": self._describe(error), **choices},
+            {"error": self.describe(error), **choices},
             choices,
             {"retry": choices.get("retry")},
         ]
         backoff = Backoff()
         while True:
             try:
-                await self._send(self.step("fail", **forms[0]))
+                await self.send(self.action("fail", **forms[0]))
                 return
             except HoldfastError as refusal:
                 if refusal.status in (404, 409):

@@ -7,6 +7,7 @@ import os
 import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future, wait
+from contextlib import suppress
 from typing import Any, TypeVar
 
 from .._errors import logger
@@ -64,6 +65,12 @@ def spawn(work: Coroutine[Any, Any, Result]) -> asyncio.Task[Result]:
     _tasks.add(task)
     task.add_done_callback(_tasks.discard)
     return task
+
+
+def cancel(task: asyncio.Task[Any]) -> None:
+    """Cancels a task of any loop, from any thread."""
+    with suppress(RuntimeError):  # The loop is closed, and its tasks have ended.
+        task.get_loop().call_soon_threadsafe(task.cancel)
 
 
 def start(work: Callable[..., Coroutine[Any, Any, Result]], *values: object) -> Future[Result]:

@@ -10,6 +10,7 @@ from langgraph.checkpoint.serde.types import INTERRUPT
 from langgraph.types import Command
 
 from .. import AsyncTask, Fail, InvalidArgument, Task
+from .._background.step import enclosing_step
 from ._attempts import NO_TASK, Attempt, interrupt_ids, is_interrupt_id
 from ._config import ATTEMPT, Place, configurable_of, place_of
 from ._layout import RunRecord, ThreadKeys, last_segment_of
@@ -30,8 +31,21 @@ def _is_by_id(resume: object) -> bool:
     return isinstance(resume, dict) and all(map(is_interrupt_id, resume))
 
 
-def _open_interrupts(reader: Reader, rows: list[WritesRow], writer: str) -> Plan[list[str]]:
-    """Without those of the writer itself, which a client without run records can have left."""
+def _writer_of(task: Task | AsyncTask) -> str:
+    """Each step has its own run of the graph."""
+    step = enclosing_step(task._run)
+    return f"{task.id} {task.created_at.isoformat()}" + (f" {step.name}" if step else "")
+
+
+def _is_same_task(writer: str, other: str) -> bool:
+    return writer.split(" ")[:2] == other.split(" ")[:2]
+
+
+def _open_interrupts(reader: Reader, rows: list[WritesRow], writer: str) -> Plan[dict[str, bool]]:
+    """For each id, whether another step of the writer's task has raised the interrupt.
+
+    Without those of the writer itself, which a client without run records can have left.
+    """
     finished = {row.value["task_id"] for row in rows if _is_output(row)}
     asking = [
         row
@@ -41,12 +55,22 @@ def _open_interrupts(reader: Reader, rows: list[WritesRow], writer: str) -> Plan
         and row.value.get("writer") != writer
     ]
     pieces = yield from read_pieces(reader.keys, [row.value["data"] for row in asking])
-    writes = reader.decode_writes(asking, pieces)
-    return sorted({id for _, _, value in writes for id in interrupt_ids(value)})
+    return {
+        id: _is_same_task(writer, row.value.get("writer", ""))
+        for row in asking
+        for _, _, value in reader.decode_writes([row], pieces)
+        for id in interrupt_ids(value)
+    }
 
 
-def _bind(keys: ThreadKeys, resume: Any, open_ids: list[str], given: datetime) -> Plan[list[str]]:
-    """The open interrupts that an answer is for, if it was given at this time."""
+def _bind(
+    keys: ThreadKeys, resume: Any, is_own: dict[str, bool], given: datetime
+) -> Plan[list[str]]:
+    """The open interrupts that an answer is for, if its task was created at this time.
+
+    A task's own interrupts are always later than that, and it can answer them in another step.
+    """
+    open_ids = sorted(is_own)
     if resume is None:
         return []
     if _is_by_id(resume):
@@ -55,7 +79,7 @@ def _bind(keys: ThreadKeys, resume: Any, open_ids: list[str], given: datetime) -
     return [
         id
         for id, rows in zip(open_ids, found, strict=True)
-        if not rows or datetime.fromisoformat(rows[0].updated_at) <= given
+        if is_own[id] or not rows or datetime.fromisoformat(rows[0].updated_at) <= given
     ]
 
 
@@ -92,11 +116,11 @@ def prepare(
     if task.client.namespace != namespace:
         raise InvalidArgument("task", f"must be in the saver's namespace, {namespace}")
     place = place_of(config)
-    keys, writer = place.keys, f"{task.id} {task.created_at.isoformat()}"
+    keys, writer = place.keys, _writer_of(task)
     newest, runs, last = yield from read_ranges(
         [range_of(Place(keys, "", "")), only(keys.run(writer), PAGE_BYTES), only(keys.last_run)]
     )
-    if runs and last and last[0].value["writer"] != writer:
+    if runs and last and not _is_same_task(writer, last[0].value["writer"]):
         problem = "a later task has continued the thread; to repeat this input, create a new task"
         raise Fail(problem, retry=False)
 
@@ -108,10 +132,12 @@ def prepare(
     if runs:
         run: RunRecord = runs[0].value
     else:
-        open_ids = yield from _open_interrupts(Reader(serde, keys), rows, writer)
-        answered = yield from _bind(keys, resume, open_ids, task.created_at)
+        interrupts = yield from _open_interrupts(Reader(serde, keys), rows, writer)
+        answered = yield from _bind(keys, resume, interrupts, task.created_at)
         is_own = bool(newest) and newest[0].value.get("writer") == writer
-        run = RunRecord(base="" if is_own else newest_id, open=open_ids, answered=answered)
+        run = RunRecord(
+            base="" if is_own else newest_id, open=sorted(interrupts), answered=answered
+        )
 
     configurable = {**configurable_of(config), ATTEMPT: Attempt(task, writer, keys, run)}
     if configurable.get("user_id") is None and task.user_id is not None:

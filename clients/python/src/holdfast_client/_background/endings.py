@@ -1,0 +1,81 @@
+"""The exceptions and values that decide how a run ends."""
+
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+from .. import _checks as check
+from .._errors import HoldfastError
+
+NEVER_STORED = (400, 413, 414)  # Other rejections depend on the state, so a retry may succeed.
+
+Error = TypeVar("Error", bound=BaseException)
+
+
+class Fail(Exception):
+    """Raised by a handler to fail its task without a further attempt, or with a delay."""
+
+    def __init__(
+        self, message: str = "", *, retry: bool = True, delay_ms: float | None = None
+    ) -> None:
+        self.choices = {"retry": retry, "delay_ms": delay_ms}
+        check.keywords(self.choices, {"retry": check.boolean, "delay_ms": check.milliseconds})
+        super().__init__(message)
+
+
+class Release(Exception):
+    """Raised by a handler to return its task to the queue. The attempt does not count."""
+
+    def __init__(self, delay_ms: float | None = None) -> None:
+        check.keywords({"delay_ms": delay_ms}, {"delay_ms": check.milliseconds})
+        super().__init__(delay_ms)
+        self.delay_ms = delay_ms
+
+
+class StepFailed(Fail):
+    """A step has failed and will not be retried. The handler may catch this and continue."""
+
+    def __init__(self, step: str, type: str | None, message: str | None) -> None:
+        super().__init__(retry=False)
+        self.args = (step, type, message)
+        self.step = step
+        self.type = type or "Error"
+        self.message = message or ""
+
+    def __str__(self) -> str:
+        return f"step {self.step!r} failed: {self.type}: {self.message}"
+
+
+class RunEnded(BaseException):
+    """Unwinds a handler whose run is over. Catching it does not change how the run ends."""
+
+
+@dataclass(frozen=True)
+class Outcome:
+    result: Any = None
+    error: BaseException | None = None
+    is_final: bool = False
+    """The error fails the task without a retry."""
+
+
+@dataclass(frozen=True)
+class Suspension:
+    name: str
+    timeout_ms: float
+
+
+def find_error(error: BaseException, kind: type[Error]) -> Error | None:
+    """The error if it is of this class, or the first such member of an exception group."""
+    if isinstance(error, BaseExceptionGroup):
+        return next(filter(None, (find_error(each, kind) for each in error.exceptions)), None)
+    return error if isinstance(error, kind) else None
+
+
+def outcome_of_refusal(subject: str, error: HoldfastError) -> Outcome:
+    """Adds the name of the step or wait, and the remedy, to the error."""
+    is_full, remedy = error.type == "steps-full", ""
+    if is_full:
+        remedy = "; continue in a new task"
+    elif error.status == 413:
+        remedy = "; store large data elsewhere, and return a reference to it"
+    error.args = (f"{subject} was not stored: {error}{remedy}",)
+    return Outcome(error=error, is_final=is_full or error.status in NEVER_STORED)

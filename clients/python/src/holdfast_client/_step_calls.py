@@ -1,0 +1,152 @@
+"""Executes steps and waits where the handler runs: in its threads, or in its event loop."""
+
+import asyncio
+import inspect
+import time
+from collections.abc import AsyncIterator, Callable, Iterator
+from concurrent.futures import CancelledError, Future
+from contextlib import asynccontextmanager, contextmanager, nullcontext, suppress
+from typing import Any
+
+from ._background import thread
+from ._background.endings import Outcome, Release, RunEnded
+from ._background.step import Step
+from ._background.steps import Steps
+from ._io_async import cleaning_up
+from ._options import StepKind
+from ._rows import Signal
+
+Work = Callable[[Step], object]
+
+# A loop that swallows RunEnded must leave time for other threads and greenlets.
+REFUSAL_PAUSE_S = 0.001
+
+
+def _block(request: Future[None] | None) -> None:
+    if request is not None:
+        with suppress(CancelledError):  # The run is over, which the next call of Steps reports.
+            request.result()
+
+
+@contextmanager
+def _pending(steps: Steps, kind: StepKind, name: str, argument: object) -> Iterator[None]:
+    is_accepted = False
+    try:
+        with steps.pending(kind, name, argument) as ready:
+            is_accepted = True
+            _block(ready)
+            yield
+    finally:
+        if not is_accepted:
+            time.sleep(REFUSAL_PAUSE_S)
+
+
+def _execute(step: Step, work: Work) -> Outcome:
+    with step._executing():
+        try:
+            value = work(step)
+        except BaseException as error:
+            return Outcome(error=error)
+    if inspect.iscoroutine(value):
+        value.close()  # It is then refused as a value.
+    return Outcome(value)
+
+
+def run_step(steps: Steps, name: str, work: Work) -> Any:
+    with _pending(steps, "step", name, work):
+        if (step := steps.begin(name)) is not None:
+            _block(steps.finish(step, _execute(step, work)))
+        return steps.take_value(name)
+
+
+def run_wait(steps: Steps, name: str, timeout_ms: float) -> Signal | None:
+    with _pending(steps, "wait", name, timeout_ms):
+        return steps.take_signal(name, timeout_ms)
+
+
+def _mark_handled(task: asyncio.Task[Any]) -> None:
+    if not task.cancelled():
+        task.exception()
+
+
+@asynccontextmanager
+async def _apending(
+    steps: Steps, kind: StepKind, name: str, argument: object
+) -> AsyncIterator[None]:
+    try:
+        with steps.pending(kind, name, argument) as ready:
+            if ready is not None and not ready.done():
+                await asyncio.wait([asyncio.wrap_future(ready)])
+            else:
+                await asyncio.sleep(0)  # Lets a call in another branch find the overlap.
+            yield
+    except RunEnded:
+        if (task := asyncio.current_task()) is not None:  # The handler may never await it.
+            task.remove_done_callback(_mark_handled)
+            task.add_done_callback(_mark_handled)
+        await asyncio.sleep(0)
+        raise
+
+
+async def _aexecute(step: Step, work: Work) -> Outcome:
+    with step._executing():
+        try:
+            value = work(step)
+            return Outcome(await value if inspect.isawaitable(value) else value)
+        except KeyboardInterrupt:
+            raise
+        except BaseException as error:
+            return Outcome(error=error)
+
+
+class _Shield:
+    """Postpones the caller's cancellation until the end of the block.
+
+    With asyncio.shield(), a TaskGroup would exit while its steps still execute, and the handler
+    would close the resources that they use.
+    """
+
+    def __init__(self) -> None:
+        self.cancellation: asyncio.CancelledError | None = None
+
+    def __enter__(self) -> "_Shield":
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        if self.cancellation is not None:
+            raise self.cancellation
+
+    async def wait(self, future: asyncio.Future[Any]) -> None:
+        while not future.done():
+            try:
+                with nullcontext() if self.cancellation is None else cleaning_up():
+                    await asyncio.wait([future])
+            except asyncio.CancelledError as error:
+                self.cancellation = error
+
+
+def _outcome_of(body: asyncio.Task[Outcome]) -> Outcome:
+    """A loop that ends cancels all its tasks. That is not a failure of the step."""
+    if body.exception() is not None:  # KeyboardInterrupt has already left the loop.
+        return Outcome(error=Release())
+    outcome = body.result()
+    if body.cancelling() and isinstance(outcome.error, asyncio.CancelledError):
+        raise outcome.error
+    return outcome
+
+
+async def arun_step(steps: Steps, name: str, work: Work) -> Any:
+    async with _apending(steps, "step", name, work):
+        if (step := steps.begin(name)) is not None:
+            with _Shield() as shield:
+                body = thread.spawn(_aexecute(step, work))
+                steps.cancel_on_stop(body)
+                await shield.wait(body)
+                if (commit := steps.finish(step, _outcome_of(body))) is not None:
+                    await shield.wait(asyncio.wrap_future(commit))
+        return steps.take_value(name)
+
+
+async def arun_wait(steps: Steps, name: str, timeout_ms: float) -> Signal | None:
+    async with _apending(steps, "wait", name, timeout_ms):
+        return steps.take_signal(name, timeout_ms)

@@ -1,0 +1,90 @@
+"""What the tests of steps share."""
+
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+
+from cluster import PATIENCE_S, until
+
+DAY_MS = 86_400_000
+
+
+class Awaitable:
+    """A blocking Task with the methods of an AsyncTask."""
+
+    def __init__(self, task):
+        self._task = task
+
+    def __getattr__(self, name):
+        member = getattr(self._task, name)
+
+        async def method(*values, **named):
+            return member(*values, **named)
+
+        return method if name in ("wait_for", "sleep") else member
+
+    async def step(self, name, work):
+        return self._task.step(name, (lambda step: drive(work(step))) if callable(work) else work)
+
+
+def drive(value):
+    """Runs a coroutine that needs no event loop."""
+    if not hasattr(value, "send"):
+        return value
+    try:
+        value.send(None)
+    except StopIteration as end:
+        return end.value
+    raise AssertionError("the coroutine needs an event loop")
+
+
+def as_kind(kind, handler):
+    """Lets one `async def` test both Task and AsyncTask."""
+    return handler if kind == "async" else lambda task: drive(handler(Awaitable(task)))
+
+
+def throw(error):
+    raise error
+
+
+@contextmanager
+def working(hf, handler, agent_id="a", **options):
+    worker = hf.worker(agent_id, handler, **options)
+    with ThreadPoolExecutor(1) as threads:
+        running = threads.submit(worker.run)
+        try:
+            yield
+        finally:
+            worker.close(at_once=True)
+        running.result()
+
+
+def ended(hf, id="t"):
+    task = hf.tasks.wait(id, wait_ms=PATIENCE_S * 1000)
+    assert task.ended_at, task
+    return task
+
+
+def suspended(hf, name, id="t"):
+    until(lambda: (task := hf.tasks.get(id)).suspended_on == name or task.ended_at)
+    task = hf.tasks.get(id)
+    assert task.suspended, task
+    return task
+
+
+def run(hf, handler, **fields):
+    """Creates the task "t", and returns its row when it has ended."""
+    hf.tasks.create("a", id="t", backoff_ms=1, **fields)
+    with working(hf, handler):
+        return ended(hf)
+
+
+def statuses(hf, id="t"):
+    return {record.name: record.status for record in hf.tasks.steps(id)}
+
+
+def say(effects, data, **fields):
+    effects.sessions.append("s", [{"type": "t", "data": data, **fields}], create={})
+
+
+def said(hf):
+    return [event.data for event in hf.sessions.events("s")] if hf.sessions.get("s") else []
