@@ -3,6 +3,7 @@ import type { RunnableConfig } from '@langchain/core/runnables'
 import { INTERRUPT } from '@langchain/langgraph-checkpoint'
 
 import type { RunningTask } from '../run.js'
+import { stepsOf } from '../steps.js'
 import { Fail } from '../task-errors.js'
 import { Attempt, interruptIds, isInterruptId } from './attempt.js'
 import { ATTEMPT, checkpointIdOf } from './config.js'
@@ -23,23 +24,49 @@ function isById(resume: unknown): resume is Record<string, unknown> {
   return ids.length > 0 && ids.every(isInterruptId)
 }
 
+/** Each step has its own run of the graph. */
+function writerOf(task: RunningTask<unknown>): string {
+  const step = stepsOf(task)?.current
+  return `${task.id} ${task.created_at}${step ? ` ${step.name}` : ''}`
+}
+
+const isSameTask = (writer: string, other = ''): boolean => writer.split(' ', 2).join() === other.split(' ', 2).join()
+
+interface Interrupts {
+  open: string[]
+  /** Those of them that another step of the same task has raised. */
+  own: string[]
+}
+
 /** Without those of the writer itself, which a client without run records can have left. */
-async function openInterrupts(reader: Reader, checkpoint_id: string, writer: string): Promise<string[]> {
+async function openInterrupts(reader: Reader, checkpoint_id: string, writer: string): Promise<Interrupts> {
   const rows = await reader.writesOf('', checkpoint_id)
   const finished = new Set(rows.flatMap(({ value }) => (value.writes.some(([i]) => i >= 0) ? [value.task_id] : [])))
   const asking = rows.filter(
     ({ value }) => value.writes[0]?.[1] === INTERRUPT && !finished.has(value.task_id) && value.writer !== writer,
   )
-  return [...new Set((await reader.loadWrites(asking)).flatMap(([, , value]) => interruptIds(value)))]
+  const ownTasks = new Set(asking.flatMap(({ value }) => (isSameTask(writer, value.writer) ? [value.task_id] : [])))
+  const writes = await reader.loadWrites(asking)
+  return {
+    open: [...new Set(writes.flatMap(([, , value]) => interruptIds(value)))],
+    own: writes.flatMap(([task_id, , value]) => (ownTasks.has(task_id) ? interruptIds(value) : [])),
+  }
 }
 
-/** The open interrupts that an answer is for, if it was given at this time. */
-async function bind({ hf, keys }: Reader, resume: unknown, open: string[], given_at: string): Promise<string[]> {
+/** The open interrupts that an answer is for, if its task was created at this time. A task can always answer its own. */
+async function bind(
+  { hf, keys }: Reader,
+  resume: unknown,
+  { open, own }: Interrupts,
+  given_at: string,
+): Promise<string[]> {
   if (resume === null) return []
   if (isById(resume)) return open.filter((id) => id in resume)
   const marks = open.map((id) => only(keys.interrupt(id)))
   const found = await readRanges(hf, marks)
-  return open.filter((_, i) => Date.parse(found[i]?.[0]?.updated_at ?? given_at) <= Date.parse(given_at))
+  return open.filter(
+    (id, i) => own.includes(id) || Date.parse(found[i]?.[0]?.updated_at ?? given_at) <= Date.parse(given_at),
+  )
 }
 
 function withBoundAnswers(command: Command, run: RunRecord): Command {
@@ -61,11 +88,11 @@ export async function prepare(
   config: RunnableConfig,
 ): Promise<[input: unknown, configurable: Record<string, unknown>]> {
   const { hf, keys } = reader
-  const writer = `${task.id} ${task.created_at}`
+  const writer = writerOf(task)
   const ranges = [reader.rangeOf('', ''), { ...only(keys.run(writer)), bytes: undefined }, only(keys.lastRun)]
   type Found = [CheckpointRow[], Row<RunRecord>[], Row<{ writer: string }>[]]
   const [[newest], [stored], [last]] = (await readRanges(hf, ranges)) as Found
-  if (stored !== undefined && last !== undefined && last.value.writer !== writer) {
+  if (stored !== undefined && last !== undefined && !isSameTask(writer, last.value.writer)) {
     throw new Fail('a later task has continued the thread; to repeat this input, create a new task', { retry: false })
   }
 
@@ -76,9 +103,9 @@ export async function prepare(
   const resume = command.lg_name === 'Command' && !isFork ? (command.resume ?? null) : null
   let run = stored?.value
   if (run === undefined) {
-    const open = newest === undefined ? [] : await openInterrupts(reader, newest_id, writer)
-    const answered = await bind(reader, resume, open, task.created_at)
-    run = { base: newest?.value.writer === writer ? '' : newest_id, open, answered }
+    const interrupts = newest === undefined ? { open: [], own: [] } : await openInterrupts(reader, newest_id, writer)
+    const answered = await bind(reader, resume, interrupts, task.created_at)
+    run = { base: newest?.value.writer === writer ? '' : newest_id, open: interrupts.open, answered }
   }
 
   const attempt = new Attempt(task, writer, keys, run)

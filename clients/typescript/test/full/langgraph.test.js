@@ -8,6 +8,7 @@ import { Fenced, safeId } from 'holdfast-client'
 import { Cluster, rounds, until } from '../lib/cluster.js'
 import { ODD_NAMES, emptyClient, erase, gate, needsNode, recordInto, runTask } from '../lib/integrations.js'
 import { runPage } from '../lib/page.js'
+import { DAY, suspended } from '../lib/steps.js'
 
 // With these, LangChain sends traces to its makers.
 for (const name of Object.keys(process.env)) if (/^LANG(CHAIN|SMITH)_/.test(name)) delete process.env[name]
@@ -626,3 +627,33 @@ test('no message is lost or doubled while the leader is killed', async () => {
     }
   })
 })
+
+for (const layout of ['two nodes', 'one node']) {
+  test(`one task answers the interrupts of ${layout} in steps, after waits and failures`, async () => {
+    const hf = await emptyClient(cluster)
+    const saver = new HoldfastSaver(hf)
+    const nodes = [() => interrupt('first?'), () => interrupt('second?')]
+    const graph = chatGraph(saver, ...(layout === 'two nodes' ? nodes : [() => nodes.map((node) => node()).join()]))
+    const failed = new Set()
+    const running = runTask(hf, { id: 'turn' }, async (task) => {
+      const invoke = (name, input) =>
+        task.step(name, async () => {
+          const state = await graph.invoke(...(await saver.prepare(task, input, threadOf('t'))))
+          if (!failed.has(name) && failed.add(name)) throw new Error('before the commit')
+          return { question: state.__interrupt__?.[0].value, text: texts(state).join() }
+        })
+      let state = await invoke('start', { messages: ['hello'] })
+      while (state.question) {
+        const { value } = await task.waitFor(state.question, DAY)
+        state = await invoke(`answer ${state.question}`, new Command({ resume: value }))
+      }
+      return state.text
+    })
+    await until(() => hf.tasks.get('turn'))
+    for (const name of ['first', 'second']) {
+      await suspended(hf, 'turn', `${name}?`)
+      await hf.tasks.signal('turn', `${name}?`, name)
+    }
+    assert.equal((await running).result, 'hello,first,second')
+  })
+}
