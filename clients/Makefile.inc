@@ -18,6 +18,7 @@ client_tests = \
 	clients/typescript/test/conformance.test.js \
 	clients/typescript/test/hooks.test.js \
 	clients/typescript/test/lock.test.js \
+	clients/typescript/test/steps.test.js \
 	clients/typescript/test/testing.test.js \
 	clients/typescript/test/worker.test.js \
 	tests/cluster/api/test_fields.py \
@@ -40,6 +41,7 @@ clients_tests = \
 	clients/python/tests/full/test_package.py \
 	clients/python/tests/full/test_recipes.py \
 	clients/python/tests/full/test_versions.py \
+	clients/typescript/test/full/ai-durable.test.js \
 	clients/typescript/test/full/ai-failures.test.js \
 	clients/typescript/test/full/ai-pages.test.js \
 	clients/typescript/test/full/ai-versions.test.js \

@@ -26,7 +26,9 @@ export class StepStore {
 
   async load(): Promise<void> {
     if (this.row.steps === undefined)
-      throw new Error('steps and waits require feature level 4: upgrade all nodes, and finalize the upgrade')
+      throw new Error(
+        'steps and waits require feature level 4: upgrade all nodes, and remove their --feature-level flag',
+      )
     if (this.row.steps === 0) return
     for await (const record of this.#list({})) this.#records[record.kind].set(record.name, record)
   }

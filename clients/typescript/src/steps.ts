@@ -67,8 +67,6 @@ function outcomeOf({ name, status, value, error }: StepRecord): unknown {
 
 export class Steps {
   ending: Ending | undefined
-  /** A wait has returned its outcome in this run. */
-  hasWaited = false
   readonly #host: StepHost
   readonly #store: StepStore
   readonly #names = { step: new Set<string>(), wait: new Set<string>() }
@@ -99,11 +97,6 @@ export class Steps {
     return (this.#store.hasProgressed ? Math.min(attempt, 1) : attempt) >= max_attempts
   }
 
-  /** The step with whose error the task fails if the handler throws now. */
-  get unstoredFailure(): StepFailed | undefined {
-    return this.#failures[0]
-  }
-
   step(name: string, work: (step: RunningStep) => unknown): Promise<unknown> {
     return this.#begin(
       'step',
@@ -122,7 +115,6 @@ export class Steps {
       (record) => {
         if (record === undefined || record.status === 'waiting')
           throw this.#end({ wait: { name, timeout_ms: options.timeout_ms } })
-        this.hasWaited = true
         return convert(record.status === 'done' ? { value: record.value ?? null } : undefined)
       },
     )
@@ -139,8 +131,13 @@ export class Steps {
   /** The handler has thrown. */
   endWith(error: unknown): void {
     if (this.#ready === undefined) return // The run has not used steps.
+    this.#end(this.endingAfter(error))
+  }
+
+  /** How the run ends if the handler throws this error now. */
+  endingAfter(error: unknown): Ending {
     const isDecisive = error instanceof StepFailed || error instanceof Release
-    this.#end({ error: isDecisive ? error : (this.unstoredFailure ?? error) })
+    return this.ending ?? { error: isDecisive ? error : (this.#failures[0] ?? error) }
   }
 
   /** Waits for the pending steps and waits, and accepts no more. Afterwards, `ending` is final. */

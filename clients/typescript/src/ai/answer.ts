@@ -4,10 +4,12 @@ import type { UIMessage, UIMessageChunk } from 'ai'
 import * as is from '../arguments.js'
 import { InvalidArgument } from '../errors.js'
 import type { Handler, RunningTask } from '../run.js'
-import { Fail, Release } from '../task-errors.js'
+import { stepsOf } from '../steps.js'
+import { Fail, Release, RunEnded } from '../task-errors.js'
 import { onAbort, within } from '../time.js'
 import { isAutomatic, withAllCallsClosed } from './calls.js'
-import { Log, isOvertaken, type AnswerPayload } from './log.js'
+import { ANSWER_WRITER } from './durable.js'
+import { Log, isOvertaken, type AnswerPayload, type Entry } from './log.js'
 import { causeIn, exceptionFor, watchModelErrors } from './model-errors.js'
 import { AnswerWriter, isToolResult } from './writer.js'
 
@@ -103,17 +105,29 @@ async function runModel<Message extends UIMessage>(
 }
 
 function willRunAgain(task: RunningTask, error: unknown): boolean {
-  if (error instanceof Release) return true
-  return task.attempt < task.max_attempts && !(error instanceof Fail && error.retry === false)
+  const steps = stepsOf(task)
+  const ending = steps?.endingAfter(error) ?? { error }
+  if ('wait' in ending || ending.error instanceof Release) return true
+  const isLast = steps?.isLastAttempt ?? task.attempt >= task.max_attempts
+  return !isLast && !(ending.error instanceof Fail && ending.error.retry === false)
+}
+
+/** A task that names no message answers the newest question, unless its steps belong to an earlier one. */
+async function hasOlderSteps(task: RunningTask<AnswerPayload>, last: Entry | undefined): Promise<boolean> {
+  if (!task.steps || task.payload?.message_id !== undefined || last?.message.role !== 'user') return false
+  const records = await task.client.tasks.steps(task.id, { limit: 500, consistency: 'linearizable' }).toArray()
+  return records.some(({ kind, created_at }) => kind === 'step' && Date.parse(created_at) < Date.parse(last.created_at))
 }
 
 /** Keeps the finished tool calls, and returns the exception that ends the attempt. */
 async function endFailedAttempt(task: RunningTask, writer: AnswerWriter, error: unknown): Promise<unknown> {
   if (willRunAgain(task, error)) {
-    return writer.saveProgress().then(
-      () => error,
-      (finalError: unknown) => endFailedAttempt(task, writer, finalError),
-    )
+    try {
+      await writer.saveProgress()
+      return error
+    } catch (finalError) {
+      error = finalError
+    }
   }
   await writer.giveUp().catch((failure: unknown) => task.client.report(failure))
   return error
@@ -126,12 +140,15 @@ export function answerWith<Message extends UIMessage = UIMessage>(generate: Gene
     watchModelErrors()
     const log = await Log.read(task.client, task.session_id as string)
     const entries = log.entries()
-    if (isOvertaken(task, entries.at(-1))) return { skipped: 'the chat has changed since this task was created' }
+    if (isOvertaken(task, entries.at(-1)) || (await hasOlderSteps(task, entries.at(-1))))
+      return { skipped: 'the chat has changed since this task was created' }
     const messages = entries.map(({ message }, i) =>
       i < entries.length - 1 && message.role === 'assistant' ? withAllCallsClosed(message) : message,
     ) as Message[]
 
     const writer = new AnswerWriter(task, log)
+    Object.assign(task, { [ANSWER_WRITER]: writer })
+    const steps = stepsOf(task)
     const stopper = new AbortController()
     const { signal } = stopper
     onAbort(task.signal, () => stopper.abort(task.signal.reason))
@@ -139,12 +156,19 @@ export function answerWith<Message extends UIMessage = UIMessage>(generate: Gene
       // The wait ends at once when the signal aborts, also if the model ignores it.
       const context = { messages, body: task.payload?.body, signal, task }
       if (!signal.aborted) await within(runModel(generate, context, writer), Infinity, signal)
+      if (steps?.ending) throw new RunEnded()
       if (!signal.aborted) await writer.complete()
       else if (task.stop_reason === 'cancelled') await writer.stop()
       return undefined
     } catch (error) {
+      const exception = exceptionFor(error)
+      if (steps && writer.isDurable) {
+        // A tool that was aborted now would store that as its outcome.
+        steps.endWith(exception)
+        await within(steps.settled(), Infinity, signal)
+      }
       stopper.abort()
-      throw await endFailedAttempt(task, writer, exceptionFor(error))
+      throw await endFailedAttempt(task, writer, exception)
     }
   }
 }

@@ -8,7 +8,7 @@ import { messageOf } from '../errors.js'
 import type { RunningTask } from '../run.js'
 import { Fail } from '../task-errors.js'
 import { callsOf, failedCall, interrupted, mapCalls, upToLastResult, withDecisionsClosed } from './calls.js'
-import { Log, PARTIAL_MESSAGE, eventOf, incompleteEventOf, sizeOf, whyUnstorable, type Entry } from './log.js'
+import { Log, PARTIAL_MESSAGE, eventOf, incompleteEventOf, isLeftBy, sizeOf, whyUnstorable, type Entry } from './log.js'
 import { Merger } from './merger.js'
 import { assemble, isSame, missingChunks } from './messages.js'
 import { ToolEffects } from './tool-effects.js'
@@ -41,6 +41,10 @@ function asSent(chunk: UIMessageChunk): UIMessageChunk {
 
 export class AnswerWriter {
   readonly effects: ToolEffects
+  /** Set by `durable`. The next run replays the answer from its steps, so a partial message would repeat them. */
+  isDurable = false
+  /** A retried task continues the message that it has left. That needs new steps, because the old ones are in it. */
+  readonly stepPrefix: string
   readonly #task: RunningTask
   readonly #log: Log
   readonly #merger: Merger
@@ -61,7 +65,9 @@ export class AnswerWriter {
     this.#task = task
     this.#log = log
     this.#base = answerIn(log.entries(task.id).at(-1)) ?? { id: task.id, role: 'assistant', parts: [] }
-    this.#saved = this.#start = answerIn(log.entries().at(-1)) ?? this.#base
+    const last = log.entries().at(-1)
+    this.#saved = this.#start = answerIn(last) ?? this.#base
+    this.stepPrefix = last?.event_id && isLeftBy(task.id, last.event_id) ? `${last.event_id.slice(-8)}/` : ''
     const approved = callsOf(this.#start).filter(
       (call) => call.state === 'approval-responded' && call.approval.approved,
     )
@@ -138,6 +144,7 @@ export class AnswerWriter {
   }
 
   #saveInBackground(): void {
+    if (this.isDurable) return
     this.#saving = this.#saving.then(async () => {
       try {
         if (this.#saveError === undefined) await this.#save()

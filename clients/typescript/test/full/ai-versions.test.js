@@ -8,7 +8,7 @@ import { test } from 'node:test'
 import { needsNode } from '../lib/integrations.js'
 import { PACKAGE } from '../lib/project.js'
 
-const FILES = ['ai-model', 'full/ai', 'full/ai-express', 'full/ai-failures', 'full/ai-pages']
+const FILES = ['ai-model', 'full/ai', 'full/ai-durable', 'full/ai-express', 'full/ai-failures', 'full/ai-pages']
 const hooks = new URL('../ai-versions/hooks.js', import.meta.url)
 const manifestOf = (folder) => JSON.parse(readFileSync(join(PACKAGE, folder, 'package.json')))
 const versionOf = (end) => manifestOf(`test/ai-versions/node_modules/ai-${end}`).version

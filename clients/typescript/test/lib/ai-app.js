@@ -44,6 +44,10 @@ export class App {
       this.prompts.push(prompt)
       return question in tools && results.length === 0 ? this.call(question, context) : this.say(question, context)
     }
+    return this.answer(context, reply, tools, options)
+  }
+
+  answer(context, reply, tools, options) {
     return answer(context, reply, tools, options)
   }
 

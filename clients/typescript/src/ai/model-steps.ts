@@ -1,0 +1,124 @@
+// One call of a model as a step. It uses only what all versions of the SDK's provider interface have in common.
+import type { RunningTask } from '../run.js'
+import { StepFailed } from '../task-errors.js'
+import { onAbort, sleep, within } from '../time.js'
+import { exceptionFor } from './model-errors.js'
+import { relay } from './relay.js'
+import { decode, encode } from './tagged-json.js'
+
+interface Part {
+  type: string
+  id?: string
+  delta?: string
+  providerMetadata?: unknown
+  error?: unknown
+  finishReason?: string | { unified: string; raw?: string }
+  usage?: { outputTokens?: number | { total?: number } }
+}
+
+interface ModelOptions {
+  abortSignal?: AbortSignal
+}
+
+export interface Model {
+  doGenerate(options: ModelOptions): PromiseLike<{ response?: object }>
+  doStream(options: ModelOptions): PromiseLike<{ stream: ReadableStream<Part> }>
+}
+
+export interface ModelCall {
+  task: RunningTask
+  name: string
+  model: Model
+  options: ModelOptions
+}
+
+/** The step ends as soon as the task or the call is stopped, even if the model ignores its signal. */
+async function modelStep<Value extends object>(
+  { task, name, options }: ModelCall,
+  work: (options: Required<ModelOptions>) => Promise<Value>,
+): Promise<Value> {
+  const stored = await task.step(name, async () => {
+    const stopper = new AbortController()
+    const { signal } = stopper
+    const listeners = [task.signal, options.abortSignal].map((each) => onAbort(each, () => stopper.abort(each?.reason)))
+    try {
+      const value = await within(work({ ...options, abortSignal: signal }), Infinity, signal)
+      if (typeof value === 'symbol') throw signal.reason
+      return encode(value)
+    } catch (error) {
+      stopper.abort(error)
+      throw exceptionFor(error)
+    } finally {
+      for (const stopListening of listeners) stopListening()
+    }
+  })
+  return decode(stored)
+}
+
+export function generateInStep(call: ModelCall): ReturnType<Model['doGenerate']> {
+  return modelStep(call, async (options) => {
+    const result = await call.model.doGenerate(options)
+    return { ...result, request: undefined, response: { ...result.response, headers: undefined, body: undefined } }
+  })
+}
+
+/** Some providers add a `finish` part when the connection closes early. That part has neither a reason nor a usage. */
+function isProperFinish({ type, finishReason, usage }: Part): boolean {
+  const { unified, raw } = typeof finishReason === 'object' ? finishReason : { unified: finishReason, raw: undefined }
+  if (type !== 'finish' || unified === 'error') return false
+  const tokens = typeof usage?.outputTokens === 'object' ? usage.outputTokens.total : usage?.outputTokens
+  return (unified !== 'other' && unified !== 'unknown') || Boolean(raw) || Boolean(tokens)
+}
+
+function addMerged(parts: Part[], part: Part): void {
+  const last = parts.at(-1)
+  if (last?.type === part.type && last.id === part.id && last.delta !== undefined) {
+    last.delta += part.delta
+    last.providerMetadata = part.providerMetadata ?? last.providerMetadata
+  } else if (part.type !== 'raw') {
+    parts.push({ ...part })
+  }
+}
+
+/** Emits parts until the first that makes the SDK act. Returns the others when the step is stored. */
+async function recordStream(call: ModelCall, emit: (part: Part) => void): Promise<Part[]> {
+  const live: Part[] = []
+  const parts = await modelStep(call, async (options) => {
+    const held: Part[] = []
+    const write = (part: Part): void => {
+      if (part.type === 'error') throw part.error
+      const isHeld = held.length > 0 || part.type.startsWith('tool-') || part.type === 'finish'
+      addMerged(isHeld ? held : live, part)
+      if (!isHeld) emit(part)
+    }
+    const { stream } = await call.model.doStream(options)
+    await stream.pipeTo(new WritableStream({ write }), { signal: options.abortSignal })
+    if (!held.some(isProperFinish)) throw new Error("the model's stream ended before its response was complete")
+    return [...live, ...held]
+  })
+  return parts.slice(live.length)
+}
+
+/** A failure breaks the stream. After a mere `error` part, the SDK would return the text so far as the result. */
+async function* partsOf(call: ModelCall): AsyncGenerator<Part, void> {
+  try {
+    const rest = yield* relay<Part, Part[]>((emit) => recordStream(call, emit))
+    yield* rest
+  } catch (error) {
+    if (error instanceof StepFailed) yield { type: 'error', error }
+    await sleep(1) // A stream that breaks drops its unread parts.
+    throw error
+  }
+}
+
+export function streamInStep(call: ModelCall): ReturnType<Model['doStream']> {
+  const parts = partsOf(call)
+  const stream = new ReadableStream<Part>({
+    async pull(controller) {
+      const next = await parts.next()
+      if (next.done) controller.close()
+      else controller.enqueue(next.value)
+    },
+  })
+  return Promise.resolve({ stream })
+}
