@@ -13,8 +13,9 @@ from harness import require
 from jobs import Joins, Lanes, Schedules
 from locks import Locks
 from quotas import Quotas
+from steps import Steps
 
-ACTIVITIES = (Access, Chats, Erasures, Feeds, Joins, Lanes, Locks, Quotas, Schedules)
+ACTIVITIES = (Access, Chats, Erasures, Feeds, Joins, Lanes, Locks, Quotas, Schedules, Steps)
 # A run on a slow machine continues for up to this long, until everything has happened once.
 OVERTIME_S = 600
 PROGRESS_S = 60
