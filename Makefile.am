@@ -101,7 +101,7 @@ check-unit: unit-programs
 	$(run_tests) TESTS='$(unit_tests) $(unit_scripts)'
 check-cluster: all $(check_DATA) $(cluster_tests)
 	$(run_tests) TESTS='$(cluster_tests) $(client_tests)'
-check-clients: all
+check-clients: all $(preloads)
 	$(run_tests) TESTS='$(client_tests) $(clients_tests)'
 check-faults: suite-programs
 	$(run_tests) TESTS='$(faults_tests)'

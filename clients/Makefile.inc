@@ -8,6 +8,8 @@ client_tests = \
 	clients/python/tests/_sync/test_conformance.py \
 	clients/python/tests/test_chat_turn.py \
 	clients/python/tests/test_contract.py \
+	clients/python/tests/test_step_rules.py \
+	clients/python/tests/test_steps.py \
 	clients/python/tests/test_testing.py \
 	clients/python/tests/test_traps.py \
 	clients/python/tests/test_worker.py \
@@ -40,6 +42,7 @@ clients_tests = \
 	clients/python/tests/full/test_openai_agents.py \
 	clients/python/tests/full/test_package.py \
 	clients/python/tests/full/test_recipes.py \
+	clients/python/tests/full/test_steps.py \
 	clients/python/tests/full/test_versions.py \
 	clients/typescript/test/full/ai-durable.test.js \
 	clients/typescript/test/full/ai-failures.test.js \

@@ -50,7 +50,8 @@ def describe_function(path: str, function: Callable[..., object]) -> None:
     for position, parameter in enumerate(signature.parameters.values()):
         is_positional = parameter.kind < parameter.KEYWORD_ONLY
         show(f"{path}({position if is_positional else ''}) {parameter.kind.name} {parameter}")
-        follow(parameter.annotation)
+        if is_public(parameter.name):
+            follow(parameter.annotation)
         if parameter.default is parameter.empty and not str(parameter).startswith("*"):
             required.append(parameter.name)
     kind = "async def" if inspect.iscoroutinefunction(function) else "def"

@@ -65,3 +65,22 @@ def test_a_worker_runs_and_cancels_tasks_and_closes_on_a_signal(cluster, handler
         process.terminate()
     row = hf.agents.get(agent)
     assert (row.succeeded, row.cancelled, row.instances) == (250, 1, 0)
+
+
+def test_greenlets_run_steps_in_parallel(cluster):
+    program = """
+import gevent
+def work(task):
+    def branch(i):
+        return task.step(str(i), lambda step: time.sleep(0.001) or hf.items.add("bodies", 1))
+    values = [each.get() for each in [gevent.spawn(branch, i) for i in range(50)]]
+    task.sleep("pause", 1)
+    return sorted(values)
+hf.worker("steps", work).run()
+"""
+    hf = cluster.client()
+    id = hf.tasks.create("steps").id
+    with running(cluster, program, PATCH) as process:
+        until(lambda: hf.tasks.get(id).ended_at or process.poll())
+        process.terminate()
+    assert hf.tasks.get(id).result == [*range(1, 51)]

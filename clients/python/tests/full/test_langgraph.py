@@ -40,6 +40,7 @@ from langgraph_lib import (
     values_of,
 )
 from relay import Relay, bytes_of
+from steps_lib import DAY_MS, as_kind, ended, suspended, working
 
 # Strings that are not ids of the API, or that resemble each other once they are escaped.
 ODD_NAMES = [
@@ -635,3 +636,70 @@ def test_no_message_is_lost_or_doubled_while_the_leader_is_killed(cluster, hf):
         while cluster.kills < rounds(2, 10):
             expected += [f"question {len(expected)}".ljust(500), "answer"]
             assert run_task(hf, handler, payload=expected[-2], max_attempts=10).result == expected
+
+
+@pytest.mark.parametrize("kind", ["def", "async"])
+@pytest.mark.parametrize("shape", ["nodes", "one node", "subgraph"])
+def test_each_step_answers_the_interrupt_of_the_step_before(hf, saver, kind, shape):
+    nodes = [lambda _: interrupt("?")] * 3
+    if shape == "one node":
+        nodes = [lambda _: " ".join(interrupt("?") for _ in range(3))]
+    graph, failed = chat_graph(saver, *nodes), set()
+    if shape == "subgraph":
+        builder = StateGraph(MessagesState).add_node("child", chat_graph(None, *nodes))
+        graph = builder.add_edge(START, "child").compile(saver)
+
+    async def handler(task):
+        async def advance(step):
+            if kind == "async":
+                state = await graph.ainvoke(*await saver.aprepare(task, given, T))
+            else:
+                state = graph.invoke(*saver.prepare(task._task, given, T))
+            if step.name not in failed:
+                failed.add(step.name)
+                raise OSError("each step executes twice")
+            return " ".join(texts(state))
+
+        given = HELLO
+        for name in "abc":
+            await task.step(name, advance)
+            given = Command(resume=(await task.wait_for(name, timeout_ms=DAY_MS)).value)
+        return await task.step("last", advance)
+
+    hf.tasks.create("a", id="t", backoff_ms=1)
+    with working(hf, as_kind(kind, handler)):
+        for name in "abc":
+            suspended(hf, name)
+            hf.tasks.signal("t", name, name)
+        assert ended(hf).result == "hello a b c"
+
+
+def test_a_step_does_not_answer_a_question_that_another_task_has_reached(hf, saver):
+    graph = chat_graph(saver, lambda _: interrupt("first?"), lambda _: interrupt("second?"))
+
+    def advance(task, given):
+        return texts(graph.invoke(*saver.prepare(task, given, T)))
+
+    def handler(task):
+        task.step("ask", lambda _: advance(task, HELLO))
+        task.sleep("ok", DAY_MS)
+        return task.step("resume", lambda _: advance(task, Command(resume="late")))
+
+    hf.tasks.create("a", id="t")
+    with working(hf, handler):
+        suspended(hf, "ok")
+        run_task(hf, lambda task: advance(task, Command(resume="other")))
+        hf.tasks.signal("t", "ok")
+        assert ended(hf).result == ["hello", "other"]
+
+
+def test_a_step_of_the_same_task_is_not_taken_for_a_later_task(hf, saver):
+    graph = chat_graph(saver, lambda _: interrupt("?"))
+
+    def handler(task):
+        state = graph.invoke(*saver.prepare(task, HELLO, T))
+        task.step("x", lambda _: texts(graph.invoke(*saver.prepare(task, Command(resume="a"), T))))
+        task.sleep("pause", 1)
+        return texts(state)
+
+    assert run_task(hf, handler).result == ["hello", "a"]

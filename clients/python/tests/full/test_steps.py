@@ -1,0 +1,330 @@
+"""Steps through kills, restores and imports, at their limits, and with the last release."""
+
+import itertools
+import os
+import re
+import signal
+import struct
+import subprocess
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+from cluster import DAEMON, PATIENCE_S, Cluster, empty_client, erase, until
+from holdfast_client import Conflict, NotFound, RunEnded
+from relay import Relay
+from steps_lib import DAY_MS, as_kind, ended, run, said, say, statuses, suspended, working
+
+PACKAGE = Path(__file__).parents[2]
+TOP = PACKAGE.parents[1]
+PAGE = "\n".join(re.findall(r"(?s)```python\n(.*?)```", (PACKAGE / "docs/steps.md").read_text()))
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster() as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def hf(cluster):
+    return empty_client(cluster)
+
+
+@pytest.fixture(params=["def", "async"])
+def kind(request):
+    return request.param
+
+
+def environment(hf, endpoints, path=f"{PACKAGE}/src:{PACKAGE}/tests"):
+    return {
+        "HOLDFAST_ENDPOINTS": ",".join(endpoints),
+        "HOLDFAST_NAMESPACE": hf.namespace,
+        "PYTHONPATH": path,
+    }
+
+
+def supervise(hf, endpoints, kind, handler):
+    """Restarts the worker until the task has ended. Returns how often it was killed."""
+    command = [sys.executable, "-B", Path(__file__).with_name("step_agent.py"), kind, handler]
+    kills = 0
+    while True:
+        with subprocess.Popen(command, env=environment(hf, endpoints)) as worker:
+            try:
+                until(lambda: worker.poll() or hf.tasks.get("t").ended_at)
+                if worker.returncode is None:
+                    return kills
+                assert worker.returncode == -signal.SIGKILL
+                kills += 1
+            finally:
+                worker.kill()
+
+
+def test_300_steps_commit_once_through_kills_and_lost_responses(cluster, hf, kind):
+    commits, kills = itertools.count(1), []
+
+    def drops(request):
+        number = next(commits) if request.path.endswith("/transactions") else 1
+        if number % 100 == 0:
+            kills.append(killer.submit(cluster.kill_leader))
+        return number % 20 == 0
+
+    hf.tasks.create("a", id="t", backoff_ms=1, max_attempts=10)
+    with ThreadPoolExecutor(1) as killer, Relay(cluster.endpoints[0]) as relay:
+        relay.drops = drops
+        assert supervise(hf, [relay.endpoint], kind, "events") == 3
+    assert len([kill.result() for kill in kills]) >= 3
+    assert (ended(hf).status, said(hf)) == ("succeeded", [*range(300)])
+
+
+@pytest.mark.parametrize(
+    ("handler", "kills", "result", "counts"),
+    [
+        ("fallback", 1, "ZeroDivisionError", {"pay": 3, "escalate": 2}),
+        ("loop", 1, None, {"model": 26, "tool": 24}),
+        ("approval", 0, None, {"model": 2, "tool": 1}),
+    ],
+)
+def test_only_the_unfinished_step_executes_again(cluster, hf, kind, handler, kills, result, counts):
+    hf.tasks.create("a", id="t", backoff_ms=1)
+    hf.tasks.signal("t", "ok")
+    assert supervise(hf, cluster.endpoints, kind, handler) == kills
+    assert (ended(hf).status, ended(hf).result) == ("succeeded", result)
+    assert {item.key: item.value for item in hf.items.list(values=True)} == counts
+
+
+def test_a_replaced_workers_step_stores_nothing(cluster, hf, kind):
+    tasks, is_replaced, is_over = [], threading.Event(), threading.Event()
+
+    async def stale(task):
+        def work(step):
+            say(step.effects, "stale")
+            tasks.append(task)
+            is_replaced.wait(PATIENCE_S)
+
+        await task.step("x", work)
+
+    def fresh(task):
+        is_replaced.set()
+        tasks[0].stopping.wait(PATIENCE_S)
+        task.step("x", lambda step: say(step.effects, "fresh"))
+
+    hf.tasks.create("a", id="t")
+    with Relay(cluster.endpoints[0]) as relay:
+        # No poll tells the first worker that it has lost the task.
+        relay.refuses = lambda request: (
+            b'"holding":{"t"' in request.body and not is_over.wait(PATIENCE_S)
+        )
+        relayed = cluster.client(endpoints=relay.endpoint, namespace=hf.namespace)
+        with working(relayed, as_kind(kind, stale), ttl_ms=300_000):
+            until(lambda: tasks)
+            hf.request("POST", "tasks/t/release", body={"epoch": tasks[0].epoch})
+            with working(hf, fresh):
+                ended(hf)
+        is_over.set()
+    assert (tasks[0].stop_reason, said(hf)) == ("lost", ["fresh"])
+
+
+def test_a_signal_counts_exactly_if_it_was_accepted(hf, kind):
+    began = [threading.Event() for _ in range(100)]
+
+    async def handler(task):
+        began[int(task.id)].set()
+        return await task.wait_for("ok", timeout_ms=task.payload) is not None
+
+    def race(i):
+        hf.tasks.create("a", id=str(i), payload=20 if i % 3 else DAY_MS)
+        began[i].wait(PATIENCE_S)
+        time.sleep(i / 2000)
+        try:
+            hf.tasks.signal(str(i), "ok")
+        except Conflict as error:
+            assert error.type in ("wait-expired", "task-finished")
+            assert ended(hf, str(i)).result is False
+        else:
+            assert ended(hf, str(i)).result is True
+
+    with working(hf, as_kind(kind, handler), concurrency=8), ThreadPoolExecutor(8) as pool:
+        list(pool.map(race, range(100)))
+
+
+def test_a_busy_loop_that_swallows_everything_is_suspended(hf, kind):
+    is_over = threading.Event()
+
+    async def handler(task):
+        while not is_over.is_set():
+            with suppress(BaseException):
+                await task.sleep("x", DAY_MS)
+        return (await task.wait_for("x", timeout_ms=1)).value
+
+    hf.tasks.create("a", id="t")
+    with working(hf, as_kind(kind, handler)):
+        try:
+            suspended(hf, "x")
+        finally:
+            is_over.set()
+        hf.tasks.signal("t", "x", 1)
+        assert ended(hf).result == 1
+
+
+def test_record_2001_fails_the_task(hf, kind):
+    calls = []
+
+    async def handler(task):
+        for i in range(2000):
+            await task.step(str(i), lambda step: calls.append(step.name) or "x" * 1024)
+        await (task.sleep("x", 1) if task.steps else task.step("x", str))
+
+    hf.tasks.create("a", id="t")
+    with working(hf, as_kind(kind, handler)):
+        assert re.match("step 'x' .*steps-full.*new task", ended(hf).error.message)
+        hf.tasks.retry("t")
+        assert re.match("wait 'x' .*steps-full.*new task", ended(hf).error.message)
+    assert (len(calls), len(ended(hf).attempts)) == (2000, 2)
+
+
+def ask(task):
+    task.step("ask", lambda step: say(step.effects, "asked") or "a secret")
+    expired = task.wait_for("expired", timeout_ms=1)
+    return [expired, task.wait_for("ok", timeout_ms=DAY_MS).value]
+
+
+def suspend(hf):
+    hf.tasks.create("a", id="t", user_id="ada")
+    with working(hf, ask):
+        return suspended(hf, "ok")
+
+
+def test_an_erasure_leaves_no_record(hf):
+    suspend(hf)
+    erase(hf, "ada")
+    with pytest.raises(NotFound):
+        statuses(hf)
+    assert (run(hf, lambda task: task.step("ask", lambda _: "new")).result, statuses(hf)) == (
+        "new",
+        {"ask": "done"},
+    )
+
+
+@pytest.mark.parametrize("shift_s", [0, -3600])
+@pytest.mark.parametrize("way", ["restore", "import"])
+def test_a_wait_survives_the_move_to_another_cluster(
+    cluster, hf, tmp_path, monkeypatch, way, shift_s
+):
+    before, file, clock = suspend(hf), tmp_path / "backup", tmp_path / "clock"
+    save = ["snapshot", "save"] if way == "restore" else ["namespace", "export", hf.namespace]
+    cluster.cli("-e", cluster.endpoints[0], *save, file)
+    library = Path(
+        os.environ.get("HOLDFAST_CLOCK_SHIFT", DAEMON.parent / "tests/lib/faults/clock_shift.so")
+    )
+    clock.write_bytes(struct.pack("qq", shift_s, 0))
+    other = Cluster(size=1)
+    if way == "restore":
+        other.restore(file)
+    monkeypatch.setenv("LD_PRELOAD", str(library.resolve(strict=True)))
+    monkeypatch.setenv("HOLDFAST_TEST_CLOCK", str(clock))
+    with other:
+        monkeypatch.undo()
+        if way == "import":
+            other.cli("-e", other.endpoints[0], "namespace", "import", hf.namespace, file)
+        moved = other.client(namespace=hf.namespace)
+        assert suspended(moved, "ok").waiting == before.waiting
+        assert list(moved.tasks.steps("t", values=True)) == list(hf.tasks.steps("t", values=True))
+        with working(moved, ask):
+            moved.tasks.signal("t", "ok", "yes")
+            assert (ended(moved).result, said(moved)) == ([None, "yes"], ["asked"])
+
+
+@pytest.fixture
+def release():
+    """The commit of the last release without steps."""
+    commit = re.search(r"\| 3 \| `(\w{40})`", (TOP / "docs/compatibility.md").read_text())[1]
+    if subprocess.run(["git", "-C", TOP, "cat-file", "-e", commit]).returncode != 0:
+        pytest.skip(f"the Git history does not contain {commit}")
+    return commit
+
+
+def test_no_body_executes_on_a_cluster_without_steps(release, kind):
+    calls = []
+
+    async def handler(task):
+        with suppress(RunEnded):
+            await task.step("x", calls.append)
+
+    programs = Path(os.environ.get("HOLDFAST_RELEASES", DAEMON.parent / "tests/releases"), release)
+    subprocess.run([TOP / "tests/released/build", release, programs], check=True)
+    cluster = Cluster(size=1)
+    cluster.build = programs
+    with cluster:
+        task = run(cluster.client(), as_kind(kind, handler))
+    assert task.error.message == "step 'x' requires feature level 4: upgrade the cluster"
+    assert (task.attempt, task.steps, task.suspended, calls) == (3, None, False, [])
+
+
+def test_a_released_client_keeps_waiting_for_a_suspended_task(cluster, hf, release, tmp_path):
+    archive = tmp_path / "client.zip"
+    subprocess.run(
+        ["git", "-C", TOP, "archive", "-o", archive, f"{release}:clients/python/src"], check=True
+    )
+    code = """
+from holdfast_client import Holdfast
+task = Holdfast().tasks.wait("t", wait_ms=50)
+print(task.status, hasattr(task, "steps"), flush=True)
+print(Holdfast().tasks.wait("t", wait_ms=120_000).result)
+"""
+    suspend(hf)
+    env = environment(hf, cluster.endpoints, archive)
+    with subprocess.Popen([sys.executable, "-c", code], env=env, stdout=subprocess.PIPE) as client:
+        assert client.stdout.readline() == b"queued False\n"
+        with working(hf, ask):
+            hf.tasks.signal("t", "ok", 1)
+            assert client.stdout.readline() == b"[None, 1]\n"
+
+
+@pytest.fixture
+def page(hf):
+    names = {"__name__": "page"}
+    exec(PAGE, names)
+    names["hf"] = hf
+    return names
+
+
+def test_the_refund_of_the_manual(hf, page):
+    hf.tasks.create("a", id="t", payload=500)
+    with working(hf, page["refund"]):
+        suspended(hf, "approval")
+        page["approve"]("t")
+        assert re.fullmatch("paid 500 with key [0-9a-f]{32}", ended(hf).result)
+    assert hf.items.get("offers/made").value == 1
+
+
+@pytest.mark.parametrize(("count", "is_cancelled"), [(1000, False), (0, False), (3, True)])
+def test_children_wake_their_parent_once(hf, page, count, is_cancelled):
+    runs = []
+    hf.tasks.create("a", id="t", user_id="ada", payload=[*range(count)])
+    with working(hf, lambda task: runs.append(task.id) or page["parent"](task)):
+        suspended(hf, "children")
+        if is_cancelled:
+            hf.tasks.cancel("t")
+        [collector] = hf.tasks.list(agent_id="collector")
+        with (
+            working(hf, lambda task: task.payload, "child", concurrency=16),
+            working(hf, page["collector"], "collector"),
+        ):
+            assert ended(hf, collector.id).status == "succeeded"
+        assert (ended(hf).result, len(runs)) == (
+            (None, 1) if is_cancelled else (sum(range(count)), 2)
+        )
+    assert len(hf.tasks.list(user_id="ada").to_list()) == count + 2
+
+
+def test_the_code_of_the_manual_passes_mypy(tmp_path):
+    command = [sys.executable, "-m", "mypy", "--strict", "-c", PAGE]
+    subprocess.run(
+        command, cwd=tmp_path, env=os.environ | {"MYPYPATH": f"{PACKAGE}/src"}, check=True
+    )
