@@ -259,13 +259,11 @@ test("a step's draft ends with the step, whether or not an event replaces it", a
 
 for (const state of ['suspended', 'woken', 'signalled']) {
   test(`replace, decide, cancel, interrupt and retry on a ${state} task`, async (t) => {
-    const lane = hf.newId()
+    const [id, lane] = [hf.newId(), hf.newId()]
     const handler = async ({ payload, step, waitFor }) => [await step('a', () => payload), await waitFor('go', DAY)]
-    const id = await start(t, hf, handler, {
-      lane,
-      payload: 'old',
-      delay_ms: state === 'signalled' ? DAY.timeout_ms : 0,
-    })
+    await hf.agents.put(id, {})
+    if (state === 'signalled') await hf.agents.pause(id, DAY.timeout_ms)
+    await start(t, hf, handler, { id, lane, payload: 'old' })
     if (state !== 'signalled') await suspended(hf, id, 'go')
     await hf.agents.pause(id, DAY.timeout_ms)
     if (state !== 'suspended') await hf.tasks.signal(id, 'go', 1)

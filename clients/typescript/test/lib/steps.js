@@ -1,14 +1,13 @@
 // What the tests of steps share.
 import { fork } from 'node:child_process'
-import { once } from 'node:events'
 
-import { until } from './cluster.js'
+import { PATIENCE_MS, until } from './cluster.js'
 
 export const DAY = { timeout_ms: 86_400_000 }
 
 /** Starts a worker for a new agent, and creates one task, which has the id of the agent. Returns that id. */
 export async function start(t, hf, handler, fields, options) {
-  const id = hf.newId()
+  const id = fields?.id ?? hf.newId()
   await hf.tasks.create({ id, agent_id: id, backoff_ms: 1, ...fields })
   const worker = hf.worker(id, handler, { grace_ms: 0, ...options })
   t.after(() => worker.close())
@@ -31,7 +30,7 @@ export async function recordsOf(hf, id) {
  * notes so far. If it returns true, that process is killed and another one starts. Returns the task and the notes.
  */
 export async function finishWithKills(cluster, agent_id, fields, shouldKill) {
-  const hf = cluster.client()
+  const hf = cluster.client({ deadline_ms: PATIENCE_MS })
   const notes = []
   let child
   const crashed = new Promise((_, reject) => {
@@ -48,8 +47,9 @@ export async function finishWithKills(cluster, agent_id, fields, shouldKill) {
     startWorker()
   })
   const { id } = await hf.tasks.create({ agent_id, backoff_ms: 1, ...fields })
-  const task = await Promise.race([hf.tasks.wait(id), crashed])
-  child.kill('SIGKILL')
-  await once(child, 'exit')
-  return [task, notes]
+  try {
+    return [await Promise.race([hf.tasks.wait(id, { wait_ms: 3 * PATIENCE_MS }), crashed]), notes]
+  } finally {
+    child.kill('SIGKILL')
+  }
 }
