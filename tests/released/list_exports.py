@@ -50,8 +50,7 @@ def describe_function(path: str, function: Callable[..., object]) -> None:
     for position, parameter in enumerate(signature.parameters.values()):
         is_positional = parameter.kind < parameter.KEYWORD_ONLY
         show(f"{path}({position if is_positional else ''}) {parameter.kind.name} {parameter}")
-        if is_public(parameter.name):
-            follow(parameter.annotation)
+        follow(parameter.annotation)
         if parameter.default is parameter.empty and not str(parameter).startswith("*"):
             required.append(parameter.name)
     kind = "async def" if inspect.iscoroutinefunction(function) else "def"

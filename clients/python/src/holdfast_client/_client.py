@@ -191,7 +191,7 @@ class Task(_RunningTask):
     def save_progress(self, progress: Any) -> None:
         """Stores up to 16 KiB of JSON, which the next attempt finds in `progress`."""
         check.json(progress, "progress")
-        call(self._run.scope, self._run.action("progress", progress=progress), {})
+        call(self._run.scope, self._run.step("progress", progress=progress), {})
 
     def step(self, name: str, work: Callable[[Step], object]) -> Any:
         """Calls `work` and stores its value as JSON. Later runs return the stored value."""
@@ -217,7 +217,7 @@ class AsyncTask(_RunningTask):
     async def save_progress(self, progress: Any) -> None:
         """Stores up to 16 KiB of JSON, which the next attempt finds in `progress`."""
         check.json(progress, "progress")
-        await async_call(self._run.scope, self._run.action("progress", progress=progress), {})
+        await async_call(self._run.scope, self._run.step("progress", progress=progress), {})
 
     async def step(self, name: str, work: Callable[[Step], object]) -> Any:
         """Calls `work` and stores its value as JSON. Later runs return the stored value.

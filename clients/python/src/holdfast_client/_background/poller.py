@@ -206,7 +206,8 @@ class Poller:
             if earlier.row.epoch == row.epoch:
                 return
             self._stop(earlier, "lost")
-        run = Run(self._scope.cluster, row, self._settings.describe_error, self._end_overdue)
+        run = Run(self._scope.cluster, row, self._settings.describe_error)
+        run.on_overdue = self._end_overdue
         self._holding[row.id] = run
         self._waiting.append(run)
 

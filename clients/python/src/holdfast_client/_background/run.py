@@ -37,11 +37,7 @@ DescribeError = Callable[[BaseException, TaskRow], TaskError]
 
 class Run:
     def __init__(
-        self,
-        cluster: Cluster,
-        row: TaskRow,
-        describe_error: DescribeError | None,
-        on_overdue: Callable[["Run"], None],
+        self, cluster: Cluster, row: TaskRow, describe_error: DescribeError | None
     ) -> None:
         self.row = row
         self.scope = Scope(cluster, f"{row.id}={row.epoch}")
@@ -51,8 +47,8 @@ class Run:
         self.interrupt: Callable[[], object] | None = None
         """Cancels an async handler."""
         self.has_returned = False
-        self.on_overdue = on_overdue
-        """Sends the run's ending without waiting any longer for the handler."""
+        self.on_overdue: Callable[[Run], None]
+        """Set by the poller. Sends the ending without waiting any longer for the handler."""
         self.steps: Steps | None = None
         """Created by the first step or wait."""
         self.mutex = threading.RLock()
@@ -70,7 +66,10 @@ class Run:
             draft.stop()
         return draft
 
-    def action(self, name: str, /, **fields: Any) -> Operation:
+    def step(self, name: str, **fields: Any) -> Operation:
+        return self.action(name, fields)
+
+    def action(self, name: str, fields: dict[str, Any]) -> Operation:
         given = {field: value for field, value in fields.items() if value is not None}
         return write("POST", f"tasks/{self.row.id}/{name}", {"epoch": self.row.epoch, **given})
 
@@ -118,12 +117,12 @@ class Run:
             return
         try:
             if is_cancelled or isinstance(error, Release):
-                end = self.action(
+                end = self.step(
                     "release", delay_ms=error.delay_ms if isinstance(error, Release) else None
                 )
             else:
                 check.json(outcome.result, "result")
-                end = self.action("complete", result=outcome.result)
+                end = self.step("complete", result=outcome.result)
             await self.send(transaction_of([*effects, end]) if effects and error is None else end)
         except Exception as refusal:
             logger.warning("the outcome of task %r was rejected: %s", self.row.id, refusal)
@@ -132,7 +131,7 @@ class Run:
 
     async def _suspend(self, wait: Suspension) -> None:
         try:
-            await self.send(replace(self.action("suspend", **vars(wait)), kind="repeatable"))
+            await self.send(replace(self.action("suspend", vars(wait)), kind="repeatable"))
         except Fenced:
             return  # An earlier request has succeeded, or the task is no longer ours.
         except HoldfastError as refusal:
@@ -170,7 +169,7 @@ class Run:
         backoff = Backoff()
         while True:
             try:
-                await self.send(self.action("fail", **forms[0]))
+                await self.send(self.step("fail", **forms[0]))
                 return
             except HoldfastError as refusal:
                 if refusal.status in (404, 409):

@@ -127,7 +127,7 @@ class Steps:
             value = json.loads(encode(outcome.result))
         except ValueError as error:
             self._misuse(subject, f"cannot be stored: {error}; convert the value inside the step")
-        record = self._run.action("steps", name=step.name, value=value)
+        record = self._run.action("steps", {"name": step.name, "value": value})
         with self._run.mutex:
             if step._is_misused or self._run.is_abandoned or self._run.has_returned:
                 self._raise_ended()
@@ -264,7 +264,7 @@ class Steps:
 
     async def _store_failure(self, failure: StepFailed) -> None:
         error = {"type": failure.type, "message": failure.message}
-        record = self._run.action("steps", name=failure.step, error=error)
+        record = self._run.action("steps", {"name": failure.step, "error": error})
         async with self._in_order:
             with self._storing(failure.step):
                 stored = await write_record(self._run, failure.step, [record])
