@@ -65,11 +65,15 @@ app.post('/api/chats/:chat/regenerate', async (req, res) => {
 
 app.post('/api/chats/:chat/stop', (req, res) => stop(req.chat).then(() => res.json({})))
 
-app.post('/api/chats/:chat/decide', async (req, res) => {
-  if (typeof req.body?.approved !== 'boolean') refuse(400, '"approved" must be true or false.')
-  const task = await hf.tasks.get(req.body.approval)
-  if (task?.session_id !== req.chat.id || task.type !== 'approval') refuse(404, 'There is no such approval.')
-  await hf.tasks.decide(task.id, { approved: req.body.approved })
+app.post('/api/chats/:chat/decide', async ({ chat, body: { approval, approved } = {} }, res) => {
+  if (typeof approved !== 'boolean') refuse(400, '"approved" must be true or false.')
+  const task = await hf.tasks.get(approval)
+  if (task?.session_id !== chat.id || task.type !== 'remember') refuse(404, 'There is no such approval.')
+  const data = { text: approved ? 'You approved.' : 'You declined.', approval, approved }
+  await hf.transaction((tx) => {
+    tx.tasks.signal(approval, 'approval', approved) // A second or late decision gets 409, and appends no event.
+    tx.sessions.append(chat.id, [{ type: 'decision', data }])
+  })
   res.json({})
 })
 

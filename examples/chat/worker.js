@@ -12,7 +12,7 @@ async function answer(task) {
 
   const notes = await hf.items.list({ prefix: `notes/${task.user_id}/`, values: true, order: 'desc' }).toArray(20)
   const messages = events
-    .filter(({ type, data }) => type !== 'decision' && data.text)
+    .filter(({ type, data }) => !['decision', 'outcome'].includes(type) && data.text)
     .map(({ type, data }) => ({ role: type === 'question' ? 'user' : 'assistant', content: data.text }))
   const system = ['You are a helpful assistant. Answer in plain text.', ...notes.map(({ value }) => `Note: ${value}`)]
   messages.unshift({ role: 'system', content: system.join('\n') })
@@ -27,25 +27,23 @@ async function answer(task) {
   task.effects.sessions.append(task.session_id, [{ id: draft.id, type: 'answer', data }])
 }
 
-// No worker takes the tasks of "person". Neither task has a lane, so the chat can continue while they wait.
+// The new task has no lane, so the chat can continue while it waits.
 function askForApproval({ id, session_id, user_id, effects }, note) {
-  const [approval, step] = [`${id}.approval`, `${id}.save`]
-  const common = { session_id, user_id, lane: null }
-  effects.tasks.create([
-    { ...common, id: step, agent_id: 'assistant', type: 'save', payload: { approval, note } },
-    { ...common, id: approval, agent_id: 'person', type: 'approval', blocks: step },
-  ])
+  const task = { id: `${id}.remember`, agent_id: 'assistant', type: 'remember', payload: { note } }
+  effects.tasks.create({ ...task, session_id, user_id, lane: null })
   const text = `May I remember this in all your chats?\n“${note}”`
-  effects.sessions.append(session_id, [{ type: 'answer', data: { text, approval } }])
+  effects.sessions.append(session_id, [{ type: 'answer', data: { text, approval: task.id } }])
 }
 
-// This step also runs if the approval was cancelled.
-async function save({ id, session_id, user_id, payload: { approval, note }, effects }) {
-  const { status, result } = await hf.tasks.get(approval)
-  const approved = status === 'succeeded' && result?.approved === true
-  if (approved) effects.items.put(`notes/${user_id}/${id}`, note, { user_id })
-  const text = `${approved ? 'Saved' : 'Not saved'}: ${note}`
-  effects.sessions.append(session_id, [{ type: 'decision', data: { text, approval, approved } }])
+// The wait holds no worker. After the signal or the timeout, the handler runs again and continues past it.
+async function remember(task) {
+  const { id, session_id, user_id, payload } = task
+  const approved = (await task.waitFor('approval', { timeout_ms: 3 * 86_400_000 }))?.value === true
+  await task.step('save', ({ effects }) => {
+    if (approved) effects.items.put(`notes/${user_id}/${id}`, payload.note, { user_id })
+    const text = `${approved ? 'Saved' : 'Not saved'}: ${payload.note}`
+    effects.sessions.append(session_id, [{ type: 'outcome', data: { text } }])
+  })
 }
 
 async function digest({ session_id, user_id, effects }) {
@@ -58,7 +56,7 @@ async function digest({ session_id, user_id, effects }) {
   if (text !== last?.data.text) effects.sessions.append(session_id, [{ type: 'digest', data: { text } }])
 }
 
-const handlers = { answer, save, digest }
+const handlers = { answer, remember, digest }
 const worker = hf.worker('assistant', (task) => handlers[task.type](task), { concurrency: 32, ttl_ms: 5000 })
 process.once('SIGTERM', () => worker.close())
 await worker.done

@@ -108,13 +108,17 @@ async def answer(task: AsyncTask) -> None:
 
 
 def ask_for_approval(task: AsyncTask, note: str) -> None:
-    """The user decides, and then the JavaScript worker saves the note."""
-    approval, save = f"{task.id}.approval", f"{task.id}.save"
-    common: Any = {"session_id": task.session_id, "user_id": task.user_id, "lane": None}
-    payload = {"approval": approval, "note": note}
-    step = {"id": save, "agent_id": "assistant", "type": "save", "payload": payload}
-    decision = {"id": approval, "agent_id": "person", "type": "approval", "blocks": save}
-    task.effects.tasks.create_many([common | step, common | decision])
+    """The JavaScript worker waits for the user's decision, and saves the note."""
+    approval = f"{task.id}.remember"
+    task.effects.tasks.create(
+        "assistant",
+        id=approval,
+        type="remember",
+        payload={"note": note},
+        session_id=task.session_id,
+        user_id=task.user_id,
+        lane=None,
+    )
     data = {"text": f"May I remember this in all your chats?\n“{note}”", "approval": approval}
     task.effects.sessions.append(task.session_id, [{"type": "answer", "data": data}])
 

@@ -77,14 +77,15 @@ function Chat({ id, title, events, drafts, tasks, connected, error }) {
   const last = events.at(-1)
   const failure = last?.type === 'question' && task?.status === 'failed' && task.error
   const canRegenerate = !isBusy && ['question', 'answer'].includes(last?.type) && !last.data.approval
-  const waiting = tasks.filter((task) => task.type === 'approval' && task.status === 'queued').map((task) => task.id)
+  const decided = events.filter(({ type }) => type === 'decision').map(({ data }) => data.approval)
+  const waiting = tasks.filter(({ id, status }) => ['queued', 'running'].includes(status) && !decided.includes(id))
 
   const message = ({ seq, type, data: { text, stopped, approval } }) =>
     html`<article key=${seq} class=${type}>
       <p>${text}</p>
       ${stopped && html`<small>Stopped</small>`}
       ${
-        waiting.includes(approval) &&
+        waiting.some((task) => task.id === approval) &&
         html`<button class="primary" onClick=${act('decide', { approval, approved: true })}>Approve</button>
           <button onClick=${act('decide', { approval, approved: false })}>Decline</button>`
       }

@@ -163,7 +163,7 @@ def test_the_fake_model_needs_no_key_and_the_other_features_work(tmp_path):
         example.send("digest", "PUT", cron="0 9 * * *")
         example.hf.schedules.patch("digest-ann", cron="@every 1s")
         [digest] = until(example.hf.sessions.events("digest-ann").to_list)
-        assert "Remember that I like tea (5 messages)" in digest.data["text"]
+        assert "Remember that I like tea (6 messages)" in digest.data["text"]
 
 
 @pytest.fixture(scope="module")

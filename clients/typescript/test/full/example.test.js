@@ -272,14 +272,32 @@ test('a note is saved only if it is approved, and the chat continues meanwhile',
   await buttons('coffee').getByText('Decline').click()
   await ann.getByText('Not saved: coffee').waitFor()
   await example.hf.tasks.cancel((await logOf(ann))[5].data.approval)
-  await ann.getByText('Not saved: milk').waitFor()
-  assert.equal(await buttons('').count(), 0)
+  await until(async () => (await buttons('').count()) === 0)
 
   await newChat(ann, 'What do I like?')
   await showsDraft(ann)
   assert.deepEqual(model.requests.at(-1).messages[0].content.split('\n').slice(1), ['Note: tea'])
   await click(ann, 'Stop')
   await endsWith(ann, 'question', 'answer')
+})
+
+test('an approval outlives its worker, and only one of two decisions counts', async () => {
+  await newChat(ann, 'Remember juice')
+  const [, { approval }] = await endsWith(ann, 'question', 'answer')
+  await until(async () => (await example.hf.tasks.get(approval)).suspended_on === 'approval')
+  process.kill(example.pidOf('worker'), 'SIGSTOP')
+
+  const url = `${example.url}/api/chats/${chatOf(ann)}/decide`
+  const decide = async (approved) => (await ann.request.post(url, { data: { approval, approved } })).status()
+  const statuses = await Promise.all([decide(true), decide(false)])
+  const [, , { approved }] = await endsWith(ann, 'question', 'answer', 'decision')
+  assert.deepEqual(statuses, approved ? [200, 409] : [409, 200])
+  assert.equal(await ann.getByRole('log').getByRole('button').count(), 0)
+
+  await example.kill('worker')
+  const log = await endsWith(ann, 'question', 'answer', 'decision', 'outcome')
+  assert.equal(log[3].text, approved ? 'Saved: juice' : 'Not saved: juice')
+  assert.equal((await example.hf.items.get(`notes/ann/${approval}`))?.value, approved ? 'juice' : undefined)
 })
 
 test('a schedule writes the digest', async () => {
@@ -325,7 +343,7 @@ test("a user cannot reach another's chats, and bad input is refused", async () =
   await answers(ann, `${chat}/regenerate`, {}, 409, /nothing to regenerate/)
   await answers(ann, `${chat}/decide`, { approval, approved: 'yes' }, 400, /true or false/)
   await answers(ann, `${chat}/decide`, { approval, approved: false }, 200)
-  await answers(ann, `${chat}/decide`, { approval, approved: true }, 409, /cannot be decided/)
+  await answers(ann, `${chat}/decide`, { approval, approved: true }, 409, /signal|finished|ended/)
   await answers(ann, 'digest', { cron: '@every 1s' }, 400, /every minute/, 'PUT')
   await answers(ann, 'digest', { cron: '0 9 * * *', time_zone: 'Mars' }, 400, /zone/, 'PUT')
   await answers(bob, 'login', { name: 'Ann', password: 'password of bob' }, 403, /wrong/)
