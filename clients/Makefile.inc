@@ -39,6 +39,8 @@ clients_tests = \
 	clients/python/tests/full/test_langgraph.py \
 	clients/python/tests/full/test_langgraph_model.py \
 	clients/python/tests/full/test_langgraph_page.py \
+	clients/python/tests/full/test_langgraph_postgres.py \
+	clients/python/tests/full/test_langgraph_store.py \
 	clients/python/tests/full/test_openai_agents.py \
 	clients/python/tests/full/test_package.py \
 	clients/python/tests/full/test_recipes.py \
@@ -54,6 +56,8 @@ clients_tests = \
 	clients/typescript/test/full/failover.test.js \
 	clients/typescript/test/full/integration-types.test.js \
 	clients/typescript/test/full/langgraph-model.test.js \
+	clients/typescript/test/full/langgraph-postgres.test.js \
+	clients/typescript/test/full/langgraph-store.test.js \
 	clients/typescript/test/full/langgraph-validation.test.js \
 	clients/typescript/test/full/langgraph.test.js \
 	clients/typescript/test/full/methods.test.js \

@@ -1,8 +1,12 @@
-"""What the tests of the checkpointer share."""
+"""What the tests of the checkpointer and the store share."""
 
 import asyncio
 import os
+import re
+import subprocess
+import sys
 import uuid
+from pathlib import Path
 
 from langgraph.checkpoint.base import empty_checkpoint
 from langgraph.graph import END, START, MessagesState, StateGraph
@@ -14,7 +18,13 @@ from cluster import erase as erase
 for name in [name for name in os.environ if name.startswith(("LANGCHAIN_", "LANGSMITH_"))]:
     del os.environ[name]
 
+PACKAGE = Path(__file__).parents[1]
 MIB = 1 << 20
+ODD_NAMES = [
+    *["", ".", "..", "/", "a", "a/", "a/b", "a/../b", "a b", "a%20b", "auth0|123", "@auth0:7C123"],
+    *["@", "\0", "\n", "é", "😀", "?x#y"],
+    *("x" * length for length in [66, 67, 128, 129, 5000]),
+]
 
 
 def thread_of(thread_id, **more):
@@ -48,7 +58,7 @@ def loop_graph(checkpointer, schema, node, is_done):
 
 def checkpoint_of(saver, values, metadata=None):
     """The arguments of `put` after the config."""
-    versions = dict.fromkeys(values, saver.get_next_version(None))
+    versions = dict.fromkeys(values, saver.get_next_version(None, None))
     checkpoint = {**empty_checkpoint(), "channel_values": values, "channel_versions": versions}
     return checkpoint, metadata or {}, versions
 
@@ -76,3 +86,13 @@ def run_task(hf, handler, **fields):
             await asyncio.wait([serving])
 
     return asyncio.run(main())
+
+
+def run_page(name, endpoint, namespace, **variables):
+    """Runs the code of a page in docs/, and returns its exit status and the lines of its output."""
+    [code] = re.findall(r"```python\n(.*?)```", (PACKAGE / f"docs/{name}.md").read_text(), re.S)
+    variables |= {"HOLDFAST_ENDPOINTS": endpoint, "HOLDFAST_NAMESPACE": namespace}
+    env = {**os.environ, **variables, "PYTHONPATH": str(PACKAGE / "src")}
+    command = [sys.executable, "-c", code]
+    ended = subprocess.run(command, env=env, stdout=subprocess.PIPE, text=True, check=False)
+    return ended.returncode, ended.stdout.splitlines()

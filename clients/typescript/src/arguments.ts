@@ -17,7 +17,7 @@ export function rule(isValid: (value: unknown) => boolean, expected: string): Ru
 }
 
 const isText = (value: unknown): value is string => typeof value === 'string'
-const isObject = (value: unknown): value is Record<string, unknown> =>
+export const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
 
 /** Text that can be percent-encoded: it has no half of a surrogate pair. */

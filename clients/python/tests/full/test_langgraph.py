@@ -27,6 +27,7 @@ from holdfast_client import Fenced, Holdfast, HoldfastError, InvalidArgument, sa
 from holdfast_client.langgraph import HoldfastSaver
 from langgraph_lib import (
     MIB,
+    ODD_NAMES,
     chat_graph,
     checkpoint_of,
     empty_client,
@@ -43,11 +44,6 @@ from relay import Relay, bytes_of
 from steps_lib import DAY_MS, as_kind, ended, suspended, working
 
 # Strings that are not ids of the API, or that resemble each other once they are escaped.
-ODD_NAMES = [
-    *["", ".", "..", "/", "a", "a/", "a/b", "a/../b", "a b", "a%20b", "auth0|123", "@auth0:7C123"],
-    *["@", "\0", "\n", "é", "😀", "?x#y"],
-    *("x" * length for length in [66, 67, 128, 129, 5000]),
-]
 HELLO = {"messages": ["hello"]}
 T = thread_of("t")
 

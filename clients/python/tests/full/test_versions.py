@@ -19,7 +19,7 @@ PROJECT = tomllib.loads((PACKAGE / "pyproject.toml").read_text())["project"]
 TESTS = {
     "": (["_async", "_sync", "test_traps.py", "test_worker.py"], []),
     "langgraph": (
-        ["full/test_langgraph.py", "full/test_langgraph_model.py"],
+        ["full/test_langgraph.py", "full/test_langgraph_model.py", "full/test_langgraph_store.py"],
         ["langgraph-checkpoint-conformance"],
     ),
     "openai-agents": (["full/test_openai_agents.py"], ["mypy"]),

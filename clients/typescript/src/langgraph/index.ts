@@ -1,4 +1,4 @@
-// The checkpointer for LangGraph.
+// The checkpointer and the store for LangGraph.
 import type { RunnableConfig } from '@langchain/core/runnables'
 import {
   BaseCheckpointSaver,
@@ -25,6 +25,8 @@ import { Reader, type CheckpointRow } from './reader.js'
 import { CURRENT, only, readRanges } from './requests.js'
 import { select } from './select.js'
 import { Writer } from './writer.js'
+
+export { HoldfastStore, type HoldfastStoreOptions } from './store.js'
 
 /** `list` reads the values of this many checkpoints at a time. */
 const LOADED_TOGETHER = 6

@@ -80,6 +80,9 @@ export interface Write {
   /** Without a value, the conditions are only checked. */
   value?: unknown
   conditions?: Conditions & Skippable
+  deletes?: boolean
+  /** Replaces the user that all writes share. */
+  user_id?: string
 }
 
 export const UNLESS_THERE = { if_none_match: '*', else: 'skip' } as const
@@ -87,9 +90,11 @@ export const UNLESS_THERE = { if_none_match: '*', else: 'skip' } as const
 const bytesOf = ({ value = '' }: Write): number =>
   OPERATION_BYTES + (isBytes(value) ? (value.length * 4) / 3 : utf8(JSON.stringify(value)).length)
 
-function add(tx: Transaction, { key, value, conditions = {} }: Write, user_id: string | undefined): void {
-  if (value === undefined) tx.items.check(key, conditions)
-  else tx.items.put(key, value, { ...conditions, user_id })
+function add(tx: Transaction, write: Write, user_id: string | undefined): void {
+  const { key, value, conditions = {} } = write
+  if (write.deletes) tx.items.delete(key, conditions)
+  else if (value === undefined) tx.items.check(key, conditions)
+  else tx.items.put(key, value, { ...conditions, user_id: write.user_id ?? user_id })
 }
 
 /** Executes the writes in order. The `last` ones are in one transaction, so they appear together. */
@@ -99,7 +104,7 @@ export async function writeAll(
   first: readonly Write[],
   last: readonly Write[],
 ): Promise<void> {
-  const groups = [...first.map((write) => [write]), last]
+  const groups = [...first.map((write) => [write]), last].filter((group) => group.length > 0)
   const sizeOf = (group: readonly Write[]): [number, number] => [
     group.length,
     group.reduce((sum, write) => sum + bytesOf(write), 0),

@@ -3,19 +3,10 @@ import type { RunnableConfig } from '@langchain/core/runnables'
 import type { CheckpointListOptions } from '@langchain/langgraph-checkpoint'
 
 import { checkpointIdOf, namespaceOf } from './config.js'
+import { isEqual } from './filter.js'
 import { lastSegmentOf } from './layout.js'
 import type { CheckpointRow, Reader } from './reader.js'
 import { CURRENT } from './requests.js'
-
-function isEqual(a: unknown, b: unknown): boolean {
-  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b
-  const members = Object.entries(a)
-  return (
-    Array.isArray(a) === Array.isArray(b) &&
-    members.length === Object.keys(b).length &&
-    members.every(([name, member]) => isEqual(member, (b as Record<string, unknown>)[name]))
-  )
-}
 
 /** The newest first, namespace by namespace. */
 export async function* select(

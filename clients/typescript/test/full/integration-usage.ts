@@ -4,7 +4,7 @@ import { Agent, run, type Session } from '@openai/agents-core'
 import session from 'express-session'
 import { Holdfast, type RunningTask } from 'holdfast-client'
 import { HoldfastStore } from 'holdfast-client/express-session'
-import { HoldfastSaver, type Thread } from 'holdfast-client/langgraph'
+import { HoldfastSaver, HoldfastStore as MemoryStore, type Thread } from 'holdfast-client/langgraph'
 import { HoldfastSession } from 'holdfast-client/openai-agents'
 
 declare module 'express-session' {
@@ -20,7 +20,7 @@ const chat: Session = new HoldfastSession(hf, 'chat', { user_id: 'ada' })
 const graph = new StateGraph(MessagesAnnotation)
   .addNode('model', () => ({ messages: ['hello'] }))
   .addEdge(START, 'model')
-  .compile({ checkpointer: saver })
+  .compile({ checkpointer: saver, store: new MemoryStore(hf, { user: (labels) => labels[1] }) })
 
 export async function handle(task: RunningTask<string>): Promise<unknown[]> {
   const config = { configurable: { thread_id: task.session_id } }

@@ -1,22 +1,16 @@
 // The checkpointer with real graphs, and what it stores for them.
 import assert from 'node:assert/strict'
 import { createHash, randomBytes } from 'node:crypto'
-import { test as anyTest } from 'node:test'
 
 import { Fenced, safeId } from 'holdfast-client'
 
 import { Cluster, rounds, until } from '../lib/cluster.js'
-import { ODD_NAMES, emptyClient, erase, gate, needsNode, recordInto, runTask } from '../lib/integrations.js'
+import { ODD_NAMES, emptyClient, erase, gate, recordInto, runTask } from '../lib/integrations.js'
+import { all, load, skip, test } from '../lib/langgraph.js'
 import { runPage } from '../lib/page.js'
 import { DAY, suspended } from '../lib/steps.js'
 
-// With these, LangChain sends traces to its makers.
-for (const name of Object.keys(process.env)) if (/^LANG(CHAIN|SMITH)_/.test(name)) delete process.env[name]
-
 const MiB = 2 ** 20
-const skip = needsNode(20)
-const test = (name, body) => anyTest(name, { skip }, body)
-const load = (name) => (skip ? {} : import(name))
 const { AIMessageChunk } = await load('@langchain/core/messages')
 const { Annotation, Command, DeltaChannel, END, MessagesAnnotation, START, Send, StateGraph, interrupt } =
   await load('@langchain/langgraph')
@@ -29,12 +23,6 @@ const texts = ({ messages }) => messages.map(({ content }) => content)
 const keysOf = async (hf, prefix) => (await hf.items.list({ prefix, limit: 500 }).toArray()).map(({ key }) => key)
 const chainsOf = async (hf) => new Set((await keysOf(hf)).flatMap((key) => /\/p\/([^/]+)/.exec(key)?.[1] ?? [])).size
 const bytesOf = (requests) => requests.reduce((sum, { bytes }) => sum + bytes, 0)
-
-async function all(iterable) {
-  const elements = []
-  for await (const element of iterable) elements.push(element)
-  return elements
-}
 
 /** Its nodes run one after the other, and each returns one message. */
 function chatGraph(checkpointer, ...nodes) {

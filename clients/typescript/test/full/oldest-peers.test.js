@@ -28,7 +28,9 @@ for (const [integration, packages] of Object.entries(PACKAGES)) {
     symlinkSync(join(TOP, 'tools'), join(project.source, '../../tools'))
     cpSync(join(PACKAGE, 'dist'), join(project.source, 'dist'), { recursive: true })
 
-    const output = await project.run(`node --test-reporter=tap test/full/${integration}.test.js`, project.source)
-    assert.match(output, /^# pass [1-9]\d*\n# fail 0$/m)
+    for (const name of integration === 'langgraph' ? [integration, 'langgraph-store'] : [integration]) {
+      const output = await project.run(`node --test-reporter=tap test/full/${name}.test.js`, project.source)
+      assert.match(output, /^# pass [1-9]\d*\n# fail 0$/m)
+    }
   })
 }

@@ -1,6 +1,7 @@
-"""The checkpointer for LangGraph."""
+"""The checkpointer and the store for LangGraph."""
 
 from ._saver import HoldfastSaver
+from ._store import HoldfastStore
 from ._threads import Thread
 
-__all__ = ["HoldfastSaver", "Thread"]
+__all__ = ["HoldfastSaver", "HoldfastStore", "Thread"]

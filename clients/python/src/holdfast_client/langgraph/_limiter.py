@@ -1,4 +1,4 @@
-"""Limits the requests of one LangGraph thread.
+"""Limits the requests of one LangGraph thread, or of one store.
 
 A step with thousands of nodes would otherwise start as many requests, which miss their deadlines
 while they wait for a connection.

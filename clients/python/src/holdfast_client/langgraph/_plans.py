@@ -1,4 +1,4 @@
-"""Plans, and the only code of the checkpointer that does I/O.
+"""Plans, and the only code of the checkpointer and the store that does I/O.
 
 A plan is a generator that yields requests and receives their answers or errors. So one plan serves
 both kinds of clients.
@@ -19,6 +19,8 @@ class Write:
     value: object = None  # None only checks that the item exists.
     must_be_new: bool = False
     or_skip: bool = False
+    deletes: bool = False
+    user_id: str | None = None  # Replaces the user of its commit.
 
 
 @dataclass(frozen=True)
@@ -28,13 +30,15 @@ class Commit:
 
     def add_to(self, tx: Operations) -> None:
         for write in self.writes:
-            if write.value is None:
+            if write.deletes:
+                tx.items.delete(write.key, or_skip=write.or_skip)
+            elif write.value is None:
                 tx.items.check(write.key, if_match="*")
             else:
                 tx.items.put(
                     write.key,
                     write.value,
-                    user_id=self.user_id,
+                    user_id=write.user_id or self.user_id,
                     if_none_match="*" if write.must_be_new else None,
                     or_skip=write.or_skip,
                 )
@@ -51,6 +55,26 @@ class Read:
 
 
 @dataclass(frozen=True)
+class Get:
+    """Its answer is the row of each item that exists, by key."""
+
+    keys: Sequence[str]
+
+
+@dataclass(frozen=True)
+class Scan:
+    """Its answer is one page of the items with this prefix."""
+
+    prefix: str
+    values: bool
+    limit: int
+    cursor: str | None = None
+
+    def options(self) -> dict[str, Any]:
+        return {"prefix": self.prefix, "values": self.values, "limit": self.limit}
+
+
+@dataclass(frozen=True)
 class Delete:
     key: str  # A prefix if it ends in a slash.
 
@@ -62,12 +86,17 @@ class Found(Generic[T]):
     value: T
 
 
-Request: TypeAlias = Read | Commit | Delete
+Request: TypeAlias = Read | Get | Scan | Commit | Delete
 Plan: TypeAlias = Generator[Request, Any, T]
 Listing: TypeAlias = Generator[Request | Found[T], Any, None]
 
 
 def _send(hf: Holdfast, request: Request) -> object:
+    if isinstance(request, Get):
+        return hf.items.get_many(request.keys, consistency="linearizable")
+    if isinstance(request, Scan):
+        rows = hf.items.list(**request.options(), consistency="linearizable")
+        return rows.page(request.cursor)
     if isinstance(request, Read):
         # What one read finds must be there for the next, whatever the client's default is.
         reply = hf.request("POST", "transactions", body=request.body(), consistency="linearizable")
@@ -83,6 +112,11 @@ def _send(hf: Holdfast, request: Request) -> object:
 
 
 async def _asend(hf: AsyncHoldfast, request: Request) -> object:
+    if isinstance(request, Get):
+        return await hf.items.get_many(request.keys, consistency="linearizable")
+    if isinstance(request, Scan):
+        rows = hf.items.list(**request.options(), consistency="linearizable")
+        return await rows.page(request.cursor)
     if isinstance(request, Read):
         body = request.body()
         reply = await hf.request("POST", "transactions", body=body, consistency="linearizable")

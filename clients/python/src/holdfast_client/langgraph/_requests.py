@@ -129,5 +129,5 @@ def _size_of(group: Sequence[Write]) -> tuple[int, int]:
 def write_all(user_id: str | None, first: Sequence[Write], last: Sequence[Write]) -> Plan[None]:
     """Executes the writes in order. The `last` ones are in one transaction."""
     groups = [*([write] for write in first), last]
-    for batch in _batches_of(groups, MOST_BYTES_SENT, _size_of):
+    for batch in _batches_of(filter(None, groups), MOST_BYTES_SENT, _size_of):
         yield Commit([write for group in batch for write in group], user_id)

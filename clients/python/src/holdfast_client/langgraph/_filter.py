@@ -1,0 +1,77 @@
+"""Matches JSON values against the filter of a search. The TypeScript client has the same rules."""
+
+import json
+import operator
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from .. import InvalidArgument
+from .. import _checks as check
+from .._operation import encode
+
+Predicate = Callable[[Any], bool]
+Operator = Callable[[Any, Any], bool]
+
+
+def _is_equal(a: Any, b: Any) -> bool:
+    """Unlike `==`, this distinguishes True from 1, as JSON does."""
+    if isinstance(a, dict) and isinstance(b, dict):
+        return a.keys() == b.keys() and all(_is_equal(a[name], b[name]) for name in a)
+    if isinstance(a, list) and isinstance(b, list):
+        return len(a) == len(b) and all(map(_is_equal, a, b))
+    return isinstance(a, bool) == isinstance(b, bool) and bool(a == b)
+
+
+def _is_among(value: Any, choices: list[Any]) -> bool:
+    return any(_is_equal(value, each) for each in choices)
+
+
+def _range(compare: Operator) -> Operator:
+    def matches(value: Any, bound: Any) -> bool:
+        types = {type(value), type(bound)}
+        return (types == {str} or types <= {int, float}) and compare(value, bound)
+
+    return matches
+
+
+OPERATORS: dict[str, Operator] = {
+    "$eq": _is_equal,
+    "$ne": lambda value, operand: not _is_equal(value, operand),
+    "$gt": _range(operator.gt),
+    "$gte": _range(operator.ge),
+    "$lt": _range(operator.lt),
+    "$lte": _range(operator.le),
+    "$in": _is_among,
+    "$nin": lambda value, operand: not _is_among(value, operand),
+}
+
+
+def _compile_member(member: str, operand: Any, name: str) -> Predicate:
+    if not member.startswith("$"):
+        matches = _compile(operand, name)
+        return lambda value: isinstance(value, dict) and matches(value.get(member))
+    if member not in OPERATORS:
+        known = ", ".join(OPERATORS)
+        raise InvalidArgument(name, f"is an unknown operator; expected one of: {known}")
+    if member in ("$in", "$nin") and not isinstance(operand, list):
+        raise InvalidArgument(name, "must be a list")
+    return lambda value: OPERATORS[member](value, operand)
+
+
+def _compile(pattern: Any, name: str) -> Predicate:
+    if not isinstance(pattern, dict):
+        return lambda value: _is_equal(value, pattern)
+    if not pattern:
+        return lambda value: isinstance(value, dict)
+    parts = [_compile_member(each, inner, f"{name}.{each}") for each, inner in pattern.items()]
+    return lambda value: all(matches(value) for matches in parts)
+
+
+def compile_filter(pattern: Mapping[str, Any] | None) -> Predicate:
+    """Checks the whole filter, so that a mistake is reported even if nothing is stored."""
+    if pattern is not None:
+        check.json_object(pattern, "filter")
+    if not pattern:
+        return lambda value: True
+    # Tuples become lists, and enumerations their values, as in stored values.
+    return _compile(json.loads(encode(pattern)), "filter")

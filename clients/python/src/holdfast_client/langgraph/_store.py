@@ -1,0 +1,109 @@
+"""LangGraph's long-term memory."""
+
+import copy
+import warnings
+from collections.abc import Callable, Iterable
+from typing import Self
+
+from langgraph.store.base import (
+    BaseStore,
+    GetOp,
+    Item,
+    ListNamespacesOp,
+    Op,
+    PutOp,
+    Result,
+    SearchOp,
+)
+
+from .. import AsyncHoldfast, Holdfast, InvalidArgument
+from .. import _checks as check
+from ._limiter import Limiter
+from ._plans import Get, Plan, Write, arun, run
+from ._requests import write_all
+from ._store_layout import ROOT, key_of, memory_of
+from ._store_scans import list_namespaces, search
+
+
+class HoldfastStore(BaseStore):
+    """Keeps LangGraph's memories as items below `lg-store/`.
+
+    `graph.compile(store=HoldfastStore(hf))` serves `invoke` and `ainvoke`, with either kind of
+    client. `user` returns the `user_id` for the memories of a namespace. Erasing a user deletes
+    only memories that have it.
+    """
+
+    def __init__(
+        self,
+        hf: Holdfast | AsyncHoldfast,
+        *,
+        user: Callable[[tuple[str, ...]], str | None] | None = None,
+    ) -> None:
+        if not isinstance(hf, Holdfast | AsyncHoldfast):
+            raise InvalidArgument("hf", "must be a Holdfast or an AsyncHoldfast")
+        if user is not None:
+            check.function(user, "user")
+        self._hf, self._async_hf = hf.as_sync(), hf.as_async()
+        self._user = user
+        self._limiter = Limiter()
+        self._has_warned = False
+
+    def __deepcopy__(self, memo: object) -> Self:
+        """A copy of a graph shares the connections, and reads the same memories."""
+        return copy.copy(self)
+
+    def batch(self, ops: Iterable[Op]) -> list[Result]:
+        """Executes all reads, and then the last put of each key."""
+        return run(self._hf, self._plan(list(ops)))
+
+    async def abatch(self, ops: Iterable[Op]) -> list[Result]:
+        async with self._limiter.aslot(ROOT):
+            return await arun(self._async_hf, self._plan(list(ops)))
+
+    def _plan(self, ops: list[Op]) -> Plan[list[Result]]:
+        gets: dict[int, str] = {}
+        scans: dict[int, Plan[Result]] = {}
+        writes: dict[str, Write] = {}
+        for i, op in enumerate(ops):
+            if isinstance(op, PutOp):
+                write = self._write_of(op)
+                writes[write.key] = write
+            elif isinstance(op, GetOp):
+                gets[i] = key_of(op.namespace, op.key)
+            elif isinstance(op, SearchOp):
+                if op.query:
+                    self._warn_of_query()
+                scans[i] = search(op)
+            elif isinstance(op, ListNamespacesOp):
+                scans[i] = list_namespaces(op)
+            else:
+                raise InvalidArgument(f"ops[{i}]", "must be an operation of a store")
+
+        results: list[Result] = [None] * len(ops)
+        rows = yield Get(list(gets.values()))
+        for i, key in gets.items():
+            if key in rows:
+                results[i] = memory_of(Item, rows[key])
+        for i, scan in scans.items():
+            results[i] = yield from scan
+        yield from write_all(None, list(writes.values()), [])
+        return results
+
+    def _write_of(self, op: PutOp) -> Write:
+        key = key_of(op.namespace, op.key)
+        if op.value is None:
+            return Write(key, deletes=True, or_skip=True)
+        if op.ttl is not None:
+            raise InvalidArgument("ttl", "is not supported by HoldfastStore")
+        check.json(op.value, "value")
+        user_id = None if self._user is None else self._user(tuple(op.namespace))
+        if user_id is not None:
+            check.label(user_id, "user(namespace)")
+        record = {"namespace": op.namespace, "key": op.key, "value": op.value}
+        return Write(key, record, user_id=user_id)
+
+    def _warn_of_query(self) -> None:
+        if not self._has_warned:
+            self._has_warned = True
+            effect = 'it ignores "query" and returns the newest first'
+            warnings.warn(f"HoldfastStore has no semantic search: {effect}", stacklevel=1)

@@ -1,0 +1,77 @@
+// LangGraph's long-term memory.
+import { BaseStore, type Operation, type OperationResults, type PutOperation } from '@langchain/langgraph-checkpoint'
+
+import * as is from '../arguments.js'
+import type { Client } from '../client.js'
+import { CURRENT, writeAll, type Write } from './requests.js'
+import { keyOf, memoryOf } from './store-layout.js'
+import { listNamespaces, search } from './store-scans.js'
+
+export interface HoldfastStoreOptions {
+  /** Returns the `user_id` for the memories of a namespace. Erasing a user deletes only memories that have it. */
+  user?: (namespace: string[]) => string | null | undefined
+}
+
+/** Keeps LangGraph's memories as items below `lg-store/`: `graph.compile({ store: new HoldfastStore(hf) })`. */
+export class HoldfastStore extends BaseStore {
+  readonly #hf: Client
+  readonly #user: HoldfastStoreOptions['user']
+  #hasWarned = false
+
+  constructor(hf: Client, options: HoldfastStoreOptions = {}) {
+    is.client(hf, 'hf')
+    is.object({ user: is.callback })(options, 'options')
+    super()
+    this.#hf = hf
+    this.#user = options.user
+  }
+
+  /** Executes all reads, and then the last put of each key. */
+  async batch<Operations extends Operation[]>(operations: Operations): Promise<OperationResults<Operations>> {
+    is.listOf(is.rule(is.isObject, 'an operation of a store'), Infinity, 0)(operations, 'operations')
+    const gets = new Map<number, string>()
+    const scans = new Map<number, () => Promise<unknown>>()
+    const writes = new Map<string, Write>()
+    for (const [i, operation] of operations.entries()) {
+      if ('value' in operation) {
+        const write = this.#writeOf(operation)
+        writes.set(write.key, write)
+      } else if ('namespace' in operation) {
+        gets.set(i, keyOf(operation.namespace, operation.key))
+      } else if ('namespacePrefix' in operation) {
+        if (operation.query) this.#warnOfQuery()
+        scans.set(i, () => search(this.#hf, operation))
+      } else {
+        scans.set(i, () => listNamespaces(this.#hf, operation))
+      }
+    }
+
+    const results: unknown[] = operations.map(() => null)
+    const rows = await this.#hf.items.getMany([...gets.values()], CURRENT)
+    for (const [i, key] of gets) {
+      const row = rows.get(key)
+      // LangGraph batches the calls of parallel nodes, which must not share an object.
+      if (row !== undefined) results[i] = memoryOf(copyOf(row))
+    }
+    for (const [i, scan] of scans) results[i] = await scan()
+    await writeAll(this.#hf, undefined, [...writes.values()], [])
+    return results as OperationResults<Operations>
+  }
+
+  #writeOf({ namespace, key, value }: PutOperation): Write {
+    const itemKey = keyOf(namespace, key)
+    if (value === null) return { key: itemKey, deletes: true, conditions: { else: 'skip' } }
+    is.json(value, 'value')
+    const user_id = this.#user?.([...namespace]) ?? undefined
+    if (user_id !== undefined) is.label(user_id, 'options.user(namespace)')
+    return { key: itemKey, value: copyOf({ namespace, key, value }), user_id }
+  }
+
+  #warnOfQuery(): void {
+    if (this.#hasWarned) return
+    this.#hasWarned = true
+    console.warn('holdfast-client: HoldfastStore has no semantic search: it ignores "query" and sorts by time')
+  }
+}
+
+const copyOf = <Value>(value: Value): Value => JSON.parse(JSON.stringify(value)) as Value
