@@ -20,6 +20,7 @@ def running(cluster, code, prelude=""):
     with subprocess.Popen(command, env=env, stderr=subprocess.PIPE, text=True) as process:
         try:
             yield process
-            assert (process.communicate(timeout=PATIENCE_S)[1], process.returncode) == ("", 0)
+            ending = process.communicate(timeout=PATIENCE_S)[1], process.returncode
+            assert ending == ("", 0), f"status {ending[1]}: {ending[0]}"
         finally:
             process.kill()
