@@ -67,6 +67,8 @@ clients_tests = \
 	clients/typescript/test/full/package.test.js \
 	clients/typescript/test/full/recipes.test.js \
 	clients/typescript/test/full/runners.test.js \
+	clients/typescript/test/full/step-counts.test.js \
+	clients/typescript/test/full/waiting-tasks.test.js \
 	tests/console/full/actions.test.js \
 	tests/console/full/failover.test.js \
 	tests/console/full/questions.test.js \

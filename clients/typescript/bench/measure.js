@@ -7,12 +7,11 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { now } from './clock.js'
+import { now, until } from './clock.js'
 
 const MARKS = 5
 const BATCH = 250
 const PAUSE_MS = 5 // Between two tasks whose delay is measured.
-const PATIENCE_MS = 300_000
 const text = 'x'.repeat(256)
 
 const [mode, name, url, ...numbers] = process.argv.slice(2)
@@ -20,12 +19,6 @@ const [tasks, seconds] = numbers.map(Number)
 const queue = await (await import(`./queues/${name}.js`)).producer(url)
 const marks = []
 const delays = []
-
-async function until(condition) {
-  for (const end = now() + PATIENCE_MS; !(await condition()); await sleep(50)) {
-    if (now() > end) throw new Error(`${name}: this did not come true: ${condition}`)
-  }
-}
 
 async function fill() {
   for (let left = tasks; left > 0; left -= BATCH) await queue.addMany(Array(Math.min(left, BATCH)).fill({ text }))

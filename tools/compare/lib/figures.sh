@@ -23,6 +23,18 @@ figure() { [ ! -s "$1" ] || awk "{print \$$2}" "$1" | median; }
 
 ratio() { awk "BEGIN {printf \"%.${3:-1}f\", $1 / $2}"; }
 
+# Of field $2 in file $1.
+median_and_range() {
+    awk "{print \$$2}" "$1" | sort -g | awk -v median="$(figure "$1" "$2")" 'NR == 1 {least = $1} {most = $1}
+        END {printf "%.0f (%.0f to %.0f)", median, least, most}'
+}
+
+# print_comparison TITLE OUR_FILE THEIR_FILE FIELD: a row of a table.
+print_comparison() {
+    printf '| %s | %s | %s | %s |\n' "$1" "$(median_and_range "$2" "$4")" "$(median_and_range "$3" "$4")" \
+        "$(ratio "$(figure "$2" "$4")" "$(figure "$3" "$4")" 2)"
+}
+
 milliseconds() { echo $((($(date +%s%N) - $1) / 1000000)); }
 
 anonymous_kib() { awk '/^RssAnon:/ {print $2}' "/proc/$1/status" 2>/dev/null || echo 0; }

@@ -143,6 +143,7 @@ start_floor_node() {
 node_is_ready() {
     case $system in
     holdfast | floor) curl -sf -m 2 -o /dev/null "http://127.0.0.1:${api[$1]}/readyz" ;;
+    restate) curl -sf -m 2 -o /dev/null "http://127.0.0.1:${api[$1]}/restate/health" ;;
     etcd) curl -sf -m 2 "http://127.0.0.1:${api[$1]}/health" 2>/dev/null | grep -q '"health":"true"' ;;
     esac
 }

@@ -39,13 +39,8 @@ measure_build() {
     end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
 }
 
-median_and_range() {
-    sort -g "$1" | awk -v median="$(figure "$1" 1)" 'NR == 1 {least = $1} {most = $1}
-        END {printf "%.0f (%.0f to %.0f)", median, least, most}'
-}
-
 run_builds() {
-    local round row ours theirs
+    local round row
     [ -n "$earlier" ] || die '"builds" requires --earlier'
     for round in $(seq "$rounds"); do
         say "round $round of $rounds"
@@ -56,9 +51,7 @@ run_builds() {
     describe_machine
     printf '\n| | this build | earlier | ratio |\n| --- | --- | --- | --- |\n'
     for row in "${rows[@]}"; do
-        ours=$work/this.${row%%|*} theirs=$work/earlier.${row%%|*}
-        printf '| %s | %s | %s | %s |\n' "${row#*|}" "$(median_and_range "$ours")" "$(median_and_range "$theirs")" \
-            "$(ratio "$(figure "$ours" 1)" "$(figure "$theirs" 1)" 2)"
+        print_comparison "${row#*|}" "$work/this.${row%%|*}" "$work/earlier.${row%%|*}" 1
     done
     printf '\nMedians and ranges of %s rounds (A B B A), each with loads of %s s and two failovers per signal.\n' "$rounds" "$seconds"
 }

@@ -6,15 +6,11 @@ client=$top/clients/typescript
 queues=(holdfast graphile graphile-batched bullmq)
 
 install_queues() {
-    local program package
-    for program in npm redis-server psql; do
-        command -v "$program" >/dev/null || die "$program is missing (apt-get install npm redis-server postgresql)"
+    local program
+    for program in redis-server psql; do
+        command -v "$program" >/dev/null || die "$program is missing (apt-get install redis-server postgresql)"
     done
-    for package in "$client" "$client/bench"; do
-        [ "$package/node_modules/.package-lock.json" -nt "$package/package-lock.json" ] ||
-            (cd "$package" && npm ci --ignore-scripts >&2)
-    done
-    "$top/tools/build-client"
+    install_client "$client/bench"
 }
 
 # Append the figures of queue $1 at the address $2 to its file.
@@ -23,15 +19,13 @@ measure_queue() {
     say "$1: $(tail -n 1 "$work/$1.figures")"
 }
 
-package_version() { node -p "require('$client/bench/package.json').dependencies['$1']"; }
-
 print_queues() {
     local queue
     local -A titles=(
         [holdfast]='Holdfast, 3 nodes'
-        [graphile]="Graphile Worker $(package_version graphile-worker), PostgreSQL $(postgres_version) with a synchronous standby"
+        [graphile]="Graphile Worker $(package_version "$client/bench" graphile-worker), PostgreSQL $(postgres_version) with a synchronous standby"
         [graphile-batched]='the same, with batching'
-        [bullmq]="BullMQ $(package_version bullmq), one Redis $(redis-server --version | sed 's/.* v=\([0-9]*\).*/\1/')"
+        [bullmq]="BullMQ $(package_version "$client/bench" bullmq), one Redis $(redis-server --version | sed 's/.* v=\([0-9]*\).*/\1/')"
     )
     printf '\n| one worker process, concurrency 64, medians of %s rounds | tasks per second | from creating to starting: median | p99 |\n' "$rounds"
     printf '| --- | --- | --- | --- |\n'
@@ -55,7 +49,7 @@ run_workers() {
     start_redis
     start_fresh holdfast
     describe_machine
-    echo "Node.js $(node --version), load average $(cut -d' ' -f1 /proc/loadavg) at the start."
+    describe_node
     for round in $(seq "$rounds"); do
         say "round $round of $rounds: tasks per second, and the median and p99 of the delay"
         measure_queue holdfast "$holdfast_endpoints"

@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# For tools/bench-compare: the TypeScript client, and other systems' packages from npm.
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+# Build the client, and install the packages of the directories $@. Their scripts do not run: one reports installations.
+install_client() {
+    local package
+    command -v npm >/dev/null || die 'npm is missing (apt-get install npm)'
+    for package in "$top/clients/typescript" "$@"; do
+        [ "$package/node_modules/.package-lock.json" -nt "$package/package-lock.json" ] ||
+            (cd "$package" && npm ci --ignore-scripts --no-audit --no-fund >&2)
+    done
+    "$top/tools/build-client"
+}
+
+# package_version DIRECTORY DEPENDENCY
+package_version() { node -p 'require(process.argv[1]).dependencies[process.argv[2]]' "$1/package.json" "$2"; }
+
+describe_node() { echo "Node.js $(node --version), load average $(cut -d' ' -f1 /proc/loadavg) at the start."; }

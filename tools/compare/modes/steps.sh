@@ -1,0 +1,63 @@
+#!/usr/bin/env bash
+# tools/bench-compare steps
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+bench=$top/clients/typescript/bench/steps
+
+# Append the figures of system $1 at the addresses $2 to its file. 64 tasks come first, as they warm it up sooner.
+measure_steps() {
+    RESTATE_LOGGING=ERROR node "$bench/measure.js" "$1" "$2" "$seconds" 64 1 >>"$work/$1.figures"
+    say "$1: $(tail -n 1 "$work/$1.figures")"
+}
+
+# Each system starts empty, and runs alone.
+measure_systems() {
+    start_fresh holdfast
+    measure_steps holdfast "$holdfast_endpoints"
+    end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
+
+    start_postgres
+    start_standby
+    postgres_title="PostgreSQL $(postgres_version) with a synchronous standby"
+    measure_steps dbos "postgres://bench@127.0.0.1:$postgres_port/postgres?sslmode=disable"
+    end_postgres
+    rm -rf "$work/postgres"
+
+    start_fresh restate
+    measure_steps restate "http://127.0.0.1:${restate_admin[1]},http://127.0.0.1:${api[1]}"
+    end_nodes KILL 2>/dev/null
+}
+
+# print_system NAME TITLE
+print_system() {
+    local file=$work/$1.figures field
+    printf '| %s |' "$2"
+    for field in 3 1; do
+        printf ' %s | %s |' "$(median_and_range "$file" $field)" \
+            "$(ratio "$(figure "$work/holdfast.figures" $field)" "$(figure "$file" $field)" 2)"
+    done
+    printf ' %s |\n' "$(median_and_range "$file" 2)"
+}
+
+run_steps() {
+    local round
+    install_client "$bench"
+    restate_server=$bench/node_modules/@restatedev/restate-server-linux-$(node -p process.arch)/bin/restate-server
+    describe_machine
+    describe_node
+    for round in $(seq "$rounds"); do
+        say "round $round of $rounds: steps per second and the client's CPU time per step, with 64 tasks and with 1"
+        measure_systems
+    done
+    echo
+    echo "| steps per second | 1 task | Holdfast's ratio | 64 tasks | Holdfast's ratio | the client's CPU time per step at 64 tasks, us |"
+    echo '| --- | --- | --- | --- | --- | --- |'
+    print_system holdfast 'Holdfast, 3 nodes'
+    print_system dbos "DBOS $(package_version "$bench" @dbos-inc/dbos-sdk), $postgres_title"
+    print_system restate "Restate $(package_version "$bench" @restatedev/restate-server), 3 nodes"
+    printf '\nMedians and ranges of %s rounds of %s s. A task has 20 steps of 1 KiB.\n\n' "$rounds" "$seconds"
+
+    archive=none start_fresh holdfast # Only the tasks may cause commands.
+    node "$bench/print-counts.js" "$holdfast_endpoints" "$tasks"
+    end_nodes KILL 2>/dev/null
+}

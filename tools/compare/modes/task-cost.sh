@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# tools/bench-compare task-cost
+# shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
+
+client=$top/clients/typescript
+rows=("the client's CPU time, ms" "the three nodes' CPU time, ms" requests commands 'stored per node, kB')
+
+build_earlier_client() {
+    mkdir "$work/client"
+    git -C "$top" archive "$earlier_client:clients/typescript" | tar -x -C "$work/client" ||
+        die "--earlier-client $earlier_client is not a commit with a TypeScript client"
+    ln -s "$client/node_modules" "$work/client/node_modules"
+    node "$work/client/scripts/build.js" --noCheck --noResolve
+}
+
+# measure_cost NAME BUILD CLIENT: one round. The client always talks to the leader, as forwarding costs CPU time.
+measure_cost() {
+    local leading
+    daemon=$2/holdfastd
+    start_fresh holdfast
+    leading=$(leader)
+    node "$client/bench/task-cost.js" "$3" "http://127.0.0.1:${api[leading]}" "$holdfast_endpoints" "$tasks" >>"$work/$1.figures"
+    end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
+}
+
+run_task-cost() {
+    local round row
+    [[ -n $earlier && -n $earlier_client ]] || die '"task-cost" requires --earlier and --earlier-client'
+    install_client
+    build_earlier_client
+    describe_machine
+    describe_node
+    for round in $(seq "$rounds"); do
+        say "round $round of $rounds"
+        ((round % 2)) || measure_cost earlier "$earlier" "$work/client"
+        measure_cost this "$build" "$client"
+        ! ((round % 2)) || measure_cost earlier "$earlier" "$work/client"
+    done
+    printf '\n| per 1000 tasks without steps | this build | earlier | ratio |\n| --- | --- | --- | --- |\n'
+    for row in "${!rows[@]}"; do
+        print_comparison "${rows[row]}" "$work/this.figures" "$work/earlier.figures" $((row + 1))
+    done
+    printf '\nMedians and ranges of %s rounds (A B B A), each with %s tasks on empty nodes.\n' "$rounds" "$tasks"
+}
