@@ -129,7 +129,7 @@ clean-local:
 
 product_objects = $(libbase_a_OBJECTS) $(libstorage_a_OBJECTS) $(libraftroom_a_OBJECTS) $(libapi_a_OBJECTS) \
 	$(holdfastd_OBJECTS) $(libtools_a_OBJECTS) $(holdfast_OBJECTS) $(holdfast_bench_OBJECTS)
-$(product_objects): $(top_srcdir)/VERSION
+$(product_objects) $(tests_lib_libtests_a_OBJECTS) $(tests_cluster_nodes_test_sentry_OBJECTS): $(top_srcdir)/VERSION
 
 check-includes: $(product_objects)
 	$(AM_V_at)$(top_srcdir)/tools/check-includes $(top_srcdir) $(product_objects)

@@ -30,6 +30,7 @@ static struct import_record valid(enum import_kind kind)
         {IMPORT_ERASURE, .erasure = {.id = 1, .user_id = TEXT("u")}},
         {IMPORT_DELETED_SESSION, .deleted_session = {.id = TEXT("s")}},
         {IMPORT_ANSWER, .answer = {.key = TEXT("k")}},
+        {IMPORT_STEP, .step = {TEXT("t"), .row.name = TEXT("s")}},
     };
 
     return records[kind - IMPORT_AGENT];
@@ -138,6 +139,8 @@ static void numbers_are_limited(void **state)
         {IMPORT_EVENT_ID, AT(event_id.last_seq), 5, LIMIT_IMPORT_SEQ},
         {IMPORT_EVENT, AT(event.plain_bytes), 2, LIMIT_EVENT_DATA_BYTES},
         {IMPORT_AGENT, AT(agent.max_starts_per_minute), 0, LIMIT_STARTS_PER_MINUTE},
+        {IMPORT_STEP, AT(step.row.seq), 0, LIMIT_TASK_STEPS},
+        {IMPORT_STEP, AT(step.row.until_ms), 0, LIMIT_TIME_MS},
         {IMPORT_TASK, AT(task.row.parallel), 1, LIMIT_LANE_PARALLEL},
         {IMPORT_TASK, AT(task.row.priority), 0, LIMIT_TASK_PRIORITY},
         {IMPORT_TASK, AT(task.row.max_attempts), 1, LIMIT_TASK_ATTEMPTS},
@@ -169,6 +172,9 @@ static void texts_are_limited(void **state)
         {IMPORT_TASK, AT(task.row.user_id), 0, LIMIT_ID_BYTES},
         {IMPORT_TASK, AT(task.row.lane), 0, LIMIT_ID_BYTES},
         {IMPORT_TASK, AT(task.row.blocks), 0, LIMIT_ID_BYTES},
+        {IMPORT_STEP, AT(step.row.name), 1, LIMIT_ID_BYTES},
+        {IMPORT_STEP, AT(step.row.value), 0, LIMIT_BODY_BYTES},
+        {IMPORT_TASK, AT(task.row.suspended_on), 0, LIMIT_ID_BYTES},
         {IMPORT_TASK, AT(task.row.holder), 0, LIMIT_ID_BYTES},
         {IMPORT_TASK, AT(task.row.error_type), 0, LIMIT_ID_BYTES},
         {IMPORT_DELETED_SESSION, AT(deleted_session.deleted_by), 0, LIMIT_ID_BYTES},
@@ -227,7 +233,7 @@ static void a_batch_has_whole_records_of_known_kinds_up_to_its_limit(void **stat
     assert_int_equal(decode_batch(slice_of(records.data, records.size - 1)), STATUS_CORRUPT);
     import_record_encode(&record, &records);
     assert_int_equal(decode_batch(buffer_slice(&records)), STATUS_CORRUPT);
-    records.data[0] = IMPORT_ANSWER + 1;
+    records.data[0] = IMPORT_KINDS;
     assert_int_equal(decode_batch(buffer_slice(&records)), STATUS_UNSUPPORTED);
     buffer_close(&records);
 }

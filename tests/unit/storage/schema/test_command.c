@@ -93,6 +93,7 @@ static struct operation make_operation_on_tasks(enum operation_kind kind)
         break;
     default:
         operation.task = (struct task_operation){.id = TEXT("t"), .epoch = 1, .value = TEXT("1")};
+        operation.task.name = TEXT("n");
         break;
     }
     return operation;
@@ -593,7 +594,8 @@ static void only_what_makes_the_state_grow_adds(void **state)
                     kind == OPERATION_NAMESPACE_PUT || kind == OPERATION_NAMESPACE_PATCH ||
                     kind == OPERATION_AGENT_PUT || kind == OPERATION_TASKS_CREATE ||
                     kind == OPERATION_SCHEDULE_PUT || kind == OPERATION_SCHEDULE_PATCH ||
-                    kind == OPERATION_IMPORT_BEGIN || kind == OPERATION_IMPORT_PUT;
+                    kind == OPERATION_IMPORT_BEGIN || kind == OPERATION_IMPORT_PUT ||
+                    kind == OPERATION_TASK_STEP || kind == OPERATION_TASK_SIGNAL;
 
         bool reads = kind == OPERATION_ITEM_GET || kind == OPERATION_SESSION_GET;
 
