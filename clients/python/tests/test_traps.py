@@ -22,7 +22,7 @@ def cluster():
 
 def test_after_a_fork_each_process_has_its_own_connections_and_background_thread(cluster):
     program = """
-import warnings
+import gc, warnings
 warnings.filterwarnings("ignore", ".* is multi-threaded")  # Python 3.12 says so at each such fork.
 
 def work(name):
@@ -39,6 +39,7 @@ children = []
 for i in range(3):
     if (child := os.fork()) == 0:
         work(f"child{i}")
+        gc.collect()  # Warns of inherited sockets that are still open.
         os._exit(0)
     children.append(child)
 work("after")

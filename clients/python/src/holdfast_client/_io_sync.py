@@ -57,7 +57,8 @@ class _Stream(httpcore2.NetworkStream):
         server_hostname: str | None = None,
         timeout: float | None = None,
     ) -> httpcore2.NetworkStream:
-        return _Stream(self._inner.start_tls(ssl_context, server_hostname, _timeout()))
+        self._inner = self._inner.start_tls(ssl_context, server_hostname, _timeout())
+        return self
 
     def get_extra_info(self, info: str) -> Any:
         return self._inner.get_extra_info(info)
@@ -72,7 +73,8 @@ def _addresses_of(host: str, port: int) -> list[tuple[str, int]]:
 class _Backend(httpcore2.NetworkBackend):
     """Divides the time among a name's addresses, and begins with the one that last worked."""
 
-    def __init__(self) -> None:
+    def __init__(self, streams: weakref.WeakSet[_Stream]) -> None:
+        self._streams = streams
         self._working: dict[tuple[str, int], tuple[str, int]] = {}
 
     def connect_tcp(
@@ -89,12 +91,13 @@ class _Backend(httpcore2.NetworkBackend):
         for address in addresses:
             seconds = _timeout() / (len(addresses) - len(errors))
             try:
-                stream = httpcore2.SyncBackend().connect_tcp(*address, seconds)
+                stream = _Stream(httpcore2.SyncBackend().connect_tcp(*address, seconds))
             except (httpcore2.ConnectError, httpcore2.ConnectTimeout) as error:
                 errors.append(error)
             else:
                 self._working[host, port] = address
-                return _Stream(stream)
+                self._streams.add(stream)
+                return stream
         # A timeout takes precedence, because it gives the next attempt more time.
         raise max(errors, key=lambda error: isinstance(error, httpcore2.ConnectTimeout))
 
@@ -103,15 +106,19 @@ class _Connections:
     def __init__(self, trust: ssl.SSLContext | None) -> None:
         self.pid = os.getpid()
         self.turns = threading.Semaphore(MOST_CALLS)
-        self.calls = httpcore2.ConnectionPool(trust, network_backend=_Backend(), **POOL)
-        self.waits = httpcore2.ConnectionPool(trust, network_backend=_Backend(), **POOL)
-        weakref.finalize(self, self._close, self.pid, self.calls, self.waits)
+        streams: weakref.WeakSet[_Stream] = weakref.WeakSet()
+        self.calls = httpcore2.ConnectionPool(trust, network_backend=_Backend(streams), **POOL)
+        self.waits = httpcore2.ConnectionPool(trust, network_backend=_Backend(streams), **POOL)
+        weakref.finalize(self, self._close, self.pid, streams, self.calls, self.waits)
 
     @staticmethod
-    def _close(pid: int, *pools: httpcore2.ConnectionPool) -> None:
-        if pid == os.getpid():  # After a fork, a thread that is gone may hold their locks.
-            for pool in pools:
-                pool.close()
+    def _close(pid: int, streams: Iterable[_Stream], *pools: httpcore2.ConnectionPool) -> None:
+        """After a fork, a thread that is gone may hold the pools' locks.
+
+        The child closes only its copies of the sockets, which sends nothing.
+        """
+        for each in pools if pid == os.getpid() else streams:
+            each.close()
 
 
 class Pools:
