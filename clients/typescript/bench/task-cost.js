@@ -25,6 +25,6 @@ await worker.close()
 const client_cpu = (cpuTime() - cpu_before) / tasks
 
 const cost = growth(before, await readFlushedUsage(endpoints), tasks / 1000)
-const { queued, running } = await hf.agents.get(TASK.agent_id)
+const { queued, running } = (await hf.request('GET', `agents/${TASK.agent_id}`)).body
 if (queued + running !== 0) throw new Error(`${queued + running} of ${tasks} tasks did not finish`)
 console.log([client_cpu, cost.cpu_seconds * 1000, cost.requests, cost.commands, cost.stored_bytes / 1000].join(' '))

@@ -39,9 +39,21 @@ print_system() {
     printf ' %s |\n' "$(median_and_range "$file" 2)"
 }
 
+# Restate contacts api.github.com even without telemetry, so start again in a network that has only loopback.
+isolate_network() {
+    local flags=(--net)
+    [ -z "${BENCH_COMPARE_ISOLATED:-}" ] || return 0
+    [ "$(id -u)" = 0 ] || flags+=(--map-current-user --keep-caps)
+    unshare "${flags[@]}" ip link set lo up ||
+        die 'could not create a network namespace; this requires iproute2, and root or user namespaces'
+    clean_up
+    BENCH_COMPARE_ISOLATED=1 exec unshare "${flags[@]}" sh -c 'ip link set lo up && exec "$@"' sh "$0" "${arguments[@]}"
+}
+
 run_steps() {
     local round
     install_client "$bench"
+    isolate_network
     restate_server=$bench/node_modules/@restatedev/restate-server-linux-$(node -p process.arch)/bin/restate-server
     describe_machine
     describe_node

@@ -10,7 +10,7 @@ build_earlier_client() {
     git -C "$top" archive "$earlier_client:clients/typescript" | tar -x -C "$work/client" ||
         die "--earlier-client $earlier_client is not a commit with a TypeScript client"
     ln -s "$client/node_modules" "$work/client/node_modules"
-    node "$work/client/scripts/build.js" --noCheck --noResolve
+    "$client/node_modules/.bin/tsc" --project "$work/client" --noCheck --noResolve --declaration false >&2
 }
 
 # measure_cost NAME BUILD CLIENT: one round. The client always talks to the leader, as forwarding costs CPU time.
