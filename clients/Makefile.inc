@@ -68,6 +68,7 @@ clients_tests = \
 	clients/typescript/test/full/recipes.test.js \
 	clients/typescript/test/full/runners.test.js \
 	clients/typescript/test/full/step-counts.test.js \
+	clients/typescript/test/full/steps.test.js \
 	clients/typescript/test/full/waiting-tasks.test.js \
 	tests/console/full/actions.test.js \
 	tests/console/full/failover.test.js \

@@ -1,8 +1,17 @@
 // What a user writes with holdfast-client/ai. It is checked and run as ESM and as CommonJS.
-import { convertToModelMessages, streamText, type AbstractChat, type ChatTransport, type UIMessage } from 'ai'
+import {
+  convertToModelMessages,
+  generateText,
+  jsonSchema,
+  streamText,
+  tool,
+  type AbstractChat,
+  type ChatTransport,
+  type UIMessage,
+} from 'ai'
 import type { Express, Request as ExpressRequest } from 'express'
 import { Holdfast } from 'holdfast-client'
-import { HoldfastChatTransport, answerWith, chatHandler, expressChatHandler } from 'holdfast-client/ai'
+import { HoldfastChatTransport, answerWith, chatHandler, durable, expressChatHandler, stepOf } from 'holdfast-client/ai'
 
 type Message = UIMessage<{ model: string }>
 
@@ -17,6 +26,15 @@ const answer = answerWith<Message>(async ({ messages, signal, onError }) => {
     abortSignal: signal,
     onError,
   }).toUIMessageStream()
+})
+
+const tools = {
+  pay: tool({ inputSchema: jsonSchema<{ sum: number }>({}), execute: (_, options) => stepOf(options).key }),
+}
+export const agent = answerWith(async ({ task }) => {
+  const { staticToolResults } = await generateText({ ...durable(task, { model: 'default', tools }), prompt: 'Hi' })
+  const prompt: string = staticToolResults[0].output
+  return streamText({ ...durable(task, { model: 'default', name: 'reply' }), prompt }).toUIMessageStream()
 })
 
 export const attach = (chat: AbstractChat<Message>): Promise<void> => transport.attach(chat).sendMessage({ text: 'Hi' })

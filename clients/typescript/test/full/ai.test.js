@@ -401,6 +401,9 @@ test('the code of docs/ai.md runs', async (t) => {
   const { api } = await serve((request) => route[request.method](request))
   const [first, second] = [openChat('c', api), openChat('c', api)]
   await first.sendMessage({ text: 'Hi' })
+  await worker.close()
+  const agent = await load('agent.js')
+  t.after(() => agent.worker.close())
   await first.sendMessage({ text: 'Again' })
   await second.resumeStream()
   assert.deepEqual(second.messages.map(textOf), ['Hi', 'Hello', 'Again', 'Hello'])

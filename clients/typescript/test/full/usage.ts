@@ -40,6 +40,16 @@ export async function count(): Promise<number | undefined> {
   }
 }
 
+export const refunds = hf.worker('refunds', async ({ step, waitFor }) => {
+  const offer = await step('offer', async ({ key }) => ({ key, times: [new Date()], token, total: () => 1 }))
+  offer satisfies { key: string; times: string[]; token?: string }
+  // @ts-expect-error Methods are not stored.
+  void offer.total
+  const nothing: null = await step('notify', () => {})
+  const isApproved: boolean | undefined = (await waitFor<boolean>('approval', { timeout_ms: 1 }))?.value
+  return isApproved ?? nothing
+})
+
 // @ts-expect-error A task needs an agent.
 void hf.tasks.create({ payload: 1 })
 // @ts-expect-error The item may be missing.

@@ -59,10 +59,14 @@ export class Cluster {
   directory = mkdtempSync(join(tmpdir(), 'holdfast-client.'))
   nodes = []
   #flags = []
+  #daemon
+  #env
 
   /** With `secure`, `ca` is the authority's certificate and `token` may do everything. */
-  static async start({ size = 3, secure = false, flags = [] } = {}) {
+  static async start({ size = 3, secure = false, flags = [], daemon = DAEMON, env } = {}) {
     const cluster = new Cluster()
+    cluster.#daemon = daemon
+    cluster.#env = env
     for (let i = 1; i <= size; i++) {
       const [api, peer] = [await takePort(), await takePort()]
       const url = `${secure ? 'https' : 'http'}://127.0.0.1:${api}`
@@ -102,7 +106,10 @@ export class Cluster {
     const addresses = ['--api-address', `127.0.0.1:${node.api}`, '--peer-address', `127.0.0.1:${node.peer}`]
     const flags = ['--name', node.name, '--data-dir', node.directory, ...addresses, ...this.#flags]
     // setpriv ends the node when the test dies.
-    node.process = spawn('setpriv', ['--pdeathsig', 'KILL', DAEMON, ...flags], { stdio: ['ignore', log, log] })
+    node.process = spawn('setpriv', ['--pdeathsig', 'KILL', this.#daemon, ...flags], {
+      stdio: ['ignore', log, log],
+      env: { ...process.env, ...this.#env },
+    })
     node.process.unref()
     closeSync(log)
     await this.client({ endpoints: node.url }).request('GET', '/readyz', { deadline_ms: PATIENCE_MS })
