@@ -42,7 +42,7 @@ export async function count(): Promise<number | undefined> {
 
 export const refunds = hf.worker('refunds', async ({ step, waitFor }) => {
   const offer = await step('offer', async ({ key }) => ({ key, times: [new Date()], token, total: () => 1 }))
-  offer satisfies { key: string; times: string[]; token?: string }
+  offer satisfies { key: string; times: string[]; token: string | undefined }
   // @ts-expect-error Methods are not stored.
   void offer.total
   const nothing: null = await step('notify', () => {})
