@@ -43,6 +43,8 @@ def test_each_imported_package_is_declared():
                 modules |= {each.name for each in node.names}
             elif isinstance(node, ast.ImportFrom) and node.level == 0:
                 modules.add(node.module)
+        if path.name == "holdfast_client_pytest.py":  # Only pytest loads the plugin.
+            modules -= {"pytest", "holdfast_client", "holdfast_client.testing"}
         for top in {name.split(".")[0] for name in modules} - sys.stdlib_module_names:
             assert any(each.name in owners[top] for each in declared), f"{path} imports {top}"
 
