@@ -193,6 +193,8 @@ export class Run {
     const getReason = (): StopReason | undefined => this.stop_reason
     const getSignal = (): AbortSignal => this.#signal()
     return {
+      // Not after the row: V8 is much slower at adding members to a literal that starts with a spread.
+      [STEPS]: () => this.#getSteps(),
       ...(this.row as Task & { payload: never }),
       get signal() {
         return getSignal()
@@ -220,7 +222,6 @@ export class Run {
       step: (name, work) => this.#getSteps().step(name, work) as Promise<never>,
       waitFor: (name, options) => this.#getSteps().wait(name, options) as Promise<never>,
       sleep: (name, ms) => this.#getSteps().wait(name, { timeout_ms: ms }, () => undefined) as Promise<void>,
-      [STEPS]: () => this.#getSteps(),
     }
   }
 
