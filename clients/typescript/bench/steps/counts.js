@@ -75,7 +75,7 @@ export async function checkSleeps(endpoints) {
 export async function suspendTasks(hf, agent_id, ids) {
   for (let i = 0; i < ids.length; i += BATCH)
     await hf.tasks.create(ids.slice(i, i + BATCH).map((id) => ({ id, agent_id })))
-  for await (const task of hf.tasks.list({ agent_id, limit: 500 })) {
+  for await (const task of hf.tasks.list({ agent_id, order: 'asc', limit: 500 })) {
     if (!task.suspended_on) await until(async () => (await hf.tasks.get(task.id)).suspended_on)
   }
 }
