@@ -18,7 +18,9 @@ export class FrameParser {
   push(bytes: Uint8Array): RawFrame[] {
     const text = this.#decoder.decode(bytes, { stream: true })
     if (text === '') return []
-    const lines = (this.#endedWithReturn && text[0] === '\n' ? text.slice(1) : text).split(/\r\n|\r|\n/)
+    const rest = this.#endedWithReturn && text[0] === '\n' ? text.slice(1) : text
+    // Not split() with a pattern: V8 has a slow path for that, which executes the pattern at every character.
+    const lines = rest.replace(/\r\n?/g, '\n').split('\n')
     this.#endedWithReturn = text.endsWith('\r')
     lines[0] = this.#line + lines[0]
     this.#line = lines.pop() as string
