@@ -212,6 +212,7 @@ static enum status find_schedules(struct timekeeper *keeper, uint64_t wall_ms)
     memcpy(keeper->missing_zone, missing_zone, sizeof missing_zone);
     unlock(keeper);
     if (status == STATUS_OK && operation.runs.n_runs > 0) {
+        operation.preconditions.if_match = (struct condition){CONDITION_TAGS, 1, {revision}};
         keeper->run_revision = revision;
         keeper->run_ms = keeper->now_ms;
         offer(keeper, &operation);

@@ -294,7 +294,20 @@ static enum status create_task(struct execution *execution, const struct schedul
     return status;
 }
 
-static enum status run(struct execution *execution, const struct schedule_run *run)
+/* From this feature level on, a first time counts only for the version that it was computed for. */
+#define CURRENT_PLAN_LEVEL 4
+
+/* Each change of the timing sets next_at_ms to 0, so that alone does not reveal a second change.
+ * @seen has the revision at which the leader read the schedules. */
+static bool is_outdated(const struct execution *execution, const struct schedule_row *row,
+                        const struct condition *seen)
+{
+    return execution->feature_level >= CURRENT_PLAN_LEVEL && row->next_at_ms == 0 &&
+           seen->kind == CONDITION_TAGS && row->revision > seen->tags[0];
+}
+
+static enum status run(struct execution *execution, const struct schedule_run *run,
+                       const struct condition *seen)
 {
     struct schedule_row was;
     struct schedule_row row;
@@ -306,7 +319,8 @@ static enum status run(struct execution *execution, const struct schedule_run *r
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
-    if (!is_among_due(&was) || was.next_at_ms != run->was_ms) {
+    if (!is_among_due(&was) || was.next_at_ms != run->was_ms ||
+        is_outdated(execution, &was, seen)) {
         return STATUS_OK; /* It was changed since, or this is done already. */
     }
     row = was;
@@ -326,7 +340,7 @@ enum status execute_schedules_run(struct execution *execution, const struct oper
         if (change_set_is_half_full(execution)) {
             break; /* The other schedules are still due, so the leader proposes them again. */
         }
-        status = run(execution, &operation->runs.runs[i]);
+        status = run(execution, &operation->runs.runs[i], &operation->preconditions.if_match);
     }
     result->outcome = OUTCOME_NO_CONTENT;
     return status == STATUS_OK ? execution_leave(execution) : status;

@@ -61,6 +61,26 @@ static struct schedule_row row_of(struct execution_fixture *f)
     return row;
 }
 
+static void a_time_for_an_earlier_expression_is_ignored_from_level_4_on(void **state)
+{
+    struct execution_fixture *f = *state;
+    struct new_task task = in_its_lane("1");
+    struct schedule_run first = {FIXTURE_NAMESPACE_ID, slice_of_string("s"), 0, 0, NINE_MS};
+    struct operation plan = {.kind = OPERATION_SCHEDULES_RUN, .runs = {1, &first}};
+
+    for (unsigned level = 3; level <= 4; level++) {
+        f->execution.feature_level = level;
+        assert_true(outcome_is_success(put(f, OPERATION_SCHEDULE_PUT, "0 9 * * *", &task)));
+        plan.preconditions.if_match = (struct condition){CONDITION_TAGS, 1, {row_of(f).revision}};
+        assert_int_equal(put(f, OPERATION_SCHEDULE_PATCH, "* * * * *", &task), OUTCOME_OK);
+        assert_int_equal(execution_run(f, &plan), OUTCOME_NO_CONTENT);
+        assert_int_equal(row_of(f).next_at_ms, level == 3 ? NINE_MS : 0);
+    }
+    plan.preconditions.if_match.tags[0] = row_of(f).revision;
+    assert_int_equal(execution_run(f, &plan), OUTCOME_NO_CONTENT);
+    assert_int_equal(row_of(f).next_at_ms, NINE_MS);
+}
+
 static void each_time_gives_one_task(void **state)
 {
     struct execution_fixture *f = *state;
@@ -165,6 +185,7 @@ static void a_put_keeps_the_pause_from_level_3_on(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_time_for_an_earlier_expression_is_ignored_from_level_4_on),
         TEST(each_time_gives_one_task),
         TEST(one_task_at_most_waits),
         TEST(the_same_timing_keeps_the_next_time),
