@@ -21,7 +21,7 @@ import {
   type StopReason,
 } from './task-errors.js'
 import { Backoff, TIMED_OUT, sleep, within } from './time.js'
-import { collectInto, intercept, transactionOf, type Step, type Transaction } from './transaction.js'
+import { collectInto, intercept, type Step, type Transaction } from './transaction.js'
 import type { ErrorFields, Stored, Task } from './types.js'
 
 // How long a stopped handler may take before it is reported. Nodes wait 30 s for a cancelled one.
@@ -61,13 +61,15 @@ export interface RunContext {
   handler: Handler<never>
   clientOf(scope: Scope): Client
   completions: Completions
+  /** Completes a task without effects, in the next poll if possible. */
+  complete(run: Run, end: Operation): Promise<void>
   describeError?: (error: unknown, task: Task) => ErrorFields
   /** Aborts when the worker sends nothing more. */
   silenced: AbortSignal
 }
 
 /** Repeats the request until it is answered, or the worker sends nothing more. */
-export async function sendEnd({ cluster, silenced }: RunContext, operation: Operation): Promise<void> {
+export async function sendEnd({ cluster, silenced }: Pick<RunContext, 'cluster' | 'silenced'>, operation: Operation): Promise<void> {
   await call({ cluster }, operation, { deadline_ms: Infinity, signal: silenced, background: true })
 }
 
@@ -178,8 +180,9 @@ export class Run {
   /** Gives back a task whose handler has not started. Never rejects. */
   async decline(): Promise<void> {
     this.state = 'ending'
-    if (!this.#isAbandoned)
-      await this.#send(this.#request('release', {})).catch((error: unknown) => this.#endAfterRefusal(error))
+    if (this.#isAbandoned) return
+    const release = this.#request('release', {})
+    await this.#context.completions.send([release]).catch((error: unknown) => this.#endAfterRefusal(error))
   }
 
   #task(): RunningTask<never> & { [STEPS]: () => Steps } {
@@ -291,8 +294,8 @@ export class Run {
     })
     const effects = this.#effects.filter((_, index) => !this.#discarded?.has(index))
     try {
-      if (effects.length > 0) await this.#send(transactionOf([...effects, end]))
-      else await (isCancelled ? this.#send(end) : this.#context.completions.send(end))
+      if (effects.length > 0 || isCancelled) await this.#context.completions.send([...effects, end])
+      else await this.#context.complete(this, end)
     } catch (error) {
       if (isInvalidRequest(error)) this.#unstorable = { error }
       throw error

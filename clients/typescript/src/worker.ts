@@ -1,27 +1,24 @@
-// A worker: one registration, one poll at a time, and the handlers of the tasks that the polls bring.
+// A worker: its options, its instances, and its shutdown.
 import * as is from './arguments.js'
-import { bodyOf, call, type SendOptions } from './call.js'
 import type { Client } from './client.js'
 import type { Cluster, Scope } from './cluster.js'
 import { Completions } from './completions.js'
-import { KnownError, isAbsence, isRefusal } from './errors.js'
-import { repeatable, withQuery, write, type Operation } from './operation.js'
-import { Run, sendEnd, type Handler, type RunContext } from './run.js'
-import type { StopReason } from './task-errors.js'
-import { Backoff, after, now, sleep, within } from './time.js'
-import type { ErrorFields, PollResult, Task } from './types.js'
+import { KnownError } from './errors.js'
+import { Instance, MOST_HELD, type InstanceContext } from './instance.js'
+import { sendEnd, type Handler } from './run.js'
+import { Slots } from './slots.js'
+import { after, now, within } from './time.js'
+import type { ErrorFields, Task } from './types.js'
 
-const MOST_TAKEN = 32
-const LONGEST_WAIT_MS = 30_000
-// The return of a stopped handler wakes no poll, so polls are short while there is one.
-const SHORT_WAIT_MS = 200
 // After the grace period: for ends that are under way, and for all that is left.
 const LAST_ENDS_MS = 2500
 const LEAVE_MS = 5000
 
 export interface WorkerOptions {
-  /** How many handlers run at a time: 1 (the default) to 256. */
+  /** How many handlers run at a time: 1 (the default) to 10 000. */
   concurrency?: number
+  /** How many more tasks are taken ahead, and withheld from other workers: 0 (the default) to 10 000. */
+  prefetch?: number
   /** The lease: how long after its last poll the worker counts as lost. 1000 to 300 000; 15 000 by default. */
   ttl_ms?: number
   /** How long `close()` waits for handlers; 25 000 by default. */
@@ -49,7 +46,8 @@ export class ProcessBlocked extends KnownError {
 }
 
 const checkOptions = is.object({
-  concurrency: is.integer(1, 256),
+  concurrency: is.integer(1, 10_000),
+  prefetch: is.integer(0, 10_000),
   ttl_ms: is.integer(1000, 300_000),
   grace_ms: is.limit_ms,
   address: is.text,
@@ -58,27 +56,16 @@ const checkOptions = is.object({
 })
 
 export class Worker {
-  /** The name of the instance. */
+  /** The name of the instance. Above 256 tasks, the worker also registers `NAME-2`, `NAME-3`, and so on. */
   readonly name: string
   /** Resolves when the worker is closed. Rejects if the cluster refuses it, for example for a missing right. */
   readonly done: Promise<void>
   readonly #cluster: Cluster
-  readonly #context: RunContext
-  readonly #path: string
-  readonly #options: WorkerOptions
+  readonly #instances: Instance[]
+  readonly #grace_ms: number
   readonly #ttl_ms: number
   readonly #polling = new AbortController()
   readonly #ending = new AbortController()
-  /** All runs, until their end was answered. */
-  readonly #runs = new Set<Run>()
-  /** Those that polls name, by task id. */
-  readonly #holding = new Map<string, Run>()
-  readonly #waiting = new Set<Run>()
-  readonly #running = new Set<Run>()
-  #epoch: number | undefined
-  #isRegistering = false
-  /** When the last poll that was answered was sent. */
-  #renewed_at = 0
   #closing: Promise<void> | undefined
   #onIdle: (() => void) | undefined
 
@@ -98,17 +85,27 @@ export class Worker {
       .replace(/[^\w.-]/g, '-')
       .slice(0, 100)}-${cluster.uuid().slice(-12)}`
     this.#cluster = cluster
-    this.#context = {
+    const { concurrency = 1, prefetch = 0, ttl_ms = 15_000, grace_ms = 25_000, address, metadata } = options
+    this.#ttl_ms = ttl_ms
+    this.#grace_ms = grace_ms
+    const context: InstanceContext = {
       cluster,
       handler,
       clientOf,
-      completions: new Completions((operation) => sendEnd(this.#context, operation)),
+      completions: new Completions((operation) => sendEnd(context, operation), cluster.nextTurn),
       describeError: options.describeError,
       silenced: this.#ending.signal,
+      slots: new Slots(cluster, concurrency),
+      registration: { ttl_ms, address, metadata },
+      polling: this.#polling.signal,
+      onProgress: () => this.#onIdle?.(),
     }
-    this.#path = `agents/${agent_id}/instances/${this.name}`
-    this.#options = { ...options }
-    this.#ttl_ms = options.ttl_ms ?? 15_000
+    const capacity = concurrency + prefetch
+    const length = Math.ceil(capacity / MOST_HELD)
+    this.#instances = Array.from({ length }, (_, i) => {
+      const name = i === 0 ? this.name : `${this.name}-${i + 1}`
+      return new Instance(context, `agents/${agent_id}/instances/${name}`, Math.ceil((capacity - i) / length))
+    })
     this.done = this.#serve()
     this.done.catch((error: unknown) => cluster.report(error))
   }
@@ -122,28 +119,15 @@ export class Worker {
   }
 
   async #serve(): Promise<void> {
-    const { signal } = this.#polling
     const stopWatching = this.#watchEventLoop()
-    let backoff = new Backoff()
     try {
-      while (!signal.aborted) {
-        const began = now()
-        try {
-          if (this.#epoch === undefined) await this.#register()
-          await this.#poll()
-          backoff = new Backoff()
-        } catch (error) {
-          if (signal.aborted) break
-          if (this.#epoch !== undefined && isAbsence(error)) this.#epoch = undefined
-          else if (isRefusal(error)) throw error
-          else this.#noteFailure(began)
-          this.#cluster.report(error)
-          await sleep(backoff.next(), signal)
-        }
-      }
+      await Promise.all(this.#instances.map((instance) => instance.serve()))
     } catch (error) {
       this.#polling.abort()
-      this.#stopAll('lost')
+      for (const instance of this.#instances) {
+        instance.stopAll('lost')
+        instance.drain()
+      }
       this.#closing ??= this.#finishEnds()
       throw error
     } finally {
@@ -152,138 +136,26 @@ export class Worker {
     await this.#closing
   }
 
-  #persistently(): SendOptions {
-    const { signal } = this.#polling
-    return { deadline_ms: Infinity, signal, background: true, onRetry: (began) => this.#noteFailure(began) }
-  }
-
-  async #register(): Promise<void> {
-    const { address, metadata } = this.#options
-    const operation = write('PUT', this.#path, { ttl_ms: this.#ttl_ms, address, metadata })
-    this.#isRegistering = true
-    try {
-      this.#epoch = (await bodyOf<{ epoch: number }>({ cluster: this.#cluster }, operation, this.#persistently())).epoch
-    } finally {
-      this.#isRegistering = false
-      this.#onIdle?.()
-    }
-  }
-
-  /** Only an attempt that began after the lease counts: a process that was blocked first asks what it still has. */
-  #noteFailure(began: number): void {
-    if (began - this.#renewed_at > this.#ttl_ms) this.#stopAll('lost')
-  }
-
-  async #poll(): Promise<void> {
-    let sent_at = 0
-    let named = new Map<string, Run>()
-    const renew = (): Operation => {
-      sent_at = now()
-      named = new Map(this.#holding)
-      const holding = Object.fromEntries(Array.from(named, ([id, run]) => [id, run.row.epoch]))
-      const take = this.#closing ? 0 : Math.min(Math.max(this.#freeSlots() - this.#waiting.size, 0), MOST_TAKEN)
-      const hasStopped = [...this.#running].some((run) => run.stop_reason !== undefined)
-      const wait_ms = hasStopped ? SHORT_WAIT_MS : Math.min(Math.floor(this.#ttl_ms / 3), LONGEST_WAIT_MS)
-      return {
-        ...repeatable(write('POST', `${this.#path}/poll`, { epoch: this.#epoch, holding, take, wait_ms })),
-        wait_ms,
-      }
-    }
-    const { tasks, stop } = await bodyOf<PollResult>({ cluster: this.#cluster }, renew(), {
-      ...this.#persistently(),
-      renew,
-    })
-    this.#renewed_at = sent_at
-
-    for (const [id, reason] of Object.entries(stop)) {
-      const run = named.get(id)
-      if (run === undefined) continue
-      this.#forget(run)
-      this.#stop(run, reason === 'cancelled' ? 'cancelled' : 'lost')
-    }
-    for (const row of tasks) this.#accept(row)
-    this.#startWaiting()
-  }
-
-  #freeSlots(): number {
-    return (this.#options.concurrency ?? 1) - this.#running.size
-  }
-
-  #accept(row: Task): void {
-    const earlier = this.#holding.get(row.id)
-    if (earlier?.row.epoch === row.epoch) return
-    if (earlier !== undefined) this.#stop(earlier, 'lost')
-    const run = new Run(this.#context, row)
-    this.#runs.add(run)
-    this.#holding.set(row.id, run)
-    this.#waiting.add(run)
-  }
-
-  #startWaiting(): void {
-    for (const run of this.#waiting) {
-      if (this.#closing) {
-        this.#decline(run)
-      } else if (this.#freeSlots() > 0) {
-        this.#waiting.delete(run)
-        this.#running.add(run)
-        const onReturn = (): void => {
-          this.#running.delete(run)
-          this.#startWaiting()
-        }
-        void run.execute(onReturn).then(() => this.#finish(run))
-      }
-    }
-  }
-
-  #decline(run: Run): void {
-    this.#waiting.delete(run)
-    void run.decline().then(() => this.#finish(run))
-  }
-
-  #stop(run: Run, reason: StopReason): void {
-    run.stop(reason)
-    if (this.#waiting.has(run)) this.#decline(run)
-  }
-
-  #stopAll(reason: StopReason): void {
-    for (const run of this.#runs) this.#stop(run, reason)
-  }
-
-  #forget(run: Run): void {
-    if (this.#holding.get(run.row.id) === run) this.#holding.delete(run.row.id)
-  }
-
-  #finish(run: Run): void {
-    this.#forget(run)
-    this.#runs.delete(run)
-    this.#onIdle?.()
-  }
-
-  async #until(isOver: () => boolean, limit_ms: number): Promise<void> {
+  async #untilAll(isReady: (instance: Instance) => boolean, limit_ms: number): Promise<void> {
+    const isOver = (): boolean => this.#instances.every(isReady)
     if (isOver()) return
     await within(new Promise<void>((resolve) => (this.#onIdle = () => isOver() && resolve())), limit_ms)
   }
 
   async #finishEnds(limit_ms = LAST_ENDS_MS): Promise<void> {
-    await this.#until(() => [...this.#runs].every((run) => run.state !== 'ending'), limit_ms)
+    await this.#untilAll(({ runs }) => [...runs].every((run) => run.state !== 'ending'), limit_ms)
     this.#ending.abort()
   }
 
   async #close(): Promise<void> {
-    await Promise.resolve() // Until #closing is set.
-    this.#startWaiting()
-    await this.#until(() => this.#runs.size === 0, this.#options.grace_ms ?? 25_000)
+    for (const instance of this.#instances) instance.drain()
+    await this.#untilAll(({ runs }) => runs.size === 0, this.#grace_ms)
     const began = now()
-    this.#stopAll('shutdown')
-    await this.#until(() => !this.#isRegistering, LAST_ENDS_MS) // Deleting the instance needs its epoch.
+    for (const instance of this.#instances) instance.stopAll('shutdown')
+    await this.#untilAll(({ isRegistering }) => !isRegistering, LAST_ENDS_MS) // Deleting an instance needs its epoch.
     this.#polling.abort()
     await this.#finishEnds(began + LAST_ENDS_MS - now())
-    if (this.#epoch === undefined) return
-    const leave = write('DELETE', withQuery(this.#path, { epoch: this.#epoch }))
-    const options = { deadline_ms: began + LEAVE_MS - now(), background: true }
-    await call({ cluster: this.#cluster }, leave, options).catch((error: unknown) => {
-      if (!isAbsence(error)) this.#cluster.report(error)
-    })
+    await Promise.all(this.#instances.map((instance) => instance.unregister(began + LEAVE_MS - now())))
   }
 
   /** Returns the way to stop. */

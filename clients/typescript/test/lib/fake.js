@@ -1,5 +1,6 @@
 // Fake nodes behind a fake fetch(), on a fake clock. A test looks at each request, and answers it.
 import assert from 'node:assert/strict'
+import { setImmediate } from 'node:timers/promises'
 
 import FakeTimers from '@sinonjs/fake-timers'
 import { Holdfast } from 'holdfast-client'
@@ -83,8 +84,9 @@ export class Fake {
     return Promise.race([answered, aborted])
   }
 
-  tick(ms = 0) {
-    return this.clock.tickAsync(ms)
+  async tick(ms = 0) {
+    await this.clock.tickAsync(ms)
+    await setImmediate() // A worker sends its requests at the end of the event loop's turn.
   }
 
   /** The oldest request whose method and path match. */
