@@ -8,6 +8,7 @@ client_tests = \
 	clients/python/tests/_sync/test_conformance.py \
 	clients/python/tests/test_chat_turn.py \
 	clients/python/tests/test_contract.py \
+	clients/python/tests/test_drafts.py \
 	clients/python/tests/test_step_rules.py \
 	clients/python/tests/test_steps.py \
 	clients/python/tests/test_testing.py \

@@ -216,6 +216,7 @@ async def test_a_draft_ends_with_its_step(fake, end):
     await fake.answer("/drafts/")
     await fake.tick(100)
     await fake.answer(OF_A_TASK)
+    await fake.tick(50)
     if end != "event":
         assert (await fake.answer("/drafts/")).body == {"from": 0, "parts": []}
     await fake.expect_no("/drafts/")

@@ -205,7 +205,9 @@ REQUEST: Shape = {
     ),
     "body": check.json_or_bytes,
 }
-REPEATABLE = r"agents/[^/]+/instances/[^/]+/poll|sessions/[^/]+/(touch|drafts/)|items/.*[?&]touch\b"
+REPEATABLE = (
+    r"agents/[^/]+/instances/[^/]+/poll|sessions/[^/]+/(touch|drafts/)|drafts\b|items/.*[?&]touch\b"
+)
 
 
 def request(method: str, path: str, options: Options, base: str, fence: str | None) -> Operation:

@@ -4,6 +4,7 @@ import functools
 import ssl
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from . import _checks as check
 from . import _settings as settings
@@ -13,6 +14,9 @@ from ._io_async import AsyncPools
 from ._io_sync import Pools
 from ._options import Consistency, TokenSource
 from ._time import pick
+
+if TYPE_CHECKING:
+    from ._background.draft_sender import DraftSender
 
 _system_trust = functools.cache(ssl.create_default_context)
 
@@ -50,6 +54,8 @@ class Cluster:
         """The index of the endpoint at which calls begin."""
         self.revision = 0
         """The highest that a response has shown."""
+        self.draft_senders: dict[int, DraftSender] = {}
+        """By process: a fork copies no thread."""
 
         for endpoint in self.endpoints:
             if (

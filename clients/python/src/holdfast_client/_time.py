@@ -5,6 +5,7 @@ from time import monotonic
 
 FIRST_PAUSE_MS = 50
 LONGEST_PAUSE_MS = 2000
+UPGRADE_CHECK_MS = 60_000  # When a feature that an older node has rejected is tried again.
 
 random = SystemRandom().random  # Programs seed the usual generator.
 

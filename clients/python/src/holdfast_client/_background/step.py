@@ -8,7 +8,6 @@ from datetime import UTC, datetime, timedelta
 
 from .._collector import Operations
 from .._operation import Operation
-from . import thread
 from .draft import DraftWriter
 from .run import Run
 
@@ -60,7 +59,7 @@ class Step:
     def _end_drafts(self, committed: Sequence[Operation] = ()) -> None:
         for draft in self._drafts:
             if not any(map(draft._is_replaced_by, committed)):
-                thread.start(draft._withdraw)
+                draft._withdraw()
 
 
 def enclosing_step(run: Run) -> Step | None:
