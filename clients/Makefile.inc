@@ -14,6 +14,7 @@ client_tests = \
 	clients/python/tests/test_testing.py \
 	clients/python/tests/test_traps.py \
 	clients/python/tests/test_worker.py \
+	clients/python/tests/test_worker_batches.py \
 	clients/typescript/test/ai-model.test.js \
 	clients/typescript/test/arguments.test.js \
 	clients/typescript/test/calls.test.js \
@@ -42,6 +43,7 @@ clients_tests = \
 	clients/python/tests/full/test_langgraph_page.py \
 	clients/python/tests/full/test_langgraph_postgres.py \
 	clients/python/tests/full/test_langgraph_store.py \
+	clients/python/tests/full/test_many_tasks.py \
 	clients/python/tests/full/test_openai_agents.py \
 	clients/python/tests/full/test_package.py \
 	clients/python/tests/full/test_recipes.py \

@@ -4,6 +4,7 @@ import os
 
 import pytest
 
+from cluster import Cluster, empty_client
 from dev_nodes import DevNodes
 from fake import Fake
 
@@ -17,6 +18,18 @@ def fake(monkeypatch):
     fake = Fake(monkeypatch)
     yield fake
     fake.close()
+
+
+@pytest.fixture(scope="module")
+def cluster(request):
+    """One node, unless the test module sets CLUSTER to other arguments for Cluster."""
+    with Cluster(**getattr(request.module, "CLUSTER", {"size": 1})) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def hf(cluster):
+    return empty_client(cluster)
 
 
 @pytest.fixture

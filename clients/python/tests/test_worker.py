@@ -11,49 +11,7 @@ import pytest
 
 from fake import ok, problem
 from holdfast_client import Fail, Fenced, HoldfastError, InvalidArgument, Release, TaskError
-
-REGISTER, POLL, LEAVE = (
-    r"^PUT agents/a/instances/[\w.-]+$",
-    "/poll$",
-    r"^DELETE agents/.*\?epoch=5$",
-)
-OF_A_TASK = "^POST (tasks|transactions)"
-FENCED = problem(409, "fenced")
-
-
-def row(id, epoch=7):
-    return {"id": id, "epoch": epoch, "session_id": "s"}
-
-
-class Started:
-    """A worker whose handlers run until the test ends them, also after they were cancelled."""
-
-    def __init__(self, fake, **options):
-        self.fake = fake
-        self.tasks, self.ends = [], []
-        self.worker = fake.client().worker("a", self._handle, **options)
-        self.serving = asyncio.create_task(self.worker.serve())
-
-    async def _handle(self, task):
-        end = self.fake.loop.create_future()
-        self.tasks.append(task)
-        self.ends.append(end)
-        try:
-            return await asyncio.shield(end)
-        except asyncio.CancelledError:
-            return await end
-
-    async def poll(self, *tasks, **stop):
-        """Answers the waiting poll, and returns its body."""
-        return (await self.fake.answer(POLL, ok({"tasks": tasks, "stop": stop}))).body
-
-
-async def start(fake, *ids, **options):
-    started = Started(fake, **options)
-    started.registration = await fake.answer(REGISTER, ok({"epoch": 5}))
-    if ids:
-        await started.poll(*map(row, ids))
-    return started
+from worker_lib import FENCED, LEAVE, OF_A_TASK, POLL, REGISTER, Started, row, start
 
 
 async def test_rule_19_each_worker_has_a_new_name_and_registers_again_after_404(fake):
@@ -110,7 +68,7 @@ async def test_rule_20_one_poll_is_under_way_and_takes_what_the_free_slots_allow
     assert await w.poll(*(row(f"t{i}") for i in range(32))) == {
         "epoch": 5,
         "holding": {},
-        "take": 32,
+        "take": 33,
         "wait_ms": 5000,
     }
     assert (await w.poll(row("last")))["take"] == 1
@@ -377,11 +335,11 @@ async def test_each_handler_gets_a_fresh_copy_of_the_context(fake):
     async def handle(task):
         return variable.set(task.id).old_value
 
-    serving = asyncio.create_task(fake.client().worker("a", handle).serve())
+    serving = asyncio.create_task(fake.client().worker("a", handle, concurrency=2).serve())
     await fake.answer(REGISTER, ok({"epoch": 5}))
     await fake.answer(POLL, ok({"tasks": [row("a"), row("b")], "stop": {}}))
-    for _ in range(2):
-        assert (await fake.answer("complete")).body["result"] == "of the application"
+    completions = (await fake.take(POLL)).body["complete"]
+    assert [each["result"] for each in completions] == ["of the application"] * 2
     assert not serving.done()
 
 

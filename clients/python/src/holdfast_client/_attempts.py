@@ -243,7 +243,8 @@ class Call(Attempts):
             headers["task-epoch"] = self._fence
         headers |= {name.lower(): value.strip() for name, value in operation.headers.items()}
         target = target if self.is_write else self._with_consistency(target)
-        return Request(operation.method, target, headers, operation.body, operation.wait_ms > 0)
+        skips_queue = operation.wait_ms > 0 or operation.is_urgent
+        return Request(operation.method, target, headers, operation.body, skips_queue)
 
     def reply_of(self, status: int, headers: Mapping[str, str], body: bytes) -> Reply:
         content_type = headers.get("content-type", "")

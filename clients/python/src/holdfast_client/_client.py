@@ -11,7 +11,7 @@ from . import _checks as check
 from ._async.call import call as async_call
 from ._async.client import AsyncClient
 from ._background.draft import DraftWriter
-from ._background.poller import WorkerSettings
+from ._background.registration import WorkerSettings
 from ._background.run import DescribeError, Run, StopReason
 from ._background.step import Step
 from ._background.steps import steps_of
@@ -33,7 +33,9 @@ HandlerHook = Callable[["Task | AsyncTask"], AbstractContextManager[object]]
 
 class WorkerOptions(TypedDict, total=False):
     concurrency: int
-    """How many handlers run at a time: 1 (the default) to 256."""
+    """How many handlers run at a time: 1 (the default) to 10 000."""
+    prefetch: int
+    """How many more tasks are taken ahead, and wait for a handler: 0 (the default) to 10 000."""
     ttl_ms: int
     """The lease: how long after its last poll the worker counts as lost; 15 000 by default."""
     grace_ms: float
@@ -45,7 +47,8 @@ class WorkerOptions(TypedDict, total=False):
 
 
 WORKER: check.Shape = {
-    "concurrency": check.integer(1, 256),
+    "concurrency": check.integer(1, 10_000),
+    "prefetch": check.integer(0, 10_000),
     "ttl_ms": check.integer(1000, 300_000),
     "grace_ms": check.limit_ms,
     "address": check.text,
@@ -127,6 +130,7 @@ class _Base:
         settings = WorkerSettings(
             agent_id,
             given(options, "concurrency", 1),
+            given(options, "prefetch", 0),
             given(options, "ttl_ms", 15_000),
             given(options, "grace_ms", 25_000),
             given(options, "address"),

@@ -6,13 +6,14 @@ import inspect
 import threading
 from collections import deque
 from collections.abc import Awaitable, Callable
+from functools import partial
 
 from ._background import thread
 from ._background.endings import Outcome, Release
 from ._background.run import Run
 from ._errors import InvalidArgument
 
-OnReturn = Callable[[Outcome], None]
+OnReturn = Callable[[Run, Outcome], None]
 
 
 class ThreadHandlers:
@@ -22,14 +23,27 @@ class ThreadHandlers:
         self._handler = handler
         self._context = contextvars.copy_context()
         # gevent replaces the queue module's classes with ones that work only within one thread.
-        self._work: deque[tuple[Run, OnReturn] | None] = deque()
+        self._work: deque[Callable[[], None] | None] = deque()
         self._queued = threading.Semaphore(0)
         self._concurrency = concurrency
-        for _ in range(concurrency):
-            threading.Thread(target=self._serve, name="holdfast-handler", daemon=True).start()
+        try:
+            for _ in range(concurrency):
+                threading.Thread(target=self._serve, name="holdfast-handler", daemon=True).start()
+        except RuntimeError as error:
+            self.close()
+            error.add_note(f"lower concurrency={concurrency}, or make the handler an async def")
+            raise
 
-    def launch(self, run: Run, on_return: OnReturn) -> None:
-        self._work.append((run, on_return))
+    def launch(self, runs: list[Run], on_return: OnReturn) -> None:
+        def work(run: Run) -> None:
+            on_return(run, self._call(run))
+
+        self._work.extend([partial(work, run) for run in runs])
+        self._queued.release(len(runs))
+
+    def after_launches(self, callback: Callable[[], None]) -> None:
+        """Calls the function when all launched handlers have begun, and a thread is free."""
+        self._work.append(callback)
         self._queued.release()
 
     def close(self) -> None:
@@ -38,7 +52,7 @@ class ThreadHandlers:
 
     def _serve(self) -> None:
         while self._queued.acquire() and (work := self._work.popleft()) is not None:
-            work[1](self._call(work[0]))
+            work()
             del work  # An idle thread keeps no payload.
 
     def _call(self, run: Run) -> Outcome:
@@ -59,14 +73,25 @@ class LoopHandlers:
         self._loop = asyncio.get_running_loop()
         self.is_closing = False
 
-    def launch(self, run: Run, on_return: OnReturn) -> None:
+    def launch(self, runs: list[Run], on_return: OnReturn) -> None:
         def begin() -> None:
-            thread.spawn(self._call(run, on_return))
+            for run in runs:
+                thread.spawn(self._call(run, on_return))  # Each task copies the context.
 
         try:
             self._loop.call_soon_threadsafe(begin, context=self._context.copy())
         except RuntimeError:  # The application has closed its loop.
-            on_return(Outcome(error=Release()))
+            for run in runs:
+                on_return(run, Outcome(error=Release()))
+
+    def after_launches(self, callback: Callable[[], None]) -> None:
+        """Calls the function when all launched handlers have returned, or wait for something."""
+        loop = self._loop
+        try:
+            # One turn of the loop creates their tasks, one runs them, and one reports the outcomes.
+            loop.call_soon_threadsafe(loop.call_soon, loop.call_soon, callback)
+        except RuntimeError:  # The application has closed its loop.
+            callback()
 
     def close(self) -> None:
         """The application's loop ends what is left."""
@@ -79,12 +104,12 @@ class LoopHandlers:
             if run.stopping.is_set():
                 raise Release
             # A step that the handler has just passed to create_task() begins first.
-            self._loop.call_soon(on_return, Outcome(await self._handler(run)))
+            self._loop.call_soon(on_return, run, Outcome(await self._handler(run)))
         except asyncio.CancelledError as error:
             # A loop that ends cancels all its tasks. That is no fault of this one.
-            on_return(Outcome(error=Release() if self.is_closing else error))
+            on_return(run, Outcome(error=Release() if self.is_closing else error))
         except KeyboardInterrupt:
-            on_return(Outcome(error=Release()))
+            on_return(run, Outcome(error=Release()))
             raise
         except BaseException as error:
-            on_return(Outcome(error=error))
+            on_return(run, Outcome(error=error))

@@ -27,6 +27,8 @@ class Operation:
     wait_ms: float = 0
     """How long the node may wait before it answers."""
     or_skip: bool = False
+    is_urgent: bool = False
+    """It does not queue behind other calls, so its sender must limit the number in flight."""
 
 
 def given(options: Options, name: str, default: Any = None) -> Any:

@@ -8,7 +8,8 @@ from contextlib import contextmanager, nullcontext
 from typing import Any
 
 from ._background import thread
-from ._background.poller import Poller, WorkerSettings
+from ._background.dispatcher import Dispatcher
+from ._background.registration import WorkerSettings
 from ._background.run import Run
 from ._cluster import Cluster
 from ._errors import InvalidArgument
@@ -39,7 +40,7 @@ class Worker:
         self._settings = settings
         self._handler = handler
         self._is_async = is_async
-        self._poller: Poller | None = None
+        self._dispatcher: Dispatcher | None = None
         self._handlers: LoopHandlers | ThreadHandlers | None = None
         self._is_closed = False
 
@@ -84,12 +85,12 @@ class Worker:
         self._is_closed = True
         if isinstance(self._handlers, LoopHandlers):
             self._handlers.is_closing = True
-        if self._poller is not None:
-            thread.soon(self._poller.end_grace if at_once else self._poller.close)
+        if self._dispatcher is not None:
+            thread.soon(self._dispatcher.end_grace if at_once else self._dispatcher.close)
 
     @contextmanager
     def _started(self) -> Iterator[Future[None]]:
-        if self._poller is not None:
+        if self._dispatcher is not None:
             raise InvalidArgument(
                 "the worker", "was already started: create another with hf.worker()"
             )
@@ -98,8 +99,8 @@ class Worker:
             if self._is_async
             else ThreadHandlers(self._handler, self._settings.concurrency)
         )
-        self._poller = Poller(self._cluster, self._settings, handlers.launch)
-        serving = thread.start(self._poller.serve)
+        self._dispatcher = Dispatcher(self._cluster, self._settings, handlers)
+        serving = thread.start(self._dispatcher.serve)
         if self._is_closed:
             self.close()
         try:

@@ -2,7 +2,7 @@
 
 import math
 import threading
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -12,7 +12,7 @@ from .._cluster import Cluster, Scope
 from .._collector import Operations
 from .._errors import Fenced, HoldfastError, InvalidArgument, logger
 from .._io_async import sleep_until
-from .._operation import Operation, transaction_of, write
+from .._operation import Operation, write
 from .._rows import TaskError, TaskRow
 from .._time import Backoff, now
 from .draft import DraftWriter
@@ -33,6 +33,7 @@ LONGEST_MESSAGE = 2048  # The nodes keep so many bytes.
 
 StopReason = Literal["cancelled", "lost", "shutdown", "ended"]
 DescribeError = Callable[[BaseException, TaskRow], TaskError]
+Commit = Callable[["Run", list[Operation]], Awaitable[None]]
 
 
 class Run:
@@ -48,7 +49,7 @@ class Run:
         """Cancels an async handler."""
         self.has_returned = False
         self.on_overdue: Callable[[Run], None]
-        """Set by the poller. Sends the ending without waiting any longer for the handler."""
+        """Set by the dispatcher. Sends the ending without waiting any longer for the handler."""
         self.steps: Steps | None = None
         """Created by the first step or wait."""
         self.mutex = threading.RLock()
@@ -98,7 +99,7 @@ class Run:
         for draft in [*self._drafts]:
             draft.stop()
 
-    async def end(self, outcome: Outcome) -> None:
+    async def end(self, outcome: Outcome, commit: Commit) -> None:
         """Returns when the end was answered. A task that was merely dropped would come again."""
         self._stop_drafts()
         effects = self.effects._seal()
@@ -123,7 +124,7 @@ class Run:
             else:
                 check.json(outcome.result, "result")
                 end = self.step("complete", result=outcome.result)
-            await self.send(transaction_of([*effects, end]) if effects and error is None else end)
+            await commit(self, [*effects, end] if error is None else [end])
         except Exception as refusal:
             logger.warning("the outcome of task %r was rejected: %s", self.row.id, refusal)
             is_final = not isinstance(refusal, HoldfastError) or refusal.status in NEVER_STORED
