@@ -29,6 +29,13 @@ median_and_range() {
         END {printf "%.0f (%.0f to %.0f)", median, least, most}'
 }
 
+# ratio_and_range OUR_FILE THEIR_FILE FIELD: the median and the range of the ratios within each round.
+ratio_and_range() {
+    local ratios
+    ratios=$(awk -v field="$3" 'NR == FNR {ours[FNR] = $field; next} {print ours[FNR] / $field}' "$1" "$2" | sort -g)
+    printf '%.2f (%.2f to %.2f)' "$(median <<<"$ratios")" "$(head -n 1 <<<"$ratios")" "$(worst <<<"$ratios")"
+}
+
 # print_comparison TITLE OUR_FILE THEIR_FILE FIELD: a row of a table.
 print_comparison() {
     printf '| %s | %s | %s | %s |\n' "$1" "$(median_and_range "$2" "$4")" "$(median_and_range "$3" "$4")" \

@@ -3,7 +3,8 @@
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 client=$top/clients/typescript
-rows=("the client's CPU time, ms" "the three nodes' CPU time, ms" requests commands 'stored per node, kB')
+rows=("the worker's CPU time, ms" "the creating client's CPU time, ms" "the three nodes' CPU time, ms"
+    requests commands 'stored per node, kB')
 
 build_earlier_client() {
     mkdir "$work/client"
@@ -13,18 +14,29 @@ build_earlier_client() {
     "$client/node_modules/.bin/tsc" --project "$work/client" --noCheck --noResolve --declaration false >&2
 }
 
-# measure_cost NAME BUILD CLIENT: one round. The client always talks to the leader, as forwarding costs CPU time.
+# measure_cost NAME BUILD CLIENT KIND: one round. The client always talks to the leader, as forwarding costs CPU time.
 measure_cost() {
     local leading
     daemon=$2/holdfastd
     start_fresh holdfast
     leading=$(leader)
-    node "$client/bench/task-cost.js" "$3" "http://127.0.0.1:${api[leading]}" "$holdfast_endpoints" "$tasks" >>"$work/$1.figures"
+    node "$client/bench/task-cost.js" "$3" "http://127.0.0.1:${api[leading]}" "$holdfast_endpoints" "$tasks" "$4" \
+        >>"$work/$1-$4.figures"
     end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
 }
 
+# print_costs KIND TITLE
+print_costs() {
+    local row ours=$work/this-$1.figures theirs=$work/earlier-$1.figures
+    printf '\n| per 1000 tasks %s | this build | earlier | ratio |\n| --- | --- | --- | --- |\n' "$2"
+    for row in $(seq ${#rows[@]}); do
+        printf '| %s | %s | %s | %s |\n' "${rows[row - 1]}" "$(median_and_range "$ours" "$row")" \
+            "$(median_and_range "$theirs" "$row")" "$(ratio_and_range "$ours" "$theirs" "$row")"
+    done
+}
+
 run_task-cost() {
-    local round row
+    local round kind
     [[ -n $earlier && -n $earlier_client ]] || die '"task-cost" requires --earlier and --earlier-client'
     install_client
     build_earlier_client
@@ -32,13 +44,13 @@ run_task-cost() {
     describe_node
     for round in $(seq "$rounds"); do
         say "round $round of $rounds"
-        ((round % 2)) || measure_cost earlier "$earlier" "$work/client"
-        measure_cost this "$build" "$client"
-        ! ((round % 2)) || measure_cost earlier "$earlier" "$work/client"
+        for kind in plain effects; do
+            ((round % 2)) || measure_cost earlier "$earlier" "$work/client" $kind
+            measure_cost this "$build" "$client" $kind
+            ! ((round % 2)) || measure_cost earlier "$earlier" "$work/client" $kind
+        done
     done
-    printf '\n| per 1000 tasks without steps | this build | earlier | ratio |\n| --- | --- | --- | --- |\n'
-    for row in "${!rows[@]}"; do
-        print_comparison "${rows[row]}" "$work/this.figures" "$work/earlier.figures" $((row + 1))
-    done
+    print_costs plain 'without effects'
+    print_costs effects 'that each write an item'
     printf '\nMedians and ranges of %s rounds (A B B A), each with %s tasks on empty nodes.\n' "$rounds" "$tasks"
 }

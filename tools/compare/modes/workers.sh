@@ -3,7 +3,7 @@
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
 client=$top/clients/typescript
-queues=(holdfast graphile graphile-batched bullmq)
+queues=(holdfast holdfast-prefetch holdfast-effects graphile graphile-batched bullmq)
 
 install_queues() {
     local program
@@ -23,14 +23,17 @@ print_queues() {
     local queue
     local -A titles=(
         [holdfast]='Holdfast, 3 nodes'
+        [holdfast-prefetch]='the same, with a prefetch of 192'
+        [holdfast-effects]='the same, without prefetch, and each task writes an item'
         [graphile]="Graphile Worker $(package_version "$client/bench" graphile-worker), PostgreSQL $(postgres_version) with a synchronous standby"
         [graphile-batched]='the same, with batching'
         [bullmq]="BullMQ $(package_version "$client/bench" bullmq), one Redis $(redis-server --version | sed 's/.* v=\([0-9]*\).*/\1/')"
     )
-    printf '\n| one worker process, concurrency 64, medians of %s rounds | tasks per second | from creating to starting: median | p99 |\n' "$rounds"
-    printf '| --- | --- | --- | --- |\n'
+    printf '\n| one worker process, concurrency 64, medians of %s rounds | tasks per second | relative to BullMQ | from creating to starting: median | p99 |\n' "$rounds"
+    printf '| --- | --- | --- | --- | --- |\n'
     for queue in "${queues[@]}"; do
-        printf '| %s | %.0f | %.1f ms | %.1f ms |\n' "${titles[$queue]}" "$(figure "$work/$queue.figures" 1)" \
+        printf '| %s | %s | %s | %.1f ms | %.1f ms |\n' "${titles[$queue]}" "$(median_and_range "$work/$queue.figures" 1)" \
+            "$(ratio_and_range "$work/$queue.figures" "$work/bullmq.figures" 1)" \
             "$(figure "$work/$queue.figures" 2)" "$(figure "$work/$queue.figures" 3)"
     done
 }
@@ -52,7 +55,9 @@ run_workers() {
     describe_node
     for round in $(seq "$rounds"); do
         say "round $round of $rounds: tasks per second, and the median and p99 of the delay"
-        measure_queue holdfast "$holdfast_endpoints"
+        for queue in holdfast holdfast-prefetch holdfast-effects; do
+            measure_queue $queue "$holdfast_endpoints"
+        done
         kill -STOP "${pids[@]}" # Nobody has work left while another one is measured.
         for queue in graphile graphile-batched; do
             measure_queue $queue "postgres://bench@127.0.0.1:$postgres_port/postgres"

@@ -16,8 +16,8 @@ export async function producer(endpoints) {
   }
 }
 
-export async function worker(endpoints, concurrency, handle) {
+export async function worker(endpoints, concurrency, handle, options) {
   const hf = new Holdfast({ endpoints: endpoints.split(',') })
-  const running = hf.worker(AGENT, (task) => handle(task.payload), { concurrency })
+  const running = hf.worker(AGENT, (task) => handle(task.payload, task), { concurrency, ...options })
   return () => running.close()
 }
