@@ -17,6 +17,7 @@ client_tests = \
 	clients/python/tests/test_worker_batches.py \
 	clients/typescript/test/ai-model.test.js \
 	clients/typescript/test/arguments.test.js \
+	clients/typescript/test/busy-worker.test.js \
 	clients/typescript/test/calls.test.js \
 	clients/typescript/test/chat-turn.test.js \
 	clients/typescript/test/conformance.test.js \
@@ -54,6 +55,7 @@ clients_tests = \
 	clients/typescript/test/full/ai-pages.test.js \
 	clients/typescript/test/full/ai-versions.test.js \
 	clients/typescript/test/full/ai.test.js \
+	clients/typescript/test/full/busy-worker.test.js \
 	clients/typescript/test/full/example.test.js \
 	clients/typescript/test/full/express-session.test.js \
 	clients/typescript/test/full/failover.test.js \

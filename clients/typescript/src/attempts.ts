@@ -2,6 +2,7 @@
 import type { Cluster } from './cluster.js'
 import { utf8 } from './encoding.js'
 import { InvalidArgument, isUnrouted, messageOf } from './errors.js'
+import type { Gate } from './gate.js'
 import { authorizationOf } from './settings.js'
 import { ABORTED, Backoff, TIMED_OUT, now, sleep, withinMoving } from './time.js'
 import { isUntrusted, type Exchange, type HttpRequest, type HttpResponse } from './transport.js'
@@ -33,6 +34,13 @@ export interface Failure {
 }
 
 export type Outcome = Success | Failure
+
+/** The call ended before its turn came. This says nothing about the endpoint. */
+export const QUEUED: Failure = {
+  reason: "it was still queued behind this client's other requests",
+  problem: {},
+  isUncertain: false,
+}
 
 export const isFailure = (outcome: Outcome): outcome is Failure => 'reason' in outcome
 
@@ -85,6 +93,14 @@ function refusalOf(endpoint: string, response: HttpResponse, body: Uint8Array): 
   }
 }
 
+interface AttemptOptions {
+  wait_ms?: number
+  end?: number
+  isStream?: boolean
+  /** The attempt first waits for a place there. That time does not count as silence. */
+  gate?: Gate
+}
+
 export class Attempts {
   readonly #cluster: Cluster
   readonly #signal: AbortSignal | undefined
@@ -113,7 +129,20 @@ export class Attempts {
   }
 
   /** Makes one attempt. `url` is a path with its query. It ends after a silence, when the signal aborts, or at `end`. */
-  async send(request: HttpRequest, { wait_ms = 0, end = Infinity, isStream = false }): Promise<Outcome> {
+  async send(request: HttpRequest, options: AttemptOptions): Promise<Outcome> {
+    const { gate, end = Infinity } = options
+    const mustWait = gate !== undefined && !gate.tryEnter()
+    if (mustWait && !(await gate.wait(end - now(), this.#signal))) return QUEUED
+    try {
+      if (mustWait && (now() >= end || this.#signal?.aborted)) return QUEUED
+      if (mustWait && this.#failures === 0) this.#index = this.#cluster.current // It may have changed meanwhile.
+      return await this.#sendNow(request, options)
+    } finally {
+      gate?.leave()
+    }
+  }
+
+  async #sendNow(request: HttpRequest, { wait_ms = 0, end = Infinity, isStream = false }): Promise<Outcome> {
     const { endpoint } = this
     const began = now()
     const silence_ms = this.#limit_ms + wait_ms

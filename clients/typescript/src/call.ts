@@ -1,6 +1,6 @@
 // One call: its attempts until one is answered, or its deadline.
 import * as is from './arguments.js'
-import { Attempts, isFailure, textOf, type Failure } from './attempts.js'
+import { Attempts, QUEUED, isFailure, textOf, type Failure } from './attempts.js'
 import type { Cluster, Scope } from './cluster.js'
 import {
   Aborted,
@@ -11,6 +11,7 @@ import {
   classOf,
   type CallFacts,
 } from './errors.js'
+import type { Gate } from './gate.js'
 import { runInside } from './hooks.js'
 import { withQuery, type Operation } from './operation.js'
 import { now } from './time.js'
@@ -36,6 +37,10 @@ export interface SendOptions extends ReadOptions, WriteOptions {
   onRetry?: (began: number) => void
   /** The client sends the request on its own. */
   background?: boolean
+  /** Where it waits if many requests are in flight. By default, only background writes are not among the `calls`. */
+  queue?: 'calls' | 'background' | 'none'
+  /** The caller needs only the outcome, so the body is not parsed unless a hook can see it. */
+  ignoreBody?: boolean
 }
 
 export const targetOf = (cluster: Cluster, path: string): string =>
@@ -66,6 +71,12 @@ function requestOf({ cluster, fence }: Scope, operation: Operation, options: Sen
   if (fence !== undefined && kind !== 'read') headers['task-epoch'] = fence
   Object.assign(headers, lowerCased(operation.headers))
   return { url: kind === 'read' ? withConsistency(cluster, target, options) : target, method, headers, body }
+}
+
+function gateOf({ gates }: Cluster, { kind, wait_ms }: Operation, options: SendOptions): Gate | undefined {
+  const { queue = options.background && kind !== 'read' ? 'background' : 'calls' } = options
+  // A request that waits at the node could hold up the very call that it waits for.
+  return queue === 'none' || wait_ms ? undefined : gates[queue]
 }
 
 function decode(type: string, body: Uint8Array): unknown {
@@ -113,6 +124,7 @@ async function sendWithRetries<Body>(
   const facts: CallFacts = { method: first.method, path, may_be_executed: false, idempotency_key }
   const attempts = new Attempts(cluster, signal)
   const end = now() + deadline_ms + (first.wait_ms ?? 0)
+  const gate = gateOf(cluster, first, options)
   let failure: Failure | undefined
 
   if ((first.body?.length ?? 0) > LONGEST_BODY) {
@@ -125,19 +137,21 @@ async function sendWithRetries<Body>(
     const Kind = signal?.aborted ? Aborted : facts.may_be_executed ? OutcomeUnknown : Unavailable
     return new Kind(reason + sure, facts, failure?.problem, signal?.aborted ? signal.reason : failure?.cause)
   }
+  const timeOut = ({ reason }: Failure): HoldfastError => giveUp(`no success within ${deadline_ms} ms (${reason})`)
 
   for (let operation = first; !signal?.aborted; operation = options.renew?.() ?? first) {
     const began = now()
     const request = requestOf(scope, operation, options, idempotency_key)
     if (addedHeaders) request.headers = { ...addedHeaders, ...request.headers }
-    const outcome = await attempts.send(request, { wait_ms: operation.wait_ms, end })
+    const outcome = await attempts.send(request, { wait_ms: operation.wait_ms, end, gate })
     if (!isFailure(outcome)) {
       const { status, header } = outcome.response
       const type = header('content-type') ?? ''
       try {
         // A web server in the wrong place answers every path with its start page.
         if (type.startsWith('text/html') && path.startsWith('/v1/')) throw new SyntaxError('it is HTML')
-        return { status, header, body: decode(type, outcome.body) as Body }
+        const isIgnored = options.ignoreBody && cluster.aroundRequest === undefined
+        return { status, header, body: (isIgnored ? undefined : decode(type, outcome.body)) as Body }
       } catch (cause) {
         facts.may_be_executed = first.kind !== 'read'
         const message = `the response from ${attempts.endpoint} did not come from a Holdfast node`
@@ -145,6 +159,7 @@ async function sendWithRetries<Body>(
       }
     }
 
+    if (outcome === QUEUED && !signal?.aborted) throw timeOut(failure ?? outcome)
     failure = outcome
     facts.may_be_executed ||= failure.isUncertain && first.kind !== 'read'
     const { status } = failure.problem
@@ -158,7 +173,7 @@ async function sendWithRetries<Body>(
     if (now() < end) cluster.report(errorOf({ ...failure, reason: `${failure.reason}; trying again` }, facts))
     options.onRetry?.(began)
     if (!shouldRefresh) await attempts.moveOn(failure, end)
-    if (now() >= end && !signal?.aborted) throw giveUp(`no success within ${deadline_ms} ms (${failure.reason})`)
+    if (now() >= end && !signal?.aborted) throw timeOut(failure)
   }
   throw giveUp('cancelled')
 }

@@ -1,5 +1,6 @@
 // What all calls of one client share.
 import { InvalidArgument, messageOf } from './errors.js'
+import { Gate } from './gate.js'
 import { uuidMaker } from './ids.js'
 import { checkOptions, endpointsOf, type HoldfastOptions, type Platform, type TokenSource } from './settings.js'
 import type { Transport } from './transport.js'
@@ -12,6 +13,8 @@ export class Cluster {
   readonly consistency: Consistency
   readonly deadline_ms: number
   readonly transport: Transport
+  /** Separate, so that completions, drafts and renewals never wait for the application's calls. */
+  readonly gates: { calls: Gate; background: Gate }
   readonly uuid: () => string
   readonly hostname: () => string
   readonly nextTurn: Platform['nextTurn']
@@ -36,6 +39,7 @@ export class Cluster {
     this.consistency = options.consistency ?? 'linearizable'
     this.deadline_ms = options.deadline_ms ?? 30_000
     this.transport = platform.transport(options)
+    this.gates = { calls: new Gate(platform.mostRequests), background: new Gate(platform.mostRequests) }
     this.uuid = uuidMaker(platform.fillRandom)
     this.hostname = platform.hostname
     this.nextTurn = platform.nextTurn

@@ -22,6 +22,7 @@ const platform: Platform = {
   fillRandom: (bytes) => crypto.getRandomValues(bytes),
   hostname: () => 'web',
   nextTurn: () => new Promise((resolve) => setTimeout(resolve, 0)),
+  mostRequests: Infinity, // Browsers and edge runtimes limit their connections themselves.
   // Without AsyncLocalStorage, a step's function is known only until its first `await`.
   stepContext: {
     run(body, work) {

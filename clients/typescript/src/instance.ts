@@ -116,8 +116,8 @@ export class Instance {
   }
 
   #persistently(): SendOptions {
-    const signal = this.#context.polling
-    return { deadline_ms: Infinity, signal, background: true, onRetry: (began) => this.#noteFailure(began) }
+    const onRetry = (began: number): void => this.#noteFailure(began)
+    return { deadline_ms: Infinity, signal: this.#context.polling, background: true, queue: 'none', onRetry }
   }
 
   async #register(): Promise<void> {

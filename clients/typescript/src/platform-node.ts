@@ -56,6 +56,7 @@ export const platform: Platform = {
   fillRandom: (bytes) => randomFillSync(bytes),
   hostname,
   nextTurn: () => setImmediate(),
+  mostRequests: 256,
   stepContext: new AsyncLocalStorage(),
   withDefaults: (given) => ({
     ...given,

@@ -21,12 +21,21 @@ import {
   type StopReason,
 } from './task-errors.js'
 import { Backoff, TIMED_OUT, sleep, within } from './time.js'
-import { collectInto, intercept, type Step, type Transaction } from './transaction.js'
+import { collectInto, type Step, type Transaction } from './transaction.js'
 import type { ErrorFields, Stored, Task } from './types.js'
 
 // How long a stopped handler may take before it is reported. Nodes wait 30 s for a cancelled one.
 const STUCK_MS = { lost: 5000, ended: 5000, cancelled: 30_000 }
 
+const RUN = Symbol('run')
+
+/** The members of a task that only the library uses. */
+interface Internals {
+  [RUN](): Run
+  [STEPS](): Steps
+}
+
+type Lazy = 'signal' | 'stop_reason' | 'effects' | 'client'
 type Outcome = Ending | { result: unknown }
 
 /** What a handler gets: the task's row, and the means to work on it. */
@@ -69,8 +78,11 @@ export interface RunContext {
 }
 
 /** Repeats the request until it is answered, or the worker sends nothing more. */
-export async function sendEnd({ cluster, silenced }: Pick<RunContext, 'cluster' | 'silenced'>, operation: Operation): Promise<void> {
-  await call({ cluster }, operation, { deadline_ms: Infinity, signal: silenced, background: true })
+export async function sendEnd(
+  { cluster, silenced }: Pick<RunContext, 'cluster' | 'silenced'>,
+  operation: Operation,
+): Promise<void> {
+  await call({ cluster }, operation, { deadline_ms: Infinity, signal: silenced, background: true, ignoreBody: true })
 }
 
 const statusOf = (error: unknown): number => (error instanceof HoldfastError ? (error.status ?? 0) : 0)
@@ -80,6 +92,8 @@ export class Run {
   stop_reason: StopReason | undefined
   readonly #context: RunContext
   readonly #effects: Step[] = []
+  #collector: Transaction | undefined
+  #client: Client | undefined
   #discarded: Set<number> | undefined
   readonly #drafts: Draft<never>[] = []
   #stopper: AbortController | undefined
@@ -185,47 +199,52 @@ export class Run {
     await this.#context.completions.send([release]).catch((error: unknown) => this.#endAfterRefusal(error))
   }
 
-  #task(): RunningTask<never> & { [STEPS]: () => Steps } {
-    const { clientOf } = this.#context
-    const scope = this.#scope()
-    // Most handlers use few of these, so each is made when it is first needed.
-    let effects: Transaction | undefined
-    let client: Client | undefined
-    const getEffects = (): Transaction =>
-      (effects ??= intercept(collectInto(this.#effects), (add) => this.#addEffect(add)))
-    const getReason = (): StopReason | undefined => this.stop_reason
-    const getSignal = (): AbortSignal => this.#signal()
-    return {
+  /**
+   * Most handlers use few of these members, so each is made when it is first needed. They are own properties, which
+   * `{ ...task }` copies. All tasks share the getters: V8 is many times slower with objects that have their own.
+   */
+  static readonly #GETTERS = Object.entries<(run: Run) => unknown>({
+    signal: (run) => run.#signal(),
+    stop_reason: (run) => run.stop_reason,
+    effects: (run) => (run.#collector ??= collectInto(run.#effects, (add) => run.#addEffect(add))),
+    client: (run) => (run.#client ??= run.#context.clientOf(run.#scope())),
+  } satisfies Record<Lazy, (run: Run) => unknown>).map(([name, read]) => ({
+    name,
+    descriptor: {
+      enumerable: true,
+      configurable: true,
+      get(this: Internals): unknown {
+        return read(this[RUN]())
+      },
+    },
+  }))
+
+  #task(): RunningTask<never> {
+    const self = (): Run => this
+    const task: Omit<RunningTask<never>, Lazy> & Internals = {
       // Not after the row: V8 is much slower at adding members to a literal that starts with a spread.
-      [STEPS]: () => this.#getSteps(),
-      ...(this.row as Task & { payload: never }),
-      get signal() {
-        return getSignal()
-      },
-      get stop_reason() {
-        return getReason()
-      },
-      get effects() {
-        return getEffects()
-      },
-      discardEffect: (index) => {
-        is.rule((value) => Number.isInteger(value) && index in this.#effects, 'the index of an effect')(index, 'index')
-        if (this.state === 'ending') throw new InvalidArgument('the effects', 'were already sent')
-        this.#discarded ??= new Set()
-        this.#discarded.add(index)
-      },
-      get client() {
-        return (client ??= clientOf(scope))
-      },
+      discardEffect: (index) => this.#discardEffect(index),
       draft: (options) => this.#draft(options),
       saveProgress: async (progress) => {
         is.json(progress, 'progress')
-        await call(scope, this.#request('progress', { progress }))
+        await call(this.#scope(), this.#request('progress', { progress }))
       },
       step: (name, work) => this.#getSteps().step(name, work) as Promise<never>,
       waitFor: (name, options) => this.#getSteps().wait(name, options) as Promise<never>,
       sleep: (name, ms) => this.#getSteps().wait(name, { timeout_ms: ms }, () => undefined) as Promise<void>,
+      [STEPS]: this.#getSteps.bind(this),
+      [RUN]: self,
+      ...(this.row as Task & { payload: never }),
     }
+    for (const { name, descriptor } of Run.#GETTERS) Object.defineProperty(task, name, descriptor)
+    return task as typeof task & Pick<RunningTask, Lazy>
+  }
+
+  #discardEffect(index: number): void {
+    is.rule((value) => Number.isInteger(value) && index in this.#effects, 'the index of an effect')(index, 'index')
+    if (this.state === 'ending') throw new InvalidArgument('the effects', 'were already sent')
+    this.#discarded ??= new Set()
+    this.#discarded.add(index)
   }
 
   #scope(): Scope {

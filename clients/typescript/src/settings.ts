@@ -43,6 +43,8 @@ export interface Platform {
   hostname(): string
   /** Resolves in the next turn of the event loop. */
   nextTurn(): Promise<void>
+  /** How many requests of each queue may be in flight. */
+  mostRequests: number
   /** Tracks which step's function is executing, like Node's `AsyncLocalStorage`. */
   stepContext: {
     run<T>(body: StepBody, work: () => T): T

@@ -3,7 +3,7 @@ import type { Draft, DraftOptions } from './draft.js'
 import { hex, utf8 } from './encoding.js'
 import type { Operation } from './operation.js'
 import { sha256 } from './sha256.js'
-import { collectInto, intercept, type Skippable, type Transaction } from './transaction.js'
+import { collectInto, type Skippable, type Transaction } from './transaction.js'
 import type { NewEvent, Task } from './types.js'
 
 /** What the function of a step gets. */
@@ -38,7 +38,7 @@ export class StepBody {
   argument(namespace: string, newDraft: DraftMaker): RunningStep {
     const { row, name } = this
     let effects: Transaction | undefined
-    const getEffects = (): Transaction => (effects ??= intercept(collectInto(this.effects), (add) => this.#add(add)))
+    const getEffects = (): Transaction => (effects ??= collectInto(this.effects, (add) => this.#add(add)))
     return {
       get key() {
         return hex(sha256(utf8([namespace, row.id, Date.parse(row.created_at), name].join('\n')))).slice(0, 32)

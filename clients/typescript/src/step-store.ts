@@ -48,7 +48,8 @@ export class StepStore {
   async commit(name: string, operations: Operation[]): Promise<StepRecord | undefined> {
     let existing: StepRecord | undefined
     try {
-      await call({ cluster: this.cluster }, repeatable(transactionOf(operations)), this.#options)
+      const transaction = repeatable(transactionOf(operations))
+      await call({ cluster: this.cluster }, transaction, { ...this.#options, queue: 'calls' })
     } catch (error) {
       if (error instanceof Conflict && error.type === 'step-exists')
         existing = (await this.#list({ kind: 'step', name }).toArray(1))[0]

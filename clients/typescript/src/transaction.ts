@@ -71,57 +71,56 @@ export interface Transaction {
 
 export interface Step extends Operation, Skippable {}
 
-/** A transaction whose operations go into `steps`. Freeze that array when it is sent. */
-export function collectInto(steps: Step[]): Transaction {
-  function add(operation: Operation, options: Skippable = {}): number {
-    if (Object.isFrozen(steps)) {
-      throw new InvalidArgument('the transaction', 'was already sent: add its operations before the function returns')
-    }
-    return steps.push({ ...operation, else: options.else }) - 1
-  }
-  function check(path: string, conditions: SessionConditions, shape: is.Shape): number {
-    is.object(shape)(conditions, 'conditions')
-    return add(write('CHECK', path, undefined, conditions))
-  }
-  return {
-    sessions: {
-      get: (id) => add(build.get(pathOf('sessions', id), {})),
-      put: (id, fields = {}, options = {}) => add(build.writeSession('PUT', id, fields, options), options),
-      patch: (id, fields, options = {}) => add(build.writeSession('PATCH', id, fields, options), options),
-      delete: (id, options = {}) => add(build.deleteSession(id, options), options),
-      append: (id, events, options = {}) => add(build.append(id, events, options), options),
-      rewind: (id, seq, options = {}) => add(build.cut(id, 'after_seq', seq, options), options),
-      trim: (id, seq, options = {}) => add(build.cut(id, 'before_seq', seq, options), options),
-      check: (id, conditions) => check(pathOf('sessions', id), conditions, SESSION_CONDITIONS),
-    },
-    items: {
-      get: (key) => add(build.get(itemPath(key), {})),
-      put: (key, value, options = {}) => add(build.putItem(key, value, options), options),
-      patch: (key, patch, options = {}) => add(build.patchItem(key, patch, options), options),
-      delete: (key, options = {}) => add(build.deleteItem(key, options), options),
-      touch: (key, options = {}) => add(build.touchItem(key, options), options),
-      add: (key, amount, options = {}) => add(build.addToItem(key, amount, options), options),
-      check: (key, conditions) => check(itemPath(key), conditions, is.CONDITIONS),
-    },
-    tasks: {
-      create: (tasks, options = {}) => add(build.createTasks(tasks, options), options),
-      cancel: (id, options = {}) => add(build.cancelTask(id, options), options),
-      signal: (id, name, value, options = {}) => add(build.signalTask(id, name, value, options), options),
-    },
-    check(lock) {
-      is.integer(1)((lock as typeof lock | undefined)?.token, 'lock.token')
-      return check(itemPath(lock.key), { if_match: lock.token }, is.CONDITIONS)
-    },
-  }
+function checkOf(path: string, conditions: SessionConditions, shape: is.Shape): Operation {
+  is.object(shape)(conditions, 'conditions')
+  return write('CHECK', path, undefined, conditions)
 }
 
-/** Makes every method of the transaction add its operation through `around`. */
-export function intercept(tx: Transaction, around: (add: () => number) => number): Transaction {
-  const groups: Record<string, (...values: never[]) => number>[] = [tx.sessions, tx.items, tx.tasks]
-  for (const group of groups) {
-    for (const [name, method] of Object.entries(group)) group[name] = (...values) => around(() => method(...values))
+function checkOfLock(lock: { key: string; token: number }): Operation {
+  is.integer(1)((lock as typeof lock | undefined)?.token, 'lock.token')
+  return checkOf(itemPath(lock.key), { if_match: lock.token }, is.CONDITIONS)
+}
+
+/**
+ * A transaction whose operations go into `steps`. Freeze that array when it is sent. Every method checks its arguments
+ * and adds its operation inside `around`.
+ */
+export function collectInto(steps: Step[], around = (add: () => number): number => add()): Transaction {
+  const add = (make: () => Operation, options?: Skippable): number =>
+    around(() => {
+      const operation = make()
+      if (Object.isFrozen(steps)) {
+        throw new InvalidArgument('the transaction', 'was already sent: add its operations before the function returns')
+      }
+      return steps.push({ else: options?.else, ...operation }) - 1
+    })
+  return {
+    sessions: {
+      get: (id) => add(() => build.get(pathOf('sessions', id), {})),
+      put: (id, fields = {}, options = {}) => add(() => build.writeSession('PUT', id, fields, options), options),
+      patch: (id, fields, options = {}) => add(() => build.writeSession('PATCH', id, fields, options), options),
+      delete: (id, options = {}) => add(() => build.deleteSession(id, options), options),
+      append: (id, events, options = {}) => add(() => build.append(id, events, options), options),
+      rewind: (id, seq, options = {}) => add(() => build.cut(id, 'after_seq', seq, options), options),
+      trim: (id, seq, options = {}) => add(() => build.cut(id, 'before_seq', seq, options), options),
+      check: (id, conditions) => add(() => checkOf(pathOf('sessions', id), conditions, SESSION_CONDITIONS)),
+    },
+    items: {
+      get: (key) => add(() => build.get(itemPath(key), {})),
+      put: (key, value, options = {}) => add(() => build.putItem(key, value, options), options),
+      patch: (key, patch, options = {}) => add(() => build.patchItem(key, patch, options), options),
+      delete: (key, options = {}) => add(() => build.deleteItem(key, options), options),
+      touch: (key, options = {}) => add(() => build.touchItem(key, options), options),
+      add: (key, amount, options = {}) => add(() => build.addToItem(key, amount, options), options),
+      check: (key, conditions) => add(() => checkOf(itemPath(key), conditions, is.CONDITIONS)),
+    },
+    tasks: {
+      create: (tasks, options = {}) => add(() => build.createTasks(tasks, options), options),
+      cancel: (id, options = {}) => add(() => build.cancelTask(id, options), options),
+      signal: (id, name, value, options = {}) => add(() => build.signalTask(id, name, value, options), options),
+    },
+    check: (lock) => add(() => checkOfLock(lock)),
   }
-  return { ...tx, check: (lock) => around(() => tx.check(lock)) }
 }
 
 function encodeStep({ method, path, headers = {}, body, else: otherwise }: Step): string {

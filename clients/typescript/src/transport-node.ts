@@ -7,6 +7,8 @@ import { isUnconnected, noteResponseFrom, type HttpResponse, type Transport } fr
 
 // Shorter than the idle time after which nodes and most balancers close a connection.
 const IDLE_MS = 25_000
+// Above what a client's queues and polls have in flight, so that the next burst reuses all of their connections.
+const MOST_IDLE = 1024
 const PIECE_BYTES = 64 * 1024
 // These runtimes imitate node:http, and their sockets do not report a connection or an upload's progress.
 const IS_IMITATED = 'bun' in process.versions || 'deno' in process.versions
@@ -40,7 +42,7 @@ function upload(request: http.ClientRequest, rest: Uint8Array, onProgress: () =>
 
 export function nodeTransport(ca: string | undefined): Transport {
   // Agents of our own have no limit of connections, and ignore proxies and NODE_TLS_REJECT_UNAUTHORIZED.
-  const pool = { keepAlive: true, timeout: IDLE_MS }
+  const pool = { keepAlive: true, timeout: IDLE_MS, maxFreeSockets: MOST_IDLE }
   const plain = new http.Agent(pool)
   const secure = new https.Agent({ ...pool, ca, rejectUnauthorized: true })
 

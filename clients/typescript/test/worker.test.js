@@ -4,26 +4,10 @@ import { test } from 'node:test'
 
 import { Fail, Fenced, HandlerStuck, ProcessBlocked, Release, TaskStopped } from 'holdfast-client'
 
+import { LEAVE, OF_A_TASK, POLL, REGISTER, finishTogether, row, start } from './lib/fake-worker.js'
 import { Fake, problem, watch } from './lib/fake.js'
 
-const REGISTER = /^PUT agents\/a\/instances\/[\w.-]+$/
-const POLL = /\/poll$/
-const LEAVE = /^DELETE agents\/a\/instances\/[\w.-]+\?epoch=5$/
-const OF_A_TASK = /^POST (tasks|transactions)/
 const FENCED = problem(409, 'fenced')
-const row = (id, epoch = 7) => ({ id, epoch, session_id: 's', payload: id })
-
-/** A registered worker whose handlers run until the test ends them. */
-async function start(t, options, clientOptions) {
-  const fake = new Fake(t, clientOptions)
-  const runs = []
-  const handler = (task) => new Promise((finish, fail) => runs.push({ task, finish, fail }))
-  const worker = fake.hf.worker('a', handler, options)
-  await fake.answer(REGISTER, { status: 201, json: { epoch: 5 } })
-  /** Answers the waiting poll, and returns its body. */
-  const poll = async (tasks = [], stop = {}) => (await fake.answer(POLL, { status: 200, json: { tasks, stop } })).body
-  return { fake, worker, runs, poll }
-}
 
 async function startWithTask(t, options) {
   const started = await start(t, options)
@@ -157,14 +141,6 @@ test('rule 21: ids that are names of Object.prototype are ids like any other', a
   await poll([row('__proto__'), row('constructor')])
   assert.deepEqual(Object.keys((await poll()).holding), ['__proto__', 'constructor'])
 })
-
-/** The handlers of `count` tasks return together. */
-async function finishTogether(t, count, resultOf = (i) => i) {
-  const started = await start(t, { concurrency: count })
-  await started.poll(Array.from({ length: count }, (_, i) => row(`t${i}`)))
-  started.runs.forEach((run, i) => run.finish(resultOf(i, run.task)))
-  return started
-}
 
 test('rule 23: tasks without effects that end together share a transaction, and are held until it is answered', async (t) => {
   const { fake, poll } = await finishTogether(t, 2)
