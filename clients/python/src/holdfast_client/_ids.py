@@ -2,16 +2,17 @@ import hashlib
 import os
 import re
 import time
-import uuid
 
 from ._errors import InvalidArgument
 
 LONGEST_ID = 128
 LONGEST_SCHEDULE_ID = 100
 
+_ID = re.compile(r"[\w.:@-]{1,128}", re.ASCII)
+
 
 def is_id(text: object) -> bool:
-    is_text = isinstance(text, str) and re.fullmatch(r"[\w.:@-]{1,128}", text, re.ASCII)
+    is_text = isinstance(text, str) and _ID.fullmatch(text)
     return bool(is_text) and text not in (".", "..")
 
 
@@ -40,4 +41,5 @@ def new_id() -> str:
     data = bytearray((time.time_ns() // 1_000_000).to_bytes(6) + os.urandom(10))
     data[6] = data[6] & 0x0F | 0x70
     data[8] = data[8] & 0x3F | 0x80
-    return str(uuid.UUID(bytes=bytes(data)))
+    digits = data.hex()
+    return f"{digits[:8]}-{digits[8:12]}-{digits[12:16]}-{digits[16:20]}-{digits[20:]}"

@@ -24,7 +24,7 @@ from langgraph.types import Command, Send, interrupt
 
 from cluster import Cluster, rounds, until
 from holdfast_client import Fenced, Holdfast, HoldfastError, InvalidArgument, safe_id
-from holdfast_client.langgraph import HoldfastSaver
+from holdfast_client.langgraph import HoldfastSaver, _cache
 from langgraph_lib import (
     MIB,
     ODD_NAMES,
@@ -287,6 +287,35 @@ def test_the_history_of_a_delta_channel_is_read_by_the_page(saver, relay):
     assert history == BaseCheckpointSaver.get_delta_channel_history(saver, **wanted)
     assert history == asyncio.run(saver.aget_delta_channel_history(**wanted))
     assert graph.get_state(T).values == values
+
+
+def test_a_message_that_is_changed_in_place_is_saved(hf, saver):
+    messages, config, expected = [], T, []
+    for step in range(6):
+        messages.append(AIMessageChunk("a" * 2000))
+        if step % 2:
+            messages[step // 2].content = "a" * 1999 + "b"
+        config = put(saver, config, {"messages": messages})
+        expected.append((config, copy.deepcopy(messages)))
+    for config, messages in expected:
+        assert values_of(HoldfastSaver(hf), config) == {"messages": messages}
+
+
+@pytest.mark.parametrize(("room", "hashed_again"), [(6000, 0), (5999, 6000)])
+def test_a_value_that_grows_is_hashed_once_if_the_cache_has_room(
+    hf, monkeypatch, room, hashed_again
+):
+    sha256, lengths = hashlib.sha256, []
+    monkeypatch.setattr(_cache, "MOST_HASHED_BYTES", room)
+    saver, data = HoldfastSaver(hf), os.urandom(9000)
+    config = put(saver, T, {"log": data[:6006]})  # Six bytes are outside the chain.
+    monkeypatch.setattr(
+        hashlib, "sha256", lambda data=b"": lengths.append(len(data)) or sha256(data)
+    )
+    put(saver, config, {"log": data})
+    assert sum(lengths) == hashed_again
+    assert values_of(saver, T) == {"log": data}
+    assert len({key.split("/")[4] for key in keys_of(hf, "lg-py/t/t/p/")}) == 1
 
 
 def test_a_state_above_4_mib_is_stored_and_grows(hf, relay, invoke):

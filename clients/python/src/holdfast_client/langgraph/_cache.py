@@ -1,40 +1,17 @@
 """What a saver remembers between calls. LangGraph calls it from several threads."""
 
-import threading
-from collections import OrderedDict
-from typing import Generic, TypeVar
+from ._pieces import ChainEnd, Hashed
+from ._recent import Recent
 
-from ._pieces import ChainEnd
-
-T = TypeVar("T")
-
-
-class Recent(Generic[T]):
-    """A map that forgets the entries that were not set for the longest time."""
-
-    def __init__(self, most: int) -> None:
-        self._most = most
-        self._entries: OrderedDict[str, T] = OrderedDict()
-        self.lock = threading.RLock()
-
-    def get(self, key: str) -> T | None:
-        with self.lock:
-            return self._entries.get(key)
-
-    def set(self, key: str, value: T | None) -> None:
-        """None removes the entry."""
-        with self.lock:
-            self._entries.pop(key, None)
-            if value is not None:
-                self._entries[key] = value
-            if len(self._entries) > self._most:
-                self._entries.popitem(last=False)
+MOST_HASHED_BYTES = 16 << 20
 
 
 class Cache:
     def __init__(self, size: int) -> None:
         # By the prefix of a channel's values.
         self.ends = Recent[ChainEnd](size)
+        # By digest: the last values of the most active channels.
+        self.hashed = Recent[Hashed](MOST_HASHED_BYTES, lambda hashed: len(hashed.middle))
         # By a thread's entry. The empty string means that the thread has no user.
         self.users = Recent[str](size)
 

@@ -43,7 +43,7 @@ def text_of(value: object, name: str) -> str:
 
 
 def configurable_of(config: RunnableConfig | None) -> Mapping[str, Any]:
-    if config is not None and not isinstance(config, Mapping):
+    if config is not None and not isinstance(config, (dict, Mapping)):
         raise InvalidArgument("config", "must be a dict")
     return (config or {}).get("configurable") or {}
 
@@ -53,11 +53,16 @@ def member_of(config: RunnableConfig | None, name: str) -> str | None:
     return None if value is None else text_of(value, f"config.configurable.{name}")
 
 
-def place_of(config: RunnableConfig) -> Place:
+def thread_id_of(config: RunnableConfig) -> str:
     thread_id = member_of(config, "thread_id")
     if thread_id is None:
         problem = "is missing: a graph with a checkpointer needs it"
         raise InvalidArgument("config.configurable.thread_id", problem)
+    return thread_id
+
+
+def place_of(config: RunnableConfig) -> Place:
+    thread_id = thread_id_of(config)
     ns, checkpoint_id = member_of(config, "checkpoint_ns"), member_of(config, "checkpoint_id")
     return Place(ThreadKeys(thread_id), ns or "", checkpoint_id or "")
 
@@ -65,6 +70,8 @@ def place_of(config: RunnableConfig) -> Place:
 def user_of(config: RunnableConfig) -> str | None:
     """Applications keep anything under the name `user_id`, so no value of it fails a run."""
     given, attempt = configurable_of(config).get("user_id"), attempt_of(config)
+    if given is None:
+        return None if attempt is None else attempt.user_id
     try:
         user_id = text_of(given, "user_id")
         check.label(user_id, "user_id")

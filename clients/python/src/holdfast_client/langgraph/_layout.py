@@ -1,6 +1,7 @@
 """The keys and values of the checkpointer's items. docs/langgraph.md describes them."""
 
 import hashlib
+from functools import lru_cache
 from typing import NotRequired, TypedDict
 
 from .. import safe_id
@@ -59,6 +60,7 @@ class WritesRecord(TypedDict):
     answer: NotRequired[Answer]
 
 
+@lru_cache(maxsize=256, typed=True)
 def segment_of(name: str) -> str:
     """Any string as one short segment of a key."""
     safe = safe_id(name)
@@ -91,8 +93,9 @@ class ThreadKeys:
 
     def __init__(self, thread_id: str) -> None:
         self.thread_id = thread_id
-        self.entry = THREADS + safe_id(thread_id)
-        self.all = f"lg-py/t/{safe_id(thread_id)}/"
+        segment = safe_id(thread_id)
+        self.entry = THREADS + segment
+        self.all = f"lg-py/t/{segment}/"
         self.last_run = f"{self.all}last-run"
 
     def run(self, writer: str) -> str:

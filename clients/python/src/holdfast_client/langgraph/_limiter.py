@@ -12,7 +12,7 @@ MOST_REQUESTS = 16
 
 
 class Limiter:
-    """A semaphore lives as long as a call holds it or waits for it."""
+    """A semaphore lives at least as long as a call holds it or waits for it."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -21,7 +21,10 @@ class Limiter:
 
     def slot(self, thread_id: str) -> threading.Semaphore:
         with self._lock:
-            return self._blocking.setdefault(thread_id, threading.Semaphore(MOST_REQUESTS))
+            if (slot := self._blocking.get(thread_id)) is None:
+                slot = self._blocking[thread_id] = threading.Semaphore(MOST_REQUESTS)
+            self._last = slot  # Keeps it for the thread's next step.
+            return slot
 
     def aslot(self, thread_id: str) -> asyncio.Semaphore:
         key = asyncio.get_running_loop(), thread_id

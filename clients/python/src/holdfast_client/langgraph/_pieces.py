@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from .. import HoldfastError, new_id
 from ._layout import Bytes, ThreadKeys, last_segment_of
 from ._plans import Plan, Write
+from ._recent import Recent
 from ._requests import MOST_ROWS, Range, Row, read_ranges
 
 PIECE_BYTES = 512 * 1024
@@ -33,6 +34,14 @@ class ChainEnd:
     last_offset: int  # Of the value's last piece.
 
 
+@dataclass(frozen=True)
+class Hashed:
+    """The bytes between a value's head and tail, and the state of SHA-256 after them."""
+
+    middle: memoryview
+    state: "hashlib._Hash"
+
+
 class MissingPieces(HoldfastError):
     """The pieces of a value do not have its digest."""
 
@@ -45,8 +54,22 @@ def _digest_of(data: bytes | memoryview) -> str:
     return hashlib.sha256(data).hexdigest()
 
 
+def _hash_start(data: bytes, before: ChainEnd, hashed: Recent[Hashed] | None) -> "hashlib._Hash":
+    """Hashes as many bytes as the previous value had, unless they equal the cached ones."""
+    if hashed is not None and (last := hashed.get(before.sha256)):
+        hashed.set(before.sha256, None)
+        if data.startswith(last.middle, HEAD_BYTES, -TAIL_BYTES):
+            return last.state.copy()
+    return hashlib.sha256(memoryview(data)[HEAD_BYTES:-TAIL_BYTES][: before.length])
+
+
 def cut(
-    keys: ThreadKeys, data: bytes, small: int, writes: list[Write], before: ChainEnd | None = None
+    keys: ThreadKeys,
+    data: bytes,
+    small: int,
+    writes: list[Write],
+    before: ChainEnd | None = None,
+    hashed: Recent[Hashed] | None = None,
 ) -> tuple[Bytes, ChainEnd | None]:
     """Decides how to store the data, and adds its pieces to `writes`.
 
@@ -56,7 +79,7 @@ def cut(
         return {"base64": _base64(data)}, None
     middle = memoryview(data)[HEAD_BYTES:-TAIL_BYTES]
     known = 0 if before is None else before.length
-    digest = hashlib.sha256(middle[:known])
+    digest = hashlib.sha256() if before is None else _hash_start(data, before, hashed)
     if before is not None and before.sha256 == digest.hexdigest():
         chain, start, last_offset = before.chain, before.length, before.last_offset
         writes.append(Write(keys.piece(chain, last_offset)))
@@ -68,6 +91,8 @@ def cut(
         last_offset = offset
     digest.update(middle[known:])
     end = ChainEnd(chain, len(middle), digest.hexdigest(), last_offset)
+    if hashed is not None:
+        hashed.set(end.sha256, Hashed(middle, digest))
     head, tail = _base64(data[:HEAD_BYTES]), _base64(data[-TAIL_BYTES:])
     return Bytes(head=head, tail=tail, chain=chain, length=end.length, sha256=end.sha256), end
 

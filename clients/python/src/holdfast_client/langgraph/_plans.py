@@ -6,15 +6,19 @@ both kinds of clients.
 
 from collections.abc import AsyncIterator, Generator, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any, Generic, TypeAlias, TypeVar
+from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar
+from urllib.parse import quote
 
-from .. import AsyncHoldfast, Holdfast, HoldfastError, Operations
+from .. import AsyncHoldfast, Holdfast, HoldfastError
+from .._async.call import call as acall
+from .._cluster import Scope
+from .._operation import Operation, encode, transaction_of, with_query
+from .._sync.call import call
 
 T = TypeVar("T")
 
 
-@dataclass(frozen=True)
-class Write:
+class Write(NamedTuple):
     key: str
     value: object = None  # None only checks that the item exists.
     must_be_new: bool = False
@@ -22,26 +26,24 @@ class Write:
     deletes: bool = False
     user_id: str | None = None  # Replaces the user of its commit.
 
+    def operation(self, user_id: str | None) -> Operation:
+        """Encodes the value. The caller has checked whatever comes from the application."""
+        path = "items/" + quote(self.key, safe="/@:")
+        if self.deletes:
+            return Operation("DELETE", path, "write", or_skip=self.or_skip)
+        if self.value is None:
+            return Operation("CHECK", path, "write", {"If-Match": "*"})
+        if user_id := self.user_id or user_id:
+            path = with_query(path, {"user_id": user_id})
+        headers = {"If-None-Match": "*"} if self.must_be_new else {}
+        body = self.value if isinstance(self.value, bytes) else encode(self.value)
+        is_json = not isinstance(self.value, bytes)
+        return Operation("PUT", path, "write", headers, body, is_json, or_skip=self.or_skip)
+
 
 @dataclass(frozen=True)
 class Commit:
-    writes: Sequence[Write]
-    user_id: str | None
-
-    def add_to(self, tx: Operations) -> None:
-        for write in self.writes:
-            if write.deletes:
-                tx.items.delete(write.key, or_skip=write.or_skip)
-            elif write.value is None:
-                tx.items.check(write.key, if_match="*")
-            else:
-                tx.items.put(
-                    write.key,
-                    write.value,
-                    user_id=write.user_id or self.user_id,
-                    if_none_match="*" if write.must_be_new else None,
-                    or_skip=write.or_skip,
-                )
+    operations: Sequence[Operation]
 
 
 @dataclass(frozen=True)
@@ -102,8 +104,7 @@ def _send(hf: Holdfast, request: Request) -> object:
         reply = hf.request("POST", "transactions", body=request.body(), consistency="linearizable")
         return [result["body"] for result in reply.body["results"]]
     if isinstance(request, Commit):
-        with hf.transaction() as tx:
-            request.add_to(tx)
+        call(Scope(hf._scope.cluster), transaction_of(request.operations, hf._scope.fence), {})
     elif request.key.endswith("/"):
         hf.items.delete_prefix(request.key)
     else:
@@ -122,8 +123,9 @@ async def _asend(hf: AsyncHoldfast, request: Request) -> object:
         reply = await hf.request("POST", "transactions", body=body, consistency="linearizable")
         return [result["body"] for result in reply.body["results"]]
     if isinstance(request, Commit):
-        async with hf.transaction() as tx:
-            request.add_to(tx)
+        await acall(
+            Scope(hf._scope.cluster), transaction_of(request.operations, hf._scope.fence), {}
+        )
     elif request.key.endswith("/"):
         await hf.items.delete_prefix(request.key)
     else:

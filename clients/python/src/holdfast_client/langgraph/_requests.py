@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
-from .._operation import encode, with_query
+from .._operation import Operation, with_query
 from ._layout import just_after
 from ._plans import Commit, Plan, Read, Write
 
@@ -118,16 +118,14 @@ def read_range(one: Range) -> Plan[list[Row[Any]]]:
     return (yield from read_ranges([one]))[0]
 
 
-def _size_of(group: Sequence[Write]) -> tuple[int, int]:
-    bodies = sum(
-        len(write.value) * 4 // 3 if isinstance(write.value, bytes) else len(encode(write.value))
-        for write in group
-    )
+def _size_of(group: Sequence[Operation]) -> tuple[int, int]:
+    bodies = sum(len(op.body) if op.is_json else len(op.body) * 4 // 3 for op in group if op.body)
     return len(group), len(group) * OPERATION_BYTES + bodies
 
 
 def write_all(user_id: str | None, first: Sequence[Write], last: Sequence[Write]) -> Plan[None]:
     """Executes the writes in order. The `last` ones are in one transaction."""
     groups = [*([write] for write in first), last]
-    for batch in _batches_of(filter(None, groups), MOST_BYTES_SENT, _size_of):
-        yield Commit([write for group in batch for write in group], user_id)
+    encoded = ([write.operation(user_id) for write in group] for group in groups if group)
+    for batch in _batches_of(encoded, MOST_BYTES_SENT, _size_of):
+        yield Commit([operation for group in batch for operation in group])

@@ -19,7 +19,7 @@ from langgraph.checkpoint.serde.base import SerializerProtocol
 from .. import AsyncHoldfast, AsyncTask, Holdfast, InvalidArgument, Task
 from .. import _checks as check
 from ._cache import Cache
-from ._config import attempt_of, place_of, text_of
+from ._config import attempt_of, place_of, text_of, thread_id_of
 from ._history import read_history
 from ._layout import ThreadKeys
 from ._limiter import Limiter
@@ -191,12 +191,12 @@ class HoldfastSaver(BaseCheckpointSaver[str]):
 
     def _run(self, config: RunnableConfig, plan: Plan[T]) -> T:
         attempt = attempt_of(config)
-        with self._limiter.slot(place_of(config).keys.thread_id):
+        with self._limiter.slot(thread_id_of(config)):
             return run(self._hf if attempt is None else attempt.client.as_sync(), plan)
 
     async def _arun(self, config: RunnableConfig, plan: Plan[T]) -> T:
         attempt = attempt_of(config)
-        async with self._limiter.aslot(place_of(config).keys.thread_id):
+        async with self._limiter.aslot(thread_id_of(config)):
             hf = self._async_hf if attempt is None else attempt.client.as_async()
             return await arun(hf, plan)
 

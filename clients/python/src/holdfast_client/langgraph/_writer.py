@@ -124,7 +124,7 @@ class Writer:
         for channel, (kind, data) in changed.items():
             prefix = keys.values(ns, channel)
             before = self._cache.ends.get(prefix) if may_continue else None
-            stored, ends[prefix] = cut(keys, data, SMALL_VALUE, writes, before)
+            stored, ends[prefix] = cut(keys, data, SMALL_VALUE, writes, before, self._cache.hashed)
             writes.append(
                 Write(keys.value(ns, channel, channels[channel]), {"type": kind, **stored})
             )
