@@ -15,7 +15,7 @@ import time
 from contextlib import suppress
 from importlib.metadata import version
 from pathlib import Path
-from statistics import median
+from statistics import mean, median
 from typing import Any
 
 from langchain_core.messages import AIMessage
@@ -76,7 +76,8 @@ def measure(saver: BaseCheckpointSaver[str]) -> Figures:
     graph = builder.compile(checkpointer=saver)
     config: RunnableConfig = {"configurable": {"thread_id": new_id()}, "recursion_limit": STEPS + 1}
     graph.invoke({"messages": []}, config, durability="sync")
-    figures = {}
+    cpu_seconds = mean(entered[i][1] - left[i - 1][1] for i in range(1, STEPS))
+    figures = {"the client's processor time per step, mean, ms": cpu_seconds * 1e3}
     if [message.text for message in graph.get_state(config).values["messages"]] != texts:
         sys.exit(f"{type(saver).__name__} has returned other messages than it got")
     for mark in MARKS:
@@ -117,6 +118,11 @@ def postgres_sizes(saver: PostgresSaver) -> Figures:
     }
 
 
+def median_and_range(values: list[float], digits: int) -> str:
+    middle, least, most = (f"{pick(values):.{digits}f}" for pick in (median, min, max))
+    return middle if least == most else f"{middle} ({least} to {most})"
+
+
 def main(endpoints: str, state_file: str, postgres_url: str, rounds: str) -> None:
     hf = Holdfast(endpoints)
     ours, theirs = [], []
@@ -132,11 +138,13 @@ def main(endpoints: str, state_file: str, postgres_url: str, rounds: str) -> Non
         for figures in all_figures:
             figures |= {name: (new[name] - old[name]) / int(rounds) / 1e6 for name in new}
     rival = f"langgraph-checkpoint-postgres {version('langgraph-checkpoint-postgres')}"
-    print(f"\n| LangGraph {version('langgraph')}, medians of {rounds} rounds ", end="")
+    print(f"\n| LangGraph {version('langgraph')}, median and range of {rounds} rounds ", end="")
     print(f"| Holdfast | {rival} | ratio |\n| --- | --- | --- | --- |")
     for name in sorted(ours[0], key=lambda name: name.split()[0]):
-        a, b = (median(figures[name] for figures in each) for each in (ours, theirs))
-        print(f"| {name} | {a:.2f} | {b:.2f} | {a / b:.3f} |")
+        a, b = ([figures[name] for figures in each] for each in (ours, theirs))
+        ratios = median_and_range([x / y for x, y in zip(a, b, strict=True)], 3)
+        print(f"| {name} | {median_and_range(a, 2)} | {median_and_range(b, 2)} | {ratios} |")
+    print("\nRatios are calculated for each round. Stored sizes are means of all rounds.")
 
 
 if __name__ == "__main__":
