@@ -4,8 +4,10 @@
 client_tests = \
 	clients/python/tests/_async/test_calls.py \
 	clients/python/tests/_async/test_conformance.py \
+	clients/python/tests/_async/test_connections.py \
 	clients/python/tests/_sync/test_calls.py \
 	clients/python/tests/_sync/test_conformance.py \
+	clients/python/tests/_sync/test_connections.py \
 	clients/python/tests/test_chat_turn.py \
 	clients/python/tests/test_contract.py \
 	clients/python/tests/test_drafts.py \

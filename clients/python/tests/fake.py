@@ -7,9 +7,7 @@ import selectors
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-import httpcore2
-
-from holdfast_client import Holdfast, _io_sync, _time
+from holdfast_client import Holdfast, _io_async, _io_sync, _time
 from holdfast_client._background import thread
 
 
@@ -85,14 +83,17 @@ async def respond(request):
     yield b"" if answer == "cut" else b"0\r\n\r\n"
 
 
-class Socket(httpcore2.AsyncNetworkStream):
+class Socket:
     def __init__(self, fake, request):
         self._fake = fake
         self._request = request
         self._received = b""
         self._pieces = respond(request)
 
-    async def write(self, buffer, timeout=None):
+    def extra(self, attribute):
+        return None
+
+    async def send(self, buffer):
         if self._fake.ms_per_kib:
             await asyncio.sleep(len(buffer) // 1024 * self._fake.ms_per_kib / 1000)
         self._received += buffer
@@ -106,23 +107,29 @@ class Socket(httpcore2.AsyncNetworkStream):
             self._request.headers, self._request.text = headers, body
             self._fake.on_request(self._request)
 
-    async def read(self, max_bytes, timeout=None):
+    async def receive(self, max_bytes):
         return await anext(self._pieces)
 
     async def aclose(self):
         self._request.is_closed = True
 
 
-class BlockingSocket(httpcore2.NetworkStream):
+class BlockingSocket:
     def __init__(self, fake, inner):
         self._fake = fake
         self._inner = inner
 
-    def write(self, buffer, timeout=None):
-        self._fake.block(asyncio.wait_for(self._inner.write(buffer), timeout))
+    def setsockopt(self, *option):
+        pass
 
-    def read(self, max_bytes, timeout=None):
-        return self._fake.block(asyncio.wait_for(self._inner.read(max_bytes), timeout))
+    def settimeout(self, seconds):
+        self._timeout = seconds
+
+    def sendall(self, buffer):
+        self._fake.block(asyncio.wait_for(self._inner.send(buffer), self._timeout))
+
+    def recv(self, max_bytes):
+        return self._fake.block(asyncio.wait_for(self._inner.receive(max_bytes), self._timeout))
 
     def close(self):
         self._inner._request.is_closed = True
@@ -132,7 +139,6 @@ class Fake:
     """Node i has the port 7000 + i. The background thread's work runs in the one fake loop."""
 
     def __init__(self, monkeypatch):
-        fake = self
         self.loop = Loop()
         self.random = 0.2
         self.ms_per_kib = 0  # How slowly the nodes receive.
@@ -141,19 +147,17 @@ class Fake:
         self.refuses = lambda request: False
         self._blocked = None
 
-        class Backend:
-            async def connect_tcp(self, host, port, **options):
-                request = Request(fake.now, port - 7000, answered=fake.loop.create_future())
-                if fake.refuses(request):
-                    raise httpcore2.ConnectError("refused")
-                return Socket(fake, request)
+        async def connect_tcp(host, port):
+            request = Request(self.now, port - 7000, answered=self.loop.create_future())
+            if self.refuses(request):
+                raise ConnectionRefusedError("refused")
+            return Socket(self, request)
 
-        class BlockingBackend:
-            def connect_tcp(self, host, port, timeout):
-                return BlockingSocket(fake, fake.block(Backend().connect_tcp(host, port)))
+        def create_connection(address, timeout):
+            return BlockingSocket(self, self.block(connect_tcp(*address)))
 
-        monkeypatch.setattr(httpcore2, "AnyIOBackend", Backend)
-        monkeypatch.setattr(httpcore2, "SyncBackend", BlockingBackend)
+        monkeypatch.setattr(_io_async, "connect_tcp", connect_tcp)
+        monkeypatch.setattr(_io_sync, "create_connection", create_connection)
         monkeypatch.setattr(_time, "monotonic", self.loop.time)
         monkeypatch.setattr(_time, "random", lambda: self.random)
         monkeypatch.setattr(_io_sync, "sleep", lambda seconds: self.block(asyncio.sleep(seconds)))

@@ -2,7 +2,18 @@
 
 import threading
 from contextlib import contextmanager, suppress
+from http.client import parse_headers
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from socketserver import StreamRequestHandler
+
+
+@contextmanager
+def _running(server):
+    threading.Thread(target=server.serve_forever, args=[0.01]).start()
+    try:
+        yield f"http://127.0.0.1:{server.server_port}"
+    finally:
+        server.shutdown()
 
 
 @contextmanager
@@ -26,9 +37,30 @@ def serving(pieces_of):
 
         do_GET = do_PUT = respond
 
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=[0.01]).start()
-        try:
-            yield f"http://127.0.0.1:{server.server_port}"
-        finally:
-            server.shutdown()
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server, _running(server) as url:
+        yield url
+
+
+class Scripted(StreamRequestHandler):
+    disable_nagle_algorithm = True
+
+    def handle(self):
+        with suppress(ConnectionError):  # Clients may leave at any time.
+            while self.rfile.readline():
+                self.server.requests.append((self, parse_headers(self.rfile)))
+                for piece in next(self.server.responses):
+                    if piece is None:
+                        return
+                    self.wfile.write(piece)
+
+
+@contextmanager
+def scripted(*responses):
+    """Answers the head of each request with the next list of bytes, in which None disconnects.
+
+    Gives its URL, and a list with the handler of the connection and the headers of each request.
+    """
+    with ThreadingHTTPServer(("127.0.0.1", 0), Scripted) as server:
+        server.responses, server.requests = iter(responses), []
+        with _running(server) as url:
+            yield url, server.requests

@@ -9,9 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from cluster import Cluster, until
-from holdfast_client import AsyncHoldfast, Holdfast
+from holdfast_client import AsyncHoldfast, Holdfast, HoldfastError
 from programs import running
-from servers import serving
+from servers import scripted, serving
 
 
 @pytest.fixture(scope="module")
@@ -88,6 +88,31 @@ async def test_many_calls_at_once_wait_for_their_turn(cluster):
     await asyncio.gather(*(hf.as_async().items.add("many", 1) for _ in range(500)))
     with ThreadPoolExecutor(150) as threads:
         assert max(threads.map(lambda _: hf.items.add("many", 1), range(500))) == 1000
+
+
+def test_a_thousand_calls_at_once_need_few_descriptors(cluster):
+    program = """
+import logging, resource
+from concurrent.futures import ThreadPoolExecutor
+resource.setrlimit(resource.RLIMIT_NOFILE, (128, 128))
+logging.basicConfig(level="INFO")
+logging.root.handlers[0].addFilter(lambda record: "no response in time" not in record.getMessage())
+
+async def main():
+    await asyncio.gather(*(hf.as_async().items.add("thousand", 1) for _ in range(1000)))
+
+asyncio.run(main())
+with ThreadPoolExecutor(300) as threads:
+    assert max(threads.map(lambda _: hf.items.add("thousand", 1), range(1000))) == 2000
+"""
+    with running(cluster, program):
+        pass
+
+
+def test_a_blocking_upload_reads_the_response_of_a_server_that_disconnects_early():
+    response = [b"HTTP/1.1 413 X\r\nContent-Length: 0\r\n\r\n", None]
+    with scripted(response) as (url, _), pytest.raises(HoldfastError, match="413 from"):
+        Holdfast(url).items.put("k", bytes(15 << 20))
 
 
 def test_a_blocking_request_runs_no_event_loop(cluster, monkeypatch):

@@ -19,7 +19,7 @@ from ._errors import (
     is_unrouted,
     logger,
 )
-from ._http import TIMEOUTS, Request, TimeLimits, describe, is_untrusted
+from ._http import Request, TimeLimits, describe, is_untrusted
 from ._ids import new_id
 from ._operation import Operation, Options, given, with_query
 from ._rows import Reply
@@ -137,7 +137,7 @@ class Attempts:
         self.may_be_executed |= self.is_write and may_be_sent
         if is_untrusted(error):
             self._untrusted.add(self._index)
-        if not isinstance(error, TIMEOUTS):
+        if not isinstance(error, TimeoutError):
             return Failure(f"{self.endpoint}: {describe(error)}", cause=error)
         self._limit_ms = min(2 * self._limit_ms, LONGEST_LIMIT_MS)
         self._ms_per_kib = min(2 * self._ms_per_kib, MOST_MS_PER_KIB)
@@ -196,7 +196,9 @@ def _decode(content_type: str, body: bytes) -> Any:
         return body
     if not body:
         return None
-    is_json = re.match(r"application/([\w.-]+\+)?json", content_type)
+    is_json = content_type == "application/json" or re.match(
+        r"application/([\w.-]+\+)?json", content_type
+    )
     return json.loads(body) if is_json else body.decode()
 
 

@@ -71,6 +71,8 @@ class Cluster:
         trust = None if ca is None else settings.trust_of(ca)
         if trust is None and any(endpoint.scheme == "https" for endpoint in self.endpoints):
             trust = _system_trust()
+        if trust is not None:
+            trust.set_alpn_protocols(["http/1.1"])
         self.sync_pools = Pools(trust)
         self.async_pools = AsyncPools(trust)
 

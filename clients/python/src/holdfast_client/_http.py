@@ -2,11 +2,9 @@
 
 import math
 import ssl
-from collections.abc import AsyncIterator, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any
-
-import httpcore2
+from itertools import chain
 
 from ._settings import Endpoint
 from ._time import now
@@ -14,13 +12,13 @@ from ._version import __version__
 
 USER_AGENT = f"holdfast-client-python/{__version__}"
 PIECE_BYTES = 1 << 16
-# More calls than these wait for their turn. Streams and polls have a pool without a limit.
+# More calls than these wait for their turn. Streams and polls are not limited.
 MOST_CALLS = 100
-# Shorter than the idle time after which nodes and most balancers close a connection.
-POOL: Mapping[str, Any] = {"max_connections": None, "keepalive_expiry": 25}
-SENDING = "http11.send_request_headers.started"
-TIMEOUTS = (TimeoutError, httpcore2.TimeoutException)
-FAILURES = (*TIMEOUTS, httpcore2.NetworkError, httpcore2.ProtocolError, OSError)
+FAILURES = (OSError,)  # Includes timeouts and TLS errors.
+
+
+class ProtocolError(ConnectionError):
+    """A message is incomplete, or is not valid HTTP."""
 
 
 @dataclass(frozen=True)
@@ -49,39 +47,25 @@ class Request:
     waits: bool = False
     """The node may keep the connection for long."""
 
-    def pieces(self) -> Iterator[bytes]:
-        body = self.body or b""
-        return (body[start : start + PIECE_BYTES] for start in range(0, len(body), PIECE_BYTES))
-
-    def to(
-        self,
-        endpoint: Endpoint,
-        authorization: str | None,
-        trace: Any,
-        content: Iterator[bytes] | AsyncIterator[bytes],
-    ) -> httpcore2.Request:
+    def _head(self, endpoint: Endpoint, authorization: str | None) -> bytes:
         headers = {"host": endpoint.authority, "user-agent": USER_AGENT, **self.headers}
         if authorization is not None:
             headers["authorization"] = authorization
-        if self.method not in ("GET", "HEAD"):
+        # Forwarded headers must not change where the body ends.
+        headers.pop("transfer-encoding", None)
+        if self.method not in ("GET", "HEAD") or "content-length" in headers:
             headers["content-length"] = str(len(self.body or b""))
-        url = httpcore2.URL(
-            scheme=endpoint.scheme,
-            host=endpoint.host,
-            port=endpoint.port,
-            target=endpoint.prefix + self.target,
-        )
-        return httpcore2.Request(
-            self.method,
-            url,
-            headers=[*headers.items()],
-            content=content,
-            extensions={"trace": trace},
-        )
+        lines = [f"{self.method} {endpoint.prefix}{self.target} HTTP/1.1"]
+        lines += map(": ".join, headers.items())
+        if not "".join(lines).isprintable():
+            raise ProtocolError("a request header contains a control character")
+        return ("\r\n".join(lines) + "\r\n\r\n").encode()
 
-
-def headers_of(response: httpcore2.Response) -> dict[str, str]:
-    return {name.decode().lower(): value.decode("latin-1") for name, value in response.headers}
+    def pieces(self, endpoint: Endpoint, authorization: str | None) -> Iterator[bytes]:
+        """The bytes to send. A small request is one piece, and so one packet."""
+        body = self.body or b""
+        rest = (body[at : at + PIECE_BYTES] for at in range(PIECE_BYTES, len(body), PIECE_BYTES))
+        return chain([self._head(endpoint, authorization) + body[:PIECE_BYTES]], rest)
 
 
 def is_untrusted(error: BaseException | None) -> bool:

@@ -10,9 +10,12 @@ from typing import TYPE_CHECKING
 from weakref import WeakKeyDictionary
 
 import anyio
-import httpcore2
+from anyio import connect_tcp
+from anyio.abc import ByteStream, SocketAttribute
 
-from ._http import MOST_CALLS, POOL, SENDING, Request, TimeLimits, headers_of
+from ._http import MOST_CALLS, PIECE_BYTES, Request, TimeLimits
+from ._idle import Idle, is_stale
+from ._response import ResponseReader
 from ._settings import Endpoint
 from ._time import seconds_until
 
@@ -33,22 +36,81 @@ def cleaning_up() -> AbstractContextManager[object]:
     return anyio.CancelScope(shield=True)
 
 
+_DISCONNECTS = (anyio.BrokenResourceError, anyio.ClosedResourceError, anyio.EndOfStream)
+
+
+def _error_of(disconnect: Exception) -> ConnectionError:
+    return ConnectionError(str(disconnect.__cause__ or "the connection was closed"))
+
+
+class _Connection:
+    def __init__(self, endpoint: Endpoint, stream: ByteStream) -> None:
+        self.endpoint = endpoint
+        self.stream = stream
+        self.socket = stream.extra(SocketAttribute.raw_socket)
+        self.response = ResponseReader()
+
+    async def receive(self) -> None:
+        try:
+            data = await self.stream.receive(PIECE_BYTES)
+        except anyio.EndOfStream:
+            data = b""
+        except _DISCONNECTS as error:
+            raise _error_of(error) from error
+        self.response.feed(data)
+
+
 class _Connections:
     def __init__(self, trust: ssl.SSLContext | None) -> None:
-        backend = httpcore2.AnyIOBackend()
         self.turns = asyncio.Semaphore(MOST_CALLS)
-        self.calls = httpcore2.AsyncConnectionPool(trust, network_backend=backend, **POOL)
-        self.waits = httpcore2.AsyncConnectionPool(trust, network_backend=backend, **POOL)
-        self.closer = self._close_later(os.getpid(), self.calls, self.waits)
+        self._trust = trust
+        self._idle = Idle[_Connection]()
+        self._all: set[_Connection] = set()
+        self.closer = self._close_later(os.getpid(), self._all)
 
     @staticmethod
-    async def _close_later(pid: int, *pools: httpcore2.AsyncConnectionPool) -> AsyncGenerator[None]:
+    async def _close_later(pid: int, connections: set[_Connection]) -> AsyncGenerator[None]:
         """A loop closes its generators when it ends, and those that are no longer referenced."""
         try:
             yield
         finally:
-            for pool in pools if pid == os.getpid() else ():
-                await pool.aclose()
+            for connection in list(connections) if pid == os.getpid() else ():
+                await connection.stream.aclose()
+
+    async def take(self, endpoint: Endpoint, limits: TimeLimits) -> _Connection:
+        for expired in self._idle.take_expired():
+            await self._close(expired)
+        while connection := self._idle.take(endpoint):
+            if not is_stale(connection.socket.fileno()):
+                return connection
+            await self._close(connection)
+        async with until(limits.next_end()):
+            connection = _Connection(endpoint, await self._connect(endpoint))
+        self._all.add(connection)
+        return connection
+
+    async def release(self, connection: _Connection) -> None:
+        if not (
+            connection.response.is_reusable and self._idle.add(connection.endpoint, connection)
+        ):
+            await self._close(connection)
+
+    async def _connect(self, endpoint: Endpoint) -> ByteStream:
+        if endpoint.scheme == "http":
+            return await connect_tcp(endpoint.host, endpoint.port)
+        assert self._trust is not None
+        try:
+            # HTTP marks the end of a message itself, so servers often omit the TLS shutdown.
+            return await connect_tcp(
+                endpoint.host, endpoint.port, ssl_context=self._trust, tls_standard_compatible=False
+            )
+        except _DISCONNECTS as error:
+            raise _error_of(error) from error
+
+    async def _close(self, connection: _Connection) -> None:
+        self._all.discard(connection)
+        with cleaning_up():
+            await connection.stream.aclose()
 
 
 class AsyncPools:
@@ -77,7 +139,7 @@ async def turn(cluster: "Cluster", request: Request, end: float) -> AsyncIterato
     """Raises TimeoutError if too many other calls are under way until the time `end`."""
     turns = (await cluster.async_pools.get()).turns
     if not request.waits:
-        async with until(end):
+        async with until(end if turns.locked() else math.inf):
             await turns.acquire()
     try:
         yield
@@ -91,43 +153,41 @@ class AsyncExchange:
 
     def __init__(self, cluster: "Cluster") -> None:
         self._pools = cluster.async_pools
-        self._response: httpcore2.Response | None = None
+        self._connection: _Connection | None = None
         self.may_be_sent = False
 
     async def send(
         self, request: Request, endpoint: Endpoint, authorization: str | None, limits: TimeLimits
     ) -> tuple[int, dict[str, str]]:
-        def extend() -> None:
-            if not timer.expired():
-                seconds = seconds_until(limits.end_after_sending())
-                timer.reschedule(asyncio.get_running_loop().time() + seconds)
-
-        async def trace(event: str, details: object) -> None:
-            if event == SENDING:
-                self.may_be_sent = True
-                extend()
-
-        async def upload() -> AsyncIterator[bytes]:
-            for piece in request.pieces():
-                yield piece
-                extend()
-
-        connections = await self._pools.get()
-        pool = connections.waits if request.waits else connections.calls
-        async with until(limits.next_end()) as timer:
-            self._response = await pool.handle_async_request(
-                request.to(endpoint, authorization, trace, upload())
-            )
-        self._pieces = self._response.aiter_stream()
-        return self._response.status, headers_of(self._response)
+        pieces = request.pieces(endpoint, authorization)
+        self._connections = await self._pools.get()
+        connection = self._connection = await self._connections.take(endpoint, limits)
+        response = connection.response
+        response.expect(request)
+        self.may_be_sent = True
+        try:
+            for piece in pieces:
+                async with until(limits.end_after_sending()):
+                    await connection.stream.send(piece)
+        except (*_DISCONNECTS, ssl.SSLError):
+            response.keeps_alive = False  # The server may have responded before it disconnected.
+        async with until(limits.end_after_sending()):
+            while not response.status:
+                await connection.receive()
+        return response.status, response.headers
 
     async def read(self, limits: TimeLimits) -> bytes | None:
         """The next piece of the body, or None at its end."""
-        async with until(limits.next_end()):
-            return await anext(self._pieces, None)
+        assert self._connection is not None
+        response = self._connection.response
+        if response.needs_data:
+            async with until(limits.next_end()):
+                while response.needs_data:
+                    await self._connection.receive()
+        return response.take()
 
     async def aclose(self) -> None:
         """The connection is used again only if the response was read to its end."""
-        if self._response is not None:
-            await self._pieces.aclose()
-            await self._response.aclose()
+        connection, self._connection = self._connection, None
+        if connection is not None:
+            await self._connections.release(connection)

@@ -6,21 +6,20 @@ import socket
 import ssl
 import threading
 import weakref
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
+from socket import create_connection
 from time import sleep
 from typing import TYPE_CHECKING, Any
 
-import httpcore2
-
-from ._http import MOST_CALLS, POOL, SENDING, Request, TimeLimits, headers_of
+from ._http import MOST_CALLS, PIECE_BYTES, Request, TimeLimits
+from ._idle import Idle, is_stale
+from ._response import ResponseReader
 from ._settings import Endpoint
 from ._time import seconds_until
 
 if TYPE_CHECKING:
     from ._cluster import Cluster
-
-_current = threading.local()  # `end`: when this thread's exchange times out.
 
 
 def sleep_until(time: float) -> None:
@@ -31,37 +30,25 @@ def cleaning_up() -> AbstractContextManager[object]:
     return nullcontext()
 
 
-def _timeout() -> float:
-    """httpcore2 limits each read, so a response that trickles would never time out."""
-    if (seconds := seconds_until(_current.end)) <= 0:
+def _timeout(end: float) -> float:
+    if (seconds := seconds_until(end)) <= 0:
         raise TimeoutError
     return seconds
 
 
-class _Stream(httpcore2.NetworkStream):
-    def __init__(self, inner: httpcore2.NetworkStream) -> None:
-        self._inner = inner
+class _Connection:
+    def __init__(self, endpoint: Endpoint, stream: socket.socket) -> None:
+        self.endpoint = endpoint
+        self.stream = stream
+        self.response = ResponseReader()
 
-    def read(self, max_bytes: int, timeout: float | None = None) -> bytes:
-        return self._inner.read(max_bytes, _timeout())
+    def send(self, data: bytes, end: float) -> None:
+        self.stream.settimeout(_timeout(end))
+        self.stream.sendall(data)
 
-    def write(self, buffer: bytes, timeout: float | None = None) -> None:
-        self._inner.write(buffer, _timeout())
-
-    def close(self) -> None:
-        self._inner.close()
-
-    def start_tls(
-        self,
-        ssl_context: ssl.SSLContext,
-        server_hostname: str | None = None,
-        timeout: float | None = None,
-    ) -> httpcore2.NetworkStream:
-        self._inner = self._inner.start_tls(ssl_context, server_hostname, _timeout())
-        return self
-
-    def get_extra_info(self, info: str) -> Any:
-        return self._inner.get_extra_info(info)
+    def receive(self, end: float) -> None:
+        self.stream.settimeout(_timeout(end))
+        self.response.feed(self.stream.recv(PIECE_BYTES))
 
 
 def _addresses_of(host: str, port: int) -> list[tuple[str, int]]:
@@ -70,55 +57,72 @@ def _addresses_of(host: str, port: int) -> list[tuple[str, int]]:
     return [(f"{ip}%{v6[1]}" if v6 and v6[1] else ip, port) for *_, (ip, port, *v6) in rows]
 
 
-class _Backend(httpcore2.NetworkBackend):
-    """Divides the time among a name's addresses, and begins with the one that last worked."""
-
-    def __init__(self, streams: weakref.WeakSet[_Stream]) -> None:
-        self._streams = streams
-        self._working: dict[tuple[str, int], tuple[str, int]] = {}
-
-    def connect_tcp(
-        self,
-        host: str,
-        port: int,
-        timeout: float | None = None,
-        local_address: str | None = None,
-        socket_options: Iterable[Any] | None = None,
-    ) -> httpcore2.NetworkStream:
-        working = self._working.get((host, port))
-        addresses = sorted(_addresses_of(host, port), key=lambda address: address != working)
-        errors: list[Exception] = []
-        for address in addresses:
-            seconds = _timeout() / (len(addresses) - len(errors))
-            try:
-                stream = _Stream(httpcore2.SyncBackend().connect_tcp(*address, seconds))
-            except (httpcore2.ConnectError, httpcore2.ConnectTimeout) as error:
-                errors.append(error)
-            else:
-                self._working[host, port] = address
-                self._streams.add(stream)
-                return stream
-        # A timeout takes precedence, because it gives the next attempt more time.
-        raise max(errors, key=lambda error: isinstance(error, httpcore2.ConnectTimeout))
-
-
 class _Connections:
     def __init__(self, trust: ssl.SSLContext | None) -> None:
         self.pid = os.getpid()
         self.turns = threading.Semaphore(MOST_CALLS)
-        streams: weakref.WeakSet[_Stream] = weakref.WeakSet()
-        self.calls = httpcore2.ConnectionPool(trust, network_backend=_Backend(streams), **POOL)
-        self.waits = httpcore2.ConnectionPool(trust, network_backend=_Backend(streams), **POOL)
-        weakref.finalize(self, self._close, self.pid, streams, self.calls, self.waits)
+        self._trust = trust
+        self._idle = Idle[_Connection]()
+        self._working: dict[Endpoint, tuple[str, int]] = {}
+        self._all: set[_Connection] = set()
+        weakref.finalize(self, self._close_all, self._all)
 
     @staticmethod
-    def _close(pid: int, streams: Iterable[_Stream], *pools: httpcore2.ConnectionPool) -> None:
-        """After a fork, a thread that is gone may hold the pools' locks.
+    def _close_all(connections: set[_Connection]) -> None:
+        """Sends nothing, so a forked process does not disturb its parent."""
+        for connection in list(connections):
+            connection.stream.close()
 
-        The child closes only its copies of the sockets, which sends nothing.
-        """
-        for each in pools if pid == os.getpid() else streams:
-            each.close()
+    def take(self, endpoint: Endpoint, limits: TimeLimits) -> _Connection:
+        for expired in self._idle.take_expired():
+            self._close(expired)
+        while connection := self._idle.take(endpoint):
+            if not is_stale(connection.stream.fileno()):
+                return connection
+            self._close(connection)
+        connection = self._open(endpoint, limits.next_end())
+        self._all.add(connection)
+        return connection
+
+    def release(self, connection: _Connection) -> None:
+        if not (
+            connection.response.is_reusable and self._idle.add(connection.endpoint, connection)
+        ):
+            self._close(connection)
+
+    def _close(self, connection: _Connection) -> None:
+        self._all.discard(connection)
+        connection.stream.close()
+
+    def _open(self, endpoint: Endpoint, end: float) -> _Connection:
+        stream = self._connect(endpoint, end)
+        try:
+            stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if endpoint.scheme == "https":
+                assert self._trust is not None
+                stream.settimeout(_timeout(end))
+                stream = self._trust.wrap_socket(stream, server_hostname=endpoint.host)
+        except BaseException:
+            stream.close()
+            raise
+        return _Connection(endpoint, stream)
+
+    def _connect(self, endpoint: Endpoint, end: float) -> socket.socket:
+        """Divides the time among a name's addresses, and begins with the one that last worked."""
+        working = self._working.get(endpoint)
+        addresses = _addresses_of(endpoint.host, endpoint.port)
+        errors: list[OSError] = []
+        for address in sorted(addresses, key=lambda address: address != working):
+            seconds = _timeout(end) / (len(addresses) - len(errors))
+            try:
+                stream = create_connection(address, seconds)
+            except OSError as error:
+                errors.append(error)
+            else:
+                self._working[endpoint] = address
+                return stream
+        # A timeout takes precedence, because it gives the next attempt more time.
+        raise max(errors, key=lambda error: isinstance(error, TimeoutError))
 
 
 class Pools:
@@ -154,34 +158,39 @@ class Exchange:
 
     def __init__(self, cluster: "Cluster") -> None:
         self._connections = cluster.sync_pools.get()
-        self._response: httpcore2.Response | None = None
+        self._connection: _Connection | None = None
         self.may_be_sent = False
 
     def send(
         self, request: Request, endpoint: Endpoint, authorization: str | None, limits: TimeLimits
     ) -> tuple[int, dict[str, str]]:
-        def trace(event: str, details: object) -> None:
-            if event == SENDING:
-                self.may_be_sent = True
-                _current.end = limits.end_after_sending()
-
-        def upload() -> Iterator[bytes]:
-            for piece in request.pieces():
-                yield piece
-                _current.end = limits.end_after_sending()
-
-        pool = self._connections.waits if request.waits else self._connections.calls
-        _current.end = limits.next_end()
-        self._response = pool.handle_request(request.to(endpoint, authorization, trace, upload()))
-        self._pieces = self._response.iter_stream()
-        return self._response.status, headers_of(self._response)
+        pieces = request.pieces(endpoint, authorization)
+        connection = self._connection = self._connections.take(endpoint, limits)
+        response = connection.response
+        response.expect(request)
+        self.may_be_sent = True
+        try:
+            for piece in pieces:
+                connection.send(piece, limits.end_after_sending())
+        except (ConnectionError, ssl.SSLError):
+            response.keeps_alive = False  # The server may have responded before it disconnected.
+        end = limits.end_after_sending()
+        while not response.status:
+            connection.receive(end)
+        return response.status, response.headers
 
     def read(self, limits: TimeLimits) -> bytes | None:
         """The next piece of the body, or None at its end."""
-        _current.end = limits.next_end()
-        return next(self._pieces, None)
+        assert self._connection is not None
+        response = self._connection.response
+        if response.needs_data:
+            end = limits.next_end()
+            while response.needs_data:
+                self._connection.receive(end)
+        return response.take()
 
     def close(self) -> None:
         """The connection is used again only if the response was read to its end."""
-        if self._response is not None:
-            self._response.close()
+        connection, self._connection = self._connection, None
+        if connection is not None:
+            self._connections.release(connection)

@@ -1,0 +1,57 @@
+"""Keeps connections between requests. No operation takes longer as their number grows."""
+
+import select
+from collections import deque
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Generic, TypeVar
+
+from ._http import MOST_CALLS
+from ._settings import Endpoint
+from ._time import now
+
+Connection = TypeVar("Connection")
+
+# Shorter than the idle time after which nodes and most balancers close a connection.
+LONGEST_IDLE_MS = 25_000
+# For each endpoint. It leaves room for polls, which do not count as calls.
+MOST_IDLE = 2 * MOST_CALLS
+
+
+def is_stale(descriptor: int) -> bool:
+    """An idle socket is readable only if the server has closed it, or is about to."""
+    if descriptor < 0:
+        return True
+    if not hasattr(select, "poll"):  # On Windows.
+        return bool(select.select([descriptor], [], [], 0)[0])
+    poll = select.poll()
+    poll.register(descriptor, select.POLLIN)
+    return bool(poll.poll(0))
+
+
+class Idle(Generic[Connection]):
+    """Threads share it without a lock, which a fork or a signal handler could find taken."""
+
+    def __init__(self) -> None:
+        self._queues: dict[Endpoint, deque[tuple[float, Connection]]] = {}
+
+    def add(self, endpoint: Endpoint, connection: Connection) -> bool:
+        """Returns False if there is no room."""
+        queue = self._queues.setdefault(endpoint, deque())
+        if has_room := len(queue) < MOST_IDLE:
+            queue.append((now(), connection))
+        return has_room
+
+    def take(self, endpoint: Endpoint) -> Connection | None:
+        """The most recently used one, so that surplus connections expire."""
+        try:
+            return self._queues[endpoint].pop()[1]
+        except LookupError:
+            return None
+
+    def take_expired(self) -> Iterator[Connection]:
+        limit = now() - LONGEST_IDLE_MS
+        for queue in list(self._queues.values()):
+            with suppress(IndexError):  # Another thread has emptied the queue.
+                while queue and queue[0][0] <= limit:
+                    yield queue.popleft()[1]
