@@ -13,6 +13,7 @@
 #define LIMIT_TRANSACTION_OPS       256u         /* Operations of one transaction. */
 #define LIMIT_TRANSACTION_WRITES    (96u << 20)  /* Items it writes, also by small patches. */
 #define LIMIT_APPEND_EVENTS         256u         /* Events of one append. */
+#define LIMIT_BATCH_DRAFTS          256u         /* Drafts of one request. */
 #define LIMIT_NAMESPACE_BYTES       63u          /* A namespace's name. */
 #define LIMIT_ID_BYTES              128u /* Session ids, event ids, agent_id, user_id, ... */
 #define LIMIT_TYPE_BYTES            128u /* An event's type. */
@@ -44,7 +45,7 @@
 /* Tasks, and who works on them. */
 #define LIMIT_CREATED_TASKS          256u         /* By one request. */
 #define LIMIT_HELD_TASKS             256u         /* By one instance. */
-#define LIMIT_TAKEN_TASKS            32u          /* By one poll. */
+#define LIMIT_TAKEN_TASKS            256u         /* By one poll. */
 #define LIMIT_POLL_BYTES             (1u << 20)   /* Of the payloads that one poll brings. */
 #define LIMIT_TASK_BYTES             (256u << 10) /* A payload, or a result. */
 #define LIMIT_PROGRESS_BYTES         (16u << 10)
@@ -128,7 +129,7 @@
 #define LIMIT_PENDING_BYTES     (64u << 20) /* Their bytes. */
 #define LIMIT_PENDING_READS     65536u      /* ReadIndex requests that wait on one node. */
 #define LIMIT_PENDING_DRAFTS    4096u       /* Additions to drafts that wait on one node. */
-#define LIMIT_DRAFTS_BYTES      (64u << 20) /* Of all drafts; the oldest go. */
+#define LIMIT_DRAFTS_BYTES      (64u << 20) /* Of all drafts; see draft_table.h. */
 #define LIMIT_PENDING_SURVEYS   64u         /* Surveys of the members that wait on one node. */
 #define LIMIT_PENDING_CHANGES   64u         /* Changes of members that wait on one node. */
 #define LIMIT_UNEXECUTED_BYTES  (8u << 20)  /* Committed, not executed: a leader waits beyond. */

@@ -78,6 +78,8 @@
  * - issuers keep the URL of their keys (nouns/issuer.h)
  * - a task that was released or retried still counts as started in its lane (tasks/create.c)
  * - durable steps, waits and signals (tasks/step.h)
+ * - a schedule ignores a first time that was computed before it changed (tasks/schedule.c)
+ * - a poll takes more than 32 tasks
  * - more than two uncommitted entries if the majority is far (proposer.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
@@ -233,6 +235,10 @@
 
 /* The first that knows the steps and waits of tasks. */
 #define FEATURE_LEVEL_STEPS 4
+
+/* The first at which a poll takes more than FEATURE_SMALL_POLL_TASKS. */
+#define FEATURE_LEVEL_LARGE_POLLS 4
+#define FEATURE_SMALL_POLL_TASKS  32u
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

@@ -86,6 +86,9 @@ static unsigned tasks_level(const struct operation *operation)
         (operation->agent.has_max_starts || operation->agent.has_manual)) {
         return FEATURE_LEVEL_START_RATE;
     }
+    if (operation->kind == OPERATION_POLL && operation->poll.take > FEATURE_SMALL_POLL_TASKS) {
+        return FEATURE_LEVEL_LARGE_POLLS;
+    }
     return body == &operation_body_task && operation->task.is_now ? FEATURE_LEVEL_RETRY_NOW
                                                                   : FEATURE_LEVEL_FIRST;
 }
