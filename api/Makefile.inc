@@ -107,7 +107,9 @@ libapi_a_SOURCES = \
 	api/server/routes.c api/server/routes.h \
 	api/server/server.c api/server/server.h \
 	api/streams/change_feed.c \
+	api/streams/draft_batch.c \
 	api/streams/draft_follower.c api/streams/draft_follower.h \
+	api/streams/draft_write.c api/streams/draft_write.h \
 	api/streams/drafts.c \
 	api/streams/event_stream.c \
 	api/streams/handlers.h \
@@ -117,6 +119,7 @@ libapi_a_SOURCES = \
 	api/thread/cluster_warnings.c api/thread/cluster_warnings.h \
 	api/thread/context.h \
 	api/thread/deadlines.c api/thread/deadlines.h \
+	api/thread/draft_sweep.c api/thread/draft_sweep.h \
 	api/thread/late_refusal.c api/thread/late_refusal.h \
 	api/thread/node_status.c api/thread/node_status.h \
 	api/thread/reads.c api/thread/reads.h \
@@ -286,6 +289,8 @@ unit_tests += \
 	tests/unit/api/server/test_server_tls \
 	tests/unit/api/streams/test_after_import \
 	tests/unit/api/streams/test_change_feed \
+	tests/unit/api/streams/test_draft_batches \
+	tests/unit/api/streams/test_draft_eviction \
 	tests/unit/api/streams/test_drafts_api \
 	tests/unit/api/streams/test_event_stream \
 	tests/unit/api/streams/test_large_events \
@@ -379,6 +384,8 @@ tests_unit_api_server_test_server_tls_SOURCES = $(tests_unit_api_server_test_ser
 tests_unit_api_streams_test_after_import_SOURCES = tests/unit/api/streams/test_after_import.c $(FAKE_NODE) \
 	tests/lib/api/import_requests.c tests/lib/api/import_requests.h
 tests_unit_api_streams_test_change_feed_SOURCES = tests/unit/api/streams/test_change_feed.c $(FAKE_NODE)
+tests_unit_api_streams_test_draft_batches_SOURCES = tests/unit/api/streams/test_draft_batches.c $(FAKE_NODE)
+tests_unit_api_streams_test_draft_eviction_SOURCES = tests/unit/api/streams/test_draft_eviction.c $(FAKE_NODE)
 tests_unit_api_streams_test_drafts_api_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=draft_was_appended
 tests_unit_api_streams_test_drafts_api_SOURCES = tests/unit/api/streams/test_drafts_api.c $(FAKE_NODE)
 tests_unit_api_streams_test_large_events_SOURCES = tests/unit/api/streams/test_large_events.c $(FAKE_NODE)

@@ -25,6 +25,7 @@ const struct route routes[] = {
      .delete = {events_delete, RIGHT_WRITE},
      .in_part = true},
     {.pattern = NS "/sessions/{s}/drafts/{id}", .post = {draft_post, RIGHT_WRITE}, .in_part = true},
+    {.pattern = NS "/drafts", .post = {draft_batch_post, RIGHT_WRITE}, .in_part = true},
     {.pattern = NS "/sessions/{s}",
      .get = {session_get, RIGHT_READ},
      .put = {session_put, RIGHT_WRITE},

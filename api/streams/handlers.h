@@ -9,6 +9,9 @@ struct request;
 /* change_feed.c */
 void change_feed(struct request *request);
 
+/* draft_batch.c */
+void draft_batch_post(struct request *request);
+
 /* drafts.c */
 void draft_post(struct request *request);
 

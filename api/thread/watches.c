@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "api/thread/context.h"
+#include "api/thread/draft_sweep.h"
 #include "api/thread/reads.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
@@ -290,6 +291,9 @@ static void on_drafts(struct message *message)
     struct watches *watches = CONTAINER_OF(drafts, struct watches, drafts);
 
     draft_table_news(node_drafts(watches->thread->node), drafts, tell_of_draft, watches);
+    if (watches->thread->number == 0) {
+        draft_sweep(watches->thread);
+    }
 }
 
 static void on_look(struct deadline *deadline)

@@ -16,9 +16,16 @@
 #define NEWS_BYTES  64u
 #define NEWS_WEIGHT 8u
 
+/* In fractions of the table's limit: the growth that starts a sweep, and the most excess. */
+#define SWEEP_DIVISOR  16u
+#define EXCESS_DIVISOR 4u
+#define SWEEP_STEP     256u /* Drafts for one call of draft_table_sweep(). */
+
 struct entry {
     struct link place;
-    struct link age;         /* In the order of changes. */
+    struct link age;   /* In the order of changes. */
+    struct link stage; /* In live, unswept or finished. */
+    bool is_finished;
     struct session *session; /* NULL: its event was appended, so followers skip it. */
     struct draft draft;      /* Its slices borrow from below. */
     struct buffer parts;
@@ -50,6 +57,11 @@ struct draft_table {
     uint64_t n_changes;
     uint64_t released; /* The highest change of an entry that is gone. */
     struct queue ages;
+    struct queue live;
+    struct queue unswept; /* Live ones that the current sweep has not reached. */
+    struct queue finished;
+    size_t new_bytes;   /* Added since the last sweep began. */
+    size_t sweep_bytes; /* What new_bytes was then; 0 after that sweep. */
     struct queue listeners;
     struct queue places[PLACES];
     struct queue session_places[PLACES];
@@ -95,6 +107,9 @@ struct draft_table *draft_table_open(size_t most_bytes)
     table->most_bytes = most_bytes;
     CHECK(pthread_mutex_init(&table->mutex, NULL) == 0);
     queue_init(&table->ages);
+    queue_init(&table->live);
+    queue_init(&table->unswept);
+    queue_init(&table->finished);
     queue_init(&table->listeners);
     for (size_t i = 0; i < PLACES; i++) {
         queue_init(&table->places[i]);
@@ -143,7 +158,7 @@ static struct session *add_session(struct draft_table *table, const struct draft
     session->key.namespace_id = key->namespace_id;
     session->key.object_id = key->object_id;
     session->key.session_id = slice_of(session->name, key->session_id.size);
-    queue_push(session_place_of(table, key), &session->place);
+    queue_push_front(session_place_of(table, key), &session->place);
     return session;
 }
 
@@ -258,7 +273,8 @@ static struct entry *add(struct draft_table *table, const struct draft_key *key)
     entry->draft.key = *key;
     entry->draft.key.session_id = slice_of(entry->names, key->session_id.size);
     entry->draft.key.id = slice_of(entry->names + key->session_id.size, key->id.size);
-    queue_push(place_of(table, key), &entry->place);
+    queue_push_front(place_of(table, key), &entry->place); /* Old ones are rarely looked up. */
+    queue_push(&table->live, &entry->stage);
     queue_push(&table->ages, &entry->age);
     table->bytes += size_of(entry);
     return entry;
@@ -272,6 +288,7 @@ static void release(struct draft_table *table, struct entry *entry)
     }
     leave_session(entry);
     queue_remove(&entry->place);
+    queue_remove(&entry->stage);
     queue_remove(&entry->age);
     buffer_close(&entry->parts);
     free(entry);
@@ -297,11 +314,28 @@ void draft_table_close(struct draft_table *table)
 
 /* --- Changes --- */
 
+static void set_finished(struct draft_table *table, struct entry *entry, bool is_finished)
+{
+    entry->is_finished = is_finished;
+    queue_remove(&entry->stage);
+    queue_push(is_finished ? &table->finished : &table->live, &entry->stage);
+}
+
 static void note_change(struct draft_table *table, struct entry *entry, uint64_t now_ms)
 {
-    leave_session(entry);
-    entry->draft.change = ++table->n_changes;
-    enter_session(table, entry);
+    struct session *session = entry->session;
+
+    if (session != NULL && session->slots[session->n_slots - 1].entry == entry) {
+        entry->draft.change = ++table->n_changes;
+        session->slots[session->n_slots - 1].change = entry->draft.change;
+    } else {
+        leave_session(entry);
+        entry->draft.change = ++table->n_changes;
+        enter_session(table, entry);
+    }
+    if (entry->is_finished || entry->draft.n_parts == 0) {
+        set_finished(table, entry, entry->draft.n_parts == 0);
+    }
     entry->draft.changed_ms = now_ms;
     entry->draft.parts = buffer_slice(&entry->parts);
     queue_remove(&entry->age);
@@ -358,6 +392,50 @@ void draft_table_expire(struct draft_table *table, uint64_t now_ms)
     }
 }
 
+/* Have all listeners heard of the last change of @entry? */
+static bool is_reported(const struct draft_table *table, const struct entry *entry)
+{
+    const struct link *link = queue_first(&table->listeners);
+
+    while (link != NULL &&
+           CONTAINER_OF(link, struct draft_listener, link)->seen >= entry->draft.change) {
+        link = queue_next(&table->listeners, link);
+    }
+    return link == NULL;
+}
+
+/* The bytes above the limit that listeners may yet free without the loss of a live draft. */
+static size_t allowed_excess(const struct draft_table *table)
+{
+    size_t most = queue_is_empty(&table->listeners) ? 0 : table->most_bytes / EXCESS_DIVISOR;
+    size_t unswept = table->new_bytes + table->sweep_bytes;
+
+    return unswept < most && queue_is_empty(&table->finished) ? unswept : most;
+}
+
+/* Evict drafts other than @written, which has the newest change. */
+static void make_room(struct draft_table *table, const struct entry *written, uint64_t now_ms)
+{
+    struct link *link = queue_first(&table->finished);
+
+    while (table->bytes > table->most_bytes && link != NULL) {
+        struct entry *entry = CONTAINER_OF(link, struct entry, stage);
+
+        if (entry == written || !is_reported(table, entry)) {
+            break;
+        }
+        link = queue_next(&table->finished, link);
+        drop(table, entry, now_ms);
+    }
+    link = queue_first(&table->ages);
+    while (table->bytes > table->most_bytes + allowed_excess(table) && link != &written->age) {
+        struct entry *entry = CONTAINER_OF(link, struct entry, age);
+
+        link = queue_next(&table->ages, link);
+        drop(table, entry, now_ms);
+    }
+}
+
 static void set_writer(struct entry *entry, const struct draft_writer *writer)
 {
     CHECK(writer->task_id.size <= sizeof entry->task_id);
@@ -373,10 +451,10 @@ void draft_table_write(struct draft_table *table, const struct draft_key *key,
                        struct slice parts, uint64_t changed_ms)
 {
     struct entry *entry;
-    struct link *oldest;
-    struct link *next;
+    size_t bytes_before;
 
     lock(table);
+    bytes_before = table->bytes;
     entry = find(table, key);
     if (entry == NULL) {
         entry = add(table, key);
@@ -394,11 +472,8 @@ void draft_table_write(struct draft_table *table, const struct draft_key *key,
     entry->draft.version = version;
     entry->draft.n_parts = from + draft_count(parts);
     note_change(table, entry, changed_ms);
-    for (oldest = queue_first(&table->ages);
-         table->bytes > table->most_bytes && oldest != &entry->age; oldest = next) {
-        next = queue_next(&table->ages, oldest);
-        drop(table, CONTAINER_OF(oldest, struct entry, age), changed_ms);
-    }
+    table->new_bytes += table->bytes - bytes_before;
+    make_room(table, entry, changed_ms);
     tell_listeners(table);
     unlock(table);
 }
@@ -496,5 +571,61 @@ void draft_table_news(struct draft_table *table, struct draft_listener *listener
     }
     listener->seen = table->n_changes;
     listener->is_posted = false;
+    unlock(table);
+}
+
+/* --- Sweeping --- */
+
+static struct slice copy_id(uint8_t room[LIMIT_ID_BYTES], struct slice id)
+{
+    CHECK(id.size <= LIMIT_ID_BYTES);
+    memcpy(room, id.data, id.size);
+    return slice_of(room, id.size);
+}
+
+/* The table is locked, except while @is_finished runs; @entry may be freed meanwhile. */
+static void sweep_one(struct draft_table *table, struct entry *entry, draft_finished_cb is_finished,
+                      void *data)
+{
+    uint8_t ids[3][LIMIT_ID_BYTES];
+    struct draft copy = entry->draft;
+    bool has_finished;
+
+    copy.key.session_id = copy_id(ids[0], copy.key.session_id);
+    copy.key.id = copy_id(ids[1], copy.key.id);
+    copy.writer.task_id = copy_id(ids[2], copy.writer.task_id);
+    set_finished(table, entry, false);
+    unlock(table);
+    has_finished = is_finished(data, &copy.key, &copy.writer);
+    lock(table);
+    entry = has_finished ? find(table, &copy.key) : NULL;
+    if (entry != NULL && entry->draft.change == copy.change) {
+        set_finished(table, entry, true);
+    }
+}
+
+static bool is_sweep_due(const struct draft_table *table)
+{
+    return table->new_bytes > table->most_bytes / SWEEP_DIVISOR;
+}
+
+void draft_table_sweep(struct draft_table *table, draft_finished_cb is_finished, void *data)
+{
+    lock(table);
+    if (table->sweep_bytes == 0 && is_sweep_due(table)) {
+        queue_append(&table->unswept, &table->live);
+        table->sweep_bytes = table->new_bytes;
+        table->new_bytes = 0;
+    }
+    for (unsigned i = 0; i < SWEEP_STEP && !queue_is_empty(&table->unswept); i++) {
+        sweep_one(table, CONTAINER_OF(queue_first(&table->unswept), struct entry, stage),
+                  is_finished, data);
+    }
+    if (queue_is_empty(&table->unswept)) {
+        table->sweep_bytes = 0;
+    }
+    if (table->sweep_bytes > 0 || is_sweep_due(table)) {
+        tell_listeners(table);
+    }
     unlock(table);
 }

@@ -1,6 +1,9 @@
-/* Drafts: the parts of events that are still being written, for who follows the session. In memory
- * alone; a draft that nothing was added to for DRAFT_LIFE_MS is dropped, and so are the oldest ones
- * when there is no more room.
+/* Drafts: the parts of events that are still being written, for the followers of their sessions.
+ * They are kept only in memory, for DRAFT_LIFE_MS after their last part.
+ *
+ * A full table evicts finished drafts first, and then the live ones that changed longest ago. Only
+ * the state tells which have finished, so a listener finds them with draft_table_sweep(). Until it
+ * has, the table may exceed its limit by up to a quarter instead of evicting a live draft.
  *
  * The consensus thread writes (drafts.h); any thread reads. */
 #ifndef HOLDFAST_RAFT_DRAFT_TABLE_H
@@ -104,5 +107,12 @@ void draft_table_ignore(struct draft_table *table, struct draft_listener *listen
 /* Call @cb for what has changed since the last call. It must neither wait nor use the table. */
 void draft_table_news(struct draft_table *table, struct draft_listener *listener, draft_cb cb,
                       void *data);
+
+/* One of the listeners calls this after each draft_table_news(). If the table has grown enough, it
+ * asks @is_finished about some drafts, and notifies the listeners again if more are left. The table
+ * is not locked during @is_finished. */
+typedef bool (*draft_finished_cb)(void *data, const struct draft_key *key,
+                                  const struct draft_writer *writer);
+void draft_table_sweep(struct draft_table *table, draft_finished_cb is_finished, void *data);
 
 #endif

@@ -670,7 +670,7 @@ void node_renew_lease(struct node *node, uint64_t epoch)
 
 enum status node_add_to_draft(struct node *node, struct draft_addition *addition)
 {
-    return inbox_submit(&node->inbox, &addition->base, NODE_REQUEST_DRAFT);
+    return inbox_enqueue(&node->inbox, &addition->base, NODE_REQUEST_DRAFT);
 }
 
 enum status node_change(struct node *node, struct member_change *change)

@@ -134,7 +134,7 @@ void node_wake(struct node *node);
 /* Any thread. STATUS_BUSY as above. */
 MUST_USE enum status node_read(struct node *node, struct read_ticket *ticket);
 
-/* Any thread. STATUS_BUSY as above. */
+/* Any thread. STATUS_BUSY as above. Call node_wake() after the last addition. */
 MUST_USE enum status node_add_to_draft(struct node *node, struct draft_addition *addition);
 
 /* Any thread. Takes 5 s at most. STATUS_BUSY as above. */

@@ -42,9 +42,9 @@ static bool send_frame(struct drafts *drafts, uint64_t peer, const struct frame 
 
 /* --- The leader --- */
 
-/* @draft has changed from part @from on; @base is the version of those before. */
+/* @draft has new @parts from number @from on; @base is the version of those before. */
 static void tell_others(struct drafts *drafts, const struct draft *draft, uint64_t base,
-                        uint32_t from, uint64_t except)
+                        uint32_t from, struct slice parts, uint64_t except)
 {
     struct frame frame = {
         .type = FRAME_DRAFT_PARTS,
@@ -54,7 +54,7 @@ static void tell_others(struct drafts *drafts, const struct draft *draft, uint64
                   .base = base,
                   .from = from,
                   .age_ms = (uint32_t)(drafts->now_ms - draft->changed_ms),
-                  .parts = slice_from(draft->parts, draft_size(draft->parts, from))},
+                  .parts = parts},
     };
 
     for (unsigned i = 0; i < drafts->view.n_others; i++) {
@@ -128,7 +128,7 @@ static enum status take(struct drafts *drafts, const struct frame_draft *add, ui
     draft_table_write(table, key, &add->writer, version, from, parts, drafts->now_ms);
     (void)draft_table_find(table, key, &draft);
     *n_parts = draft.n_parts;
-    tell_others(drafts, &draft, base, from, 0);
+    tell_others(drafts, &draft, base, from, parts, 0);
     return STATUS_OK;
 }
 
@@ -416,7 +416,7 @@ static void on_parts(struct drafts *drafts, uint64_t peer, const struct frame_dr
                       drafts->now_ms - parts->age_ms);
     if (drafts->view.is_leader) { /* It was pulled: the others may lack it, too. */
         (void)draft_table_find(table, &parts->key, &own);
-        tell_others(drafts, &own, 0, 0, peer);
+        tell_others(drafts, &own, 0, 0, own.parts, peer);
     }
 }
 

@@ -295,6 +295,39 @@ export interface components {
         Draft: {
             parts: number;
         };
+        DraftAddition: {
+            session_id: string;
+            /** @description The id of the future event. */
+            id: string;
+            /** @description The draft's current number of parts, or 0 to restart it. Any other value returns 409 draft-conflict. */
+            from: number;
+            /** @description Any JSON values. An empty array with from 0 ends the draft. */
+            parts: unknown[];
+            /** @description Like the Session-Epoch header. */
+            session_epoch?: number | null;
+            /** @description With task_epoch, it replaces the Task-Epoch header for this draft. */
+            task_id?: string | null;
+            /** @description The epoch that came with the task. */
+            task_epoch?: number | null;
+        };
+        /** @description Status 200 and parts, or the problem that this draft would have caused alone. */
+        DraftAdditionResult: {
+            status: number;
+            /** @description With 200 or draft-conflict: the draft's number of parts. */
+            parts?: number;
+            /** @description A path such as /problems/fenced. It never changes, and every node serves an explanation there. */
+            type?: string;
+            title?: string;
+            detail?: string;
+        } & {
+            [key: string]: unknown;
+        };
+        DraftBatchRequest: {
+            drafts: components["schemas"]["DraftAddition"][];
+        };
+        DraftBatchResult: {
+            results: components["schemas"]["DraftAdditionResult"][];
+        };
         /** @description Keep the draft's first "from" parts, and append these. */
         DraftFrame: {
             id: string;

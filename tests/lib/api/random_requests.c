@@ -128,6 +128,9 @@ static const struct kind {
     {2, "POST", "<in>/sessions/<session>/release", "<once><fence>", "{'epoch':<session_epoch>}"},
     {8, "POST", "<in>/sessions/<session>/events", "<owner>", "<append>"},
     {4, "DELETE", "<in>/sessions/<session>/events?<cut>", "<owner>", ""},
+    {3, "POST", "<in>/drafts", "<fence>",
+     "{'drafts':[(|<value>,){'session_id':'<session>','id':'e<n>','from':(0|<n>),'parts':[<value>]"
+     "(|,'session_epoch':<n>|,'task_id':'t<n>','task_epoch':<n>)}]}"},
     {3, "POST", "<in>/sessions/<session>/drafts/e<n>", "<fence>",
      "{'from':(0|<n>),'parts':([<value>]|[ <object> , <value> ]|'[{')}"},
     {4, "GET",

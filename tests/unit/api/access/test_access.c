@@ -134,6 +134,7 @@ static const struct requirement {
     {IN "/sessions/{s}", "PUT PATCH DELETE", RIGHT_WRITE, PART},
     {IN "/sessions/{s}/claim", "POST", RIGHT_WRITE, WHOLE},
     {IN "/sessions/{s}/drafts/{id}", "POST", RIGHT_WRITE, PART},
+    {IN "/drafts", "POST", RIGHT_WRITE, PART},
     {IN "/sessions/{s}/events", "GET", RIGHT_READ, PART},
     {IN "/sessions/{s}/events", "POST DELETE", RIGHT_WRITE, PART},
     {IN "/sessions/{s}/release", "POST", RIGHT_WRITE, WHOLE},

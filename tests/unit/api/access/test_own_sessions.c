@@ -305,6 +305,24 @@ static void a_draft_does_not_tell_about_tasks(void **state)
                      403, "Task-Epoch");
 }
 
+static void each_draft_of_a_batch_needs_its_own_right(void **state)
+{
+    struct api_fixture *f = *state;
+    const char *results;
+
+    expect(f, "ann", "PUT", NS "/sessions/a", "{}", 201, NULL);
+    expect(f, "bob", "PUT", NS "/sessions/b", "{}", 201, NULL);
+    expect(f, "ann", "POST", NS "/drafts",
+           "{\"drafts\":[{\"session_id\":\"b\",\"id\":\"d\",\"from\":0,\"parts\":[1]},"
+           "{\"session_id\":\"a\",\"id\":\"d\",\"from\":0,\"parts\":[1],\"task_id\":\"t\",\"task_"
+           "epoch\":1},"
+           "{\"session_id\":\"a\",\"id\":\"e\",\"from\":0,\"parts\":[1]}]}",
+           200, "},{\"status\":200,\"parts\":1}]}");
+    results = strstr(reply_body(f->last), "[{\"type\":\"/problems/not-found\"");
+    assert_non_null(results);
+    assert_non_null(strstr(results, "},{\"type\":\"/problems/forbidden\""));
+}
+
 static void a_request_without_a_token_cannot_use_up_the_key_of_a_user(void **state)
 {
     static const uint8_t owned[] = "web/ann\0k";
@@ -560,6 +578,7 @@ int main(void)
         TEST(a_user_cannot_give_own_items_to_another),
         TEST(sessions_of_others_look_like_missing_ones_also_after_deletion),
         TEST(a_draft_does_not_tell_about_tasks),
+        TEST(each_draft_of_a_batch_needs_its_own_right),
         TEST(a_request_without_a_token_cannot_use_up_the_key_of_a_user),
         TEST(a_key_from_before_an_upgrade_is_still_found),
         TEST(an_idempotency_key_belongs_to_one_user),

@@ -69,7 +69,7 @@ static void check_operation(const struct route *route, enum method method)
     assert_int_equal(json_array_size(json_object_get(operation, "tags")), 1);
     if (handler.right == RIGHT_WRITE &&
         !(has_parameter(operation, "Task-Epoch") && (has_parameter(operation, "Idempotency-Key") ||
-                                                     strstr(route->pattern, "/drafts/") != NULL))) {
+                                                     strstr(route->pattern, "/drafts") != NULL))) {
         fail_msg("%s %s lacks a header of writes", method_name(method), route->pattern);
     }
 }
