@@ -1,35 +1,126 @@
 import * as is from './arguments.js'
-import { call } from './call.js'
-import type { Scope } from './cluster.js'
-import { Fenced, HoldfastError, OutcomeUnknown, Unavailable } from './errors.js'
-import { write, type Operation } from './operation.js'
-import { now, sleep } from './time.js'
-
-const INTERVAL_MS = 50
+import type { Cluster, Scope } from './cluster.js'
+import { DraftSender, isUnserved, type DraftSource } from './draft-sender.js'
+import { Fenced, HoldfastError } from './errors.js'
+import { repeatable, write, type Operation } from './operation.js'
+import { now } from './time.js'
 
 export interface DraftOptions {
   session_epoch?: number
 }
+
+const checkOptions = is.object({ session_epoch: is.integer() })
+
+/** Keeps track of which parts of a draft the nodes have. */
+class Upload implements DraftSource {
+  readonly request: Operation
+  readonly fence: string | undefined
+  readonly identity: string
+  state: 'open' | 'stopped' | 'ending' = 'open'
+  readonly #cluster: Cluster
+  readonly #sender: DraftSender
+  readonly #encoded: string[] = []
+  /** How many parts the nodes have. */
+  #from = 0
+  /** How many they have if the last request succeeds: 0 if that ends the draft, undefined if there was none. */
+  #sent: number | undefined
+  #isEnqueued = false
+  #unavailable_since: number | undefined
+
+  constructor({ cluster, fence }: Scope, sessionPath: string, id: string, options: DraftOptions) {
+    const [task_id, epoch] = fence?.split('=') ?? []
+    const task = epoch === undefined ? {} : { task_id, task_epoch: Number(epoch) }
+    const session_id = sessionPath.slice('sessions/'.length)
+    this.request = repeatable(write('POST', `${sessionPath}/drafts/${id}`, undefined, options))
+    this.fence = fence
+    this.identity = JSON.stringify({ session_id, id, session_epoch: options.session_epoch, ...task }).slice(1, -1)
+    this.#cluster = cluster
+    this.#sender = DraftSender.of(cluster)
+  }
+
+  add(part: unknown): void {
+    if (this.state !== 'open') return
+    try {
+      is.json(part, 'part')
+      this.#encoded.push(JSON.stringify(part))
+    } catch (error) {
+      return this.#fail(error)
+    }
+    this.#enqueue()
+  }
+
+  end(): void {
+    this.state = this.#sent === undefined ? 'stopped' : 'ending'
+    this.#enqueue()
+  }
+
+  isWanted(): boolean {
+    return this.state === 'ending' || (this.state === 'open' && this.#from < this.#encoded.length)
+  }
+
+  encode(): string {
+    if (this.state === 'ending') this.#encoded.length = this.#from = 0
+    this.#sent = this.#encoded.length
+    return `"from":${this.#from},"parts":[${this.#encoded.slice(this.#from).join()}]`
+  }
+
+  skip(): void {
+    this.#isEnqueued = false
+  }
+
+  settle(error?: unknown): void {
+    this.#isEnqueued = false
+    if (this.#shouldRetry(error)) return this.#enqueue()
+    if (this.#sent === 0) {
+      this.state = 'stopped'
+      // A fenced draft has ended with its task.
+      if (error !== undefined && !(error instanceof Fenced)) this.#cluster.report(error)
+    } else if (error === undefined || this.state !== 'open') {
+      this.#from = this.#sent ?? 0
+    } else if (error instanceof HoldfastError && error.type === 'draft-conflict') {
+      const { parts = 0 } = error
+      this.#from = parts <= this.#encoded.length ? parts : 0
+    } else if (isUnserved(error) || isBusy(error)) {
+      this.#cluster.report(error)
+      if (this.#encoded.length === this.#sent) return // The next part tries again.
+    } else {
+      this.#fail(error)
+    }
+    this.#enqueue()
+  }
+
+  /** A 503 within a batch is retried for as long as that of a request. */
+  #shouldRetry(error: unknown): boolean {
+    if (isBusy(error) && now() - (this.#unavailable_since ??= now()) < this.#cluster.deadline_ms) return true
+    this.#unavailable_since = undefined
+    return false
+  }
+
+  #enqueue(): void {
+    if (this.#isEnqueued || !this.isWanted()) return
+    this.#isEnqueued = true
+    this.#sender.enqueue(this)
+  }
+
+  #fail(error: unknown): void {
+    this.state = 'stopped'
+    this.#cluster.report(error)
+  }
+}
+
+const isBusy = (error: unknown): boolean => error instanceof HoldfastError && error.status === 503 && !isUnserved(error)
 
 /** Shows the parts of an event to those who follow the session. It never makes its caller wait or fail. */
 export class Draft<Part = unknown> {
   /** Give the event this id, so that it replaces the draft. */
   readonly id: string
   readonly #parts: Part[] = []
-  readonly #encoded: string[] = []
-  readonly #stopper = new AbortController()
-  readonly #scope: Scope
-  readonly #request: Operation
-  /** How many parts the nodes have. */
-  #from = 0
-  #sent_at = -Infinity
-  #isSending = false
+  readonly #upload: Upload
 
   constructor(scope: Scope, sessionPath: string, options: DraftOptions) {
-    is.object({ session_epoch: is.integer() })(options, 'options')
+    checkOptions(options, 'options')
     this.id = scope.cluster.uuid()
-    this.#scope = scope
-    this.#request = { ...write('POST', `${sessionPath}/drafts/${this.id}`, undefined, options), kind: 'repeatable' }
+    this.#upload = new Upload(scope, sessionPath, this.id, options)
   }
 
   /** All that were added, whether or not they were sent. */
@@ -39,61 +130,16 @@ export class Draft<Part = unknown> {
 
   add(part: Part): void {
     this.#parts.push(part)
-    if (this.#stopper.signal.aborted) return
-    try {
-      is.json(part, 'part')
-      this.#encoded.push(JSON.stringify(part))
-    } catch (error) {
-      return this.#fail(error)
-    }
-    if (!this.#isSending) void this.#sendAll()
+    this.#upload.add(part)
   }
 
   /** Sends nothing more. Call it before the event is appended; a worker does that for the drafts of its task. */
   stop(): void {
-    this.#stopper.abort()
+    if (this.#upload.state === 'open') this.#upload.state = 'stopped'
   }
 
   /** Stops the draft, and removes it from those who follow the session. For a draft that no event will replace. */
   end(): void {
-    this.stop()
-    if (this.#sent_at === -Infinity) return
-    const request = { ...this.#request, body: '{"from":0,"parts":[]}' }
-    call(this.#scope, request, { background: true }).catch((error: unknown) => {
-      if (!(error instanceof Fenced)) this.#scope.cluster.report(error) // Otherwise it has ended with its task.
-    })
-  }
-
-  #fail(error: unknown): void {
-    this.stop()
-    this.#scope.cluster.report(error)
-  }
-
-  async #sendAll(): Promise<void> {
-    const { signal } = this.#stopper
-    this.#isSending = true
-    while (this.#from < this.#encoded.length) {
-      await sleep(this.#sent_at + INTERVAL_MS - now(), signal)
-      if (signal.aborted) return
-      const count = this.#encoded.length
-      const body = `{"from":${this.#from},"parts":[${this.#encoded.slice(this.#from).join(',')}]}`
-      this.#sent_at = now()
-      try {
-        await call(this.#scope, { ...this.#request, body }, { signal, background: true })
-        this.#from = count
-      } catch (error) {
-        if (signal.aborted) return
-        if (error instanceof Unavailable || error instanceof OutcomeUnknown) {
-          this.#scope.cluster.report(error)
-          if (this.#encoded.length === count) break // The next part tries again.
-        } else if (error instanceof HoldfastError && error.type === 'draft-conflict') {
-          const { parts = 0 } = error
-          this.#from = parts <= this.#encoded.length ? parts : 0
-        } else {
-          return this.#fail(error)
-        }
-      }
-    }
-    this.#isSending = false
+    this.#upload.end()
   }
 }

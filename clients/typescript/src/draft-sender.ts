@@ -1,0 +1,165 @@
+// Sends the drafts of one client in rounds. Drafts share requests, and few requests are in flight. So under overload,
+// each request carries more parts, and the client's other calls do not wait.
+import { call, errorOf, targetOf } from './call.js'
+import type { Cluster } from './cluster.js'
+import { Aborted, OutcomeUnknown, Unavailable, isInvalidRequest, type HoldfastError } from './errors.js'
+import type { Operation } from './operation.js'
+import { after, now } from './time.js'
+import type { Problem } from './types.js'
+
+const INTERVAL_MS = 50
+const MOST_REQUESTS = 16
+const BATCH_DRAFTS = 256
+// A batch is complete when it has this many characters. Many proxies accept only 1 MiB.
+const BATCH_LENGTH = 256 * 1024
+// After a node or proxy has refused the route for batches.
+const UNBATCHED_MS = 60_000
+
+/** A draft as the sender sees it. */
+export interface DraftSource {
+  /** The request for this draft alone, without its body. */
+  readonly request: Operation
+  readonly fence: string | undefined
+  /** The JSON members that identify the draft in a batch. */
+  readonly identity: string
+  /** Whether there is something to send, or still a reason to retry. */
+  isWanted(): boolean
+  /** The JSON members `from` and `parts`. */
+  encode(): string
+  /** Called once for each `enqueue()`. No error means success. */
+  settle(error?: unknown): void
+  /** Called instead of `settle()` if the draft is no longer wanted. */
+  skip(): void
+}
+
+export const isUnserved = (error: unknown): boolean => error instanceof Unavailable || error instanceof OutcomeUnknown
+
+const senders = new WeakMap<Cluster, DraftSender>()
+
+export class DraftSender {
+  readonly #cluster: Cluster
+  /** For the next round. */
+  #waiting: DraftSource[] = []
+  /** Of earlier rounds, oldest first, until fewer requests are in flight. */
+  readonly #due = new Set<DraftSource>()
+  /** Their batch was invalid, so each is sent alone once. */
+  readonly #suspects = new WeakSet<DraftSource>()
+  #requests = 0
+  #round_at = -Infinity
+  #unbatched_until = -Infinity
+
+  private constructor(cluster: Cluster) {
+    this.#cluster = cluster
+  }
+
+  static of(cluster: Cluster): DraftSender {
+    const sender = senders.get(cluster) ?? new DraftSender(cluster)
+    senders.set(cluster, sender)
+    return sender
+  }
+
+  enqueue(draft: DraftSource): void {
+    if (this.#waiting.push(draft) > 1) return
+    const time = now()
+    this.#round_at = Math.max(this.#round_at + INTERVAL_MS, time)
+    if (this.#round_at > time) after(this.#round_at - time, () => this.#beginRound())
+    else void Promise.resolve().then(() => this.#beginRound())
+  }
+
+  #beginRound(): void {
+    // Small delays of the timer do not add up. After a long one, the process is busy and must not try to catch up.
+    if (now() - this.#round_at > INTERVAL_MS / 2) this.#round_at = now()
+    for (const draft of this.#waiting) this.#due.add(draft)
+    this.#waiting = []
+    this.#sendDue()
+  }
+
+  #sendDue(): void {
+    while (this.#requests < MOST_REQUESTS && this.#due.size > 0) {
+      const [drafts, contents] = this.#takeBatch()
+      if (drafts[0] === undefined) return
+      this.#requests++
+      const sent = drafts.length === 1 ? this.#sendAlone(drafts[0], contents.join()) : this.#sendBatch(drafts, contents)
+      void sent.finally(() => {
+        this.#requests--
+        this.#sendDue()
+      })
+    }
+  }
+
+  #takeBatch(): [DraftSource[], string[]] {
+    const most = now() < this.#unbatched_until ? 1 : BATCH_DRAFTS
+    const drafts: DraftSource[] = []
+    const contents: string[] = []
+    let length = 0
+    for (const draft of this.#due) {
+      const isSuspect = this.#suspects.has(draft)
+      if (isSuspect && drafts.length > 0) break
+      this.#due.delete(draft)
+      if (!draft.isWanted()) {
+        draft.skip()
+        continue
+      }
+      const content = draft.encode()
+      contents.push(content)
+      length += content.length
+      if (drafts.push(draft) === most || length >= BATCH_LENGTH || isSuspect) break
+    }
+    return [drafts, contents]
+  }
+
+  /** Stopped drafts are not retried. Their attempt may finish, because aborting it would close its connection. */
+  async #call(drafts: DraftSource[], operation: Operation, fence?: string): Promise<unknown> {
+    const retries = new AbortController()
+    const check = (): Operation => {
+      if (!drafts.some((draft) => draft.isWanted())) retries.abort()
+      return operation
+    }
+    const options = { signal: retries.signal, background: true, onRetry: check, renew: check }
+    return (await call({ cluster: this.#cluster, fence }, operation, options)).body
+  }
+
+  async #sendAlone(draft: DraftSource, content: string): Promise<void> {
+    this.#suspects.delete(draft)
+    try {
+      await this.#call([draft], { ...draft.request, body: `{${content}}` }, draft.fence)
+      draft.settle()
+    } catch (error) {
+      draft.settle(error)
+    }
+  }
+
+  async #sendBatch(drafts: DraftSource[], contents: string[]): Promise<void> {
+    const body = `{"drafts":[${drafts.map((draft, i) => `{${draft.identity},${contents[i]}}`).join()}]}`
+    let results: unknown
+    try {
+      const reply = await this.#call(drafts, { method: 'POST', path: 'drafts', kind: 'repeatable', body })
+      results = (Object(reply) as { results?: unknown }).results
+    } catch (error) {
+      if (isUnserved(error) || error instanceof Aborted) return drafts.forEach((draft) => draft.settle(error))
+      return this.#sendSeparately(drafts, isInvalidRequest(error))
+    }
+    if (!Array.isArray(results) || results.length !== drafts.length) return this.#sendSeparately(drafts, false)
+    for (const [i, draft] of drafts.entries()) {
+      const result = Object(results[i]) as Partial<Problem>
+      if (result.status === 200) draft.settle()
+      else if (draft.isWanted()) draft.settle(this.#errorOf(draft, result))
+      else draft.skip()
+    }
+  }
+
+  /** The batch has failed as a whole. If a draft fails alone too, it reports the cause. */
+  #sendSeparately(drafts: DraftSource[], isInvalid: boolean): void {
+    if (!isInvalid) this.#unbatched_until = now() + UNBATCHED_MS
+    for (const draft of drafts) {
+      this.#suspects.add(draft)
+      this.#due.add(draft)
+    }
+  }
+
+  #errorOf({ request }: DraftSource, result: Partial<Problem>): HoldfastError {
+    const problem = { ...result, type: String(result.type).replace(/^.*\//, '') }
+    const failure = { reason: `${problem.status} ${problem.type}: ${problem.detail}`, problem, isUncertain: false }
+    return errorOf(failure, { method: 'POST', path: targetOf(this.#cluster, request.path), may_be_executed: false })
+  }
+}

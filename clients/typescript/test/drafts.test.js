@@ -1,0 +1,110 @@
+// Many drafts of one client, with fake nodes. conformance.json has the rules for a single draft.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+
+import { Fenced } from 'holdfast-client'
+
+import { Fake, problem } from './lib/fake.js'
+
+const BATCH = /^POST drafts$/
+const OK = { status: 200, parts: 1 }
+const results = (...all) => ({ status: 200, json: { results: all.map((result) => result.json ?? result) } })
+const contents = ({ body }) => body.drafts.map(({ session_id, from, parts }) => [session_id, from, ...parts])
+
+function begin(t, count, { part = 'a', ...options } = {}) {
+  const fake = new Fake(t, options)
+  const drafts = Array.from({ length: count }, (_, i) => fake.hf.sessions.draft(`s${i}`, { session_epoch: i }))
+  const add = (next) => drafts.forEach((draft) => draft.add(next))
+  add(part)
+  return { fake, drafts, add }
+}
+
+test('each draft of a batch has its own epoch and result', async (t) => {
+  const { fake, drafts, add } = begin(t, 4)
+  const refusals = [problem(409, 'fenced'), problem(409, 'draft-conflict', { parts: 0 }), problem(503, 'overloaded')]
+  const first = await fake.answer(BATCH, results(OK, ...refusals))
+  assert.deepEqual(first.body.drafts[1], { session_id: 's1', id: drafts[1].id, session_epoch: 1, from: 0, parts: ['a'] })
+  assert.equal(first.headers['idempotency-key'], undefined)
+  add('b')
+  await fake.tick(49)
+  await fake.expectNo()
+  await fake.tick(1)
+  assert.deepEqual(contents(await fake.take(BATCH)).sort(), [['s0', 1, 'b'], ['s2', 0, 'a', 'b'], ['s3', 0, 'a', 'b']])
+  assert.equal(fake.errors.length, 1)
+  assert(fake.errors[0] instanceof Fenced)
+  assert.match(fake.errors[0].path, /sessions\/s1\/drafts/)
+})
+
+test('16 requests of 256 drafts are in flight, and later drafts collect their parts', async (t) => {
+  const { fake, add } = begin(t, 16 * 256 + 1)
+  await fake.tick(100)
+  assert.deepEqual(fake.requests.map(({ body }) => body.drafts.length), Array(16).fill(256))
+  add('b')
+  await fake.answer(BATCH, results(...Array(256).fill(OK)))
+  assert.equal(fake.requests.length, 16)
+  assert.deepEqual(contents(fake.requests.at(-1))[0], ['s4096', 0, 'a', 'b'])
+})
+
+test('large parts are spread over several batches', async (t) => {
+  const { fake } = begin(t, 4, { part: 'x'.repeat(128 * 1024) })
+  await fake.tick()
+  assert.deepEqual(fake.requests.map(({ body }) => body.drafts.length), [2, 2])
+})
+
+for (const [cause, answer] of Object.entries({
+  'an earlier release': problem(404, 'not-found', { detail: 'unknown API path' }),
+  'a proxy': { status: 403, text: 'Forbidden' },
+  'a response without results': { status: 200, json: {} },
+})) {
+  test(`because of ${cause}, drafts are sent alone for a minute`, async (t) => {
+    const { fake, add } = begin(t, 2)
+    await fake.answer(BATCH, answer)
+    for (const wait_ms of [59_950, 50]) {
+      await fake.answer(/s0\/drafts/)
+      assert.equal((await fake.answer(/s1\/drafts/)).headers['session-epoch'], '1')
+      await fake.tick(wait_ms)
+      add('b')
+    }
+    assert.deepEqual(contents(await fake.take(BATCH))[0], ['s0', 2, 'b'])
+    assert.deepEqual(fake.errors, [])
+  })
+}
+
+test('a part that makes a batch invalid stops only its own draft', async (t) => {
+  const { fake, add } = begin(t, 3)
+  await fake.answer(BATCH, problem(400, 'malformed'))
+  await fake.answer(/s0\/drafts/)
+  await fake.answer(/s1\/drafts/, problem(400, 'malformed'))
+  await fake.answer(/s2\/drafts/)
+  add('b')
+  await fake.tick(50)
+  assert.deepEqual(contents(await fake.take(BATCH)), [['s0', 1, 'b'], ['s2', 1, 'b']])
+  assert.equal(fake.errors.length, 1)
+})
+
+test('an end is sent after the parts that are in flight, and only once', async (t) => {
+  const { fake, drafts } = begin(t, 3)
+  const batch = await fake.take(BATCH)
+  drafts[0].end()
+  drafts[1].end()
+  drafts[2].stop()
+  await fake.tick(100)
+  await fake.expectNo()
+  batch.answer(results(OK, OK, problem(409, 'event-id-reused')))
+  assert.deepEqual(contents(await fake.answer(BATCH, results(OK, problem(409, 'fenced')))), [['s0', 0], ['s1', 0]])
+  await fake.tick(100)
+  await fake.expectNo()
+  assert.deepEqual(fake.errors, [])
+})
+
+test('overloaded drafts are retried until the deadline, and again with their next part', async (t) => {
+  const { fake, add } = begin(t, 2, { deadline_ms: 100 })
+  for (let i = 0; i < 3; i++) {
+    await fake.answer(BATCH, results(problem(503, 'overloaded'), problem(503, 'overloaded')))
+    await fake.tick(50)
+  }
+  await fake.expectNo()
+  assert.equal(fake.errors.length, 2)
+  add('b')
+  assert.deepEqual(contents(await fake.take(BATCH))[1], ['s1', 0, 'a', 'b'])
+})
