@@ -4,16 +4,8 @@
 
 client=$top/clients/python
 
-# Into the virtual environment of tools/dev.
-install_checkpointers() {
-    python=$top/build-python/bin/python
-    [ -x "$top/build-python/bin/pip" ] || python3 -m venv "$top/build-python" ||
-        die 'could not create a virtual environment (apt-get install python3-venv)'
-    "$python" -m pip install -q --disable-pip-version-check -r "$client/bench/requirements.txt" >&2
-}
-
 run_checkpoints() {
-    [ -n "$python" ] || install_checkpointers
+    [ -n "$python" ] || install_python_packages
     start_postgres
     start_standby
     start_fresh holdfast

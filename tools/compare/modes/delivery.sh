@@ -2,21 +2,6 @@
 # tools/bench-compare delivery
 # shellcheck disable=SC2034,SC2154 # The files of tools/bench-compare share their variables.
 
-# Two more servers that follow the first one.
-start_replicas() {
-    local i port
-    for i in 0 1; do
-        take_port port
-        replica_ports[i]=$port
-        mkdir "$work/replica$i"
-        redis-server --port "$port" --bind 127.0.0.1 --dir "$work/replica$i" --save '' --appendonly yes \
-            --appendfsync always --replicaof 127.0.0.1 "$redis_port" >"$work/replica$i.log" &
-        replica_pids+=($!)
-        await 'a replica did not follow' "$work/replica$i.log" replica_follows "$port"
-    done
-}
-replica_follows() { redis-cli -p "$1" info replication | grep -q '^master_link_status:up'; }
-
 # Milliseconds from each append on node $1 to its event on node $2.
 deliver_event() {
     local path=/v1/namespaces/default/sessions/s/events body='{"events":[{"type":"t","data":"########"}]}'

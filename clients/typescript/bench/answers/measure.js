@@ -1,0 +1,119 @@
+// One round of "tools/bench-compare answers": starts a worker, asks COUNT questions, and follows their answers.
+// Prints one line with the figures that tools/compare/modes/answers.sh names. Fails if a follower sees a wrong text.
+//
+// usage: node measure.js holdfast|redis ADDRESS STREAM_URLS SERVER_PIDS COUNT WORKER_COMMAND...
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { json } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+
+import { Holdfast } from '../../dist/esm/node.js'
+import { now } from '../clock.js'
+
+const TOKENS = 400
+const QUESTION = 'q'.repeat(200)
+// The questions arrive in groups, evenly during this time.
+const ARRIVAL_MS = 1000
+const GROUP_SIZE = 25
+const PATIENCE_MS = 300_000
+const CLOCK_TICK_MS = 10 // Of /proc.
+
+const [system, address, streamUrls, serverPids, count, program, ...programArguments] = process.argv.slice(2)
+let failures = 0
+
+function onError(error) {
+  if (failures++ === 0) console.error(`follower: ${error.message}`)
+}
+
+const application = (await import(`./${system}.js`)).connect(address, onError)
+const browsers = streamUrls.split(',').map((endpoints) => new Holdfast({ endpoints, onError }))
+const worker = spawn(program, [...programArguments, address, count], { stdio: ['pipe', 'pipe', 'inherit'] })
+const processes = [serverPids.split(','), [worker.pid], [process.pid]]
+
+const sum = (values) => values.reduce((total, value) => total + value, 0)
+const quantile = (values, share) => Float64Array.from(values).sort()[Math.floor(share * values.length)]
+const statOf = (pid) => readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1).split(' ')
+const cpuMs = (pid) => CLOCK_TICK_MS * sum(statOf(pid).slice(11, 13).map(Number))
+const anonymousMib = (pid) => /RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1] / 1024
+/** For the servers, the worker and the followers. */
+const sample = (read) => processes.map((pids) => sum(pids.map(read)))
+
+/** Creates sessions, and connects a follower to each. Returns them in groups. */
+async function openChats(total) {
+  const groups = []
+  for (let first = 0; first < total; first += GROUP_SIZE) {
+    const ids = Array.from({ length: Math.min(GROUP_SIZE, total - first) }, () => browsers[0].newId())
+    await application.create(ids)
+    const streams = ids.map((id, i) => browsers[(first + i) % browsers.length].sessions.follow(id))
+    await Promise.all(streams.map((stream) => stream.next()))
+    groups.push({ ids, streams })
+  }
+  await sleep(300)
+  return groups
+}
+
+/** Adds the age of each frame's oldest token to `lags`. */
+async function follow(stream, tokens, lags) {
+  const asked_at = now()
+  const parts = []
+  let frames = 0
+  let first_at
+  for await (const frame of stream) {
+    if (frame.type === 'draft' && frame.parts.length > 0) {
+      const time = now()
+      first_at ??= time
+      frames++
+      lags.push(time - frame.parts[0])
+      parts.length = frame.from
+      parts.push(...frame.parts)
+    } else if (frame.type === 'event' && frame.event.type === 'answer') {
+      assert(frame.event.data.startsWith(parts.join('')), 'the draft differs from the answer')
+      assert.equal(frame.event.data.split(' ').length - 1, tokens)
+      return { frames, first_ms: (first_at ?? now()) - asked_at, whole_ms: now() - asked_at }
+    }
+  }
+}
+
+async function askAll(groups, tokens) {
+  const lags = []
+  const answers = await Promise.all(
+    groups.map(async ({ ids, streams }, i) => {
+      await sleep((i * ARRIVAL_MS) / groups.length)
+      const followed = Promise.all(streams.map((stream) => follow(stream, tokens, lags)))
+      await application.ask(ids, QUESTION, tokens)
+      return followed
+    }),
+  )
+  return { answers: answers.flat(), lags }
+}
+
+worker.on('exit', (status) => assert.equal(status, 0, 'the worker has failed'))
+setTimeout(() => assert.fail('the answers did not arrive'), PATIENCE_MS)
+await askAll(await openChats(Math.min(count, 200)), 50) // Warm-up.
+
+const groups = await openChats(Number(count))
+const cpuBefore = sample(cpuMs)
+let memory = sample(anonymousMib)
+const sampler = setInterval(() => (memory = sample(anonymousMib).map((mib, i) => Math.max(mib, memory[i]))), 250)
+const { answers, lags } = await askAll(groups, TOKENS)
+const cpu = sample(cpuMs).map((ms, i) => (ms - cpuBefore[i]) / count)
+clearInterval(sampler)
+worker.stdin.end()
+const counts = await json(worker.stdout)
+
+const column = (name) => answers.map((answer) => answer[name])
+const figures = [
+  quantile(column('frames'), 0.5),
+  quantile(column('frames'), 0),
+  quantile(lags, 0.5),
+  quantile(lags, 0.99),
+  quantile(column('first_ms'), 0.5),
+  quantile(column('whole_ms'), 0.5),
+  counts.connections,
+  counts.failures + failures,
+  ...[...cpu, sum(cpu)].map((ms) => 1000 * ms),
+  ...memory.slice(0, 2),
+]
+console.log(figures.map(Math.round).join(' '))
+process.exit()
