@@ -3,7 +3,7 @@
 import base64
 import dataclasses
 import functools
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Generic, Literal, TypeVar
@@ -369,11 +369,6 @@ SessionFrame = Open | Event | Rewind | Draft | TaskChange
 ChangeFrame = Open | Changes | Mark | Reset
 
 
-@functools.cache
-def _names_of(kind: Any) -> tuple[str, ...]:
-    return tuple(field.name for field in dataclasses.fields(kind))
-
-
 _NESTED: dict[str, type[Any]] = {
     "attempts": TaskAttempt,
     "changes": Change,
@@ -385,25 +380,35 @@ _NESTED: dict[str, type[Any]] = {
 }
 
 
-def _member(data: Mapping[str, Any], name: str) -> Any:
-    if f"{name}_base64" in data:
-        return base64.b64decode(data[f"{name}_base64"])
-    value = data.get(name.removesuffix("_"))
-    if value is None:
-        # Only frames have `suspended`, but a TaskRow is a TaskChange too.
-        return data.get("suspended_on") is not None if name == "suspended" else None
-    if name.endswith(("_at", "until")) or name in ("time", "since"):
-        return datetime.fromisoformat(value)
-    kind = _NESTED.get(name)
-    if kind is None:
-        return value
+def _load_nested(kind: type[Any], value: Any) -> Any:
     return [load(kind, each) for each in value] if isinstance(value, list) else load(kind, value)
+
+
+def _converter_of(name: str) -> Callable[[Any], Any] | None:
+    if name.endswith(("_at", "until")) or name in ("time", "since"):
+        return datetime.fromisoformat
+    return functools.partial(_load_nested, _NESTED[name]) if name in _NESTED else None
+
+
+@functools.cache
+def _members_of(kind: Any) -> list[tuple[str, str, str, Callable[[Any], Any] | None]]:
+    """For each field: its name, its JSON member, the member for bytes, and its conversion."""
+    names = [field.name for field in dataclasses.fields(kind)]
+    return [(name, name.removesuffix("_"), f"{name}_base64", _converter_of(name)) for name in names]
 
 
 def load(kind: type[Row], data: Mapping[str, Any]) -> Row:
     """Ignores unknown fields."""
     key: Any = kind
-    return kind(**{name: _member(data, name) for name in _names_of(key)})
+    values: dict[str, Any] = {}
+    for name, member, bytes_member, convert in _members_of(key):
+        if bytes_member in data:
+            values[name] = base64.b64decode(data[bytes_member])
+        elif (value := data.get(member)) is not None:
+            values[name] = value if convert is None else convert(value)
+        else:  # Only frames have `suspended`, but a TaskRow is a TaskChange too.
+            values[name] = data.get("suspended_on") is not None if name == "suspended" else None
+    return kind(**values)
 
 
 def load_summary(data: Mapping[str, Any]) -> AgentSummary:
