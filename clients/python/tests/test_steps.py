@@ -11,7 +11,7 @@ from datetime import datetime
 import anyio
 import pytest
 
-from cluster import PATIENCE_S, Cluster, empty_client, until
+from cluster import PATIENCE_S, until
 from holdfast_client import (
     Conflict,
     Fail,
@@ -23,17 +23,6 @@ from holdfast_client import (
     TaskError,
 )
 from steps_lib import DAY_MS, as_kind, ended, run, said, say, statuses, suspended, throw, working
-
-
-@pytest.fixture(scope="module")
-def cluster():
-    with Cluster(size=1) as cluster:
-        yield cluster
-
-
-@pytest.fixture
-def hf(cluster):
-    return empty_client(cluster)
 
 
 @pytest.fixture(params=["def", "async"])

@@ -8,16 +8,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from cluster import Cluster, until
+from cluster import until
 from holdfast_client import AsyncHoldfast, Holdfast, HoldfastError
 from programs import running
 from servers import scripted, serving
-
-
-@pytest.fixture(scope="module")
-def cluster():
-    with Cluster(size=1) as cluster:
-        yield cluster
 
 
 def test_after_a_fork_each_process_has_its_own_connections_and_background_thread(cluster):

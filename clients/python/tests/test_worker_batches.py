@@ -27,7 +27,7 @@ def ended_by(request):
     return [path.split("/")[1] for path in paths if "tasks/" in path]
 
 
-async def test_rule_21_the_next_poll_completes_tasks_and_does_not_wait(fake):
+async def test_rule_33_the_next_poll_completes_tasks_and_does_not_wait(fake):
     w = await start(fake, *"ab", handler=echo, concurrency=2)
     w.worker.close()
     await fake.expect_no(LEAVE)
@@ -39,7 +39,7 @@ async def test_rule_21_the_next_poll_completes_tasks_and_does_not_wait(fake):
     await fake.expect_no()
 
 
-async def test_rule_21_a_completion_that_a_poll_refuses_is_sent_alone_and_not_run_again(fake):
+async def test_rule_33_a_completion_that_a_poll_refuses_is_sent_alone_and_not_run_again(fake):
     w = await start(fake, *"ab", handler=echo, concurrency=2)
     await w.poll(row("b"), b="gone")
     assert await w.poll() == {"epoch": 5, "holding": {"b": 7}, "take": 2, "wait_ms": 5000}
@@ -48,7 +48,7 @@ async def test_rule_21_a_completion_that_a_poll_refuses_is_sent_alone_and_not_ru
     await fake.expect_no(OF_A_TASK)
 
 
-async def test_rule_21_a_poll_holds_256_tasks_after_a_refused_completion_was_replaced(fake):
+async def test_rule_33_a_poll_holds_256_tasks_after_a_refused_completion_was_replaced(fake):
     async def handle(task):
         await (echo(task) if task.id == "quick" else asyncio.Future())
 
@@ -57,7 +57,7 @@ async def test_rule_21_a_poll_holds_256_tasks_after_a_refused_completion_was_rep
     assert [*(await w.poll())["holding"]] == ids(256)
 
 
-async def test_rule_21_a_poll_never_names_two_attempts_of_a_task(fake):
+async def test_rule_33_a_poll_never_names_two_attempts_of_a_task(fake):
     async def handle(task):
         if task.id == "slow":
             await asyncio.sleep(0.1)
@@ -70,7 +70,7 @@ async def test_rule_21_a_poll_never_names_two_attempts_of_a_task(fake):
 
 
 @pytest.mark.parametrize("status", [400, 404, 413, 500, 507])
-async def test_rule_21_after_a_failed_poll_its_completions_are_sent_alone(fake, status):
+async def test_rule_33_after_a_failed_poll_its_completions_are_sent_alone(fake, status):
     w = await start(fake, *"ab", handler=echo, concurrency=2)
     await fake.answer(POLL, problem(status, "some"))
     await fake.tick(10)
@@ -78,7 +78,7 @@ async def test_rule_21_after_a_failed_poll_its_completions_are_sent_alone(fake, 
     assert [ended_by(await fake.answer(OF_A_TASK)) for _ in "ab"] == [["a"], ["b"]]
 
 
-async def test_rule_21_a_poll_carries_1_mib_of_results(fake):
+async def test_rule_33_a_poll_carries_1_mib_of_results(fake):
     async def handle(task):
         return "x" * 200_000
 
@@ -100,7 +100,7 @@ async def test_rule_20_an_older_node_is_asked_for_32_tasks_for_a_minute(fake, ca
     ("tasks", "effects", "size", "groups"),
     [(129, 1, 1, [1, 128]), (3, 1, 400_000, [1, 2]), (2, 256, 1, [1, 1]), (2, 2, 600_000, [1, 1])],
 )
-async def test_rule_23_tasks_share_256_operations_and_1_mib(fake, tasks, effects, size, groups):
+async def test_rule_34_tasks_share_256_operations_and_1_mib(fake, tasks, effects, size, groups):
     async def handle(task):
         for _ in range(effects):
             task.effects.items.put("k", "x" * size)
@@ -111,7 +111,7 @@ async def test_rule_23_tasks_share_256_operations_and_1_mib(fake, tasks, effects
 
 
 @pytest.mark.parametrize("tester", "ab")
-async def test_rule_23_a_task_does_not_test_what_another_in_its_transaction_writes(fake, tester):
+async def test_rule_34_a_task_does_not_test_what_another_in_its_transaction_writes(fake, tester):
     async def handle(task):
         if task.id == tester:
             task.effects.sessions.check("s", if_match=8)
@@ -122,7 +122,7 @@ async def test_rule_23_a_task_does_not_test_what_another_in_its_transaction_writ
     assert [ended_by(await fake.answer(OF_A_TASK)) for _ in range(2)] == [["a", "c"], ["b"]]
 
 
-async def test_rule_23_the_others_are_regrouped_once_after_one_task_was_refused(fake):
+async def test_rule_34_the_others_are_regrouped_once_after_one_task_was_refused(fake):
     await start(fake, *"abcd", handler=count, concurrency=4)
     for group in ("abcd", "acd"):
         assert ended_by(await fake.answer(OF_A_TASK, problem(409, "fenced", op=3))) == [*group]
@@ -130,7 +130,7 @@ async def test_rule_23_the_others_are_regrouped_once_after_one_task_was_refused(
     await fake.expect_no(OF_A_TASK)
 
 
-async def test_rule_23_polls_and_completions_pass_the_calls_of_handlers(fake):
+async def test_rule_36_polls_and_completions_pass_the_calls_of_handlers(fake):
     w = await start(fake, "t")
     reads = [asyncio.create_task(w.tasks[0].client.items.get("k")) for _ in range(101)]
     await fake.tick()
@@ -139,7 +139,7 @@ async def test_rule_23_polls_and_completions_pass_the_calls_of_handlers(fake):
     assert not any(read.done() for read in reads)
 
 
-async def test_rule_20_prefetched_tasks_start_in_order_and_are_released_by_close(fake):
+async def test_rule_35_prefetched_tasks_start_in_order_and_are_released_by_close(fake):
     w = await start(fake, prefetch=3)
     assert (await w.poll(*map(row, "abcd")))["take"] == 4
     w.ends[0].set_result(None)
@@ -151,7 +151,7 @@ async def test_rule_20_prefetched_tasks_start_in_order_and_are_released_by_close
 
 
 @pytest.mark.parametrize("options", [{"concurrency": 257}, {"prefetch": 256}])
-async def test_rule_19_257_tasks_need_two_registrations_which_end_together(fake, options):
+async def test_rule_35_257_tasks_need_two_registrations_which_end_together(fake, options):
     w = Started(fake, **options)
     first, second = [await fake.answer(REGISTER, ok({"epoch": 5})) for _ in range(2)]
     assert second.line == f"{first.line}-2"

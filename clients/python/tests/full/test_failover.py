@@ -9,14 +9,10 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from cluster import Cluster, rounds, until
+from cluster import rounds, until
 from holdfast_client import Fenced, NotFound, PreconditionFailed
 
-
-@pytest.fixture(scope="module")
-def cluster():
-    with Cluster(secure=True) as cluster:
-        yield cluster
+CLUSTER = {"size": 3, "secure": True}
 
 
 def repeat(cluster, loops, step):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster import Cluster, until
+from cluster import until
 from programs import running
 
 # With a host name, the background thread has to resolve it.
@@ -12,12 +12,6 @@ monkey.patch_all()
 from os import environ
 environ["HOLDFAST_ENDPOINTS"] = environ["HOLDFAST_ENDPOINTS"].replace("127.0.0.1", "localhost")
 """
-
-
-@pytest.fixture(scope="module")
-def cluster():
-    with Cluster(size=1) as cluster:
-        yield cluster
 
 
 def test_a_lock_is_renewed_and_lost_without_a_loop_in_the_applications_thread(cluster):

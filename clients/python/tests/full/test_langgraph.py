@@ -22,7 +22,7 @@ from langgraph.config import get_config
 from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.types import Command, Send, interrupt
 
-from cluster import Cluster, rounds, until
+from cluster import rounds, until
 from holdfast_client import Fenced, Holdfast, HoldfastError, InvalidArgument, safe_id
 from holdfast_client.langgraph import HoldfastSaver, _cache
 from langgraph_lib import (
@@ -47,16 +47,7 @@ from steps_lib import DAY_MS, as_kind, ended, suspended, working
 HELLO = {"messages": ["hello"]}
 T = thread_of("t")
 
-
-@pytest.fixture(scope="module")
-def cluster():
-    with Cluster() as cluster:
-        yield cluster
-
-
-@pytest.fixture
-def hf(cluster):
-    return empty_client(cluster)
+CLUSTER = {"size": 3}
 
 
 @pytest.fixture

@@ -12,7 +12,7 @@ from langgraph.checkpoint.postgres import PostgresSaver
 from langgraph.graph import START, StateGraph
 from langgraph.types import Command, Send, interrupt
 
-from cluster import Cluster, empty_client, erase
+from cluster import erase
 from holdfast_client.langgraph import HoldfastSaver
 from langgraph_lib import PACKAGE, keys_of, put, run_page, run_task, thread_of, values_of
 from relay import Relay
@@ -86,17 +86,6 @@ def source(url):
         source.setup()
         source.conn.execute("TRUNCATE checkpoints, checkpoint_blobs, checkpoint_writes")
         yield source
-
-
-@pytest.fixture(scope="module")
-def cluster():
-    with Cluster(size=1) as cluster:
-        yield cluster
-
-
-@pytest.fixture
-def hf(cluster):
-    return empty_client(cluster)
 
 
 @pytest.fixture

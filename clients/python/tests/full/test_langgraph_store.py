@@ -15,7 +15,7 @@ from langgraph.store.base import GetOp, ListNamespacesOp, PutOp, SearchOp
 from langgraph.store.memory import InMemoryStore
 from langgraph.types import Send
 
-from cluster import Cluster, empty_client, erase, rounds, until
+from cluster import erase, rounds, until
 from holdfast_client import Holdfast, HoldfastError, InvalidArgument
 from holdfast_client.langgraph import HoldfastStore
 from langgraph_lib import MIB, ODD_NAMES, PACKAGE, keys_of, run_page
@@ -23,17 +23,6 @@ from relay import Relay
 
 TYPESCRIPT = PACKAGE.parent / "typescript"
 NS = ("notes",)
-
-
-@pytest.fixture(scope="module")
-def cluster():
-    with Cluster(size=1) as cluster:
-        yield cluster
-
-
-@pytest.fixture
-def hf(cluster):
-    return empty_client(cluster)
 
 
 @pytest.fixture

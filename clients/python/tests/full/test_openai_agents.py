@@ -16,7 +16,7 @@ from agents import Agent, Model, ModelResponse, Runner, SQLiteSession, Usage, se
 from agents import Session as SessionProtocol
 from openai.types.responses import ResponseOutputMessage, ResponseOutputText
 
-from cluster import PATIENCE_S, Cluster, rounds, until
+from cluster import PATIENCE_S, rounds, until
 from holdfast_client import HoldfastError, InvalidArgument, new_id
 from holdfast_client.openai_agents import HoldfastSession
 
@@ -44,10 +44,7 @@ class CountingModel(Model):
         raise NotImplementedError
 
 
-@pytest.fixture(scope="module")
-def cluster():
-    with Cluster() as cluster:
-        yield cluster
+CLUSTER = {"size": 3}
 
 
 @pytest.fixture

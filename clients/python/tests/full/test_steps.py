@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import DAEMON, PATIENCE_S, Cluster, empty_client, erase, until
+from cluster import DAEMON, PATIENCE_S, Cluster, erase, until
 from holdfast_client import Conflict, NotFound, RunEnded
 from relay import Relay
 from steps_lib import DAY_MS, as_kind, ended, run, said, say, statuses, suspended, working
@@ -24,16 +24,7 @@ PACKAGE = Path(__file__).parents[2]
 TOP = PACKAGE.parents[1]
 PAGE = "\n".join(re.findall(r"(?s)```python\n(.*?)```", (PACKAGE / "docs/steps.md").read_text()))
 
-
-@pytest.fixture(scope="module")
-def cluster():
-    with Cluster() as cluster:
-        yield cluster
-
-
-@pytest.fixture
-def hf(cluster):
-    return empty_client(cluster)
+CLUSTER = {"size": 3}
 
 
 @pytest.fixture(params=["def", "async"])

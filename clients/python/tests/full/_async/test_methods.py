@@ -6,7 +6,6 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from cluster import Cluster
 from holdfast_client import (
     Changes,
     Conflict,
@@ -16,22 +15,13 @@ from holdfast_client import (
     NotFound,
     Open,
     PreconditionFailed,
-    new_id,
     safe_id,
 )
 
 
-@pytest.fixture(scope="module")
-def cluster():
-    with Cluster(size=1) as cluster:
-        yield cluster
-
-
 @pytest.fixture
-def hf(cluster):
-    namespace = new_id()
-    cluster.client().request("PUT", f"/v1/namespaces/{namespace}")
-    return cluster.client(namespace=namespace).as_async()
+def hf(hf):
+    return hf.as_async()
 
 
 def events(*data):

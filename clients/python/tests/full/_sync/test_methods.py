@@ -7,7 +7,6 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from cluster import Cluster
 from holdfast_client import (
     Changes,
     Conflict,
@@ -17,22 +16,13 @@ from holdfast_client import (
     NotFound,
     Open,
     PreconditionFailed,
-    new_id,
     safe_id,
 )
 
 
-@pytest.fixture(scope="module")
-def cluster():
-    with Cluster(size=1) as cluster:
-        yield cluster
-
-
 @pytest.fixture
-def hf(cluster):
-    namespace = new_id()
-    cluster.client().request("PUT", f"/v1/namespaces/{namespace}")
-    return cluster.client(namespace=namespace).as_sync()
+def hf(hf):
+    return hf.as_sync()
 
 
 def events(*data):
