@@ -78,9 +78,9 @@ async def test_rule_33_after_a_failed_poll_its_completions_are_sent_alone(fake, 
     assert [ended_by(await fake.answer(OF_A_TASK)) for _ in "ab"] == [["a"], ["b"]]
 
 
-async def test_rule_33_a_poll_carries_1_mib_of_results(fake):
+async def test_rule_33_a_poll_carries_256_kib_of_results(fake):
     async def handle(task):
-        return "x" * 200_000
+        return "x" * 50_000
 
     w = await start(fake, *ids(6), handler=handle, concurrency=6)
     assert (await w.poll())["holding"] == {"t5": 7}
@@ -98,12 +98,12 @@ async def test_rule_20_an_older_node_is_asked_for_32_tasks_for_a_minute(fake, ca
 
 @pytest.mark.parametrize(
     ("tasks", "effects", "size", "groups"),
-    [(129, 1, 1, [1, 128]), (3, 1, 400_000, [1, 2]), (2, 256, 1, [1, 1]), (2, 2, 600_000, [1, 1])],
+    [(129, 1, 1, [1, 128]), (3, 1, 100_000, [1, 2]), (2, 256, 1, [1, 1]), (2, 2, 150_000, [1, 1])],
 )
-async def test_rule_34_tasks_share_256_operations_and_1_mib(fake, tasks, effects, size, groups):
+async def test_rule_34_tasks_share_256_operations_and_256_kib(fake, tasks, effects, size, groups):
     async def handle(task):
         for _ in range(effects):
-            task.effects.items.put("k", "x" * size)
+            task.effects.items.put(task.id, "x" * size)
 
     await start(fake, *ids(tasks), handler=handle, concurrency=tasks)
     assert sorted([len(ended_by(await fake.answer(OF_A_TASK))) for _ in groups]) == groups
@@ -116,7 +116,9 @@ async def test_rule_34_a_task_does_not_test_what_another_in_its_transaction_writ
         if task.id == tester:
             task.effects.sessions.check("s", if_match=8)
         else:
-            task.effects.sessions.trim("other" if task.id == "c" else "s", 1)
+            task.effects.sessions.append(
+                "other" if task.id == "c" else "s", [{"type": "t", "data": 1}]
+            )
 
     await start(fake, *"abc", handler=handle, concurrency=3)
     assert [ended_by(await fake.answer(OF_A_TASK)) for _ in range(2)] == [["a", "c"], ["b"]]

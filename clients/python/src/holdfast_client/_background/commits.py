@@ -17,7 +17,7 @@ from . import thread
 
 FOREVER = {"deadline_ms": math.inf}
 SHARED_OPERATIONS = 256
-SHARED_BYTES = 1 << 20
+SHARED_BYTES = 256 << 10  # This also keeps a transaction below its limit on new tasks.
 MOST_GROUPS = 4  # In flight. Further tasks wait, and form larger groups.
 MOST_ALONE = 32
 
@@ -32,8 +32,10 @@ def _resource_of(operation: Operation) -> str:
     return path if path.startswith("items/") else "/".join(path.split("/")[:2])
 
 
-def _is_conditional(operation: Operation) -> bool:
-    return bool(operation.headers) or operation.or_skip or operation.method == "CHECK"
+def _is_exclusive(operation: Operation) -> bool:
+    """Only unconditional appends, additions, touches and new tasks do not depend on revisions."""
+    is_plain_post = operation.method == "POST" and not operation.headers
+    return not is_plain_post or operation.path.startswith("tasks/")
 
 
 @dataclass(slots=True)
@@ -51,20 +53,20 @@ class _Group:
         self.operations: list[Operation] = []
         self._size = 0
         self._touched: set[str] = set()
-        self._tested: set[str] = set()
+        self._exclusive: set[str] = set()
 
     def has_room(self, commit: _Commit) -> bool:
         count = len(self.operations) + len(commit.operations)
         return count <= SHARED_OPERATIONS and self._size + commit.size <= SHARED_BYTES
 
     def add(self, commit: _Commit) -> bool:
-        """A transaction has one revision, so no task may test what another one in it touches."""
+        """False if it conflicts with another task: a transaction's writes share one revision."""
         touched = set(map(_resource_of, commit.operations))
-        tested = set(map(_resource_of, filter(_is_conditional, commit.operations)))
-        if touched & self._tested or tested & self._touched:
+        exclusive = set(map(_resource_of, filter(_is_exclusive, commit.operations)))
+        if touched & self._exclusive or exclusive & self._touched:
             return False
         self._touched |= touched
-        self._tested |= tested
+        self._exclusive |= exclusive
         self._size += commit.size
         self.commits.append(commit)
         self.operations += commit.operations
@@ -88,7 +90,7 @@ class Commits:
 
     async def send(self, operations: list[Operation]) -> None:
         """Raises only an error that these operations have received alone."""
-        size = sum(len(each.body or b"") for each in operations)
+        size = sum(len(each.path) + len(each.body or b"") for each in operations)
         if len(operations) <= SHARED_OPERATIONS and size <= SHARED_BYTES:
             self._queue.append(commit := _Commit(operations, size))
             self._senders = {each for each in self._senders if not each.done()}
