@@ -15,7 +15,7 @@ install_queues() {
 
 # Append the figures of queue $1 at the address $2 to its file.
 measure_queue() {
-    node "$client/bench/measure.js" speed "$1" "$2" 20000 "$seconds" >>"$work/$1.figures"
+    node "$client/bench/measure.js" speed "$1" "$2" "$tasks" "$seconds" >>"$work/$1.figures"
     say "$1: $(tail -n 1 "$work/$1.figures")"
 }
 
@@ -40,7 +40,7 @@ print_queues() {
 
 print_worker_memory() {
     printf "\n| tasks | heap of Holdfast's worker after a garbage collection | RSS |\n| --- | --- | --- |\n"
-    node "$client/bench/measure.js" memory holdfast "$holdfast_endpoints" 100000 |
+    node "$client/bench/measure.js" memory holdfast "$holdfast_endpoints" $((5 * tasks)) |
         awk '{printf "| %s | %s MiB | %s MiB |\n", $1, $2, $3}'
 }
 
