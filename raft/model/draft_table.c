@@ -55,6 +55,7 @@ struct draft_table {
     pthread_mutex_t mutex; /* The consensus thread reads entries without it. */
     size_t bytes;
     uint64_t n_changes;
+    uint64_t notified; /* What n_changes was at the last draft_table_notify(). */
     uint64_t released; /* The highest change of an entry that is gone. */
     struct queue ages;
     struct queue live;
@@ -372,7 +373,6 @@ static void drop(struct draft_table *table, struct entry *entry, uint64_t now_ms
 void draft_table_expire(struct draft_table *table, uint64_t now_ms)
 {
     struct link *link = queue_first(&table->ages);
-    bool has_dropped = false;
 
     while (link != NULL) {
         struct entry *entry = CONTAINER_OF(link, struct entry, age);
@@ -381,15 +381,10 @@ void draft_table_expire(struct draft_table *table, uint64_t now_ms)
         if (now_ms >= entry->draft.changed_ms + DRAFT_LIFE_MS) {
             lock(table);
             drop(table, entry, now_ms);
-            has_dropped = true;
             unlock(table);
         }
     }
-    if (has_dropped) {
-        lock(table);
-        tell_listeners(table);
-        unlock(table);
-    }
+    draft_table_notify(table);
 }
 
 /* Have all listeners heard of the last change of @entry? */
@@ -474,8 +469,17 @@ void draft_table_write(struct draft_table *table, const struct draft_key *key,
     note_change(table, entry, changed_ms);
     table->new_bytes += table->bytes - bytes_before;
     make_room(table, entry, changed_ms);
-    tell_listeners(table);
     unlock(table);
+}
+
+void draft_table_notify(struct draft_table *table)
+{
+    if (table->notified != table->n_changes) {
+        table->notified = table->n_changes;
+        lock(table);
+        tell_listeners(table);
+        unlock(table);
+    }
 }
 
 /* --- Reading --- */

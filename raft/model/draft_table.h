@@ -62,6 +62,9 @@ bool draft_table_find(const struct draft_table *table, const struct draft_key *k
 void draft_table_write(struct draft_table *table, const struct draft_key *key,
                        const struct draft_writer *writer, uint64_t version, uint32_t from,
                        struct slice parts, uint64_t changed_ms);
+/* Tell the listeners of all writes so far. Waking them for each one would cost more than the write.
+ */
+void draft_table_notify(struct draft_table *table);
 void draft_table_expire(struct draft_table *table, uint64_t now_ms);
 
 typedef void (*draft_cb)(void *data, const struct draft *draft);

@@ -24,10 +24,12 @@ enum status inbox_init(struct inbox *inbox, uv_loop_t *loop, uint64_t max_bytes,
     queue_init(&inbox->requests);
     queue_init(&inbox->executed);
     for (unsigned i = 0; i < INBOX_HOMES; i++) {
-        queue_init(&inbox->answers[i]);
+        queue_init(&inbox->results.queues[i]);
+        queue_init(&inbox->drafts.queues[i]);
     }
     inbox->max_bytes = max_bytes;
-    inbox->n_homes = 0;
+    inbox->results.n_homes = 0;
+    inbox->drafts.n_homes = 0;
     inbox->is_closed = false;
     inbox->is_woken = false;
     inbox->n_executed = 0;
@@ -141,10 +143,42 @@ void inbox_take(struct inbox *inbox, struct queue *requests, struct queue *execu
     unlock(inbox);
 }
 
+static void post_answers(struct inbox_answers *answers)
+{
+    for (unsigned i = 0; i < answers->n_homes; i++) {
+        mailbox_post_all(answers->homes[i], &answers->queues[i]);
+    }
+    answers->n_homes = 0;
+}
+
+/* Where the answers to @home are gathered. */
+static struct queue *answers_to(struct inbox_answers *answers, struct mailbox *home)
+{
+    for (unsigned i = 0; i < answers->n_homes; i++) {
+        if (answers->homes[i] == home) {
+            return &answers->queues[i];
+        }
+    }
+    if (answers->n_homes == INBOX_HOMES) {
+        post_answers(answers);
+    }
+    answers->homes[answers->n_homes] = home;
+    return &answers->queues[answers->n_homes++];
+}
+
 void inbox_answer(struct inbox *inbox, struct node_request *request)
 {
     count_down(inbox, request);
+    if (request->kind == NODE_REQUEST_DRAFT) {
+        queue_push(answers_to(&inbox->drafts, request->home), &request->message.link);
+        return;
+    }
     mailbox_post(request->home, &request->message); /* Its memory is the caller's now. */
+}
+
+void inbox_flush(struct inbox *inbox)
+{
+    post_answers(&inbox->drafts);
 }
 
 void inbox_pending(const struct inbox *inbox, uint64_t *commands, uint64_t *bytes)
@@ -155,35 +189,12 @@ void inbox_pending(const struct inbox *inbox, uint64_t *commands, uint64_t *byte
 
 /* --- The apply thread --- */
 
-static void post_answers(struct inbox *inbox)
-{
-    for (unsigned i = 0; i < inbox->n_homes; i++) {
-        mailbox_post_all(inbox->homes[i], &inbox->answers[i]);
-    }
-    inbox->n_homes = 0;
-}
-
-/* Where the answers to @home are gathered. */
-static struct queue *answers_to(struct inbox *inbox, struct mailbox *home)
-{
-    for (unsigned i = 0; i < inbox->n_homes; i++) {
-        if (inbox->homes[i] == home) {
-            return &inbox->answers[i];
-        }
-    }
-    if (inbox->n_homes == INBOX_HOMES) {
-        post_answers(inbox);
-    }
-    inbox->homes[inbox->n_homes] = home;
-    return &inbox->answers[inbox->n_homes++];
-}
-
 void inbox_result(struct inbox *inbox, struct submission *submission, struct slice result)
 {
     buffer_append_slice(&submission->result, result);
     submission->base.status = STATUS_OK;
     count_down(inbox, &submission->base);
-    queue_push(answers_to(inbox, submission->base.home), &submission->base.message.link);
+    queue_push(answers_to(&inbox->results, submission->base.home), &submission->base.message.link);
 }
 
 void inbox_executed(struct inbox *inbox, struct applied *work)
@@ -191,7 +202,7 @@ void inbox_executed(struct inbox *inbox, struct applied *work)
     bool is_urgent = work->kind == APPLIED_DURABLE || work->entry.size > LIMIT_ENTRY_BYTES / 4;
     bool wake = false;
 
-    post_answers(inbox);
+    post_answers(&inbox->results);
     lock(inbox);
     queue_push(&inbox->executed, &work->link); /* Also when closed: it has to be released. */
     if (++inbox->n_executed >= INBOX_EXECUTED || is_urgent) {

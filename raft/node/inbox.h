@@ -19,6 +19,13 @@
 /* So many executed entries wake the loop. */
 #define INBOX_EXECUTED 16u
 
+/* Answers that are posted together, so that each thread is woken once. */
+struct inbox_answers {
+    unsigned n_homes;
+    struct mailbox *homes[INBOX_HOMES];
+    struct queue queues[INBOX_HOMES];
+};
+
 struct inbox {
     /* Private. */
     struct wakeup wakeup;
@@ -31,10 +38,8 @@ struct inbox {
     atomic_uint_least64_t pending[NODE_REQUEST_KINDS]; /* Requests without an answer. */
     atomic_uint_least64_t pending_bytes;               /* Of their commands. */
     uint64_t max_bytes;
-    /* The apply thread's: answers of the entry in execution. */
-    unsigned n_homes;
-    struct mailbox *homes[INBOX_HOMES];
-    struct queue answers[INBOX_HOMES];
+    struct inbox_answers results; /* The apply thread's, of the entry in execution. */
+    struct inbox_answers drafts;  /* The consensus thread's, of this loop iteration. */
 };
 
 /* The loop's thread. @max_bytes: of the commands without an answer. @on_mail runs on the loop when
@@ -55,8 +60,10 @@ void inbox_wake(struct inbox *inbox);
  * thread. The queues are added to. */
 void inbox_take(struct inbox *inbox, struct queue *requests, struct queue *executed);
 
-/* The consensus thread: @request has its status and result; it goes back to its owner. */
+/* The consensus thread: @request has its status and result; it goes back to its owner. Additions
+ * to drafts come in hundreds, so they go back together, with inbox_flush(). */
 void inbox_answer(struct inbox *inbox, struct node_request *request);
+void inbox_flush(struct inbox *inbox);
 
 /* The apply thread: the result of one command of @submission; the answer leaves with
  * inbox_executed(), which gives @work to the consensus thread. That has no hurry with what it only

@@ -253,6 +253,8 @@ static void end_turn(struct node *node)
         }
     }
     peers_flush(node->peers);
+    inbox_flush(&node->inbox);
+    draft_table_notify(node->drafts);
 }
 
 static void on_prepare(uv_prepare_t *prepare)
@@ -362,6 +364,7 @@ static void finish(struct node *node)
     node_storage_stop(&node->storage);
     read_mail(node);                  /* For the last time: nothing comes into a closed inbox. */
     agreement_close(node->agreement); /* Answers the rest. */
+    inbox_flush(&node->inbox);
     node->agreement = NULL;
     surveys_expire(&node->surveys, UINT64_MAX);
     mailbox_drain(&node->home);

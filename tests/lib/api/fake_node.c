@@ -307,6 +307,7 @@ enum status node_add_to_draft(struct node *node, struct draft_addition *addition
     }
     drafts_add(node->drafts, addition);
     drafts_flush(node->drafts, &view, node->state->now_ms);
+    draft_table_notify(node->draft_table);
     return STATUS_OK;
 }
 
