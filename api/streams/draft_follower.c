@@ -35,6 +35,7 @@ struct shown_draft {
     struct slice id; /* First, as the key in the tree. It borrows from below. */
     struct link link;
     struct progress progress;
+    uint64_t next_seq; /* Of the session, when it did not have the event. */
     struct draft_follower *follower;
     struct live_body *body;
     struct draft_writer writer; /* If it has a task, that is watched, and the id is the watch's. */
@@ -124,6 +125,7 @@ static void remember(const struct pass *pass)
         queue_push(&follower->shown, &shown->link);
     }
     shown->progress = pass->next;
+    shown->next_seq = pass->session->next_seq;
     watch_writer(pass, shown);
 }
 
@@ -241,15 +243,30 @@ static enum status has_stopped(const struct pass *pass, const struct draft_write
                                        writer->epoch, writer->revision, is_over);
 }
 
+/* Is the prepared draft over? If the client shows it, and neither the log nor the writer has
+ * changed, no record is read: the watch reports the end of the attempt. */
+static enum status find_end(const struct pass *pass, bool *is_over)
+{
+    const struct shown_draft *shown = find(pass->follower, pass->key.id);
+    enum status status;
+
+    if (shown != NULL && shown->progress.version == pass->next.version &&
+        shown->next_seq == pass->session->next_seq && shown->writer.epoch == pass->writer.epoch &&
+        slice_equals(shown->writer.task_id, pass->writer.task_id)) {
+        *is_over = false;
+        return STATUS_OK;
+    }
+    *is_over = true;
+    status = draft_was_appended(pass->view, pass->session, pass->key.id);
+    return status == STATUS_NOT_FOUND ? has_stopped(pass, &pass->writer, is_over) : status;
+}
+
 /* Send what skip_if_sent() has prepared, unless the draft is over. */
 static enum status write_prepared(struct pass *pass)
 {
-    enum status status = draft_was_appended(pass->view, pass->session, pass->key.id);
-    bool is_over = true;
+    bool is_over;
+    enum status status = find_end(pass, &is_over);
 
-    if (status == STATUS_NOT_FOUND) {
-        status = has_stopped(pass, &pass->writer, &is_over);
-    }
     if (status != STATUS_OK) {
         return status;
     }

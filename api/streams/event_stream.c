@@ -213,6 +213,9 @@ static enum status write_events(struct event_stream *stream, struct view *view,
         write_rewind(stream, 0);
         stream->has_other_log = false;
     }
+    if (stream->begun == 0 && stream->last == session->last_seq) {
+        return STATUS_OK; /* As for most frames of a draft. */
+    }
     do { /* A scan is limited, too. */
         status = view_events(view, session, stream->last, UINT64_MAX, ORDER_ASC, &position,
                              take_event, &scan);

@@ -273,7 +273,7 @@ static void many_open_drafts_are_each_sent_once(void **state)
     assert_int_equal(read_and_count(f, stream, "\"from\":1,"), MANY);
     add_to(f, 7, 2);
     assert_int_equal(read_and_count(f, stream, "{\"id\":\"e7\",\"from\":2,\"parts\":[7]}"), 1);
-    assert_int_equal(n_lookups, 1);
+    assert_int_equal(n_lookups, 0);
     api_free(stream);
 }
 
