@@ -19,7 +19,8 @@ class Upload implements DraftSource {
   state: 'open' | 'stopped' | 'ending' = 'open'
   readonly #cluster: Cluster
   readonly #sender: DraftSender
-  readonly #encoded: string[] = []
+  /** Strings cannot change, so they are not kept a second time as JSON. */
+  readonly #parts: (string | { json: string })[] = []
   /** How many parts the nodes have. */
   #from = 0
   /** How many they have if the last request succeeds: 0 if that ends the draft, undefined if there was none. */
@@ -42,7 +43,7 @@ class Upload implements DraftSource {
     if (this.state !== 'open') return
     try {
       is.json(part, 'part')
-      this.#encoded.push(JSON.stringify(part))
+      this.#parts.push(typeof part === 'string' ? part : { json: JSON.stringify(part) })
     } catch (error) {
       return this.#fail(error)
     }
@@ -55,13 +56,16 @@ class Upload implements DraftSource {
   }
 
   isWanted(): boolean {
-    return this.state === 'ending' || (this.state === 'open' && this.#from < this.#encoded.length)
+    return this.state === 'ending' || (this.state === 'open' && this.#from < this.#parts.length)
   }
 
   encode(): string {
-    if (this.state === 'ending') this.#encoded.length = this.#from = 0
-    this.#sent = this.#encoded.length
-    return `"from":${this.#from},"parts":[${this.#encoded.slice(this.#from).join()}]`
+    if (this.state === 'ending') this.#parts.length = this.#from = 0
+    this.#sent = this.#parts.length
+    const parts = this.#parts
+      .slice(this.#from)
+      .map((part) => (typeof part === 'string' ? JSON.stringify(part) : part.json))
+    return `"from":${this.#from},"parts":[${parts.join()}]`
   }
 
   skip(): void {
@@ -79,10 +83,10 @@ class Upload implements DraftSource {
       this.#from = this.#sent ?? 0
     } else if (error instanceof HoldfastError && error.type === 'draft-conflict') {
       const { parts = 0 } = error
-      this.#from = parts <= this.#encoded.length ? parts : 0
+      this.#from = parts <= this.#parts.length ? parts : 0
     } else if (isUnserved(error) || isBusy(error)) {
       this.#cluster.report(error)
-      if (this.#encoded.length === this.#sent) return // The next part tries again.
+      if (this.#parts.length === this.#sent) return // The next part tries again.
     } else {
       this.#fail(error)
     }

@@ -54,7 +54,9 @@ export function sessionNews(
 export function toSessionFrame<Data, Part>({ event, data }: Frame): SessionFrame<Data, Part> {
   if (event === 'message') return { type: 'event', event: data as SessionEvent<Data> }
   if (event === 'task') return { type: 'task', task: data as TaskChange }
-  return { ...(data as object), type: event } as SessionFrame<Data, Part>
+  const frame = Object(data) as { type: string }
+  frame.type = event // A copy would take as long as parsing did.
+  return frame as SessionFrame<Data, Part>
 }
 
 async function* flatten<T>(

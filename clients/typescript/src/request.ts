@@ -45,7 +45,8 @@ function kindOf(method: string, path: string, body: KnownBody): Operation['kind'
   if (method !== 'POST') return 'write'
   const isReading = Array.isArray(body.ops) && body.ops.every((op: { method?: string } | null) => op?.method === 'GET')
   if (/^items(\?|$)/.test(path) || (/^transactions(\?|$)/.test(path) && isReading)) return 'read'
-  const repeatable = /^agents\/[^/]+\/instances\/[^/]+\/poll|^sessions\/[^/]+\/(touch|drafts\/)|^drafts$|^items\/.*[?&]touch\b/
+  const repeatable =
+    /^agents\/[^/]+\/instances\/[^/]+\/poll|^sessions\/[^/]+\/(touch|drafts\/)|^drafts$|^items\/.*[?&]touch\b/
   return repeatable.test(path) ? 'repeatable' : 'write'
 }
 

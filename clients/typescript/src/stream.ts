@@ -4,7 +4,7 @@ import { errorOf, targetOf } from './call.js'
 import type { Cluster } from './cluster.js'
 import { InvalidArgument, isRefusal, messageOf } from './errors.js'
 import { FrameParser } from './frames.js'
-import { ABORTED, TIMED_OUT, now, within } from './time.js'
+import { ABORTED, RepeatedWait, TIMED_OUT, now } from './time.js'
 
 // Nodes send something at least every 15 s.
 const SILENCE_MS = 35_000
@@ -29,13 +29,14 @@ interface Stream {
 /** Returns why the response has ended. */
 async function* readFrames({ response, exchange }: Success, stream: Stream): AsyncGenerator<StreamNews, string> {
   const parser = new FrameParser()
+  const wait = new RepeatedWait<Uint8Array | undefined>(SILENCE_MS, stream.signal)
   try {
     if (!response.header('content-type')?.startsWith('text/event-stream')) return 'the response is not a stream'
     yield 'open'
     for (;;) {
       const frames: Frame[] = []
       try {
-        const bytes = await within(response.read(), SILENCE_MS, stream.signal)
+        const bytes = await wait.for(response.read())
         if (bytes === TIMED_OUT) return `nothing has arrived for ${SILENCE_MS} ms`
         if (bytes === ABORTED || bytes === undefined) return 'the stream has ended'
         let { last_id } = stream
@@ -50,6 +51,7 @@ async function* readFrames({ response, exchange }: Success, stream: Stream): Asy
       if (frames.length > 0) yield frames
     }
   } finally {
+    wait.close()
     exchange.abort()
   }
 }

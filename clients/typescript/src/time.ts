@@ -76,6 +76,48 @@ export async function withinMoving<T>(
   }
 }
 
+/** Like `within`, for many waits in a row. They share one timer and one listener, until `close()`. */
+export class RepeatedWait<T> {
+  readonly #limit_ms: number
+  readonly #signal: AbortSignal | undefined
+  readonly #stopListening: Cancel
+  #stopTimer: Cancel | undefined
+  #resolve: ((outcome: T | typeof TIMED_OUT | typeof ABORTED) => void) | undefined
+  #due_at = 0
+
+  constructor(limit_ms: number, signal: AbortSignal | undefined) {
+    this.#limit_ms = limit_ms
+    this.#signal = signal
+    this.#stopListening = onAbort(signal, () => this.#abort())
+  }
+
+  for(promise: Promise<T>): Promise<T | typeof TIMED_OUT | typeof ABORTED> {
+    return new Promise((resolve, reject) => {
+      promise.then(resolve, reject)
+      this.#resolve = resolve
+      this.#due_at = now() + this.#limit_ms
+      if (this.#signal?.aborted) this.#abort()
+      else if (this.#stopTimer === undefined) this.#checkTime()
+    })
+  }
+
+  close(): void {
+    this.#stopTimer?.()
+    this.#stopListening()
+  }
+
+  #abort(): void {
+    this.#stopTimer?.()
+    this.#resolve?.(ABORTED)
+  }
+
+  #checkTime(): void {
+    const left_ms = this.#due_at - now()
+    this.#stopTimer = left_ms > 0 ? after(left_ms, () => this.#checkTime()) : undefined
+    if (left_ms <= 0) this.#resolve?.(TIMED_OUT) // Without effect between two waits.
+  }
+}
+
 /** Returns early when the signal aborts. */
 export async function sleep(delay_ms: number, signal?: AbortSignal): Promise<void> {
   if (delay_ms > 0) await within(undefined, delay_ms, signal)

@@ -13,8 +13,37 @@ const PIECE_BYTES = 64 * 1024
 // These runtimes imitate node:http, and their sockets do not report a connection or an upload's progress.
 const IS_IMITATED = 'bun' in process.versions || 'deno' in process.versions
 
+/** Returns the next piece on each call. It takes far less CPU time for small pieces than the message's own iterator. */
+function readerOf(message: http.IncomingMessage): HttpResponse['read'] {
+  const pieces: Uint8Array[] = []
+  let waiting: ((piece: Uint8Array | ReturnType<HttpResponse['read']>) => void) | undefined
+  const end = async (): Promise<undefined> => {
+    if (!message.readableEnded) throw new Error('the response was cut off')
+  }
+  message.on('close', () => waiting?.(end()))
+  message.on('data', (piece: Uint8Array) => {
+    if (waiting === undefined) {
+      pieces.push(piece)
+      message.pause()
+    }
+    waiting?.(piece)
+    waiting = undefined
+  })
+  return () => {
+    if (pieces.length > 0) {
+      message.read() // Emits all that has arrived meanwhile as one piece.
+      return Promise.resolve(concat(pieces.splice(0)))
+    }
+    if (message.destroyed) return end()
+    return new Promise((resolve) => {
+      waiting = resolve
+      if (message.isPaused()) message.resume()
+    })
+  }
+}
+
 function wrap(message: http.IncomingMessage, onProgress: () => void): HttpResponse {
-  let pieces: AsyncIterator<Uint8Array, undefined> | undefined
+  let read: HttpResponse['read'] | undefined
   return {
     status: message.statusCode ?? 0,
     header: (name) => message.headers[name] as string | undefined,
@@ -26,7 +55,7 @@ function wrap(message: http.IncomingMessage, onProgress: () => void): HttpRespon
         message.on('close', () => message.readableEnded || reject(new Error('the response was cut off')))
         if (message.destroyed) reject(new Error('the response was cut off'))
       }),
-    read: async () => (await (pieces ??= message[Symbol.asyncIterator]()).next()).value,
+    read: () => (read ??= readerOf(message))(),
   }
 }
 
