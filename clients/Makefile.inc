@@ -59,6 +59,7 @@ clients_tests = \
 	clients/typescript/test/full/ai-versions.test.js \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/busy-worker.test.js \
+	clients/typescript/test/full/answers.test.js \
 	clients/typescript/test/full/example.test.js \
 	clients/typescript/test/full/express-session.test.js \
 	clients/typescript/test/full/failover.test.js \

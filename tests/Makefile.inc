@@ -242,6 +242,7 @@ interop_programs = \
 tests_interop_test_pgbouncer_SOURCES = \
 	tests/interop/test_pgbouncer.c tests/lib/archive/mirror_rows_state.c
 interop_scripts = \
+	tests/interop/test_bench_answers \
 	tests/interop/test_bench_compare \
 	tests/interop/test_bench_large \
 	tests/interop/test_bench_regions \

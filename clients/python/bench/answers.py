@@ -36,7 +36,9 @@ async def answer(task: AsyncTask) -> None:
         await asyncio.sleep(due / 1000 - time.monotonic())
         draft.add(f" {due}")
     text = "".join(draft.parts)
-    task.effects.sessions.append(task.session_id, [{"id": draft.id, "type": "answer", "data": text}])
+    task.effects.sessions.append(
+        task.session_id, [{"id": draft.id, "type": "answer", "data": text}]
+    )
 
 
 async def main(endpoints: str, concurrency: int) -> None:
@@ -44,7 +46,9 @@ async def main(endpoints: str, concurrency: int) -> None:
     logger.setLevel(logging.INFO)
     logger.addHandler(FailureCounter())
     sys.addaudithook(count_connection)
-    worker = AsyncHoldfast(endpoints.split(",")).worker("assistant", answer, concurrency=concurrency)
+    worker = AsyncHoldfast(endpoints.split(",")).worker(
+        "assistant", answer, concurrency=concurrency
+    )
     serving = asyncio.create_task(worker.serve())
     await asyncio.to_thread(sys.stdin.read)
     print(json.dumps(counts))

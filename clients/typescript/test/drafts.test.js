@@ -23,13 +23,23 @@ test('each draft of a batch has its own epoch and result', async (t) => {
   const { fake, drafts, add } = begin(t, 4)
   const refusals = [problem(409, 'fenced'), problem(409, 'draft-conflict', { parts: 0 }), problem(503, 'overloaded')]
   const first = await fake.answer(BATCH, results(OK, ...refusals))
-  assert.deepEqual(first.body.drafts[1], { session_id: 's1', id: drafts[1].id, session_epoch: 1, from: 0, parts: ['a'] })
+  assert.deepEqual(first.body.drafts[1], {
+    session_id: 's1',
+    id: drafts[1].id,
+    session_epoch: 1,
+    from: 0,
+    parts: ['a'],
+  })
   assert.equal(first.headers['idempotency-key'], undefined)
   add('b')
   await fake.tick(49)
   await fake.expectNo()
   await fake.tick(1)
-  assert.deepEqual(contents(await fake.take(BATCH)).sort(), [['s0', 1, 'b'], ['s2', 0, 'a', 'b'], ['s3', 0, 'a', 'b']])
+  assert.deepEqual(contents(await fake.take(BATCH)).sort(), [
+    ['s0', 1, 'b'],
+    ['s2', 0, 'a', 'b'],
+    ['s3', 0, 'a', 'b'],
+  ])
   assert.equal(fake.errors.length, 1)
   assert(fake.errors[0] instanceof Fenced)
   assert.match(fake.errors[0].path, /sessions\/s1\/drafts/)
@@ -38,7 +48,10 @@ test('each draft of a batch has its own epoch and result', async (t) => {
 test('16 requests of 256 drafts are in flight, and later drafts collect their parts', async (t) => {
   const { fake, add } = begin(t, 16 * 256 + 1)
   await fake.tick(100)
-  assert.deepEqual(fake.requests.map(({ body }) => body.drafts.length), Array(16).fill(256))
+  assert.deepEqual(
+    fake.requests.map(({ body }) => body.drafts.length),
+    Array(16).fill(256),
+  )
   add('b')
   await fake.answer(BATCH, results(...Array(256).fill(OK)))
   assert.equal(fake.requests.length, 16)
@@ -48,7 +61,10 @@ test('16 requests of 256 drafts are in flight, and later drafts collect their pa
 test('large parts are spread over several batches', async (t) => {
   const { fake } = begin(t, 4, { part: 'x'.repeat(128 * 1024) })
   await fake.tick()
-  assert.deepEqual(fake.requests.map(({ body }) => body.drafts.length), [2, 2])
+  assert.deepEqual(
+    fake.requests.map(({ body }) => body.drafts.length),
+    [2, 2],
+  )
 })
 
 for (const [cause, answer] of Object.entries({
@@ -78,7 +94,10 @@ test('a part that makes a batch invalid stops only its own draft', async (t) => 
   await fake.answer(/s2\/drafts/)
   add('b')
   await fake.tick(50)
-  assert.deepEqual(contents(await fake.take(BATCH)), [['s0', 1, 'b'], ['s2', 1, 'b']])
+  assert.deepEqual(contents(await fake.take(BATCH)), [
+    ['s0', 1, 'b'],
+    ['s2', 1, 'b'],
+  ])
   assert.equal(fake.errors.length, 1)
 })
 
@@ -91,7 +110,10 @@ test('an end is sent after the parts that are in flight, and only once', async (
   await fake.tick(100)
   await fake.expectNo()
   batch.answer(results(OK, OK, problem(409, 'event-id-reused')))
-  assert.deepEqual(contents(await fake.answer(BATCH, results(OK, problem(409, 'fenced')))), [['s0', 0], ['s1', 0]])
+  assert.deepEqual(contents(await fake.answer(BATCH, results(OK, problem(409, 'fenced')))), [
+    ['s0', 0],
+    ['s1', 0],
+  ])
   await fake.tick(100)
   await fake.expectNo()
   assert.deepEqual(fake.errors, [])
