@@ -3,6 +3,7 @@ import * as is from './arguments.js'
 import type { Reply } from './call.js'
 import type { Scope } from './cluster.js'
 import { followChanges, type ChangeFrame, type ChangeOptions } from './follow.js'
+import { INTERNALS, type Internals } from './internals.js'
 import { Items } from './items.js'
 import { withLock, type Lock, type LockOptions } from './lock.js'
 import { request, type RequestOptions } from './request.js'
@@ -39,6 +40,8 @@ export class Client {
     this.tasks = new Tasks(scope)
     this.agents = new Agents(scope)
     this.schedules = new Schedules(scope)
+    const internals: Internals = { commit: (steps) => commit(scope, steps, {}), hashing: scope.cluster.hashing }
+    Object.assign(this, { [INTERNALS]: internals })
   }
 
   /** The function only collects operations. One request then executes all of them, or none. */

@@ -19,6 +19,7 @@ export class Cluster {
   readonly hostname: () => string
   readonly nextTurn: Platform['nextTurn']
   readonly stepContext: Platform['stepContext']
+  readonly hashing: Platform['hashing']
   readonly askForToken: TokenSource
   readonly hasTokenFunction: boolean
   readonly headers = userAgentHeader()
@@ -44,6 +45,7 @@ export class Cluster {
     this.hostname = platform.hostname
     this.nextTurn = platform.nextTurn
     this.stepContext = platform.stepContext
+    this.hashing = platform.hashing
     this.askForToken = typeof token === 'function' ? token : () => token
     this.hasTokenFunction = typeof token === 'function'
     this.aroundRequest = options.aroundRequest

@@ -1,6 +1,6 @@
 // What a client uses of Node: its HTTP client, files and environment variables.
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { X509Certificate, randomFillSync } from 'node:crypto'
+import { X509Certificate, createHash, randomFillSync } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { setImmediate } from 'node:timers/promises'
@@ -58,6 +58,7 @@ export const platform: Platform = {
   nextTurn: () => setImmediate(),
   mostRequests: 256,
   stepContext: new AsyncLocalStorage(),
+  hashing: { sha256: () => createHash('sha256'), areEqual: (a, b) => Buffer.compare(a, b) === 0 },
   withDefaults: (given) => ({
     ...given,
     endpoints: given.endpoints ?? endpointsOfVariable('HOLDFAST_ENDPOINTS') ?? endpointsOfVariable('HOLDFAST_ENDPOINT'),

@@ -50,8 +50,19 @@ export interface Platform {
     run<T>(body: StepBody, work: () => T): T
     getStore(): StepBody | undefined
   }
+  /** Absent with Web Crypto, which cannot continue a hash. */
+  hashing?: {
+    sha256(): Hash
+    areEqual(a: Uint8Array, b: Uint8Array): boolean
+  }
   /** Adds what the environment says. */
   withDefaults(options: HoldfastOptions): HoldfastOptions
+}
+
+export interface Hash {
+  update(data: Uint8Array): Hash
+  copy(): Hash
+  digest(encoding: 'hex'): string
 }
 
 export const checkNamespace = is.rule(

@@ -1,7 +1,7 @@
 // Large values are kept in chains of pieces. A value that has grown at its end continues the chain of the one before.
 import type { Client } from '../client.js'
-import { concat, fromBase64, hex, toBase64 } from '../encoding.js'
-import { sha256 } from '../sha256.js'
+import { concat, fromBase64, toBase64 } from '../encoding.js'
+import { digestOf, type Digests } from './digests.js'
 import { lastSegmentOf, type Bytes, type PiecedBytes, type ThreadKeys } from './layout.js'
 import { readRanges, type Row, type Write } from './requests.js'
 
@@ -21,6 +21,12 @@ export interface ChainEnd extends Pick<PiecedBytes, 'chain' | 'length' | 'sha256
   last_offset: number
 }
 
+/** For a value that may grow. */
+export interface Channel {
+  digests: Digests
+  before?: ChainEnd
+}
+
 export interface Stored {
   bytes: Bytes
   /** The pieces to write, with their conditions. */
@@ -30,27 +36,22 @@ export interface Stored {
 
 export class MissingPieces extends Error {}
 
-async function digestOf(data: Uint8Array): Promise<string> {
-  const subtle = globalThis.crypto?.subtle as SubtleCrypto | undefined
-  return hex(subtle ? new Uint8Array(await subtle.digest('SHA-256', data as Uint8Array<ArrayBuffer>)) : sha256(data))
-}
-
 /** Decides how to store the data. Writes that continue the chain at `before` fail unless it still ends there. */
 export async function cut(
   hf: Client,
   keys: ThreadKeys,
   data: Uint8Array,
   small: number,
-  before?: ChainEnd,
+  channel?: Channel,
 ): Promise<Stored> {
   if (data.length <= small) return { bytes: { base64: toBase64(data) }, writes: [] }
   const middle = data.subarray(HEAD_BYTES, -TAIL_BYTES)
-  const isContinued =
-    before !== undefined &&
-    before.length <= middle.length &&
-    before.sha256 === (await digestOf(middle.subarray(0, before.length)))
-  const { chain, length, last_offset } = isContinued ? before : { chain: hf.newId(), length: 0, last_offset: 0 }
-  const end = { chain, length: middle.length, sha256: await digestOf(middle), last_offset }
+  const { sha256, isContinued } = channel
+    ? await channel.digests.of(middle, channel.before)
+    : { sha256: await digestOf(middle), isContinued: false }
+  const before = isContinued ? channel?.before : undefined
+  const { chain, length, last_offset } = before ?? { chain: hf.newId(), length: 0, last_offset: 0 }
+  const end = { chain, length: middle.length, sha256, last_offset }
   const writes: Write[] = isContinued ? [{ key: keys.piece(chain, last_offset), conditions: { if_match: '*' } }] : []
   for (let offset = length; offset < middle.length; offset += PIECE_BYTES) {
     const value = middle.subarray(offset, offset + PIECE_BYTES)

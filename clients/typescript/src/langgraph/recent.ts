@@ -1,8 +1,12 @@
 /** A map that forgets the entries that were not set for the longest time. */
 export class Recent<Value> {
   readonly #entries = new Map<string, Value>()
+  #size = 0
 
-  constructor(private readonly most: number) {}
+  constructor(
+    private readonly most: number,
+    private readonly sizeOf: (value: Value) => number = () => 1,
+  ) {}
 
   get(key: string): Value | undefined {
     return this.#entries.get(key)
@@ -10,8 +14,16 @@ export class Recent<Value> {
 
   /** Undefined removes the entry. */
   set(key: string, value: Value | undefined): void {
+    this.#delete(key)
+    if (value === undefined) return
+    this.#entries.set(key, value)
+    this.#size += this.sizeOf(value)
+    while (this.#size > this.most) this.#delete(this.#entries.keys().next().value as string)
+  }
+
+  #delete(key: string): void {
+    const value = this.#entries.get(key)
+    if (value !== undefined) this.#size -= this.sizeOf(value)
     this.#entries.delete(key)
-    if (value !== undefined) this.#entries.set(key, value)
-    if (this.#entries.size > this.most) this.#entries.delete(this.#entries.keys().next().value as string)
   }
 }

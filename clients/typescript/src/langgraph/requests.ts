@@ -1,9 +1,11 @@
 // Puts any number of reads or writes into as few transactions as their limits allow.
+import { itemPath } from '../builders.js'
 import type { Client } from '../client.js'
-import { decodeMember, isBytes, utf8 } from '../encoding.js'
+import { decodeMember, utf8 } from '../encoding.js'
+import { internalsOf } from '../internals.js'
 import type { Page } from '../list.js'
-import { withQuery } from '../operation.js'
-import type { Skippable, Transaction } from '../transaction.js'
+import { withQuery, write as encode } from '../operation.js'
+import type { Skippable, Step } from '../transaction.js'
 import type { Conditions, ItemRow, Order } from '../types.js'
 import { justAfter } from './layout.js'
 
@@ -18,7 +20,7 @@ const OPERATION_BYTES = 2048
 /** What one read finds must be there for the next, whatever the client's default is. */
 export const CURRENT = { consistency: 'linearizable' } as const
 
-function* batchesOf<T>(all: readonly T[], mostBytes: number, sizeOf: (one: T) => [count: number, bytes: number]) {
+function* batchesOf<T>(all: Iterable<T>, mostBytes: number, sizeOf: (one: T) => [count: number, bytes: number]) {
   let batch: T[] = []
   let [count, bytes] = [0, 0]
   for (const one of all) {
@@ -87,14 +89,15 @@ export interface Write {
 
 export const UNLESS_THERE = { if_none_match: '*', else: 'skip' } as const
 
-const bytesOf = ({ value = '' }: Write): number =>
-  OPERATION_BYTES + (isBytes(value) ? (value.length * 4) / 3 : utf8(JSON.stringify(value)).length)
+const bytesOf = ({ body = '' }: Step): number =>
+  OPERATION_BYTES + (typeof body === 'string' ? utf8(body).length : (body.length * 4) / 3)
 
-function add(tx: Transaction, write: Write, user_id: string | undefined): void {
+/** The caller has checked the values and users that come from the application. */
+function stepOf(write: Write, user_id: string | undefined): Step {
   const { key, value, conditions = {} } = write
-  if (write.deletes) tx.items.delete(key, conditions)
-  else if (value === undefined) tx.items.check(key, conditions)
-  else tx.items.put(key, value, { ...conditions, user_id: write.user_id ?? user_id })
+  const method = write.deletes ? 'DELETE' : value === undefined ? 'CHECK' : 'PUT'
+  const path = withQuery(itemPath(key), method === 'PUT' ? { user_id: write.user_id ?? user_id } : {})
+  return { ...encode(method, path, value, conditions), else: conditions.else }
 }
 
 /** Executes the writes in order. The `last` ones are in one transaction, so they appear together. */
@@ -104,12 +107,13 @@ export async function writeAll(
   first: readonly Write[],
   last: readonly Write[],
 ): Promise<void> {
-  const groups = [...first.map((write) => [write]), last].filter((group) => group.length > 0)
-  const sizeOf = (group: readonly Write[]): [number, number] => [
-    group.length,
-    group.reduce((sum, write) => sum + bytesOf(write), 0),
-  ]
-  for (const batch of batchesOf(groups, MOST_BYTES_SENT, sizeOf)) {
-    await hf.transaction((tx) => batch.flat().forEach((write) => add(tx, write, user_id)))
+  function* groups(): Generator<Step[]> {
+    for (const write of first) yield [stepOf(write, user_id)]
+    if (last.length > 0) yield last.map((write) => stepOf(write, user_id))
   }
+  const sizeOf = (group: readonly Step[]): [number, number] => [
+    group.length,
+    group.reduce((sum, step) => sum + bytesOf(step), 0),
+  ]
+  for (const batch of batchesOf(groups(), MOST_BYTES_SENT, sizeOf)) await internalsOf(hf).commit(batch.flat())
 }

@@ -15,11 +15,13 @@ import * as is from '../arguments.js'
 import type { Client } from '../client.js'
 import { concat } from '../encoding.js'
 import { InvalidArgument, PreconditionFailed } from '../errors.js'
+import { internalsOf } from '../internals.js'
 import { attemptOf, placeOf, userOf } from './config.js'
+import { Digests } from './digests.js'
 import { segmentOf, type CheckpointRecord, type ThreadKeys, type Value, type WritesRecord } from './layout.js'
 import type { Limiter } from './limiter.js'
 import { withoutUndefinedInMessages } from './messages.js'
-import { SMALL_RECORD, SMALL_VALUE, cut, type ChainEnd } from './pieces.js'
+import { SMALL_RECORD, SMALL_VALUE, cut, type ChainEnd, type Channel } from './pieces.js'
 import { Recent } from './recent.js'
 import { UNLESS_THERE, only, readRanges, writeAll, type Write } from './requests.js'
 
@@ -28,6 +30,7 @@ export class Writer {
   readonly #ends: Recent<ChainEnd>
   /** By a thread's entry. Null: the thread has no user. */
   readonly #users: Recent<string | null>
+  readonly #digests: Digests
 
   constructor(
     private readonly hf: Client,
@@ -38,6 +41,7 @@ export class Writer {
   ) {
     this.#ends = new Recent(cache_size)
     this.#users = new Recent(cache_size)
+    this.#digests = new Digests(internalsOf(hf).hashing)
   }
 
   rememberUser(keys: ThreadKeys, user_id: string | null): void {
@@ -81,15 +85,16 @@ export class Writer {
 
     const write = async (mayContinue: boolean): Promise<void> => {
       const writes: Write[] = [{ key: keys.entry, value: { thread_id: keys.thread_id } }]
-      const store = async ([type, data]: [string, Uint8Array], small: number, before?: ChainEnd) => {
-        const stored = await cut(this.hf, keys, data, small, before)
+      const store = async ([type, data]: [string, Uint8Array], small: number, channel?: Channel) => {
+        const stored = await cut(this.hf, keys, data, small, channel)
         for (const piece of stored.writes) writes.push(piece)
         return { value: { type, ...stored.bytes } as Value, end: stored.end }
       }
       const ends = new Map<string, ChainEnd | undefined>()
       for (const { channel, version, dump } of changed) {
         const values = keys.values(ns, channel)
-        const { value, end } = await store(dump, SMALL_VALUE, mayContinue ? this.#ends.get(values) : undefined)
+        const before = mayContinue ? this.#ends.get(values) : undefined
+        const { value, end } = await store(dump, SMALL_VALUE, { digests: this.#digests, before })
         writes.push({ key: keys.value(ns, channel, version), value })
         ends.set(values, end)
       }

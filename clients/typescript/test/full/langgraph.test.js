@@ -1,9 +1,10 @@
 // The checkpointer with real graphs, and what it stores for them.
 import assert from 'node:assert/strict'
-import { createHash, randomBytes } from 'node:crypto'
+import { Hash, createHash, randomBytes } from 'node:crypto'
 
 import { Fenced, safeId } from 'holdfast-client'
 
+import { Holdfast as WebHoldfast } from '../../dist/esm/index.js'
 import { Cluster, rounds, until } from '../lib/cluster.js'
 import { ODD_NAMES, emptyClient, erase, gate, recordInto, runTask } from '../lib/integrations.js'
 import { all, load, skip, test } from '../lib/langgraph.js'
@@ -60,6 +61,54 @@ test('the code of the page runs', async () => {
   const [first, second, thread, ...more] = await runPage('langgraph', cluster)
   assert.deepEqual([first, second, more], ['I have read 1.', 'I have read 3.', []])
   assert.match(thread, /^chat-7 ada 2\d{3}-/)
+})
+
+test('a message that is changed in place is saved', async () => {
+  const hf = await emptyClient(cluster)
+  const [saver, messages, expected] = [new HoldfastSaver(hf), [], new Map()]
+  for (let step = 0, config = threadOf('t'); step < 6; step++) {
+    messages.push({ role: 'ai', content: 'a'.repeat(2000) })
+    if (step % 2) messages[step >> 1].content = `${'a'.repeat(1999)}b`
+    config = await put(saver, config, { messages })
+    expected.set(config, structuredClone({ messages }))
+  }
+  for (const [config, values] of expected) assert.deepEqual(await valuesOf(new HoldfastSaver(hf), config), values)
+})
+
+test('with Web Crypto, a value continues its chain only if it has grown at its end', async () => {
+  const hf = await emptyClient(cluster)
+  const saver = new HoldfastSaver(new WebHoldfast({ endpoints: cluster.endpoints, namespace: hf.namespace }))
+  const chains = []
+  let config = threadOf('t')
+  for (const log of ['a'.repeat(2000), 'a'.repeat(3000), 'a'.repeat(2500), 'b'.repeat(4000)]) {
+    config = await put(saver, config, { log })
+    assert.deepEqual(await valuesOf(new HoldfastSaver(hf), config), { log })
+    chains.push(await chainsOf(hf))
+  }
+  assert.deepEqual(chains, [1, 1, 2, 3])
+})
+
+test('a serializer may reuse its buffer for the next value', async () => {
+  const hf = await emptyClient(cluster)
+  const [reader, buffer] = [new HoldfastSaver(hf), Buffer.alloc(2000)]
+  const dumpsTyped = async (value) =>
+    typeof value === 'string' ? ['bytes', buffer.fill(value)] : reader.serde.dumpsTyped(value)
+  const saver = new HoldfastSaver(hf, { serde: { dumpsTyped } })
+  const config = await put(saver, await put(saver, threadOf('t'), { log: 'a' }), { log: 'b' })
+  assert.equal(Buffer.from((await valuesOf(reader, config)).log).toString(), 'b'.repeat(2000))
+})
+
+test('a value that grows is hashed once if it has at most 16 MiB', async (t) => {
+  const update = t.mock.method(Hash.prototype, 'update')
+  for (const length of [16 * MiB, 16 * MiB + 1]) {
+    const hf = await emptyClient(cluster)
+    const [saver, log] = [new HoldfastSaver(hf), new Uint8Array(length + 106)] // Six bytes are outside the chain.
+    const config = await put(saver, threadOf('t'), { log: log.subarray(100) })
+    update.mock.resetCalls()
+    await put(saver, config, { log })
+    const hashed = update.mock.calls.reduce((sum, call) => sum + call.arguments[0].length, 0)
+    assert.deepEqual([hashed, await chainsOf(hf)], [length > 16 * MiB ? length + 100 : 100, 1])
+  }
 })
 
 test('another saver resumes a graph at its interrupt, also in a subgraph', async () => {
