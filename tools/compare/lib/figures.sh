@@ -23,10 +23,10 @@ figure() { [ ! -s "$1" ] || awk "{print \$$2}" "$1" | median; }
 
 ratio() { awk "BEGIN {printf \"%.${3:-1}f\", $1 / $2}"; }
 
-# Of field $2 in file $1.
+# Of field $2 in file $1, with $3 decimal places or none.
 median_and_range() {
-    awk "{print \$$2}" "$1" | sort -g | awk -v median="$(figure "$1" "$2")" 'NR == 1 {least = $1} {most = $1}
-        END {printf "%.0f (%.0f to %.0f)", median, least, most}'
+    awk "{print \$$2}" "$1" | sort -g | awk -v median="$(figure "$1" "$2")" -v f="%.${3:-0}f" 'NR == 1 {least = $1} {most = $1}
+        END {printf f " (" f " to " f ")", median, least, most}'
 }
 
 # ratio_and_range OUR_FILE THEIR_FILE FIELD: the median and the range of the ratios within each round.

@@ -60,12 +60,14 @@ run_failover() {
         end_nodes TERM
     done
     describe_machine
-    printf '\n| from the leader failure to the next acknowledged write, %s times | median | worst |\n| --- | --- | --- |\n' "$kills"
+    printf '\n| from the leader failure to the next acknowledged write, %s times | median (range) |\n| --- | --- |\n' "$kills"
     for way in KILL STOP; do
         for system_now in holdfast etcd; do
             file=$work/failovers.$system_now.$way
             [ -s "$file" ] || continue
-            printf '| %s: %s | %.0f ms | %.0f ms |\n' $system_now "${endings[$way]}" "$(median <"$file")" "$(worst <"$file")"
+            printf '| %s: %s | %s ms |\n' $system_now "${endings[$way]}" "$(median_and_range "$file" 1)"
         done
+        ! $with_etcd || printf '| ratio of etcd to holdfast, per failover | %s |\n' \
+            "$(ratio_and_range "$work/failovers.etcd.$way" "$work/failovers.holdfast.$way" 1)"
     done
 }

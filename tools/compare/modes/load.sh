@@ -5,13 +5,13 @@
 # print_floor RIVAL
 print_floor() {
     local rival=$1 i file
-    printf '\n| network and disk alone | rate | p50 | p99 | times %s | the three nodes | its load generator |\n' "$rival"
+    printf '\n| network and disk alone | requests/s | p50 | p99 | times %s | the three nodes | its load generator |\n' "$rival"
     printf '| --- | --- | --- | --- | --- | --- | --- |\n'
     for i in "${!cases[@]}"; do
         file=$work/floor.$i
         [ -s "$file" ] || continue
-        printf '| %s | %.0f/s | %.2f ms | %.2f ms |' "${cases[i]%%|*}" "$(figure "$file" 1)" "$(figure "$file" 2)" "$(figure "$file" 3)"
-        [ ! -s "$work/$rival.$i" ] || printf ' %s' "$(ratio "$(figure "$file" 1)" "$(figure "$work/$rival.$i" 1)" 2)"
+        printf '| %s | %s | %.2f ms | %.2f ms |' "${cases[i]%%|*}" "$(median_and_range "$file" 1)" "$(figure "$file" 2)" "$(figure "$file" 3)"
+        [ ! -s "$work/$rival.$i" ] || printf ' %s' "$(ratio_and_range "$file" "$work/$rival.$i" 1)"
         printf ' | %.0f us | %.0f us |\n' "$(figure "$file" 4)" "$(figure "$file" 7)"
     done
 }
@@ -20,18 +20,18 @@ print_floor() {
 print_load() {
     local rival=$1 i system_now file
     describe_machine
-    printf '\n| load | Holdfast | p50 | p99 | %s | p50 | p99 | ratio |\n| --- | --- | --- | --- | --- | --- | --- | --- |\n' "$rival"
+    printf '\n| load | Holdfast, requests/s | p50 | p99 | %s, requests/s | p50 | p99 | ratio |\n| --- | --- | --- | --- | --- | --- | --- | --- |\n' "$rival"
     for i in "${!cases[@]}"; do
         printf '| %s |' "${cases[i]%%|*}"
         for system_now in holdfast "$rival"; do
             file=$work/$system_now.$i
             if [ -s "$file" ]; then
-                printf ' %.0f/s | %.2f ms | %.2f ms |' "$(figure "$file" 1)" "$(figure "$file" 2)" "$(figure "$file" 3)"
+                printf ' %s | %.2f ms | %.2f ms |' "$(median_and_range "$file" 1)" "$(figure "$file" 2)" "$(figure "$file" 3)"
             else
                 printf ' - | - | - |'
             fi
         done
-        [ ! -s "$work/$rival.$i" ] || printf ' %s' "$(ratio "$(figure "$work/holdfast.$i" 1)" "$(figure "$work/$rival.$i" 1)" 2)"
+        [ ! -s "$work/$rival.$i" ] || printf ' %s' "$(ratio_and_range "$work/holdfast.$i" "$work/$rival.$i" 1)"
         printf ' |\n'
     done
     printf '\n| cost per request for the three nodes |'
@@ -51,7 +51,7 @@ print_load() {
         printf '\n'
     done
     print_floor "$rival"
-    printf '\nMedians of %s rounds of %s s each, 256-byte values, a million keys' "$rounds" "$seconds"
+    printf '\nRatios are calculated for each round. Medians (and ranges) of %s rounds of %s s each, 256-byte values, a million keys' "$rounds" "$seconds"
     describe_limits
 }
 

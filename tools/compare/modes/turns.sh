@@ -216,27 +216,35 @@ measure_row() {
     say "${row_titles[row]}, $((8 * row_sessions[row])) events: $(tail -n 1 "$work/row$row.figures")"
 }
 
-# Column $1 of $row with the format $2, and its ratio to the first row.
+# Column $1 of $row with $2 decimal places and the unit $3, and its ratio to the first row if that is always positive.
 turn_cell() {
-    awk -v own="$(figure "$work/row$row.figures" "$1")" -v first="$(figure "$work/row0.figures" "$1")" -v format="$2" -v row="$row" \
-        'BEGIN {printf " " format, own; if (row > 0 && first > 0) printf ": %.2fx", own / first; printf " |"}'
+    local own=$work/row$row.figures first=$work/row0.figures
+    printf ' %s%s' "$(median_and_range "$own" "$1" "$2")" "${3:+ $3}"
+    if [ "$row" -gt 0 ] && awk -v field="$1" '$field <= 0 {exit 1}' "$first"; then
+        printf ': %s times' "$(ratio_and_range "$own" "$first" "$1")"
+    fi
+    printf ' |'
 }
 
 print_turns() {
     local row column
-    local -a formats=('' %.0f '%.1f ms' '%.1f ms' '%.0f us' '%.0f us' '%.1f KB' '%.2f KB' '%.2f KB' '%.2f KB')
+    local -a places=('' 0 1 1 0 0 1 2 2 2) units=('' '' ms ms us us KB KB KB KB)
     describe_machine
     printf '\n| system | events before | turns/s | p50 | p99 | CPU time of the servers | of the load generator | written | kept '
     printf '| file growth | local archive |\n|%s\n' "$(printf ' --- |%.0s' {1..11})"
     for row in "${!row_titles[@]}"; do
         printf '| %s | %s |' "${row_titles[row]}" $((8 * row_sessions[row]))
-        for column in {1..9}; do turn_cell "$column" "${formats[column]}"; done
+        for column in {1..9}; do turn_cell "$column" "${places[column]}" "${units[column]}"; done
         echo
+    done
+    for row in "${!row_titles[@]}"; do
+        [ "$row" = 0 ] || printf '\nTurns/s of the first row: %s times those of row %s.\n' \
+            "$(ratio_and_range "$work/row0.figures" "$work/row$row.figures" 1)" $((row + 1))
     done
     cat <<END
 
-Medians of $rounds alternating rounds of $seconds s, $turn_clients clients, TLS and authentication; ratios are to the first row. Processor time is per
-turn, and bytes are per turn and copy. The servers are stopped after each round, and its costs include that: for PostgreSQL, one
+Medians (and ranges) of $rounds alternating rounds of $seconds s, $turn_clients clients, TLS and authentication; ratios are to the first row, in each round.
+Processor time is per turn, and bytes are per turn and copy. The servers are stopped after each round, and its costs include that: for PostgreSQL, one
 checkpoint. Tasks are removed a minute after their end, so partly in the next round. "Written" is all that the disk wrote, for any program.
 "Kept" is the growth of the pages in use in the state file, or of PostgreSQL's tables and indexes. Both include the idempotency records,
 and neither the log.
