@@ -1,4 +1,4 @@
-"""Many tasks and drafts at once, on real nodes. These tests also pass on released nodes."""
+"""Many tasks and drafts at once, on real nodes. tests/released also runs this on older nodes."""
 
 import asyncio
 import threading
@@ -8,11 +8,12 @@ from functools import reduce
 import pytest
 
 from cluster import PATIENCE_S, Cluster, empty_client, rounds, until
-from holdfast_client import HoldfastError, Release
+from holdfast_client import Draft, HoldfastError, Release
 from holdfast_client._background import commits
 from steps_lib import ended, working
 
 LEASE = {"ttl_ms": PATIENCE_S * 1000}
+DRAFTS_PER_SESSION = 30  # Nodes of feature level 2 show a follower at most 32.
 
 
 def create(hf, ids, **fields):
@@ -37,11 +38,13 @@ def nested(depth):
 
 def shown(hf, session_id, drafts):
     """Waits until a new follower sees exactly these drafts, with all their parts."""
-    expected = {draft.id: tuple(draft.parts) for draft in drafts}
+    expected, seen = {draft.id: draft.parts for draft in drafts}, {}
 
     async def follow():
-        async for snapshot in hf.as_async().sessions.view(session_id):
-            if snapshot.drafts == expected:
+        async for frame in hf.as_async().sessions.follow(session_id):
+            if isinstance(frame, Draft):
+                seen[frame.id] = seen.get(frame.id, [])[: frame.from_] + frame.parts
+            if seen == expected:
                 return
 
     asyncio.run(asyncio.wait_for(follow(), PATIENCE_S))
@@ -53,8 +56,8 @@ def shown(hf, session_id, drafts):
     ids=["missing", "fenced", "large", "deep"],
 )
 def test_a_refused_draft_affects_no_other(hf, caplog, session_id, epoch, part):
-    hf.sessions.put("s")
-    drafts = [hf.sessions.draft("s") for _ in range(300)]
+    sessions = [hf.sessions.put(id).id for id in "abcdefghis"]
+    drafts = [hf.sessions.draft(id) for id in sessions * DRAFTS_PER_SESSION]
     for i, draft in enumerate(drafts):
         draft.add(i)
         if i == 150:
@@ -62,7 +65,8 @@ def test_a_refused_draft_affects_no_other(hf, caplog, session_id, epoch, part):
     until(lambda: caplog.messages)
     for draft in drafts:
         draft.add({"text": 'é"\n'})
-    shown(hf, "s", drafts)
+    for i, id in enumerate(sessions):
+        shown(hf, id, drafts[i :: len(sessions)])
     assert len(caplog.messages) == 1
 
 
@@ -186,7 +190,7 @@ def test_each_task_runs_once_and_drafts_heal_while_leaders_are_killed():
     with Cluster() as cluster:
         hf, count = empty_client(cluster), 0
         hf.sessions.put("s")
-        drafts = [hf.sessions.draft("s") for _ in range(40)]
+        drafts = [hf.sessions.draft("s") for _ in range(DRAFTS_PER_SESSION)]
         with working(hf, handle, concurrency=200, prefetch=200, **LEASE):
             with cluster.killing_leaders(0.5):
                 while cluster.kills < rounds(3, 10):
