@@ -130,12 +130,12 @@ class _Base:
         settings = WorkerSettings(
             agent_id,
             given(options, "concurrency", 1),
-            given(options, "prefetch", 0),
             given(options, "ttl_ms", 15_000),
             given(options, "grace_ms", 25_000),
             given(options, "address"),
             given(options, "metadata"),
             given(options, "describe_error"),
+            given(options, "prefetch", 0),
         )
         is_async = any(map(inspect.iscoroutinefunction, (handler, type(handler).__call__)))
         kind = AsyncTask if is_async else Task

@@ -199,7 +199,7 @@ class Dispatcher:
             self.changed.set()
 
         run.has_returned = True
-        ending = asyncio.create_task(run.end(outcome, registration.commit))
+        ending = asyncio.create_task(run.end(outcome))
         self._ending.add(ending)
         ending.add_done_callback(on_answer)
 

@@ -25,12 +25,12 @@ SHORT_WAIT_MS = 200  # The return of a stopped handler wakes no poll.
 class WorkerSettings:
     agent_id: str
     concurrency: int
-    prefetch: int
     ttl_ms: int
     grace_ms: float
     address: str | None
     metadata: dict[str, str] | None
     describe_error: DescribeError | None
+    prefetch: int = 0
 
 
 class Owner(Protocol):
@@ -121,7 +121,7 @@ class Registration:
 
     # --- Completions ---
 
-    async def commit(self, run: Run, operations: list[Operation]) -> None:
+    async def _commit(self, run: Run, operations: list[Operation]) -> None:
         """Stores a task's effects and its end, the last operation. Raises their rejection."""
         *effects, end = operations
         body = end.body or b""
@@ -242,6 +242,7 @@ class Registration:
                 return
             self._owner.stop(earlier, "lost")
         run = Run(self._owner.scope.cluster, row, self._settings.describe_error)
+        run.commit = self._commit
         self._holding[row.id] = run
         self.active.add(run)
         self._owner.accept(run, self)

@@ -33,7 +33,6 @@ LONGEST_MESSAGE = 2048  # The nodes keep so many bytes.
 
 StopReason = Literal["cancelled", "lost", "shutdown", "ended"]
 DescribeError = Callable[[BaseException, TaskRow], TaskError]
-Commit = Callable[["Run", list[Operation]], Awaitable[None]]
 
 
 class Run:
@@ -50,6 +49,8 @@ class Run:
         self.has_returned = False
         self.on_overdue: Callable[[Run], None]
         """Set by the dispatcher. Sends the ending without waiting any longer for the handler."""
+        self.commit: Callable[[Run, list[Operation]], Awaitable[None]]
+        """Set by the registration. Stores the effects and the end of the task."""
         self.steps: Steps | None = None
         """Created by the first step or wait."""
         self.mutex = threading.RLock()
@@ -99,7 +100,7 @@ class Run:
         for draft in [*self._drafts]:
             draft.stop()
 
-    async def end(self, outcome: Outcome, commit: Commit) -> None:
+    async def end(self, outcome: Outcome) -> None:
         """Returns when the end was answered. A task that was merely dropped would come again."""
         self._stop_drafts()
         effects = self.effects._seal()
@@ -124,7 +125,7 @@ class Run:
             else:
                 check.json(outcome.result, "result")
                 end = self.step("complete", result=outcome.result)
-            await commit(self, [*effects, end] if error is None else [end])
+            await self.commit(self, [*effects, end] if error is None else [end])
         except Exception as refusal:
             logger.warning("the outcome of task %r was rejected: %s", self.row.id, refusal)
             is_final = not isinstance(refusal, HoldfastError) or refusal.status in NEVER_STORED
