@@ -84,7 +84,7 @@ def script(fake, *answers):
         ("tasks[0].priority", lambda hf: hf.tasks.create_many([{"agent_id": "a", "priority": 10}])),
         ("task", lambda hf: hf.schedules.put("s", cron="@daily")),
         ("the transaction", lambda hf: hf.transaction().items.put("k", 1)),
-        ("concurrency", lambda hf: hf.worker("a", print, concurrency=257)),
+        ("concurrency", lambda hf: hf.worker("a", print, concurrency=10_001)),
         ("path", lambda hf: hf.request("GET", "items/%2E%2e/stats")),
         ("headers", lambda hf: hf.request("GET", "stats", headers={"a": "b\r\nc: d"})),
         ("endpoints", lambda hf: AsyncHoldfast("a:port")),
