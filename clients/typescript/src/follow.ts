@@ -43,12 +43,17 @@ export interface ChangeOptions {
   signal?: AbortSignal
 }
 
-export function sessionNews(
+function followEvents<T>(
   cluster: Cluster,
   path: string,
   { signal, ...query }: FollowOptions,
-): AsyncGenerator<StreamNews, void> {
-  return follow(cluster, withQuery(`${path}/events`, query), ['message', 'rewind', 'draft', 'task'], signal)
+  convert: (news: StreamNews) => T[],
+): AsyncGenerator<T, void> {
+  return follow(cluster, withQuery(`${path}/events`, query), ['message', 'rewind', 'draft', 'task'], signal, convert)
+}
+
+export function sessionNews(cluster: Cluster, path: string, options: FollowOptions): AsyncGenerator<StreamNews, void> {
+  return followEvents(cluster, path, options, (news) => (news.length === 0 ? [] : [news]))
 }
 
 export function toSessionFrame<Data, Part>({ event, data }: Frame): SessionFrame<Data, Part> {
@@ -59,19 +64,8 @@ export function toSessionFrame<Data, Part>({ event, data }: Frame): SessionFrame
   return frame as SessionFrame<Data, Part>
 }
 
-async function* flatten<T>(
-  stream: AsyncGenerator<StreamNews, void>,
-  convert: (frame: Frame) => T,
-  signal: AbortSignal | undefined,
-): AsyncGenerator<T | { type: 'open' }, void> {
-  for await (const news of stream) {
-    if (news === 'open') yield { type: 'open' }
-    if (typeof news === 'string') continue
-    for (const frame of news) {
-      if (signal?.aborted) return
-      yield convert(frame)
-    }
-  }
+function frameByFrame<T>(convert: (frame: Frame) => T): (news: StreamNews) => (T | { type: 'open' })[] {
+  return (news) => (news === 'open' ? [{ type: 'open' }] : news === 'closed' ? [] : news.map(convert))
 }
 
 export function followSession<Data, Part>(
@@ -80,7 +74,7 @@ export function followSession<Data, Part>(
   options: FollowOptions,
 ): AsyncGenerator<SessionFrame<Data, Part>, void> {
   is.object({ after_seq: is.integer(), tasks: is.oneOf('unfinished'), signal: is.signal })(options, 'options')
-  return flatten(sessionNews(cluster, path, options), toSessionFrame<Data, Part>, options.signal)
+  return followEvents(cluster, path, options, frameByFrame(toSessionFrame<Data, Part>))
 }
 
 export function followChanges(cluster: Cluster, options: ChangeOptions): AsyncGenerator<ChangeFrame, void> {
@@ -91,5 +85,5 @@ export function followChanges(cluster: Cluster, options: ChangeOptions): AsyncGe
   const { signal, ...query } = options
   const convert = ({ event, data }: Frame): ChangeFrame =>
     ({ ...(data as object), type: event === 'message' ? 'change' : event }) as ChangeFrame
-  return flatten(follow(cluster, withQuery('changes', query), ['message', 'mark', 'reset'], signal), convert, signal)
+  return follow(cluster, withQuery('changes', query), ['message', 'mark', 'reset'], signal, frameByFrame(convert))
 }

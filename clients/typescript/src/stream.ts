@@ -4,7 +4,7 @@ import { errorOf, targetOf } from './call.js'
 import type { Cluster } from './cluster.js'
 import { InvalidArgument, isRefusal, messageOf } from './errors.js'
 import { FrameParser } from './frames.js'
-import { ABORTED, RepeatedWait, TIMED_OUT, now } from './time.js'
+import { RepeatedWait, TIMED_OUT, now } from './time.js'
 
 // Nodes send something at least every 15 s.
 const SILENCE_MS = 35_000
@@ -26,43 +26,63 @@ interface Stream {
   last_id?: string
 }
 
-/** Returns why the response has ended. */
-async function* readFrames({ response, exchange }: Success, stream: Stream): AsyncGenerator<StreamNews, string> {
-  const parser = new FrameParser()
-  const wait = new RepeatedWait<Uint8Array | undefined>(SILENCE_MS, stream.signal)
-  try {
-    if (!response.header('content-type')?.startsWith('text/event-stream')) return 'the response is not a stream'
-    yield 'open'
-    for (;;) {
-      const frames: Frame[] = []
-      try {
-        const bytes = await wait.for(response.read())
-        if (bytes === TIMED_OUT) return `nothing has arrived for ${SILENCE_MS} ms`
-        if (bytes === ABORTED || bytes === undefined) return 'the stream has ended'
-        let { last_id } = stream
-        for (const { id, event, data } of parser.push(bytes)) {
-          if (stream.events.includes(event)) frames.push({ event, data: JSON.parse(data) })
-          last_id = id ?? last_id
-        }
-        stream.last_id = last_id // Not before all frames are parsed, or one that is damaged would lose the others.
-      } catch (error) {
-        return messageOf(error)
-      }
-      if (frames.length > 0) yield frames
+/** The frames of one response. */
+class FrameReader {
+  /** Why the response has ended. */
+  ending: string | undefined
+  readonly #parser = new FrameParser()
+  readonly #success: Success
+  readonly #stream: Stream
+  readonly #wait: RepeatedWait<Uint8Array | undefined>
+
+  constructor(success: Success, stream: Stream) {
+    this.#success = success
+    this.#stream = stream
+    this.#wait = new RepeatedWait(SILENCE_MS, stream.signal)
+    if (!success.response.header('content-type')?.startsWith('text/event-stream'))
+      this.ending = 'the response is not a stream'
+  }
+
+  /** The frames that the next piece completes. Never rejects. */
+  async read(): Promise<Frame[]> {
+    try {
+      const bytes = await this.#wait.for(this.#success.response.read())
+      if (typeof bytes === 'object') return this.#parse(bytes)
+      this.ending = bytes === TIMED_OUT ? `nothing has arrived for ${SILENCE_MS} ms` : 'the stream has ended'
+    } catch (error) {
+      this.ending = messageOf(error)
     }
-  } finally {
-    wait.close()
-    exchange.abort()
+    return []
+  }
+
+  close(): void {
+    this.#wait.close()
+    this.#success.exchange.abort()
+  }
+
+  #parse(bytes: Uint8Array): Frame[] {
+    const frames: Frame[] = []
+    let { last_id } = this.#stream
+    for (const { id, event, data } of this.#parser.push(bytes)) {
+      if (this.#stream.events.includes(event)) frames.push({ event, data: JSON.parse(data) })
+      last_id = id ?? last_id
+    }
+    this.#stream.last_id = last_id // Not before all frames are parsed, or one that is damaged would lose the others.
+    return frames
   }
 }
 
-/** Ends when the signal aborts. Throws after a 4xx that a retry cannot help. */
-export async function* follow(
+/**
+ * Yields what `convert` makes of the news; a second generator for that would cost more than parsing does.
+ * Ends when the signal aborts. Throws after a 4xx that a retry cannot help.
+ */
+export async function* follow<T>(
   cluster: Cluster,
   path: string,
   events: readonly string[],
   signal: AbortSignal | undefined,
-): AsyncGenerator<StreamNews, void> {
+  convert: (news: StreamNews) => T[],
+): AsyncGenerator<T, void> {
   const url = targetOf(cluster, path)
   const facts = { method: 'GET', path: url.replace(/\?.*/, ''), may_be_executed: false }
   const stream: Stream = { signal, events }
@@ -72,14 +92,25 @@ export async function* follow(
     const headers = { accept: 'text/event-stream', ...(stream.last_id ? { 'last-event-id': stream.last_id } : {}) }
     const outcome = await attempts.send({ url, method: 'GET', headers }, { isStream: true })
     const opened = now()
-    const failure: Failure = isFailure(outcome)
-      ? outcome
-      : { reason: `${attempts.endpoint}: ${yield* readFrames(outcome, stream)}`, problem: {}, isUncertain: false }
+    let failure: Failure
+    if (isFailure(outcome)) {
+      failure = outcome
+    } else {
+      const reader = new FrameReader(outcome, stream)
+      try {
+        for (let news: StreamNews = 'open'; reader.ending === undefined; news = await reader.read()) {
+          for (const value of convert(news)) if (!signal?.aborted) yield value
+        }
+      } finally {
+        reader.close()
+      }
+      failure = { reason: `${attempts.endpoint}: ${reader.ending}`, problem: {}, isUncertain: false }
+    }
     const hasLasted = now() - opened >= SHORTEST_MS
     if (signal?.aborted) return
     if (!isFailure(outcome)) {
       attempts.noteAccepted()
-      yield 'closed'
+      yield* convert('closed')
     }
     if (failure.cause instanceof InvalidArgument) throw failure.cause
     const shouldRefresh = attempts.shouldRefreshToken(failure)

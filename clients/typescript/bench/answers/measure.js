@@ -10,6 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { Holdfast } from '../../dist/esm/node.js'
 import { now } from '../clock.js'
+import { TOKEN_MS } from './model.js'
 
 const TOKENS = 400
 const QUESTION = 'q'.repeat(200)
@@ -56,7 +57,7 @@ async function openChats(total) {
 /** Adds the age of each frame's oldest token to `lags`. */
 async function follow(stream, tokens, lags) {
   const asked_at = now()
-  const parts = []
+  let first_token
   let frames = 0
   let first_at
   for await (const frame of stream) {
@@ -65,10 +66,10 @@ async function follow(stream, tokens, lags) {
       first_at ??= time
       frames++
       lags.push(time - frame.parts[0])
-      parts.length = frame.from
-      parts.push(...frame.parts)
+      first_token ??= Number(frame.parts[0])
+      assert.equal(frame.parts.at(-1) - first_token, TOKEN_MS * (frame.from + frame.parts.length - 1))
     } else if (frame.type === 'event' && frame.event.type === 'answer') {
-      assert(frame.event.data.startsWith(parts.join('')), 'the draft differs from the answer')
+      assert(frame.event.data.startsWith(` ${first_token ?? ''}`), 'the draft differs from the answer')
       assert.equal(frame.event.data.split(' ').length - 1, tokens)
       return { frames, first_ms: (first_at ?? now()) - asked_at, whole_ms: now() - asked_at }
     }

@@ -1,7 +1,7 @@
 // A model that produces a token every 20 ms.
 import { now } from '../clock.js'
 
-const TOKEN_MS = 20
+export const TOKEN_MS = 20
 const TICK_MS = 10
 
 const answers = new Set()
