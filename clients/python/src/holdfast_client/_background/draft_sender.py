@@ -146,14 +146,22 @@ class DraftSender:
         except (Unavailable, OutcomeUnknown):
             raise
         except HoldfastError as error:
-            if error.status in (404, 405) and error.type != "namespace-not-found":
-                self._batches_from = now() + UPGRADE_CHECK_MS
-            for update in reversed(updates):  # Each learns its own outcome.
-                update.draft.goes_alone = True
-                self._due.appendleft(update.draft)
+            self._send_separately(updates, is_invalid=error.status in (400, 413))
             return
-        for update, result in zip(updates, reply.body["results"], strict=True):
+        results = reply.body.get("results") if isinstance(reply.body, dict) else None
+        if not isinstance(results, list) or len(results) != len(updates):
+            self._send_separately(updates, is_invalid=False)
+            return
+        for update, result in zip(updates, results, strict=True):
             self._note_result(update, result)
+
+    def _send_separately(self, updates: list[Update], *, is_invalid: bool) -> None:
+        """The batch has failed as a whole. If a draft fails alone too, it reports the cause."""
+        if not is_invalid:  # An earlier release or a proxy does not serve the route.
+            self._batches_from = now() + UPGRADE_CHECK_MS
+        for update in reversed(updates):
+            update.draft.goes_alone = True
+            self._due.appendleft(update.draft)
 
     def _note_result(self, update: Update, result: Mapping[str, Any]) -> None:
         draft, status = update.draft, result["status"]
