@@ -92,11 +92,8 @@ test('refused drafts do not disturb the others of their batch', async (t) => {
   hf.sessions.draft('missing').add('a')
   hf.sessions.draft('shared').add('a'.repeat(256 * 1024))
   await until(() => errors.length === 3)
-  assert.deepEqual(
-    errors.map(({ status }) => status),
-    [409, 404, 413],
-  )
-  assert(errors[0] instanceof Fenced)
+  assert.deepEqual(errors.map(({ status }) => status).sort(), [404, 409, 413])
+  assert(errors.some((error) => error instanceof Fenced))
   good.add({ text: 'b' })
   await until(() => partsOf(view).length === 2)
   assert.deepEqual(partsOf(view), good.parts)

@@ -88,6 +88,7 @@ async def follow(cluster: Cluster, path: str, kinds: Mapping[str, type]) -> Asyn
 async def view(cluster: Cluster, path: str, last: int | None) -> AsyncGenerator[Snapshot]:
     snapshot = Snapshot()
     backoff = Backoff()
+    tasks: str | None = "unfinished"
     while True:
         try:
             after_seq = 0
@@ -97,7 +98,7 @@ async def view(cluster: Cluster, path: str, last: int | None) -> AsyncGenerator[
                 newest = await AsyncRows(Scope(cluster), path, Event, options, {}).to_list(most)
                 after_seq = newest[0].seq if newest else 0
                 snapshot = Snapshot(events=tuple(reversed(newest[:last])))
-            target = with_query(path, {"after_seq": after_seq, "tasks": "unfinished"})
+            target = with_query(path, {"after_seq": after_seq, "tasks": tasks})
             async with aclosing(batches(cluster, target, SESSION_FRAMES)) as stream:
                 async for frames in stream:
                     backoff = Backoff()
@@ -106,6 +107,9 @@ async def view(cluster: Cluster, path: str, last: int | None) -> AsyncGenerator[
                     )
                     yield snapshot
         except HoldfastError as error:
+            if tasks is not None and error.problem.get("field") == "tasks":
+                tasks = None  # An early release begins with only the newest task.
+                continue
             if is_absence(error):
                 if snapshot != Snapshot():
                     yield Snapshot()

@@ -87,6 +87,7 @@ def follow(cluster: Cluster, path: str, kinds: Mapping[str, type]) -> Generator[
 def view(cluster: Cluster, path: str, last: int | None) -> Generator[Snapshot]:
     snapshot = Snapshot()
     backoff = Backoff()
+    tasks: str | None = "unfinished"
     while True:
         try:
             after_seq = 0
@@ -96,7 +97,7 @@ def view(cluster: Cluster, path: str, last: int | None) -> Generator[Snapshot]:
                 newest = Rows(Scope(cluster), path, Event, options, {}).to_list(most)
                 after_seq = newest[0].seq if newest else 0
                 snapshot = Snapshot(events=tuple(reversed(newest[:last])))
-            target = with_query(path, {"after_seq": after_seq, "tasks": "unfinished"})
+            target = with_query(path, {"after_seq": after_seq, "tasks": tasks})
             with closing(batches(cluster, target, SESSION_FRAMES)) as stream:
                 for frames in stream:
                     backoff = Backoff()
@@ -105,6 +106,9 @@ def view(cluster: Cluster, path: str, last: int | None) -> Generator[Snapshot]:
                     )
                     yield snapshot
         except HoldfastError as error:
+            if tasks is not None and error.problem.get("field") == "tasks":
+                tasks = None  # An early release begins with only the newest task.
+                continue
             if is_absence(error):
                 if snapshot != Snapshot():
                     yield Snapshot()
