@@ -55,6 +55,9 @@ static enum status read_list(struct input *input, const json_t **list)
     const json_t *object;
     enum status status = input_object(input, false, outline, &object);
 
+    if (status == STATUS_OK) {
+        status = fields_allow(input, object, "", names);
+    }
     if (status != STATUS_OK) {
         return status;
     }
@@ -63,7 +66,7 @@ static enum status read_list(struct input *input, const json_t **list)
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/drafts",
                                  "drafts must be an array of 1 to %u drafts", LIMIT_BATCH_DRAFTS);
     }
-    return fields_allow(input, object, "", names);
+    return STATUS_OK;
 }
 
 static enum status read_required_id(const struct place *place, const char *name, struct slice *id)

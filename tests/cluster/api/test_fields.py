@@ -223,6 +223,9 @@ def test_the_server_accepts_exactly_the_described_fields(filled, line):
     method, path = re.sub(r"{\w+}", "x", line.replace("{ns}", filled.name)).split()
     for pointer, names, body in REQUESTS[line]:
         status, problem = filled.send(method, path, body)
+        if pointer.startswith("/drafts/"):  # Each draft has its own result.
+            (problem,) = problem["results"]
+            status = problem["status"]
         assert (status, problem.get("field")) == (400, f"{pointer}/stray"), problem
         assert set(problem["detail"].partition("expected one of: ")[2].split(", ")) == names
 

@@ -12,9 +12,10 @@
 #include "tests/lib/api/api_fixture.h"
 
 #define PART_BYTES 200000
-#define OVERFLOW   (3 * (LIMIT_DRAFTS_BYTES / PART_BYTES) / 2) /* So many large drafts do not fit. \
-                                                                */
-#define PAUSED 257u                                            /* More than one step of a sweep. */
+#define OVERFLOW                                                                                   \
+    (3 * (LIMIT_DRAFTS_BYTES / PART_BYTES) / 2) /* So many large drafts do not fit.                \
+                                                 */
+#define PAUSED 257u                             /* More than one step of a sweep. */
 
 static void call(struct api_fixture *f, const char *method, unsigned session, const char *rest,
                  const char *body, unsigned status)
@@ -119,6 +120,22 @@ static void too_many_live_drafts_evict_the_oldest(void **state)
     continue_paused(*state, 409);
 }
 
+static void the_table_stays_bounded_while_the_api_thread_is_stalled(void **state)
+{
+    struct api_fixture *f = *state;
+    struct draft_key key = {.session_id = slice_of_string("s"), .id = slice_of_string("e")};
+    struct buffer part = BUFFER_EMPTY;
+
+    begin_paused(f);
+    buffer_append_format(&part, "\"%*s\"\n", PART_BYTES, "");
+    for (; key.object_id < OVERFLOW; key.object_id++) {
+        draft_table_write(f->node->draft_table, &key, &(struct draft_writer){0}, 1, 0,
+                          buffer_slice(&part), f->node->state->now_ms);
+    }
+    buffer_close(&part);
+    continue_paused(f, 409);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, api_setup, api_teardown)
@@ -128,6 +145,7 @@ int main(void)
         TEST(drafts_of_deleted_sessions_evict_no_live_one),
         TEST(drafts_of_finished_attempts_evict_no_live_one),
         TEST(too_many_live_drafts_evict_the_oldest),
+        TEST(the_table_stays_bounded_while_the_api_thread_is_stalled),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
