@@ -117,7 +117,9 @@ test('a result has the same outcome in a poll as in a request of its own', async
 test('closing returns prefetched tasks without counting an attempt', async () => {
   await create('ahead', 600)
   const together = barrier(2)
-  const worker = hf.worker('ahead', together, { prefetch: 599, ttl_ms })
+  let hasStarted = false
+  const worker = hf.worker('ahead', () => ((hasStarted = true), together()), { prefetch: 599, ttl_ms })
+  await until(() => hasStarted) // The nodes count a task as running before the worker has received it.
   await until(async () => (await hf.request('GET', 'agents/ahead')).body.running === 600)
   await Promise.all([worker.close(), together()])
   assert.equal((await hf.request('GET', 'agents/ahead')).body.queued, 599)
