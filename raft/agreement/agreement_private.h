@@ -83,6 +83,8 @@ struct agreement {
     struct clock_low own_clock;
     uint64_t free_disk_bytes;
     uint64_t status_ms; /* When the last status was sent. */
+    uint64_t append_wait_ms;     /* For the oldest log write, without pauses of the process. */
+    uint64_t checkpoint_wait_ms; /* The same for a log checkpoint. */
     uint64_t unled_ms;  /* For so long this node has needed the state, and heard no leader. */
     struct state_progress receiving;
     struct member_duties duties;

@@ -49,13 +49,22 @@ static void watch_space(struct agreement *agreement)
     agreement->storage_full = is_full;
 }
 
-static void watch_writes(struct agreement *agreement)
+/* How long this node has run since a write of @age_ms began. While the process or its machine is
+ * paused, it cannot learn that the write is complete. */
+static uint64_t count_wait(uint64_t waited_ms, uint64_t passed_ms, uint64_t age_ms)
+{
+    waited_ms += passed_ms < AGREEMENT_SLOW_DISK_MS ? passed_ms : AGREEMENT_SLOW_DISK_MS;
+    return waited_ms < age_ms ? waited_ms : age_ms;
+}
+
+static void watch_writes(struct agreement *agreement, uint64_t passed_ms)
 {
     uint64_t age_ms = agreement->view.oldest_append_ms;
     const struct error *trouble;
     struct error error;
 
-    if (age_ms >= STUCK_DISK_MS) {
+    agreement->append_wait_ms = count_wait(agreement->append_wait_ms, passed_ms, age_ms);
+    if (agreement->append_wait_ms >= STUCK_DISK_MS) {
         trouble = agreement->options.disk_trouble(agreement->options.data);
         error_set(&error, trouble == NULL ? STATUS_IO : trouble->status,
                   "a write to the log has been pending for %" PRIu64 " seconds: %s", age_ms / 1000,
@@ -73,12 +82,14 @@ static void watch_writes(struct agreement *agreement)
 
 /* libraft tries for ever to write a log checkpoint, without a word. Meanwhile the log grows, on the
  * disk and in memory. */
-static void watch_checkpoint(struct agreement *agreement)
+static void watch_checkpoint(struct agreement *agreement, uint64_t passed_ms)
 {
     const struct seam_view *view = &agreement->view;
-    bool is_stuck = view->checkpoint_ms >= STUCK_DISK_MS;
+    uint64_t waited_ms = count_wait(agreement->checkpoint_wait_ms, passed_ms, view->checkpoint_ms);
+    bool is_stuck = waited_ms >= STUCK_DISK_MS;
     struct error error;
 
+    agreement->checkpoint_wait_ms = waited_ms;
     if (is_stuck && view->uncut_thresholds >= LONG_LOG) {
         error_set(&error, STATUS_IO,
                   "a log checkpoint has been pending for %" PRIu64
@@ -142,8 +153,8 @@ void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t wall_
     agreement_watch_time(agreement);
     agreement_watch_lag(agreement);
     watch_space(agreement);
-    watch_writes(agreement);
-    watch_checkpoint(agreement);
+    watch_writes(agreement, passed_ms);
+    watch_checkpoint(agreement, passed_ms);
     handover_watch_followers(&agreement->handover, now_ms);
     agreement_watch_backlog(agreement);
     seam_hold_log(agreement->seam, donors_must_hold_log(&agreement->roster, now_ms));

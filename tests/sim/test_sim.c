@@ -100,6 +100,27 @@ static void a_node_whose_log_cannot_be_cut_ends(void **state)
     sim_fixture_close(&f);
 }
 
+static void a_pause_of_the_process_does_not_count_as_a_stuck_disk(void **state)
+{
+    struct sim_fixture f = sim_fixture_open(3, MANY_BYTES);
+    unsigned follower = (sim_fixture_run_to_leader(&f, 0, 2000) + 1) % 3;
+    struct cluster_counts counts;
+
+    (void)state;
+    cluster_slow_disk(f.cluster, follower, 100000);
+    cluster_run(f.cluster, 500);
+    cluster_quiet(f.cluster, true);
+    cluster_pause(f.cluster, follower, 31000);
+    cluster_run(f.cluster, 31000 + 28000);
+    cluster_counts(f.cluster, &counts);
+    assert_int_equal(counts.crashes, 0);
+
+    cluster_run(f.cluster, 2000);
+    cluster_counts(f.cluster, &counts);
+    assert_int_equal(counts.crashes, 1);
+    sim_fixture_close(&f);
+}
+
 static void a_full_disk_of_one_voter_is_known_to_all_and_ends(void **state)
 {
     struct sim_fixture f = sim_fixture_open(3, MANY_BYTES);
@@ -596,6 +617,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_single_node_serves_and_restarts),
         cmocka_unit_test(a_node_whose_log_cannot_be_cut_ends),
+        cmocka_unit_test(a_pause_of_the_process_does_not_count_as_a_stuck_disk),
         cmocka_unit_test(a_full_disk_of_one_voter_is_known_to_all_and_ends),
         cmocka_unit_test(a_node_without_state_waits_and_counts_for_nothing),
         cmocka_unit_test(a_node_without_state_causes_no_storm),

@@ -12,7 +12,6 @@
 
 #include "base/core/limits.h"
 #include "tests/lib/base/command_line.h"
-#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
 #include "tests/lib/cluster/member_changes.h"
 #include "tests/lib/cluster/soon.h"
@@ -208,17 +207,6 @@ static void a_state_that_arrives_during_the_shutdown_delay_causes_no_restart(voi
     f->passed = true;
 }
 
-/* A node that is paused for 30 s during a write to its log blames the disk, and exits. */
-static bool has_stored_its_log(void *data)
-{
-    json_t *view = expect_view(data);
-    bool is_stored = json_integer_value(value_at(view, "members[n4].match_index")) >=
-                     json_integer_value(value_at(view, "applied_index"));
-
-    json_decref(view);
-    return is_stored;
-}
-
 /* The state remembers only the last LIMIT_REMOVED_TEMPORARY removals. */
 static void those_that_miss_more_removals_than_are_remembered_return(void **state)
 {
@@ -230,7 +218,6 @@ static void those_that_miss_more_removals_than_are_remembered_return(void **stat
     start(f, FIRST, FIRST + 1);
     member_wait_role(&f->cluster, FIRST, "standby");
     assert_true(cluster_states_are_equal(&f->cluster, text, sizeof text));
-    assert_true(await_condition(has_stored_its_log, paused));
     assert_true(process_signal(&paused->process, SIGSTOP));
     member_forget(&f->cluster, FIRST);
     under_load_stop_node(f, 2);
