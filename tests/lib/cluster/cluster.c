@@ -18,6 +18,7 @@
 
 #define ASK_TIMEOUT_MS 2000
 #define MAX_ARGUMENTS  42
+#define LOG_END_BYTES  1200
 
 static bool make_directory(struct cluster *cluster)
 {
@@ -571,9 +572,28 @@ bool remove_tree(const char *path)
     return nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS) == 0;
 }
 
+/* On a CI machine, the test's output is all that remains. */
+static void print_end_of_log(const struct cluster_node *node)
+{
+    FILE *file = fopen(node->log_path, "re");
+    char text[LOG_END_BYTES];
+    size_t size;
+
+    if (file == NULL) {
+        return; /* The node was never started. */
+    }
+    (void)fseek(file, -LOG_END_BYTES, SEEK_END); /* A shorter log is read from its start. */
+    size = fread(text, 1, sizeof text, file);
+    (void)fprintf(stderr, "end of %s:\n%.*s\n", node->log_path, (int)size, text);
+    (void)fclose(file); /* Only read. */
+}
+
 void cluster_close(struct cluster *cluster, bool passed)
 {
     cluster_kill_all(cluster);
+    for (unsigned i = 0; !passed && i < cluster->n_nodes; i++) {
+        print_end_of_log(&cluster->nodes[i]);
+    }
     if (!passed || !remove_tree(cluster->directory)) {
         (void)fprintf(stderr, "logs and data are kept in %s\n", cluster->directory);
     }
