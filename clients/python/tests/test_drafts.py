@@ -56,8 +56,11 @@ async def test_rule_18_drafts_share_a_request_every_50_ms_and_parts_wake_no_thre
     assert wakes == []
 
 
-@pytest.mark.parametrize(("count", "size", "batched"), [(257, 1, 256), (6, 200_000, 5)])
-async def test_rule_18_a_batch_has_up_to_256_drafts_and_1_mib(fake, count, size, batched):
+FOURTH = (64 << 10) - len('"from":0,"parts":[""]')
+
+
+@pytest.mark.parametrize(("count", "size", "batched"), [(257, 1, 256), (5, FOURTH, 4), (4, FOURTH + 1, 3)])
+async def test_rule_18_a_batch_has_up_to_256_drafts_and_256_kib(fake, count, size, batched):
     begin(fake, count, "x" * size)
     assert len(contents(await fake.take(BATCH))) == batched
     await fake.take(f"s{batched}/drafts/")
@@ -80,7 +83,7 @@ async def test_rule_18_each_draft_of_a_batch_has_its_own_result(fake, caplog):
     assert f"sessions/s1/drafts/{drafts[1].id}: 409 fenced" in warning
 
 
-@pytest.mark.parametrize("status", [400, 413])
+@pytest.mark.parametrize("status", [400, 401, 413])
 async def test_rule_18_after_a_rejected_batch_each_draft_goes_alone_once(fake, status):
     drafts = begin(fake, 3)
     await fake.answer(BATCH, problem(status, "some"))

@@ -23,7 +23,7 @@ from .draft_buffer import DraftBuffer, Update
 INTERVAL_MS = 50
 MOST_REQUESTS = 16
 BATCH_DRAFTS = 256
-BATCH_BYTES = 1 << 20
+BATCH_BYTES = 256 << 10  # Without the ids. Many proxies accept only 1 MiB.
 
 
 def sender_of(cluster: Cluster) -> "DraftSender":
@@ -146,18 +146,18 @@ class DraftSender:
         except (Unavailable, OutcomeUnknown):
             raise
         except HoldfastError as error:
-            self._send_separately(updates, is_invalid=error.status in (400, 413))
+            self._send_separately(updates, is_route_served=error.status in (400, 401, 413))
             return
         results = reply.body.get("results") if isinstance(reply.body, dict) else None
         if not isinstance(results, list) or len(results) != len(updates):
-            self._send_separately(updates, is_invalid=False)
+            self._send_separately(updates, is_route_served=False)
             return
         for update, result in zip(updates, results, strict=True):
             self._note_result(update, result)
 
-    def _send_separately(self, updates: list[Update], *, is_invalid: bool) -> None:
+    def _send_separately(self, updates: list[Update], *, is_route_served: bool) -> None:
         """The batch has failed as a whole. If a draft fails alone too, it reports the cause."""
-        if not is_invalid:  # An earlier release or a proxy does not serve the route.
+        if not is_route_served:  # An earlier release or a proxy does not serve the route.
             self._batches_from = now() + UPGRADE_CHECK_MS
         for update in reversed(updates):
             update.draft.goes_alone = True
