@@ -46,6 +46,13 @@ export const isFailure = (outcome: Outcome): outcome is Failure => 'reason' in o
 
 export const textOf = (body: Uint8Array): string => new TextDecoder().decode(body)
 
+export const shortTypeOf = (type: string): string => type.replace(/^.*\//, '')
+
+export function describeProblem({ status, type, detail, field, needs }: Partial<Problem>, where = ''): string {
+  const hint = `${field ? ` (${field})` : ''}${needs ? ` (needs ${needs})` : ''}`
+  return `${status}${type ? ` ${type}` : ''}${where}${detail ? `: ${detail}` : ''}${hint}`
+}
+
 /** Balancers answer with pages of their own, so the body may be anything. */
 function parseProblem(response: HttpResponse, body: Uint8Array): Partial<Problem> {
   const { status } = response
@@ -53,7 +60,7 @@ function parseProblem(response: HttpResponse, body: Uint8Array): Partial<Problem
   const type = response.header('holdfast-problem') // HEAD has no body.
   try {
     const problem = Object(JSON.parse(text)) as Partial<Problem>
-    if (typeof problem.type === 'string') return { ...problem, status, type: problem.type.replace(/^.*\//, '') }
+    if (typeof problem.type === 'string') return { ...problem, status, type: shortTypeOf(problem.type) }
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
   }
@@ -81,11 +88,10 @@ function isUncertain({ status, header }: HttpResponse, body: Uint8Array): boolea
 
 function refusalOf(endpoint: string, response: HttpResponse, body: Uint8Array): Failure {
   const problem = parseProblem(response, body)
-  const { status, type, detail, field, needs, retry_after_ms } = problem
+  const { type, retry_after_ms } = problem
   const where = type === undefined || response.status >= 500 || isUnrouted(problem) ? ` from ${endpoint}` : ''
-  const hint = `${field ? ` (${field})` : ''}${needs ? ` (needs ${needs})` : ''}`
   return {
-    reason: `${status}${type ? ` ${type}` : ''}${where}${detail ? `: ${detail}` : ''}${hint}`,
+    reason: describeProblem(problem, where),
     problem,
     isUncertain: isUncertain(response, body),
     retry_after_ms:

@@ -1,10 +1,12 @@
 // Sends the drafts of one client in rounds. Drafts share requests, and few requests are in flight. So under overload,
 // each request carries more parts, and the client's other calls do not wait.
+import { describeProblem, shortTypeOf } from './attempts.js'
 import { call, errorOf, targetOf } from './call.js'
+import type { Caller } from './caller.js'
 import type { Cluster } from './cluster.js'
-import { Aborted, OutcomeUnknown, Unavailable, isInvalidRequest, type HoldfastError } from './errors.js'
+import { Aborted, HoldfastError, OutcomeUnknown, Unavailable, isInvalidRequest } from './errors.js'
 import type { Operation } from './operation.js'
-import { after, now } from './time.js'
+import { UPGRADE_CHECK_MS, after, now } from './time.js'
 import type { Problem } from './types.js'
 
 const INTERVAL_MS = 50
@@ -12,8 +14,6 @@ const MOST_REQUESTS = 16
 const BATCH_DRAFTS = 256
 // A batch is complete when it has this many characters. Many proxies accept only 1 MiB.
 const BATCH_LENGTH = 256 * 1024
-// After a node or proxy has refused the route for batches.
-const UNBATCHED_MS = 60_000
 
 /** A draft as the sender sees it. */
 export interface DraftSource {
@@ -22,6 +22,8 @@ export interface DraftSource {
   readonly fence: string | undefined
   /** The JSON members that identify the draft in a batch. */
   readonly identity: string
+  /** Undefined if the client has a fixed token. */
+  readonly caller: Caller | undefined
   /** Whether there is something to send, or still a reason to retry. */
   isWanted(): boolean
   /** The JSON members `from` and `parts`. */
@@ -40,10 +42,8 @@ export class DraftSender {
   readonly #cluster: Cluster
   /** For the next round. */
   #waiting: DraftSource[] = []
-  /** Of earlier rounds, oldest first, until fewer requests are in flight. */
-  readonly #due = new Set<DraftSource>()
-  /** Their batch was invalid, so each is sent alone once. */
-  readonly #suspects = new WeakSet<DraftSource>()
+  /** Of earlier rounds, oldest first, in groups that may share a request. The groups take turns. */
+  readonly #due = new Map<unknown, Set<DraftSource>>()
   #requests = 0
   #round_at = -Infinity
   #unbatched_until = -Infinity
@@ -69,33 +69,44 @@ export class DraftSender {
   #beginRound(): void {
     // Small delays of the timer do not add up. After a long one, the process is busy and must not try to catch up.
     if (now() - this.#round_at > INTERVAL_MS / 2) this.#round_at = now()
-    for (const draft of this.#waiting) this.#due.add(draft)
+    for (const draft of this.#waiting) this.#makeDue(draft, draft.caller?.group)
     this.#waiting = []
     this.#sendDue()
   }
 
+  #makeDue(draft: DraftSource, group: unknown): void {
+    this.#due.set(group, (this.#due.get(group) ?? new Set<DraftSource>()).add(draft))
+  }
+
   #sendDue(): void {
-    while (this.#requests < MOST_REQUESTS && this.#due.size > 0) {
-      const [drafts, contents] = this.#takeBatch()
-      if (drafts[0] === undefined) return
-      this.#requests++
-      const sent = drafts.length === 1 ? this.#sendAlone(drafts[0], contents.join()) : this.#sendBatch(drafts, contents)
-      void sent.finally(() => {
-        this.#requests--
-        this.#sendDue()
-      })
+    for (const [group, due] of this.#due) {
+      if (this.#requests === MOST_REQUESTS) return
+      const [drafts, contents] = this.#takeBatch(due)
+      this.#due.delete(group)
+      if (due.size > 0) this.#due.set(group, due) // The loop reaches it again.
+      this.#startRequest(drafts, contents)
     }
   }
 
-  #takeBatch(): [DraftSource[], string[]] {
+  #startRequest(drafts: DraftSource[], contents: string[]): void {
+    const [first] = drafts
+    if (first === undefined) return
+    const send = (): Promise<void> =>
+      drafts.length === 1 ? this.#sendAlone(first, contents.join()) : this.#sendBatch(drafts, contents)
+    this.#requests++
+    void (first.caller?.run(send) ?? send()).finally(() => {
+      this.#requests--
+      this.#sendDue()
+    })
+  }
+
+  #takeBatch(due: Set<DraftSource>): [DraftSource[], string[]] {
     const most = now() < this.#unbatched_until ? 1 : BATCH_DRAFTS
     const drafts: DraftSource[] = []
     const contents: string[] = []
     let length = 0
-    for (const draft of this.#due) {
-      const isSuspect = this.#suspects.has(draft)
-      if (isSuspect && drafts.length > 0) break
-      this.#due.delete(draft)
+    for (const draft of due) {
+      due.delete(draft)
       if (!draft.isWanted()) {
         draft.skip()
         continue
@@ -103,7 +114,7 @@ export class DraftSender {
       const content = draft.encode()
       contents.push(content)
       length += content.length
-      if (drafts.push(draft) === most || length >= BATCH_LENGTH || isSuspect) break
+      if (drafts.push(draft) === most || length >= BATCH_LENGTH) break
     }
     return [drafts, contents]
   }
@@ -120,7 +131,6 @@ export class DraftSender {
   }
 
   async #sendAlone(draft: DraftSource, content: string): Promise<void> {
-    this.#suspects.delete(draft)
     try {
       await this.#call([draft], { ...draft.request, body: `{${content}}` }, draft.fence)
       draft.settle()
@@ -137,7 +147,8 @@ export class DraftSender {
       results = (Object(reply) as { results?: unknown }).results
     } catch (error) {
       if (isUnserved(error) || error instanceof Aborted) return drafts.forEach((draft) => draft.settle(error))
-      return this.#sendSeparately(drafts, isInvalidRequest(error))
+      const isBadToken = error instanceof HoldfastError && error.status === 401
+      return this.#sendSeparately(drafts, isInvalidRequest(error) || isBadToken)
     }
     if (!Array.isArray(results) || results.length !== drafts.length) return this.#sendSeparately(drafts, false)
     for (const [i, draft] of drafts.entries()) {
@@ -149,17 +160,14 @@ export class DraftSender {
   }
 
   /** The batch has failed as a whole. If a draft fails alone too, it reports the cause. */
-  #sendSeparately(drafts: DraftSource[], isInvalid: boolean): void {
-    if (!isInvalid) this.#unbatched_until = now() + UNBATCHED_MS
-    for (const draft of drafts) {
-      this.#suspects.add(draft)
-      this.#due.add(draft)
-    }
+  #sendSeparately(drafts: DraftSource[], isRouteServed: boolean): void {
+    if (!isRouteServed) this.#unbatched_until = now() + UPGRADE_CHECK_MS
+    for (const draft of drafts) this.#makeDue(draft, draft)
   }
 
   #errorOf({ request }: DraftSource, result: Partial<Problem>): HoldfastError {
-    const problem = { ...result, type: String(result.type).replace(/^.*\//, '') }
-    const failure = { reason: `${problem.status} ${problem.type}: ${problem.detail}`, problem, isUncertain: false }
+    const problem = { ...result, type: shortTypeOf(String(result.type)) }
+    const failure = { reason: describeProblem(problem), problem, isUncertain: false }
     return errorOf(failure, { method: 'POST', path: targetOf(this.#cluster, request.path), may_be_executed: false })
   }
 }

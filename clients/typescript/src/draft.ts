@@ -1,4 +1,5 @@
 import * as is from './arguments.js'
+import { Caller } from './caller.js'
 import type { Cluster, Scope } from './cluster.js'
 import { DraftSender, isUnserved, type DraftSource } from './draft-sender.js'
 import { Fenced, HoldfastError } from './errors.js'
@@ -16,6 +17,7 @@ class Upload implements DraftSource {
   readonly request: Operation
   readonly fence: string | undefined
   readonly identity: string
+  caller: Caller | undefined
   state: 'open' | 'stopped' | 'ending' = 'open'
   readonly #cluster: Cluster
   readonly #sender: DraftSender
@@ -103,6 +105,7 @@ class Upload implements DraftSource {
   #enqueue(): void {
     if (this.#isEnqueued || !this.isWanted()) return
     this.#isEnqueued = true
+    if (this.#cluster.hasTokenFunction) this.caller ??= new Caller(this.#cluster.askForToken)
     this.#sender.enqueue(this)
   }
 

@@ -6,14 +6,13 @@ import { withQuery, write, type Operation } from './operation.js'
 import { Run, sendEnd, type RunContext } from './run.js'
 import type { Slots } from './slots.js'
 import type { StopReason } from './task-errors.js'
-import { Backoff, now, sleep } from './time.js'
+import { Backoff, UPGRADE_CHECK_MS, now, sleep } from './time.js'
 import type { PollResult, Task } from './types.js'
 
 /** The nodes' limit on the tasks of an instance. */
 export const MOST_HELD = 256
 // Older nodes reject a larger `take`. They may be upgraded, so the limit expires.
 const OLD_MOST_TAKEN = 32
-const OLD_LIMIT_MS = 60_000
 const LONGEST_WAIT_MS = 30_000
 // The return of a stopped handler wakes no poll, so polls are short while there is one.
 const SHORT_WAIT_MS = 200
@@ -173,7 +172,7 @@ export class Instance {
     } catch (error) {
       const problem = error instanceof HoldfastError ? error : undefined
       if (problem?.status === 400 && problem.field === '/take' && poll.take > OLD_MOST_TAKEN) {
-        this.#limited_until = now() + OLD_LIMIT_MS
+        this.#limited_until = now() + UPGRADE_CHECK_MS
         return
       }
       this.#completeWithoutPoll(problem?.may_be_executed)

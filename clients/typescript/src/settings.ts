@@ -9,7 +9,7 @@ import type { StepBody } from './step-body.js'
 import type { Fetch, Transport } from './transport.js'
 import type { Consistency } from './types.js'
 
-/** Called before each attempt. `refresh` is true after a 401: a cached token will not do. */
+/** Called before each attempt, and when a draft starts. `refresh` is true after a 401: a cached token will not do. */
 export type TokenSource = (context: { refresh: boolean }) => string | undefined | Promise<string | undefined>
 
 export interface HoldfastOptions {

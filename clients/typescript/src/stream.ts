@@ -73,7 +73,7 @@ class FrameReader {
 }
 
 /**
- * Yields what `convert` makes of the news; a second generator for that would cost more than parsing does.
+ * Yields what `convert` makes of the news.
  * Ends when the signal aborts. Throws after a 4xx that a retry cannot help.
  */
 export async function* follow<T>(

@@ -3,6 +3,8 @@
 const LONGEST_TIMER_MS = 2 ** 31 - 1
 const FIRST_PAUSE_MS = 50
 const LONGEST_PAUSE_MS = 2000
+/** After this time, a feature that a node or proxy has refused is tried again. */
+export const UPGRADE_CHECK_MS = 60_000
 
 type Cancel = () => void
 

@@ -1,5 +1,6 @@
 // Many drafts of one client, with fake nodes. conformance.json has the rules for a single draft.
 import assert from 'node:assert/strict'
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { test } from 'node:test'
 
 import { Fenced } from 'holdfast-client'
@@ -99,6 +100,51 @@ test('a part that makes a batch invalid stops only its own draft', async (t) => 
     ['s2', 1, 'b'],
   ])
   assert.equal(fake.errors.length, 1)
+})
+
+/** Starts a draft as each user. `token` receives the current user. */
+function beginAs(t, users, token) {
+  const current = new AsyncLocalStorage()
+  const fake = new Fake(t, { token: (context) => token(current.getStore(), context), allow_plain_http: true })
+  const drafts = users.map((user, i) => fake.hf.sessions.draft(`${user}${i}`))
+  const add = (part) => drafts.forEach((draft, i) => current.run(users[i], () => draft.add(part)))
+  add('a')
+  return { fake, add }
+}
+
+test("a draft is sent with its own caller's token, also after a refresh", async (t) => {
+  const { fake, add } = beginAs(t, ['eve', 'ann', 'bob', 'ann'], (user, { refresh }) => user + (refresh ? '2' : ''))
+  for (const from of [0, 1]) {
+    assert.equal((await fake.answer(/eve0\/drafts/)).headers.authorization, 'Bearer eve')
+    assert.equal((await fake.answer(/bob2\/drafts/)).headers.authorization, 'Bearer bob')
+    assert.equal((await fake.answer(BATCH, problem(401, 'unauthorized'))).headers.authorization, 'Bearer ann')
+    const batch = await fake.answer(BATCH, results(OK, OK))
+    assert.equal(batch.headers.authorization, 'Bearer ann2')
+    assert.deepEqual(contents(batch), [
+      ['ann1', from, 'a'],
+      ['ann3', from, 'a'],
+    ])
+    add('a')
+    await fake.tick(50)
+  }
+})
+
+test("a token function that hangs or fails for one caller does not delay another's draft", async (t) => {
+  const tokens = { eve: () => new Promise(() => {}), bob: () => assert.fail('no login'), ann: async () => 'ann' }
+  const { fake } = beginAs(t, Object.keys(tokens), (user) => tokens[user]())
+  assert.equal((await fake.answer(/ann2\/drafts/)).headers.authorization, 'Bearer ann')
+  await fake.expectNo()
+  assert.match(fake.errors[0].message, /the token function failed: no login/)
+})
+
+test('a rejected token does not stop batches', async (t) => {
+  const { fake, add } = begin(t, 2)
+  await fake.answer(BATCH, problem(401, 'unauthorized'))
+  await fake.answer(/s0\/drafts/)
+  await fake.answer(/s1\/drafts/)
+  add('b')
+  await fake.tick(50)
+  assert.equal(contents(await fake.take(BATCH)).length, 2)
 })
 
 test('an end is sent after the parts that are in flight, and only once', async (t) => {
