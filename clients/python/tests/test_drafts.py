@@ -59,7 +59,9 @@ async def test_rule_18_drafts_share_a_request_every_50_ms_and_parts_wake_no_thre
 FOURTH = (64 << 10) - len('"from":0,"parts":[""]')
 
 
-@pytest.mark.parametrize(("count", "size", "batched"), [(257, 1, 256), (5, FOURTH, 4), (4, FOURTH + 1, 3)])
+@pytest.mark.parametrize(
+    ("count", "size", "batched"), [(257, 1, 256), (5, FOURTH, 4), (4, FOURTH + 1, 3)]
+)
 async def test_rule_18_a_batch_has_up_to_256_drafts_and_256_kib(fake, count, size, batched):
     begin(fake, count, "x" * size)
     assert len(contents(await fake.take(BATCH))) == batched
