@@ -21,8 +21,7 @@ export class Caller {
   }
 
   async #findGroup(askForToken: TokenSource): Promise<void> {
-    const token = askForToken({ refresh: false })
-    this.group = typeof token === 'object' ? await token : token // In time for the first request, if possible.
+    this.group = await askForToken({ refresh: false })
   }
 
   /** A callback of `then()` keeps the context in which it was added, also in runtimes without `AsyncResource`. */

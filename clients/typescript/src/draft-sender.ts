@@ -63,6 +63,8 @@ export class DraftSender {
     const time = now()
     this.#round_at = Math.max(this.#round_at + INTERVAL_MS, time)
     if (this.#round_at > time) after(this.#round_at - time, () => this.#beginRound())
+    else if (draft.caller)
+      after(0, () => this.#beginRound()) // An async token function can answer first.
     else void Promise.resolve().then(() => this.#beginRound())
   }
 

@@ -103,17 +103,22 @@ test('a part that makes a batch invalid stops only its own draft', async (t) => 
 })
 
 /** Starts a draft as each user. `token` receives the current user. */
-function beginAs(t, users, token) {
+async function beginAs(t, users, token) {
   const current = new AsyncLocalStorage()
   const fake = new Fake(t, { token: (context) => token(current.getStore(), context), allow_plain_http: true })
   const drafts = users.map((user, i) => fake.hf.sessions.draft(`${user}${i}`))
   const add = (part) => drafts.forEach((draft, i) => current.run(users[i], () => draft.add(part)))
   add('a')
+  await fake.tick(1)
   return { fake, add }
 }
 
 test("a draft is sent with its own caller's token, also after a refresh", async (t) => {
-  const { fake, add } = beginAs(t, ['eve', 'ann', 'bob', 'ann'], (user, { refresh }) => user + (refresh ? '2' : ''))
+  const { fake, add } = await beginAs(
+    t,
+    ['eve', 'ann', 'bob', 'ann'],
+    async (user, { refresh }) => user + (refresh ? '2' : ''),
+  )
   for (const from of [0, 1]) {
     assert.equal((await fake.answer(/eve0\/drafts/)).headers.authorization, 'Bearer eve')
     assert.equal((await fake.answer(/bob2\/drafts/)).headers.authorization, 'Bearer bob')
@@ -131,7 +136,7 @@ test("a draft is sent with its own caller's token, also after a refresh", async 
 
 test("a token function that hangs or fails for one caller does not delay another's draft", async (t) => {
   const tokens = { eve: () => new Promise(() => {}), bob: () => assert.fail('no login'), ann: async () => 'ann' }
-  const { fake } = beginAs(t, Object.keys(tokens), (user) => tokens[user]())
+  const { fake } = await beginAs(t, Object.keys(tokens), (user) => tokens[user]())
   assert.equal((await fake.answer(/ann2\/drafts/)).headers.authorization, 'Bearer ann')
   await fake.expectNo()
   assert.match(fake.errors[0].message, /the token function failed: no login/)
