@@ -43,6 +43,7 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/cluster/member_changes.c tests/lib/cluster/member_changes.h \
 	tests/lib/cluster/releases.c tests/lib/cluster/releases.h \
 	tests/lib/cluster/sample_data.c tests/lib/cluster/sample_data.h \
+	tests/lib/cluster/sample_tasks.c tests/lib/cluster/sample_tasks.h \
 	tests/lib/cluster/served_cluster.c tests/lib/cluster/served_cluster.h \
 	tests/lib/cluster/soon.c tests/lib/cluster/soon.h \
 	tests/lib/cluster/users_fixture.c tests/lib/cluster/users_fixture.h \

@@ -1,0 +1,24 @@
+/* The part of sample_data.h that is in the middle of its work: tasks with stored steps, waits and
+ * signals. They need FEATURE_LEVEL_STEPS.
+ *
+ * Main thread only: what is wrong ends the test. */
+#ifndef HOLDFAST_TESTS_SAMPLE_TASKS_H
+#define HOLDFAST_TESTS_SAMPLE_TASKS_H
+
+#include <jansson.h>
+
+#include "tests/lib/cluster/cluster.h"
+
+/* A worker begins some tasks in @ns, and leaves each at another point: running after its first
+ * step, with and without an early signal; suspended; and due again after its signal. The effects of
+ * their steps are in one new session. */
+void sample_tasks_begin(struct http_client *client, const char *ns);
+
+/* The records of all these tasks with their values, as {task: [record]}, for json_decref(). */
+json_t *sample_tasks_read(struct http_client *client, const char *ns);
+
+/* The missing signals arrive, and a new worker takes over. Every task succeeds with the values that
+ * were stored, and none of its steps is executed a second time. */
+void sample_tasks_finish(struct http_client *client, const char *ns);
+
+#endif
