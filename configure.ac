@@ -49,9 +49,7 @@ AC_ARG_ENABLE([mutations],
 given_raft_libs=$RAFT_LIBS
 PKG_CHECK_MODULES([RAFT], [raft >= 0.22 raft < 0.23], [],
     [AC_MSG_ERROR([libraft 0.22.x is needed, and was not found: $RAFT_PKG_ERRORS
-On Debian 12 it is in bookworm-backports: apt-get install -t bookworm-backports libraft-dev
-On Debian 13: apt-get install libraft-dev
-"tools/dev setup" does this. For other systems, see docs/platforms.md.
+On Debian 12 and 13, "tools/dev setup" installs it. For other systems, see docs/platforms.md.
 (libraft 0.15, which Debian 12 itself has, loses acknowledged writes.)])])
 PKG_CHECK_MODULES([UV], [libuv >= 1.44])
 # Linked into the programs, libraft can use the checksum of raft/log/segments.c, which is several times faster than

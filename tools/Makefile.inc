@@ -18,6 +18,7 @@ EXTRA_DIST += \
 	tools/container-cli \
 	tools/containers.sh \
 	tools/dev \
+	tools/fetch-libraft \
 	tools/free-ports.sh \
 	tools/lint \
 	tools/release \
@@ -173,6 +174,7 @@ unit_scripts += \
 	tests/unit/tools/test_check_includes \
 	tests/unit/tools/test_check_links \
 	tests/unit/tools/test_dev \
+	tests/unit/tools/test_fetch_libraft \
 	tests/unit/tools/test_system_packages \
 	tests/unit/tools/test_man_page \
 	tests/unit/tools/test_version
