@@ -209,6 +209,7 @@ async def test_parallel_nodes_of_an_async_graph(hf):
     assert await store.alist_namespaces() == await asyncio.to_thread(store.list_namespaces) == [NS]
 
 
+# Needs Node.js 20.
 def test_both_languages_share_memories_with_any_names(cluster, hf, store):
     def in_typescript(operations):
         command = ["node", TYPESCRIPT / "test/lib/store-batch.js", *cluster.endpoints, hf.namespace]

@@ -1,4 +1,5 @@
 // Runs the tests of holdfast-client/ai at both ends of the declared range of the AI SDK.
+// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'

@@ -1,4 +1,5 @@
 // The integrations in a user's strict TypeScript project.
+// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'

@@ -2,6 +2,7 @@
 //
 // A seed selects a graph, a fault and the point of the conversation at which it happens, so that consecutive seeds try
 // every combination. More faults and repeated answers are added at random.
+// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'

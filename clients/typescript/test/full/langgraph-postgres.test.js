@@ -1,4 +1,5 @@
 // The program of docs/langgraph-postgres.md, with a real PostgreSQL.
+// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
 // HoldfastStore against a node, and beside InMemoryStore. The Python client's tests use both languages together.
+// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 

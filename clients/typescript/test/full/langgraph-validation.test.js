@@ -1,4 +1,5 @@
 // Runs @langchain/langgraph-checkpoint-validation against the checkpointer.
+// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,4 +1,5 @@
 // The checkpointer with real graphs, and what it stores for them.
+// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { Hash, createHash, randomBytes } from 'node:crypto'
 

@@ -1,4 +1,5 @@
 // Runs the integrations' tests with the oldest frameworks that package.json accepts. Otherwise they run with the newest.
+// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
 // The session for the OpenAI Agents SDK, with its runner, and compared with its MemorySession.
+// Needs Node.js 20.
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import { test as anyTest } from 'node:test'
