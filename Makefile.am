@@ -13,7 +13,7 @@ AM_LDFLAGS = $(SANITIZERS) -pthread -Wl,--as-needed
 noinst_LIBRARIES = libapi.a libbase.a libraftroom.a libstorage.a libtools.a
 EXTRA_DIST = .clang-format .clang-tidy CONTRIBUTING.md LICENSE README.md deploy docs eslint.config.mjs \
 	package.json package-lock.json ruff.toml
-EXTRA_DIST += .dockerignore .github SECURITY.md
+EXTRA_DIST += .ci .dockerignore .github SECURITY.md
 EXTRA_PROGRAMS =
 CLEANFILES =
 unit_tests =
@@ -93,13 +93,15 @@ AM_TESTS_ENVIRONMENT = \
 # One part of the tests alone.
 run_tests = $(MAKE) check-TESTS TEST_SUITE_LOG=$@.log
 if HAVE_CMOCKA
+test-helpers: all $(check_DATA)
 unit-programs: all $(preloads) $(unit_tests)
-default-programs: unit-programs $(check_DATA) $(cluster_tests)
-suite-programs: all $(check_DATA) $(cluster_tests) $(suite_programs) $(suite_helpers)
+cluster-programs: test-helpers $(cluster_tests)
+default-programs: unit-programs cluster-programs
+suite-programs: cluster-programs $(suite_programs) $(suite_helpers)
 
 check-unit: unit-programs
 	$(run_tests) TESTS='$(unit_tests) $(unit_scripts)'
-check-cluster: all $(check_DATA) $(cluster_tests)
+check-cluster: cluster-programs
 	$(run_tests) TESTS='$(cluster_tests) $(client_tests)'
 check-clients: all $(preloads)
 	$(run_tests) TESTS='$(client_tests) $(clients_tests)'
@@ -116,10 +118,14 @@ check-deploy: suite-programs
 chaos: all $(check_DATA) $(suite_helpers) tests/faults/test_chaos
 	$(AM_TESTS_ENVIRONMENT) HOLDFAST_CHAOS_SECONDS=$${CHAOS_SECONDS:-0} tests/faults/test_chaos
 else
-unit-programs default-programs suite-programs check-unit check-cluster check-faults check-interop \
-		check-manual check-deploy check-clients chaos:
+test-helpers unit-programs cluster-programs default-programs suite-programs check-unit check-cluster \
+		check-faults check-interop check-manual check-deploy check-clients chaos:
 	$(AM_V_at)$(NO_CMOCKA)
 endif
+
+# One line for each program in LIST, for tools/run-tests.
+list-tests:
+	@printf '%s\n' $(LIST)
 
 # The released programs that test_upgrade built; the package, and what it is installed on.
 clean-local:
@@ -137,7 +143,11 @@ check-includes: $(product_objects)
 check-execution: libbase.a libstorage.a
 	$(AM_V_at)$(top_srcdir)/tools/check-execution $(top_srcdir) $(libbase_a_OBJECTS) $(libstorage_a_OBJECTS)
 
-check-local: check-execution check-includes
+check-test-lists:
+	$(AM_V_at)$(top_srcdir)/tools/check-test-lists $(top_srcdir) $(unit_tests) $(unit_scripts) $(cluster_tests) \
+		$(client_tests) $(suite_programs) $(suite_scripts) $(clients_tests) --release $(release_tests)
+
+check-local: check-execution check-includes check-test-lists
 if !HAVE_CMOCKA
 	$(AM_V_at)$(NO_CMOCKA)
 endif
@@ -148,4 +158,5 @@ lint:
 		$(CPPFLAGS) $(HOLDFAST_CFLAGS)
 
 .PHONY: chaos check-clients check-cluster check-deploy check-execution check-faults check-includes check-interop \
-	check-manual check-unit default-programs fuzzers lint sim sim-mutations suite-programs unit-programs
+	check-manual check-test-lists check-unit cluster-programs default-programs fuzzers lint list-tests sim \
+	sim-mutations suite-programs test-helpers unit-programs

@@ -54,6 +54,7 @@ clients_tests = \
 	clients/python/tests/full/test_steps.py \
 	clients/python/tests/full/test_versions.py \
 	clients/typescript/test/full/ai-durable.test.js \
+	clients/typescript/test/full/ai-express.test.js \
 	clients/typescript/test/full/ai-failures.test.js \
 	clients/typescript/test/full/ai-pages.test.js \
 	clients/typescript/test/full/ai-versions.test.js \
@@ -91,6 +92,7 @@ clients_tests = \
 	tests/console/full/ways-in.test.js \
 	tests/console/full/writes.test.js \
 	tests/released/test_clients \
+	tests/released/test_clients_full \
 	tests/released/test_helpers
 
 # Without what npm and the compiler have put there.

@@ -231,10 +231,12 @@ faults_scripts = \
 	tests/faults/test_full_disk \
 	tests/faults/platform/test_idle_clients \
 	tests/faults/platform/test_large_state \
+	tests/faults/platform/test_large_state_postgres \
 	tests/faults/platform/test_long_chat \
 	tests/faults/platform/test_memory_limit \
 	tests/faults/platform/test_platform \
 	tests/faults/platform/test_regions \
+	tests/faults/platform/test_regions_without_tls \
 	tests/faults/platform/test_resource_limits
 
 interop_programs = \
@@ -290,6 +292,26 @@ deploy_scripts = \
 	tests/deploy/test_proxies \
 	tests/deploy/test_release \
 	tests/deploy/test_tarball
+
+# Variants and slow tests of all suites, which .ci/run skips. They run each night and before a release.
+release_tests = \
+	clients/typescript/test/full/ai-versions.test.js \
+	clients/typescript/test/full/oldest-peers.test.js \
+	clients/typescript/test/full/runners.test.js \
+	tests/deploy/test_chart \
+	tests/deploy/test_image \
+	tests/deploy/test_package_on_debian_13 \
+	tests/deploy/test_release \
+	tests/faults/platform/test_large_state_postgres \
+	tests/faults/platform/test_regions_without_tls \
+	tests/faults/test_encrypted_nodes \
+	tests/interop/test_bench_answers \
+	tests/interop/test_bench_compare \
+	tests/interop/test_bench_large \
+	tests/interop/test_bench_regions \
+	tests/interop/test_bugsink \
+	tests/interop/test_large_state_s3 \
+	tests/released/test_clients_full
 
 faults_tests = $(faults_programs) $(faults_scripts)
 # The balancers are a subject of both suites.

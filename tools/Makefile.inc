@@ -13,6 +13,7 @@ EXTRA_DIST += \
 	tools/check-execution \
 	tools/check-includes \
 	tools/check-links.mjs \
+	tools/check-test-lists \
 	tools/build-client \
 	tools/configure-in \
 	tools/container-cli \
@@ -29,6 +30,7 @@ EXTRA_DIST += \
 	tools/run-tests \
 	tools/screenshot-console.mjs \
 	tools/system-packages \
+	tools/test-results.sh \
 	tools/version \
 	tools/compare/bench-compare \
 	tools/compare/bench-recovery \
@@ -173,6 +175,8 @@ unit_scripts += \
 	tests/unit/tools/test_check_execution \
 	tests/unit/tools/test_check_includes \
 	tests/unit/tools/test_check_links \
+	tests/unit/tools/test_check_test_lists \
+	tests/unit/tools/test_ci \
 	tests/unit/tools/test_dev \
 	tests/unit/tools/test_fetch_libraft \
 	tests/unit/tools/test_system_packages \

@@ -1,0 +1,114 @@
+#!/usr/bin/env bash
+# Count the results of tools/run-tests, and print its summary. Sourced, not run.
+# shellcheck disable=SC2154 # That script sets $top and $builds.
+
+passed=0
+failed=0
+skipped=0
+reasons=   # Of the failures.
+durations= # A line for each program or command: seconds, seconds of CPU time, part, name.
+omitted=   # A line for each that did not run: why, part, name.
+
+say() { printf '%4d s  %s\n' "$SECONDS" "$*" >&2; }
+
+without_noise() { grep -avE '^([0-9]{4}-|  (CC|CCLD|AR) |took |$)' "$1" || true; }
+
+# remember NAME OUTPUT: why it failed, for the summary: what the failed tests say, or else the last lines.
+remember() {
+    local why
+    why=$(awk '/^\[ +(ERROR|LINE|FAILED) +\]/ && !/listed below/ && !seen[$0]++ && ++n <= 20' "$2")
+    reasons+="$1"$'\n'"${why:-$(without_noise "$2" | tail -n 5)}"$'\n'
+}
+
+# omit WHY PART NAME: the reason is "deadline", "release" or "machine".
+omit() {
+    omitted+="$*"$'\n'
+    [ "$1" = release ] || skipped=$((skipped + 1))
+}
+
+# duration_in OUTPUT: the seconds and the CPU seconds that tests/lib/shell/timed has printed.
+duration_in() {
+    grep -a '^took .*CPU' "$1" | tr , . | LC_ALL=C awk '{ seconds = $2; cpu = $5 + $8 } END { print seconds + 0, cpu + 0 }' || true
+}
+
+is_too_late_in() { grep -qax 'NOT RUN: the deadline has passed' "$1"; }
+
+# count PART NAME STATUS OUTPUT: one check, which ended with this status and wrote to this file.
+count() {
+    if is_too_late_in "$4"; then
+        omit deadline "$1" "$2"
+        return
+    fi
+    durations+="$(duration_in "$4") $1 $2"$'\n'
+    if [ "$3" -eq 0 ]; then
+        [ "$1" = build ] || passed=$((passed + 1))
+        say "$2: passed"
+    else
+        failed=$((failed + 1))
+        remember "$2" "$4"
+        say "$2: FAILED; last lines of ${4#"$top"/}:"
+        without_noise "$4" | tail -n 40 >&2
+    fi
+}
+
+# How many tests have the result $1 in the output $2 of their program?
+tests_that() { sed -n "s/^\[  $1\] \([0-9]*\) test.*/\1/p" "$2" | awk '{s += $1} END {print s + 0}'; }
+
+# count_program PART DIRECTORY PROGRAM RESULT: its tests. A program that broke off is one failed test.
+count_program() {
+    local log=$2/$3.log n
+    if is_too_late_in "$log"; then
+        omit deadline "$1" "$3"
+        return
+    fi
+    passed=$((passed + $(tests_that 'PASSED  ' "$log")))
+    skipped=$((skipped + $(tests_that 'SKIPPED ' "$log")))
+    durations+="$(duration_in "$log") $1 $3"$'\n'
+    n=$(tests_that 'FAILED  ' "$log")
+    case $4 in
+    PASS) ;;
+    SKIP) omit machine "$1" "$3" ;;
+    *)
+        failed=$((failed + (n > 0 ? n : 1)))
+        remember "${log#"$top"/}" "$log"
+        say "${log#"$top"/}: $4"
+        tail -n 60 "$log" >&2
+        ;;
+    esac
+}
+
+# list_omitted WHY HEADING
+list_omitted() {
+    awk -v why="$1" -v heading="$2" '
+        $1 == why && !n++ { print "\n" heading }
+        $1 == why { part = $2; sub(/^[^ ]+ [^ ]+ /, ""); print "  " part ": " $0 }' <<<"$omitted"
+}
+
+list_durations() {
+    printf '\nSlowest programs:\n'
+    LC_ALL=C sort -rn <<<"$durations" |
+        LC_ALL=C awk 'NF && NR <= 15 { printf "%8.1f s  %s (%s)\n", $1, $4, $3 }'
+    printf '\nTime of each part, added up over its programs, of which several run at once:\n'
+    LC_ALL=C awk '
+        NF && !($3 in seconds) { order[++n] = $3 }
+        NF { seconds[$3] += $1; cpu[$3] += $2 }
+        END { for (i = 1; i <= n; i++) printf "%8d s  %-10s  %5d s of CPU time\n", seconds[order[i]], order[i], cpu[order[i]] }' \
+        <<<"$durations"
+}
+
+finish() {
+    {
+        [ -z "$durations" ] || list_durations
+        list_omitted release 'Left for "tools/dev test --full":'
+        list_omitted machine 'NOT RUN, because something is missing (see their logs):'
+        list_omitted deadline 'NOT RUN, because the deadline had passed:'
+        [ "$failed" -eq 0 ] || printf '\nFailures:\n%s' "$reasons"
+    } >&2
+    say 'done'
+    if [ "$skipped" -gt 0 ]; then
+        echo "$passed passed, $failed failed, $skipped skipped"
+    else
+        echo "$passed passed, $failed failed"
+    fi
+    [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
+}
