@@ -1,6 +1,9 @@
 #include "tools/bench/bench_connection.h"
 
+#include <inttypes.h>
+#include <linux/sockios.h>
 #include <stdio.h>
+#include <sys/ioctl.h>
 
 #include "base/core/check.h"
 #include "base/net/tls.h"
@@ -159,6 +162,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         break_off(connection, is_opening ? BENCH_NOT_CONNECTED : BENCH_LOST);
         return;
     }
+    connection->read_bytes += (uint64_t)n;
     if (connection->tls == NULL) {
         take_answers(connection, buf->base, (size_t)n);
         return;
@@ -222,6 +226,7 @@ bool bench_connection_send(struct bench_connection *connection)
         break_off(connection, BENCH_LOST);
         return false;
     }
+    connection->read_bytes = 0;
     rest = uv_buf_init((char *)connection->out.data, (unsigned)connection->out.size);
     rv = uv_try_write((uv_stream_t *)&connection->tcp, &rest, 1);
     if (rv == (int)connection->out.size) {
@@ -247,6 +252,42 @@ void bench_connection_pause(struct bench_connection *connection)
         connection->state = BENCH_PAUSED;
         CHECK(uv_timer_start(&connection->timer, on_timer, PAUSE_MS, 0) == 0);
     }
+}
+
+/* --- Describing --- */
+
+static const char *state_in_words(const struct bench_connection *connection)
+{
+    if (is_up(connection)) {
+        return "open";
+    }
+    if (connection->state == BENCH_CONNECTING) {
+        return connection->tls != NULL ? "in the TLS handshake" : "connecting";
+    }
+    return "closed";
+}
+
+void bench_connection_describe(const struct bench_connection *connection, struct buffer *text)
+{
+    struct sockaddr_storage own;
+    int size = sizeof own;
+    int unacknowledged;
+    int unread;
+    int fd;
+
+    buffer_append_format(text, "connection %s", state_in_words(connection));
+    if ((!is_up(connection) && connection->state != BENCH_CONNECTING) ||
+        uv_fileno((const uv_handle_t *)&connection->tcp, &fd) != 0 ||
+        uv_tcp_getsockname(&connection->tcp, (struct sockaddr *)&own, &size) != 0 ||
+        ioctl(fd, SIOCOUTQ, &unacknowledged) != 0 || ioctl(fd, SIOCINQ, &unread) != 0) {
+        return;
+    }
+    buffer_append_format(text,
+                         " from port %u (bytes: %zu unsent, %d unacknowledged, %" PRIu64
+                         " received, %d unread)",
+                         address_port((const struct sockaddr *)&own),
+                         uv_stream_get_write_queue_size((const uv_stream_t *)&connection->tcp),
+                         unacknowledged, connection->read_bytes, unread);
 }
 
 /* --- Connecting --- */
@@ -284,6 +325,7 @@ static void on_connected(uv_connect_t *connect, int rv)
 static void start(struct bench_connection *connection)
 {
     connection->state = BENCH_CONNECTING;
+    connection->read_bytes = 0;
     CHECK(uv_tcp_init(connection->all->loop, &connection->tcp) == 0);
     connection->tcp.data = connection;
     connection->connect.data = connection;

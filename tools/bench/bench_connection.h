@@ -68,6 +68,7 @@ struct bench_connection {
     llhttp_t parser;
     struct buffer out; /* Requests that the operating system did not take yet. */
     struct buffer body;
+    uint64_t read_bytes; /* From the socket, since the last request or since it was opened. */
 };
 
 /* Set the callbacks first. */
@@ -95,6 +96,9 @@ bool bench_connection_send(struct bench_connection *connection);
 
 /* Send nothing for a while: the server refuses. */
 void bench_connection_pause(struct bench_connection *connection);
+
+/* Append its state in words, with enough to tell on which side a request or its answer is stuck. */
+void bench_connection_describe(const struct bench_connection *connection, struct buffer *text);
 
 /* No callback comes from here on. bench_connection_free() after the loop has ended. */
 void bench_connection_close(struct bench_connection *connection);

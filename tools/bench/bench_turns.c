@@ -11,6 +11,7 @@
 #include "tools/bench/bench_turns.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/core/check.h"
@@ -23,7 +24,6 @@
 #include "tools/bench/bench_ticker.h"
 
 #define FILL_SESSIONS 50 /* In one transaction. */
-#define STALL_S       30
 #define NS_PER_MS     UINT64_C(1000000)
 
 enum phase { COUNTING, FILLING, TURNING, CHECKING, ENDED };
@@ -36,7 +36,11 @@ struct client {
     enum step step;
     struct buffer request; /* Of the step; kept until it is answered. */
     bool is_sent;
-    bool is_early; /* Its turn is not due yet, and it is in run->early. */
+    uint64_t n_attempts; /* Of the step. */
+    uint64_t first_ns;   /* When the first was sent, ... */
+    uint64_t last_ns;    /* ... and the last. */
+    char setback[64];    /* Why it last had to be repeated; "": it never had to. */
+    bool is_early;       /* Its turn is not due yet, and it is in run->early. */
     struct link link;
     uint64_t epoch; /* Of its instance. */
     uint64_t began_ns;
@@ -70,6 +74,9 @@ struct run {
     uint64_t measure_ns;
     uint64_t end_ns;
     uint64_t progress_ns;
+    unsigned stall_s;
+    uint64_t n_asked; /* Questions that were stored. */
+    uint64_t n_taken; /* Tasks that polls returned. */
 };
 
 /* The reason is in run->error, unless @status is STATUS_OK. */
@@ -95,6 +102,10 @@ static void on_ready(struct bench_connection *wire)
         return;
     }
     client->is_sent = true;
+    client->last_ns = uv_hrtime();
+    if (client->n_attempts++ == 0) {
+        client->first_ns = client->last_ns;
+    }
     buffer_append_slice(&wire->out, buffer_slice(&client->request));
     (void)bench_connection_send(wire); /* on_broken() reports a failure. */
 }
@@ -103,6 +114,8 @@ static void on_ready(struct bench_connection *wire)
 static struct buffer *begin_step(struct client *client, enum step step)
 {
     client->step = step;
+    client->n_attempts = 0;
+    client->setback[0] = '\0';
     buffer_clear(&client->request);
     return &client->request;
 }
@@ -210,18 +223,49 @@ static void begin_phase(struct run *run, enum phase phase, uint64_t now_ns)
 
 /* --- Answers --- */
 
+/* The length of the method and the target, with which the client's request begins. */
+static int request_name_length(const struct client *client)
+{
+    const uint8_t *end =
+        memmem(client->request.data, client->request.size, " HTTP/", strlen(" HTTP/"));
+
+    return (int)(end - client->request.data);
+}
+
+static void copy_printable(struct slice text, char *shown, size_t size)
+{
+    size_t n = text.size < size ? text.size : size - 1;
+
+    for (size_t i = 0; i < n; i++) {
+        shown[i] = (char)(text.data[i] >= ' ' && text.data[i] <= '~' ? text.data[i] : '?');
+    }
+    shown[n] = '\0';
+}
+
 static enum status refuse_answer(const struct client *client, const char *problem,
                                  struct slice answer)
 {
-    const char *request = (const char *)client->request.data;
-    const char *end = memmem(request, client->request.size, " HTTP/", strlen(" HTTP/"));
-    char shown[200] = "";
+    char shown[200];
 
-    for (size_t i = 0; i < answer.size && i < sizeof shown - 1; i++) {
-        shown[i] = (char)(answer.data[i] >= ' ' && answer.data[i] <= '~' ? answer.data[i] : '?');
-    }
-    return error_set(client->run->error, STATUS_INVALID, "%.*s %s: %s", (int)(end - request),
-                     request, problem, shown);
+    copy_printable(answer, shown, sizeof shown);
+    return error_set(client->run->error, STATUS_INVALID, "%.*s %s: %s", request_name_length(client),
+                     (const char *)client->request.data, problem, shown);
+}
+
+static void note_setback(struct client *client, const char *setback)
+{
+    copy_printable(slice_of_string(setback), client->setback, sizeof client->setback);
+}
+
+static void note_refusal(struct client *client, unsigned http_status, struct slice answer)
+{
+    char problem[LIMIT_ID_BYTES + 1];
+    char text[sizeof problem + 32];
+    bool has_problem = bench_answer_id(answer, "\"type\":\"/problems/", problem);
+
+    (void)snprintf(text, sizeof text, "status %u%s%s", http_status, has_problem ? " " : "",
+                   has_problem ? problem : "");
+    note_setback(client, text);
 }
 
 static enum status check_counts(const struct run *run, struct counts after)
@@ -266,12 +310,14 @@ static enum status take_task(struct client *client, struct slice answer)
     struct slice tasks = bench_answer_after(answer, "\"tasks\":[");
 
     if (slice_starts_with(tasks, slice_of_string("]"))) {
+        note_setback(client, "no task");
         return STATUS_OK; /* The same poll is sent again. */
     }
     if (!bench_answer_id(tasks, "\"id\":\"", client->task.id) ||
         !bench_answer_id(tasks, "\"session_id\":\"", client->task.session_id)) {
         return refuse_answer(client, "returned no task with a session", answer);
     }
+    client->run->n_taken++;
     client->task.epoch = bench_answer_number(tasks, "\"epoch\":");
     bench_chat_read(chat, &client->task, begin_step(client, READ));
     return STATUS_OK;
@@ -319,6 +365,7 @@ static enum status take_answer(struct client *client, struct slice answer, uint6
         ask_next(client, now_ns);
         break;
     case ASK:
+        run->n_asked++;
         bench_chat_poll(&run->chat, client->number, client->epoch, begin_step(client, POLL));
         break;
     case POLL:
@@ -352,6 +399,7 @@ static bool on_answer(struct bench_connection *wire, unsigned http_status, struc
     client->is_sent = false;
     if (http_status == 429 || http_status == 503 || http_status == 504) {
         run->result->repeated++;
+        note_refusal(client, http_status, body);
         bench_connection_pause(wire);
         return true;
     }
@@ -373,20 +421,103 @@ static bool on_answer(struct bench_connection *wire, unsigned http_status, struc
 static void on_broken(struct bench_connection *wire, enum bench_breach breach)
 {
     struct client *client = CONTAINER_OF(wire, struct client, wire);
+    static const char *const setbacks[] = {[BENCH_NOT_CONNECTED] = "could not connect",
+                                           [BENCH_LOST] = "connection lost",
+                                           [BENCH_BAD_ANSWER] = "invalid response"};
 
-    (void)breach;
+    note_setback(client, setbacks[breach]);
     client->run->result->repeated += client->is_sent ? 1 : 0;
     client->is_sent = false;
+}
+
+/* --- Stalls --- */
+
+static const char *const step_names[] = {
+    [STATS] = "statistics", [FILL] = "fill",    [REGISTER] = "registration", [ASK] = "question",
+    [POLL] = "poll",        [READ] = "history", [ANSWER] = "answer"};
+
+static void describe_client(const struct client *client, uint64_t now_ns, struct buffer *text)
+{
+    buffer_append_format(text, "    client %" PRIu64 ": %.*s: ", client->number,
+                         request_name_length(client), (const char *)client->request.data);
+    if (client->n_attempts == 0) {
+        buffer_append_string(text, client->is_early ? "waits for its turn" : "not sent");
+    } else {
+        buffer_append_format(text, "first sent %.1f s ago, attempt %" PRIu64,
+                             (double)(now_ns - client->first_ns) / 1e9, client->n_attempts);
+        if (client->is_sent) {
+            buffer_append_format(text, " has no response after %.1f s",
+                                 (double)(now_ns - client->last_ns) / 1e9);
+        } else {
+            buffer_append_string(text, " failed");
+        }
+    }
+    if (client->setback[0] != '\0') {
+        buffer_append_format(text, "; last outcome: %s", client->setback);
+    }
+    buffer_append_string(text, "; ");
+    bench_connection_describe(&client->wire, text);
+    buffer_append_byte(text, '\n');
+}
+
+/* Keep the clients whose last attempts are the oldest, in that order. @oldest has a spare place. */
+static void keep_oldest(const struct client *oldest[BENCH_TURNS_LISTED + 1], uint64_t n_before,
+                        const struct client *client)
+{
+    uint64_t place = n_before < BENCH_TURNS_LISTED ? n_before : BENCH_TURNS_LISTED;
+
+    for (; place > 0 && oldest[place - 1]->last_ns > client->last_ns; place--) {
+        oldest[place] = oldest[place - 1];
+    }
+    oldest[place] = client;
+}
+
+/* Grouping keeps the one client that is stuck from being hidden by hundreds that wait for it. */
+static void describe_group(const struct run *run, size_t node, enum step step, uint64_t now_ns)
+{
+    const struct endpoints *endpoints = &run->options->endpoints;
+    const struct client *oldest[BENCH_TURNS_LISTED + 1];
+    char url[ADDRESS_URL_BYTES];
+    uint64_t n = 0;
+
+    for (uint64_t i = node; i < run->options->connections; i += endpoints->count) {
+        if (run->clients[i].step == step) {
+            keep_oldest(oldest, n++, &run->clients[i]);
+        }
+    }
+    if (n > 0) {
+        buffer_append_format(&run->result->stall, "  %s, %s requests: %" PRIu64 "\n",
+                             address_format_url(&endpoints->list[node], url), step_names[step], n);
+    }
+    for (uint64_t i = 0; i < n && i < BENCH_TURNS_LISTED; i++) {
+        describe_client(oldest[i], now_ns, &run->result->stall);
+    }
+}
+
+static void describe_stall(const struct run *run, uint64_t now_ns)
+{
+    buffer_append_format(
+        &run->result->stall,
+        "  questions stored: %" PRIu64 ", tasks received: %" PRIu64 ", answers stored: %" PRIu64
+        ", requests repeated: %" PRIu64 ", clients waiting: %" PRIu64 "\n",
+        run->n_asked, run->n_taken, run->result->turns, run->result->repeated, run->n_busy);
+    for (size_t node = 0; node < run->options->endpoints.count; node++) {
+        for (enum step step = STATS; step <= ANSWER; step++) {
+            describe_group(run, node, step, now_ns);
+        }
+    }
 }
 
 static void on_watchdog(uv_timer_t *watchdog)
 {
     struct run *run = watchdog->data;
     const char *why = run->wires.why;
+    uint64_t now_ns = uv_hrtime();
 
-    if (uv_hrtime() - run->progress_ns > NS_PER_MS * 1000 * STALL_S) {
+    if (now_ns - run->progress_ns > NS_PER_MS * 1000 * run->stall_s) {
+        describe_stall(run, now_ns);
         end_run(run,
-                error_set(run->error, STATUS_TIMEOUT, "no progress for %d s: %s", STALL_S,
+                error_set(run->error, STATUS_TIMEOUT, "no progress for %u s: %s", run->stall_s,
                           why[0] != '\0' ? why
                                          : "are all endpoints reachable, and is there a leader?"));
     }
@@ -438,8 +569,8 @@ static void release(struct run *run)
     bench_chat_close(&run->chat);
 }
 
-enum status bench_turns_run(const struct bench_options *options, struct bench_turns_result *result,
-                            struct error *error)
+enum status bench_turns_run(const struct bench_options *options, unsigned stall_s,
+                            struct bench_turns_result *result, struct error *error)
 {
     struct run *run = memory_new_zeroed(1, sizeof *run);
     enum status status =
@@ -447,6 +578,7 @@ enum status bench_turns_run(const struct bench_options *options, struct bench_tu
 
     *result = (struct bench_turns_result){0};
     run->options = options;
+    run->stall_s = stall_s;
     run->result = result;
     run->error = error;
     if (status == STATUS_OK) {

@@ -68,11 +68,15 @@ static int run_turns(const struct bench_options *options)
     struct error error = {0};
     int exit_code = EXIT_WELL;
 
-    if (bench_turns_run(options, result, &error) != STATUS_OK) {
+    if (bench_turns_run(options, BENCH_TURNS_STALL_S, result, &error) != STATUS_OK) {
         exit_code = complain(&error, EXIT_ERRORS);
     } else {
         bench_report_turns(options, result);
     }
+    if (result->stall.size > 0) {
+        (void)fwrite(result->stall.data, 1, result->stall.size, stderr);
+    }
+    buffer_close(&result->stall);
     free(result);
     return exit_code;
 }

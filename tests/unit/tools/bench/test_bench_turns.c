@@ -50,6 +50,7 @@ static int teardown(void **state)
     close_server(f);
     bench_options_close(&f->options);
     buffer_close(&f->request);
+    buffer_close(&f->result.stall);
     free(f);
     return 0;
 }
@@ -78,7 +79,7 @@ static enum status run(struct fixture *f, const struct stub_step *script, const 
     close_server(f);
     f->server = stub_server_open(script);
     assert_int_equal(parse(f, flags), STATUS_OK);
-    return bench_turns_run(&f->options, &f->result, &f->error);
+    return bench_turns_run(&f->options, BENCH_TURNS_STALL_S, &f->result, &f->error);
 }
 
 static void assert_contains(const char *text, const char *part)
@@ -242,6 +243,95 @@ static void a_turn_waits_until_it_is_due(void **state)
     assert_true(now_ms() - began_ms >= 200);
 }
 
+/* Returns the report. */
+static const char *stall(struct fixture *f)
+{
+    assert_int_equal(bench_turns_run(&f->options, 3, &f->result, &f->error), STATUS_TIMEOUT);
+    assert_contains(f->error.text, "no progress for 3 s: ");
+    buffer_append_byte(&f->result.stall, 0);
+    return (const char *)f->result.stall.data;
+}
+
+static void a_stall_names_the_request_without_a_response(void **state)
+{
+    static const struct stub_step script[] = {
+        {STUB_ANSWER, 200, NULL, STATS(0, 0, 0)},
+        {STUB_ANSWER, 201, NULL, "{\"epoch\":4}"},
+        {STUB_ANSWER, 200, NULL, "{}"},
+        {STUB_ANSWER, 200, NULL, TASK},
+        {STUB_ANSWER, 200, NULL, "{\"events\":[{\"type\":\"question\"}]}"},
+        {STUB_ANSWER, 504, NULL, "{\"type\":\"/problems/outcome-unknown\033\"}"},
+        {STUB_SILENT, 0, NULL, NULL},
+        STUB_LAST};
+    struct fixture *f = *state;
+    const char *report;
+
+    f->server = stub_server_open(script);
+    assert_int_equal(parse(f, "--duration 1h"), STATUS_OK);
+    report = stall(f);
+
+    assert_contains(report, "questions stored: 1, tasks received: 1, answers stored: 0, "
+                            "requests repeated: 1, clients waiting: 1\n");
+    assert_contains(after(report, stub_server_url(f->server)), ", answer requests: 1\n");
+    assert_contains(report, "client 0: POST /v1/namespaces/default/transactions: first sent ");
+    assert_contains(report, "attempt 2 has no response after ");
+    assert_contains(report,
+                    "last outcome: status 504 outcome-unknown?; connection open from port ");
+    assert_contains(report, "(bytes: 0 unsent, 0 unacknowledged, 0 received, 0 unread)\n");
+}
+
+#define PART_OF_RESPONSE "HTTP/1.1 200 OK\r\n"
+
+/* No poll gets a task, and that of the last client gets only a part of its response. */
+static bool answer_without_tasks(void *data, const char *request, size_t size,
+                                 struct buffer *answer)
+{
+    static const char stuck[] = "POST /v1/namespaces/default/agents/bench-chat/instances/w3/poll ";
+    static const char body[] = "{\"epoch\":4,\"tasks\":[]}";
+
+    (void)data;
+    buffer_append_string(answer, PART_OF_RESPONSE);
+    if (!slice_starts_with(slice_of(request, size), slice_of_string(stuck))) {
+        pause_ms(5); /* Like a poll that waits, so that the test does not spin. */
+        buffer_append_format(answer, "Content-Length: %zu\r\n\r\n%s", strlen(body), body);
+    }
+    return true;
+}
+
+static void a_stall_lists_a_few_clients_and_the_stuck_one_first(void **state)
+{
+    struct fixture *f = *state;
+    const char *report;
+
+    _Static_assert(BENCH_TURNS_LISTED + 1 == 4, "one client more than are listed");
+    f->server = stub_server_open_with(answer_without_tasks, NULL);
+    assert_int_equal(parse(f, "--duration 1h --connections 4"), STATUS_OK);
+    report = stall(f);
+
+    assert_contains(report, "questions stored: 4, tasks received: 0");
+    assert_contains(report, ", poll requests: 4\n    client 3: ");
+    report = after(report, "0 unacknowledged, 17 received, 0 unread)\n");
+    for (unsigned i = 1; i < BENCH_TURNS_LISTED; i++) {
+        report = after(after(report, "last outcome: no task"), "\n");
+    }
+    assert_string_equal(report, "");
+}
+
+static void a_stall_names_a_handshake_without_a_response(void **state)
+{
+    static const struct stub_step script[] = {{STUB_SILENT, 0, NULL, NULL}, STUB_LAST};
+    struct fixture *f = *state;
+    const char *report;
+
+    f->server = stub_server_open(script);
+    assert_int_equal(parse(f, "--duration 1h"), STATUS_OK);
+    f->options.endpoints.list[0].scheme = ADDRESS_HTTPS;
+    report = stall(f);
+
+    assert_contains(report, ", statistics requests: 1\n");
+    assert_contains(report, "stats: not sent; connection in the TLS handshake from port ");
+}
+
 static void flags_that_do_not_fit_are_refused(void **state)
 {
     assert_int_equal(parse(*state, "--pipeline 2"), STATUS_INVALID);
@@ -262,6 +352,9 @@ int main(void)
         TEST(a_request_is_repeated_unchanged_until_it_is_answered_or_refused),
         TEST(only_a_full_page_of_answers_may_lack_the_question),
         TEST(a_turn_waits_until_it_is_due),
+        TEST(a_stall_names_the_request_without_a_response),
+        TEST(a_stall_lists_a_few_clients_and_the_stuck_one_first),
+        TEST(a_stall_names_a_handshake_without_a_response),
         TEST(flags_that_do_not_fit_are_refused),
     };
 
