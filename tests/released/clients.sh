@@ -1,0 +1,101 @@
+#!/usr/bin/env bash
+# What test_clients and test_clients_full share: they check out the released client libraries from the Git history, and
+# run their test files against the current nodes. Sourced, not run.
+# shellcheck disable=SC2154 # tests/lib/shell/common sets the variables.
+
+# shellcheck source=/dev/null
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/shell/common"
+
+commits=() # The releases with client libraries. Each is checked out in $work/COMMIT.
+failed_files=()
+
+# check_out COMMIT DIR: it uses the packages that are installed for the current version.
+check_out() {
+    local packages
+    mkdir "$2"
+    git -C "$top" archive "$1" | tar -x -C "$2"
+    for packages in build-python node_modules clients/typescript/node_modules; do
+        ln -s "$top/$packages" "$2/$packages"
+    done
+    # Some tests read earlier releases from the history, and use the programs that the other tests have built from it.
+    git init -q "$2"
+    (cd "$top" && realpath "$(git rev-parse --git-path objects)") >"$2/.git/objects/info/alternates"
+    [ ! -e "$2/tests/released/build" ] || cp -p "$top/tests/released/build" "$2/tests/released/build"
+    "$2/tools/build-client"
+}
+
+# begin_clients_test NAME: begin_test, and check out the releases.
+begin_clients_test() {
+    local commit listed
+    need clients git node "$top/build-python/bin/pytest" "$top/clients/typescript/node_modules/.bin/tsc"
+    max_jobs=${CLUSTER_JOBS:-$((2 * $(nproc)))}
+    [[ $max_jobs =~ ^[1-9][0-9]*$ ]] || fail "CLUSTER_JOBS must be a positive number, not \"$max_jobs\""
+    begin_test "$1"
+    export HOLDFASTD=$build/holdfastd
+    export PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 # The plugins of other tools take longer to load than most files to run.
+    mapfile -t listed < <(sed -nE 's/^\| [0-9]+ \| .([0-9a-f]{12})[0-9a-f]{28}. \|$/\1/p' "$top/docs/compatibility.md")
+    for commit in "${listed[@]}"; do
+        git -C "$top" cat-file -e "$commit^{commit}" || not_run "the Git history does not contain $commit"
+        [ -n "$(git -C "$top" ls-tree "$commit" clients)" ] || continue # A release without libraries.
+        check_out "$commit" "$work/$commit"
+        commits+=("$commit")
+    done
+    [ ${#commits[@]} -gt 0 ] || fail 'docs/compatibility.md lists no release with client libraries'
+}
+
+# reason_to_omit FILE: prints why that released test is not run, or fails if it is run.
+reason_to_omit() {
+    awk -v file="$1" '$1 == file { sub(/^[^ ]+ +/, ""); print; found = 1 } END { exit !found }' "$top/tests/released/omitted"
+}
+
+# run_file COMMIT FILE: with the runner of its release. The output goes to FILE.log.
+run_file() {
+    local runner='node-test'
+    [[ $2 != *.py ]] || runner=python-test
+    # Released tests use the global "crypto", which Node.js 18 has only with this flag.
+    [[ $(node --version) != v18.* ]] || export NODE_OPTIONS="${NODE_OPTIONS:-} --experimental-global-webcrypto"
+    "$work/$1/tests/lib/shell/$runner" "$work/$1/$2" >"$work/$1/$2.log" 2>&1
+}
+
+# Report the files that have ended.
+collect() {
+    local name
+    for name in "${!spawned[@]}"; do
+        ! is_running "$name" || continue
+        if end "$name" KILL; then # The signal is for any node that it has left behind.
+            pass "${name/\//: }"
+        else
+            failed_files+=("$name")
+            printf '[  ERROR   ] --- %s failed:\n%s\n' "${name/\//: }" "$(tail -n 40 "$work/$name.log")" >&2
+        fi
+    done
+}
+
+# wait_for_fewer COUNT: until fewer files than that are running.
+wait_for_fewer() {
+    while collect && [ ${#spawned[@]} -ge "$1" ]; do
+        sleep 0.1 # Before looking again. The runners limit the time of a file.
+    done
+}
+
+# run_files TIER PATTERN: run the files of the tier "default" or "full" that match, each once, and fail if any failed.
+run_files() {
+    local commit file tier reason n_files=0
+    for commit in "${commits[@]}"; do
+        while read -r file; do
+            tier=default
+            [[ $file != */full/* ]] || tier=full
+            [[ $tier == "$1" && $file =~ $2 ]] || continue
+            if reason=$(reason_to_omit "$file"); then
+                echo "omitted: $commit: $file $reason"
+                continue
+            fi
+            wait_for_fewer "$max_jobs"
+            spawn "$commit/$file" run_file "$commit" "$file"
+            n_files=$((n_files + 1))
+        done < <(grep -oE 'clients/\S+\.(py|js)' "$work/$commit/clients/Makefile.inc")
+    done
+    wait_for_fewer 1
+    [ "$n_files" -gt 0 ] || fail "no released test matches $2"
+    [ ${#failed_files[@]} -eq 0 ] || fail "${#failed_files[@]} of $n_files files failed: ${failed_files[*]}"
+}
