@@ -1,9 +1,11 @@
 /* Three nodes of each released commit, which is built from the history of this repository, hold
  * something of everything. They become nodes of this version one after the other, under load, and
  * everything is still there; so it is when this version restores their archive and their snapshot.
+ * Tasks that were in the middle of their steps then finish.
  *
- * Prints NOT RUN where there is no history. What happens when the feature level rises is in
- * test_feature_level.c. */
+ * Without HOLDFAST_TEST_ROUNDS, only the newest release gets all tests. An argument selects the
+ * release with that format. Prints NOT RUN where there is no history. What happens when the feature
+ * level rises is in test_feature_level.c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -268,6 +270,16 @@ static void check_data(struct fixture *f, unsigned node)
     sample_data_check(&f->mixed[1], &f->load->cluster.nodes[node]);
 }
 
+/* Each node continues the tasks of one namespace. */
+static void finish_tasks(struct fixture *f)
+{
+    const struct cluster_node *nodes = f->load->cluster.nodes;
+
+    sample_data_finish(&f->data, f->data.ns, &nodes[0]);
+    sample_data_finish(&f->mixed[0], f->mixed[0].ns, &nodes[1]);
+    sample_data_finish(&f->mixed[1], f->mixed[1].ns, &nodes[2]);
+}
+
 /* A node that does not run has a state whose counters are right, whichever programs wrote it. */
 static void assert_counters_are_exact(const struct cluster_node *node)
 {
@@ -315,6 +327,7 @@ static void nodes_are_upgraded_one_by_one_and_may_go_back(void **state)
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         check_data(f, i);
     }
+    finish_tasks(f);
     under_load_verify(f->load);
     after = describe(&cluster->nodes[0]);
     assert_names_kept("n1", before, after);
@@ -355,6 +368,7 @@ static void within_the_feature_delay_all_nodes_may_go_back(void **state)
         under_load_install(f->load, i, released.daemon);
         check_data(f, i);
     }
+    finish_tasks(f);
 
     under_load_verify(f->load);
     f->load->passed = true;
@@ -495,8 +509,19 @@ static void assert_namespace_comes_back(struct fixture *f, const char *url)
     http_client_close(&client);
 }
 
+/* Node 0 imports the file that the released programs have exported. */
+static void assert_export_is_imported(struct fixture *f)
+{
+    const struct cluster_node *node = &f->load->cluster.nodes[0];
+
+    assert_true(command_line_run(&f->new, "namespace import imported '%s/export' -e 127.0.0.1:%u",
+                                 f->new.directory, node->api_port));
+    sample_data_finish(&f->data, "imported", node);
+}
+
 static void its_snapshot_and_its_archive_are_restored(void **state)
 {
+    const bool has_exports = released.release.format >= FEATURE_LEVEL_IMPORTS;
     struct fixture *f = *state;
     struct cluster *cluster;
     struct awaited awaited;
@@ -507,6 +532,11 @@ static void its_snapshot_and_its_archive_are_restored(void **state)
     awaited = (struct awaited){&cluster->nodes[2], revision_of(&cluster->nodes[2])};
     assert_true(command_line_run(&f->old, "snapshot save '%s/image' -e http://127.0.0.1:%u",
                                  cluster->directory, cluster->nodes[2].api_port));
+    if (has_exports) {
+        assert_true(command_line_run(&f->old,
+                                     "namespace export released '%s/export' -e 127.0.0.1:%u",
+                                     cluster->directory, cluster->nodes[2].api_port));
+    }
     assert_true(await_condition(is_archived, &awaited));
     cluster_kill_all(cluster);
     assert_counters_are_exact(&cluster->nodes[0]);
@@ -522,6 +552,12 @@ static void its_snapshot_and_its_archive_are_restored(void **state)
     assert_host_rule_is_kept(&cluster->nodes[0]);
     assert_host_rule_is_kept(&cluster->nodes[1]);
     assert_namespace_comes_back(f, source);
+    sample_data_finish(&f->data, f->data.ns, &cluster->nodes[0]);
+    sample_data_finish(&f->data, f->data.ns, &cluster->nodes[1]);
+    sample_data_finish(&f->data, "again", &cluster->nodes[1]);
+    if (has_exports) {
+        assert_export_is_imported(f);
+    }
     f->load->passed = true;
 }
 
@@ -536,24 +572,38 @@ static void its_interface_is_what_was_written_down(void **state)
                             released.release.format, released.directory));
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(its_interface_is_what_was_written_down),
         TEST(nodes_are_upgraded_one_by_one_and_may_go_back),
+        TEST(its_snapshot_and_its_archive_are_restored),
+    };
+    const struct CMUnitTest further_tests[] = {
         TEST(within_the_feature_delay_all_nodes_may_go_back),
         TEST(it_is_encrypted_and_closed_while_clients_write),
-        TEST(its_snapshot_and_its_archive_are_restored),
     };
     struct release releases[RELEASES_MAX];
     unsigned n_releases = releases_load(releases);
+    unsigned n_tested = 0;
     int failed = 0;
 
     for (unsigned i = 0; i < n_releases; i++) {
+        if (argc > 1 && strtoul(argv[1], NULL, 10) != releases[i].format) {
+            continue;
+        }
+        n_tested++;
         build(&releases[i]);
         process_limit_test(PROCESS_LIMIT_S);
         failed += cmocka_run_group_tests_name(releases[i].commit, tests, NULL, NULL);
+        if (test_is_full() || i == n_releases - 1) {
+            failed += cmocka_run_group_tests_name(releases[i].commit, further_tests, NULL, NULL);
+        }
+    }
+    if (n_tested == 0) {
+        print_error("docs/compatibility.md lists no release with format %s\n", argv[1]);
+        return 1;
     }
     return failed;
 }

@@ -10,9 +10,11 @@
 
 #include <cmocka.h>
 
+#include "storage/schema/feature.h"
 #include "tests/lib/archive/mirror_rows.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
+#include "tests/lib/cluster/sample_tasks.h"
 
 #define NAMESPACES   "/v1/namespaces/"
 #define JSON         "application/json"
@@ -21,6 +23,7 @@
 #define APPENDS      3u
 #define MANY_EVENTS  256
 #define ROWS_DEPTH   3 /* Place, key, field. */
+#define STEPS_DEPTH  4 /* Task, records, number, field. */
 #define ANSWER_DEPTH 5 /* Body, results, number, body, field. */
 
 struct request {
@@ -326,9 +329,14 @@ void sample_data_write(struct sample_data *data, const char *ns, const struct cl
         assert_int_equal(json_array_append_new(data->answers, send(&client, ns, i)), 0);
     }
     write_much(&client, ns);
+    if (level >= FEATURE_LEVEL_STEPS) {
+        sample_tasks_begin(&client, ns);
+        data->steps = sample_tasks_read(&client, ns);
+    }
     data->rows = read_rows(&client, ns);
     assert_int_equal(mirror_rows_count(data->rows, "namespaces"), 2);
-    assert_int_equal(mirror_rows_count(data->rows, "sessions"), 6);
+    assert_int_equal(mirror_rows_count(data->rows, "sessions"),
+                     level < FEATURE_LEVEL_STEPS ? 6 : 7);
     assert_int_equal(mirror_rows_count(data->rows, "items"), level < 2 ? 9 : 10);
     assert_true(mirror_rows_count(data->rows, "events") > APPENDS * MANY_EVENTS);
     http_client_close(&client);
@@ -343,6 +351,17 @@ static void assert_absent(struct http_client *client, unsigned status, const cha
     (void)snprintf(target, sizeof target, NAMESPACES "%s/%s", ns, rest);
     expect(&answer, client, status, "GET", target, NULL, NULL);
     answer_close(&answer);
+}
+
+static void assert_steps_kept(const struct sample_data *data, struct http_client *client,
+                              const char *ns)
+{
+    if (data->steps != NULL) {
+        json_t *steps = sample_tasks_read(client, ns);
+
+        assert_kept(data, "steps", data->steps, steps, STEPS_DEPTH);
+        json_decref(steps);
+    }
 }
 
 void sample_data_check(const struct sample_data *data, const struct cluster_node *node)
@@ -360,14 +379,28 @@ void sample_data_check(const struct sample_data *data, const struct cluster_node
     rows = read_rows(&client, data->ns);
     assert_kept(data, node->name, data->rows, rows, ROWS_DEPTH);
     json_decref(rows);
+    assert_steps_kept(data, &client, data->ns);
     assert_absent(&client, 404, data->ns, "items/expired");
     assert_absent(&client, 410, data->ns, "sessions/deleted");
     http_client_close(&client);
+}
+
+void sample_data_finish(const struct sample_data *data, const char *ns,
+                        const struct cluster_node *node)
+{
+    if (data->steps != NULL) {
+        struct http_client client = cluster_client(node);
+
+        assert_steps_kept(data, &client, ns);
+        sample_tasks_finish(&client, ns);
+        http_client_close(&client);
+    }
 }
 
 void sample_data_close(struct sample_data *data)
 {
     json_decref(data->answers);
     json_decref(data->rows);
+    json_decref(data->steps);
     *data = (struct sample_data){0};
 }

@@ -14,6 +14,7 @@ struct sample_data {
     unsigned level;  /* The feature level of the cluster when it was written. */
     json_t *answers; /* To each request, as it was answered first. */
     json_t *rows;    /* All that the API lists of it then (mirror_rows.h). */
+    json_t *steps;   /* The records of its unfinished tasks (sample_tasks.h); NULL: none. */
     /* It is checked on a node of an earlier version than the one that wrote it, which may lack
      * fields that are null, and the reason for which a task waits. */
     bool may_lack_nulls;
@@ -27,6 +28,12 @@ void sample_data_write(struct sample_data *data, const char *ns, const struct cl
 /* Every row is as it was, field by field, and every request is answered as it was, without being
  * executed again. There may be more rows, and more fields. */
 void sample_data_check(const struct sample_data *data, const struct cluster_node *node);
+
+/* The tasks that have stored steps continue in @ns, which is the data's namespace or an imported
+ * copy of it, and finish without repeating a step. Below their feature level there are none. This
+ * changes rows, so sample_data_check() cannot follow in that namespace. */
+void sample_data_finish(const struct sample_data *data, const char *ns,
+                        const struct cluster_node *node);
 
 void sample_data_close(struct sample_data *data);
 

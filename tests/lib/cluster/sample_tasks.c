@@ -13,7 +13,8 @@
 #include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
 
-#define INSTANCE "agents/durable/instances/worker"
+#define AGENT    "agents/durable"
+#define INSTANCE AGENT "/instances/worker"
 #define EFFECTS  "sessions/effects/events"
 
 /* What the handler of each task does, in this order. */
@@ -249,16 +250,29 @@ void sample_tasks_begin(struct http_client *client, const char *ns)
     answer_close(&worker.answer);
 }
 
+static json_t *read_task(struct worker *worker, size_t task)
+{
+    static const char *const fields[] = {"agent_id", "created_at", "backoff_ms",
+                                         "steps",    "step_bytes", "suspended_on"};
+    json_t *kept = json_pack("{s:o}", "records", read_records(worker, task));
+
+    call(worker, 200, "GET", path_of(task, ""), NULL);
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        const json_t *value = answer_member(&worker->answer, fields[i]);
+
+        assert_int_equal(json_object_set_new(kept, fields[i], json_deep_copy(value)), 0);
+    }
+    assert_int_not_equal(answer_integer(&worker->answer, "steps"), 0);
+    return kept;
+}
+
 json_t *sample_tasks_read(struct http_client *client, const char *ns)
 {
     struct worker worker = {.client = client, .ns = ns};
     json_t *all = json_object();
 
     for (size_t task = 0; task < N_TASKS; task++) {
-        json_t *records = read_records(&worker, task);
-
-        assert_int_not_equal(json_array_size(records), 0);
-        assert_int_equal(json_object_set_new(all, tasks[task].id, records), 0);
+        assert_int_equal(json_object_set_new(all, tasks[task].id, read_task(&worker, task)), 0);
     }
     answer_close(&worker.answer);
     return all;
@@ -280,6 +294,8 @@ void sample_tasks_finish(struct http_client *client, const char *ns)
         }
         send_signal(&worker, 201, task);
     }
+    /* The agents of a restored copy of a namespace are paused. */
+    call(&worker, 200, "PATCH", AGENT, json_pack("{s:i}", "pause_ms", 0));
     take_tasks(&worker);
     for (size_t task = 0; task < N_TASKS; task++) {
         run_again(&worker, task);

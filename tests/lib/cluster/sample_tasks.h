@@ -14,7 +14,8 @@
  * their steps are in one new session. */
 void sample_tasks_begin(struct http_client *client, const char *ns);
 
-/* The records of all these tasks with their values, as {task: [record]}, for json_decref(). */
+/* What no restore, import or lost worker changes in these tasks, as {task: {field: value}}, for
+ * json_decref(). The field "records" has their steps and waits with the values. */
 json_t *sample_tasks_read(struct http_client *client, const char *ns);
 
 /* The missing signals arrive, and a new worker takes over. Every task succeeds with the values that

@@ -330,7 +330,8 @@ static bool is_variable_read(const char *flag)
 /* The flags of the daemon that are no settings. */
 static bool is_action(const char *flag)
 {
-    static const char *const actions[] = {"config", "check-config", "help", "version"};
+    static const char *const actions[] = {"config",  "check-config", "help",
+                                          "version", "dev",          "stop-on-eof"};
 
     for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
         if (strcmp(actions[i], flag) == 0) {
