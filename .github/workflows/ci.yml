@@ -1,23 +1,30 @@
-# Runs .ci/run on Debian 12. docs/testing.md describes the checks.
+# Runs .ci/run for each change and all tests each night, on Debian 12. docs/testing.md describes the checks.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 2 * * *'
   workflow_dispatch:
+    inputs:
+      full:
+        description: Run all tests, as before a release
+        type: boolean
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   test:
+    name: ${{ (github.event_name == 'schedule' || inputs.full) && 'full' || 'test' }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.full) && 300 || 90 }}
     container:
       image: debian:bookworm
       # The suites create namespaces, mounts and containers. Killed processes need an init that reaps them.
@@ -36,7 +43,10 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - run: tools/dev test --full
+        if: github.event_name == 'schedule' || inputs.full
       - run: .ci/run
+        if: github.event_name != 'schedule' && !inputs.full
         env:
           CI_BASE: ${{ github.event.pull_request.base.sha }}
       - uses: actions/upload-artifact@v4
