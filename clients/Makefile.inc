@@ -16,10 +16,7 @@ client_tests = \
 	clients/python/tests/test_testing.py \
 	clients/python/tests/test_traps.py \
 	clients/python/tests/test_worker.py \
-	clients/python/tests/test_worker_batches.py \
-	clients/typescript/test/ai-model.test.js \
 	clients/typescript/test/arguments.test.js \
-	clients/typescript/test/busy-worker.test.js \
 	clients/typescript/test/calls.test.js \
 	clients/typescript/test/chat-turn.test.js \
 	clients/typescript/test/conformance.test.js \
@@ -53,9 +50,11 @@ clients_tests = \
 	clients/python/tests/full/test_recipes.py \
 	clients/python/tests/full/test_steps.py \
 	clients/python/tests/full/test_versions.py \
+	clients/python/tests/full/test_worker_batches.py \
 	clients/typescript/test/full/ai-durable.test.js \
 	clients/typescript/test/full/ai-express.test.js \
 	clients/typescript/test/full/ai-failures.test.js \
+	clients/typescript/test/full/ai-model.test.js \
 	clients/typescript/test/full/ai-pages.test.js \
 	clients/typescript/test/full/ai-versions.test.js \
 	clients/typescript/test/full/ai.test.js \
@@ -80,6 +79,7 @@ clients_tests = \
 	clients/typescript/test/full/step-counts.test.js \
 	clients/typescript/test/full/steps.test.js \
 	clients/typescript/test/full/waiting-tasks.test.js \
+	clients/typescript/test/full/worker-batches.test.js \
 	tests/console/full/actions.test.js \
 	tests/console/full/failover.test.js \
 	tests/console/full/questions.test.js \

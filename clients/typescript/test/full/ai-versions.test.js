@@ -9,7 +9,7 @@ import { test } from 'node:test'
 import { needsNode } from '../lib/integrations.js'
 import { PACKAGE } from '../lib/project.js'
 
-const FILES = ['ai-model', 'full/ai', 'full/ai-durable', 'full/ai-express', 'full/ai-failures', 'full/ai-pages']
+const FILES = ['ai', 'ai-durable', 'ai-express', 'ai-failures', 'ai-model', 'ai-pages']
 const hooks = new URL('../ai-versions/hooks.js', import.meta.url)
 const manifestOf = (folder) => JSON.parse(readFileSync(join(PACKAGE, folder, 'package.json')))
 const versionOf = (end) => manifestOf(`test/ai-versions/node_modules/ai-${end}`).version
@@ -25,7 +25,7 @@ for (const end of ['oldest', 'newest']) {
       const options = { env: { ...process.env, AI_SDK: end }, encoding: 'utf8', maxBuffer: Infinity }
       const { status, stdout, stderr } = spawnSync(
         process.execPath,
-        [...flags, join(PACKAGE, `test/${file}.test.js`)],
+        [...flags, join(PACKAGE, `test/full/${file}.test.js`)],
         options,
       )
       assert.equal(status, 0, stdout + stderr)

@@ -4,8 +4,8 @@ import { test } from 'node:test'
 
 import { Aborted, Unavailable } from 'holdfast-client'
 
-import { LEAVE, OF_A_TASK, POLL, REGISTER, finishTogether, row, rows, start } from './lib/fake-worker.js'
-import { Fake, problem, watch } from './lib/fake.js'
+import { LEAVE, OF_A_TASK, POLL, REGISTER, finishTogether, row, rows, start } from '../lib/fake-worker.js'
+import { Fake, problem, watch } from '../lib/fake.js'
 
 const REGISTERED = { status: 201, json: { epoch: 5 } }
 const idsOf = (tasks) => tasks.map(({ id }) => id)

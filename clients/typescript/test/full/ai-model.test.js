@@ -14,9 +14,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { lastAssistantMessageIsCompleteWithApprovalResponses as hasApprovals } from 'ai'
 import { answerWith, chatHandler } from 'holdfast-client/ai'
 
-import { Page, plain, textOf } from './lib/ai-chat.js'
-import { answer, calls, httpError, overloaded, text, toolOf } from './lib/ai-model.js'
-import { Cluster, rounds, until } from './lib/cluster.js'
+import { Page, plain, textOf } from '../lib/ai-chat.js'
+import { answer, calls, httpError, overloaded, text, toolOf } from '../lib/ai-model.js'
+import { Cluster, rounds, until } from '../lib/cluster.js'
 
 const ACTIONS_PER_SEED = 14
 /** The tools that the model calls in each step of an answer. */
