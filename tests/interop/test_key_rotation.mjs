@@ -12,7 +12,7 @@ import { promisify } from 'node:util'
 
 import Provider from 'oidc-provider'
 
-import { Cluster, until } from '../../clients/typescript/test/lib/cluster.js'
+import { Cluster, stopServer, until } from '../../clients/typescript/test/lib/cluster.js'
 
 const PAUSE_MS = 4000
 const QUIET_MS = 60_000
@@ -43,7 +43,7 @@ class Issuer {
       issuer.serve(request, response)
     })
     await once(server.listen(0, '127.0.0.1'), 'listening')
-    t.after(() => hf.request('DELETE', issuer.path).finally(() => server.close().closeAllConnections()))
+    t.after(() => hf.request('DELETE', issuer.path).finally(() => stopServer(server)))
     issuer.url = `http://127.0.0.1:${server.address().port}`
     issuer.publish(OLD)
     const keys = `${issuer.url}/.well-known/openid-configuration`

@@ -6,7 +6,7 @@ import { after, afterEach, beforeEach, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { assertClean, launchBrowser, openPage } from '../lib/browser.js'
-import { startCluster, until } from '../lib/cluster.js'
+import { startCluster, stopServer, until } from '../lib/cluster.js'
 import { apiRequests, buttonOf, shows, skipAhead } from '../lib/page.js'
 import { times } from '../lib/shop.js'
 import { createTasks } from '../lib/tasks.js'
@@ -83,7 +83,7 @@ test('a response that keeps arriving outlasts the limit of an attempt', async (t
     response.end('{"items":[],"next_cursor":null}')
   })
   await once(link.listen(0, '127.0.0.1'), 'listening')
-  t.after(() => link.close().closeAllConnections())
+  t.after(() => stopServer(link))
   // A page of its own, because its requests are diverted to another origin.
   const slow = await openPage(browser, page.url())
   t.after(() => slow.close())

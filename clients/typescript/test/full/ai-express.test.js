@@ -1,4 +1,4 @@
-// holdfast-client/ai behind Express, and a React page in Chromium. ai-versions.test.js runs this file.
+// holdfast-client/ai behind Express, and a React page in Chromium.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -14,7 +14,7 @@ import { answerWith, chatHandler, expressChatHandler } from 'holdfast-client/ai'
 import { launchBrowser } from '../../../../tests/console/lib/browser.js'
 import { App, never, photo } from '../lib/ai-app.js'
 import { httpError, overloaded, text } from '../lib/ai-model.js'
-import { Cluster, PATIENCE_MS, until } from '../lib/cluster.js'
+import { Cluster, PATIENCE_MS, stopServer, until } from '../lib/cluster.js'
 import { PACKAGE, codeOf } from '../lib/project.js'
 
 const cluster = await Cluster.start({ size: 1 })
@@ -23,7 +23,7 @@ const hf = cluster.client({ onError() {} })
 async function listen(t, listener) {
   const server = createServer(listener)
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  t.after(() => server.close().closeAllConnections())
+  t.after(() => stopServer(server))
   return `http://127.0.0.1:${server.address().port}`
 }
 

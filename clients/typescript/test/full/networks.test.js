@@ -10,7 +10,7 @@ import { promisify } from 'node:util'
 
 import { Holdfast } from 'holdfast-client'
 
-import { Cluster, PATIENCE_MS, takePort } from '../lib/cluster.js'
+import { Cluster, PATIENCE_MS, stopServer, takePort } from '../lib/cluster.js'
 import { PACKAGE, Project } from '../lib/project.js'
 
 const run = promisify(execFile)
@@ -18,7 +18,7 @@ const cli = (...words) => run(join(dirname(process.env.HOLDFASTD), 'holdfast'), 
 
 async function serve(t, listener) {
   const server = createServer((request, response) => listener(request, response, stop)).listen(0, '127.0.0.1')
-  const stop = () => server.close().closeAllConnections()
+  const stop = () => stopServer(server)
   t.after(stop)
   await once(server, 'listening')
   return `http://127.0.0.1:${server.address().port}`

@@ -26,6 +26,12 @@ export async function until(condition) {
   throw new Error(`this did not come true: ${condition}`)
 }
 
+/** Stops an HTTP server without waiting for its clients. On Node 18, `close()` does not return the server. */
+export function stopServer(server) {
+  server.close()
+  server.closeAllConnections()
+}
+
 async function listen(address) {
   const server = createServer().listen(address).unref()
   try {
