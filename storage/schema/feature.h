@@ -64,7 +64,7 @@
  * - modes of namespaces, imports, and jumps of the revision (nouns/namespace.h, change.h)
  * - temporary members (nouns/member.c)
  *
- * Levels 1 to 3 are released and never change. Level 4 is not released yet. It brings:
+ * Level 4 brought:
  *
  * - a long purge delays neither lost tasks, erasures nor the change log (nouns/maintenance.c)
  * - state transfers from the archive, and donors that report their progress (state_sender.h)
@@ -80,7 +80,9 @@
  * - durable steps, waits and signals (tasks/step.h)
  * - a schedule ignores a first time that was computed before it changed (tasks/schedule.c)
  * - a poll takes more than 32 tasks
- * - more than two uncommitted entries if the majority is far (proposer.h) */
+ * - more than two uncommitted entries if the majority is far (proposer.h)
+ *
+ * Levels 1 to 4 are released and never change. The next such change opens level 5. */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 
