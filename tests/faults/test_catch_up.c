@@ -146,12 +146,15 @@ static void outrun_the_frozen_joiner(struct fixture *f)
     write_items(f, WRITES_BEYOND_THE_LOG, 0);
 }
 
+/* With an archive, a member may send its first full backup instead of a snapshot. Whether that
+ * backup is suitable depends on how far the new cluster was when it began. */
 static void assert_joined(struct fixture *f, unsigned n_snapshots)
 {
-    unsigned n_requests = 0;
+    unsigned n_requests;
 
     assert_true(cluster_wait_node_ready(f->cluster, JOINER));
     assert_true(cluster_start(f->cluster));
+    n_requests = cluster_log_has(f->joiner, "receiving a full backup") ? 1 : 0;
     for (unsigned node = 0; node < CLUSTER_NODES; node++) {
         n_requests += cluster_log_count(&f->cluster->nodes[node], REQUEST);
     }
