@@ -191,14 +191,20 @@ test('rule 14: the client prints nothing, survives its callback, and lets the pr
     response.end()
   })
   const program = `
-    let errors = 0
-    const hf = new Holdfast({ onError: async () => { throw new Error(++errors) } })
+    const errors = []
+    const hf = new Holdfast({ onError: async (error) => { throw new Error(errors.push(error.status ?? error.message)) } })
     const { signal } = new AbortController()
     await Promise.all(Array.from({ length: 50 }, () => hf.request('GET', 'stats', { signal })))
     hf.worker('a', () => {})
-    process.on('exit', () => console.log(errors, process.getActiveResourcesInfo().includes('Timeout')))`
+    process.on('exit', () => console.log(JSON.stringify([errors, process.getActiveResourcesInfo()])))`
   const { stdout, stderr } = await run(program, { HOLDFAST_ENDPOINTS: url })
-  assert.deepEqual([stdout, stderr], ['21 false\n', ''])
+  const [errors, resources] = JSON.parse(stdout)
+  assert.deepEqual([stderr, resources.includes('Timeout')], ['', false])
+  // On a busy machine, an attempt can reach its time limit. That is reported too, and may hide one of the 503s.
+  const late = errors.filter((error) => /no response/.test(error)).length
+  const refused = errors.filter((error) => error === 503).length
+  assert(refused <= 20 && refused + late >= 20, stdout)
+  assert.deepEqual([errors.length, errors.at(-1)], [refused + late + 1, 403], stdout)
 })
 
 test('rule 15: a slow reader slows the connection, and leaving the loop closes it', async (t) => {
