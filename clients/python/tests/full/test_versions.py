@@ -57,7 +57,8 @@ def test_each_range_has_two_ends_and_includes_the_pinned_version(extra):
 
 
 @pytest.mark.parametrize("extra", EXTRAS)
-def test_the_oldest_versions_pass_the_tests(extra, tmp_path):
+def test_the_oldest_versions_pass_the_tests(extra, tmp_path, monkeypatch):
+    monkeypatch.setenv("HOLDFAST_TEST_ROUNDS", "0")  # The pinned versions get the long runs.
     files, tools = TESTS[extra]
     pins = [str(each).replace(">=", "==") for each in requirements_of(extra)]
     pins += [f"{name}=={version(name)}" for name in ["pytest", *tools]]

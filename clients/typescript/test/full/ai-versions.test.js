@@ -22,7 +22,8 @@ for (const end of ['oldest', 'newest']) {
   for (const file of FILES) {
     test(`${file} with ai ${versionOf(end)}`, { skip: end === 'newest' && needsNode(20) }, () => {
       const flags = [`--experimental-loader=${hooks}`]
-      const options = { env: { ...process.env, AI_SDK: end }, encoding: 'utf8', maxBuffer: Infinity }
+      const env = { ...process.env, AI_SDK: end, HOLDFAST_TEST_ROUNDS: '0' } // The pinned version gets the long runs.
+      const options = { env, encoding: 'utf8', maxBuffer: Infinity }
       const { status, stdout, stderr } = spawnSync(
         process.execPath,
         [...flags, join(PACKAGE, `test/full/${file}.test.js`)],

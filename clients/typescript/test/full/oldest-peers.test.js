@@ -8,6 +8,8 @@ import { test } from 'node:test'
 import { needsNode } from '../lib/integrations.js'
 import { PACKAGE, Project, TOP } from '../lib/project.js'
 
+process.env.HOLDFAST_TEST_ROUNDS = '0' // The newest versions get the long runs.
+
 const { peerDependencies } = JSON.parse(readFileSync(join(PACKAGE, 'package.json')))
 
 function oldest(name) {
