@@ -57,6 +57,7 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/load/linearizability.c tests/lib/load/linearizability.h \
 	tests/lib/load/logs.c tests/lib/load/logs.h \
 	tests/lib/load/registers.c tests/lib/load/registers.h \
+	tests/lib/load/temporary_nodes.c tests/lib/load/temporary_nodes.h \
 	tests/lib/load/under_load.c tests/lib/load/under_load.h \
 	tests/lib/load/writers.c tests/lib/load/writers.h \
 	tests/lib/raft/disk_fixture.c tests/lib/raft/disk_fixture.h \
@@ -194,6 +195,7 @@ cluster_tests = \
 	tests/cluster/nodes/test_sentry \
 	tests/cluster/nodes/test_shutdown \
 	tests/cluster/nodes/test_temporary \
+	tests/cluster/nodes/test_temporary_stops \
 	tests/cluster/nodes/test_state_transfer \
 	tests/cluster/nodes/test_voters \
 	tests/cluster/nodes/test_watchdog \
@@ -222,6 +224,7 @@ faults_programs = \
 	tests/faults/test_file_owners \
 	tests/faults/test_first_process \
 	tests/faults/test_many_streams \
+	tests/faults/test_missed_removals \
 	tests/faults/test_postgres_failover \
 	tests/faults/test_postgres_faults \
 	tests/faults/test_powercut \
