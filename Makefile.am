@@ -96,7 +96,6 @@ if HAVE_CMOCKA
 test-helpers: all $(check_DATA)
 unit-programs: all $(preloads) $(unit_tests)
 cluster-programs: test-helpers $(cluster_tests)
-default-programs: unit-programs cluster-programs
 suite-programs: cluster-programs $(suite_programs) $(suite_helpers)
 
 check-unit: unit-programs
@@ -118,7 +117,7 @@ check-deploy: suite-programs
 chaos: all $(check_DATA) $(suite_helpers) tests/faults/test_chaos
 	$(AM_TESTS_ENVIRONMENT) HOLDFAST_CHAOS_SECONDS=$${CHAOS_SECONDS:-0} tests/faults/test_chaos
 else
-test-helpers unit-programs cluster-programs default-programs suite-programs check-unit check-cluster \
+test-helpers unit-programs cluster-programs suite-programs check-unit check-cluster \
 		check-faults check-interop check-manual check-deploy check-clients chaos:
 	$(AM_V_at)$(NO_CMOCKA)
 endif
@@ -158,5 +157,5 @@ lint:
 		$(CPPFLAGS) $(HOLDFAST_CFLAGS)
 
 .PHONY: chaos check-clients check-cluster check-deploy check-execution check-faults check-includes check-interop \
-	check-manual check-test-lists check-unit cluster-programs default-programs fuzzers lint list-tests sim \
+	check-manual check-test-lists check-unit cluster-programs fuzzers lint list-tests sim \
 	sim-mutations suite-programs test-helpers unit-programs

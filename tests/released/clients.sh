@@ -50,12 +50,12 @@ reason_to_omit() {
 
 # run_file COMMIT FILE: with the runner of its release. The output goes to FILE.log.
 run_file() {
-    local runner='node-test' flags=()
-    [[ $2 != *.py ]] || runner=python-test flags=(--disable-plugin-autoload)
+    local runner='node-test'
+    [[ $2 != *.py ]] || runner=python-test
     [[ $2 != */full/* ]] || PATH=${NEWER_NODE_PATH:-$PATH} # For the frameworks that need it.
     # Released tests use the global "crypto", which Node.js 18 has only with this flag.
     [[ $(node --version) != v18.* ]] || export NODE_OPTIONS="${NODE_OPTIONS:-} --experimental-global-webcrypto"
-    "$work/$1/tests/lib/shell/$runner" "$work/$1/$2" "${flags[@]}" >"$work/$1/$2.log" 2>&1
+    "$work/$1/tests/lib/shell/$runner" "$work/$1/$2" >"$work/$1/$2.log" 2>&1
 }
 
 # Report the files that have ended.

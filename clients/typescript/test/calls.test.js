@@ -11,7 +11,7 @@ import { inspect, promisify } from 'node:util'
 
 import { Conflict, Fenced, Holdfast, HoldfastError, NotFound, OutcomeUnknown, Unavailable } from 'holdfast-client'
 
-import { Cluster, takePort, until } from './lib/cluster.js'
+import { Cluster, stopServer, takePort, until } from './lib/cluster.js'
 import { Fake, problem, watch } from './lib/fake.js'
 
 const UNAUTHENTICATED = problem(401, 'unauthenticated')
@@ -19,10 +19,7 @@ const UNAUTHENTICATED = problem(401, 'unauthenticated')
 async function serve(t, listener) {
   const server = createServer(listener).listen(0, '127.0.0.1')
   server.keepAliveTimeout = 0 // No limit.
-  t.after(() => {
-    server.close()
-    server.closeAllConnections()
-  })
+  t.after(() => stopServer(server))
   await once(server, 'listening')
   return `http://127.0.0.1:${server.address().port}`
 }

@@ -9,7 +9,7 @@ import session from 'express-session'
 import { InvalidArgument, NotFound } from 'holdfast-client'
 import { HoldfastStore } from 'holdfast-client/express-session'
 
-import { Cluster, rounds, takePort, until } from '../lib/cluster.js'
+import { Cluster, rounds, stopServer, takePort, until } from '../lib/cluster.js'
 import { ODD_NAMES, emptyClient, erase, gate, recordInto } from '../lib/integrations.js'
 import { startPage } from '../lib/page.js'
 
@@ -51,10 +51,7 @@ async function start(t, { hf, options, ...settings } = {}) {
   })
   const server = app.listen(0, '127.0.0.1')
   await once(server, 'listening')
-  t.after(() => {
-    server.close()
-    server.closeAllConnections()
-  })
+  t.after(() => stopServer(server))
   const call = (method, ...values) => promisify(store[method]).apply(store, values)
   const rows = () => hf.items.list({ values: true }).toArray()
   return { hf, store, call, rows, slow, newBrowser: () => browserFor(server.address().port) }
