@@ -393,10 +393,23 @@ enum status image_spools_open(const struct image_spools_options *options,
     return STATUS_OK;
 }
 
+/* Called with the lock held, after the thread has ended. Removes the unused files and unlocks.
+ * Frees @spools when no image is in use. */
+static void unlock_closed(struct image_spools *spools)
+{
+    bool is_last;
+
+    bury(spools);
+    is_last = spools->n_spools == 0;
+    image_spools_unlock(spools);
+    if (is_last) {
+        release_spools(spools);
+    }
+}
+
 void image_spools_close(struct image_spools *spools)
 {
     struct link *link;
-    bool is_last;
 
     if (spools == NULL) {
         return;
@@ -410,12 +423,8 @@ void image_spools_close(struct image_spools *spools)
     while ((link = queue_first(&spools->list)) != NULL) {
         unlist(spool_of(link));
     }
-    bury(spools);
-    is_last = spools->n_spools == 0;
-    image_spools_unlock(spools);
-    if (is_last) { /* Else a user was given up, and the process is about to end. */
-        release_spools(spools);
-    }
+    spools->is_closed = true;
+    unlock_closed(spools);
 }
 
 /* --- Requests --- */
@@ -600,6 +609,10 @@ void image_spool_release(struct image_spool *spool)
     spools = spool->spools;
     image_spools_lock(spools);
     unref(spool);
+    if (spools->is_closed) {
+        unlock_closed(spools);
+        return;
+    }
     CHECK(pthread_cond_signal(&spools->wake) == 0); /* It may be swept earlier now. */
     image_spools_unlock(spools);
 }

@@ -41,7 +41,8 @@ struct image_spools_options {
 /* STATUS_IO, STATUS_PERMISSION: the directory cannot be used. */
 MUST_USE enum status image_spools_open(const struct image_spools_options *options,
                                        struct image_spools **spools, struct error *error);
-/* Requests that wait come back with STATUS_CLOSED. Waits for a few MiB of an export at most. */
+/* Requests that wait come back with STATUS_CLOSED. Waits for a few MiB of an export at most.
+ * An image that is in use stays valid until image_spool_release(). */
 void image_spools_close(struct image_spools *spools); /* Accepts NULL. */
 
 /* With NUL. */

@@ -49,6 +49,7 @@ struct image_spools {
     unsigned n_spools; /* All whose files are there. */
     uint64_t next_number;
     atomic_bool is_closing;
+    bool is_closed; /* The thread has ended. The release of the last image frees this struct. */
     atomic_uint_least64_t progress;
     struct image_spools_statistics statistics;
 };

@@ -548,6 +548,22 @@ static void closing_answers_who_waits(void **state)
     image_spool_release(wanted.request.status == STATUS_OK ? wanted.request.spool : NULL);
 }
 
+static void an_image_can_be_released_after_closing(void **state)
+{
+    struct fixture *f = *state;
+    struct wanted wanted;
+
+    open_spools(f);
+    assert_false(ask(f, &wanted));
+    await(f, &wanted);
+    assert_int_equal(wanted.request.status, STATUS_OK);
+    image_spools_close(f->spools);
+    f->spools = NULL;
+    assert_int_equal(rmdir(f->directory), -1);
+    image_spool_release(wanted.request.spool);
+    assert_int_equal(rmdir(f->directory), 0);
+}
+
 /* A few MiB, and a rate that would take months. */
 static void set_a_low_rate(struct fixture *f)
 {
@@ -652,6 +668,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_has_to_stay_free_stays_free, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_can_be_taken_back, setup, teardown),
         cmocka_unit_test_setup_teardown(closing_answers_who_waits, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_image_can_be_released_after_closing, setup, teardown),
         cmocka_unit_test_setup_teardown(an_image_is_made_no_faster_than_allowed, setup, teardown),
         cmocka_unit_test_setup_teardown(an_image_that_gets_urgent_is_made_at_once, setup, teardown),
         cmocka_unit_test_setup_teardown(what_an_earlier_process_left_is_removed, setup, teardown),
