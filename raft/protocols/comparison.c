@@ -45,44 +45,87 @@ static bool is_marked(uint64_t index)
     return index > 0 && index % COMPARISON_EVERY == 0;
 }
 
-static void note(struct comparison_member *member, const struct frame_mark *mark)
+/* NULL: it is not known. */
+static const struct frame_mark *mark_at(const struct comparison_member *member, uint64_t index)
 {
-    struct frame_mark *place = &member->latest;
+    if (is_marked(index)) {
+        const struct frame_mark *mark = &member->marks[index / COMPARISON_EVERY % COMPARISON_KEPT];
 
-    if (is_marked(mark->index)) {
-        place = &member->marks[mark->index / COMPARISON_EVERY % COMPARISON_KEPT];
+        return mark->index == index ? mark : NULL;
     }
+    for (unsigned i = 0; i < COMPARISON_RECENT; i++) {
+        if (member->recent[i].index == index) {
+            return &member->recent[i];
+        }
+    }
+    return member->latest.index == index ? &member->latest : NULL;
+}
+
+/* A recent mark takes the place of the oldest one. */
+static struct frame_mark *place_for(struct comparison_member *member, uint64_t index)
+{
+    struct frame_mark *oldest = &member->recent[0];
+
+    if (is_marked(index)) {
+        return &member->marks[index / COMPARISON_EVERY % COMPARISON_KEPT];
+    }
+    for (unsigned i = 0; i < COMPARISON_RECENT; i++) {
+        if (member->recent[i].index == index) {
+            return &member->recent[i];
+        }
+        oldest = member->recent[i].index < oldest->index ? &member->recent[i] : oldest;
+    }
+    return oldest;
+}
+
+static void note(struct frame_mark *place, const struct frame_mark *mark)
+{
     if (mark->index > place->index) {
         *place = *mark;
     }
 }
 
-/* NULL: it is not known. */
-static const struct frame_mark *mark_at(const struct comparison_member *member, uint64_t index)
-{
-    const struct frame_mark *mark = &member->latest;
-
-    if (is_marked(index)) {
-        mark = &member->marks[index / COMPARISON_EVERY % COMPARISON_KEPT];
-    }
-    return mark->index == index ? mark : NULL;
-}
-
-void comparison_executed(struct comparison *comparison, uint64_t index, const uint64_t hash[2])
+void comparison_executed(struct comparison *comparison, uint64_t index, const uint64_t hash[2],
+                         uint64_t time_ms)
 {
     const struct frame_mark mark = {.index = index, .hash = {hash[0], hash[1]}};
+    struct comparison_member *own = &comparison->own;
+    const bool begins_second = time_ms / 1000 > comparison->time_ms / 1000;
 
-    note(&comparison->own, &mark);
+    comparison->time_ms = time_ms;
+    if (is_marked(index) || begins_second) {
+        note(place_for(own, index), &mark);
+    }
+    if (!is_marked(index)) {
+        note(&own->latest, &mark);
+    }
+}
+
+/* The newest of the recent marks below @index; NULL: there is none. */
+static const struct frame_mark *recent_below(const struct comparison_member *member, uint64_t index)
+{
+    const struct frame_mark *found = NULL;
+
+    for (unsigned i = 0; i < COMPARISON_RECENT; i++) {
+        const struct frame_mark *mark = &member->recent[i];
+
+        if (mark->index < index && mark->index > (found == NULL ? 0 : found->index)) {
+            found = mark;
+        }
+    }
+    return found;
 }
 
 void comparison_tell(const struct comparison *comparison, struct frame_marks *state)
 {
     const struct comparison_member *own = &comparison->own;
+    const struct frame_mark *recent = &own->latest;
     uint64_t newest = 0;
 
     state->n_marks = 0;
-    if (own->latest.index > 0) {
-        state->marks[state->n_marks++] = own->latest;
+    while (recent != NULL && recent->index > 0 && state->n_marks <= COMPARISON_RECENT_TOLD) {
+        state->marks[state->n_marks++] = *recent;
+        recent = recent_below(own, recent->index);
     }
     for (unsigned i = 0; i < COMPARISON_KEPT; i++) {
         newest = own->marks[i].index > newest ? own->marks[i].index : newest;
@@ -102,7 +145,7 @@ void comparison_heard(struct comparison *comparison, uint64_t id, const struct f
     struct comparison_member *member = find(comparison, id);
 
     for (unsigned i = 0; member != NULL && i < state->n_marks; i++) {
-        note(member, &state->marks[i]);
+        note(place_for(member, state->marks[i].index), &state->marks[i]);
     }
 }
 
@@ -112,7 +155,7 @@ void comparison_forget(struct comparison *comparison, uint64_t id)
 
     if (member != NULL) {
         memset(member->marks, 0, sizeof member->marks);
-        memset(&member->latest, 0, sizeof member->latest);
+        memset(member->recent, 0, sizeof member->recent);
     }
 }
 
@@ -198,6 +241,16 @@ static void judge_members(struct comparison *comparison, const struct frame_mark
     }
 }
 
+static void judge_mark(struct comparison *comparison, const struct frame_mark *own,
+                       const uint64_t *voters, unsigned n_voters,
+                       struct comparison_verdict *verdict)
+{
+    if (own->index > 0) {
+        judge_majority(comparison, own, voters, n_voters, verdict);
+        judge_members(comparison, own);
+    }
+}
+
 void comparison_judge(struct comparison *comparison, const uint64_t *voters, unsigned n_voters,
                       struct comparison_verdict *verdict)
 {
@@ -207,14 +260,13 @@ void comparison_judge(struct comparison *comparison, const uint64_t *voters, uns
     if (n_voters == 0) {
         return; /* Nobody knows yet who votes. */
     }
-    for (unsigned i = 0; i <= COMPARISON_KEPT; i++) {
-        const struct frame_mark *mark = i < COMPARISON_KEPT ? &own->marks[i] : &own->latest;
-
-        if (mark->index > 0) {
-            judge_majority(comparison, mark, voters, n_voters, verdict);
-            judge_members(comparison, mark);
-        }
+    for (unsigned i = 0; i < COMPARISON_KEPT; i++) {
+        judge_mark(comparison, &own->marks[i], voters, n_voters, verdict);
     }
+    for (unsigned i = 0; i < COMPARISON_RECENT; i++) {
+        judge_mark(comparison, &own->recent[i], voters, n_voters, verdict);
+    }
+    judge_mark(comparison, &own->latest, voters, n_voters, verdict);
     if (verdict->split_index < comparison->agreed_index) {
         verdict->split_index = 0; /* They are one again. */
     }

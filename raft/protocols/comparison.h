@@ -15,18 +15,24 @@
  * second, and what is kept covers 20 s in which a node may be behind. */
 #define COMPARISON_EVERY 1024u
 #define COMPARISON_KEPT  64u
+/* The first entry of each second of the cluster's time is marked too, so that a low rate does not
+ * delay the comparison. So many of those are kept, and so many are told. */
+#define COMPARISON_RECENT      32u
+#define COMPARISON_RECENT_TOLD 3u
 
 /* What is known of the state of one node. */
 struct comparison_member {
     uint64_t id;
     struct frame_mark marks[COMPARISON_KEPT]; /* By number, modulo the size; index 0: none. */
-    struct frame_mark latest;
+    struct frame_mark recent[COMPARISON_RECENT]; /* Other marks, in no order. */
+    struct frame_mark latest;                    /* Of this node only. */
     uint64_t equal_index; /* The newest at which it has what this node has, ... */
     uint64_t other_index; /* ... and at which it has not. 0: none. */
 };
 
 struct comparison {
     struct comparison_member own;
+    uint64_t time_ms;   /* The cluster's, at the last index that this node has executed. */
     unsigned n_members; /* Without this node. */
     struct comparison_member members[LIMIT_MEMBERS];
     uint64_t agreed_index; /* The newest at which this node has what a majority has; 0: none. */
@@ -38,8 +44,9 @@ void comparison_init(struct comparison *comparison, uint64_t self);
  * LIMIT_MEMBERS. */
 void comparison_keep(struct comparison *comparison, const uint64_t *ids, unsigned n_ids);
 
-/* This node has executed @index, and its state has this hash. */
-void comparison_executed(struct comparison *comparison, uint64_t index, const uint64_t hash[2]);
+/* This node has executed @index, and its state has this hash and the cluster's time @time_ms. */
+void comparison_executed(struct comparison *comparison, uint64_t index, const uint64_t hash[2],
+                         uint64_t time_ms);
 
 /* What this node tells the others. */
 void comparison_tell(const struct comparison *comparison, struct frame_marks *state);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/os/log.h"
+#include "raft/model/damage.h"
 #include "raft/model/member_name.h"
 
 #define TELL_PERIOD_MS 1000u
@@ -56,9 +57,8 @@ static void end_wrong(struct state_check *check, const struct comparison_verdict
     struct error error;
 
     error_set(&error, STATUS_CORRUPT,
-              "the state of this node differs from the cluster's: at index %" PRIu64
-              " its hash is %016" PRIx64 "%016" PRIx64 ", but %u of %u voters have %016" PRIx64
-              "%016" PRIx64,
+              DAMAGE_DIFFERENCE ": at index %" PRIu64 " its hash is %016" PRIx64 "%016" PRIx64
+                                ", but %u of %u voters have %016" PRIx64 "%016" PRIx64,
               verdict->wrong_index, verdict->hash[1], verdict->hash[0], verdict->n_others, n_voters,
               verdict->others[1], verdict->others[0]);
     check->options.on_wrong(check->options.data, &error);
@@ -84,9 +84,10 @@ void state_check_init(struct state_check *check, const struct state_check_option
     comparison_init(&check->comparison, options->roster->self);
 }
 
-void state_check_executed(struct state_check *check, uint64_t index, const uint64_t hash[2])
+void state_check_executed(struct state_check *check, uint64_t index, const uint64_t hash[2],
+                          uint64_t time_ms)
 {
-    comparison_executed(&check->comparison, index, hash);
+    comparison_executed(&check->comparison, index, hash, time_ms);
 }
 
 void state_check_forget(struct state_check *check, uint64_t peer)

@@ -27,8 +27,9 @@ struct state_check {
 
 void state_check_init(struct state_check *check, const struct state_check_options *options);
 
-/* This node has executed @index, and its state has this hash. */
-void state_check_executed(struct state_check *check, uint64_t index, const uint64_t hash[2]);
+/* This node has executed @index, and its state has this hash and the cluster's time @time_ms. */
+void state_check_executed(struct state_check *check, uint64_t index, const uint64_t hash[2],
+                          uint64_t time_ms);
 
 /* The member @peer has sent its hashes. */
 void state_check_hear(struct state_check *check, uint64_t peer, const struct frame_marks *state);

@@ -521,6 +521,7 @@ static void run_one(struct applier *applier, struct applied *work)
         }
         work->state_index = machine_applied_index(applier->machine);
         machine_state_hash(applier->machine, work->state_hash);
+        work->state_time_ms = machine_time_ms(applier->machine);
         note_step(applier, work, before);
         publish(applier);
     }

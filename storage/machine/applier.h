@@ -42,6 +42,7 @@ struct applied {
      * the state (txn_state_hash()). 0: not known. */
     uint64_t state_index;
     uint64_t state_hash[2];
+    uint64_t state_time_ms;
     struct maintenance_report maintenance; /* Filled in for APPLIED_ENTRY. */
     void *data; /* The consensus thread's. */
     /* Set by another owner: the apply thread calls this instead of the callbacks of the options. */

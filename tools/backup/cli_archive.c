@@ -69,6 +69,14 @@ static void on_damage(void *data, const char *why)
                   why);
 }
 
+static void on_mismatch(void *data, const char *warning)
+{
+    struct cli_archive *archive = data;
+
+    progress_end(&archive->progress);
+    (void)fprintf(stderr, "holdfast: warning: %s\n", warning);
+}
+
 static enum cli_exit open_keys(struct cli *cli, struct cli_archive *archive)
 {
     const char *path = cli->options->values[CLI_KEY_FILE];
@@ -96,7 +104,9 @@ enum cli_exit cli_archive_begin(struct cli *cli, const char *url, struct cli_arc
                                         .patience_ms = cli_archive_patience_ms(cli),
                                         .data = archive,
                                         .on_progress = on_progress,
-                                        .on_damage = on_damage};
+                                        .on_damage = on_damage,
+                                        .on_mismatch = on_mismatch};
+    options->accepts_mismatch = cli_given(cli->options, CLI_ACCEPT_HASH_MISMATCH);
     if (values[CLI_TO_REVISION] != NULL &&
         !cli_archive_parse_number(values[CLI_TO_REVISION], &options->to_revision)) {
         return cli_fail(cli, CLI_USAGE, "--to-revision: \"%s\" is not a number",
@@ -122,7 +132,11 @@ void cli_archive_close(struct cli_archive *archive)
 
 enum cli_exit cli_archive_check_file(struct cli *cli, const char *path)
 {
-    static const enum cli_flag flags[] = {CLI_TO_REVISION, CLI_TO_TIME, CLI_LATEST, CLI_CLUSTER,
+    static const enum cli_flag flags[] = {CLI_ACCEPT_HASH_MISMATCH,
+                                          CLI_TO_REVISION,
+                                          CLI_TO_TIME,
+                                          CLI_LATEST,
+                                          CLI_CLUSTER,
                                           CLI_KEY_FILE};
     struct stat there;
     enum cli_exit code = CLI_OK;

@@ -92,6 +92,8 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
                      "restore up to this time (cluster time), such as 2026-11-29T12:00:00Z"},
     [CLI_LATEST] = {"latest", 0, VALUE_NONE, NULL, SCOPE_LISTED,
                     "if the archive ends before the target, restore its latest state"},
+    [CLI_ACCEPT_HASH_MISMATCH] = {"accept-hash-mismatch", 0, VALUE_NONE, NULL, SCOPE_LISTED,
+                                  "keep the state even if it does not have the recorded hash"},
     [CLI_CLUSTER] = {"cluster", 0, VALUE_REQUIRED, "UUID", SCOPE_LISTED,
                      "cluster UUID, if the repository contains several clusters"},
     [CLI_KEY_FILE] = {"archive-key-file", 0, VALUE_REQUIRED, "FILE", SCOPE_LISTED,

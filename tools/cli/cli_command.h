@@ -70,6 +70,7 @@ enum cli_flag {
     CLI_TO_REVISION,
     CLI_TO_TIME,
     CLI_LATEST,
+    CLI_ACCEPT_HASH_MISMATCH,
     CLI_CLUSTER,
     CLI_KEY_FILE,
     CLI_WORK_DIR,

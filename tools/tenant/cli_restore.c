@@ -206,7 +206,8 @@ const struct cli_command cli_restore_commands[] = {
         .flags = CLI_FLAG(SESSION) | CLI_FLAG(ITEMS) | CLI_FLAG(OVERWRITE) | CLI_FLAG(AS) |
                  CLI_FLAG(REPLACE) | CLI_FLAG(YES) | CLI_FLAG(WITH_ERASED) | CLI_FLAG(EDITED) |
                  CLI_FLAG(TO_REVISION) | CLI_FLAG(TO_TIME) | CLI_FLAG(LATEST) | CLI_FLAG(CLUSTER) |
-                 CLI_FLAG(KEY_FILE) | CLI_FLAG(FULL_SPEED) | CLI_FLAG(WORK_DIR),
+                 CLI_FLAG(ACCEPT_HASH_MISMATCH) | CLI_FLAG(KEY_FILE) | CLI_FLAG(FULL_SPEED) |
+                 CLI_FLAG(WORK_DIR),
         .is_long = true,
         .check = check_restore,
         .run = run_restore,

@@ -160,7 +160,7 @@ static enum status go_behind(struct archiver *archiver, uint64_t first_index, st
     names_delta(archiver->base, first_index, name);
     status = delta_look(archiver->repository, name, archiver->options.keys, &facts, error);
     if (status == STATUS_OK) {
-        status = archiver_check_history(archiver, &facts, error);
+        status = archiver_check_history(archiver, name, &facts, error);
     }
     if (status == STATUS_OK) {
         archiver_lock(archiver);

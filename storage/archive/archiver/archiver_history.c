@@ -3,11 +3,13 @@
  * a cluster would wait without a word until it is behind the chain's end, or go on behind what is
  * not its own; either is told instead.
  *
- * States that executed the same log are equal at equal indexes, so their hashes tell. */
+ * Equal hashes at an index prove the same history. Different ones may also mean that one of the
+ * two nodes was damaged, so then the entries decide. */
 #include <inttypes.h>
 
 #include "base/core/check.h"
 #include "base/os/clock.h"
+#include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
 #include "storage/state/view.h"
 
@@ -53,18 +55,89 @@ static enum status refuse_history(const struct archiver *archiver, uint64_t inde
                      archiver->base, archiver->status.url, index);
 }
 
-enum status archiver_check_history(struct archiver *archiver, const struct delta_facts *facts,
-                                   struct error *error)
+/* Follows the steps of a delta through this node's journal. */
+struct journal_walk {
+    struct archiver *archiver;
+    struct buffer steps;
+    struct slice rest; /* Of those. */
+    struct step own;   /* The one that was taken last. */
+};
+
+/* Advance to the step that includes @index. False: the journal does not have it. */
+static bool walk_to(struct journal_walk *walk, uint64_t index)
+{
+    while (walk->own.index < index) {
+        if (walk->rest.size == 0) {
+            buffer_clear(&walk->steps);
+            if (journal_read(walk->archiver->options.journal, index - 1, DELTA_BYTES, &walk->steps,
+                             NULL) != STATUS_OK) {
+                return false;
+            }
+            walk->rest = buffer_slice(&walk->steps);
+        }
+        CHECK(step_take(&walk->rest, &walk->own) == STATUS_OK); /* The journal has checked it. */
+    }
+    return true;
+}
+
+/* Nodes divide runs without entries differently, and a run has the term of its last index. */
+static enum status on_archived_step(void *data, const struct step *step, struct error *error)
+{
+    struct journal_walk *walk = data;
+    const struct step *own = &walk->own;
+
+    if (walk_to(walk, step->index) &&
+        (own->time_ms != step->time_ms || !slice_equals(own->entry, step->entry) ||
+         (own->index == step->index && own->term != step->term))) {
+        return refuse_history(walk->archiver, step->index, error);
+    }
+    return STATUS_OK;
+}
+
+static enum status compare_entries(struct archiver *archiver, const char *name, struct error *error)
+{
+    struct journal_walk walk = {.archiver = archiver};
+    struct delta_facts facts;
+    enum status status = delta_read(archiver->repository, name, archiver->options.keys, &facts,
+                                    on_archived_step, &walk, error);
+
+    buffer_close(&walk.steps);
+    return status;
+}
+
+/* The last full backup may come from the damaged node too. */
+static void note_wrong_state(struct archiver *archiver, uint64_t index)
+{
+    if (archiver->wrong_state_index == index) {
+        return;
+    }
+    archiver->wrong_state_index = index;
+    archiver->distrusts_full = true;
+    log_warn("archive",
+             "the archive has this cluster's entries, but another state hash or revision, so one "
+             "of the nodes was damaged; continuing with a new full backup repository=%s "
+             "index=%" PRIu64,
+             archiver->status.url, index);
+}
+
+enum status archiver_check_history(struct archiver *archiver, const char *name,
+                                   const struct delta_facts *facts, struct error *error)
 {
     struct step step;
+    enum status status;
 
     if (!find_step(archiver->options.journal, facts->last_index, &step)) {
         archiver->knows_history = false; /* This node may not have reached that index yet. */
         return STATUS_OK;
     }
-    return memcmp(step.hash, facts->last_hash, sizeof step.hash) == 0
-               ? STATUS_OK
-               : refuse_history(archiver, facts->last_index, error);
+    if (memcmp(step.hash, facts->last_hash, sizeof step.hash) == 0) {
+        return STATUS_OK; /* The hash includes the revision. */
+    }
+    status = compare_entries(archiver, name, error);
+    if (status == STATUS_OK) {
+        note_wrong_state(archiver, facts->last_index);
+    }
+    return status;
 }
 
 /* The newest point in the repository, which a backup of any kind may have. It has no hash. */
@@ -123,18 +196,24 @@ static enum status compare_end(struct archiver *archiver, const struct step *new
     struct delta_facts facts;
     char name[NAMES_BYTES];
     struct step step;
-    enum status status;
+    const bool is_known = find_step(archiver->options.journal, newest->index, &step);
+    enum status status = STATUS_OK;
 
-    if (find_step(archiver->options.journal, newest->index, &step) &&
-        (step.revision != newest->revision || step.time_ms != newest->time_ms)) {
+    /* A full backup has no entries, but the time of the last one identifies it. */
+    if (is_known && step.time_ms != newest->time_ms) {
         return refuse_history(archiver, newest->index, error);
     }
-    if (catalog->n_deltas == 0) {
-        return STATUS_OK;
+    if (catalog->n_deltas > 0) {
+        names_delta(archiver->base, catalog->deltas[catalog->n_deltas - 1].first_index, name);
+        status = delta_look(archiver->repository, name, archiver->options.keys, &facts, error);
+        if (status == STATUS_OK) {
+            status = archiver_check_history(archiver, name, &facts, error);
+        }
     }
-    names_delta(archiver->base, catalog->deltas[catalog->n_deltas - 1].first_index, name);
-    status = delta_look(archiver->repository, name, archiver->options.keys, &facts, error);
-    return status == STATUS_OK ? archiver_check_history(archiver, &facts, error) : status;
+    if (status == STATUS_OK && is_known && step.revision != newest->revision) {
+        note_wrong_state(archiver, newest->index);
+    }
+    return status;
 }
 
 enum status archiver_check_end(struct archiver *archiver, struct error *error)

@@ -217,6 +217,7 @@ static void finish_export(struct archiver *archiver, const struct job_result *re
     archiver->status.made_fulls++;
     archiver->status.made_bytes += full->bytes;
     archiver_unlock(archiver);
+    archiver->distrusts_full = false;
     jobs->completed = jobs->asked;
     jobs->full_failure[0] = '\0';
     jobs->n_failures = 0;

@@ -70,6 +70,8 @@ struct archiver {
     struct forecast_restore restore;
     bool has_gap;        /* The journal lacks the steps after the chain's end. */
     uint64_t hole_index; /* The repository lacks steps up to here: a full must reach it. */
+    uint64_t wrong_state_index; /* The chain has this node's entries there, but another state. */
+    bool distrusts_full;        /* No full backup was made since that was found. */
     bool lifts_journal_limit;
     uint64_t squeeze_due_ms;
     bool prunes_on;        /* The last turn's pruning has left some, and the catalog is new. */
@@ -142,9 +144,9 @@ void archiver_tell_lag(const struct archiver *archiver, const struct journal_sta
 
 /* archiver_history.c */
 
-/* STATUS_MISMATCH: the state was another one at the end of this delta of the chain. STATUS_OK also
- * if that is not known. */
-MUST_USE enum status archiver_check_history(struct archiver *archiver,
+/* STATUS_MISMATCH: the delta @name of the chain has other entries than this node. STATUS_OK also
+ * if that is not known. As delta_read(). */
+MUST_USE enum status archiver_check_history(struct archiver *archiver, const char *name,
                                             const struct delta_facts *facts, struct error *error);
 /* The same of the chain's last delta, once for each catalog that is loaded by who archives.
  * STATUS_MISMATCH also if the chain has been ahead of this cluster for long. */

@@ -99,7 +99,7 @@ static enum status continue_chain(struct archiver *archiver, bool is_forced, str
 /* New writes cannot be restored until there is a full backup of the live state. */
 static bool is_broken(const struct archiver *archiver)
 {
-    return !has_full(archiver) || archiver->has_gap ||
+    return !has_full(archiver) || archiver->has_gap || archiver->distrusts_full ||
            archiver->status.last_full.index < archiver->hole_index;
 }
 

@@ -88,6 +88,14 @@ static void on_damage(void *data, const char *why)
              repository_url(job->repository), why);
 }
 
+static void on_mismatch(void *data, const char *warning)
+{
+    const struct job *job = data;
+
+    log_warn("archive", "the test restore found wrong hashes repository=%s: %s",
+             repository_url(job->repository), warning);
+}
+
 static enum status restore_copy(struct job *job, struct restore_facts *facts, struct error *error)
 {
     const bool is_test = job->options.kind == JOB_TEST;
@@ -106,6 +114,7 @@ static enum status restore_copy(struct job *job, struct restore_facts *facts, st
         .patience_ms = job->options.patience_ms,
         .on_work = on_work,
         .on_damage = on_damage,
+        .on_mismatch = on_mismatch,
     };
     struct restore *restore;
     enum status status = restore_open(&options, &restore, error);

@@ -1,7 +1,10 @@
 /* From an archive to a store: the newest full that is not behind the wanted point is imported, and
- * the deltas behind it are executed, step by step, up to that point. After each step the state must
- * have the hash that the archiving node had there. Where a merged object is damaged, the deltas
- * that it was made of are used, if they are still there.
+ * the deltas behind it are executed, step by step, up to that point. Where a merged object is
+ * damaged, the deltas that it was made of are used, if they are still there.
+ *
+ * After each step, the state is compared with the hash and the revision that the archiving node
+ * recorded. A damaged node archives the right entries with wrong hashes, so only the last step
+ * decides whether the restore succeeds.
  *
  * One thread, which waits for disks and networks; others, of its own, read ahead (ahead.h). */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_RESTORE_H
@@ -31,6 +34,7 @@ struct restore_options {
     uint64_t to_index;   /* Stop at this log index at the latest; 0: no limit. */
     bool is_temporary;   /* As in store_options. */
     bool or_latest;      /* If the archive ends before that point, its end will do. */
+    bool accepts_mismatch; /* Keep the state even if its last step has another hash or revision. */
     unsigned n_threads;  /* That read ahead, 16 MiB each; 0: RESTORE_THREADS. */
     void *data;
     bool (*is_canceled)(void *data); /* As in repository.h. */
@@ -43,6 +47,8 @@ struct restore_options {
     /* A merged object, or the manifest of a full, is damaged, @why says which, and what is in it is
      * taken from elsewhere. May be NULL. */
     void (*on_damage)(void *data, const char *why);
+    /* The restore succeeds, but some steps did not match; @warning says which. May be NULL. */
+    void (*on_mismatch)(void *data, const char *warning);
 };
 
 /* Find out from what to restore; nothing is written. STATUS_NOT_FOUND: there is no such archive,
@@ -67,6 +73,7 @@ struct restore_facts {
     uint64_t state_bytes; /* Imported, as the image has it. */
     uint64_t hash[2];     /* txn_state_hash() */
     unsigned damaged;     /* Merged objects that are, in whose place others were used. */
+    uint64_t mismatches;  /* Steps after which the state had another hash or revision. */
 };
 /* Of the plan, before restore_run(); and what came of it. */
 const struct restore_facts *restore_facts(const struct restore *restore);

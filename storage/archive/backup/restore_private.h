@@ -7,6 +7,16 @@
 #include "storage/archive/backup/restore.h"
 #include "storage/machine/replay.h"
 
+/* Where the replayed state differed from what the archive recorded. */
+struct restore_mismatch {
+    uint64_t first_index; /* Of the first such step, ... */
+    uint64_t last_index;  /* ... and of the last. */
+    /* The last point that matched. */
+    uint64_t good_index;
+    uint64_t good_revision;
+    uint64_t good_time_ms;
+};
+
 struct restore {
     struct restore_options options;
     struct repository *repository;
@@ -27,7 +37,8 @@ struct restore {
     struct replay *replay;
     uint64_t replayed_bytes;
     bool has_arrived;     /* The next step is behind the wanted point. */
-    bool has_failed;      /* A step could not be executed, or gave another state. */
+    bool has_failed;      /* A step could not be executed. */
+    struct restore_mismatch mismatch;
     bool *is_damaged;     /* Beside catalog.merged: what is in it is taken from elsewhere. */
     bool has_damage;      /* One of them is, at least; */
     struct error damage;  /* what is wrong with the last one. */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/core/memory.h"
+#include "base/text/timestamp.h"
 #include "storage/archive/backup/ahead.h"
 #include "storage/archive/backup/restore_private.h"
 
@@ -109,28 +110,70 @@ enum status restore_read_ahead(struct restore *restore, bool with_full, struct e
 
 /* --- Steps --- */
 
+static void note_match(struct restore *restore)
+{
+    restore->mismatch.good_index = restore->facts.index;
+    restore->mismatch.good_revision = restore->facts.revision;
+    restore->mismatch.good_time_ms = restore->facts.time_ms;
+}
+
 static enum status check_step(struct restore *restore, const struct step *step, struct error *error)
 {
     struct restore_facts *facts = &restore->facts;
-    uint64_t revision;
-    enum status status = replay_look(restore->replay, facts->hash, &revision, error);
+    enum status status = replay_look(restore->replay, facts->hash, &facts->revision, error);
 
     if (status != STATUS_OK) {
         return status;
     }
-    if (facts->hash[0] != step->hash[0] || facts->hash[1] != step->hash[1] ||
-        revision != step->revision) {
-        return error_set(error, STATUS_CORRUPT,
-                         "at log index %" PRIu64
-                         ", the restored state differs from the original: revision %" PRIu64
-                         " instead of %" PRIu64 ", or a different hash",
-                         step->index, revision, step->revision);
-    }
     facts->index = step->index;
     facts->term = step->term;
-    facts->revision = step->revision;
     facts->time_ms = step->time_ms;
     facts->steps++;
+    if (memcmp(facts->hash, step->hash, sizeof facts->hash) == 0 &&
+        facts->revision == step->revision) {
+        note_match(restore);
+        return STATUS_OK;
+    }
+    if (facts->mismatches++ == 0) {
+        restore->mismatch.first_index = step->index;
+    }
+    restore->mismatch.last_index = step->index;
+    return STATUS_OK;
+}
+
+/* The last step decides: the hash covers all records, so an earlier error would show in it. */
+static enum status judge_mismatches(const struct restore *restore, struct error *error)
+{
+    const struct restore_mismatch *mismatch = &restore->mismatch;
+    const struct restore_options *options = &restore->options;
+    const bool ends_well = mismatch->good_index == restore->facts.index;
+    char warning[ERROR_MAX_TEXT];
+    char good_time[TIMESTAMP_BYTES];
+
+    if (restore->facts.mismatches == 0) {
+        return STATUS_OK;
+    }
+    if (!ends_well && !options->accepts_mismatch) {
+        timestamp_format(mismatch->good_time_ms, good_time);
+        return error_set(error, STATUS_CORRUPT,
+                         "at log index %" PRIu64
+                         ", the restored state differs from the original: it has another hash or "
+                         "revision than the archiving node recorded. The last point that matched "
+                         "is revision %" PRIu64 ", %s. If that node was damaged, its entries are "
+                         "still right: restore them with --accept-hash-mismatch",
+                         restore->facts.index, mismatch->good_revision, good_time);
+    }
+    (void)snprintf(warning, sizeof warning,
+                   "between log indexes %" PRIu64 " and %" PRIu64 ", %" PRIu64
+                   " of the steps did not give the recorded hash or revision; %s",
+                   mismatch->first_index, mismatch->last_index, restore->facts.mismatches,
+                   ends_well ? "the last step did, so the restored state is right, and the node "
+                               "that archived those steps was damaged"
+                             : "the restored state is the result of the archived entries, and no "
+                               "hash confirms it"); /* Fits. */
+    if (options->on_mismatch != NULL) {
+        options->on_mismatch(options->data, warning);
+    }
     return STATUS_OK;
 }
 
@@ -254,6 +297,7 @@ enum status restore_replay(struct restore *restore, struct error *error)
     const struct stop *after = NULL;
     enum status status = STATUS_OK;
 
+    note_match(restore);
     while (status == STATUS_OK && !restore->has_arrived &&
            find_stop(restore, restore->facts.index, after, &stop)) {
         status = replay_stop(restore, &stop, error);
@@ -262,6 +306,9 @@ enum status restore_replay(struct restore *restore, struct error *error)
     }
     if (status == STATUS_OK) {
         status = check_end(restore, error);
+    }
+    if (status == STATUS_OK) {
+        status = judge_mismatches(restore, error);
     }
     return status == STATUS_OK ? replay_flush(restore->replay, error) : status;
 }

@@ -110,6 +110,7 @@ static void note(struct archive_fixture *f, uint64_t first_index, struct slice e
                                             .revision = step.revision,
                                             .time_ms = step.time_ms,
                                             .hash = {step.hash[0], step.hash[1]}};
+    step.hash[0] ^= f->wrong_bits;
     journal_append(f->journal, &step);
 }
 
@@ -240,6 +241,13 @@ static void on_damage(void *data, const char *why)
     (void)snprintf(f->damage, sizeof f->damage, "%s", why); /* As long as it can be. */
 }
 
+static void on_mismatch(void *data, const char *warning)
+{
+    struct archive_fixture *f = data;
+
+    (void)snprintf(f->mismatch, sizeof f->mismatch, "%s", warning); /* As long as it can be. */
+}
+
 enum status archive_fixture_restore(struct archive_fixture *f, uint64_t to_revision,
                                     uint64_t to_time_ms, struct restore_facts *facts)
 {
@@ -250,12 +258,15 @@ enum status archive_fixture_restore(struct archive_fixture *f, uint64_t to_revis
                                             .or_latest = f->or_latest,
                                             .n_threads = f->n_threads,
                                             .data = f,
-                                            .on_damage = on_damage};
+                                            .accepts_mismatch = f->accepts_mismatch,
+                                            .on_damage = on_damage,
+                                            .on_mismatch = on_mismatch};
     struct restore *restore;
     char directory[128];
     enum status status;
 
     f->damage[0] = '\0';
+    f->mismatch[0] = '\0';
     status = restore_open(&options, &restore, &f->error);
     if (status != STATUS_OK) {
         return status;

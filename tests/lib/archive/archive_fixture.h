@@ -39,6 +39,9 @@ struct archive_fixture {
     unsigned n_restores;
     unsigned n_threads;          /* Of restores; 0: the default. */
     bool or_latest;              /* Of restores. */
+    bool accepts_mismatch;       /* Of restores. */
+    uint64_t wrong_bits;         /* Of the hashes that go to the journal, as on a damaged node. */
+    char mismatch[ERROR_MAX_TEXT]; /* The last restore's warning about hashes; "": none. */
     char damage[ERROR_MAX_TEXT]; /* What the last restore went around; "": nothing. */
     struct error error;
 };

@@ -52,7 +52,7 @@ static void execute(struct fixture *f, uint64_t index, uint64_t hash)
 {
     const uint64_t whole[2] = {hash, 7};
 
-    comparison_executed(&f->comparison, index, whole);
+    comparison_executed(&f->comparison, index, whole, 0);
 }
 
 static void hear(struct fixture *f, uint64_t id, uint64_t index, uint64_t hash)
@@ -103,7 +103,7 @@ static void half_of_the_hash_is_not_enough_to_be_equal(void **state)
     struct fixture *f = *state;
     const uint64_t own[2] = {5, 8};
 
-    comparison_executed(&f->comparison, COMPARISON_EVERY, own);
+    comparison_executed(&f->comparison, COMPARISON_EVERY, own, 0);
     hear(f, 2, COMPARISON_EVERY, 5);
     hear(f, 3, COMPARISON_EVERY, 5);
 
@@ -375,6 +375,29 @@ static void the_newest_marks_and_the_last_index_are_told(void **state)
     assert_true(has_newest);
 }
 
+/* The others have moved on when they tell it, and so has this node. */
+static void the_first_entry_of_a_second_is_compared(void **state)
+{
+    struct fixture *f = *state;
+    struct comparison *healthy = calloc(1, sizeof *healthy);
+    const uint64_t right[2] = {5, 7};
+    const uint64_t wrong[2] = {6, 7};
+    struct frame_marks told;
+
+    comparison_init(healthy, 2);
+    for (uint64_t index = 1; index <= 20; index++) {
+        if (index <= 15) {
+            comparison_executed(&f->comparison, index, wrong, 5000 + 100 * index);
+        }
+        comparison_executed(healthy, index, right, 5000 + 100 * index);
+    }
+    comparison_tell(healthy, &told);
+    comparison_heard(&f->comparison, 2, &told);
+    comparison_heard(&f->comparison, 3, &told);
+    assert_int_equal(judge(f)->wrong_index, 10);
+    free(healthy);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -398,6 +421,7 @@ int main(void)
         TEST(a_difference_that_is_mended_is_over),
         TEST(members_that_left_are_dropped_and_the_others_kept),
         TEST(without_voters_nothing_is_judged),
+        TEST(the_first_entry_of_a_second_is_compared),
         TEST(the_newest_marks_and_the_last_index_are_told),
     };
 
