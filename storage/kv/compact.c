@@ -7,6 +7,7 @@
 
 #include "base/os/files.h"
 #include "storage/kv/bulk.h"
+#include "storage/kv/record.h"
 #include "storage/kv/store_private.h"
 
 #define COPY_SUFFIX ".compact"
@@ -50,6 +51,7 @@ static enum status fill(struct txn *txn, struct bulk *bulk, const struct compact
 {
     static const uint8_t lowest_key[] = {LOCAL_MARK + 1};
     uint64_t copied_bytes = 0;
+    uint64_t hash[2] = {0, 0};
     struct cursor *cursor;
     struct slice key;
     struct slice payload;
@@ -60,6 +62,7 @@ static enum status fill(struct txn *txn, struct bulk *bulk, const struct compact
         for (found = cursor_seek(cursor, slice_of(lowest_key, 1), &key, &payload);
              found == STATUS_OK && status == STATUS_OK;
              found = cursor_next(cursor, &key, &payload)) {
+            record_hash_add(hash, key, payload);
             status = bulk_put(bulk, key, payload, error);
             if (status == STATUS_OK && bulk_unkept_bytes(bulk) >= STEP_BYTES) {
                 status = keep_step(bulk, compaction, &copied_bytes, error);
@@ -69,6 +72,11 @@ static enum status fill(struct txn *txn, struct bulk *bulk, const struct compact
     }
     if (status != STATUS_OK) {
         return status;
+    }
+    if (found == STATUS_END && memcmp(hash, txn_state(txn)->hash, sizeof hash) != 0) {
+        return error_set(error, STATUS_CORRUPT,
+                         "the state in \"%s\" is damaged: its records do not match its state hash",
+                         txn->store->directory);
     }
     return found == STATUS_END ? bulk_finish(bulk, txn_state(txn), error)
                                : error_set(error, found, "could not read the state in \"%s\": %s",

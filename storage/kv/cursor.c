@@ -142,9 +142,9 @@ static enum status move_lmdb(struct cursor *cursor, MDB_cursor_op op)
 
 static enum status place_lmdb(struct cursor *cursor, struct slice key, bool may_equal)
 {
-    MDB_val at = val_of(key);
+    MDB_val at = {0};
     MDB_val value = {0};
-    int rv = mdb_cursor_get(cursor->mdb, &at, &value, MDB_SET_RANGE);
+    int rv = lookup_seek(cursor->txn->store, cursor->mdb, key, &at, &value);
 
     if (rv != 0 && rv != MDB_NOTFOUND) {
         return store_status(cursor->txn->store, rv);
@@ -230,6 +230,18 @@ static void prefetch_record(struct txn *txn, const struct layer *layer)
     prefetch_access(&txn->prefetch, txn->store, layer->bytes);
 }
 
+/* A damaged key can make its record seem to be beyond the limit. */
+static enum status end_walk(struct cursor *cursor)
+{
+    const struct layer *file = &cursor->layers[LAYER_LMDB];
+
+    cursor->direction = NOWHERE;
+    return file->stands &&
+                   lookup_check_neighbor(cursor->txn->store, file->key, file->bytes) != STATUS_OK
+               ? STATUS_CORRUPT
+               : STATUS_END;
+}
+
 static enum status take(struct cursor *cursor, struct slice *found, struct slice *payload)
 {
     struct layer *layer;
@@ -243,8 +255,7 @@ static enum status take(struct cursor *cursor, struct slice *found, struct slice
         }
     }
     if (layer == NULL) {
-        cursor->direction = NOWHERE;
-        return STATUS_END;
+        return end_walk(cursor);
     }
     prefetch_record(cursor->txn, layer);
     status = store_open_record(cursor->txn->store, layer->key, layer->bytes, &opened);

@@ -1,7 +1,8 @@
 /* A scrub goes so:
  *
  * 1. Steps walk the tree "state" in the order of keys, each in a read transaction of its own, from
- *    behind the key where the one before ended. Each record is checked and added to a sum.
+ *    behind the key where the one before ended. Each record is checked and added to a sum. The
+ *    first and the last key of each leaf are looked up, because a walk reads no keys of branches.
  * 2. A flush between two steps calls scrub_replaced() for each record that it writes. Behind the
  *    place of the scrub, what was there is taken from the sum, and what comes is added. In front of
  *    it nothing is done: it will be read as it is then.
@@ -18,6 +19,8 @@
 #include "base/core/check.h"
 #include "storage/kv/record.h"
 #include "storage/kv/store_private.h"
+
+#define LEAF_PAGE 2U /* The flags of one. */
 
 static struct slice position_of(const struct scrub *scrub)
 {
@@ -78,26 +81,113 @@ static enum status take_record(struct store *store, MDB_val mdb_key, MDB_val val
     return status;
 }
 
+/* Does a search from the root lead to the record at @key? */
+static enum status look_up(struct store *store, MDB_val key)
+{
+    MDB_val value;
+    int rv = mdb_get(store->scrub.mdb, store->records, &key, &value);
+
+    if (rv == MDB_NOTFOUND) {
+        store_note_damage(store, "a search does not find a record that is there");
+        return STATUS_CORRUPT;
+    }
+    return store_status(store, rv);
+}
+
+/* Keys point into the map, which begins at a page boundary. */
+static bool share_leaf(MDB_val a, MDB_val b, size_t page_bytes)
+{
+    return (uintptr_t)a.mv_data / page_bytes == (uintptr_t)b.mv_data / page_bytes;
+}
+
+/* Of the leaf that holds @key, in the layout of LMDB 0.9. Reads use neither a page's number nor the
+ * bounds of its free space, but a write would free another page, or write outside its copy of this
+ * one. *@map is where the file is mapped: 0 for the first call, which sets it. */
+static bool has_valid_header(MDB_val key, size_t page_bytes, uintptr_t *map)
+{
+    const uint8_t *page = (const uint8_t *)key.mv_data - (uintptr_t)key.mv_data % page_bytes;
+    struct {
+        size_t number;
+        uint16_t unused;
+        uint16_t flags;
+        uint16_t lower; /* The end of the offsets of the records, which follow. */
+        uint16_t upper; /* The lowest of these offsets. */
+    } header;
+    size_t lowest = page_bytes;
+
+    if (MDB_VERSION_MAJOR != 0) {
+        return true;
+    }
+    memcpy(&header, page, sizeof header);
+    if (*map == 0) {
+        *map = (uintptr_t)page - header.number * page_bytes;
+    }
+    if (header.flags != LEAF_PAGE || header.number != ((uintptr_t)page - *map) / page_bytes ||
+        header.lower > header.upper || header.upper > page_bytes) {
+        return false;
+    }
+    for (size_t at = sizeof header; at < header.lower; at += sizeof(uint16_t)) {
+        uint16_t offset;
+
+        memcpy(&offset, page + at, sizeof offset);
+        lowest = offset < lowest ? offset : lowest;
+    }
+    return lowest == header.upper;
+}
+
+/* @before is the record that this step has read before @key; without data if there is none. */
+static enum status check_new_leaf(struct store *store, MDB_val before, MDB_val key,
+                                  size_t page_bytes, uintptr_t *map)
+{
+    enum status status = STATUS_OK;
+
+    if (before.mv_data != NULL) {
+        if (share_leaf(before, key, page_bytes)) {
+            return STATUS_OK;
+        }
+        status = look_up(store, before);
+    }
+    if (status == STATUS_OK && !has_valid_header(key, page_bytes, map)) {
+        store_note_damage(store, "a page has a wrong header");
+        status = STATUS_CORRUPT;
+    }
+    return status == STATUS_OK ? look_up(store, key) : status;
+}
+
 /* Read on until the bounds of a step, or the end: STATUS_END. */
 static enum status walk(struct store *store, MDB_cursor *cursor)
 {
     struct scrub *scrub = &store->scrub;
     uint64_t records = scrub->progress.records + SCRUB_STEP_RECORDS;
     uint64_t bytes = scrub->progress.bytes + SCRUB_STEP_BYTES;
+    MDB_val before = {0};
     MDB_val value = {0};
     MDB_val key = {0};
-    int rv = start_behind(scrub, cursor, &key, &value);
+    uintptr_t map = 0;
+    MDB_stat tree;
+    enum status status;
+    int rv = mdb_stat(scrub->mdb, store->records, &tree);
 
+    rv = rv != 0 ? rv : start_behind(scrub, cursor, &key, &value);
     while (rv == 0) {
-        enum status status = take_record(store, key, value);
-
-        if (status != STATUS_OK || scrub->progress.records >= records ||
-            scrub->progress.bytes >= bytes) {
+        status = take_record(store, key, value);
+        if (status == STATUS_OK) {
+            status = check_new_leaf(store, before, key, tree.ms_psize, &map);
+        }
+        if (status != STATUS_OK) {
             return status;
         }
+        if (scrub->progress.records >= records || scrub->progress.bytes >= bytes) {
+            return look_up(store, key); /* It may be the last of its leaf. */
+        }
+        before = key;
         rv = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
     }
-    return rv == MDB_NOTFOUND ? STATUS_END : store_status(store, rv);
+    if (rv != MDB_NOTFOUND) {
+        return store_status(store, rv);
+    }
+    status = before.mv_data == NULL ? STATUS_OK : look_up(store, before);
+    return status == STATUS_OK ? STATUS_END : status;
 }
 
 /* There are few of them, and no flush may change them unseen: all at once. */
@@ -186,6 +276,26 @@ enum status scrub_step(struct store *store, struct scrub_progress *progress, str
     *progress = scrub->progress;
     progress->is_complete = status == STATUS_END;
     return STATUS_OK;
+}
+
+enum status scrub_if_small(struct store *store, bool *was_scrubbed, struct error *error)
+{
+    const bool was_running = store->scrub.is_running;
+    struct scrub_progress progress = {.is_complete = false};
+    struct store_statistics sizes;
+    enum status status = store_statistics(store, &sizes, error);
+
+    *was_scrubbed = status == STATUS_OK && sizes.file_bytes <= SCRUB_SMALL_BYTES;
+    if (!*was_scrubbed) {
+        return status;
+    }
+    begin_anew(&store->scrub);
+    while (status == STATUS_OK && !progress.is_complete) {
+        status = scrub_step(store, &progress, error);
+    }
+    /* Only a saved position has to be replaced. A damaged file is not written to. */
+    store->scrub.is_unsaved = was_running && status == STATUS_OK;
+    return status;
 }
 
 /* --- What a flush does to it --- */

@@ -33,6 +33,12 @@ struct scrub_progress {
 MUST_USE enum status scrub_step(struct store *store, struct scrub_progress *progress,
                                 struct error *error);
 
+/* A file up to this size is read in about a second. */
+#define SCRUB_SMALL_BYTES (UINT64_C(256) << 20)
+
+/* Scrub all at once, if the file is that small. Before anything is flushed. As scrub_step(). */
+MUST_USE enum status scrub_if_small(struct store *store, bool *was_scrubbed, struct error *error);
+
 /* When to scrub: every @interval, at most a tenth of the time of the thread that does it, and at most
  * SCRUB_FAULTS_PER_SECOND disk reads. Time is monotonic, in nanoseconds. */
 struct scrub_schedule {

@@ -50,8 +50,7 @@ static enum status status_from_lmdb(int rv)
         return STATUS_DISK_FULL;
     case MDB_READERS_FULL:
         return STATUS_BUSY;
-    case MDB_VERSION_MISMATCH:
-        return STATUS_UNSUPPORTED;
+    case MDB_VERSION_MISMATCH: /* Unless file_format_is_foreign(). */
     case MDB_INVALID:
         return STATUS_CORRUPT;
     case MDB_BAD_TXN: /* An earlier call in the same transaction failed. */
@@ -108,6 +107,28 @@ enum status store_fail(struct store *store, int rv, const char *what, struct err
     return error_set(error, store_status(store, rv), "could not %s \"%s\": %s", what,
                      store->directory,
                      rv == MDB_MAP_FULL || rv == ENOMEM ? shortage.text : mdb_strerror(rv));
+}
+
+static void (*assertion_handler)(const char *message);
+
+void store_on_assertion(void (*handler)(const char *message))
+{
+    assertion_handler = handler;
+}
+
+_Thread_local volatile sig_atomic_t page_call_is_running;
+
+bool store_is_following_pages(void)
+{
+    return page_call_is_running != 0;
+}
+
+static void on_assertion(MDB_env *env, const char *message)
+{
+    (void)env;
+    if (assertion_handler != NULL) {
+        assertion_handler(message);
+    }
 }
 
 /* --- Opening --- */
@@ -185,6 +206,29 @@ static uint64_t choose_map_size(const struct store *store)
     return (size + page - 1) / page * page;
 }
 
+static enum status refuse_env(struct store *store, int rv, struct error *error)
+{
+    if ((rv == MDB_INVALID || rv == MDB_VERSION_MISMATCH) &&
+        file_format_is_foreign(store->directory, rv)) {
+        return error_set(error, STATUS_UNSUPPORTED,
+                         "could not open store \"%s\": it was written by another version of LMDB "
+                         "than this program uses (%s): run the build that wrote it, or let an "
+                         "empty node replace this member",
+                         store->directory, mdb_version(NULL, NULL, NULL));
+    }
+    return store_fail(store, rv, "open store", error);
+}
+
+/* LMDB leaves this to its caller. A process that restarts itself would keep a replaced state file
+ * open, and its disk space in use. */
+static int close_on_exec(MDB_env *env)
+{
+    int fd;
+    int rv = mdb_env_get_fd(env, &fd);
+
+    return rv != 0 || fcntl(fd, F_SETFD, FD_CLOEXEC) == 0 ? rv : errno;
+}
+
 static enum status open_env(struct store *store, struct error *error)
 {
     unsigned readers =
@@ -198,13 +242,17 @@ static enum status open_env(struct store *store, struct error *error)
     }
     CHECK((unsigned)mdb_env_get_maxkeysize(store->env) >= LIMIT_STATE_KEY_BYTES);
     rv = mdb_env_set_mapsize(store->env, (size_t)choose_map_size(store));
+    if (store->options.on_damage != NULL) {
+        CHECK(mdb_env_set_assert(store->env, on_assertion) == 0);
+    }
     rv = rv != 0 ? rv : mdb_env_set_maxdbs(store->env, 2);
     rv = rv != 0 ? rv : mdb_env_set_maxreaders(store->env, readers + 2); /* Writer and scrub. */
     rv = rv != 0 ? rv : mdb_env_open(store->env, store->directory, MDB_NOTLS, FILE_MODE);
+    rv = rv != 0 ? rv : close_on_exec(store->env);
     /* What a killed process left in the table of readers would keep old pages from being used. */
     rv = rv != 0 ? rv : mdb_reader_check(store->env, &dead);
     if (rv != 0) {
-        status = store_fail(store, rv, "open store", error);
+        status = refuse_env(store, rv, error);
         mdb_env_close(store->env);
     }
     return status;
@@ -323,11 +371,22 @@ static enum status load_layers(struct store *store, struct error *error)
     return STATUS_OK;
 }
 
+/* The trees are made in the first transaction, so only a file without one may lack them. */
+static bool is_new(const struct store *store)
+{
+    MDB_envinfo info;
+
+    return mdb_env_info(store->env, &info) == 0 && info.me_last_txnid == 0;
+}
+
 static enum status open_trees(struct store *store, struct error *error)
 {
     enum status status;
     int rv = find_trees(store);
 
+    if (rv == MDB_NOTFOUND && !is_new(store)) {
+        rv = MDB_CORRUPTED;
+    }
     if (rv == MDB_NOTFOUND) {
         status = make_trees(store, error);
         if (status != STATUS_OK) {
@@ -411,6 +470,7 @@ void store_close(struct store *store)
         return;
     }
     CHECK(!store->writer.is_active);
+    lookup_close(&store->writer);
     mdb_txn_abort(store->writer.mdb);
     scrub_close(store);
     free(store->writer.steps);

@@ -42,6 +42,12 @@ struct store_options {
 MUST_USE enum status store_open(const struct store_options *options, struct store **store,
                                 struct error *error);
 
+/* LMDB aborts the process when one of its assertions fails, which damaged pages can cause. For the
+ * stores that have on_damage(), @handler is called before that, in the thread that failed. */
+void store_on_assertion(void (*handler)(const char *message));
+/* For a signal handler: is this thread in a call of LMDB that a damaged page can crash? */
+bool store_is_following_pages(void);
+
 /* No transaction may be open. What is not flushed is gone, as after a crash. Accepts NULL. */
 void store_close(struct store *store);
 
@@ -93,6 +99,9 @@ struct state *txn_state(struct txn *txn);
 void txn_state_hash(struct txn *txn, uint64_t hash[2]);
 /* The same of facts that were read elsewhere. Pure. */
 void store_state_hash(const struct state *state, uint64_t hash[2]);
+
+/* The caller has walked all records, and they do not match the hash: call on_damage(). */
+void txn_note_damage(struct txn *txn, const char *what);
 
 /* What is committed and not flushed. The apply thread, without a write transaction. */
 struct store_unflushed {

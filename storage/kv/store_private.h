@@ -9,6 +9,7 @@
 
 #include "base/core/limits.h"
 #include "storage/kv/memtable.h"
+#include "storage/kv/page_calls.h"
 #include "storage/kv/prefetch.h"
 #include "storage/kv/read_ahead.h"
 #include "storage/kv/row_format.h"
@@ -53,6 +54,7 @@ struct fronts {
 struct txn {
     struct store *store;
     MDB_txn *mdb; /* Read-only, reset between uses; NULL before the first. */
+    MDB_cursor *lookups[2]; /* For the trees "state" and "local"; NULL before the first use. */
     struct layers layers;
     bool is_write;
     bool is_active;
@@ -144,6 +146,20 @@ int store_save_state(struct store *store, MDB_txn *mdb, const struct state *stat
 /* Read it, in the read transaction @mdb. */
 enum status store_load_state(struct store *store, MDB_txn *mdb, struct state *state,
                              struct error *error);
+
+/* Find the sealed record @wanted in LMDB. STATUS_NOT_FOUND only if the records around its place are
+ * intact; else STATUS_CORRUPT, after damage was told. */
+enum status lookup_get(struct txn *txn, MDB_dbi tree, struct slice wanted, struct slice *bytes);
+/* MDB_SET_RANGE with the same check. Gives LMDB's result; MDB_CORRUPTED after damage was told. */
+int lookup_seek(struct store *store, MDB_cursor *cursor, struct slice wanted, MDB_val *key,
+                MDB_val *value);
+/* Check a record whose key decided that a search or a walk ends. STATUS_CORRUPT, as above. */
+enum status lookup_check_neighbor(struct store *store, struct slice key, struct slice bytes);
+/* Before the transaction is freed. */
+void lookup_close(struct txn *txn);
+
+/* LMDB refused to open the file in @directory with @rv. Did another version of LMDB write it? */
+bool file_format_is_foreign(const char *directory, int rv);
 
 /* A record was put under @key. */
 void front_note_put(struct fronts *fronts, struct slice key);

@@ -138,6 +138,7 @@ void txn_reader_close(struct txn *txn)
     }
     CHECK(!txn->is_write);
     CHECK(!txn->is_active);
+    lookup_close(txn);
     mdb_txn_abort(txn->mdb);
     free(txn);
 }
@@ -250,6 +251,11 @@ void txn_state_hash(struct txn *txn, uint64_t hash[2])
     store_state_hash(&txn->layers.state, hash);
 }
 
+void txn_note_damage(struct txn *txn, const char *what)
+{
+    store_note_damage(txn->store, what);
+}
+
 /* --- Records --- */
 
 enum status store_open_record(struct store *store, struct slice key, struct slice bytes,
@@ -264,20 +270,6 @@ enum status store_open_record(struct store *store, struct slice key, struct slic
         store_note_damage(store, what);
     }
     return status;
-}
-
-static enum status get_from_lmdb(struct txn *txn, MDB_dbi tree, struct slice key,
-                                 struct slice *bytes)
-{
-    MDB_val mdb_key = val_of(key);
-    MDB_val value;
-    int rv = mdb_get(txn->mdb, tree, &mdb_key, &value);
-
-    if (rv != 0) {
-        return store_status(txn->store, rv);
-    }
-    *bytes = slice_of_val(value);
-    return STATUS_OK;
 }
 
 /* @key as the memtables know it, and as LMDB does. */
@@ -298,7 +290,7 @@ static enum status get_sealed(struct txn *txn, struct slice marked_key, MDB_dbi 
     if (found == MEMTABLE_DELETED) {
         return STATUS_NOT_FOUND;
     }
-    return found == MEMTABLE_NOTHING ? get_from_lmdb(txn, tree, key, bytes) : STATUS_OK;
+    return found == MEMTABLE_NOTHING ? lookup_get(txn, tree, key, bytes) : STATUS_OK;
 }
 
 static enum status get(struct txn *txn, struct slice marked_key, MDB_dbi tree, struct slice key,

@@ -5,8 +5,8 @@
  * The state never gets ahead of it on disk: journal_sync() goes before each flush of the state, so
  * that what a crash takes from here is executed again from the log, and written again. What cannot
  * be kept is a gap: steps on both sides of it are there, and whoever reads is told. There is one if
- * the disk is full or fails, or is too slow for too long, if all is larger than it may get, or if
- * the node took a state from another one.
+ * the disk is full, fails, damages a file or is too slow for too long, if all is larger than it may
+ * get, or if the node took a state from another one.
  *
  * Files are DIRECTORY/FIRST-LAST, with log indexes of 20 digits, and DIRECTORY/FIRST-open. */
 #ifndef HOLDFAST_STORAGE_JOURNAL_H

@@ -147,7 +147,12 @@ static enum status close_left_over(struct journal_files *files, struct file *fil
         return files_error("open the last file in", files->directory, error);
     }
     status = files_read(fd, 0, file->bytes, name, &bytes, error);
-    if (status != STATUS_OK) {
+    if (status == STATUS_IO) { /* It becomes a gap. Otherwise every start would fail here. */
+        log_warn("journal", "removing an unreadable file in \"{file.directory}%s\": %s",
+                 files->directory, error->text);
+        buffer_clear(&bytes);
+        status = STATUS_OK;
+    } else if (status != STATUS_OK) {
         status = error_prefix(error, "\"%s\"", files->directory);
     }
     walk = buffer_slice(&bytes);
@@ -618,10 +623,9 @@ static enum status read_file(struct journal_files *files, size_t i, uint64_t *af
         status = read_part(file, fd, name, after, max_bytes - (steps->size - before), steps, error);
     }
     (void)close(fd); /* Only read. */
-    if (status == STATUS_CORRUPT) {
-        return error_set(error, STATUS_NOT_FOUND,
-                         "the entries after %" PRIu64 " are damaged in \"%s\"", *after,
-                         files->directory);
+    if (status == STATUS_CORRUPT || status == STATUS_IO) {
+        return error_set(error, STATUS_NOT_FOUND, "the entries after %" PRIu64 " are %s in \"%s\"",
+                         *after, status == STATUS_IO ? "unreadable" : "damaged", files->directory);
     }
     return status == STATUS_OK ? STATUS_OK : error_prefix(error, "\"%s\"", files->directory);
 }

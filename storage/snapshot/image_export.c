@@ -114,6 +114,7 @@ static enum status write_image(struct walk *walk, struct txn *txn, struct image_
         status = walk_records(walk, txn, writer);
     }
     if (status == STATUS_OK && memcmp(walk->hash, walk->facts->state.hash, sizeof walk->hash) != 0) {
+        txn_note_damage(txn, "its records do not match its state hash");
         status = error_set(walk->error, STATUS_CORRUPT,
                            "the records of the state do not match the state hash");
     }

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 
 #include "base/os/usage.h"
+#include "storage/kv/compact.h"
 #include "storage/kv/record.h"
 #include "storage/kv/scrub.h"
 #include "storage/kv/store_private.h"
@@ -397,6 +398,132 @@ static void an_old_record_in_the_place_of_a_new_one_is_found(void **state)
     assert_found(f, "a record is missing, or an old one has reappeared");
 }
 
+/* Change the byte at @offset of the first page with @flags (1: a branch, 2: a leaf) that has
+ * records. With @in_key, the offset counts from the last byte of its second key. */
+static void change_page(struct fixture *f, uint16_t flags, bool in_key, size_t offset, uint8_t bits)
+{
+    const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
+    uint8_t *page = malloc(page_bytes);
+    uint16_t header[10];
+    char path[128];
+    off_t at = 0;
+    int fd;
+
+    (void)snprintf(path, sizeof path, "%s/data.mdb", f->directory);
+    fd = open(path, O_RDWR | O_CLOEXEC);
+    do {
+        at += (off_t)page_bytes;
+        assert_int_equal(pread(fd, page, page_bytes, at), page_bytes);
+        memcpy(header, page, sizeof header);
+    } while (header[5] != flags || memmem(page, page_bytes, "record-", 7) == NULL);
+    offset += in_key ? header[9] + 8 + strlen("record-0000") : 0;
+    page[offset] ^= bits;
+    assert_int_equal(pwrite(fd, page, page_bytes, at), page_bytes);
+    assert_int_equal(close(fd), 0);
+    free(page);
+}
+
+/* No record is reported as missing. Gives how many reads found the damage. */
+static unsigned read_all(struct fixture *f)
+{
+    unsigned n_failed = 0;
+    struct slice value;
+    struct txn *txn = NULL;
+    char text[32];
+
+    for (unsigned i = 0; i < RECORDS; i++) {
+        enum status status;
+
+        assert_int_equal(txn_begin_read(f->store, &txn, &f->error), STATUS_OK);
+        status = txn_get(txn, name(text, i), &value);
+        txn_end_read(txn);
+        assert_true(status == STATUS_OK || status == STATUS_CORRUPT);
+        n_failed += status == STATUS_CORRUPT;
+    }
+    txn_reader_close(txn);
+    return n_failed;
+}
+
+static void a_flipped_bit_of_a_key_is_no_missing_record(void **state)
+{
+    fill(*state);
+    change_page(*state, 2, true, 0, 0x40);
+    assert_true(read_all(*state) > 0);
+}
+
+static void a_flipped_bit_of_a_branch_is_found_by_scrubs_and_reads(void **state)
+{
+    struct fixture *f = *state;
+
+    fill(f);
+    change_page(f, 1, true, 0, 0x40);
+    assert_found(f, "does not find a record");
+    assert_true(read_all(f) > 0);
+}
+
+static void a_wrong_page_header_is_found_before_a_write_uses_it(void **state)
+{
+    static const size_t offsets[] = {0, 10, 14}; /* Its number, its flags, its free space. */
+    struct fixture *f = *state;
+
+    fill(f);
+    for (size_t i = 0; i < sizeof offsets / sizeof offsets[0]; i++) {
+        f->damages = 0;
+        change_page(f, 2, false, offsets[i], 0x10);
+        assert_found(f, "wrong header");
+        change_page(f, offsets[i] == 10 ? 0x12 : 2, false, offsets[i], 0x10);
+        store_close(f->store);
+        open_store(f);
+    }
+}
+
+static void a_compaction_does_not_hide_missing_records(void **state)
+{
+    struct fixture *f = *state;
+    struct compaction compaction = {.data = NULL};
+
+    fill(f);
+    store_close(f->store);
+    f->store = NULL;
+    change_page(f, 2, false, 12, 0x02); /* The number of its records. */
+    assert_int_equal(compact_store(f->directory, &compaction, &f->error), STATUS_CORRUPT);
+}
+
+static void another_version_of_lmdb_is_no_damage(void **state)
+{
+    struct fixture *f = *state;
+    const uint32_t version = 2;
+    char path[128];
+    int fd;
+
+    store_close(f->store);
+    f->store = NULL;
+    (void)snprintf(path, sizeof path, "%s/data.mdb", f->directory);
+    fd = open(path, O_RDWR | O_CLOEXEC);
+    assert_int_equal(pwrite(fd, &version, sizeof version, 20), sizeof version);
+    assert_int_equal(store_open(&f->options, &f->store, &f->error), STATUS_CORRUPT);
+    assert_int_equal(pwrite(fd, &version, sizeof version, sysconf(_SC_PAGESIZE) + 20), 4);
+    assert_int_equal(store_open(&f->options, &f->store, &f->error), STATUS_UNSUPPORTED);
+    assert_non_null(strstr(f->error.text, "another version of LMDB"));
+    assert_int_equal(close(fd), 0);
+}
+
+static void only_a_small_file_is_scrubbed_at_once(void **state)
+{
+    struct fixture *f = *state;
+    bool was_scrubbed;
+    char path[128];
+
+    fill(f);
+    change_page(f, 2, true, 0, 0x40);
+    (void)snprintf(path, sizeof path, "%s/data.mdb", f->directory);
+    assert_int_equal(truncate(path, SCRUB_SMALL_BYTES + 1), 0);
+    assert_int_equal(scrub_if_small(f->store, &was_scrubbed, &f->error), STATUS_OK);
+    assert_false(was_scrubbed);
+    assert_int_equal(truncate(path, SCRUB_SMALL_BYTES), 0);
+    assert_int_equal(scrub_if_small(f->store, &was_scrubbed, &f->error), STATUS_CORRUPT);
+}
+
 /* It must not go unnoticed into the sum. */
 static void a_flush_over_a_damaged_record_tells_it(void **state)
 {
@@ -634,6 +761,12 @@ int main(void)
         TEST(a_record_that_was_lost_is_found),
         TEST(a_record_that_came_back_is_found),
         TEST(an_old_record_in_the_place_of_a_new_one_is_found),
+        TEST(a_flipped_bit_of_a_key_is_no_missing_record),
+        TEST(a_flipped_bit_of_a_branch_is_found_by_scrubs_and_reads),
+        TEST(a_wrong_page_header_is_found_before_a_write_uses_it),
+        TEST(a_compaction_does_not_hide_missing_records),
+        TEST(another_version_of_lmdb_is_no_damage),
+        TEST(only_a_small_file_is_scrubbed_at_once),
         TEST(a_flush_over_a_damaged_record_tells_it),
         TEST(a_scrub_resumes_from_the_last_flush_after_a_crash),
         TEST(only_an_unfinished_scrub_is_due_at_a_restart),

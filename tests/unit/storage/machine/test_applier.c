@@ -450,13 +450,15 @@ static void damage_that_a_scrub_finds_is_a_failure(void **state)
 {
     struct fixture *f = *state;
 
-    push_put(f, "nobody-reads-this");
-    push(f, APPLIED_DURABLE, 1);
-    wait_done(f, 2);
+    push_put(f, "a"); /* A lookup that finds nothing checks the records beside its place. */
+    push_put(f, "z");
+    push_operation(f, "default", item_put("m", "nobody-reads-this"));
+    push(f, APPLIED_DURABLE, 3);
+    wait_done(f, 4);
     flip(f, "nobody-reads-this");
     applier_close(f->applier);
     open_applier(f, 1);
-    wait_done(f, 3);
+    wait_done(f, 5);
 
     assert_int_equal(f->n_failures, 1);
     assert_int_equal(f->failure, STATUS_CORRUPT);

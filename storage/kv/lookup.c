@@ -1,0 +1,103 @@
+/* Looks keys up in LMDB, and checks what a miss depends on.
+ *
+ * A record's checksum protects only the reads that find it. A flipped bit in a key or a branch page
+ * makes a search end in the wrong place, which looks like a missing record. So the two records
+ * around that place must be in order, and have valid checksums. */
+#include "storage/kv/record.h"
+#include "storage/kv/store_private.h"
+
+/* A larger record may be on overflow pages, and checking it could cost many disk reads. */
+#define INLINE_BYTES 2000U
+
+enum status lookup_check_neighbor(struct store *store, struct slice key, struct slice bytes)
+{
+    struct slice payload;
+
+    return key.size + bytes.size <= INLINE_BYTES &&
+                   store_open_record(store, key, bytes, &payload) == STATUS_CORRUPT
+               ? STATUS_CORRUPT
+               : STATUS_OK;
+}
+
+/* @side: -1 if the record must be below @wanted, 1 if above. Returns LMDB's result. */
+static int check_side(struct store *store, struct slice wanted, MDB_val key, MDB_val value,
+                      int side)
+{
+    const int order = slice_compare(slice_of_val(key), wanted);
+
+    if (lookup_check_neighbor(store, slice_of_val(key), slice_of_val(value)) != STATUS_OK) {
+        return MDB_CORRUPTED;
+    }
+    if (side < 0 ? order >= 0 : order <= 0) {
+        store_note_damage(store, "a search ends between records that are not in key order");
+        return MDB_CORRUPTED;
+    }
+    return 0;
+}
+
+/* Find the first record at or after @wanted. If it is not equal, the cursor is left before it. */
+static int search(struct store *store, MDB_cursor *cursor, struct slice wanted, MDB_val *key,
+                  MDB_val *value, bool *has_moved)
+{
+    MDB_val before_key;
+    MDB_val before_value;
+    int found;
+    int rv;
+
+    *key = val_of(wanted);
+    *has_moved = false;
+    found = mdb_cursor_get(cursor, key, value, MDB_SET_RANGE);
+    if (found == 0 ? slice_equals(slice_of_val(*key), wanted) : found != MDB_NOTFOUND) {
+        return found;
+    }
+    rv = found == 0 ? check_side(store, wanted, *key, *value, 1) : 0;
+    if (rv != 0) {
+        return rv;
+    }
+    *has_moved = true;
+    rv = mdb_cursor_get(cursor, &before_key, &before_value, found == 0 ? MDB_PREV : MDB_LAST);
+    if (rv == 0) {
+        rv = check_side(store, wanted, before_key, before_value, -1);
+    } else if (rv == MDB_NOTFOUND) {
+        *has_moved = false; /* It is still at the first record. */
+        rv = 0;
+    }
+    return rv != 0 ? rv : found;
+}
+
+int lookup_seek(struct store *store, MDB_cursor *cursor, struct slice wanted, MDB_val *key,
+                MDB_val *value)
+{
+    bool has_moved;
+    int rv = search(store, cursor, wanted, key, value, &has_moved);
+
+    return rv == 0 && has_moved ? mdb_cursor_get(cursor, key, value, MDB_NEXT) : rv;
+}
+
+enum status lookup_get(struct txn *txn, MDB_dbi tree, struct slice wanted, struct slice *bytes)
+{
+    MDB_cursor **cursor = &txn->lookups[tree == txn->store->records ? 0 : 1];
+    MDB_val key;
+    MDB_val value;
+    bool has_moved;
+    int rv = *cursor == NULL ? mdb_cursor_open(txn->mdb, tree, cursor)
+                             : mdb_cursor_renew(txn->mdb, *cursor);
+
+    if (rv == 0) {
+        rv = search(txn->store, *cursor, wanted, &key, &value, &has_moved);
+    }
+    if (rv != 0) {
+        return store_status(txn->store, rv);
+    }
+    if (!slice_equals(slice_of_val(key), wanted)) {
+        return STATUS_NOT_FOUND;
+    }
+    *bytes = slice_of_val(value);
+    return STATUS_OK;
+}
+
+void lookup_close(struct txn *txn)
+{
+    mdb_cursor_close(txn->lookups[0]); /* Accepts NULL. */
+    mdb_cursor_close(txn->lookups[1]);
+}
