@@ -9,9 +9,8 @@
  *    finishes, syncs and closes.
  *
  * What can go wrong: a failure before 4, or a node that cannot go on, is told, and ends the process
- * with a status that tells the supervisor whether a restart cures it. The state is read
- * through a map of its file: where the disk cannot read a page, there is no error but SIGBUS, which
- * is told like one. */
+ * with a status that tells the supervisor whether a restart cures it. After damage, the process
+ * restarts itself if the node can be repaired (repair.h). */
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
@@ -19,7 +18,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "api/server/server.h"
@@ -32,10 +30,13 @@
 #include "base/os/saved_text.h"
 #include "base/os/thread.h"
 #include "base/os/watchdog.h"
+#include "daemon/bad_pages.h"
 #include "daemon/dev.h"
 #include "daemon/encryption.h"
 #include "daemon/join.h"
+#include "daemon/old_data.h"
 #include "daemon/options.h"
+#include "daemon/repair.h"
 #include "daemon/resources.h"
 #include "daemon/sentry/sentry.h"
 #include "daemon/signals.h"
@@ -67,50 +68,70 @@ enum exit_status {
 #define RESTART_VARIABLE "_HOLDFASTD_RESTART"
 
 struct process {
+    const struct options *options;
+    struct repair repair;
     pthread_t main_thread;
     struct budget budget;
     struct node *node;
     bool owns_drain; /* See struct node_options. */
     const char *temporary_directory; /* The data directory, with --temporary; else NULL. */
     atomic_bool ending; /* The node said that it cannot go on. */
-    enum node_exit why; /* Written before ending is set. */
+    enum node_exit why; /* Written before ending is set, ... */
+    struct error damage; /* ... and so is this: STATUS_OK unless a repair follows. */
 };
 
-/* --- Pages that cannot be read --- */
+/* --- Restarting --- */
 
-#define UNREADABLE                                                                                 \
-    "could not read a page of the state file: the disk has errors, or the file was truncated; "    \
-    "check the disk before you start this node again"
+/* For a signal handler, which cannot allocate them. */
+static char **arguments;
+static char **start_variables;
+static atomic_bool is_stopping;
 
-static pthread_t told_thread; /* Written before the handler is set. */
-static atomic_bool is_unreadable;
-
-/* In the thread that wanted to read, which cannot go on. What is called here is allowed in a signal
- * handler (POSIX). */
-static void on_bus_error(int number)
+/* The environment with @mark, for free(). setenv() is not safe beside other threads. */
+static char **variables_with(const char *mark)
 {
-    const struct timespec rest = {.tv_sec = 1};
+    struct buffer variables = BUFFER_EMPTY;
+    char **entry = environ;
 
-    (void)number;
-    incident_report(INCIDENT_FATAL, "exit", UNREADABLE, NULL);
-    if (pthread_equal(pthread_self(), told_thread)) {
-        log_write_in_handler(LOG_ERROR, UNREADABLE);
-        _exit(EXIT_FAILED);
-    }
-    atomic_store(&is_unreadable, true);
-    (void)pthread_kill(told_thread, SIGUSR1); /* Cannot fail: it runs to the end. */
-    for (;;) {
-        (void)nanosleep(&rest, NULL); /* The process ends meanwhile. */
-    }
+    buffer_append(&variables, &mark, sizeof mark);
+    do {
+        if (*entry == NULL || strncmp(*entry, mark, strlen(RESTART_VARIABLE "=")) != 0) {
+            buffer_append(&variables, entry, sizeof *entry);
+        }
+    } while (*entry++ != NULL);
+    return (void *)variables.data;
 }
 
-static void catch_bus_errors(void)
+/* Start this program again, as this process. What it holds is marked to close by that, its locks
+ * with it; its threads end. Returns if that failed. */
+static void start_again(bool owns_drain)
 {
-    struct sigaction action = {.sa_handler = on_bus_error};
+    char **variables =
+        variables_with(owns_drain ? RESTART_VARIABLE "=drain" : RESTART_VARIABLE "=start");
+    const char *cause;
 
-    told_thread = pthread_self();
-    CHECK(sigaction(SIGBUS, &action, NULL) == 0);
+    sentry_note_stop();
+    (void)execve("/proc/self/exe", arguments, variables);
+    cause = strerror(errno);
+    free(variables);
+    incident_report(INCIDENT_FATAL, "exit", "could not restart the process", NULL);
+    log_error("daemon", "could not restart the process: %s", cause);
 }
+
+/* The main thread has met a bad page, so this runs in a signal handler. The next process finds the
+ * mark, and repairs the node or refuses to start. */
+static void end_in_handler(void)
+{
+    const struct error *error = bad_pages_found();
+
+    log_write_in_handler(LOG_ERROR, error->text);
+    if (error->status == STATUS_CORRUPT && !atomic_load(&is_stopping)) {
+        (void)execve("/proc/self/exe", arguments, start_variables);
+    }
+    _exit(error->status == STATUS_CORRUPT ? EXIT_DAMAGED : EXIT_FAILED);
+}
+
+/* --- Failing --- */
 
 static int exit_status_of(enum node_exit why)
 {
@@ -138,6 +159,41 @@ static int fail(int exit_status, const struct error *error)
     return exit_status;
 }
 
+/* Any thread: report damage, with what happens next or what to do. */
+static void report_damage(struct process *process, const struct error *error)
+{
+    struct error why_not;
+    struct error told = *error;
+
+    if (repair_is_possible(process->options, error->text, &why_not)) {
+        process->damage = *error;
+        log_error("daemon", "%s; restarting to repair this node", error_quote(error));
+        return;
+    }
+    if (error->status != STATUS_NOT_FOUND && strstr(error->text, IDENTITY_WHAT_TO_DO) == NULL) {
+        (void)error_set(&told, error->status, /* Reported below. */
+                        "%.300s; it cannot repair itself, because %.80s: " IDENTITY_WHAT_TO_DO,
+                        error_quote(error), why_not.text);
+    }
+    (void)fail(EXIT_DAMAGED, &told); /* The main thread exits. */
+}
+
+/* After report_damage(). Returns if no repair follows. */
+static void restart_to_repair(const struct process *process)
+{
+    struct error error;
+
+    if (process->damage.status == STATUS_OK) {
+        return;
+    }
+    if (identity_ensure_damaged(process->options->data_directory, process->damage.text, &error) !=
+        STATUS_OK) {
+        log_error("daemon", "%s", error.text);
+        return;
+    }
+    start_again(false);
+}
+
 /* Any thread of the node. */
 static void on_node_exit(void *data, enum node_exit why, const struct error *error)
 {
@@ -148,6 +204,8 @@ static void on_node_exit(void *data, enum node_exit why, const struct error *err
     } else if (why == NODE_EXIT_REMOVED && process->temporary_directory != NULL) {
         log_warn("daemon",
                  "this temporary node is no longer a member; restarting with an empty state");
+    } else if (why == NODE_EXIT_DAMAGED) {
+        report_damage(process, error);
     } else {
         (void)fail(exit_status_of(why), error); /* The main thread exits. */
     }
@@ -155,12 +213,16 @@ static void on_node_exit(void *data, enum node_exit why, const struct error *err
         process->why = why;
         atomic_store(&process->ending, true);
     }
-    CHECK(pthread_kill(process->main_thread, SIGUSR1) == 0);
+    if (!pthread_equal(pthread_self(), process->main_thread)) { /* It would survive a restart. */
+        CHECK(pthread_kill(process->main_thread, SIGUSR1) == 0);
+    }
 }
 
 static enum status open_parts(const struct options *options, struct process *process,
                               struct node **node, struct server **server, struct error *error)
 {
+    const struct repair *repair = &process->repair;
+    const bool has_set_aside = repair->cause[0] != '\0';
     const struct node_options node_options = {
         .name = options->name,
         .data_directory = options->data_directory,
@@ -169,9 +231,11 @@ static enum status open_parts(const struct options *options, struct process *pro
         .api_address =
             options->api_advertise == NULL ? options->api_address : options->api_advertise,
         .is_api_exposed = start_exposes_api(options),
-        .initial_cluster = options->initial_cluster,
-        .joins = options->join != NULL,
-        .replaces_lost = options->replace_lost,
+        .initial_cluster = repair->old_id != 0 ? NULL : options->initial_cluster,
+        .joins = options->join != NULL || repair->old_id != 0,
+        .replaces_lost = options->replace_lost || has_set_aside,
+        .damage = has_set_aside ? repair->cause : NULL,
+        .only_cluster = repair->old_id != 0 ? repair->cluster_id : NULL,
         .invitation = options->invitation,
         .zone = options->zone,
         .leader_zones = options->leader_zones,
@@ -252,29 +316,6 @@ static enum status open_parts(const struct options *options, struct process *pro
     return status;
 }
 
-/* Start this program again, as this process. What it holds is marked to close by that, its locks
- * with it; its threads end. Returns if that failed. */
-static void start_again(char **argv, bool owns_drain)
-{
-    const char *mark = owns_drain ? RESTART_VARIABLE "=drain" : RESTART_VARIABLE "=start";
-    struct buffer variables = BUFFER_EMPTY; /* setenv() is not safe beside other threads. */
-    const char *cause;
-    char **entry = environ;
-
-    buffer_append(&variables, &mark, sizeof mark);
-    do {
-        if (*entry == NULL || strncmp(*entry, mark, strlen(RESTART_VARIABLE "=")) != 0) {
-            buffer_append(&variables, entry, sizeof *entry);
-        }
-    } while (*entry++ != NULL);
-    sentry_note_stop();
-    (void)execve("/proc/self/exe", argv, (void *)variables.data);
-    cause = strerror(errno);
-    buffer_close(&variables);
-    incident_report(INCIDENT_FATAL, "exit", "could not restart the process", NULL);
-    log_error("daemon", "could not restart the process: %s", cause);
-}
-
 static void continue_after_restart(struct process *process)
 {
     const char *mark = getenv(RESTART_VARIABLE);
@@ -289,10 +330,12 @@ static void continue_after_restart(struct process *process)
 static enum status open_join(const struct options *options, struct process *process,
                              struct node *node, struct join **join, struct error *error)
 {
+    const struct repair *repair = &process->repair;
+    const char *given = repair->old_id != 0 ? (const char *)repair->members.data : options->join;
     const char *remembered = node_join_addresses(node);
     const struct join_options join_options = {
         .node = node,
-        .members = options->join != NULL ? options->join : remembered,
+        .members = given != NULL ? given : remembered,
         .name = options->name,
         .peer_address =
             options->peer_advertise == NULL ? options->peer_address : options->peer_advertise,
@@ -302,13 +345,15 @@ static enum status open_join(const struct options *options, struct process *proc
         .role = options->role,
         .invitation = options->invitation,
         .replaces_lost = options->replace_lost,
+        .damaged_id = repair->old_id,
+        .has_damaged_log = repair->is_of_log,
         .is_temporary = options->temporary,
         .authority = node_authority(node),
         .data = process,
         .on_refused = on_node_exit,
     };
 
-    if (options->join == NULL && remembered[0] == '\0') {
+    if (given == NULL && remembered[0] == '\0') {
         return STATUS_OK;
     }
     return join_open(&join_options, join, error);
@@ -340,18 +385,18 @@ static bool is_over(void *data)
 {
     const struct process *process = data;
 
-    return atomic_load(&is_unreadable) || atomic_load(&process->ending);
+    return bad_pages_found() != NULL || atomic_load(&process->ending);
 }
 
 /* The node has not failed: unless it is shutting down, it continues in a new process. */
 static bool starts_over(const struct process *process)
 {
-    return !atomic_load(&is_unreadable) &&
+    return bad_pages_found() == NULL &&
            (process->why == NODE_EXIT_RELOAD ||
             (process->why == NODE_EXIT_REMOVED && process->temporary_directory != NULL));
 }
 
-static void start_over(const struct process *process, char **argv)
+static void start_over(const struct process *process)
 {
     struct error error;
 
@@ -360,20 +405,28 @@ static void start_over(const struct process *process, char **argv)
         (void)fail(EXIT_FAILED, &error); /* The caller exits. */
         return;
     }
-    start_again(argv, node_owns_drain(process->node));
+    start_again(node_owns_drain(process->node));
 }
 
 /* Nothing that the node says can be trusted any more; what is in flight stays open for its clients,
  * who ask another node. */
-static void end_at_once(const struct process *process, char **argv)
+static void end_at_once(struct process *process)
 {
-    if (atomic_load(&is_unreadable)) {
-        log_error("daemon", "%s", UNREADABLE);
+    const struct error *bad_page = bad_pages_found();
+
+    if (bad_page != NULL && bad_page->status != STATUS_CORRUPT) {
+        log_error("daemon", "%s", bad_page->text);
         _exit(EXIT_FAILED);
     }
+    if (bad_page != NULL && !atomic_load(&process->ending)) {
+        on_node_exit(process, NODE_EXIT_DAMAGED, bad_page);
+    }
     if (starts_over(process)) {
-        start_over(process, argv);
+        start_over(process);
         _exit(EXIT_FAILED);
+    }
+    if (!atomic_load(&is_stopping)) {
+        restart_to_repair(process);
     }
     if (process->why != NODE_EXIT_DAMAGED) { /* It must not serve, and its next start reports. */
         sentry_await_earlier();
@@ -381,26 +434,57 @@ static void end_at_once(const struct process *process, char **argv)
     _exit(exit_status_of(process->why));
 }
 
-static int run(const struct options *options, const struct budget *budget, char **argv)
+/* The node or the server could not be opened. Returns the exit status, unless a repair follows. */
+static int fail_to_open(struct process *process, struct error *error)
 {
-    struct process process = {.main_thread = pthread_self(), .budget = *budget};
+    if (error->status == STATUS_IO) {
+        bad_pages_judge_start(error);
+    }
+    if (error->status != STATUS_CORRUPT) {
+        return fail(exit_status_of_error(error, EXIT_FAILED), error);
+    }
+    if (!atomic_load(&process->ending)) { /* Else the node has reported it. */
+        report_damage(process, error);
+    }
+    restart_to_repair(process);
+    return EXIT_DAMAGED;
+}
+
+static enum status open_old_data(const struct process *process, struct old_data **old_data,
+                                 struct error *error)
+{
+    const struct options *options = process->options;
+
+    return process->repair.cause[0] == '\0'
+               ? STATUS_OK
+               : old_data_open(process->node, options->data_directory,
+                               options->free_disk_floor_bytes, old_data, error);
+}
+
+static int run(struct process *process)
+{
+    const struct options *options = process->options;
     struct signals_guard guard;
     struct server *server;
     struct join *join = NULL;
+    struct old_data *old_data = NULL;
     struct node *node;
     struct error error;
     bool continues = false; /* A temporary member: then it has to leave, even if stopped now. */
     int received;
 
-    continue_after_restart(&process);
-    process.temporary_directory = options->temporary ? options->data_directory : NULL;
+    continue_after_restart(process);
+    process->temporary_directory = options->temporary ? options->data_directory : NULL;
     if ((options->temporary &&
          temporary_prepare(options->data_directory, &continues, &error) != STATUS_OK) ||
-        (!continues && signals_guard_start(&guard, &error) != STATUS_OK) ||
-        open_parts(options, &process, &node, &server, &error) != STATUS_OK) {
+        (!continues && signals_guard_start(&guard, &error) != STATUS_OK)) {
         return fail(exit_status_of_error(&error, EXIT_FAILED), &error);
     }
-    if (open_join(options, &process, node, &join, &error) != STATUS_OK) {
+    if (open_parts(options, process, &node, &server, &error) != STATUS_OK) {
+        return fail_to_open(process, &error);
+    }
+    if (open_join(options, process, node, &join, &error) != STATUS_OK ||
+        open_old_data(process, &old_data, &error) != STATUS_OK) {
         sentry_exit(fail(EXIT_FAILED, &error));
         _exit(EXIT_FAILED); /* Nothing has begun that would have to end. */
     }
@@ -412,25 +496,27 @@ static int run(const struct options *options, const struct budget *budget, char 
     supervisor_tell(SUPERVISOR_READY); /* With a quorum would be too late: the first node of a
                                           cluster would wait for the others to be started. */
 
-    received = signals_wait(SIGNALS_FOREVER, is_over, &process);
+    received = signals_wait(SIGNALS_FOREVER, is_over, process);
     if (received == 0) {
-        end_at_once(&process, argv);
+        end_at_once(process);
     }
+    atomic_store(&is_stopping, true);
     signals_limit_end((unsigned)options->shutdown_delay_s * 1000 + SHUTDOWN_LIMIT_MS);
     supervisor_tell(SUPERVISOR_STOPPING);
     if (options->shutdown_delay_s > 0) {
         log_info("daemon", "shutting down in {delay_s}%llu s, or on the next signal signal=%d",
                  (unsigned long long)options->shutdown_delay_s, received);
         node_resign(node);
-        if (signals_wait((unsigned)options->shutdown_delay_s, is_over, &process) == 0 &&
-            !starts_over(&process)) {
-            end_at_once(&process, argv);
+        if (signals_wait((unsigned)options->shutdown_delay_s, is_over, process) == 0 &&
+            !starts_over(process)) {
+            end_at_once(process);
         }
     }
     sentry_note_stop();
     log_info("daemon", "shutting down signal=%d", received);
     signals_limit_end(SHUTDOWN_LIMIT_MS);
     join_close(join);
+    old_data_close(old_data);
     server_drain(server);
     server_close(server, ANSWER_TIMEOUT_MS);
     node_close(node);
@@ -506,19 +592,30 @@ static int check(struct options *options)
 
 static int start(struct options *options, char **argv)
 {
+    static struct process process; /* Threads of a node that has failed to open may outlive this. */
     struct error error;
-    struct budget budget;
     enum status status;
+    int result;
 
+    process.options = options;
+    process.main_thread = pthread_self();
+    arguments = argv;
+    start_variables = variables_with(RESTART_VARIABLE "=start");
     log_configure(options->log_level, options->log_format);
     log_set_node(options->name);
     signals_block();
     sentry_init(options);
-    catch_bus_errors();
-    budget = resources_prepare();
+    bad_pages_catch(options->data_directory, end_in_handler);
+    process.budget = resources_prepare();
     sentry_start();
+    if (repair_prepare(options, &process.repair, &error) != STATUS_OK) {
+        return fail(exit_status_of_error(&error, EXIT_FAILED), &error);
+    }
     status = start_prepare(options, &error);
     log_warnings(options);
+    if (status == STATUS_IO) {
+        bad_pages_judge_start(&error);
+    }
     if (status != STATUS_OK) {
         return fail(exit_status_of_error(&error, EXIT_USAGE), &error);
     }
@@ -526,7 +623,9 @@ static int start(struct options *options, char **argv)
         watchdog_start(EXIT_STUCK, &error) != STATUS_OK) {
         return fail(exit_status_of_error(&error, EXIT_FAILED), &error);
     }
-    return run(options, &budget, argv);
+    result = run(&process);
+    repair_close(&process.repair);
+    return result;
 }
 
 static int start_dev(const struct options *options)

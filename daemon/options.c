@@ -345,6 +345,13 @@ static enum status check_environment(const char *name, struct error *error)
     return STATUS_OK;
 }
 
+static enum status check_on_or_off(const char *name, const char *value, struct error *error)
+{
+    return strcmp(value, "on") == 0 || strcmp(value, "off") == 0
+               ? STATUS_OK
+               : error_set(error, STATUS_INVALID, "--%s: \"%s\" is not on or off", name, value);
+}
+
 static enum status check_together(const struct options *options, struct error *error)
 {
     enum status status;
@@ -352,9 +359,9 @@ static enum status check_together(const struct options *options, struct error *e
     if (options->name == NULL) {
         return error_set(error, STATUS_INVALID, "--name is missing: each node needs its own name");
     }
-    if (strcmp(options->console, "on") != 0 && strcmp(options->console, "off") != 0) {
-        return error_set(error, STATUS_INVALID, "--console: \"%s\" is not on or off",
-                         options->console);
+    if (check_on_or_off("console", options->console, error) != STATUS_OK ||
+        check_on_or_off("repair", options->repair, error) != STATUS_OK) {
+        return STATUS_INVALID;
     }
     if (options->temporary && check_temporary(options, error) != STATUS_OK) {
         return STATUS_INVALID;

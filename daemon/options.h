@@ -36,6 +36,7 @@ struct options {
     uint64_t target_voters;
     uint64_t replace_dead_s;
     uint64_t replace_lost_s;
+    char *repair; /* "on" or "off". */
     uint64_t remove_temporary_s;
     char *authority; /* File with the cluster's keys; NULL: start_prepare() chooses it. */
     bool makes_authority; /* See encryption.h. */

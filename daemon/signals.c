@@ -92,7 +92,7 @@ int signals_wait(unsigned limit_s, bool (*is_over)(void *data), void *data)
 {
     uint64_t until_ms = clock_ms() + limit_s * 1000ull;
 
-    for (;;) {
+    while (!is_over(data)) {
         int number = wait_until(until_ms);
 
         if (is_over(data)) {
@@ -111,6 +111,7 @@ int signals_wait(unsigned limit_s, bool (*is_over)(void *data), void *data)
                  "ignoring signal=%d ({signal_name}%s): settings are only read at startup", number,
                  strsignal(number));
     }
+    return 0;
 }
 
 static void on_limit(int number)

@@ -9,6 +9,7 @@
 #include "base/core/memory.h"
 #include "base/net/address.h"
 #include "daemon/encryption.h"
+#include "daemon/repair.h"
 #include "daemon/temporary.h"
 #include "raft/model/initial_cluster.h"
 #include "storage/archive/archiver/archive.h"
@@ -267,6 +268,9 @@ static enum status read_directory(struct options *options, struct identity *iden
 
     if (status != STATUS_OK || is_marked) {
         return status; /* What a temporary member has left behind does not count. */
+    }
+    if (repair_find_identity(options, identity)) {
+        return STATUS_OK;
     }
     status = identity_inspect(options->data_directory, options->name, identity, error);
     if (status != STATUS_PERMISSION) {

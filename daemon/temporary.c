@@ -13,9 +13,9 @@
 #define FILE_CONTINUE "/continue"
 
 /* What a node writes; see raft/model/identity.h. */
-static const char *const entries[] = {"/identity", "/damaged", "/removed",        "/addresses",
-                                      "/raft",     "/state",   "/state.replaced", "/images",
-                                      "/journal",  "/work",    "/received",       NULL};
+static const char *const entries[] = {
+    "/identity", "/damaged", "/removed", "/addresses", "/raft",  "/state",       "/state.replaced",
+    "/images",   "/journal", "/work",    "/received",  "/doubt", "/read-errors", NULL};
 
 static bool exists(const char *directory, const char *entry)
 {

@@ -26,11 +26,15 @@ libraftroom_a_SOURCES = \
 	raft/log/disk.c raft/log/disk.h \
 	raft/log/kernel_aio.c raft/log/kernel_aio.h \
 	raft/log/loaded.c raft/log/loaded.h \
+	raft/log/log_batch.c raft/log/log_batch.h \
+	raft/log/log_end.c raft/log/log_end.h \
 	raft/log/log_submitter.c raft/log/log_submitter.h \
+	raft/log/note_file.c raft/log/note_file.h \
 	raft/log/nowhere.c raft/log/nowhere.h \
 	raft/log/pointers.c raft/log/pointers.h \
 	raft/log/preallocation.c raft/log/preallocation.h \
 	raft/log/promise.c raft/log/promise.h \
+	raft/log/reached.c raft/log/reached.h \
 	raft/log/segments.c raft/log/segments.h \
 	raft/log/temporary_file.c raft/log/temporary_file.h \
 	raft/members/bootstrap.c raft/members/bootstrap.h \
@@ -49,8 +53,10 @@ libraftroom_a_SOURCES = \
 	raft/members/warnings.c raft/members/warnings.h \
 	raft/members/writers.c raft/members/writers.h \
 	raft/model/draft_table.c raft/model/draft_table.h \
+	raft/model/damage.h \
 	raft/model/frame.c raft/model/frame.h \
 	raft/model/identity.c raft/model/identity.h \
+	raft/model/identity_json.c raft/model/identity_json.h \
 	raft/model/initial_cluster.c raft/model/initial_cluster.h \
 	raft/model/member_name.c raft/model/member_name.h \
 	raft/model/requests.h \
@@ -68,6 +74,7 @@ libraftroom_a_SOURCES = \
 	raft/node/node.c raft/node/node.h \
 	raft/node/node_agreement.c \
 	raft/node/node_archive.c \
+	raft/node/node_damage.c \
 	raft/node/node_identity.c \
 	raft/node/node_joining.c \
 	raft/node/node_log.c \
@@ -83,6 +90,7 @@ libraftroom_a_SOURCES = \
 	raft/protocols/cluster_time.c raft/protocols/cluster_time.h \
 	raft/protocols/comparison.c raft/protocols/comparison.h \
 	raft/protocols/donors.c raft/protocols/donors.h \
+	raft/protocols/doubt.c raft/protocols/doubt.h \
 	raft/protocols/drafts.c raft/protocols/drafts.h \
 	raft/protocols/due_schedules.c raft/protocols/due_schedules.h \
 	raft/protocols/handover.c raft/protocols/handover.h \
@@ -103,6 +111,7 @@ libraftroom_a_SOURCES = \
 	raft/recovery/offline.c raft/recovery/offline.h \
 	raft/recovery/offline_members.c raft/recovery/offline_members.h \
 	raft/recovery/received.c raft/recovery/received.h \
+	raft/recovery/set_aside.c raft/recovery/set_aside.h \
 	raft/recovery/state_receiver.c raft/recovery/state_receiver.h \
 	raft/recovery/state_sender.c raft/recovery/state_sender.h \
 	raft/recovery/state_sender_archive.c raft/recovery/state_sender_private.h \
@@ -116,6 +125,7 @@ libraftroom_a_SOURCES = \
 	raft/seam/seam_liveness.c \
 	raft/seam/seam_members.c \
 	raft/seam/seam_private.h \
+	raft/seam/seam_progress.c \
 	raft/seam/seam_receive.c \
 	raft/seam/seam_replication.c \
 	raft/seam/seam_send.c \
@@ -130,6 +140,7 @@ unit_tests += \
 	tests/unit/raft/agreement/test_renewals \
 	tests/unit/raft/log/test_disk \
 	tests/unit/raft/log/test_file_systems \
+	tests/unit/raft/log/test_log_end \
 	tests/unit/raft/log/test_log_submitter \
 	tests/unit/raft/log/test_pointers \
 	tests/unit/raft/log/test_promise \
@@ -169,6 +180,7 @@ unit_tests += \
 	tests/unit/raft/recovery/test_journal_catch_up \
 	tests/unit/raft/recovery/test_offline \
 	tests/unit/raft/recovery/test_offline_faults \
+	tests/unit/raft/recovery/test_set_aside \
 	tests/unit/raft/recovery/test_state_transfer \
 	tests/unit/raft/seam/test_messages \
 	tests/unit/raft/seam/test_transport \

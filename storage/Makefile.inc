@@ -103,11 +103,14 @@ libstorage_a_SOURCES = \
 	storage/kv/bulk.c storage/kv/bulk.h \
 	storage/kv/compact.c storage/kv/compact.h \
 	storage/kv/cursor.c \
+	storage/kv/file_format.c \
 	storage/kv/flush.c \
 	storage/kv/front.c \
 	storage/kv/gap.c storage/kv/gap.h \
+	storage/kv/lookup.c \
 	storage/kv/memtable.c storage/kv/memtable.h \
 	storage/kv/paced_writes.c storage/kv/paced_writes.h \
+	storage/kv/page_calls.h \
 	storage/kv/prefetch.c storage/kv/prefetch.h \
 	storage/kv/read_ahead.c storage/kv/read_ahead.h \
 	storage/kv/record.c storage/kv/record.h \
@@ -169,6 +172,7 @@ libstorage_a_SOURCES = \
 	storage/schema/packing.c storage/schema/packing.h \
 	storage/schema/preconditions.c storage/schema/preconditions.h \
 	storage/schema/quota.c storage/schema/quota.h \
+	storage/schema/replacements.c storage/schema/replacements.h \
 	storage/schema/result.c storage/schema/result.h \
 	storage/schema/rights.c storage/schema/rights.h \
 	storage/schema/rows.c storage/schema/rows.h \
@@ -228,6 +232,7 @@ unit_tests += \
 	tests/unit/storage/archive/archiver/test_archive_lessons \
 	tests/unit/storage/archive/archiver/test_archive_lessons_objects \
 	tests/unit/storage/archive/archiver/test_archive_loss \
+	tests/unit/storage/archive/archiver/test_archive_wrong_hashes \
 	tests/unit/storage/archive/archiver/test_archive_trials \
 	tests/unit/storage/archive/archiver/test_forecast \
 	tests/unit/storage/archive/archiver/test_full_due \

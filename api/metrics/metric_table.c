@@ -152,6 +152,10 @@ const struct metric metric_table[] = {
     {"holdfast_state_compared_index", "gauge", METRIC_NODE, VALUE(node.compared_index),
      .help = "Highest log index at which a majority of the voters is known to have the same state "
              "as this node."},
+    {"holdfast_in_doubt", "gauge", METRIC_NODE, VALUE(node.trouble.is_in_doubt),
+     .help = "1 if this node may have lost log entries, and does not vote until it has caught up."},
+    {"holdfast_set_aside", "gauge", METRIC_NODE, VALUE(node.trouble.has_set_aside),
+     .help = "1 if this node found damage on its disk, and set-aside/ from that repair exists."},
     {"holdfast_states_split", "gauge", METRIC_NODE, VALUE(are_states_split),
      .help = "1 if the voters' states differ and no majority of the voters has the same state."},
     {"holdfast_state_received_bytes", "gauge", METRIC_NODE, VALUE(node.receiving.bytes),

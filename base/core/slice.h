@@ -69,6 +69,13 @@ static inline struct slice slice_take_until(struct slice *text, char separator)
     return taken;
 }
 
+static inline bool slice_is_zero(struct slice bytes)
+{
+    /* Each byte equals the one before it, and the first is 0. */
+    return bytes.size == 0 ||
+           (bytes.data[0] == 0 && memcmp(bytes.data, bytes.data + 1, bytes.size - 1) == 0);
+}
+
 /* @text without the spaces and tabs around it. */
 static inline struct slice slice_trim(struct slice text)
 {

@@ -272,6 +272,11 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
     agreement->now_ms = now_ms;
     if (frame->type == FRAME_STATUS || frame->type == FRAME_STATUS_STEPS) {
         roster_hear(&agreement->roster, peer_id, &frame->status, now_ms);
+        doubt_hear_status(&agreement->doubt, peer_id, &frame->status);
+    }
+    if (frame->type == FRAME_CONDITION) { /* A candidate may be unknown to this node. */
+        doubt_hear(&agreement->doubt, peer_id, &frame->condition, now_ms);
+        return;
     }
     if (agreement_on_departure(agreement, peer_id, frame)) {
         return;
@@ -345,6 +350,7 @@ void agreement_peer_up(struct agreement *agreement, uint64_t peer_id, uint64_t n
     agreement->now_ms = now_ms;
     roster_link_up(&agreement->roster, peer_id);
     agreement_observe(agreement);
+    agreement->status_ms = 0; /* Votes wait for the next status, so it is due. */
     agreement_probe(agreement, peer_id);
     read_index_repeat(&agreement->reads, peer_id);
     state_check_forget(&agreement->state_check, peer_id);
@@ -355,6 +361,7 @@ void agreement_peer_down(struct agreement *agreement, uint64_t peer_id, uint64_t
 {
     agreement->now_ms = now_ms;
     roster_link_down(&agreement->roster, peer_id, now_ms);
+    doubt_peer_down(&agreement->doubt, peer_id);
     drafts_peer_lost(&agreement->drafts, peer_id);
 }
 
@@ -481,7 +488,7 @@ static void open_state_check(struct agreement *agreement)
     state_check_init(&agreement->state_check, &options);
     if (agreement->options.state_hash != NULL) {
         state_check_executed(&agreement->state_check, agreement->options.state_applied_index,
-                             agreement->options.state_hash);
+                             agreement->options.state_hash, agreement->options.state_time_ms);
     }
 }
 
@@ -537,6 +544,7 @@ struct agreement *agreement_open(const struct agreement_options *options, struct
     agreement_open_drafts(agreement);
     agreement_open_leases(agreement);
     open_state_check(agreement);
+    agreement_open_doubt(agreement);
     open_handover(agreement);
     cluster_time_init(&agreement->time, options->state_time_ms, now_ms);
     agreement_open_members(agreement);

@@ -31,6 +31,7 @@
 #include "raft/members/membership.h"
 #include "raft/model/requests.h"
 #include "raft/model/status.h"
+#include "raft/protocols/doubt.h"
 #include "storage/machine/applier.h"
 
 struct agreement;
@@ -82,7 +83,9 @@ struct agreement_options {
     uint64_t feature_delay_ms; /* All members know a feature level for so long before it is used. */
     bool is_new_cluster;       /* This node has just formed it: that delay is over. */
     bool begins_closed;           /* In a new cluster, requests without a token may do nothing. */
+    const struct doubt_start *doubt; /* Read by agreement_open(); NULL: nothing is known. */
     void *data;
+    void (*store_doubt)(void *data, const char *reason); /* As doubt_options.on_change. */
     /* Queue @frame towards @peer on its control connection; copied. False if there is none: the
      * frame is lost. */
     bool (*send)(void *data, uint64_t peer, const struct frame *frame);
@@ -113,6 +116,9 @@ struct agreement_options {
  * last event of the seam). */
 struct agreement *agreement_open(const struct agreement_options *options, struct seam *seam,
                                  uint64_t now_ms);
+
+/* Borrowed; for what the node stores and knows of its disk. */
+struct doubt *agreement_doubt(struct agreement *agreement);
 
 /* Events. @now_ms is monotonic time; @wall_ms is the machine's clock. */
 /* Takes @request, whose kind is set, until it is answered; that may be at once. */

@@ -155,7 +155,8 @@ void agreement_executed(struct agreement *agreement, struct applied *work, uint6
     agreement->has_genesis = agreement->has_genesis || work->kind == APPLIED_ENTRY;
     maintenance_pace_executed(&agreement->maintenance, &work->maintenance, now_ms);
     if (work->state_index != 0) {
-        state_check_executed(&agreement->state_check, work->state_index, work->state_hash);
+        state_check_executed(&agreement->state_check, work->state_index, work->state_hash,
+                             work->state_time_ms);
     }
     for (uint32_t i = 0; bundles != NULL && i < bundles->n_bundles; i++) {
         if (bundles->own[i] != NULL) {
@@ -182,6 +183,7 @@ void agreement_listen(struct agreement *agreement)
         .on_skip = on_skip,
         .on_need_durable = on_need_durable,
         .on_needs_state = on_needs_state,
+        .allows_ballot = agreement_allows_ballot,
         .on_fatal = on_fatal,
     };
 

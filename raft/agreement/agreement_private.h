@@ -39,6 +39,7 @@ struct agreement {
     struct renewals renewals;
     struct handover handover;
     struct state_check state_check;
+    struct doubt doubt;
     struct succession succession;
     struct cluster_time time;
     struct roster roster;
@@ -186,6 +187,11 @@ void agreement_open_leases(struct agreement *agreement);
 void agreement_flush_leases(struct agreement *agreement);
 /* As the leader: must reads that begin now wait for the end of leases that is under way? */
 bool agreement_awaits_leases(const struct agreement *agreement);
+
+/* --- agreement_watch.c --- */
+
+void agreement_open_doubt(struct agreement *agreement);
+bool agreement_allows_ballot(void *data, const struct seam_ballot *ballot); /* For the seam. */
 
 /* --- agreement_drafts.c --- */
 

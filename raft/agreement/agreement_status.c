@@ -144,6 +144,7 @@ static void describe_wanted(const struct agreement *agreement, struct node_membe
     const struct membership_table *table = &agreement->table;
     const struct membership_row *row = membership_find(table, member->id);
 
+    doubt_describe(&agreement->doubt, member->id, &member->trouble);
     member->is_leaving = membership_find_removed(table, member->id) != NULL;
     member->is_temporary = membership_is_temporary(table, member->id);
     if (row != NULL) {
@@ -239,6 +240,7 @@ void agreement_status(struct agreement *agreement, uint64_t now_ms, struct node_
                           : agreement->wall_ms;
     status->clock_offset_ms = cluster_time_offset(&agreement->time, now_ms);
     state_check_describe(&agreement->state_check, status);
+    doubt_describe(&agreement->doubt, status->id, &status->trouble);
     status->storage_full = agreement->storage_full;
     status->free_disk_floor_bytes = agreement->options.free_disk_floor_bytes;
     status->replace_dead_ms = agreement->options.replace_dead_ms;

@@ -1,14 +1,60 @@
-/* The tick, and the watchdogs for this node's own health: its disk, and its wait for a state. */
+/* The tick, and the watchdogs for this node's own health: its log, its disk, and its wait for a
+ * state. */
 #include <inttypes.h>
 
 #include "base/core/mutation.h"
 #include "raft/agreement/agreement_private.h"
 #include "raft/protocols/donors.h"
+#include "storage/schema/feature.h"
 
 #define REMEMBERED_MS      5000u /* A full disk is remembered when its node falls silent. */
 #define STUCK_DISK_MS      30000u
 #define LONG_LOG           8u     /* Thresholds; what is not cut off is in memory, too. */
 #define STATELESS_WAIT_MS  5000u  /* A node without state waits for a leader. */
+
+/* --- Doubt (raft/protocols/doubt.h) --- */
+
+static void on_doubt(void *data, const char *reason)
+{
+    const struct agreement *agreement = data;
+
+    agreement->options.store_doubt(agreement->options.data, reason);
+}
+
+void agreement_open_doubt(struct agreement *agreement)
+{
+    const struct doubt_options options = {
+        .seam = agreement->seam,
+        .view = &agreement->view,
+        .roster = &agreement->roster,
+        .data = agreement,
+        .send = agreement_send,
+        .on_change = on_doubt,
+    };
+
+    doubt_init(&agreement->doubt, &options, agreement->options.doubt);
+    agreement->options.doubt = NULL; /* It was borrowed. */
+}
+
+bool agreement_allows_ballot(void *data, const struct seam_ballot *ballot)
+{
+    struct agreement *agreement = data;
+
+    return doubt_allows(&agreement->doubt, ballot);
+}
+
+static void watch_doubt(struct agreement *agreement)
+{
+    if (agreement_feature_level(agreement) >= FEATURE_LEVEL_DAMAGE) {
+        doubt_enable(&agreement->doubt);
+    }
+    doubt_tick(&agreement->doubt, agreement->now_ms);
+}
+
+struct doubt *agreement_doubt(struct agreement *agreement)
+{
+    return &agreement->doubt;
+}
 
 /* --- Disks --- */
 
@@ -159,6 +205,7 @@ void agreement_tick(struct agreement *agreement, uint64_t now_ms, uint64_t wall_
     agreement_watch_backlog(agreement);
     seam_hold_log(agreement->seam, donors_must_hold_log(&agreement->roster, now_ms));
     watch_state(agreement, passed_ms);
+    watch_doubt(agreement);
     state_check_tick(&agreement->state_check, now_ms);
     agreement_watch_members(agreement);
     read_index_tick(&agreement->reads, now_ms);

@@ -13,11 +13,10 @@
 #include "base/core/queue.h"
 #include "raft/model/identity.h"
 #include "raft/log/loaded.h"
-#include "raft/log/pointers.h"
 #include "raft/log/log_submitter.h"
 #include "raft/log/preallocation.h"
 #include "raft/log/promise.h"
-#include "raft/log/segments.h"
+#include "raft/log/reached.h"
 #include "raft/log/temporary_file.h"
 
 /* Segments are filled with zeros before they are used, and a start waits for the first two. The
@@ -48,8 +47,10 @@ struct disk {
                 struct raft_entry *entries[], size_t *n_entries);
     int (*set_term)(struct raft_io *io, raft_term term);
     int (*set_vote)(struct raft_io *io, raft_id server_id);
-    int (*append)(struct raft_io *io, struct raft_io_append *request,
-                  const struct raft_entry entries[], unsigned n, raft_io_append_cb cb);
+    int (*truncate)(struct raft_io *io, raft_index index);
+    int (*snapshot_put)(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *request,
+                        const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb);
+    struct reached *reached;
     struct raft_tracer tracer;
     struct disk_options options;
     bool failed;
@@ -120,7 +121,7 @@ static int on_append(struct raft_io *io, struct raft_io_append *request,
     for (unsigned i = 0; i < n; i++) {
         preallocation_note_used(entries[i].buf.len);
     }
-    return disk->append(io, request, entries, n, cb);
+    return reached_append(disk->reached, request, entries, n, cb);
 }
 
 /* --- Term and vote, kept once more --- */
@@ -138,6 +139,7 @@ static int on_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 {
     struct disk *disk = CONTAINER_OF(io, struct disk, io);
     struct error error;
+    uint64_t end;
     int rv = disk->load(io, term, voted_for, snapshot, start_index, entries, n_entries);
 
     if (rv != 0) {
@@ -148,6 +150,9 @@ static int on_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
         loaded_release(*snapshot, *entries, *n_entries);
         return tell_libraft(disk, &error);
     }
+    end = *start_index + *n_entries - 1;
+    reached_loaded(disk->reached,
+                   *snapshot != NULL && (*snapshot)->index > end ? (*snapshot)->index : end);
     return 0;
 }
 
@@ -185,6 +190,41 @@ static int on_set_vote(struct raft_io *io, raft_id id)
     return keep(disk);
 }
 
+/* --- How far the log reaches --- */
+
+static int on_truncate(struct raft_io *io, raft_index index)
+{
+    struct disk *disk = CONTAINER_OF(io, struct disk, io);
+    struct error error;
+
+    return reached_continue_after(disk->reached, index - 1, &error) == STATUS_OK
+               ? disk->truncate(io, index)
+               : tell_libraft(disk, &error);
+}
+
+/* Without trailing entries, the checkpoint replaces the whole log. */
+static int on_snapshot_put(struct raft_io *io, unsigned trailing,
+                           struct raft_io_snapshot_put *request,
+                           const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb)
+{
+    struct disk *disk = CONTAINER_OF(io, struct disk, io);
+    struct error error;
+
+    reached_end_segment(disk->reached);
+    if (trailing == 0 &&
+        reached_continue_after(disk->reached, snapshot->index, &error) != STATUS_OK) {
+        return tell_libraft(disk, &error);
+    }
+    return disk->snapshot_put(io, trailing, request, snapshot, cb);
+}
+
+void disk_record_reach(struct disk *disk)
+{
+    reached_begin(disk->reached);
+}
+
+/* --- Opening --- */
+
 /* libraft's own numbers depend on the time in milliseconds alone. Nodes of one machine that start
  * together would choose the same election timeouts, and so vote for themselves again and again. */
 static int on_random(struct raft_io *io, int low, int high)
@@ -193,12 +233,27 @@ static int on_random(struct raft_io *io, int low, int high)
     return low + (int)(identity_draw_id() % (unsigned)(high - low));
 }
 
-static void wrap(struct disk *disk)
+static void wrap(struct disk *disk, uint64_t reached_index)
 {
+    const struct reached_options reached = {
+        .directory = disk->options.directory,
+        .loop = disk->options.loop,
+        .index = reached_index,
+        .segment_bytes = SEGMENT_BYTES,
+        .io = &disk->io,
+        .append = disk->io.append,
+        .data = disk->options.data,
+        .on_failure = disk->options.on_failure,
+    };
+
+    disk->reached = reached_open(&reached);
     disk->load = disk->io.load;
     disk->set_term = disk->io.set_term;
     disk->set_vote = disk->io.set_vote;
-    disk->append = disk->io.append;
+    disk->truncate = disk->io.truncate;
+    disk->snapshot_put = disk->io.snapshot_put;
+    disk->io.truncate = on_truncate;
+    disk->io.snapshot_put = on_snapshot_put;
     disk->io.append = on_append;
     disk->io.load = on_load;
     disk->io.set_term = on_set_term;
@@ -256,35 +311,28 @@ static enum status check_space(const struct disk_options *options, struct error 
                      LEAST_FREE_BYTES >> 20);
 }
 
-static enum status check_log(const struct disk_options *options, struct error *error)
+static enum status check_log(const struct disk_options *options, uint64_t *reached_index,
+                             struct error *error)
 {
-    struct segments_summary summary;
-    enum status status = segments_check(options->directory, options->state_stored, &summary, error);
+    const struct log_end_options end = {
+        .directory = options->directory,
+        .data_directory = options->data_directory,
+        .state_stored = options->state_stored,
+        .policy = options->policy,
+    };
 
-    if (status == STATUS_OK) {
-        status = pointers_check(options->directory, error);
-    }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    segments_drop_unused(options->directory); /* Their space may be needed. */
-    if (summary.torn) {
-        log_info("raft",
-                 "ignored an incomplete write at the end of the log, which is normal after a crash "
-                 "last_index=%" PRIu64,
-                 summary.last_index);
-    }
-    return STATUS_OK;
+    return log_end_prepare(&end, reached_index, error);
 }
 
 enum status disk_open(const struct disk_options *options, struct disk **result, struct error *error)
 {
     struct disk *disk;
+    uint64_t reached_index = 0;
     enum status status = check_aio(error);
     int rv;
 
     if (status == STATUS_OK) {
-        status = check_log(options, error);
+        status = check_log(options, &reached_index, error);
     }
     if (status == STATUS_OK) {
         status = check_space(options, error);
@@ -322,7 +370,7 @@ enum status disk_open(const struct disk_options *options, struct disk **result, 
     raft_uv_set_disk_retry(&disk->io, DISK_RETRY_MS);
     raft_uv_set_connect_retry_delay(&disk->io, CONNECT_RETRY_MS);
     raft_uv_set_tracer(&disk->io, &disk->tracer);
-    wrap(disk);
+    wrap(disk, reached_index);
     *result = disk;
     return STATUS_OK;
 }
@@ -341,6 +389,7 @@ void disk_abandon(struct disk *disk)
 {
     if (disk != NULL) {
         promises_close(disk->promises);
+        reached_close(disk->reached);
     }
     free(disk);
 }

@@ -19,10 +19,6 @@
 #define MOST_META_BYTES (1u << 20) /* libraft's own bound, of the configuration. */
 #define MAX_FILE_NAME   96
 
-#define ADVICE                                                                                     \
-    "; this node's log is unusable: move the directory aside for analysis, and let the node join " \
-    "again as a new member"
-
 struct snapshot {
     uint64_t term;
     uint64_t index;
@@ -43,7 +39,7 @@ enum status pointers_check_meta(struct slice bytes, struct error *error)
                          (uint64_t)HEADER_BYTES + size);
     }
     /* libraft uses the lower half of the place for the checksum. */
-    if (segments_checksum(bytes.data + CHECKED_OFFSET, bytes.size - CHECKED_OFFSET, 0) !=
+    if (log_batch_checksum(bytes.data + CHECKED_OFFSET, bytes.size - CHECKED_OFFSET, 0) !=
         (uint32_t)checksum) {
         return error_set(error, STATUS_CORRUPT, "checksum mismatch");
     }
@@ -149,8 +145,8 @@ static enum status check_snapshot(int directory, const char *path, const struct 
     }
     status = pointers_check_meta(buffer_slice(&bytes), &why);
     if (status != STATUS_OK) {
-        status = error_set(error, status, "the log checkpoint \"%s/%s\" is damaged: %s" ADVICE,
-                           path, name, error_quote(&why));
+        status = error_set(error, status, "the log checkpoint \"%s/%s\" is damaged: %s", path, name,
+                           error_quote(&why));
     }
 out:
     buffer_close(&bytes);

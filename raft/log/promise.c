@@ -22,8 +22,6 @@
 #define FILE_BYTES   (PLACES * PLACE_BYTES)
 #define FILE_MODE    0600
 
-#define ADVICE "remove the data directory and join again as a new member"
-
 struct promises {
     int fd;
     uint64_t sequence; /* Of what was kept last; 0: nothing. */
@@ -78,8 +76,8 @@ static enum status find_newest(struct promises *promises, const uint8_t *bytes, 
     if (n_broken < PLACES) {
         return STATUS_OK;
     }
-    return error_set(error, STATUS_CORRUPT,
-                     "\"%s\" is damaged, so this node's vote is unknown: " ADVICE, path);
+    return error_set(error, STATUS_CORRUPT, "\"%s\" is damaged, so this node's vote is unknown",
+                     path);
 }
 
 /* Its name is not durable yet. */
@@ -117,7 +115,7 @@ static enum status load(struct promises *promises, const char *directory, const 
     if (n < (ssize_t)sizeof bytes) {
         return memcmp(bytes, nothing, (size_t)n) == 0
                    ? make_file(promises->fd, directory, path, error)
-                   : error_set(error, STATUS_CORRUPT, "\"%s\" is too short: " ADVICE, path);
+                   : error_set(error, STATUS_CORRUPT, "\"%s\" is too short", path);
     }
     return find_newest(promises, bytes, path, error);
 }

@@ -23,7 +23,7 @@ struct promise {
 
 struct promises;
 
-/* Open, or make, the file in @directory. STATUS_CORRUPT, with what to do: neither place can be
+/* Open, or make, the file in @directory. STATUS_CORRUPT: neither place can be
  * read. STATUS_IO, STATUS_PERMISSION, STATUS_DISK_FULL. */
 MUST_USE enum status promises_open(const char *directory, struct promises **promises,
                                    struct error *error);

@@ -3,7 +3,7 @@
  * 2. Closed segments must follow each other without gap or overlap; only what lies wholly behind
  * the snapshot may be followed by a gap (an install leaves that when it is cut short).
  * 3. Each batch of each segment is checked. Where an open segment stops being valid, the rest must
- * be zeros, or a torn batch: then nothing valid may follow, here or in later segments. */
+ * be zeros, or an end that log_batch_judge_end() accepts: then no later segment may have data. */
 #include "raft/log/segments.h"
 
 #include <dirent.h>
@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,89 +20,10 @@
 
 #include "base/core/memory.h"
 #include "base/core/slice.h"
+#include "base/os/files.h"
 
 #define FORMAT            1
 #define FORMAT_BYTES      8
-#define CHECKSUM_BYTES    8
-#define COUNT_BYTES       8
-#define ENTRY_HEADER_SIZE 16
-#define MAX_BATCH_ENTRIES (1u << 18)
-#define MAX_FILE_NAME     64
-
-/* What to do is the same whatever was found. */
-#define ADVICE                                                                                     \
-    "; this node's log is unusable: move the directory aside for analysis, and let the node join " \
-    "again as a new member"
-
-/* --- The checksum --- */
-
-static uint32_t tables[8][256];
-static pthread_once_t tables_once = PTHREAD_ONCE_INIT;
-
-static void fill_tables(void)
-{
-    for (uint32_t i = 0; i < 256; i++) {
-        uint32_t crc = i << 24;
-
-        for (int bit = 0; bit < 8; bit++) {
-            crc = (crc << 1) ^ ((crc >> 31) * 0x04c11db7u);
-        }
-        tables[0][i] = crc;
-    }
-    for (int t = 1; t < 8; t++) {
-        for (uint32_t i = 0; i < 256; i++) {
-            uint32_t before = tables[t - 1][i];
-
-            tables[t][i] = (before << 8) ^ tables[0][before >> 24];
-        }
-    }
-}
-
-uint32_t segments_checksum(const void *data, size_t size, uint32_t start)
-{
-    const uint8_t *p = data;
-    uint32_t crc = start;
-
-    (void)pthread_once(&tables_once, fill_tables); /* Cannot fail with valid arguments. */
-    /* Eight bytes a step ("slicing-by-8", Kounavis and Berry, 2005). */
-    for (; size >= 8; size -= 8, p += 8) {
-        crc ^= (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | p[3];
-        crc = tables[7][crc >> 24] ^ tables[6][crc >> 16 & 255] ^ tables[5][crc >> 8 & 255] ^
-              tables[4][crc & 255] ^ tables[3][p[4]] ^ tables[2][p[5]] ^ tables[1][p[6]] ^
-              tables[0][p[7]];
-    }
-    for (; size > 0; size--, p++) {
-        crc = (crc << 8) ^ tables[0][(crc >> 24 ^ *p) & 255];
-    }
-    return crc;
-}
-
-/* A libraft that is linked into the program calls this instead of its own function, which takes one
- * byte a step (configure.ac: -Wl,--wrap). */
-unsigned checksum_for_libraft(const void *data, size_t size,
-                              unsigned start) __asm__("__wrap_byteCrc32");
-
-unsigned checksum_for_libraft(const void *data, size_t size, unsigned start)
-{
-    return segments_checksum(data, size, start);
-}
-
-/* --- One batch --- */
-
-struct batch {
-    size_t size; /* With checksums and header. */
-    uint64_t n_entries;
-    uint64_t first_term;
-    uint64_t last_term;
-};
-
-static uint32_t get_u32(const uint8_t *p)
-{
-    uint32_t value;
-
-    memcpy(&value, p, sizeof value);
-    return le32toh(value);
-}
 
 static uint64_t get_u64(const uint8_t *p)
 {
@@ -113,67 +33,10 @@ static uint64_t get_u64(const uint8_t *p)
     return le64toh(value);
 }
 
-/* Is there a whole, undamaged batch at the start of @bytes? */
-static bool read_batch(struct slice bytes, struct batch *batch)
-{
-    const uint8_t *header = bytes.data + CHECKSUM_BYTES;
-    size_t header_size;
-    uint64_t data_size = 0;
-    uint64_t n;
-
-    if (bytes.size < CHECKSUM_BYTES + COUNT_BYTES) {
-        return false;
-    }
-    n = get_u64(header);
-    header_size = COUNT_BYTES + (size_t)n * ENTRY_HEADER_SIZE;
-    if (n == 0 || n > MAX_BATCH_ENTRIES || header_size > bytes.size - CHECKSUM_BYTES ||
-        segments_checksum(header, header_size, 0) != get_u32(bytes.data)) {
-        return false;
-    }
-    batch->last_term = 0;
-    for (uint64_t i = 0; i < n; i++) {
-        const uint8_t *entry = header + COUNT_BYTES + i * ENTRY_HEADER_SIZE;
-
-        if (get_u64(entry) < batch->last_term) {
-            return false; /* Terms never go down in a log. */
-        }
-        batch->last_term = get_u64(entry);
-        data_size += get_u32(entry + 12);
-    }
-    if (data_size > bytes.size - CHECKSUM_BYTES - header_size ||
-        segments_checksum(header + header_size, (size_t)data_size, 0) != get_u32(bytes.data + 4)) {
-        return false;
-    }
-    batch->first_term = get_u64(header + COUNT_BYTES);
-    batch->n_entries = n;
-    batch->size = CHECKSUM_BYTES + header_size + (size_t)data_size;
-    return true;
-}
-
-static bool is_zero(struct slice bytes)
-{
-    /* Each byte equals the one before it, and the first is 0. */
-    return bytes.size == 0 ||
-           (bytes.data[0] == 0 && memcmp(bytes.data, bytes.data + 1, bytes.size - 1) == 0);
-}
-
-/* Is there a valid batch anywhere in @bytes? Batches start at multiples of 8. */
-static bool holds_batch(struct slice bytes)
-{
-    struct batch batch;
-
-    for (size_t offset = 0; offset < bytes.size; offset += 8) {
-        if (read_batch(slice_from(bytes, offset), &batch)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* --- The files --- */
 
 struct segment {
-    char name[MAX_FILE_NAME];
+    char name[SEGMENTS_NAME_BYTES];
     bool is_open;
     uint64_t first; /* Closed. */
     uint64_t last;
@@ -189,7 +52,7 @@ struct check {
     size_t capacity;
     struct segments_summary summary;
     uint64_t next_index;          /* Expected of the next entry; 0: not known yet. */
-    char ended_in[MAX_FILE_NAME]; /* The open segment that had a torn batch. */
+    bool allows_hole;
     segments_entry_cb cb;         /* NULL: nobody wants the entries. */
     void *data;
     uint64_t after;
@@ -280,28 +143,26 @@ static enum status list_files(struct check *check)
 static enum status corrupt(struct check *check, const struct segment *segment, size_t offset,
                            const char *what)
 {
-    return error_set(check->error, STATUS_CORRUPT, "\"%s/%s\" is damaged at byte %zu: %s" ADVICE,
+    return error_set(check->error, STATUS_CORRUPT, "\"%s/%s\" is damaged at byte %zu: %s",
                      check->directory, segment->name, offset, what);
 }
 
 /* Give the entries of an undamaged batch, of which the first has @index. */
-static enum status give_entries(struct check *check, struct slice bytes, const struct batch *batch,
-                                uint64_t index)
+static enum status give_entries(struct check *check, struct slice bytes,
+                                const struct log_batch *batch, uint64_t index)
 {
-    const uint8_t *header = bytes.data + CHECKSUM_BYTES + COUNT_BYTES;
-    struct slice rest = slice_of(header + batch->n_entries * ENTRY_HEADER_SIZE,
-                                 batch->size - CHECKSUM_BYTES - COUNT_BYTES -
-                                     (size_t)batch->n_entries * ENTRY_HEADER_SIZE);
+    struct slice rest =
+        slice_from(bytes, LOG_BATCH_HEAD_BYTES + (size_t)batch->n_entries * LOG_BATCH_ENTRY_BYTES);
     enum status status = STATUS_OK;
 
     for (uint64_t i = 0; i < batch->n_entries && status == STATUS_OK; i++, index++) {
-        struct slice entry = slice_of(rest.data, get_u32(header + 12));
+        const struct log_batch_entry entry = log_batch_entry_at(bytes, i);
 
         if (index > check->after) {
-            status = check->cb(check->data, index, get_u64(header), header[8], entry, check->error);
+            status = check->cb(check->data, index, entry.term, entry.type,
+                               slice_of(rest.data, entry.size), check->error);
         }
         rest = slice_from(rest, entry.size);
-        header += ENTRY_HEADER_SIZE;
     }
     return status;
 }
@@ -311,11 +172,11 @@ static enum status give_entries(struct check *check, struct slice bytes, const s
 static enum status walk(struct check *check, const struct segment *segment, struct slice content,
                         uint64_t first, size_t *offset, uint64_t *n_entries)
 {
-    struct batch batch;
+    struct log_batch batch;
 
     *offset = FORMAT_BYTES;
     *n_entries = 0;
-    while (read_batch(slice_from(content, *offset), &batch)) {
+    while (log_batch_read(slice_from(content, *offset), &batch)) {
         if (batch.first_term < check->summary.last_term) {
             return corrupt(check, segment, *offset, "a term is lower than the previous one");
         }
@@ -359,36 +220,47 @@ static enum status check_closed(struct check *check, const struct segment *segme
 static bool ends_in_zeros(const struct check *check, struct slice content, size_t offset)
 {
     return offset >= check->data_size ||
-           is_zero(slice_of(content.data + offset, check->data_size - offset));
+           slice_is_zero(slice_of(content.data + offset, check->data_size - offset));
 }
 
 static enum status check_open(struct check *check, const struct segment *segment,
                               struct slice content)
 {
+    struct segments_end *end = &check->summary.end;
     uint64_t n_entries;
     size_t offset;
     enum status status;
 
-    if (check->ended_in[0] != '\0') {
+    if (end->kind != LOG_END_WHOLE) {
         return error_set(check->error, STATUS_CORRUPT,
-                         "\"%s/%s\" has a damaged batch, but \"%s\" continues the log" ADVICE,
-                         check->directory, check->ended_in, segment->name);
+                         "\"%s/%s\" has a damaged batch, but \"%s\" continues the log",
+                         check->directory, end->file, segment->name);
     }
     status = walk(check, segment, content, check->next_index, &offset, &n_entries);
     if (status != STATUS_OK) {
         return status;
     }
     check->next_index += n_entries;
-    if (ends_in_zeros(check, content, offset)) {
-        return STATUS_OK;
+    if (!ends_in_zeros(check, content, offset)) {
+        end->kind = log_batch_judge_end(content, offset);
+    } else if (content.size - offset < LOG_BATCH_HEAD_BYTES &&
+               (offset < content.size || n_entries == 0)) {
+        end->kind = LOG_END_TORN; /* Nothing is missing, but libraft cannot read so short a rest. */
     }
-    if (holds_batch(slice_from(content, offset))) {
+    if (end->kind == LOG_END_DAMAGED || (end->kind == LOG_END_HOLE && !check->allows_hole)) {
         return corrupt(check, segment, offset,
                        "a batch has a wrong checksum, but valid batches follow it");
     }
-    check->summary.torn = true;
-    strcpy(check->ended_in, segment->name);
+    memcpy(end->file, segment->name, sizeof end->file);
+    end->offset = offset;
     return STATUS_OK;
+}
+
+/* The format is in the first sector, which a power cut may have lost with the first write. */
+static bool has_lost_format(const struct segment *segment, struct slice content)
+{
+    return segment->is_open && content.size >= LOG_BATCH_SECTOR_BYTES &&
+           slice_is_zero(slice_of(content.data, LOG_BATCH_SECTOR_BYTES));
 }
 
 /* @content is the whole file; may be empty. */
@@ -401,12 +273,10 @@ static enum status check_content(struct check *check, const struct segment *segm
     if (content.size < FORMAT_BYTES) {
         return corrupt(check, segment, 0, "the file is too short");
     }
-    if (get_u64(content.data) != FORMAT &&
-        (get_u64(content.data) != 0 || holds_batch(slice_from(content, FORMAT_BYTES)) ||
-         !segment->is_open)) {
+    if (get_u64(content.data) != FORMAT && !has_lost_format(segment, content)) {
         return error_set(check->error,
                          get_u64(content.data) == 0 ? STATUS_CORRUPT : STATUS_UNSUPPORTED,
-                         "\"%s/%s\" has format %" PRIu64 ", not %d" ADVICE, check->directory,
+                         "\"%s/%s\" has format %" PRIu64 ", not %d", check->directory,
                          segment->name, get_u64(content.data), FORMAT);
     }
     return segment->is_open ? check_open(check, segment, content)
@@ -458,7 +328,7 @@ static enum status check_file(struct check *check, const struct segment *segment
     char *path;
     int fd;
 
-    path = memory_new(strlen(check->directory) + MAX_FILE_NAME + 2);
+    path = memory_new(strlen(check->directory) + SEGMENTS_NAME_BYTES + 2);
     (void)sprintf(path, "%s/%s", check->directory, segment->name);
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &facts) != 0) {
@@ -502,14 +372,14 @@ static enum status place_closed(struct check *check, const struct segment *segme
           check->next_index <= check->summary.snapshot_index + 1 &&
           segment->first <= check->summary.snapshot_index + 1)) {
         return error_set(check->error, STATUS_CORRUPT,
-                         "\"%s/%s\" does not continue the log, which ends at index %" PRIu64 ADVICE,
+                         "\"%s/%s\" does not continue the log, which ends at index %" PRIu64,
                          check->directory, segment->name, check->next_index - 1);
     }
     if (check->next_index == 0 && segment->first > check->summary.snapshot_index + 1) {
         return error_set(
             check->error, STATUS_CORRUPT,
             "\"%s/%s\" is the first file of the log, but the entries starting at index %" PRIu64
-            " are missing" ADVICE,
+            " are missing",
             check->directory, segment->name, check->summary.snapshot_index + 1);
     }
     if (check->summary.first_index == 0 || segment->first != check->next_index) {
@@ -563,12 +433,13 @@ static enum status check_all(struct check *check, struct segments_summary *summa
     return STATUS_OK;
 }
 
-enum status segments_check(const char *directory, uint64_t stored, struct segments_summary *summary,
-                           struct error *error)
+static enum status check_length(struct check *check, uint64_t stored,
+                                struct segments_summary *summary)
 {
-    struct check check = {.directory = directory, .error = error};
+    const char *directory = check->directory;
+    struct error *error = check->error;
     struct segments_summary found;
-    enum status status = check_all(&check, &found);
+    enum status status = check_all(check, &found);
 
     if (status != STATUS_OK) {
         return status;
@@ -576,11 +447,57 @@ enum status segments_check(const char *directory, uint64_t stored, struct segmen
     if (found.last_index < stored) {
         return error_set(error, STATUS_MISMATCH,
                          "the log in \"%s\" ends at index %" PRIu64
-                         ", but this node had acknowledged entries up to %" PRIu64 ADVICE,
+                         ", but this node had acknowledged entries up to %" PRIu64,
                          directory, found.last_index, stored);
     }
     *summary = found;
     return STATUS_OK;
+}
+
+enum status segments_check(const char *directory, uint64_t stored, struct segments_summary *summary,
+                           struct error *error)
+{
+    return check_length(&(struct check){.directory = directory, .error = error}, stored, summary);
+}
+
+enum status segments_check_to_hole(const char *directory, uint64_t stored,
+                                   struct segments_summary *summary, struct error *error)
+{
+    struct check check = {.directory = directory, .error = error, .allows_hole = true};
+
+    return check_length(&check, stored, summary);
+}
+
+static enum status shorten(const char *path, size_t size, struct error *error)
+{
+    const int fd = open(path, O_WRONLY | O_CLOEXEC);
+    enum status status = STATUS_OK;
+
+    if (fd < 0 || ftruncate(fd, (off_t)size) != 0 || fsync(fd) != 0) {
+        status = files_error("shorten", path, error);
+    }
+    if (fd >= 0) {
+        (void)close(fd); /* It was synced. */
+    }
+    return status;
+}
+
+enum status segments_cut(const char *directory, const struct segments_end *end, struct error *error)
+{
+    struct buffer path = BUFFER_EMPTY;
+    const char *text;
+    enum status status;
+
+    if (end->kind == LOG_END_WHOLE) {
+        return STATUS_OK;
+    }
+    buffer_append_format(&path, "%s/%s", directory, end->file);
+    buffer_append_byte(&path, 0);
+    text = (const char *)path.data;
+    /* libraft removes an empty file, but cannot read one with only the format. */
+    status = shorten(text, end->offset > FORMAT_BYTES ? end->offset : 0, error);
+    buffer_close(&path);
+    return status;
 }
 
 /* A regular file that holds nothing but the zeros that it was filled with, if it was. */
@@ -599,7 +516,7 @@ static bool is_unused(int fd)
     }
     size = data_end(fd, (size_t)facts.st_size);
     map = map_file(fd, size);
-    unused = map != NULL && is_zero(slice_of(map, size));
+    unused = map != NULL && slice_is_zero(slice_of(map, size));
     unmap_file(map, size);
     return unused;
 }
@@ -642,7 +559,7 @@ enum status segments_read(const char *directory, uint64_t after, segments_entry_
 static bool read_metadata(const char *directory, unsigned which, uint64_t *version, uint64_t *term,
                           bool *is_there)
 {
-    char *path = memory_new(strlen(directory) + MAX_FILE_NAME);
+    char *path = memory_new(strlen(directory) + SEGMENTS_NAME_BYTES);
     uint8_t bytes[4 * sizeof(uint64_t)] = {0};
     bool is_good;
     int fd;
@@ -682,7 +599,7 @@ enum status segments_term(const char *directory, uint64_t *term, struct error *e
         }
     }
     if (is_there && !is_good) {
-        return error_set(error, STATUS_CORRUPT, "the term in \"%s\" is damaged" ADVICE, directory);
+        return error_set(error, STATUS_CORRUPT, "the term in \"%s\" is damaged", directory);
     }
     *term = best_term;
     return STATUS_OK;

@@ -140,10 +140,21 @@ struct membership_judgement {
     char text[ERROR_MAX_TEXT];
 };
 
+static inline bool membership_is_repair(enum member_change_kind kind)
+{
+    return kind == MEMBER_CHANGE_REPAIR_LOG || kind == MEMBER_CHANGE_REPAIR_STATE;
+}
+
+/* Does the new node take the place of the member that has its name? */
+static inline bool membership_is_replacement(enum member_change_kind kind)
+{
+    return kind == MEMBER_CHANGE_REPLACE || membership_is_repair(kind);
+}
+
 /* Is it about a node that is no member yet? */
 static inline bool membership_is_addition(enum member_change_kind kind)
 {
-    return kind == MEMBER_CHANGE_ADD || kind == MEMBER_CHANGE_REPLACE;
+    return kind == MEMBER_CHANGE_ADD || membership_is_replacement(kind);
 }
 
 /* Judge what an operator asks for. @id: of the member, if it is known already; else 0. */
@@ -176,7 +187,8 @@ bool membership_may_restart(const struct membership_table *table,
 /* Is the member of @row lost, so that a new node with its name may take its place, as far as the
  * voters' health allows? If not, @text says why. */
 bool membership_is_lost(const struct membership_table *table, const struct membership_view *view,
-                        const struct membership_row *row, char *text, size_t size);
+                        const struct membership_row *row, enum member_change_kind kind, char *text,
+                        size_t size);
 
 /* May @id be made the leader by hand, or take over? */
 bool membership_may_lead(const struct membership_table *table, uint64_t id);

@@ -165,6 +165,30 @@ static bool has_address(const struct membership_row *row, const struct member_ch
            strcmp(row->api_address, change->api_address) == 0;
 }
 
+/* A repair replaces one id, and adds nobody in any other case. Refuses it if that id is no member.
+ */
+static bool has_damaged_member(const struct judgement *judgement)
+{
+    const struct member_change *change = judgement->change;
+    const struct membership_row *row = membership_find(judgement->table, change->from);
+
+    if (row != NULL && strcmp(row->name, change->name) == 0) {
+        return true;
+    }
+    if (membership_find_removed(judgement->table, change->from) != NULL) {
+        decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_REMOVED,
+               "the damaged member %016" PRIx64
+               " was removed from this cluster: to add the node again, start it with an empty data "
+               "directory and --join",
+               change->from);
+    } else {
+        decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_OTHER_CLUSTER,
+               "this cluster has never had a member \"%s\" with id %016" PRIx64, change->name,
+               change->from);
+    }
+    return false;
+}
+
 static void judge_add(const struct judgement *judgement)
 {
     const struct membership_member *member;
@@ -184,6 +208,9 @@ static void judge_add(const struct judgement *judgement)
             return;
         }
     }
+    if (membership_is_repair(judgement->change->kind) && !has_damaged_member(judgement)) {
+        return;
+    }
     if (membership_waits_for_temporary(judgement->table, judgement->change, text, sizeof text)) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_BUSY, "%s", text);
         return;
@@ -191,7 +218,7 @@ static void judge_add(const struct judgement *judgement)
     for (unsigned i = 0; i < judgement->table->n_rows; i++) {
         row = &judgement->table->rows[i];
         if (strcmp(row->name, judgement->change->name) == 0 &&
-            judgement->change->kind == MEMBER_CHANGE_REPLACE) {
+            membership_is_replacement(judgement->change->kind)) {
             lost = row;
             continue;
         }
@@ -211,8 +238,8 @@ static void judge_add(const struct judgement *judgement)
             return;
         }
     }
-    if (lost != NULL &&
-        !membership_is_lost(judgement->table, judgement->view, lost, text, sizeof text)) {
+    if (lost != NULL && !membership_is_lost(judgement->table, judgement->view, lost,
+                                            judgement->change->kind, text, sizeof text)) {
         decide(judgement, MEMBERSHIP_REFUSED, MEMBER_REASON_BUSY, "%s", text);
         return;
     }
@@ -494,6 +521,8 @@ void membership_judge(const struct membership_table *table, const struct members
     switch (change->kind) {
     case MEMBER_CHANGE_ADD:
     case MEMBER_CHANGE_REPLACE:
+    case MEMBER_CHANGE_REPAIR_LOG:
+    case MEMBER_CHANGE_REPAIR_STATE:
         judge_add(&judgement);
         return;
     case MEMBER_CHANGE_ROLE:

@@ -357,6 +357,62 @@ static void look_at_transfer(struct search *search)
     }
 }
 
+static void look_at_doubt(struct search *search, uint64_t id, const char *name, const char *cause)
+{
+    add(search, WARNING_DOUBT, id,
+        "%s may have lost log entries (%s), and does not vote until it has caught up with a "
+        "leader%s",
+        name, cause,
+        search->status->leader_id != 0
+            ? ""
+            : ": start all voters; if one is lost, deleting the file \"doubt\" in its data "
+              "directory accepts the possible loss of writes");
+}
+
+/* @member is NULL while this node is not a member again. */
+static void look_at_trouble(struct search *search, const struct node_member *member,
+                            const struct member_trouble *trouble)
+{
+    char text[MEMBER_NAME_BYTES];
+    const char *name = member == NULL ? "this node" : name_of(member, text);
+    const uint64_t id = member == NULL ? 0 : member->id;
+    const char *doing = "has replaced itself: check its disk. It does not repair itself again "
+                        "while set-aside/ exists, which it removes after a day";
+
+    if (member == NULL && search->status->id == 0) {
+        doing = "waits for the cluster to replace it, which requires that all other voters are "
+                "healthy. If another is damaged too, remove that one (holdfast member remove "
+                "--force)";
+    } else if (member == NULL || member->needs_state ||
+               (member->wanted == MEMBER_VOTER && member->role != NODE_ROLE_VOTER)) {
+        doing = "is copying the state from the other members: check its disk";
+    }
+    if (trouble->is_in_doubt) {
+        look_at_doubt(search, id, name, trouble->cause);
+    } else if (trouble->has_set_aside) {
+        add(search, WARNING_DAMAGE, id, "%s found damage (%s), and %s", name, trouble->cause,
+            doing);
+    }
+}
+
+static void look_at_disks(struct search *search)
+{
+    const struct node_status *status = search->status;
+    bool is_member = false;
+
+    for (unsigned i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        is_member = is_member || member->id == status->id;
+        if (!member->is_leaving && !is_silent(status, member)) {
+            look_at_trouble(search, member, &member->trouble);
+        }
+    }
+    if (!is_member) {
+        look_at_trouble(search, NULL, &status->trouble);
+    }
+}
+
 static void look_at_api(struct search *search)
 {
     if (search->status->needs_no_token && search->status->is_api_exposed) {
@@ -373,6 +429,7 @@ unsigned warnings_find(const struct node_status *status, struct warning list[WAR
 
     look_at_states(&search);
     look_at_voters(&search);
+    look_at_disks(&search);
     for (unsigned i = 0; i < status->n_members; i++) {
         look_at_member(&search, &status->members[i]);
     }
@@ -402,6 +459,8 @@ const char *warning_code(enum warning_kind kind)
         [WARNING_TRANSFER] = "transfer-failing",
         [WARNING_LAGS] = "member-lags",
         [WARNING_COPY] = "member-copied",
+        [WARNING_DOUBT] = "member-in-doubt",
+        [WARNING_DAMAGE] = "member-damaged",
     };
 
     return codes[kind];
@@ -416,7 +475,8 @@ static void tell_end(const struct node_status *status, enum warning_kind kind, u
     for (unsigned i = 0; i < status->n_members; i++) {
         const struct node_member *member = &status->members[i];
 
-        if (member->id != id || is_silent(status, member) || kind == WARNING_COPY) {
+        if (member->id != id || is_silent(status, member) || kind == WARNING_COPY ||
+            kind == WARNING_DOUBT || kind == WARNING_DAMAGE) {
             continue;
         }
         if (kind == WARNING_DISK) {

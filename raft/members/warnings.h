@@ -22,6 +22,8 @@ enum warning_kind {
     WARNING_TRANSFER,      /* The state cannot be sent to a member that needs it. */
     WARNING_LAGS,          /* A member responds, but its log is far behind. */
     WARNING_COPY,          /* A second process has run as a member. */
+    WARNING_DOUBT,         /* A member may have lost entries, and does not vote. */
+    WARNING_DAMAGE,        /* It has found damage, and has set its data aside. */
     WARNING_KINDS
 };
 
@@ -31,7 +33,7 @@ struct warning {
     char text[ERROR_MAX_TEXT];
 };
 
-#define WARNINGS_MAX (5u * LIMIT_MEMBERS + 8u)
+#define WARNINGS_MAX (6u * LIMIT_MEMBERS + 9u)
 
 /* Fill in @list, the worst first; gives how many there are. */
 unsigned warnings_find(const struct node_status *status, struct warning list[WARNINGS_MAX]);

@@ -192,6 +192,19 @@ static void code_status(struct codec *codec, struct frame_status *status)
     code_u8(codec, &status->feature_level);
 }
 
+static void code_condition(struct codec *codec, struct frame_condition *condition)
+{
+    code_u64(codec, &condition->kept_index);
+    code_u64(codec, &condition->seen_index);
+    code_u64(codec, &condition->term);
+    code_u64(codec, &condition->last_index);
+    code_u64(codec, &condition->last_term);
+    code_u64(codec, &condition->configuration_index);
+    code_flag(codec, &condition->is_in_doubt);
+    code_flag(codec, &condition->has_set_aside);
+    code_text(codec, &condition->cause, MEMBER_CAUSE_BYTES);
+}
+
 static void code_duties(struct codec *codec, struct member_duties *duties)
 {
     struct slice zone = slice_of_string(duties->missing_time_zone);
@@ -398,6 +411,9 @@ static void code_fields(struct codec *codec, struct frame *frame)
     case FRAME_DUTIES_RETENTION:
         code_duties(codec, &frame->duties);
         code_u64(codec, &frame->duties.retention_ms);
+        return;
+    case FRAME_CONDITION:
+        code_condition(codec, &frame->condition);
         return;
     case FRAME_SURVEY_ASK:
         code_u64(codec, &frame->survey.number);

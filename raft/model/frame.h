@@ -64,9 +64,10 @@ enum frame_type {
     /* Control, from feature level 2 on. */
     FRAME_BACKLOG = 35, /* To the leader: my clients wait for what is committed (backlog.h). */
     /* State transfer, from feature level 3 on. */
-    FRAME_STATE_RESUME = 36, /* Receiver: offer me this image again, if your journal continues it. */
-    FRAME_STEPS_ASK = 37,    /* Receiver: I need the steps after this index. */
-    FRAME_STEPS = 38,        /* Sender: these, or none. */
+    FRAME_STATE_RESUME =
+        36,               /* Receiver: offer me this image again, if your journal continues it. */
+    FRAME_STEPS_ASK = 37, /* Receiver: I need the steps after this index. */
+    FRAME_STEPS = 38,     /* Sender: these, or none. */
     /* Control, from feature level 3 on. */
     FRAME_STATUS_STEPS = 39, /* FRAME_STATUS of a member that catches up from a journal. */
     FRAME_DUTIES = 40,       /* With each status: what the sender archives and mirrors. */
@@ -78,6 +79,8 @@ enum frame_type {
     FRAME_STATE_WORKING = 45, /* Sender: I am making progress on your request. */
     /* Control, between programs that know feature level 4. */
     FRAME_DUTIES_RETENTION = 46, /* FRAME_DUTIES with the retention of the archives. */
+    /* Control, between programs that know feature level 5. */
+    FRAME_CONDITION = 47, /* With each status: the sender's log and disk (doubt.h). */
     FRAME_TYPES
 };
 
@@ -161,6 +164,19 @@ struct frame_status {
     bool needs_state;  /* The sender is behind the leader's log, and waits ... */
     struct state_progress receiving; /* ... for this. */
     uint8_t feature_level;           /* That the sender's program knows. */
+};
+
+struct frame_condition {
+    uint64_t kept_index; /* Committed, and on the sender's disk; 0: not told yet. */
+    uint64_t seen_index; /* The highest kept_index that the receiver has ever told the sender. */
+    uint64_t term;
+    uint64_t last_index; /* The end of the sender's log. */
+    uint64_t last_term;
+    uint64_t configuration_index;
+    /* As in struct member_trouble. */
+    bool is_in_doubt;
+    bool has_set_aside;
+    struct slice cause;
 };
 
 #define FRAME_MAX_MARKS 8u
@@ -305,6 +321,7 @@ struct frame {
         struct frame_read read;
         struct frame_status status;
         struct member_duties duties;
+        struct frame_condition condition;
         struct frame_marks marks;
         struct frame_state_ask state_ask;
         struct frame_state_offer state_offer;

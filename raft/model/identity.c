@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <libgen.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -11,17 +12,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <jansson.h>
-
 #include "base/core/check.h"
 #include "base/os/clock.h"
 #include "base/os/files.h"
-#include "base/text/hex.h"
 #include "base/core/memory.h"
 #include "base/os/mounts.h"
 #include "base/text/uuid.h"
+#include "raft/model/identity_json.h"
+#include "storage/schema/feature.h"
 
-#define FORMAT         1
 #define MAX_FILE_BYTES (64u << 10) /* LIMIT_MEMBERS members fit several times. */
 #define VERSION_OF_UUID 14          /* Where its digit is. */
 #define LOCK_WAIT_MS   1000
@@ -29,7 +28,7 @@
 
 #define FILE_IDENTITY   "identity"
 #define FILE_TEMPORARY  "identity.new"
-#define FILE_DAMAGED    "damaged"
+#define FILE_DAMAGED    IDENTITY_DAMAGED
 #define FILE_REMOVED    "removed"
 #define FILE_LOCK       "lock"
 #define FILE_UNFINISHED IDENTITY_UNFINISHED
@@ -45,7 +44,9 @@ struct identity_directory {
     char *received;
     int fd;      /* Of the directory. */
     int lock_fd; /* Closing it gives the lock back. */
+    pthread_mutex_t mutex; /* Held while the identity is stored. */
     struct identity stored;
+    struct identity_cluster cluster;
 };
 
 /* "could not ACTION DIR/FILE: why" from errno. */
@@ -56,6 +57,11 @@ static enum status file_error(const struct identity_directory *directory, const 
 
     return error_set(error, status_from_errno(number), "could not %s \"%s/%s\": %s", action,
                      directory->path, file, strerror(number));
+}
+
+static bool copy_text(const char *from, char *to, size_t size)
+{
+    return (size_t)snprintf(to, size, "%s", from) < size;
 }
 
 static enum status write_whole(int fd, struct slice bytes)
@@ -135,129 +141,37 @@ static enum status read_whole(const struct identity_directory *directory, const 
 
 /* --- The file --- */
 
-static json_t *member_to_json(const struct identity_member *member)
+static enum status parse_identity(struct identity_directory *directory, struct slice text,
+                                  struct error *error)
 {
-    char id[HEX_NUMBER_BYTES];
+    long long format;
+    enum status status = identity_json_read(text, &directory->stored, &directory->cluster, &format);
 
-    hex_number(member->id, id);
-    return json_pack("{s:s, s:s, s:s, s:s}", "id", id, "name", member->name, "peer_address",
-                     member->peer_address, "api_address", member->api_address);
+    if (status == STATUS_UNSUPPORTED) {
+        return error_set(error, status,
+                         "data directory \"%s\" has format %lld, written by a newer version of "
+                         "Holdfast; this version supports format %d: install the newer version",
+                         directory->path, format, IDENTITY_FORMAT);
+    }
+    if (status != STATUS_OK) {
+        return error_set(error, status,
+                         "\"%s/" FILE_IDENTITY
+                         "\" is damaged, so this node's identity is unknown: " IDENTITY_WHAT_TO_DO,
+                         directory->path);
+    }
+    return STATUS_OK;
 }
 
-static void identity_to_json(const struct identity *identity, struct buffer *text)
+static enum status write_identity(struct identity_directory *directory,
+                                  const struct identity *identity,
+                                  const struct identity_cluster *cluster, struct error *error)
 {
-    json_t *members = json_array();
-    json_t *root;
-    char *dumped;
-    char id[HEX_NUMBER_BYTES];
+    struct buffer text = BUFFER_EMPTY;
+    enum status status;
 
-    for (unsigned i = 0; i < identity->n_members; i++) {
-        CHECK(json_array_append_new(members, member_to_json(&identity->members[i])) == 0);
-    }
-    hex_number(identity->id, id);
-    root = json_pack("{s:i, s:s, s:s, s:s, s:b, s:b, s:b, s:o}", "format", FORMAT, "cluster_id",
-                     identity->cluster_id, "node_id", id, "name", identity->name, "pending",
-                     identity->stage == IDENTITY_PENDING, "joining", identity->is_joining,
-                     "has_log", identity->has_log, "members", members);
-    CHECK(root != NULL);
-    dumped = json_dumps(root, JSON_INDENT(2));
-    CHECK(dumped != NULL);
-    buffer_append_string(text, dumped);
-    buffer_append_byte(text, '\n');
-    free(dumped);
-    json_decref(root);
-}
-
-static bool parse_id(const char *text, uint64_t *id)
-{
-    char *end;
-
-    if (strlen(text) != 16 || strspn(text, "0123456789abcdef") != 16) {
-        return false;
-    }
-    *id = strtoull(text, &end, 16);
-    return *id != 0;
-}
-
-static bool copy_text(const char *from, char *to, size_t size)
-{
-    size_t length = strlen(from);
-
-    if (length >= size) {
-        return false;
-    }
-    memcpy(to, from, length + 1);
-    return true;
-}
-
-static bool member_from_json(json_t *value, struct identity_member *member)
-{
-    const char *id;
-    const char *name;
-    const char *peer_address;
-    const char *api_address;
-
-    return json_unpack(value, "{s:s, s:s, s:s, s:s}", "id", &id, "name", &name, "peer_address",
-                       &peer_address, "api_address", &api_address) == 0 &&
-           parse_id(id, &member->id) && copy_text(name, member->name, sizeof member->name) &&
-           copy_text(peer_address, member->peer_address, sizeof member->peer_address) &&
-           copy_text(api_address, member->api_address, sizeof member->api_address);
-}
-
-static bool identity_from_json(json_t *root, struct identity *identity)
-{
-    const char *cluster_id;
-    const char *id;
-    const char *name;
-    json_t *members;
-    int pending;
-    int joining = 0; /* Not there in what earlier versions wrote. */
-    int has_log;
-
-    if (json_unpack(root, "{s:s, s:s, s:s, s:b, s?b, s:b, s:o}", "cluster_id", &cluster_id,
-                    "node_id", &id, "name", &name, "pending", &pending, "joining", &joining,
-                    "has_log", &has_log, "members", &members) != 0 ||
-        !json_is_array(members) || json_array_size(members) > LIMIT_MEMBERS ||
-        strlen(cluster_id) != IDENTITY_CLUSTER_BYTES || !parse_id(id, &identity->id) ||
-        !copy_text(name, identity->name, sizeof identity->name)) {
-        return false;
-    }
-    memcpy(identity->cluster_id, cluster_id, IDENTITY_CLUSTER_BYTES + 1);
-    identity->stage = pending ? IDENTITY_PENDING : IDENTITY_MEMBER;
-    identity->is_joining = joining;
-    identity->has_log = has_log;
-    identity->n_members = (unsigned)json_array_size(members);
-    for (unsigned i = 0; i < identity->n_members; i++) {
-        if (!member_from_json(json_array_get(members, i), &identity->members[i])) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static enum status parse_identity(const struct identity_directory *directory, struct slice text,
-                                  struct identity *identity, struct error *error)
-{
-    struct identity parsed = {.stage = IDENTITY_EMPTY};
-    json_t *root = json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, NULL);
-    json_int_t format = json_integer_value(json_object_get(root, "format"));
-    enum status status = STATUS_OK;
-
-    if (format > FORMAT) {
-        status = error_set(error, STATUS_UNSUPPORTED,
-                           "data directory \"%s\" has format %lld, written by a newer version of "
-                           "Holdfast; this version supports format %d: install the newer version",
-                           directory->path, (long long)format, FORMAT);
-    } else if (format != FORMAT || !identity_from_json(root, &parsed)) {
-        status =
-            error_set(error, STATUS_CORRUPT,
-                      "\"%s/" FILE_IDENTITY
-                      "\" is damaged, so this node's identity is unknown: " IDENTITY_WHAT_TO_DO,
-                      directory->path);
-    } else {
-        *identity = parsed;
-    }
-    json_decref(root);
+    identity_json_write(identity, cluster, &text);
+    status = write_durably(directory, FILE_IDENTITY, FILE_TEMPORARY, buffer_slice(&text), error);
+    buffer_close(&text);
     return status;
 }
 
@@ -389,6 +303,14 @@ static enum status read_identity(struct identity_directory *directory, const cha
     struct buffer text = BUFFER_EMPTY;
     enum status status = read_whole(directory, FILE_IDENTITY, &text, error);
 
+    /* Only a node with an identity opens its log. */
+    if (status == STATUS_NOT_FOUND && name != NULL &&
+        faccessat(directory->fd, "raft/promise", F_OK, 0) == 0) {
+        status = error_set(error, STATUS_CORRUPT,
+                           "\"%s\" has a log, but its file \"" FILE_IDENTITY
+                           "\" is missing: " IDENTITY_WHAT_TO_DO,
+                           directory->path);
+    }
     if (status == STATUS_NOT_FOUND) {
         directory->stored = (struct identity){.stage = IDENTITY_EMPTY};
         status = STATUS_OK;
@@ -400,7 +322,7 @@ static enum status read_identity(struct identity_directory *directory, const cha
         goto out;
     }
     if (status == STATUS_OK) {
-        status = parse_identity(directory, buffer_slice(&text), &directory->stored, error);
+        status = parse_identity(directory, buffer_slice(&text), error);
     }
     if (status == STATUS_OK && name != NULL && strcmp(directory->stored.name, name) != 0) {
         status = error_set(error, STATUS_MISMATCH,
@@ -488,6 +410,7 @@ static struct identity_directory *new_directory(const char *path)
     made->received = files_join(path, "/received");
     made->fd = -1;
     made->lock_fd = -1;
+    CHECK(pthread_mutex_init(&made->mutex, NULL) == 0);
     return made;
 }
 
@@ -561,27 +484,106 @@ enum status identity_inspect(const char *path, const char *name, struct identity
                                                                     : status;
 }
 
+enum status identity_read(const char *path, struct identity *identity,
+                          struct identity_cluster *cluster, struct error *error)
+{
+    struct identity_directory *directory = new_directory(path);
+    enum status status = open_directory(directory, error);
+
+    if (status == STATUS_OK) {
+        status = read_identity(directory, NULL, error);
+    }
+    if (status == STATUS_OK) {
+        *identity = directory->stored;
+        *cluster = directory->cluster;
+    }
+    identity_close(directory);
+    return status;
+}
+
 enum status identity_store(struct identity_directory *directory, const struct identity *identity,
                            struct error *error)
 {
-    struct buffer text = BUFFER_EMPTY;
     enum status status;
 
     CHECK(identity->stage != IDENTITY_EMPTY && identity->id != 0);
+    CHECK(pthread_mutex_lock(&directory->mutex) == 0);
     if (directory->stored.stage != IDENTITY_EMPTY &&
         (strcmp(directory->stored.cluster_id, identity->cluster_id) != 0 ||
          directory->stored.id != identity->id)) {
-        return error_set(error, STATUS_MISMATCH,
-                         "data directory \"%s\" belongs to cluster %s, not to %s", directory->path,
-                         directory->stored.cluster_id, identity->cluster_id);
+        status = error_set(error, STATUS_MISMATCH,
+                           "data directory \"%s\" belongs to cluster %s, not to %s",
+                           directory->path, directory->stored.cluster_id, identity->cluster_id);
+    } else {
+        status = write_identity(directory, identity, &directory->cluster, error);
     }
-    identity_to_json(identity, &text);
-    status = write_durably(directory, FILE_IDENTITY, FILE_TEMPORARY, buffer_slice(&text), error);
     if (status == STATUS_OK) {
         directory->stored = *identity;
     }
-    buffer_close(&text);
+    CHECK(pthread_mutex_unlock(&directory->mutex) == 0);
     return status;
+}
+
+/* --- The cluster as it is now --- */
+
+void identity_stored_cluster(struct identity_directory *directory, struct identity_cluster *cluster)
+{
+    CHECK(pthread_mutex_lock(&directory->mutex) == 0);
+    *cluster = directory->cluster;
+    CHECK(pthread_mutex_unlock(&directory->mutex) == 0);
+}
+
+static bool is_same_peer(const struct identity_peer *a, const struct identity_peer *b)
+{
+    return a->member.id == b->member.id && a->role == b->role &&
+           strcmp(a->member.name, b->member.name) == 0 &&
+           strcmp(a->member.peer_address, b->member.peer_address) == 0 &&
+           strcmp(a->member.api_address, b->member.api_address) == 0 &&
+           strcmp(a->version, b->version) == 0;
+}
+
+static bool is_same_cluster(const struct identity_cluster *a, const struct identity_cluster *b)
+{
+    bool is_same = a->level == b->level && a->requires_token == b->requires_token &&
+                   a->n_members == b->n_members;
+
+    for (unsigned i = 0; is_same && i < a->n_members; i++) {
+        is_same = is_same_peer(&a->members[i], &b->members[i]);
+    }
+    return is_same;
+}
+
+enum status identity_store_cluster(struct identity_directory *directory,
+                                   const struct identity_cluster *cluster, struct error *error)
+{
+    enum status status = STATUS_OK;
+
+    CHECK(pthread_mutex_lock(&directory->mutex) == 0);
+    CHECK(directory->stored.stage != IDENTITY_EMPTY);
+    if (!is_same_cluster(cluster, &directory->cluster)) {
+        status = write_identity(directory, &directory->stored, cluster, error);
+    }
+    if (status == STATUS_OK) {
+        directory->cluster = *cluster;
+    }
+    CHECK(pthread_mutex_unlock(&directory->mutex) == 0);
+    return status;
+}
+
+bool identity_cluster_knows_damage(const struct identity_cluster *cluster)
+{
+    return cluster->level >= FEATURE_LEVEL_DAMAGE && cluster->level <= FEATURE_LEVEL;
+}
+
+unsigned identity_cluster_voters(const struct identity_cluster *cluster, uint64_t without)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < cluster->n_members; i++) {
+        n +=
+            cluster->members[i].role == NODE_ROLE_VOTER && cluster->members[i].member.id != without;
+    }
+    return n;
 }
 
 /* --- Offline --- */
@@ -632,7 +634,11 @@ enum status identity_end_change(struct identity_directory *directory,
     enum status status;
 
     directory->stored = (struct identity){.stage = IDENTITY_EMPTY};
+    directory->cluster = (struct identity_cluster){.level = 0};
     status = identity_store(directory, identity, error);
+    if (status == STATUS_OK) {
+        status = identity_set_doubt(directory, NULL, error);
+    }
     if (status != STATUS_OK) {
         return status;
     }
@@ -691,10 +697,61 @@ enum status identity_mark_damaged(struct identity_directory *directory, const ch
     return write_durably(directory, FILE_DAMAGED, temporary, slice_of_string(reason), NULL);
 }
 
+enum status identity_ensure_damaged(const char *path, const char *reason, struct error *error)
+{
+    struct identity_directory *directory = new_directory(path);
+    enum status status = open_directory(directory, error);
+
+    if (status == STATUS_OK && faccessat(directory->fd, FILE_DAMAGED, F_OK, 0) != 0) {
+        status = write_durably(directory, FILE_DAMAGED, FILE_DAMAGED ".new",
+                               slice_of_string(reason), error);
+    }
+    identity_close(directory);
+    return status;
+}
+
 enum status identity_mark_removed(struct identity_directory *directory, const char *reason)
 {
     return write_durably(directory, FILE_REMOVED, FILE_REMOVED ".new", slice_of_string(reason),
                          NULL);
+}
+
+enum status identity_set_doubt(struct identity_directory *directory, const char *reason,
+                               struct error *error)
+{
+    if (reason != NULL) {
+        return write_durably(directory, IDENTITY_DOUBT, IDENTITY_DOUBT ".new",
+                             slice_of_string(reason), error);
+    }
+    if (unlinkat(directory->fd, IDENTITY_DOUBT, 0) != 0) {
+        return errno == ENOENT ? STATUS_OK : file_error(directory, "remove", IDENTITY_DOUBT, error);
+    }
+    return fsync(directory->fd) == 0 ? STATUS_OK
+                                     : file_error(directory, "flush", IDENTITY_DOUBT, error);
+}
+
+bool identity_read_mark(const char *path, const char *mark, char reason[ERROR_MAX_TEXT])
+{
+    char *directory = files_join(path, "/");
+    char *file = files_join(directory, mark);
+    const int fd = open(file, O_RDONLY | O_CLOEXEC);
+    const bool exists = fd >= 0 || access(file, F_OK) == 0;
+    const ssize_t got = fd < 0 ? 0 : read(fd, reason, ERROR_MAX_TEXT - 1);
+    size_t size = 0;
+
+    for (; (ssize_t)size < got && reason[size] != '\n'; size++) {
+        reason[size] = (char)(reason[size] >= ' ' && reason[size] <= '~' ? reason[size] : '?');
+    }
+    reason[size] = '\0';
+    if (exists && size == 0) {
+        (void)snprintf(reason, ERROR_MAX_TEXT, "the reason is unknown"); /* Fits. */
+    }
+    if (fd >= 0) {
+        (void)close(fd); /* Only read. */
+    }
+    free(file);
+    free(directory);
+    return exists;
 }
 
 void identity_close(struct identity_directory *directory)
@@ -708,6 +765,7 @@ void identity_close(struct identity_directory *directory)
     if (directory->fd >= 0) {
         (void)close(directory->fd); /* Flushed where it mattered. */
     }
+    CHECK(pthread_mutex_destroy(&directory->mutex) == 0);
     free(directory->path);
     free(directory->raft);
     free(directory->state);

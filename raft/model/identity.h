@@ -4,6 +4,7 @@
  *   DIR/lock       held by flock() while a process uses the directory
  *   DIR/identity   JSON; written to a temporary file, flushed, renamed, and the directory flushed
  *   DIR/damaged    there if something in here cannot be trusted any more: refuses to start
+ *   DIR/doubt      there if the log may have lost entries (raft/protocols/doubt.h)
  *   DIR/removed    there if this node was removed from its cluster: refuses to start
  *   DIR/unfinished there while an offline command changes the rest: refuses to start
  *   DIR/temporary  there if it belongs to a temporary member (daemon/temporary.h)
@@ -11,8 +12,9 @@
  *   DIR/state/     the LMDB environment
  *   DIR/images/    images of it that are being sent
  *   DIR/received/  the state of another member, while it is put together
+ *   DIR/set-aside/ what a damaged node had (raft/recovery/set_aside.h)
  *
- * Functions wait for the disk. One thread at a time, but for the two that mark. */
+ * Functions wait for the disk. One thread at a time, but for those that mark or store. */
 #ifndef HOLDFAST_RAFT_IDENTITY_H
 #define HOLDFAST_RAFT_IDENTITY_H
 
@@ -23,6 +25,9 @@
 #include "raft/model/frame.h"
 
 #define IDENTITY_CLUSTER_BYTES 36 /* A UUID as text. */
+#define IDENTITY_DAMAGED       "damaged"
+#define IDENTITY_DOUBT         "doubt"
+#define IDENTITY_READ_ERRORS   "read-errors" /* daemon/bad_pages.h */
 #define IDENTITY_UNFINISHED    "unfinished"
 #define IDENTITY_TEMPORARY     "temporary"
 
@@ -48,6 +53,25 @@ struct identity {
     struct identity_member members[LIMIT_MEMBERS];
 };
 
+struct identity_peer {
+    struct identity_member member;
+    enum node_role role;
+    char version[32];
+};
+
+/* The cluster as this node last saw it, for the time when its log or its state is damaged. */
+struct identity_cluster {
+    unsigned level; /* Its feature level; 0: below FEATURE_LEVEL_DAMAGE, and nothing is known. */
+    bool requires_token; /* To change its members. */
+    unsigned n_members;  /* With this node, without temporary members. */
+    struct identity_peer members[LIMIT_MEMBERS];
+};
+
+/* Does it use doubt and repair, in the way of this program? */
+bool identity_cluster_knows_damage(const struct identity_cluster *cluster);
+/* The number of its voters, other than the member @without. */
+unsigned identity_cluster_voters(const struct identity_cluster *cluster, uint64_t without);
+
 struct identity_directory;
 
 /* Make the directory if it is missing, lock it, and read who it belongs to.
@@ -66,6 +90,15 @@ MUST_USE enum status identity_open(const char *path, const char *name,
 MUST_USE enum status identity_inspect(const char *path, const char *name, struct identity *identity,
                                       struct error *error);
 
+/* Read the identity in @path, without a lock and whatever marks are there. STATUS_NOT_FOUND: there
+ * is no such directory. Else fails as identity_open(). */
+MUST_USE enum status identity_read(const char *path, struct identity *identity,
+                                   struct identity_cluster *cluster, struct error *error);
+
+/* Is the file @mark in @path? Gives its first line in printable ASCII, which is never empty, or "".
+ */
+bool identity_read_mark(const char *path, const char *mark, char reason[ERROR_MAX_TEXT]);
+
 /* Make the directory if it is missing, and lock it, whatever it holds. Fails as identity_open(). */
 MUST_USE enum status identity_lock(const char *path, struct identity_directory **directory,
                                    struct error *error);
@@ -75,6 +108,18 @@ MUST_USE enum status identity_lock(const char *path, struct identity_directory *
  * that failed, a restart may find the new one. */
 MUST_USE enum status identity_store(struct identity_directory *directory,
                                     const struct identity *identity, struct error *error);
+
+/* What the identity says about the cluster now. Storing it writes only if it has changed, and fails
+ * as identity_store(). */
+void identity_stored_cluster(struct identity_directory *directory,
+                             struct identity_cluster *cluster);
+MUST_USE enum status identity_store_cluster(struct identity_directory *directory,
+                                            const struct identity_cluster *cluster,
+                                            struct error *error);
+
+/* Write DIR/doubt with @reason, or remove it (NULL), durably. STATUS_IO, STATUS_DISK_FULL. */
+MUST_USE enum status identity_set_doubt(struct identity_directory *directory, const char *reason,
+                                        struct error *error);
 
 /* DIR/raft, DIR/state, and those that are made by who uses them: DIR/images, DIR/journal,
  * DIR/archive, DIR/work and DIR/received; borrowed. */
@@ -89,7 +134,12 @@ const char *identity_received_directory(const struct identity_directory *directo
 /* Any thread: make later starts refuse, and say why. STATUS_IO if even that cannot be written. */
 enum status identity_mark_damaged(struct identity_directory *directory, const char *reason);
 
-/* The same for a node that is no member any more. */
+/* The same for the directory at @path, unless it has the mark. For a process that holds its lock,
+ * or has just failed to open it. */
+MUST_USE enum status identity_ensure_damaged(const char *path, const char *reason,
+                                             struct error *error);
+
+/* As identity_mark_damaged(), for a node that is no member any more. */
 enum status identity_mark_removed(struct identity_directory *directory, const char *reason);
 
 /* An offline command that was cut off; and what else is of interest to the next one. */

@@ -120,6 +120,10 @@ enum member_change_kind {
                                    feature  level 2. */
     MEMBER_CHANGE_REPLACE = 8, /* ADD; if there is a member of that name, in its place, should it be
                                   lost. Needs a leader of feature level 2. */
+    /* REPLACE of the member @from, whose node has found damage in its log or its state, and is
+     * empty now. Both need feature level 5. */
+    MEMBER_CHANGE_REPAIR_LOG = 9,
+    MEMBER_CHANGE_REPAIR_STATE = 10,
     MEMBER_CHANGE_KINDS
 };
 
@@ -163,6 +167,7 @@ struct member_change {
     char invitation[TLS_IDENTITY_BYTES + 1];
     enum member_wanted wanted; /* ADD, ROLE. */
     bool is_forced;            /* Also while voters are missing, as long as a majority is well. */
+    uint64_t from; /* REPAIR: the damaged member. TRANSFER, filled in: who led when it began. */
     /* Filled in. */
     enum member_reason reason;
     uint64_t id; /* Of the member; 0 if it is not known. */
@@ -170,7 +175,6 @@ struct member_change {
     /* Private. */
     uint64_t number;
     uint64_t asked_ms;
-    uint64_t from; /* TRANSFER: who led when it began. */
     bool was_asked;
     bool was_agreed;
 };

@@ -72,6 +72,15 @@ struct member_duties {
     uint64_t retention_ms;
 };
 
+#define MEMBER_CAUSE_BYTES 240U
+
+/* What a member has found on its disk (docs/damage.md). */
+struct member_trouble {
+    bool is_in_doubt;
+    bool has_set_aside;                 /* It was damaged, and still has its old data. */
+    char cause[MEMBER_CAUSE_BYTES + 1]; /* Of the first of these that holds. */
+};
+
 struct node_member {
     uint64_t id;
     char name[LIMIT_NAME_BYTES + 1];
@@ -101,6 +110,7 @@ struct node_member {
     bool is_temporary;
     enum member_wanted wanted;
     struct member_duties duties;
+    struct member_trouble trouble;
 };
 
 /* Why this node is not ready; bits. */
@@ -167,10 +177,11 @@ struct node_status {
     struct state_progress receiving; /* This node's. */
     struct state_failure state_failure;
     uint64_t sent_state_bytes;
-    uint64_t state_receivers; /* Members that get state from this one. */
-    bool has_authority;       /* Members should be reached encrypted. */
-    bool needs_no_token;      /* Requests without one may do everything ... */
-    bool is_api_exposed;      /* ... and may come from other machines. */
+    uint64_t state_receivers;      /* Members that get state from this one. */
+    bool has_authority;            /* Members should be reached encrypted. */
+    bool needs_no_token;           /* Requests without one may do everything ... */
+    bool is_api_exposed;           /* ... and may come from other machines. */
+    struct member_trouble trouble; /* Of this node, also before it is a member. */
     unsigned n_members;
     struct node_member members[LIMIT_MEMBERS];
 };

@@ -46,8 +46,6 @@ uint64_t node_wall_ms(void)
 /* Any thread. */
 void node_exit_with(struct node *node, enum node_exit why, const struct error *error)
 {
-    struct error told;
-
     if (why == NODE_EXIT_REMOVED && node->options.is_temporary && atomic_load(&node->is_closing)) {
         atomic_store(&node->was_removed, true); /* As it has asked. */
         return;
@@ -59,15 +57,11 @@ void node_exit_with(struct node *node, enum node_exit why, const struct error *e
         identity_mark_removed(node->directory, "it was removed from its cluster") != STATUS_OK) {
         log_error("node", "could not mark the data directory as removed");
     }
-    if (error->status != STATUS_CORRUPT) {
-        node->options.on_exit(node->options.data, why, error);
-        return;
-    }
-    if (identity_mark_damaged(node->directory, error->text) != STATUS_OK) {
+    if (error->status == STATUS_CORRUPT &&
+        identity_mark_damaged(node->directory, error->text) != STATUS_OK) {
         log_error("node", "could not mark the data directory as damaged");
     }
-    (void)error_set(&told, STATUS_CORRUPT, "%.300s: " IDENTITY_WHAT_TO_DO, error_quote(error));
-    node->options.on_exit(node->options.data, why, &told);
+    node->options.on_exit(node->options.data, why, error);
 }
 
 /* What a failure of disk or state means for the supervisor. */
@@ -164,6 +158,9 @@ static void publish_status(struct node *node)
         next->leader_contact_ms = UINT64_MAX;
         next->state = node->forming != NULL ? NODE_FORMING : NODE_JOINING;
         next->causes = node->forming != NULL ? NODE_CAUSE_FORMING : NODE_CAUSE_JOINING;
+        next->trouble.has_set_aside = node_damage(node) != NULL;
+        (void)snprintf(next->trouble.cause, sizeof next->trouble.cause, "%s",
+                       next->trouble.has_set_aside ? node->options.damage : ""); /* Cut is fine. */
     }
     if (node->identity.is_joining) {
         next->causes |= NODE_CAUSE_JOINING;
@@ -305,6 +302,7 @@ static void on_tick(uv_timer_t *ticker)
                        watcher_free_disk_bytes(node->watcher));
         if (node->ticks++ % (WANT_STATE_MS / TICK_MS) == 0) {
             node_want_state(node);
+            node_watch_damage(node);
         }
         atomic_store(&node->is_state_urgent, agreement_is_state_urgent(node->agreement));
         node_update_members(node);
@@ -356,6 +354,10 @@ static void finish(struct node *node)
 {
     node->is_leaving = true;
     watcher_stop(node->watcher);
+    if (node->watcher != NULL && !atomic_load(&node->has_exited)) {
+        node_watch_damage(node);
+        node_save_for_damage(node, true);
+    }
     timekeeper_close(node->timekeeper);
     node->timekeeper = NULL;
     state_transfer_close(node->transfer);
@@ -417,6 +419,7 @@ static void release(struct node *node)
     free(node->zone);
     free(node->leader_zones);
     buffer_close(&node->join_addresses);
+    buffer_close(&node->saved_sightings);
     buffer_close(&node->renewals);
     buffer_close(&node->message);
     CHECK(pthread_mutex_destroy(&node->renewals_mutex) == 0);

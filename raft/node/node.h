@@ -33,6 +33,10 @@ struct node_options {
                                     not name it, or the others formed theirs without it. */
     bool replaces_lost; /* It takes the place of a lost member of its name, and is not ready
                            before it has the vote of that one. */
+    /* Why this node has set its data aside (raft/recovery/set_aside.h), borrowed; NULL: it has
+     * none. */
+    const char *damage;
+    const char *only_cluster;    /* An empty node joins no other; borrowed. NULL: any. */
     const char *invitation;      /* To that cluster (base/net/invitation.h), of no interest once
                                     the node has its authority; NULL: none. */
     const char *zone;            /* NULL: none. */
@@ -78,9 +82,12 @@ struct node_options {
  * threads (consensus and apply). A damaged record is marked in the data directory, so that the next
  * start refuses, before on_exit() is called with NODE_EXIT_DAMAGED. Returns before the cluster is
  * formed. STATUS_MISMATCH: the directory belongs to another node or cluster. STATUS_CORRUPT: the
- * log or state is damaged, with what to do. */
+ * log or state is damaged. */
 MUST_USE enum status node_open(const struct node_options *options, struct node **node,
                                struct error *error);
+
+/* Any thread: the data that was set aside is gone, so the warning ends. */
+void node_forget_damage(struct node *node);
 
 /* node_close() will follow: hand leadership over, and say NODE_CAUSE_CLOSING, but serve on. Returns
  * at once. */

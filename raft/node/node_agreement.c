@@ -141,6 +141,7 @@ static void on_agreement_exit(void *data, enum node_exit why, const struct error
 
 static enum status open_agreement(struct node *node, struct error *error)
 {
+    struct doubt_start doubt = {.is_enabled = false};
     const struct agreement_options options = {
         .self = node->identity.id,
         .boot = identity_draw_id(),
@@ -162,7 +163,9 @@ static enum status open_agreement(struct node *node, struct error *error)
         .feature_delay_ms = node->options.feature_delay_ms,
         .is_new_cluster = node->has_formed,
         .begins_closed = has_authority(node),
+        .doubt = &doubt,
         .data = node,
+        .store_doubt = node_store_doubt,
         .send = on_send,
         .execute = on_execute,
         .answer = on_answer,
@@ -177,13 +180,21 @@ static enum status open_agreement(struct node *node, struct error *error)
         .dial = on_dial,
     };
 
+    node_load_doubt(node, &doubt);
     node->agreement = agreement_open(&options, node->seam, node_now_ms(node));
+    doubt_set_damage(agreement_doubt(node->agreement), node_damage(node));
     return seam_start(node->seam, error);
 }
 
 static void on_lost_files(void *data, const struct error *error)
 {
     node_exit_with(data, NODE_EXIT_DAMAGED, error);
+}
+
+static void on_look(void *data)
+{
+    node_gather_duties(data);
+    node_save_for_damage(data, false);
 }
 
 static enum status open_watcher(struct node *node, struct error *error)
@@ -216,7 +227,7 @@ static enum status open_watcher(struct node *node, struct error *error)
         .authority_look_ms = node->options.authority_look_ms,
         .owns_drain = &node->owns_drain,
         .data = node,
-        .on_look = node_gather_duties,
+        .on_look = on_look,
         .on_lost_files = on_lost_files,
     };
 

@@ -62,6 +62,7 @@ enum status node_open_identity(struct node *node, struct error *error)
         identity_open(node->data_directory, node->name, &node->directory, &node->identity, error);
 
     if (status == STATUS_OK) {
+        identity_stored_cluster(node->directory, &node->remembered);
         status = check_settings(node, error);
     }
     list_join_addresses(node);

@@ -23,12 +23,11 @@ static enum status refuse_lost_log(const struct node *node, struct error *error)
     if (!node->identity.has_log || node->storage.position.stored > 0) {
         return STATUS_OK;
     }
-    status = segments_check(identity_raft_directory(node->directory), 0, &summary, error);
+    status = segments_check_to_hole(identity_raft_directory(node->directory), 0, &summary, error);
     if (status == STATUS_OK && summary.last_index == 0) {
         status = error_set(error, STATUS_MISMATCH,
                            "this node's log in \"%s\" is missing, including the votes and entries "
-                           "that it has acknowledged: remove the data directory, and let the node "
-                           "join the cluster again as a new member",
+                           "that it has acknowledged",
                            identity_raft_directory(node->directory));
     }
     return status;
@@ -67,6 +66,16 @@ static enum status begin_log(struct node *node, struct error *error)
     return identity_store(node->directory, &node->identity, error);
 }
 
+static enum log_end_policy choose_policy(const struct node *node)
+{
+    const struct identity_cluster *cluster = &node->remembered;
+
+    if (!identity_cluster_knows_damage(cluster)) {
+        return LOG_END_REFUSE;
+    }
+    return identity_cluster_voters(cluster, node->identity.id) == 0 ? LOG_END_WARN : LOG_END_DOUBT;
+}
+
 static enum status open_seam(struct node *node, struct error *error)
 {
     const struct disk_options disk_options = {
@@ -74,6 +83,8 @@ static enum status open_seam(struct node *node, struct error *error)
         .loop = &node->loop,
         .transport = transport_raft(node->transport),
         .state_stored = node->storage.position.stored,
+        .data_directory = node->directory,
+        .policy = choose_policy(node),
         .data = node,
         .on_failure = on_disk_failure,
     };

@@ -7,6 +7,7 @@
 #include <uv.h>
 
 #include "base/net/authority_file.h"
+#include "base/os/log.h"
 #include "raft/agreement/agreement.h"
 #include "raft/log/disk.h"
 #include "raft/members/forming.h"
@@ -39,6 +40,7 @@ struct node {
 
     struct identity_directory *directory;
     struct identity identity;
+    struct identity_cluster remembered; /* As the identity had it at the start. */
     struct node_storage storage;
     struct authority_file *authority; /* NULL: there never is one. */
     char *authority_path;
@@ -94,7 +96,15 @@ struct node {
     atomic_bool has_exited;      /* on_exit() was called. */
     atomic_bool was_removed;     /* This temporary member was told so while it closes. */
 
+    atomic_bool has_forgotten_damage;
+
+    /* The watcher's. */
+    struct buffer saved_sightings;
+    uint64_t sightings_due_ms;
+    struct log_reminder save_reminder;
+
     pthread_mutex_t status_mutex;
+    struct sightings sightings;
     struct member_duties duties;
     struct node_status status; /* As published. */
     struct node_status next;   /* The consensus thread's, to be published. */
@@ -160,6 +170,19 @@ MUST_USE enum status node_open_log(struct node *node, struct error *error);
 
 /* This node is a member: open its log and take part. */
 MUST_USE enum status node_take_part(struct node *node, struct error *error);
+
+/* --- node_damage.c --- */
+
+/* Fill in the zeroed @start, after the log was opened. */
+void node_load_doubt(const struct node *node, struct doubt_start *start);
+/* agreement_options.store_doubt, of this struct node. */
+void node_store_doubt(void *data, const char *reason);
+/* node_options.damage, until node_forget_damage(). */
+const char *node_damage(const struct node *node);
+/* The consensus thread, ten times a second. */
+void node_watch_damage(struct node *node);
+/* The watcher's thread at each look; and once more after it has ended. Logs failures. */
+void node_save_for_damage(struct node *node, bool is_last);
 
 /* --- node_messages.c --- */
 

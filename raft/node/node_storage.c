@@ -4,6 +4,7 @@
 #include "storage/archive/archiver/archive.h"
 #include "storage/archive/mirror/mirror.h"
 #include "storage/kv/compact.h"
+#include "storage/kv/scrub.h"
 #include "storage/kv/volume.h"
 #include "storage/machine/rates.h"
 #include "storage/machine/totals.h"
@@ -53,6 +54,17 @@ static enum status open_spools(struct node_storage *storage, struct error *error
     return status == STATUS_OK ? image_spools_open(&options, &storage->exports, error) : status;
 }
 
+static enum status open_store(struct node_storage *storage, const struct store_options *options,
+                              struct error *error)
+{
+    enum status status = store_open(options, &storage->store, error);
+    bool was_scrubbed;
+
+    return status == STATUS_OK && storage->options.settings->scrub_interval_s > 0
+               ? scrub_if_small(storage->store, &was_scrubbed, error)
+               : status;
+}
+
 enum status node_storage_open(struct node_storage *storage,
                               const struct node_storage_options *options, struct error *error)
 {
@@ -75,7 +87,7 @@ enum status node_storage_open(struct node_storage *storage,
         status = compact_clean_up(store_options.directory, error);
     }
     if (status == STATUS_OK) {
-        status = store_open(&store_options, &storage->store, error);
+        status = open_store(storage, &store_options, error);
     }
     if (status != STATUS_OK) {
         return status;

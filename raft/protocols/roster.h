@@ -41,6 +41,7 @@ struct roster_peer {
     struct journal_need journal_need;
     uint64_t needed_state_ms; /* When it last said that it needs state; 0: never. */
     bool state_differs;       /* The log says so. */
+    bool is_in_doubt;         /* It said so last (doubt.h). */
     bool has_departed;        /* A temporary member that has said that it stops. */
 
     /* Of the leader of match_term: where its log is known to agree, and since when. */

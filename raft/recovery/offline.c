@@ -31,6 +31,7 @@
 #include "raft/log/segments.h"
 #include "storage/archive/backup/restore.h"
 #include "storage/kv/compact.h"
+#include "storage/kv/scrub.h"
 #include "storage/schema/entry.h"
 #include "storage/snapshot/image_file.h"
 #include "storage/snapshot/image_import.h"
@@ -99,6 +100,7 @@ static enum status look_at_log(const struct identity_directory *directory,
             "the log in \"%s\" does not continue the state, which ends at index %" PRIu64, path,
             facts->state.applied_index);
     }
+    facts->is_in_doubt = summary.end.kind > LOG_END_TORN;
     facts->last_index = highest(summary.last_index, facts->state.applied_index);
     facts->last_term =
         highest(highest(summary.last_term, summary.snapshot_term), facts->state.applied_term);
@@ -141,6 +143,7 @@ static enum status look_at_received(const struct identity_directory *directory,
     return status;
 }
 
+/* The members are in the state that the node would use, so that is the one to scrub. */
 static enum status look_at_members(const struct identity_directory *directory,
                                    struct offline_facts *facts, struct error *error)
 {
@@ -149,10 +152,14 @@ static enum status look_at_members(const struct identity_directory *directory,
                                                         : identity_state_directory(directory),
                                     &store, error);
 
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = scrub_if_small(store, &facts->was_scrubbed, error);
     if (status == STATUS_OK) {
         status = offline_members_read(store, &facts->members, error);
-        store_close(store);
     }
+    store_close(store);
     return status;
 }
 
@@ -182,6 +189,7 @@ static enum status look(const struct identity_directory *directory, struct offli
     enum status status;
 
     facts->members = (struct offline_members){.n = 0};
+    facts->is_in_doubt = false;
     status = look_at_state(directory, facts, error);
     if (status != STATUS_OK) {
         offline_members_finish(&facts->members, &facts->identity);
@@ -219,12 +227,14 @@ static enum status open_member(const char *path, const char *command,
 enum status offline_inspect(const char *path, struct offline_facts *facts, struct error *error)
 {
     struct identity_directory *directory;
+    char reason[ERROR_MAX_TEXT];
     enum status status = open_member(path, NULL, &directory, facts, error);
 
     if (status != STATUS_OK) {
         return status;
     }
     status = look(directory, facts, error);
+    facts->is_in_doubt = facts->is_in_doubt || identity_read_mark(path, IDENTITY_DOUBT, reason);
     identity_close(directory);
     return status;
 }
@@ -429,6 +439,7 @@ static enum status recover(struct identity_directory *directory, struct offline_
     if (status != STATUS_OK) {
         return status;
     }
+    made->is_unchecked = !facts->was_scrubbed;
     memcpy(made->old_cluster_id, facts->unfinished.cluster_id, sizeof made->old_cluster_id);
     if (facts->is_renamed) { /* Only the mark is left. */
         made->identity = facts->identity;

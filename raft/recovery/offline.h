@@ -21,6 +21,8 @@ struct offline_facts {
     bool is_renamed;                                 /* the identity too. */
 
     bool has_received; /* A newer state of another member, which its next start had taken. */
+    bool was_scrubbed; /* The state is small enough, and intact (storage/kv/scrub.h). */
+    bool is_in_doubt;  /* The log may lack entries that the node has acknowledged. */
     struct machine_position state; /* As it is on disk: all of it was committed. */
     uint64_t last_index;           /* Of the log; what is behind the state may be uncommitted. */
     uint64_t last_term;            /* Of the last entry: who has the highest has the newest log. */
@@ -43,6 +45,7 @@ bool offline_is_newer(const struct offline_facts *a, const struct offline_facts 
 struct offline_made {
     char old_cluster_id[IDENTITY_CLUSTER_BYTES + 1];
     bool was_shared;          /* Restored from what all nodes archived to one repository. */
+    bool is_unchecked;        /* Recovered from a state that is too large to scrub first. */
     struct identity identity; /* Of its only member. */
     uint64_t old_revision;    /* The last one of the old cluster that is in it, ... */
     uint64_t time_ms;         /* ... and its time then. */

@@ -139,9 +139,7 @@ static enum status decode_pointer(const struct seam *seam, struct slice bytes, u
 
     /* Later formats begin with the same fields, so that they are told from damage. */
     if (reader.failed || checksum != XXH3_64bits(bytes.data, size)) {
-        return error_set(error, STATUS_CORRUPT,
-                         "the log checkpoint is damaged: remove the data directory and "
-                         "join again as a new member");
+        return error_set(error, STATUS_CORRUPT, "the log checkpoint is damaged");
     }
     if (format != POINTER_FORMAT) {
         return error_set(error, STATUS_UNSUPPORTED,
@@ -220,11 +218,10 @@ static int on_fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buffer)
         return RAFT_MALFORMED;
     }
     if (index > seam->options.state_applied_index) {
-        error_set(
-            seam->start_error, STATUS_MISMATCH,
-            "the state ends at index %" PRIu64 ", but the log starts after %" PRIu64
-            ", so entries are missing: remove the data directory and join again as a new member",
-            seam->options.state_applied_index, index);
+        error_set(seam->start_error, STATUS_MISMATCH,
+                  "the state ends at index %" PRIu64 ", but the log starts after %" PRIu64
+                  ", so entries are missing",
+                  seam->options.state_applied_index, index);
         return RAFT_MALFORMED;
     }
     seam->delivered = index;
@@ -249,18 +246,11 @@ static void prepare(struct seam *seam)
     seam_set_threshold(seam);
 }
 
-/* What libraft found wrong with its files; some of it is for good. */
+/* What libraft found wrong with its files. */
 static enum status tell_unusable(struct seam *seam, int rv, const char *what, struct error *error)
 {
-    enum status status = seam_status(rv);
-
-    if (status != STATUS_CORRUPT) {
-        return error_set(error, status, "could not %s the log: %s", what, raft_errmsg(&seam->raft));
-    }
-    return error_set(error, status,
-                     "could not %s the log: it is damaged: %s: remove the data directory and join "
-                     "again as a new member",
-                     what, raft_errmsg(&seam->raft));
+    return error_set(error, seam_status(rv), "could not %s the log: %s", what,
+                     raft_errmsg(&seam->raft));
 }
 
 enum status seam_open(const struct seam_options *options, struct seam **result, struct error *error)
@@ -322,6 +312,7 @@ void seam_listen(struct seam *seam, const struct seam_options *options)
     seam->options.on_skip = options->on_skip;
     seam->options.on_need_durable = options->on_need_durable;
     seam->options.on_needs_state = options->on_needs_state;
+    seam->options.allows_ballot = options->allows_ballot;
     seam->options.on_fatal = options->on_fatal;
 }
 
@@ -439,6 +430,8 @@ void seam_view(struct seam *seam, struct seam_view *view)
     *view = (struct seam_view){
         .term = raft->current_term,
         .last_index = raft_last_index(raft),
+        .last_term = seam_term_of(seam, raft_last_index(raft)),
+        .start_index = seam->start_index,
         .stored_index = raft->last_stored,
         .commit_index = seam->commit_index,
         .applied_index = seam->delivered,

@@ -32,6 +32,15 @@ struct seam_configuration {
     struct seam_member members[LIMIT_MEMBERS];
 };
 
+/* A request for a vote, its answer, or an order to stand for election. */
+struct seam_ballot {
+    uint64_t peer; /* The other one of the two nodes. */
+    uint64_t term; /* That the candidate wants to lead; UINT64_MAX: it was judged before. */
+    /* The end of the candidate's log. */
+    uint64_t last_index;
+    uint64_t last_term;
+};
+
 struct seam_options {
     struct raft_io *io; /* Initialised; outlives the seam. */
     /* Asked for each message that is sent; what comes goes to seam_receive(). NULL: all by @io. */
@@ -64,6 +73,8 @@ struct seam_options {
      * would have to execute more than @replay_entries. It waits, neither votes, acknowledges nor
      * leads. */
     void (*on_needs_state)(void *data, uint64_t index);
+    /* False drops the message. NULL: all are allowed. */
+    bool (*allows_ballot)(void *data, const struct seam_ballot *ballot);
     /* The node must stop: a log write failed, or the log and the state do not fit. */
     void (*on_fatal)(void *data, const struct error *error);
 };
@@ -87,6 +98,8 @@ struct seam_view {
     uint64_t term;
     uint64_t leader_id; /* 0: none known. */
     uint64_t last_index;
+    uint64_t last_term;
+    uint64_t start_index;         /* Where the log ended when it was loaded. */
     uint64_t stored_index;        /* Of this node's log on disk. */
     uint64_t commit_index;        /* Our own monotone maximum. */
     uint64_t applied_index;       /* Given to on_commit or on_skip. */
@@ -111,6 +124,11 @@ void seam_view(struct seam *seam, struct seam_view *view);
 void seam_configuration(struct seam *seam, struct seam_configuration *configuration);
 /* Leader only: the match index of a member; 0 if unknown. */
 uint64_t seam_match_index(struct seam *seam, uint64_t id);
+/* Leader: does a log with that end lack entries that the member @id has acknowledged? */
+bool seam_lacks_acknowledged(struct seam *seam, uint64_t id, uint64_t last_index,
+                             uint64_t last_term);
+/* Leader: find out again what the member has, as at the beginning of a term. Always safe. */
+void seam_forget_acknowledged(struct seam *seam, uint64_t id);
 /* The term as it is now, durable: for answering a leader's question (ReadIndex). */
 uint64_t seam_term(const struct seam *seam);
 

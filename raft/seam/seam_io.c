@@ -135,8 +135,7 @@ static int on_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     }
     if (has_lost_entries(seam, end)) {
         error_set(seam->start_error, STATUS_MISMATCH,
-                  "the log ends at index %llu, but this node had acknowledged entries up to %llu: "
-                  "the log is incomplete; remove the data directory and join again as a new member",
+                  "the log ends at index %llu, but this node had acknowledged entries up to %llu",
                   (unsigned long long)end, (unsigned long long)seam->options.state_stored);
         loaded_release(*snapshot, *entries, *n_entries);
         return RAFT_CORRUPT;
@@ -149,6 +148,7 @@ static int on_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
         }
     }
     seam->next_index = end + 1;
+    seam->start_index = end;
     count_entries(seam, *start_index, *entries, *n_entries, snapshot_index);
     note_ages(seam, *start_index, *entries, *n_entries, log_age_load);
     return 0;

@@ -123,6 +123,24 @@ enum status seam_stand(struct seam *seam, uint64_t leader_id)
     return STATUS_OK;
 }
 
+bool seam_allows_ballot(const struct seam *seam, const struct raft_message *message)
+{
+    struct seam_ballot ballot = {.peer = message->server_id, .term = UINT64_MAX};
+
+    if (message->type == RAFT_REQUEST_VOTE) {
+        ballot.term = message->request_vote.term;
+        ballot.last_index = message->request_vote.last_log_index;
+        ballot.last_term = message->request_vote.last_log_term;
+    } else if (message->type == RAFT_REQUEST_VOTE_RESULT || message->type == RAFT_TIMEOUT_NOW) {
+        ballot.last_index = raft_last_index((struct raft *)&seam->raft);
+        ballot.last_term = seam_term_of(seam, ballot.last_index);
+    } else {
+        return true;
+    }
+    return seam->options.allows_ballot == NULL ||
+           seam->options.allows_ballot(seam->options.data, &ballot);
+}
+
 /* The pre-vote keeps this from disturbing a leader. It ends after one election timeout, because a
  * slow network needs the whole timeout for an election. */
 void seam_hasten_first_election(struct seam *seam)

@@ -72,6 +72,7 @@ struct seam {
 
     /* The log. libraft says where entries go by a truncate just before each append. */
     uint64_t next_index;
+    uint64_t start_index; /* Where it ended when it was loaded. */
     uint64_t unsnapshotted_bytes;
     uint32_t sizes[SEAM_SIZES]; /* Of the entry at an index, by index modulo. */
     struct log_age age;
@@ -135,6 +136,10 @@ void *seam_new(size_t size);
 
 enum status seam_status(int rv); /* Of what libraft gives. */
 int seam_role_to_raft(int role);
+
+/* False if @message, which comes or goes, is part of an election that this node must stay out of.
+ */
+bool seam_allows_ballot(const struct seam *seam, const struct raft_message *message);
 
 /* Before a tick: a node that has just started, and has not heard of a leader yet, stands for
  * election without waiting for a long election timeout. */

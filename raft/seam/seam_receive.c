@@ -157,7 +157,7 @@ static bool is_forgotten(const struct seam *seam, const struct raft_append_entri
 
 static bool may_receive(const struct seam *seam, const struct raft_message *message)
 {
-    if (is_accepted_by_mistake(seam, message)) {
+    if (is_accepted_by_mistake(seam, message) || !seam_allows_ballot(seam, message)) {
         return false;
     }
     if (MUTATION(rule8_install_while_taking) && message->type == RAFT_INSTALL_SNAPSHOT) {

@@ -144,6 +144,9 @@ static bool tells_unstored_change(const struct seam *seam, const struct raft_mes
 /* A node that waits for state says nothing that could count towards a majority. */
 static bool may_send(const struct seam *seam, const struct raft_message *message)
 {
+    if (message->type == RAFT_REQUEST_VOTE && !seam_allows_ballot(seam, message)) {
+        return false;
+    }
     if (!seam->needs_state) {
         return !tells_unstored_change(seam, message);
     }

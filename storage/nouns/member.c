@@ -12,6 +12,7 @@
 #include "storage/nouns/operations.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
+#include "storage/schema/replacements.h"
 #include "storage/state/execution.h"
 
 /* Refuse what is about a member that was removed. */
@@ -267,6 +268,15 @@ enum status execute_member_remove(struct execution *execution, const struct oper
     result->outcome = OUTCOME_OK;
     status = txn_put(execution->txn, key_slice(&removed_key), buffer_slice(&execution->scratch));
     return status == STATUS_OK && was_there ? txn_delete(execution->txn, key_slice(&key)) : status;
+}
+
+/* Part of the command that replaces a member whose state was damaged. */
+enum status execute_member_damaged(struct execution *execution, const struct operation *operation,
+                                   struct operation_result *result)
+{
+    (void)operation; /* Its id is for those who read the log. */
+    result->outcome = OUTCOME_OK;
+    return replacements_add(execution->txn);
 }
 
 /* The leader raises the level when all members know the new one. */

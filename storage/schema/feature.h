@@ -82,7 +82,11 @@
  * - a poll takes more than 32 tasks
  * - more than two uncommitted entries if the majority is far (proposer.h)
  *
- * Levels 1 to 4 are released and never change. The next such change opens level 5. */
+ * Levels 1 to 4 are released and never change. Level 5 brings:
+ *
+ * - a checksum, the level and the current members in a node's identity (raft/model/identity.h)
+ * - nodes that may have lost acknowledged entries do not vote (raft/protocols/doubt.h)
+ * - a damaged node replaces itself, and the state counts that (raft/recovery/set_aside.h) */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 
@@ -90,7 +94,7 @@
 
 /* What this program knows. */
 #ifndef FEATURE_LEVEL
-#define FEATURE_LEVEL 4
+#define FEATURE_LEVEL 5
 #endif
 
 /* Of a new cluster, until all have said what they know. */
@@ -241,6 +245,9 @@
 /* The first at which a poll takes more than FEATURE_SMALL_POLL_TASKS. */
 #define FEATURE_LEVEL_LARGE_POLLS 4
 #define FEATURE_SMALL_POLL_TASKS  32u
+
+/* The first at which nodes know doubt, and repair themselves after damage. */
+#define FEATURE_LEVEL_DAMAGE 5
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

@@ -55,6 +55,7 @@ enum key_kind {
     KEY_JUMP = 38,             /* first revision that was skipped -> see change.h */
     KEY_IMPORT = 39,           /* namespace id -> import_row */
     KEY_STEP = 40,             /* object id of the task, enum step_kind, name -> step_row */
+    KEY_REPLACEMENTS = 41,     /* -> see replacements.h */
 };
 
 struct key {

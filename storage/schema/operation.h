@@ -68,6 +68,7 @@
     X(19, MEMBER_ADD, 1, OF_CLUSTER, KEEPS, member, execute_member_add)                            \
     X(20, MEMBER_CHANGE, 1, OF_CLUSTER, KEEPS, member, execute_member_change)                      \
     X(21, MEMBER_REMOVE, 1, OF_CLUSTER, KEEPS, member, execute_member_remove)                      \
+    X(62, MEMBER_DAMAGED, 5, OF_CLUSTER, KEEPS, member, execute_member_damaged)                    \
     X(22, FEATURE_RAISE, 1, OF_CLUSTER, KEEPS, feature, execute_feature_raise)
 
 /* Executed in storage/tasks. */

@@ -165,6 +165,8 @@ static int setup(void **state)
         return 0;
     }
     assert_int_equal(setenv("HOLDFAST_SCRUB_INTERVAL", nemesis->scrubs_not ? "0" : SCRUB_S, 1), 0);
+    /* A repair would hide damage that no nemesis has caused. */
+    assert_int_equal(setenv("HOLDFAST_REPAIR", "off", 1), 0);
     assert_true(cluster_open(&chaos->cluster));
     chaos->cluster.elects_quickly = true;
     open_surroundings(chaos);

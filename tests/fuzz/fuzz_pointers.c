@@ -31,7 +31,7 @@ static void check_one(struct slice bytes)
     CHECK(bytes.size > HEADER_BYTES);
     CHECK(number_at(bytes.data) == 1);
     CHECK((uint32_t)number_at(bytes.data + 8) ==
-          segments_checksum(bytes.data + 16, bytes.size - 16, 0));
+          log_batch_checksum(bytes.data + 16, bytes.size - 16, 0));
     CHECK(number_at(bytes.data + 24) == bytes.size - HEADER_BYTES);
 }
 
@@ -42,7 +42,7 @@ static void check_sealed(struct slice bytes)
 
     if (bytes.size >= HEADER_BYTES) {
         buffer_append_slice(&sealed, bytes);
-        wire_set_u64(&sealed, 8, segments_checksum(bytes.data + 16, bytes.size - 16, 0));
+        wire_set_u64(&sealed, 8, log_batch_checksum(bytes.data + 16, bytes.size - 16, 0));
         check_one(buffer_slice(&sealed));
     }
     buffer_close(&sealed);

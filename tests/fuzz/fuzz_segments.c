@@ -83,8 +83,8 @@ static void save_batch(const char *name, struct slice bytes)
         data_size += entry_size;
     }
     wire_put_u64(&content, 1);
-    wire_put_u32(&content, segments_checksum(header.data, header.size, 0));
-    wire_put_u32(&content, segments_checksum(data, data_size, 0));
+    wire_put_u32(&content, log_batch_checksum(header.data, header.size, 0));
+    wire_put_u32(&content, log_batch_checksum(data, data_size, 0));
     buffer_append_slice(&content, buffer_slice(&header));
     buffer_append(&content, data, data_size);
     if (bytes.size > 1 + 2 * (size_t)n) {

@@ -13,6 +13,7 @@
 #include "base/text/grammar.h"
 #include "base/text/hex.h"
 #include "raft/recovery/offline.h"
+#include "storage/kv/scrub.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/backup/cli_backup_commands.h"
 #include "tools/backup/cli_offline.h"
@@ -62,6 +63,14 @@ enum cli_exit cli_offline_finish(const char *directory, enum status status, stru
 {
     status = keep_owner(directory, status, error);
     return status == STATUS_OK ? CLI_OK : exit_of(status);
+}
+
+static void warn_of_unchecked(void)
+{
+    (void)fprintf(stderr,
+                  "holdfast: warning: the state file is larger than %" PRIu64
+                  " MiB, so it was not checked for damage; \"holdfast compact\" checks it\n",
+                  SCRUB_SMALL_BYTES >> 20);
 }
 
 static bool is_url(const char *operand)
@@ -373,13 +382,14 @@ static json_t *facts_to_json(const char *directory, const struct offline_facts *
         (void)json_array_append_new(names, json_string(facts->members.list[i].name));
     }
     text_time(facts->time_ms, time_text);
-    return json_pack(
-        "{s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:b}", "data_dir", directory,
-        "name", identity->name, "cluster_id", identity->cluster_id, "members",
-        number(facts->members.n), "member_names", names, "revision", number(facts->state.revision), "executed_index",
-        number(facts->state.applied_index), "last_index", number(facts->last_index), "last_term",
-        number(facts->last_term), "entries_to_execute", number(facts->n_entries), "time", time_text,
-        "unfinished", facts->unfinished.is_there);
+    return json_pack("{s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:b, s:b}",
+                     "data_dir", directory, "name", identity->name, "cluster_id",
+                     identity->cluster_id, "members", number(facts->members.n), "member_names",
+                     names, "revision", number(facts->state.revision), "executed_index",
+                     number(facts->state.applied_index), "last_index", number(facts->last_index),
+                     "last_term", number(facts->last_term), "entries_to_execute",
+                     number(facts->n_entries), "time", time_text, "unfinished",
+                     facts->unfinished.is_there, "in_doubt", facts->is_in_doubt);
 }
 
 struct survey {
@@ -438,6 +448,15 @@ static void print_survey_table(struct cli *cli, const struct survey *survey)
     cli_print_table(cli, &table);
 }
 
+static void append_doubt(struct buffer *out, const struct offline_facts *facts)
+{
+    if (facts->is_in_doubt) {
+        buffer_append_string(out, "warning: ");
+        append_escaped(out, facts->identity.name);
+        buffer_append_string(out, " is in doubt: its log may lack writes that it acknowledged\n");
+    }
+}
+
 static void print_survey(struct cli *cli, const struct survey *survey)
 {
     if (cli->options->as_json) {
@@ -457,6 +476,9 @@ static void print_survey(struct cli *cli, const struct survey *survey)
         return;
     }
     print_survey_table(cli, survey);
+    for (size_t i = 0; i < survey->n; i++) {
+        append_doubt(&cli->out, &survey->facts[i]);
+    }
     if (!survey->same_cluster) {
         buffer_append_string(&cli->out, "warning: these data directories belong to different "
                                         "clusters, so they cannot be compared\n");
@@ -531,6 +553,7 @@ static void print_plan(struct cli *cli, const char *directory, const struct offl
                          facts->state.applied_index, facts->last_index, facts->last_term,
                          facts->n_entries, entries(facts->n_entries), time_text);
     append_others(out, facts);
+    append_doubt(out, facts);
     if (facts->unfinished.was_removed) {
         buffer_append_string(out, "warning: this node was removed from its cluster and has no "
                                   "writes from after its removal\n");
@@ -551,6 +574,9 @@ static enum cli_exit plan(struct cli *cli, const char *directory)
     enum status status =
         keep_owner(directory, offline_inspect(directory, facts, &cli->error), &cli->error);
 
+    if (status == STATUS_OK && !facts->was_scrubbed) {
+        warn_of_unchecked();
+    }
     if (status == STATUS_OK) {
         if (cli->options->as_json) {
             json_t *json = facts_to_json(directory, facts);
@@ -574,6 +600,9 @@ static enum cli_exit recover(struct cli *cli, const char *directory)
     enum status status =
         keep_owner(directory, offline_recover(directory, made, &cli->error), &cli->error);
 
+    if (status == STATUS_OK && made->is_unchecked) {
+        warn_of_unchecked();
+    }
     if (status == STATUS_OK) {
         print_made(cli, directory, made);
     }
@@ -631,8 +660,8 @@ const struct cli_command cli_offline_commands[] = {
                 "\n"
                 "An archive is restored to its latest point, or to the last point at or before "
                 "--to-revision or --to-time. If the archive ends before that target, nothing is "
-                "restored unless you add --latest. After each step, the state is checked against "
-                "the recorded state hash.\n"
+                "restored unless you add --latest. The restored state must have the hash that "
+                "the archiving node recorded, unless you add --accept-hash-mismatch.\n"
                 "\n"
                 "Examples:\n"
                 "  holdfast restore backup.image --data-dir /var/lib/holdfast --name n1\n"
@@ -640,7 +669,8 @@ const struct cli_command cli_offline_commands[] = {
                 "  holdfast restore file:///mnt/h --data-dir h --to-time 2026-11-29T12:00:00Z\n",
         .flags = CLI_FLAG(DATA_DIR) | CLI_FLAG(NAME) | CLI_FLAG(PEER_ADDRESS) |
                  CLI_FLAG(API_ADDRESS) | CLI_FLAG(TO_REVISION) | CLI_FLAG(TO_TIME) |
-                 CLI_FLAG(LATEST) | CLI_FLAG(CLUSTER) | CLI_FLAG(KEY_FILE),
+                 CLI_FLAG(LATEST) | CLI_FLAG(ACCEPT_HASH_MISMATCH) | CLI_FLAG(CLUSTER) |
+                 CLI_FLAG(KEY_FILE),
         .target = CLI_TARGET_FILES,
         .is_long = true,
         .check = cli_offline_check,

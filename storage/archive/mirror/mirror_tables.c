@@ -207,6 +207,7 @@ static enum status read_position(const PGresult *result, struct mirror_position 
     if (PQntuples(result) != 1) {
         return error_set(error, STATUS_CORRUPT, "table \"position\" must have exactly one row");
     }
+    position->replacements = (uint64_t)postgres_number(result, 0, 5);
     if (PQgetisnull(result, 0, 0)) {
         return STATUS_OK;
     }
@@ -222,7 +223,8 @@ static enum status read_position(const PGresult *result, struct mirror_position 
 }
 
 #define SELECT_POSITION                                                                            \
-    "SELECT cluster_id::text, revision, newest_revision, time, updated_at FROM position FOR UPDATE"
+    "SELECT cluster_id::text, revision, newest_revision, time, updated_at, "                       \
+    "coalesce((to_jsonb(p) ->> 'replacements')::bigint, 0) FROM position p FOR UPDATE"
 
 /* A row that is locked is skipped. */
 enum status mirror_tables_look(struct postgres_connection *connection,
@@ -266,6 +268,26 @@ enum status mirror_tables_invalidate(struct postgres_connection *connection, str
         postgres_run(connection, "UPDATE position SET cluster_id = NULL", NULL, NULL, error);
 
     return status == STATUS_OK ? postgres_commit(connection, error) : status;
+}
+
+enum status mirror_tables_count_replacements(struct postgres_connection *connection,
+                                             uint64_t replacements, struct error *error)
+{
+    /* Only the table's owner may run ALTER TABLE, even if the column exists. */
+    static const char add_column[] =
+        "DO $$ BEGIN IF NOT (SELECT to_jsonb(p) ? 'replacements' FROM position p) THEN "
+        "ALTER TABLE position ADD COLUMN replacements bigint NOT NULL DEFAULT 0; END IF; END $$";
+    struct postgres_params params = {.n = 0};
+    enum status status = postgres_run(connection, add_column, NULL, NULL, error);
+
+    if (status != STATUS_OK) {
+        return error_prefix(error, "could not run \"ALTER TABLE position ADD COLUMN replacements "
+                                   "bigint NOT NULL DEFAULT 0\"");
+    }
+    postgres_params_number(&params, (int64_t)replacements);
+    status =
+        postgres_run(connection, "UPDATE position SET replacements = $1", &params, NULL, error);
+    return status == STATUS_OK ? mirror_tables_invalidate(connection, error) : status;
 }
 
 enum status mirror_tables_rollback(struct postgres_connection *connection, struct error *error)

@@ -31,6 +31,7 @@ struct mirror_position {
     uint64_t newest_revision;                  /* No row is newer; the same: they are exact. */
     uint64_t time_ms;                          /* Of the revision; the cluster's. */
     uint64_t updated_ms;                       /* Not before the time of newest_revision. */
+    uint64_t replacements; /* The state's count (replacements.h) when the last copy was due. */
 };
 
 /* What a transaction has written. Zeroed at its beginning. */
@@ -62,6 +63,11 @@ MUST_USE enum status mirror_tables_begin_copy(struct postgres_connection *connec
 MUST_USE enum status mirror_tables_merge(struct postgres_connection *connection,
                                          struct mirror_batch *batch, struct mirror_written *written,
                                          struct error *error);
+
+/* As mirror_tables_invalidate(), and store the count of @replacements. The column for it is added
+ * here, so that programs of feature level 4 can use the tables until then. */
+MUST_USE enum status mirror_tables_count_replacements(struct postgres_connection *connection,
+                                                      uint64_t replacements, struct error *error);
 
 /* Set the position, tell those who listen, and commit. @node: who wrote. */
 MUST_USE enum status mirror_tables_commit(struct postgres_connection *connection,

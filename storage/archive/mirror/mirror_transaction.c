@@ -4,7 +4,7 @@
  *
  * Anew, before that: all rows are deleted, and all of the state is read (mirror_walk.h) and merged.
  * It is what happens with empty tables, when the change log does not reach back to the position,
- * and when the position is from another history (mirror_history.h). */
+ * when the position is from another history (mirror_history.h), and after a repair. */
 #include "storage/archive/mirror/mirror_transaction.h"
 
 #include <inttypes.h>
@@ -13,6 +13,7 @@
 #include "base/os/log.h"
 #include "storage/archive/mirror/mirror_history.h"
 #include "storage/archive/mirror/mirror_walk.h"
+#include "storage/schema/replacements.h"
 #include "storage/state/change.h"
 
 void mirror_transaction_open(struct mirror_transaction *transaction)
@@ -229,6 +230,35 @@ static enum status check_history(struct mirror_transaction *transaction,
                                : status;
 }
 
+/* A member whose state was damaged may have written wrong rows before it was replaced. A lower
+ * count is that of a node that lags, unless the tables are empty. */
+static enum status check_replacements(struct mirror_transaction *transaction,
+                                      struct postgres_connection *connection, struct error *error)
+{
+    const struct mirror_position *position = &transaction->position;
+    const bool is_empty = position->cluster_id[0] == '\0';
+    uint64_t count = 0;
+    enum status status = view_begin(transaction->store, &transaction->view, error);
+
+    if (status == STATUS_OK) {
+        status = explain(replacements_read(transaction->view.txn, &count), error);
+        view_end(&transaction->view);
+    }
+    if (status != STATUS_OK || count == position->replacements ||
+        (count < position->replacements && !is_empty)) {
+        return status;
+    }
+    if (!is_empty) {
+        log_warn("mirror",
+                 "a member with a damaged state was replaced, and may have written wrong rows: "
+                 "copying all data again url=%s",
+                 connection->url->shown);
+    }
+    status = mirror_tables_count_replacements(connection, count, error);
+    return status == STATUS_OK ? mirror_tables_begin(connection, &transaction->position, error)
+                               : status;
+}
+
 static enum status stamp_position(struct mirror_transaction *transaction, struct error *error)
 {
     enum status status = view_begin(transaction->store, &transaction->view, error);
@@ -249,6 +279,9 @@ static enum status write_all(struct mirror_transaction *transaction,
 
     if (status == STATUS_OK) {
         status = check_cluster(transaction, connection, error);
+    }
+    if (status == STATUS_OK) {
+        status = check_replacements(transaction, connection, error);
     }
     if (status != STATUS_OK) {
         return status;

@@ -68,8 +68,8 @@ static void add_batch(struct buffer *file, struct slice entry, uint64_t term, ui
     wire_put_u32(file, (uint32_t)entry.size);
     data = file->size;
     buffer_append_slice(file, entry);
-    wire_set_u32(file, start, segments_checksum(file->data + start + 8, data - start - 8, 0));
-    wire_set_u32(file, start + 4, segments_checksum(file->data + data, entry.size, 0));
+    wire_set_u32(file, start, log_batch_checksum(file->data + start + 8, data - start - 8, 0));
+    wire_set_u32(file, start + 4, log_batch_checksum(file->data + data, entry.size, 0));
 }
 
 static void save(const char *directory, const char *name, struct buffer *content)

@@ -210,6 +210,8 @@ static void operations_of_the_cluster(void **state)
                     (struct operation){OPERATION_MEMBER_CHANGE, .member = member});
     check_operation("member_remove", "",
                     (struct operation){OPERATION_MEMBER_REMOVE, .member = member});
+    check_operation("member_damaged", "",
+                    (struct operation){OPERATION_MEMBER_DAMAGED, .member = member});
     check_operation("maintain", "", (struct operation){OPERATION_MAINTAIN, .maintain = {256}});
     check_operation("feature_raise", "",
                     (struct operation){OPERATION_FEATURE_RAISE, .feature_level = 2});

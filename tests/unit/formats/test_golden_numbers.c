@@ -136,6 +136,7 @@ static const struct number key_kinds[] = {
     NUMBER(KEY_JUMP),
     NUMBER(KEY_IMPORT),
     NUMBER(KEY_STEP),
+    NUMBER(KEY_REPLACEMENTS),
 };
 
 static const struct number task_attributes[] = {
@@ -310,6 +311,7 @@ static const struct number frame_types[] = {
     NUMBER(FRAME_STATE_WATCH),
     NUMBER(FRAME_STATE_WORKING),
     NUMBER(FRAME_DUTIES_RETENTION),
+    NUMBER(FRAME_CONDITION),
 };
 
 static const struct number frame_backups[] = {
@@ -340,6 +342,7 @@ static const struct number member_change_kinds[] = {
     NUMBER(MEMBER_CHANGE_ADD),    NUMBER(MEMBER_CHANGE_ROLE),    NUMBER(MEMBER_CHANGE_REMOVE),
     NUMBER(MEMBER_CHANGE_DRAIN),  NUMBER(MEMBER_CHANGE_UNDRAIN), NUMBER(MEMBER_CHANGE_TRANSFER),
     NUMBER(MEMBER_CHANGE_UPDATE), NUMBER(MEMBER_CHANGE_RESTART), NUMBER(MEMBER_CHANGE_REPLACE),
+    NUMBER(MEMBER_CHANGE_REPAIR_LOG), NUMBER(MEMBER_CHANGE_REPAIR_STATE),
 };
 
 static const struct number member_reasons[] = {

@@ -34,7 +34,7 @@ static void make_meta(struct buffer *meta)
     wire_put_u64(meta, 7);
     wire_put_u64(meta, sizeof CONFIGURATION);
     buffer_append(meta, CONFIGURATION, sizeof CONFIGURATION);
-    wire_set_u64(meta, 8, segments_checksum(meta->data + 16, meta->size - 16, 0));
+    wire_set_u64(meta, 8, log_batch_checksum(meta->data + 16, meta->size - 16, 0));
 }
 
 static int setup(void **state)
@@ -128,7 +128,7 @@ static void a_directory_without_snapshots_is_good(void **state)
     assert_int_equal(pointers_check(f->directory, &f->error), STATUS_OK);
 }
 
-static void a_damaged_one_is_named_with_what_to_do(void **state)
+static void a_damaged_one_is_named(void **state)
 {
     struct fixture *f = *state;
 
@@ -138,7 +138,6 @@ static void a_damaged_one_is_named_with_what_to_do(void **state)
     assert_int_equal(pointers_check(f->directory, &f->error), STATUS_CORRUPT);
     assert_non_null(strstr(f->error.text, "snapshot-1-2-3.meta"));
     assert_non_null(strstr(f->error.text, "checksum mismatch"));
-    assert_non_null(strstr(f->error.text, "join again as a new member"));
 }
 
 /* By term, index and time, as numbers. */
@@ -203,7 +202,7 @@ int main(void)
         TEST(another_length_is_told),
         TEST(a_later_format_is_no_damage),
         TEST(a_directory_without_snapshots_is_good),
-        TEST(a_damaged_one_is_named_with_what_to_do),
+        TEST(a_damaged_one_is_named),
         TEST(the_one_that_libraft_would_load_is_checked),
         TEST(one_without_its_pointer_is_none),
         TEST(each_call_that_fails_is_told),

@@ -169,7 +169,7 @@ static void two_broken_places_are_refused(void **state)
     promises_close(f->promises);
 
     assert_int_equal(try_open(f), STATUS_CORRUPT);
-    assert_non_null(strstr(f->error.text, "join again as a new member"));
+    assert_non_null(strstr(f->error.text, f->directory));
 }
 
 static void a_file_that_was_being_made_is_made_anew(void **state)

@@ -67,9 +67,10 @@ static void add_batch(struct fixture *f, uint64_t n, uint64_t term, uint32_t siz
     for (uint64_t i = 0; i < n * size; i++) {
         buffer_append_byte(&f->file, (uint8_t)(i * 7 + term));
     }
-    wire_set_u32(&f->file, start, segments_checksum(f->file.data + start + 8, data - start - 8, 0));
+    wire_set_u32(&f->file, start,
+                 log_batch_checksum(f->file.data + start + 8, data - start - 8, 0));
     wire_set_u32(&f->file, start + 4,
-                 segments_checksum(f->file.data + data, f->file.size - data, 0));
+                 log_batch_checksum(f->file.data + data, f->file.size - data, 0));
 }
 
 static void add_zeros(struct fixture *f, size_t size)
@@ -112,8 +113,8 @@ static void checksum_is_the_one_of_libraft(void **state)
 {
     (void)state;
     /* CRC-32/CKSUM of "123456789" is 765e7680; without its final inversion: */
-    assert_int_equal(segments_checksum("123456789", 9, 0), 0x89a1897f);
-    assert_int_equal(segments_checksum("6789", 4, segments_checksum("12345", 5, 0)), 0x89a1897f);
+    assert_int_equal(log_batch_checksum("123456789", 9, 0), 0x89a1897f);
+    assert_int_equal(log_batch_checksum("6789", 4, log_batch_checksum("12345", 5, 0)), 0x89a1897f);
 }
 
 static void an_empty_directory_is_an_empty_log(void **state)
@@ -227,7 +228,7 @@ static void a_whole_log_is_counted(void **state)
     assert_int_equal(f->summary.first_index, 1);
     assert_int_equal(f->summary.last_index, 5);
     assert_int_equal(f->summary.last_term, 2);
-    assert_false(f->summary.torn);
+    assert_int_equal(f->summary.end.kind, LOG_END_WHOLE);
 }
 
 /* As copies that leave out zeros make it. */
@@ -246,7 +247,7 @@ static void a_batch_that_ends_in_a_hole_is_whole(void **state)
     add_batch(f, 1, 2, SIZE);
     data = f->file.size - SIZE;
     memset(f->file.data + data + NOT_ZERO, 0, SIZE - NOT_ZERO);
-    wire_set_u32(&f->file, start + 4, segments_checksum(f->file.data + data, SIZE, 0));
+    wire_set_u32(&f->file, start + 4, log_batch_checksum(f->file.data + data, SIZE, 0));
     f->file.size = BLOCK;
     save(f, "open-1");
     (void)snprintf(path, sizeof path, "%s/open-1", f->directory);
@@ -254,7 +255,7 @@ static void a_batch_that_ends_in_a_hole_is_whole(void **state)
 
     assert_int_equal(check(f, 5), STATUS_OK);
     assert_int_equal(f->summary.last_index, 5);
-    assert_false(f->summary.torn);
+    assert_int_equal(f->summary.end.kind, LOG_END_WHOLE);
 }
 
 static void a_log_that_ends_before_what_was_stored_is_refused(void **state)
@@ -283,7 +284,7 @@ static void every_cut_of_the_last_batch_is_a_torn_end(void **state)
             save(f, "open-1");
             assert_int_equal(check(f, 4), STATUS_OK);
             assert_int_equal(f->summary.last_index, 4);
-            assert_true(f->summary.torn);
+            assert_int_not_equal(f->summary.end.kind, LOG_END_WHOLE);
             assert_int_equal(check(f, 5), STATUS_MISMATCH);
         }
     }
@@ -308,7 +309,6 @@ static void every_flipped_byte_before_the_end_is_found(void **state)
         f->file.data[i] ^= 0x40;
     }
     assert_non_null(strstr(f->error.text, "open-1"));
-    assert_non_null(strstr(f->error.text, "join again as a new member"));
 }
 
 static void a_damaged_closed_segment_is_refused(void **state)
@@ -395,7 +395,7 @@ static void nothing_may_follow_a_torn_segment(void **state)
     add_zeros(f, 4096);
     save(f, "open-2"); /* Prepared, never used. */
     assert_int_equal(check(f, 0), STATUS_OK);
-    assert_true(f->summary.torn);
+    assert_int_not_equal(f->summary.end.kind, LOG_END_WHOLE);
 }
 
 static bool is_there(const struct fixture *f, const char *name)

@@ -66,6 +66,17 @@ static struct frame example(enum frame_type type)
     case FRAME_BOOTSTRAP_COMMITTED:
         fill_bootstrap(&frame.bootstrap);
         break;
+    case FRAME_CONDITION:
+        frame.condition = (struct frame_condition){.kept_index = 3,
+                                                   .seen_index = 4,
+                                                   .term = 5,
+                                                   .last_index = 6,
+                                                   .last_term = 7,
+                                                   .configuration_index = 8,
+                                                   .is_in_doubt = true,
+                                                   .has_set_aside = true,
+                                                   .cause = slice_of_string("a cause")};
+        break;
     case FRAME_FORWARD:
         frame.forward.term = 3;
         frame.forward.bundle = slice_of_string("bundle");
@@ -301,6 +312,7 @@ static void every_type_is_as_it_was(void **state)
         [FRAME_STATE_WATCH] = "state_watch",
         [FRAME_STATE_WORKING] = "state_working",
         [FRAME_DUTIES_RETENTION] = "duties_retention",
+        [FRAME_CONDITION] = "condition",
     };
 
     (void)state;

@@ -14,6 +14,7 @@
 #include "base/net/authority_file.h"
 #include "base/os/log.h"
 #include "raft/model/identity.h"
+#include "raft/model/damage.h"
 #include "raft/node/node.h"
 #include "storage/machine/applier.h"
 #include "storage/nouns/token.h"
@@ -614,12 +615,12 @@ static void a_lost_log_is_refused(void **state)
     (void)snprintf(path, sizeof path, "%s/n1/raft", f->base);
     scratch_remove(path);
     assert_int_equal(try_open(f, 0, f->cluster, &error), STATUS_CORRUPT);
-    assert_non_null(strstr(error.text, "new member"));
+    assert_non_null(strstr(error.text, DAMAGE_OF_LOG));
 
     (void)snprintf(path, sizeof path, "%s/n1/state", f->base); /* Nor if nothing remembers. */
     scratch_remove(path);
     assert_int_equal(try_open(f, 0, f->cluster, &error), STATUS_CORRUPT);
-    assert_non_null(strstr(error.text, "new member"));
+    assert_non_null(strstr(error.text, DAMAGE_OF_LOG));
 }
 
 /* As if the first start had ended between libraft's metadata and its first segment. */

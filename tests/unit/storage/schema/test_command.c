@@ -138,7 +138,7 @@ static struct operation make_operation(enum operation_kind kind)
         operation.import.id = 7;
         return operation;
     }
-    if (kind >= OPERATION_AGENT_PUT) {
+    if (kind >= OPERATION_AGENT_PUT && kind != OPERATION_MEMBER_DAMAGED) {
         return make_operation_on_tasks(kind);
     }
     switch (kind) {
@@ -180,6 +180,7 @@ static struct operation make_operation(enum operation_kind kind)
     case OPERATION_MEMBER_ADD:
     case OPERATION_MEMBER_CHANGE:
     case OPERATION_MEMBER_REMOVE:
+    case OPERATION_MEMBER_DAMAGED:
         operation.member =
             (struct member_operation){77,          TEXT("n1"),  TEXT("h:1"), TEXT("h:2"), TEXT("z"),
                                       TEXT("1.0"), MEMBER_AUTO, true,        false,       true};

@@ -1,0 +1,77 @@
+#include "raft/log/note_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <xxhash.h>
+
+#include "base/core/check.h"
+#include "base/core/wire.h"
+#include "base/os/files.h"
+
+#define FRAME_BYTES 12U /* The size and the checksum. */
+#define FILE_MODE   0600
+
+static enum status decode(struct slice bytes, const char *path, struct buffer *record,
+                          struct error *error)
+{
+    struct wire_reader reader = wire_reader_of(bytes);
+    const uint32_t size = wire_get_u32(&reader);
+    const struct slice found = wire_get_raw(&reader, size);
+    const uint64_t checksum = wire_get_u64(&reader);
+
+    /* A crash interrupted the first write. */
+    if (bytes.size == 0 || (!reader.failed && size == 0 && checksum == 0)) {
+        return error_set(error, STATUS_NOT_FOUND, "\"%s\" is empty", path);
+    }
+    if (reader.failed || checksum != XXH3_64bits(bytes.data, sizeof size + size)) {
+        return error_set(error, STATUS_CORRUPT, "\"%s\" has a wrong checksum", path);
+    }
+    buffer_append_slice(record, found);
+    return STATUS_OK;
+}
+
+enum status note_file_read(const char *path, struct buffer *record, struct error *error)
+{
+    struct buffer bytes = BUFFER_EMPTY;
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    enum status status;
+
+    if (fd < 0) {
+        return files_error("open", path, error);
+    }
+    status = files_read(fd, 0, NOTE_FILE_BYTES + FRAME_BYTES, path, &bytes, error);
+    (void)close(fd); /* Only read. */
+    if (status == STATUS_OK) {
+        status = decode(buffer_slice(&bytes), path, record, error);
+    }
+    buffer_close(&bytes);
+    return status;
+}
+
+enum status note_file_write(const char *path, struct slice record, struct error *error)
+{
+    struct buffer bytes = BUFFER_EMPTY;
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    const bool is_new = fd < 0 && errno == ENOENT;
+    enum status status;
+
+    CHECK(record.size <= NOTE_FILE_BYTES);
+    if (is_new) {
+        fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, FILE_MODE);
+    }
+    if (fd < 0) {
+        return files_error("open", path, error);
+    }
+    wire_put_u32(&bytes, (uint32_t)record.size);
+    buffer_append_slice(&bytes, record);
+    wire_put_u64(&bytes, XXH3_64bits(bytes.data, bytes.size));
+    status = files_write(fd, buffer_slice(&bytes), path, error);
+    if (status == STATUS_OK && fdatasync(fd) != 0) {
+        status = files_error("sync", path, error);
+    }
+    (void)close(fd); /* It was synced. */
+    buffer_close(&bytes);
+    return status == STATUS_OK && is_new ? files_sync_parent(path, error) : status;
+}

@@ -1,0 +1,12 @@
+/* How many members were replaced because their state was damaged. Such a member may have written
+ * wrong rows to the mirror. The record is a u64, and is missing while the count is 0. */
+#ifndef HOLDFAST_STORAGE_REPLACEMENTS_H
+#define HOLDFAST_STORAGE_REPLACEMENTS_H
+
+#include "storage/kv/store.h"
+
+/* As txn_get(), but never STATUS_NOT_FOUND. */
+MUST_USE enum status replacements_read(struct txn *txn, uint64_t *count);
+MUST_USE enum status replacements_add(struct txn *txn);
+
+#endif
