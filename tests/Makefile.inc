@@ -232,6 +232,7 @@ faults_programs = \
 faults_scripts = \
 	tests/faults/test_encrypted_nodes \
 	tests/faults/test_full_disk \
+	tests/faults/platform/test_damage_matrix \
 	tests/faults/platform/test_idle_clients \
 	tests/faults/platform/test_large_state \
 	tests/faults/platform/test_large_state_postgres \
@@ -240,6 +241,7 @@ faults_scripts = \
 	tests/faults/platform/test_platform \
 	tests/faults/platform/test_regions \
 	tests/faults/platform/test_regions_without_tls \
+	tests/faults/platform/test_repair \
 	tests/faults/platform/test_resource_limits
 
 interop_programs = \
@@ -340,6 +342,7 @@ tests_faults_test_upgrade_SOURCES = tests/faults/test_upgrade.c tests/lib/archiv
 
 unit_tests += \
 	tests/sim/test_backlog \
+	tests/sim/test_damage \
 	tests/sim/test_distance \
 	tests/sim/test_leaders \
 	tests/sim/test_leases \
@@ -361,6 +364,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/cluster.c tests/sim/cluster.h \
 	tests/sim/cluster_private.h \
 	tests/sim/crowd.c \
+	tests/sim/damage.c tests/sim/damage.h \
 	tests/sim/distance.c tests/sim/distance.h \
 	tests/sim/executor.c tests/sim/executor.h \
 	tests/sim/faults.c tests/sim/faults.h \
@@ -383,6 +387,7 @@ CLEANFILES += tests/sim/sim
 tests_sim_sim_SOURCES = tests/sim/main.c
 tests_sim_sim_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_backlog_LDADD = tests/sim/libsim.a $(LDADD)
+tests_sim_test_damage_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_distance_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_leaders_LDADD = tests/sim/libsim.a $(LDADD)
 tests_sim_test_leases_LDADD = tests/sim/libsim.a $(LDADD)

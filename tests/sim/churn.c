@@ -92,6 +92,7 @@ void churn_command(struct cluster *cluster, uint64_t index, const struct operati
         cluster->counts.raised++;
         return;
     }
+    cluster->counts.damaged += operation->kind == OPERATION_MEMBER_DAMAGED ? 1 : 0;
     *event = (struct member_event){.index = index,
                                    .kind = operation->kind,
                                    .id = member->id,
@@ -388,7 +389,7 @@ static void draw_change(struct cluster *cluster, struct member_change *change)
 
 static void request(struct node *node, struct member_change *change)
 {
-    if (change->kind == MEMBER_CHANGE_REMOVE || change->kind == MEMBER_CHANGE_REPLACE) {
+    if (change->kind == MEMBER_CHANGE_REMOVE || membership_is_replacement(change->kind)) {
         node->cluster->churn->was_asked_out[strtoul(change->name + 1, NULL, 10)] = true;
     }
     agreement_request(node->agreement, &change->base, sim_now_ms(node->cluster->sim));
@@ -491,6 +492,7 @@ static void wipe(struct node *node)
     node->id = sim_random(node->cluster->sim) | 1; /* Of nobody. */
     sim_disk_close(&node->disk);
     sim_disk_init(&node->disk);
+    damage_forget(node);
     executor_remove(node);
     executor_init(node);
 }

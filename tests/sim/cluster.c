@@ -144,6 +144,7 @@ void cluster_close(struct cluster *cluster)
     for (unsigned i = 0; i < MAX_NODES; i++) {
         if (cluster->nodes[i].id != 0) {
             sim_disk_close(&cluster->nodes[i].disk);
+            damage_forget(&cluster->nodes[i]);
             executor_remove(&cluster->nodes[i]);
         }
     }
@@ -181,6 +182,7 @@ void cluster_remove(struct cluster *cluster, unsigned number)
     cluster->counts.resubmitted += node->resubmitted;
     cluster->counts.snapshots += node->snapshots;
     sim_disk_close(&node->disk);
+    damage_forget(node);
     executor_remove(node);
     node->id = 0;
     for (unsigned i = 0; i < MAX_NODES; i++) { /* Another one's cables are new. */

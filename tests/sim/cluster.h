@@ -198,6 +198,9 @@ struct cluster_counts {
     uint64_t ended_leases;   /* Of the crowd. */
     uint64_t departed;       /* Temporary members that stopped and left. */
     uint64_t killed;         /* Those that were killed instead. */
+    uint64_t torn;           /* Log ends that looked like a normal crash. */
+    uint64_t doubts;         /* Times that a node began to be in doubt. */
+    uint64_t damaged;        /* Replacements of members with a damaged state. */
 };
 void cluster_counts(const struct cluster *cluster, struct cluster_counts *counts);
 

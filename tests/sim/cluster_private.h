@@ -94,6 +94,8 @@ struct node {
     unsigned feature_level; /* That its program knows. */
     struct sim_owner owner;
     struct sim_disk disk;
+    struct doubt_start notes; /* The files "doubt" and "seen". */
+    struct old_copy *copy;    /* Of its data directory; or NULL. */
     struct sim_io *io;
     struct seam *seam;
     struct agreement *agreement;
@@ -218,6 +220,15 @@ bool churn_has_row(const struct cluster *cluster, uint64_t id);
 /* Was @id added as a temporary member? Also if it is gone since. */
 bool churn_is_temporary(const struct cluster *cluster, uint64_t id);
 bool churn_is_over(const struct cluster *cluster);
+
+/* damage.c */
+/* For agreement_options.store_doubt. */
+void damage_store_doubt(void *node, const char *reason);
+/* Before a life begins, and at each tick of it. */
+void damage_load_notes(struct node *node);
+void damage_save_notes(struct node *node);
+/* The node's disk is gone. */
+void damage_forget(struct node *node);
 
 /* temporary.c */
 void temporary_open(struct cluster *cluster);

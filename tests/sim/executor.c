@@ -437,6 +437,7 @@ static void execute(struct node *node, struct applied *work)
     }
     if (executor->machine != NULL && executor->durable.applied == work->index) {
         work->state_index = work->index;
+        work->state_time_ms = machine_time_ms(executor->machine);
         machine_state_hash(executor->machine, work->state_hash);
     }
 }

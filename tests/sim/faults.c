@@ -5,6 +5,7 @@
 
 #include "base/core/memory.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/damage.h"
 #include "tests/sim/load.h"
 #include "tests/sim/sim.h"
 
@@ -32,6 +33,8 @@ static const char *const names[FAULT_KINDS] = {
     [FAULT_FLOOD] = "flood",
     [FAULT_CRASH_AT_CHANGE] = "crash of who changes the members",
     [FAULT_LOST_LOG] = "lost log",
+    [FAULT_POWER_CUT] = "power cut",
+    [FAULT_DAMAGED_LOG] = "damaged log end",
 };
 
 /* --- The plan --- */
@@ -115,6 +118,24 @@ void faults_draw(struct faults *faults, uint64_t seed, unsigned n_nodes, uint64_
     }
     if (faults->n > 0 && between(&random, 0, 19) == 0) {
         faults->fault[between(&random, 0, faults->n - 1)].kind = FAULT_LOST_LOG;
+    }
+}
+
+void faults_add_damage(struct faults *faults, bool has_churn)
+{
+    for (unsigned i = 0; i < faults->n; i++) {
+        if (faults->fault[i].kind == FAULT_LOST_LOG) {
+            return; /* A node in doubt may need every voter. */
+        }
+    }
+    for (unsigned i = 0; i < faults->n; i++) {
+        struct fault *fault = &faults->fault[i];
+
+        if (fault->kind == FAULT_CRASH_ALL) {
+            fault->kind = FAULT_POWER_CUT;
+        } else if (fault->kind == FAULT_CRASH && !has_churn) { /* Else it may be the only voter. */
+            fault->kind = FAULT_DAMAGED_LOG;
+        }
     }
 }
 
@@ -239,6 +260,15 @@ static void begin(const struct happening *h)
             cluster_restart(h->cluster, fault->node);
         }
         break;
+    case FAULT_POWER_CUT:
+        damage_cut_power(h->cluster);
+        break;
+    case FAULT_DAMAGED_LOG:
+        cluster_crash(h->cluster, fault->node);
+        if (!damage_has_doubt(h->cluster)) { /* Else all copies of an entry could be lost. */
+            (void)damage_flip_bit(h->cluster, fault->node); /* Or it was a mere crash. */
+        }
+        break;
     case FAULT_KINDS:
         break;
     }
@@ -250,9 +280,11 @@ static void end(const struct happening *h)
 
     switch (fault->kind) {
     case FAULT_CRASH:
+    case FAULT_DAMAGED_LOG:
         cluster_restart(h->cluster, fault->node);
         break;
     case FAULT_CRASH_ALL:
+    case FAULT_POWER_CUT:
         crash_all(h, true);
         break;
     case FAULT_CUT_ONE_WAY:

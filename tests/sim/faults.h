@@ -29,6 +29,8 @@ enum fault_kind {
     FAULT_FLOOD,
     FAULT_CRASH_AT_CHANGE,
     FAULT_LOST_LOG,
+    FAULT_POWER_CUT,
+    FAULT_DAMAGED_LOG,
     FAULT_KINDS
 };
 
@@ -48,6 +50,8 @@ struct faults {
 };
 
 void faults_draw(struct faults *faults, uint64_t seed, unsigned n_nodes, uint64_t run_ms);
+/* Turn crashes into faults that damage the end of the log. All programs must know doubt. */
+void faults_add_damage(struct faults *faults, bool has_churn);
 /* Have all of them happen that are not off. @faults outlives the run. */
 void faults_schedule(struct faults *faults, struct sim *sim, struct cluster *cluster);
 void faults_describe(const struct fault *fault, char *text, unsigned size);

@@ -128,6 +128,7 @@ static void on_tick(void *data)
     *next = node;
     sim_at(sim, now_ms + TICK_MS, &node->owner, on_tick, next);
     churn_tick(node);
+    damage_save_notes(node);
     network_report_parts(node);
     agreement_tick(node->agreement, now_ms, WALL_EPOCH_MS + now_ms + (uint64_t)node->wall_offset_ms,
                    node->free_disk_bytes);
@@ -233,7 +234,9 @@ static void open_agreement(struct node *node)
         .state_applied_index = node->executor.now.applied,
         .state_time_ms = node->executor.now.time_ms,
         .state_hash = node->executor.machine == NULL ? NULL : node->executor.now.hash,
+        .doubt = &node->notes,
         .data = node,
+        .store_doubt = damage_store_doubt,
         .send = network_frame_send,
         .execute = executor_push,
         .answer = on_answer,
@@ -344,6 +347,7 @@ void node_boot(struct node *node, bool is_first)
     node->start_bytes = sim_disk_bytes(&node->disk);
     init_io(node);
     open_seam(node);
+    damage_load_notes(node);
     open_agreement(node);
     if (is_first) {
         bootstrap(node);

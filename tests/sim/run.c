@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "storage/schema/feature.h"
+#include "tests/sim/damage.h"
 #include "tests/sim/distance.h"
 #include "tests/sim/scenarios.h"
 
@@ -50,7 +51,7 @@ static void heal(struct sim *sim, struct cluster *cluster)
 {
     unsigned n_nodes = cluster_size(cluster);
     bool may_lose = sim_once_in(sim, 3) && !cluster_has_churn(cluster); /* It may be one of two. */
-    int dead = may_lose ? (int)sim_between(sim, 0, n_nodes - 1) : -1;
+    int dead = may_lose && !damage_has_doubt(cluster) ? (int)sim_between(sim, 0, n_nodes - 1) : -1;
 
     for (unsigned i = 0; i < n_nodes; i++) {
         dead = cluster_is_lost(cluster, i) ? (int)i : dead;
@@ -247,6 +248,11 @@ bool run_seed(struct run *run)
         options.feature_level = FEATURE_LEVEL;
     }
     faults_draw(&faults, run->seed, options.n_nodes, FAULTS_MS);
+    if (run->seed % 3 == 1) {
+        options.has_upgrades = false;
+        options.feature_level = FEATURE_LEVEL;
+        faults_add_damage(&faults, options.has_churn);
+    }
     for (unsigned i = 0; i < faults.n; i++) {
         faults.fault[i].is_off =
             run->without[i] || (options.has_churn && (faults.fault[i].kind == FAULT_LOST_LOG ||
@@ -300,7 +306,7 @@ void run_print_counts(const struct cluster_counts *counts)
         "levels raised, %llu commands "
         "above the level, %llu tasks given out, %llu completed, %llu steps and signals, "
         "%llu temporary members left, %llu "
-        "were killed\n",
+        "were killed, %llu torn log ends, %llu doubts\n",
         (unsigned long long)counts->acknowledged, (unsigned long long)counts->refused,
         (unsigned long long)counts->uncertain, (unsigned long long)counts->reads,
         (unsigned long long)counts->failed_reads, (unsigned long long)counts->elections,
@@ -312,6 +318,6 @@ void run_print_counts(const struct cluster_counts *counts)
         (unsigned long long)counts->replaced, (unsigned long long)counts->raised,
         (unsigned long long)counts->unsupported, (unsigned long long)counts->given,
         (unsigned long long)counts->completed, (unsigned long long)counts->records,
-        (unsigned long long)counts->departed,
-        (unsigned long long)counts->killed);
+        (unsigned long long)counts->departed, (unsigned long long)counts->killed,
+        (unsigned long long)counts->torn, (unsigned long long)counts->doubts);
 }

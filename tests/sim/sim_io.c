@@ -95,6 +95,30 @@ static void add_entry(struct sim_disk *disk, struct sim_entry *entry)
     entry->bytes = BUFFER_EMPTY;
 }
 
+static struct buffer copy_of(const struct buffer *bytes)
+{
+    struct buffer copy = BUFFER_EMPTY;
+
+    buffer_append_slice(&copy, buffer_slice(bytes));
+    return copy;
+}
+
+void sim_disk_copy(const struct sim_disk *disk, struct sim_disk *copy)
+{
+    *copy = *disk;
+    copy->n_entries = 0;
+    copy->capacity = 0;
+    copy->entries = NULL;
+    copy->snapshot_configuration = copy_of(&disk->snapshot_configuration);
+    copy->snapshot_data = copy_of(&disk->snapshot_data);
+    for (size_t i = 0; i < disk->n_entries; i++) {
+        struct sim_entry entry = disk->entries[i];
+
+        entry.bytes = copy_of(&entry.bytes);
+        add_entry(copy, &entry);
+    }
+}
+
 void sim_disk_cut(struct sim_disk *disk, uint64_t index)
 {
     if (index >= disk->start && index < disk->start + disk->n_entries) {
@@ -248,6 +272,26 @@ void sim_io_crash(struct sim_io *io)
         }
         release_write(write);
     }
+}
+
+size_t sim_io_write_last(struct sim_io *io)
+{
+    const size_t n_before = io->disk->n_entries;
+    struct link *link;
+
+    while (!io->has_failed && (link = queue_first(&io->writes)) != NULL) {
+        struct write *write = CONTAINER_OF(link, struct write, link);
+
+        if (write->kind == WRITE_APPEND) {
+            finish(write, write->n_entries);
+        } else if (write->kind != WRITE_TRUNCATE ||
+                   write->index < io->disk->start + io->disk->n_entries) {
+            break;
+        }
+        release_write(write);
+    }
+    io->has_failed = true;
+    return io->disk->n_entries - n_before;
 }
 
 /* --- The vtable --- */

@@ -37,6 +37,8 @@ struct sim_disk {
 
 void sim_disk_init(struct sim_disk *disk);
 void sim_disk_close(struct sim_disk *disk);
+/* @copy is initialised here. */
+void sim_disk_copy(const struct sim_disk *disk, struct sim_disk *copy);
 /* Of the entries' payloads. */
 uint64_t sim_disk_bytes(const struct sim_disk *disk);
 /* Entries from @index on are gone. */
@@ -77,6 +79,9 @@ void sim_io_init(struct sim_io *io, struct sim *sim, struct sim_disk *disk,
 
 /* The node dies: what was being written is lost from some point on, at random. */
 void sim_io_crash(struct sim_io *io);
+/* Just before that: the next appends reach the disk together, without a callback, and nothing after
+ * them does. Gives the number of their entries. */
+size_t sim_io_write_last(struct sim_io *io);
 
 /* A copy of a message that can be delivered later, and be released. */
 struct sim_message;

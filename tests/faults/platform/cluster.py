@@ -22,20 +22,21 @@ def _pid_behind(path):
 
 
 class Cluster(Launcher):
-    def __init__(self, run, build, sites=None, has_tls=True):
+    def __init__(self, run, build, sites=None, has_tls=True, directory=None):
         """With `sites`, each new node gets the next site. Otherwise all are on loopback."""
-        super().__init__(run.directory, has_tls, build)
+        super().__init__(directory or run.directory, has_tls, build)
         self.run = run
         self.sites = sites
         self._next_site = itertools.count(1)
-        self._ca = run.directory / "ca.pem"
-        self._token_file = run.directory / "admin.token"
+        self._ca = self.directory / "ca.pem"
+        self._token_file = self.directory / "admin.token"
 
     async def command_line(self, *arguments, wrapper=()):
         return (await asyncio.to_thread(self.cli, *arguments, wrapper=wrapper)).strip()
 
     def new_node(self, name):
-        return Node(self.run, name, self.ca, next(self._next_site) if self.sites else None)
+        site = next(self._next_site) if self.sites else None
+        return Node(self.run, name, self.ca, site, parent=self.directory)
 
     def wrapper(self, node):
         """Put this before a command line to run it at the node's site."""
@@ -88,11 +89,16 @@ class Cluster(Launcher):
     async def probe(self):
         await asyncio.gather(*(node.probe() for node in self.nodes))
 
+    def headers(self):
+        return {"Authorization": f"Bearer {self.token}"} if self.token else {}
+
+    async def view(self, node):
+        """The cluster as `node` sees it, or None."""
+        response = await node.exchange(encode_request("GET", "/v1/cluster", self.headers()))
+        return response.json if response is not None and response.status == 200 else None
+
     async def _views(self):
-        headers = {"Authorization": f"Bearer {self.token}"} if self.token else {}
-        request = encode_request("GET", "/v1/cluster", headers)
-        responses = await asyncio.gather(*(node.exchange(request) for node in self.nodes))
-        return [r.json if r is not None and r.status == 200 else None for r in responses]
+        return await asyncio.gather(*(self.view(node) for node in self.nodes))
 
     async def leader(self):
         async def find():

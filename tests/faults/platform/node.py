@@ -17,9 +17,9 @@ PROBES = 6
 
 
 class Node(launcher.Node):
-    def __init__(self, run, name, ca, site=None, api=None):
+    def __init__(self, run, name, ca, site=None, api=None, parent=None):
         host = "127.0.0.1" if site is None else sites.address(site)
-        super().__init__(name, run.directory, bool(ca), host, api)
+        super().__init__(name, parent or run.directory, bool(ca), host, api)
         self.site = site
         self.tls = ssl.create_default_context(cadata=ca) if ca else None
         self.pid = None
@@ -65,11 +65,11 @@ class Node(launcher.Node):
         return self._exited
 
     async def _end(self, number):
-        self._may_exit = True
+        exited = self.expect_exit()
         self._signal(number)
-        done, _ = await asyncio.wait([self._exited], timeout=ANSWER_LIMIT_S)
+        done, _ = await asyncio.wait([exited], timeout=ANSWER_LIMIT_S)
         require(done, f"{self.name} did not exit after {number.name}")
-        return self._exited.result()
+        return exited.result()
 
     async def kill(self):
         await self._end(signal.SIGKILL)
@@ -134,8 +134,11 @@ class Node(launcher.Node):
         response = await self.exchange(encode_request("GET", path, {}), is_probe=True)
         return response is not None and response.status == 200
 
+    async def is_ready(self):
+        return await self._answers("/readyz")
+
     async def wait_ready(self, limit_s=PATIENCE_S):
-        await eventually(lambda: self._answers("/readyz"), f"{self.name} is ready", limit_s=limit_s)
+        await eventually(self.is_ready, f"{self.name} is ready", limit_s=limit_s)
 
     async def probe(self):
         """Require answers on several new connections, so that a kill cannot hide a hung thread."""

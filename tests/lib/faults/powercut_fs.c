@@ -13,7 +13,8 @@
  *
  * It is a bad disk as well, while one of these files exists beside the backing directory:
  * BACKING.stall: writes and syncs wait; BACKING.eio: they fail; BACKING.low: 8 MiB are said to be
- * free; BACKING.full: nothing can grow, and no space is free.
+ * free; BACKING.full: nothing can grow, and no space is free; BACKING.bad, with an inode number of
+ * the backing directory and an offset: reads of that byte fail.
  *
  * BACKING.cut-raft and BACKING.cut-state ask it to cut by itself, when something below that
  * directory is about to be synced: at the worst moment. If BACKING.torn exists as well, some
@@ -416,6 +417,29 @@ static int on_create(const char *path, mode_t mode, struct fuse_file_info *file)
     return note_open(file, open_inode(path, O_CREAT | (file->flags & O_EXCL), mode, file));
 }
 
+static bool has_bad_byte(const struct inode *inode, size_t size, off_t offset)
+{
+    char text[MAX_PATH];
+    char *rest = text;
+    ssize_t length;
+    off_t bad;
+    int fd;
+
+    if (!is_asked("bad")) {
+        return false;
+    }
+    (void)snprintf(text, sizeof text, "%s.bad", backing); /* It has just fitted. */
+    fd = open(text, O_RDONLY | O_CLOEXEC);
+    length = read(fd, text, sizeof text - 1);
+    (void)close(fd);
+    text[length < 0 ? 0 : length] = '\0';
+    if (strtoull(text, &rest, 10) != inode->number) {
+        return false;
+    }
+    bad = strtoll(rest, NULL, 10);
+    return bad >= offset && bad < offset + (off_t)size;
+}
+
 static int on_read(const char *path, char *data, size_t size, off_t offset,
                    struct fuse_file_info *file)
 {
@@ -424,6 +448,10 @@ static int on_read(const char *path, char *data, size_t size, off_t offset,
     ssize_t n;
 
     (void)path;
+    if (has_bad_byte(inode, size, offset)) {
+        atomic_fetch_add(&counts->failed, 1);
+        return -EIO;
+    }
     memset(data, 0, size);
     n = pread(inode->fd, data, size, offset);
     if (n < 0) {
