@@ -75,6 +75,15 @@ groups:
           summary: Nodes have different data and disagree about which state is correct.
           runbook_url: docs/runbooks.md#holdfaststatesdiffer
 
+      - alert: HoldfastInDoubt
+        expr: holdfast_in_doubt == 1
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: '{{ $labels.instance }} may have lost log entries, and does not vote.'
+          runbook_url: docs/runbooks.md#holdfastindoubt
+
       - alert: HoldfastStartedOver
         expr: |
           max by (job, namespace) (holdfast_raft_applied_index)
@@ -96,6 +105,15 @@ groups:
           runbook_url: docs/runbooks.md#holdfastarchivebehind
 
       # --- Ticket: not urgent -----------------------------------------------------------------------
+
+      - alert: HoldfastDamaged
+        expr: holdfast_set_aside == 1
+        for: 1m
+        labels:
+          severity: ticket
+        annotations:
+          summary: '{{ $labels.instance }} found damage on its disk, and replaces itself or has done so.'
+          runbook_url: docs/runbooks.md#holdfastdamaged
 
       # Nodes that have just started have not had time for a test restore.
       - alert: HoldfastArchiveUnproven

@@ -99,6 +99,24 @@ tests:
       - {expr: *firing, eval_time: 105s, exp_samples: []}
       - {expr: *firing, eval_time: 3m, exp_samples: [{labels: '{alertname="HoldfastStatesDiffer"}', value: 1}]}
 
+  - name: HoldfastInDoubt, but not while a node catches up after a power cut
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x40'}
+      - {series: 'holdfast_in_doubt{job="holdfast",instance="a"}', values: '1x3 0x7 1x28'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m, exp_samples: []}
+      - {expr: *firing, eval_time: 6m, exp_samples: [{labels: '{alertname="HoldfastInDoubt"}', value: 1}]}
+
+  - name: HoldfastDamaged
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x40'}
+      - {series: 'holdfast_set_aside{job="holdfast",instance="a"}', values: '0x7 1x32'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 105s, exp_samples: []}
+      - {expr: *firing, eval_time: 4m, exp_samples: [{labels: '{alertname="HoldfastDamaged"}', value: 1}]}
+
   - name: HoldfastStartedOver, until a quarter of an hour has passed
     interval: 15s
     input_series:
