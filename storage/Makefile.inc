@@ -115,9 +115,9 @@ libstorage_a_SOURCES = \
 	storage/kv/read_ahead.c storage/kv/read_ahead.h \
 	storage/kv/record.c storage/kv/record.h \
 	storage/kv/row_format.c storage/kv/row_format.h \
-	storage/kv/scrub.c storage/kv/scrub.h \
-	storage/kv/scrub_saved.c \
-	storage/kv/scrub_schedule.c \
+	storage/kv/scrub/scrub.c storage/kv/scrub/scrub.h \
+	storage/kv/scrub/scrub_saved.c \
+	storage/kv/scrub/scrub_schedule.c \
 	storage/kv/store.c storage/kv/store.h \
 	storage/kv/store_private.h \
 	storage/kv/throttle.c storage/kv/throttle.h \

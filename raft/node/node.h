@@ -61,7 +61,7 @@ struct node_options {
     unsigned election_timeout_ms;   /* 0: 150. */
     unsigned heartbeat_ms;          /* 0: 30. */
     uint64_t free_disk_floor_bytes; /* Below it: storage-full. 0: 256 MiB. */
-    uint64_t scrub_interval_s;      /* storage/kv/scrub.h; 0: never. */
+    uint64_t scrub_interval_s;      /* storage/kv/scrub/scrub.h; 0: never. */
     struct budget budget;           /* Of memory; all zeros: the limits of limits.h. */
     /* storage/archive/archiver/archive.h. */
     const char *archive;          /* Repositories; NULL: none. */

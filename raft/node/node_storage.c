@@ -4,7 +4,7 @@
 #include "storage/archive/archiver/archive.h"
 #include "storage/archive/mirror/mirror.h"
 #include "storage/kv/compact.h"
-#include "storage/kv/scrub.h"
+#include "storage/kv/scrub/scrub.h"
 #include "storage/kv/volume.h"
 #include "storage/machine/rates.h"
 #include "storage/machine/totals.h"

@@ -31,7 +31,7 @@
 #include "raft/log/segments.h"
 #include "storage/archive/backup/restore.h"
 #include "storage/kv/compact.h"
-#include "storage/kv/scrub.h"
+#include "storage/kv/scrub/scrub.h"
 #include "storage/schema/entry.h"
 #include "storage/snapshot/image_file.h"
 #include "storage/snapshot/image_import.h"

@@ -21,7 +21,7 @@ struct offline_facts {
     bool is_renamed;                                 /* the identity too. */
 
     bool has_received; /* A newer state of another member, which its next start had taken. */
-    bool was_scrubbed; /* The state is small enough, and intact (storage/kv/scrub.h). */
+    bool was_scrubbed; /* The state is small enough, and intact (storage/kv/scrub/scrub.h). */
     bool is_in_doubt;  /* The log may lack entries that the node has acknowledged. */
     struct machine_position state; /* As it is on disk: all of it was committed. */
     uint64_t last_index;           /* Of the log; what is behind the state may be uncommitted. */

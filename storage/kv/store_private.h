@@ -13,7 +13,7 @@
 #include "storage/kv/prefetch.h"
 #include "storage/kv/read_ahead.h"
 #include "storage/kv/row_format.h"
-#include "storage/kv/scrub.h"
+#include "storage/kv/scrub/scrub.h"
 #include "storage/kv/store.h"
 
 /* What one commit looks like. The memtables are looked into before LMDB, the younger one first. */

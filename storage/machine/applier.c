@@ -31,7 +31,7 @@
 #include "base/os/watchdog.h"
 #include "storage/kv/paced_writes.h"
 #include "storage/machine/rates.h"
-#include "storage/kv/scrub.h"
+#include "storage/kv/scrub/scrub.h"
 #include "storage/kv/throttle.h"
 #include "storage/machine/warm_appends.h"
 

@@ -13,7 +13,7 @@
 #include "base/text/grammar.h"
 #include "base/text/hex.h"
 #include "raft/recovery/offline.h"
-#include "storage/kv/scrub.h"
+#include "storage/kv/scrub/scrub.h"
 #include "tools/backup/cli_archive.h"
 #include "tools/backup/cli_backup_commands.h"
 #include "tools/backup/cli_offline.h"

@@ -14,7 +14,7 @@
 #include <cmocka.h>
 #include <lmdb.h>
 
-#include "storage/kv/scrub.h"
+#include "storage/kv/scrub/scrub.h"
 #include "storage/kv/store.h"
 #include "tests/lib/base/scratch.h"
 

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "storage/kv/scrub.h"
+#include "storage/kv/scrub/scrub.h"
 #include "storage/kv/store_private.h"
 #include "tests/lib/storage/state.h"
 

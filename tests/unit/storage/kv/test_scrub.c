@@ -16,7 +16,7 @@
 #include "base/os/usage.h"
 #include "storage/kv/compact.h"
 #include "storage/kv/record.h"
-#include "storage/kv/scrub.h"
+#include "storage/kv/scrub/scrub.h"
 #include "storage/kv/store_private.h"
 #include "tests/lib/base/scratch.h"
 

@@ -10,7 +10,7 @@
  *    all records, and so is the sum now.
  *
  * Flushes and steps are on one thread, so none sees half of another. */
-#include "storage/kv/scrub.h"
+#include "storage/kv/scrub/scrub.h"
 
 #include <inttypes.h>
 #include <stdio.h>

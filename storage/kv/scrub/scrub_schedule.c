@@ -1,5 +1,5 @@
 /* When the steps of a scrub run. */
-#include "storage/kv/scrub.h"
+#include "storage/kv/scrub/scrub.h"
 
 #include "base/os/usage.h"
 #include "storage/kv/store_private.h"
