@@ -272,7 +272,9 @@ void agreement_frame(struct agreement *agreement, uint64_t peer_id, const struct
     agreement->now_ms = now_ms;
     if (frame->type == FRAME_STATUS || frame->type == FRAME_STATUS_STEPS) {
         roster_hear(&agreement->roster, peer_id, &frame->status, now_ms);
-        doubt_hear_status(&agreement->doubt, peer_id, &frame->status);
+        if (agreement->options.feature_level >= FEATURE_LEVEL_DAMAGE) {
+            doubt_hear_status(&agreement->doubt, peer_id, &frame->status);
+        }
     }
     if (frame->type == FRAME_CONDITION) { /* A candidate may be unknown to this node. */
         doubt_hear(&agreement->doubt, peer_id, &frame->condition, now_ms);

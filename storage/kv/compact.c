@@ -64,6 +64,11 @@ static enum status fill(struct txn *txn, struct bulk *bulk, const struct compact
              found = cursor_next(cursor, &key, &payload)) {
             record_hash_add(hash, key, payload);
             status = bulk_put(bulk, key, payload, error);
+            if (status == STATUS_INVALID) {
+                status = error_set(error, STATUS_CORRUPT,
+                                   "the state in \"%s\" is damaged: records are not in key order",
+                                   txn->store->directory);
+            }
             if (status == STATUS_OK && bulk_unkept_bytes(bulk) >= STEP_BYTES) {
                 status = keep_step(bulk, compaction, &copied_bytes, error);
             }

@@ -11,6 +11,7 @@
 #include "base/text/hex.h"
 #include "raft/seam/messages.h"
 #include "raft/seam/seam_private.h"
+#include "storage/schema/feature.h"
 #include "tests/sim/cluster_private.h"
 
 #define RECONNECT_MS     50u
@@ -360,6 +361,9 @@ static void break_soon(struct node *from, const struct node *to)
 /* A program refuses frames of kinds that it does not know, and all that follows them. */
 static bool is_known(const struct frame *frame, unsigned feature_level)
 {
+    if (frame->type == FRAME_CONDITION) {
+        return feature_level >= FEATURE_LEVEL_DAMAGE;
+    }
     if (feature_level >= 2 || frame->type == FRAME_MESSAGE) {
         return true;
     }

@@ -21,7 +21,6 @@
 
 #define INTERVAL_S     "1"
 #define STATUS_DAMAGED 3
-#define STATUS_OUTSIDE 1
 #define META_BYTES     8192 /* LMDB's own two pages. */
 #define ITEMS          "/v1/namespaces/default/items/"
 #define COLD           "\"nobody ever reads this value\""
@@ -46,6 +45,7 @@ static int setup(void **state)
     assert_int_equal(setenv("HOLDFAST_SCRUB_INTERVAL", INTERVAL_S, 1), 0);
     /* A full reads all of the state, too. */
     assert_int_equal(setenv("HOLDFAST_ARCHIVE", "none", 1), 0);
+    assert_int_equal(setenv("HOLDFAST_REPAIR", "off", 1), 0);
     assert_true(cluster_open(&f->cluster));
     assert_true(cluster_start(&f->cluster));
     for (i = 0; i < CLUSTER_NODES; i++) {
@@ -190,8 +190,8 @@ static void wait_for_last_flush(struct fixture *f)
     expect_metric_soon(node, "holdfast_store_unflushed_bytes", 0);
 }
 
-/* As a sector does that the disk cannot read: the node does not just vanish. */
-static void a_page_that_cannot_be_read_ends_its_node_with_a_reason(void **state)
+/* It gets SIGBUS, and does not just vanish. */
+static void a_truncated_state_ends_its_node_with_a_reason(void **state)
 {
     struct fixture *f = *state;
     struct cluster_node *node = &f->cluster.nodes[f->victim];
@@ -205,9 +205,7 @@ static void a_page_that_cannot_be_read_ends_its_node_with_a_reason(void **state)
     (void)snprintf(path, sizeof path, "%s/state/data.mdb", node->data_directory);
     assert_int_equal(truncate(path, META_BYTES), 0);
 
-    assert_true(process_await(&node->process));
-    assert_true(process_exited_with(&node->process, STATUS_OUTSIDE));
-    expect_log_soon(node, "could not read a page of the state file");
+    assert_victim_ends_damaged(f, "state/data.mdb is too short for a page");
     signal_others(f, SIGCONT);
     assert_others_go_on(f);
     f->passed = true;
@@ -300,7 +298,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_flipped_bit_where_nobody_reads_stops_its_node),
-        TEST(a_page_that_cannot_be_read_ends_its_node_with_a_reason),
+        TEST(a_truncated_state_ends_its_node_with_a_reason),
         TEST(a_state_that_is_whole_and_wrong_stops_its_node),
         TEST(three_states_stop_nobody_and_are_told_by_all),
     };

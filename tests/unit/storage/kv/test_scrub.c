@@ -508,23 +508,37 @@ static void another_version_of_lmdb_is_no_damage(void **state)
     assert_int_equal(close(fd), 0);
 }
 
+/* In both of LMDB's meta pages. */
+static void claim_file_size(struct fixture *f, uint64_t bytes)
+{
+    const off_t page_bytes = sysconf(_SC_PAGESIZE);
+    const uint64_t last_page = bytes / (uint64_t)page_bytes - 1;
+    char path[128];
+    int fd;
+
+    store_close(f->store);
+    (void)snprintf(path, sizeof path, "%s/data.mdb", f->directory);
+    fd = open(path, O_RDWR | O_CLOEXEC);
+    assert_int_equal(pwrite(fd, &last_page, sizeof last_page, 136), sizeof last_page);
+    assert_int_equal(pwrite(fd, &last_page, sizeof last_page, page_bytes + 136), sizeof last_page);
+    assert_int_equal(close(fd), 0);
+    open_store(f);
+}
+
 static void only_a_small_file_is_scrubbed_at_once(void **state)
 {
     struct fixture *f = *state;
     bool was_scrubbed;
-    char path[128];
 
     fill(f);
     change_page(f, 2, true, 0, 0x40);
-    (void)snprintf(path, sizeof path, "%s/data.mdb", f->directory);
-    assert_int_equal(truncate(path, SCRUB_SMALL_BYTES + 1), 0);
+    claim_file_size(f, SCRUB_SMALL_BYTES + (uint64_t)sysconf(_SC_PAGESIZE));
     assert_int_equal(scrub_if_small(f->store, &was_scrubbed, &f->error), STATUS_OK);
     assert_false(was_scrubbed);
-    assert_int_equal(truncate(path, SCRUB_SMALL_BYTES), 0);
+    claim_file_size(f, SCRUB_SMALL_BYTES);
     assert_int_equal(scrub_if_small(f->store, &was_scrubbed, &f->error), STATUS_CORRUPT);
 }
 
-/* It must not go unnoticed into the sum. */
 static void a_flush_over_a_damaged_record_tells_it(void **state)
 {
     struct fixture *f = *state;
