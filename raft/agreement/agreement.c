@@ -355,6 +355,7 @@ void agreement_peer_up(struct agreement *agreement, uint64_t peer_id, uint64_t n
     agreement->status_ms = 0; /* Votes wait for the next status, so it is due. */
     agreement_probe(agreement, peer_id);
     read_index_repeat(&agreement->reads, peer_id);
+    agreement_repeat_refusals(agreement, peer_id);
     state_check_forget(&agreement->state_check, peer_id);
     drafts_peer_lost(&agreement->drafts, peer_id);
 }

@@ -46,8 +46,22 @@ void agreement_on_forward(struct agreement *agreement, uint64_t peer,
     }
     refused->boot = bundle.boot;
     refused->sequence = bundle.sequence;
-    /* If it is lost, the bundle is sent again and refused again. */
-    (void)agreement->options.send(agreement->options.data, peer, &frame);
+    (void)agreement->options.send(agreement->options.data, peer, &frame); /* Or it is repeated. */
+}
+
+/* The member sends a bundle again only if its own connection broke, and each direction has one. */
+void agreement_repeat_refusals(struct agreement *agreement, uint64_t peer)
+{
+    const struct proposer_origin *origin = proposer_last_origin(&agreement->proposer, peer);
+    struct frame frame = {.type = FRAME_FORWARD_REFUSED};
+
+    for (unsigned i = 0; origin != NULL && i < origin->n_refused && i < PROPOSER_REFUSED; i++) {
+        frame.forward_refused = (struct frame_forward_refused){.term = agreement->proposer.term,
+                                                               .boot = origin->boot,
+                                                               .sequence = origin->refused[i],
+                                                               .refusal = REFUSAL_BUSY};
+        (void)agreement->options.send(agreement->options.data, peer, &frame); /* Or again. */
+    }
 }
 
 uint64_t agreement_propose_encoded(struct agreement *agreement, struct slice command)

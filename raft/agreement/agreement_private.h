@@ -146,6 +146,8 @@ void agreement_watch_time(struct agreement *agreement);
 /* A bundle came from @peer. */
 void agreement_on_forward(struct agreement *agreement, uint64_t peer,
                           const struct frame_forward *forward);
+/* There is a new connection to @peer. */
+void agreement_repeat_refusals(struct agreement *agreement, uint64_t peer);
 /* Have @command executed, in a bundle of its own that nobody waits for. Returns its number. */
 uint64_t agreement_propose_own(struct agreement *agreement, const struct command *command);
 uint64_t agreement_propose_encoded(struct agreement *agreement, struct slice command);

@@ -80,6 +80,20 @@ static struct proposer_origin *origin_of(struct proposer *proposer, uint64_t id,
     return oldest;
 }
 
+const struct proposer_origin *proposer_last_origin(const struct proposer *proposer, uint64_t id)
+{
+    const struct proposer_origin *last = NULL;
+
+    for (unsigned i = 0; i < PROPOSER_ORIGINS; i++) {
+        const struct proposer_origin *origin = &proposer->origins[i];
+
+        if (origin->id == id && (last == NULL || origin->used > last->used)) {
+            last = origin;
+        }
+    }
+    return last;
+}
+
 static bool was_refused(const struct proposer_origin *origin, uint64_t sequence)
 {
     for (unsigned i = 0; i < PROPOSER_REFUSED && i < origin->n_refused; i++) {

@@ -68,6 +68,9 @@ void proposer_lead(struct proposer *proposer, uint64_t term);
 MUST_USE bool proposer_accept(struct proposer *proposer, unsigned feature_level, uint64_t peer,
                               struct slice bundle, uint64_t now_ms, enum refusal *refusal);
 
+/* The boot of the member @id that sent a bundle last in this term; NULL: none did. */
+const struct proposer_origin *proposer_last_origin(const struct proposer *proposer, uint64_t id);
+
 /* Is there room for another entry? */
 bool proposer_has_room(const struct proposer *proposer);
 

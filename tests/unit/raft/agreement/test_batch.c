@@ -328,6 +328,13 @@ static void a_broken_bundle_is_refused_and_stays_refused(void **state)
     assert_int_equal(refusal, REFUSAL_INVALID);
     buffer_close(&bundle);
     assert_int_equal(f->proposer.bytes, 0);
+
+    /* A new connection gets the refusal again, until the member restarts. */
+    assert_int_equal(proposer_last_origin(&f->proposer, PEER)->n_refused, 1);
+    assert_int_equal(proposer_last_origin(&f->proposer, PEER)->refused[0], 1);
+    assert_true(offer(f, PEER, BOOT + 1, 1, 10, &refusal));
+    assert_int_equal(proposer_last_origin(&f->proposer, PEER)->n_refused, 0);
+    assert_null(proposer_last_origin(&f->proposer, PEER + 1));
 }
 
 static void what_the_cluster_does_not_know_yet_is_sent_again_later(void **state)
