@@ -266,11 +266,13 @@ void reached_loaded(struct reached *reached, uint64_t index)
 void reached_close(struct reached *reached)
 {
     struct link *link;
+    struct link *next;
 
     if (reached == NULL) {
         return;
     }
-    while ((link = queue_pop(&reached->appends)) != NULL) {
+    for (link = queue_first(&reached->appends); link != NULL; link = next) {
+        next = queue_next(&reached->appends, link);
         free(CONTAINER_OF(link, struct append, link));
     }
     CHECK(pthread_mutex_destroy(&reached->mutex) == 0);

@@ -15,12 +15,11 @@
 #include "tests/sim/fixture.h"
 #include "tests/sim/load.h"
 
-#define CUT_SEEDS  test_rounds(4, 20)
-#define CUTS       50U /* In each run. */
-#define LOSS_SEEDS test_rounds(2, 20)
-#define STALLED_MS 60000U   /* Of an executor: the state does not learn how far the log is stored. \
-                             */
-#define REMEMBERED_MS 1500U /* After this, the others have saved how far they saw a node. */
+#define CUT_SEEDS     test_rounds(4, 20)
+#define CUTS          50U /* In each run. */
+#define LOSS_SEEDS    test_rounds(2, 20)
+#define STALLED_MS    60000U /* The state does not learn how far the log is stored. */
+#define REMEMBERED_MS 1500U  /* After this, the others have saved how far they saw a node. */
 
 enum loss { FLIPPED_BIT, MISSING_SEGMENT, REVERTED };
 

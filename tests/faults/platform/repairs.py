@@ -120,18 +120,21 @@ async def healthy_view(cluster, node, n_voters=3):
     )
 
 
-async def wait_healthy(cluster, node):
-    return await eventually(lambda: healthy_view(cluster, node), f"{node.name} is healthy", 0.1)
+async def wait_healthy(cluster, node, n_voters=3):
+    what = f"{node.name} is healthy"
+    return await eventually(lambda: healthy_view(cluster, node, n_voters), what, 0.1)
 
 
-async def wait_until_repairable(cluster):
+async def wait_until_repairable(cluster, n_voters=3):
     """Each node has stored the feature level and the current members."""
 
     async def have_stored():
-        ids = [own_id(await wait_healthy(cluster, node)) for node in cluster.nodes]
+        ids = [own_id(await wait_healthy(cluster, node, n_voters)) for node in cluster.nodes]
         texts = [(node.directory / "identity").read_text() for node in cluster.nodes]
         lists = [text.partition('"current_members"')[2] for text in texts]
-        return all(text.count('"voter"') == 3 and all(i in text for i in ids) for text in lists)
+        return all(
+            text.count('"voter"') == n_voters and all(i in text for i in ids) for text in lists
+        )
 
     await eventually(have_stored, "all nodes know the current members")
 
