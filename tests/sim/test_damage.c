@@ -185,6 +185,23 @@ static void an_operator_can_accept_the_loss(void **state)
     assert_writes_are_lost(&f);
 }
 
+static void doubt_ends_when_all_voters_stay_without_a_leader(void **state)
+{
+    struct sim_fixture f = open_cluster(1, 3, FEATURE_LEVEL);
+    const struct roles roles = lose_while_another_lags(&f, MISSING_SEGMENT);
+
+    (void)state;
+    cluster_restart(f.cluster, roles.leader);
+    for (unsigned i = 0; i < 3; i++) {
+        cluster_mute(f.cluster, i, true);
+    }
+    cluster_run(f.cluster, DOUBT_LEADERLESS_MS - 1);
+    assert_true(damage_is_in_doubt(f.cluster, roles.victim));
+    cluster_run(f.cluster, FAILOVER_MS);
+    assert_false(damage_has_doubt(f.cluster));
+    sim_fixture_close(&f);
+}
+
 /* libraft never sends an entry again in the term in which the member has acknowledged it. */
 static void the_same_leader_sends_lost_entries_again(void **state)
 {
@@ -219,6 +236,7 @@ int main(void)
         cmocka_unit_test(a_voter_that_lost_entries_waits_for_the_other_copy),
         cmocka_unit_test(without_doubt_a_reverted_voter_loses_writes),
         cmocka_unit_test(an_operator_can_accept_the_loss),
+        cmocka_unit_test(doubt_ends_when_all_voters_stay_without_a_leader),
         cmocka_unit_test(the_same_leader_sends_lost_entries_again),
     };
 

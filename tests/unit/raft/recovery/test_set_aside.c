@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "base/os/files.h"
 #include "raft/model/damage.h"
 #include "raft/recovery/set_aside.h"
 #include "storage/schema/feature.h"
@@ -26,10 +27,24 @@ struct fixture {
     struct error error;
 };
 
+static uint64_t free_bytes;
+
+enum status fake_files_space(const char *path, struct files_space *space,
+                             struct error *error) __asm__("__wrap_files_space");
+
+enum status fake_files_space(const char *path, struct files_space *space, struct error *error)
+{
+    (void)path;
+    (void)error;
+    *space = (struct files_space){.total_bytes = UINT64_MAX, .free_bytes = free_bytes};
+    return STATUS_OK;
+}
+
 static int setup(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
 
+    free_bytes = SET_ASIDE_FREE_BYTES;
     scratch_directory(f->directory, "set-aside");
     f->node = (struct set_aside_node){.directory = f->directory, .name = "n1"};
     f->identity = (struct identity){.stage = IDENTITY_MEMBER,
@@ -118,6 +133,12 @@ static void tokens_need_the_authority(void **state)
     expect(f, "a cause", NULL);
 }
 
+static void a_new_log_needs_room(void **state)
+{
+    free_bytes--;
+    expect(*state, "a cause", "no room");
+}
+
 static void a_later_level_and_links_are_left_to_a_person(void **state)
 {
     struct fixture *f = *state;
@@ -164,6 +185,7 @@ int main(void)
         TEST(the_other_voters_must_be_a_majority),
         TEST(a_different_state_needs_equal_versions),
         TEST(tokens_need_the_authority),
+        TEST(a_new_log_needs_room),
         TEST(a_later_level_and_links_are_left_to_a_person),
         TEST(no_flipped_bit_changes_what_the_identity_says),
     };
