@@ -7,9 +7,18 @@
 #include "base/os/files.h"
 #include "raft/log/segments.h"
 
+/* A write may notice before the watcher does that the directory is gone. After a restart, the node
+ * would be empty. */
 static void on_disk_failure(void *data, const struct error *error)
 {
-    node_exit_with(data, NODE_EXIT_RESTART, error);
+    struct error lost = *error;
+
+    if (error->status != STATUS_NOT_FOUND) {
+        node_exit_with(data, NODE_EXIT_RESTART, error);
+        return;
+    }
+    (void)error_prefix(&lost, "the log was removed while this node was running"); /* Told below. */
+    node_exit_with(data, NODE_EXIT_DAMAGED, &lost);
 }
 
 /* A member that had a log and finds an empty one must not begin a new one: what it voted for and

@@ -276,11 +276,21 @@ static void the_directory_of_another_cluster_does_not_join(void **state)
 }
 
 /* It would go on to confirm what is gone when it ends. */
+/* The node writes both soon after the level has risen, which could make the removal fail. */
+static bool has_files_of_level_5(void *data)
+{
+    const struct cluster_node *node = data;
+
+    return process_run(node->log_path, "cd %s && grep -q checksum identity && test -s raft/reached",
+                       node->data_directory);
+}
+
 static void a_node_whose_data_is_removed_ends(void **state)
 {
     struct fixture *f = *state;
     struct cluster_node *node = start_alone(f);
 
+    assert_true(await_condition(has_files_of_level_5, node));
     assert_true(remove_tree(node->data_directory));
     assert_ends(node, 3);
     expect_log_soon(node, "was removed while this node was running");
