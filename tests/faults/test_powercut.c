@@ -18,6 +18,7 @@
 
 #include "tests/lib/cluster/cluster.h"
 #include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
 #include "tests/lib/faults/faulty_disk.h"
 #include "tests/lib/faults/network.h"
@@ -363,6 +364,15 @@ static void what_was_acknowledged_survives_a_cut_of_all(void **state)
     close_machines(&machines);
 }
 
+/* A node rewrites its identity until it knows all members. Without a sync, a cut destroys it. */
+static bool has_final_identity(void *data)
+{
+    const struct cluster_node *node = data;
+
+    return process_run(node->log_path, "test $(grep -c '\"version\": \"[0-9]' %s/identity) = %u",
+                       node->data_directory, CLUSTER_NODES);
+}
+
 static void switch_syncs(struct machines *machines, bool on)
 {
     unsigned i;
@@ -390,6 +400,9 @@ static void daemons_that_do_not_sync_are_caught(void **state)
     assert_true(cluster_start(&machines.cluster));
     assert_int_equal(count_kept(&machines.cluster, "synced"), WRITES);
 
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        assert_true(await_condition(has_final_identity, &machines.cluster.nodes[i]));
+    }
     switch_syncs(&machines, false);
     write_many(&machines.cluster, "unsynced");
     cut_all_power(&machines);
