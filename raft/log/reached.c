@@ -130,9 +130,9 @@ static void raise_to(struct reached *reached, uint64_t index)
 
 static void release(struct reached *reached)
 {
-    struct link *link;
+    struct link *link = queue_first(&reached->appends);
 
-    while (!reached->is_working && (link = queue_first(&reached->appends)) != NULL) {
+    while (!reached->is_working && link != NULL) {
         struct append *append = CONTAINER_OF(link, struct append, link);
 
         if (!append->is_written) {
@@ -143,11 +143,12 @@ static void release(struct reached *reached)
             raise_to(reached, append->first_index);
             return;
         }
-        queue_remove(link);
         if (append->rv == 0 && append->last_index > reached->written_index) {
             reached->written_index = append->last_index;
         }
-        append->cb(append->request, append->rv);
+        append->cb(append->request, append->rv); /* It may add appends. */
+        link = queue_next(&reached->appends, link);
+        queue_remove(&append->link);
         free(append);
     }
 }
