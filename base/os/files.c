@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -170,17 +171,21 @@ enum status files_remove_directory(const char *path, struct error *error)
 
 enum status files_sync_parent(const char *path, struct error *error)
 {
-    char *copy = memory_copy_string(path);
+    char copy[PATH_MAX];
     enum status status = STATUS_OK;
-    int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = -1;
 
+    errno = ENAMETOOLONG;
+    if (strlen(path) < sizeof copy) {
+        memcpy(copy, path, strlen(path) + 1);
+        fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    }
     if (fd < 0 || fsync(fd) != 0) {
         status = files_error("sync the directory of", path, error);
     }
     if (fd >= 0) {
         (void)close(fd); /* Nothing was written through it. */
     }
-    free(copy);
     return status;
 }
 

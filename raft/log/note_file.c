@@ -1,7 +1,9 @@
 #include "raft/log/note_file.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 #include <xxhash.h>
@@ -52,7 +54,9 @@ enum status note_file_read(const char *path, struct buffer *record, struct error
 
 enum status note_file_write(const char *path, struct slice record, struct error *error)
 {
-    struct buffer bytes = BUFFER_EMPTY;
+    const uint32_t size = htole32((uint32_t)record.size);
+    uint8_t bytes[NOTE_FILE_BYTES + FRAME_BYTES];
+    uint64_t checksum;
     int fd = open(path, O_WRONLY | O_CLOEXEC);
     const bool is_new = fd < 0 && errno == ENOENT;
     enum status status;
@@ -64,14 +68,14 @@ enum status note_file_write(const char *path, struct slice record, struct error 
     if (fd < 0) {
         return files_error("open", path, error);
     }
-    wire_put_u32(&bytes, (uint32_t)record.size);
-    buffer_append_slice(&bytes, record);
-    wire_put_u64(&bytes, XXH3_64bits(bytes.data, bytes.size));
-    status = files_write(fd, buffer_slice(&bytes), path, error);
+    memcpy(bytes, &size, sizeof size);
+    memcpy(bytes + sizeof size, record.data, record.size);
+    checksum = htole64(XXH3_64bits(bytes, sizeof size + record.size));
+    memcpy(bytes + sizeof size + record.size, &checksum, sizeof checksum);
+    status = files_write(fd, slice_of(bytes, record.size + FRAME_BYTES), path, error);
     if (status == STATUS_OK && fdatasync(fd) != 0) {
         status = files_error("sync", path, error);
     }
     (void)close(fd); /* It was synced. */
-    buffer_close(&bytes);
     return status == STATUS_OK && is_new ? files_sync_parent(path, error) : status;
 }

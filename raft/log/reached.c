@@ -4,6 +4,7 @@
  *    store() has written that index on another thread. */
 #include "raft/log/reached.h"
 
+#include <endian.h>
 #include <pthread.h>
 #include <stdlib.h>
 
@@ -33,7 +34,7 @@ struct append {
 
 struct reached {
     struct reached_options options;
-    char *directory;
+    char *path;
     bool has_begun;
     uint64_t next_index;    /* Of the next append. */
     uint64_t written_index; /* The log on the disk ends here. */
@@ -63,15 +64,20 @@ enum status reached_read(const char *directory, uint64_t *index, struct error *e
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
+/* It allocates nothing: the first malloc() of a thread of libuv's pool would add a heap, which
+ * counts with up to 64 MiB towards a limit of data memory. */
+static enum status write_index(const char *path, uint64_t index, struct error *error)
+{
+    const uint64_t record = htole64(index);
+
+    return note_file_write(path, slice_of(&record, sizeof record), error);
+}
+
 enum status reached_write(const char *directory, uint64_t index, struct error *error)
 {
     char *path = files_join(directory, FILE_NAME);
-    struct buffer record = BUFFER_EMPTY;
-    enum status status;
+    const enum status status = write_index(path, index, error);
 
-    wire_put_u64(&record, index);
-    status = note_file_write(path, buffer_slice(&record), error);
-    buffer_close(&record);
     free(path);
     return status;
 }
@@ -81,7 +87,7 @@ static enum status store(struct reached *reached, struct error *error)
 {
     CHECK(pthread_mutex_lock(&reached->mutex) == 0);
     if (reached->failure.status == STATUS_OK && reached->stored != reached->wanted &&
-        reached_write(reached->directory, reached->wanted, &reached->failure) == STATUS_OK) {
+        write_index(reached->path, reached->wanted, &reached->failure) == STATUS_OK) {
         reached->stored = reached->wanted;
     }
     *error = reached->failure;
@@ -248,7 +254,7 @@ struct reached *reached_open(const struct reached_options *options)
     struct reached *reached = memory_new_zeroed(1, sizeof *reached);
 
     reached->options = *options;
-    reached->directory = memory_copy_string(options->directory);
+    reached->path = files_join(options->directory, FILE_NAME);
     reached->next_index = 1;
     reached->wanted = options->index;
     reached->stored = options->index;
@@ -277,6 +283,6 @@ void reached_close(struct reached *reached)
         free(CONTAINER_OF(link, struct append, link));
     }
     CHECK(pthread_mutex_destroy(&reached->mutex) == 0);
-    free(reached->directory);
+    free(reached->path);
     free(reached);
 }
