@@ -313,15 +313,12 @@ static enum status take_repair(struct input *input, const json_t *object,
     const json_t *given_part = json_object_get(object, "damaged_part");
     const char *id = json_string_value(given_id);
     const char *part = json_string_value(given_part);
-    const size_t digits = HEX_NUMBER_BYTES - 1;
 
     if ((given_id == NULL || json_is_null(given_id)) &&
         (given_part == NULL || json_is_null(given_part))) {
         return STATUS_OK;
     }
-    if (json_string_length(given_id) == digits && strspn(id, "0123456789abcdef") == digits) {
-        change->from = strtoull(id, NULL, 16);
-    }
+    change->from = hex_read_number(slice_of(id, json_string_length(given_id)));
     if (change->from == 0) {
         return input_refuse_body(input, PROBLEM_INVALID_FIELD, "/damaged_id",
                                  "must be the id of a member, as 16 hexadecimal digits");

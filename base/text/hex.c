@@ -20,6 +20,24 @@ void hex_number(uint64_t number, char text[HEX_NUMBER_BYTES])
     hex_text((const uint8_t *)&bytes, sizeof bytes, text);
 }
 
+uint64_t hex_read_number(struct slice text)
+{
+    uint64_t number = 0;
+
+    if (text.size != HEX_NUMBER_BYTES - 1) {
+        return 0;
+    }
+    for (size_t i = 0; i < text.size; i++) {
+        const int digit = hex_digit(text.data[i]);
+
+        if (digit < 0 || (text.data[i] >= 'A' && text.data[i] <= 'F')) {
+            return 0;
+        }
+        number = number << 4 | (uint64_t)digit;
+    }
+    return number;
+}
+
 int hex_digit(uint8_t c)
 {
     if (c >= '0' && c <= '9') {

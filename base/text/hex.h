@@ -14,6 +14,8 @@ void hex_text(const uint8_t *bytes, size_t size, char *text);
 /* A number as 16 lower-case digits, and NUL. */
 #define HEX_NUMBER_BYTES 17u
 void hex_number(uint64_t number, char text[HEX_NUMBER_BYTES]);
+/* The number that hex_number() writes as @text; 0 if @text has another form. */
+uint64_t hex_read_number(struct slice text);
 
 /* Read exactly @size bytes, with digits in any case. False: @text is something else. */
 bool hex_read(const char *text, uint8_t *bytes, size_t size);

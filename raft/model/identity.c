@@ -59,11 +59,6 @@ static enum status file_error(const struct identity_directory *directory, const 
                      directory->path, file, strerror(number));
 }
 
-static bool copy_text(const char *from, char *to, size_t size)
-{
-    return (size_t)snprintf(to, size, "%s", from) < size;
-}
-
 static enum status write_whole(int fd, struct slice bytes)
 {
     while (bytes.size > 0) {
@@ -314,8 +309,8 @@ static enum status read_identity(struct identity_directory *directory, const cha
     if (status == STATUS_NOT_FOUND) {
         directory->stored = (struct identity){.stage = IDENTITY_EMPTY};
         status = STATUS_OK;
-        if (name != NULL &&
-            !copy_text(name, directory->stored.name, sizeof directory->stored.name)) {
+        if (name != NULL && (size_t)snprintf(directory->stored.name, sizeof directory->stored.name,
+                                             "%s", name) >= sizeof directory->stored.name) {
             status = error_set(error, STATUS_INVALID, "the node's name is longer than %u bytes",
                                LIMIT_NAME_BYTES);
         }

@@ -91,12 +91,7 @@ void identity_json_write(const struct identity *identity, const struct identity_
 
 static bool parse_id(const char *text, uint64_t *id)
 {
-    char *end;
-
-    if (strlen(text) != 16 || strspn(text, "0123456789abcdef") != 16) {
-        return false;
-    }
-    *id = strtoull(text, &end, 16);
+    *id = hex_read_number(slice_of_string(text));
     return *id != 0;
 }
 
