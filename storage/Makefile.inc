@@ -217,8 +217,9 @@ libstorage_a_SOURCES = \
 	storage/tasks/owner.c storage/tasks/owner.h \
 	storage/tasks/poll.c \
 	storage/tasks/schedule.c storage/tasks/schedule.h \
-	storage/tasks/step.c storage/tasks/step.h \
-	storage/tasks/step_operations.c \
+	storage/tasks/steps/children.c storage/tasks/steps/children.h \
+	storage/tasks/steps/step.c storage/tasks/steps/step.h \
+	storage/tasks/steps/step_operations.c \
 	storage/tasks/summary.c storage/tasks/summary.h \
 	storage/tasks/waiting.c storage/tasks/waiting.h \
 	storage/tasks/task.c storage/tasks/task.h
@@ -323,6 +324,7 @@ unit_tests += \
 	tests/unit/storage/tasks/test_attempt_history \
 	tests/unit/storage/tasks/test_attempts \
 	tests/unit/storage/tasks/test_bulk \
+	tests/unit/storage/tasks/test_children \
 	tests/unit/storage/tasks/test_joins \
 	tests/unit/storage/tasks/test_lanes \
 	tests/unit/storage/tasks/test_long_tasks \

@@ -156,8 +156,8 @@ static enum status take_line(struct input *input, struct export_parser *parser, 
                record->answer.stored.size > LIMIT_COMMAND_BYTES - ENVELOPE_BYTES) {
         record->answer.stored = slice_of(NULL, 0); /* Execution reports it as skipped. */
     }
-    if (import_record_needs_steps(record)) {
-        input->feature_level = FEATURE_LEVEL_STEPS;
+    if (import_record_level(record) > input->feature_level) {
+        input->feature_level = import_record_level(record);
     }
     import_record_encode(record, records);
     return STATUS_OK;

@@ -65,7 +65,7 @@ static const char *const pages[PROBLEMS] = {
                      "\"task_id\" identifies the conflicting task.",
     [PROBLEM_STEP_EXISTS] = "The task already has a step with this name, and nothing was stored. "
                             "Read the step, and continue with its stored outcome.",
-    [PROBLEM_STEPS_FULL] = "A task can store 2000 steps and waits, with 32 MiB in total. Continue "
+    [PROBLEM_STEPS_FULL] = "A task can store 4000 steps and waits, with 32 MiB in total. Continue "
                            "in a new task, or store large values as items.",
     [PROBLEM_TASK_FINISHED] = "The task has succeeded, failed or been cancelled, so it accepts no "
                               "signals. Nothing was stored.",

@@ -159,6 +159,10 @@ static void begin_task(struct buffer *text, const struct task_row *row, unsigned
         render_member_number(text, ",\"step_bytes\":", row->step_bytes);
         render_member_text_or_null(text, ",\"suspended_on\":", row->suspended_on);
     }
+    if (level >= FEATURE_LEVEL_CHILDREN) {
+        render_member_number(text, ",\"children\":", row->children);
+        render_member_bool(text, ",\"waits_for_children\":", row->waits_for_children);
+    }
     render_member_time_or_null(text, ",\"run_at\":", row->run_at_ms);
     render_member_time_or_null(text, ",\"created_at\":", row->created_at_ms);
     render_member_time_or_null(text, ",\"started_at\":", row->started_at_ms);

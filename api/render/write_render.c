@@ -12,6 +12,14 @@
 #include "storage/nouns/issuer.h"
 #include "storage/schema/tasks/result.h"
 
+static bool names_parent(struct slice pointer)
+{
+    const struct slice end = slice_of_string("/parent");
+
+    return pointer.size >= end.size &&
+           slice_equals(slice_from(pointer, pointer.size - end.size), end);
+}
+
 /* Why the cluster refuses a field that was good by itself. */
 static const char *detail_of_field(struct slice pointer)
 {
@@ -21,6 +29,9 @@ static const char *detail_of_field(struct slice pointer)
     }
     if (slice_equals_string(pointer, "/audience")) {
         return "another entry has the same issuer and audience: change or delete that entry";
+    }
+    if (names_parent(pointer)) {
+        return "the task named in parent does not exist";
     }
     if (slice_starts_with(pointer, slice_of_string("/tasks/"))) {
         return "the task named in blocks does not exist; create it in the same request, before the "
@@ -108,9 +119,10 @@ static const char *detail_of(const struct request *request,
     case OUTCOME_STEP_EXISTS:
         return "the task already has a step with this name, which keeps its first outcome";
     case OUTCOME_STEPS_FULL:
-        return "a task can store 2000 steps and waits, with 32 MiB in total; continue in a new task";
+        return "a task can store 4000 steps and waits (2000 below feature level 5), with 32 MiB in "
+               "total; continue in a new task";
     case OUTCOME_TASK_FINISHED:
-        return "a finished task accepts no signals";
+        return "a finished task accepts no signals and no children";
     case OUTCOME_SIGNAL_EXISTS:
         return "the task already has a signal with this name, which keeps its first value";
     case OUTCOME_WAIT_EXPIRED:

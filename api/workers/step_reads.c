@@ -4,7 +4,7 @@
 #include "api/render/render_tasks.h"
 #include "api/workers/handlers.h"
 #include "api/workers/task_fields.h"
-#include "storage/tasks/step.h"
+#include "storage/tasks/steps/step.h"
 
 struct steps_query {
     struct page_query query;

@@ -132,6 +132,7 @@ enum status task_fields_one(const struct place *place, unsigned flags, struct ne
 {
     const char *names[TASK_MAX_FIELDS + 1] = {NULL};
     const struct task_field *field;
+    const char *conflict;
     size_t n_names = 0;
     enum status status;
 
@@ -149,7 +150,11 @@ enum status task_fields_one(const struct place *place, unsigned flags, struct ne
         return place_refuse(place, "agent_id",
                             "a task requires an agent_id: the agent that should run it");
     }
-    if (json_object_get(place->object, "lane") == NULL) {
+    conflict = task_child_conflict(task->parent, task->blocks, task->lane);
+    if (status == STATUS_OK && conflict != NULL) {
+        return place_refuse(place, conflict, "a task with a parent cannot have blocks or a lane");
+    }
+    if (json_object_get(place->object, "lane") == NULL && task->parent.size == 0) {
         task->lane = task->session_id; /* null: none. */
     }
     if (task->id.size == 0) {
@@ -258,6 +263,19 @@ static enum status take_retry(const struct place *place, struct task_operation *
     return status;
 }
 
+static enum status take_suspension(const struct place *place, struct task_operation *task)
+{
+    enum status status = place_bool(place, "children", &task->waits_for_children);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return place_get(place, "timeout_ms") == NULL
+               ? place_refuse(place, "timeout_ms",
+                              "timeout_ms is required: every wait has a deadline")
+               : place_duration(place, "timeout_ms", DURATION_DELAY, &task->delay_ms);
+}
+
 /* The record of a step, a wait or a signal. */
 static enum status take_record(const struct place *place, enum operation_kind kind,
                                struct task_operation *task)
@@ -271,10 +289,7 @@ static enum status take_record(const struct place *place, enum operation_kind ki
         return place_refuse(place, "name", "name is required");
     }
     if (kind == OPERATION_TASK_SUSPEND) {
-        return place_get(place, "timeout_ms") == NULL
-                   ? place_refuse(place, "timeout_ms",
-                                  "timeout_ms is required: every wait has a deadline")
-                   : place_duration(place, "timeout_ms", DURATION_DELAY, &task->delay_ms);
+        return take_suspension(place, task);
     }
     status =
         place_json(place, "value",
@@ -294,7 +309,7 @@ static const char *const *names_of(enum operation_kind kind)
     static const char *const release[] = {"epoch", "delay_ms", NULL};
     static const char *const retry[] = {"now", NULL};
     static const char *const step[] = {"epoch", "name", "value", "error", NULL};
-    static const char *const suspend[] = {"epoch", "name", "timeout_ms", NULL};
+    static const char *const suspend[] = {"epoch", "name", "timeout_ms", "children", NULL};
     static const char *const signal[] = {"name", "value", NULL};
     static const char *const none[] = {NULL};
 

@@ -218,6 +218,9 @@ static enum status take_filter(struct input *input, struct task_list *list)
         status = param_name(input, "blocks", &filter->blocks);
     }
     if (status == STATUS_OK) {
+        status = param_name(input, "parent", &filter->parent);
+    }
+    if (status == STATUS_OK) {
         status = param_flag(input, "values", &list->with_values);
     }
     return status == STATUS_OK ? take_status(input, filter) : status;
@@ -235,14 +238,17 @@ static uint64_t hash_filter(const struct request *request, const struct task_fil
     cursor_filters_add(&filters, filter->blocks);
     cursor_filters_add_number(&filters, filter->has_status ? 1 + (uint64_t)filter->status : 0);
     cursor_filters_add_number(&filters, filter->order);
+    if (filter->parent.size > 0) { /* The other cursors stay valid on nodes of earlier releases. */
+        cursor_filters_add(&filters, filter->parent);
+    }
     return cursor_filters_hash(&filters);
 }
 
 static enum status read_list(struct input *input, void *data)
 {
-    static const char *const names[] = {"agent_id", "session_id",  "user_id",      "blocks",
-                                        "status",   "values",      "order",        "limit",
-                                        "cursor",   "consistency", "min_revision", NULL};
+    static const char *const names[] = {
+        "agent_id", "session_id", "user_id", "blocks",      "parent",       "status", "values",
+        "order",    "limit",      "cursor",  "consistency", "min_revision", NULL};
     struct task_list *list = data;
     enum status status = input_allow(input, names);
 

@@ -55,7 +55,7 @@
 #define LIMIT_STARTS_PER_MINUTE      1000000u /* The highest max_starts_per_minute. */
 #define LIMIT_BULK_CHANGED_TASKS     1000u    /* By one retry, cancel or purge of an agent. */
 #define LIMIT_BULK_EXAMINED_TASKS    5000u
-#define LIMIT_TASK_STEPS             2000u       /* Records of steps and waits, of one task. */
+#define LIMIT_TASK_STEPS             4000u       /* Records of steps and waits, of one task. */
 #define LIMIT_TASK_STEP_BYTES        (32u << 20) /* Their names, values and errors. */
 #define LIMIT_TASK_PRIORITY          9u
 #define LIMIT_LANE_PARALLEL          100u

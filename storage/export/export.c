@@ -127,13 +127,14 @@ static enum status take_item(void *data, struct slice key, struct slice payload)
 /* A file links tasks only by their ids, so an import would make the newer task wait for @part. */
 static enum status drop_reused_id(const struct export_walk *walk, struct task_row *part)
 {
+    struct slice *id = part->parent.size > 0 ? &part->parent : &part->blocks;
     struct task_row named;
-    enum status status = part->blocks.size == 0
+    enum status status = id->size == 0
                              ? STATUS_NOT_FOUND
-                             : task_read(walk->view->txn, walk->namespace_id, part->blocks, &named);
+                             : task_read(walk->view->txn, walk->namespace_id, *id, &named);
 
     if (status == STATUS_OK && join_is_id_reused(part, &named)) {
-        part->blocks = slice_of(NULL, 0);
+        *id = slice_of(NULL, 0);
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }

@@ -10,7 +10,7 @@
 #include "storage/export/line.h"
 
 /* More than any object has fields. */
-#define EXPORT_MEMBERS 48u
+#define EXPORT_MEMBERS 56u
 
 struct export_member {
     struct slice name;  /* Decoded. */
@@ -42,7 +42,7 @@ enum export_form {
 
 #define FIELD_IS_REQUIRED 1u
 #define FIELD_IS_COMPUTED 2u /* An import computes it: any value is accepted, and ignored. */
-#define FIELD_IS_RARE     4u /* Not written when it is 0 or empty. */
+#define FIELD_IS_RARE     4u /* Not written when it is 0, false or empty. */
 
 struct export_text_rule {
     bool (*is_valid)(struct slice text);

@@ -76,6 +76,9 @@ static bool write_value(const struct export_field *field, const void *base, stru
         write_time(*(const uint64_t *)value, text);
         break;
     case FORM_BOOL:
+        if (!*(const bool *)value && (field->flags & FIELD_IS_RARE) != 0) {
+            return false;
+        }
         buffer_append_string(text, *(const bool *)value ? "true" : "false");
         break;
     case FORM_WORD:

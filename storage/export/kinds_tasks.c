@@ -7,6 +7,7 @@
 #include "base/text/grammar.h"
 #include "storage/export/kinds.h"
 #include "storage/json/jsontext.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/tasks/new_task.h"
 #include "storage/tasks/attempts.h"
 
@@ -300,6 +301,8 @@ static const struct export_field progress_fields[] = {
     FIELD("result", FORM_JSON, task.texts[TASK_RESULT], .most = LIMIT_TASK_BYTES),
     FIELD("suspended_on", FORM_TEXT, task.row.suspended_on, .rule = &export_rule_label,
           .flags = FIELD_IS_RARE),
+    FIELD("waits_for_children", FORM_BOOL, task.row.waits_for_children, .flags = FIELD_IS_RARE),
+    FIELD_IGNORED("children"),
     FIELD_IGNORED("steps"),
     FIELD_IGNORED("step_bytes"),
     FIELD_IGNORED("waiting"),
@@ -317,7 +320,9 @@ static struct export_field field_at(const struct task_field *field, size_t offse
     return (struct export_field){
         .name = field->name,
         .form = forms[field->form],
-        .flags = (field->flags & TASK_IS_REQUIRED) != 0 ? FIELD_IS_REQUIRED : 0,
+        /* Earlier releases import a file that does not use the later fields. */
+        .flags = ((field->flags & TASK_IS_REQUIRED) != 0 ? FIELD_IS_REQUIRED : 0) |
+                 (field->level > FEATURE_LEVEL_IMPORTS ? FIELD_IS_RARE : 0),
         .offset = offset,
         .least = field->least,
         .most = field->most,
@@ -358,12 +363,16 @@ void export_prepare_task_kinds(void)
 static bool finish_task(const struct export_object *object, struct import_record *record)
 {
     struct task_row *row = &record->task.row;
+    const char *conflict = task_child_conflict(row->parent, row->blocks, row->lane);
 
     if (row->status == TASK_QUEUED && row->attempt == LIMIT_TASK_ATTEMPTS) {
         return export_refuse(object, "attempt", "must be less than %u if the task is queued",
                              LIMIT_TASK_ATTEMPTS);
     }
-    if (!export_object_has(object, "lane")) {
+    if (conflict != NULL) {
+        return export_refuse(object, conflict, "must be null if the task has a parent");
+    }
+    if (!export_object_has(object, "lane") && row->parent.size == 0) {
         row->lane = row->session_id;
     }
     /* A row that the API shows does not say since when. */

@@ -8,7 +8,8 @@
 #include "storage/tasks/join.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/schedule.h"
-#include "storage/tasks/step.h"
+#include "storage/tasks/steps/children.h"
+#include "storage/tasks/steps/step.h"
 
 /* --- Agents --- */
 
@@ -70,6 +71,10 @@ static struct task_row make_task(const struct import_batch *batch, const struct 
     if (row.status != TASK_QUEUED) {
         row.suspended_on = slice_of(NULL, 0);
     }
+    row.waits_for_children = row.waits_for_children && row.suspended_on.size > 0;
+    if (slice_equals(row.parent, row.id)) {
+        row.parent = slice_of(NULL, 0);
+    }
     if (slice_equals(row.blocks, row.id)) {
         row.blocks = slice_of(NULL, 0);
     }
@@ -90,34 +95,42 @@ static struct task_row make_task(const struct import_batch *batch, const struct 
     return row;
 }
 
-/* If @row would close a cycle, in which all tasks wait forever, it blocks nothing. Only a task with
- * earlier parts can close one. */
-static enum status break_cycle(struct execution *execution, struct task_row *row)
+static struct slice *link_of(struct task_row *row, enum task_attribute index)
 {
-    struct key parts = key_task_index_prefix(execution->ns.id, TASK_BY_BLOCKED, row->id);
+    return index == TASK_BY_PARENT ? &row->parent : &row->blocks;
+}
+
+/* If @row would close a cycle, whose tasks wait or are kept forever, it loses its link. Only a task
+ * with earlier parts or children can close one. */
+static enum status break_cycle(struct execution *execution, enum task_attribute index,
+                               struct task_row *row)
+{
+    struct key parts = key_task_index_prefix(execution->ns.id, index, row->id);
     struct task_row next = *row;
+    const struct slice *link = link_of(&next, index);
     struct slice found;
     struct slice id;
-    enum status status = row->blocks.size == 0
-                             ? STATUS_END
-                             : txn_first(execution->txn, key_slice(&parts), &found, &id);
+    enum status status =
+        link->size == 0 ? STATUS_END : txn_first(execution->txn, key_slice(&parts), &found, &id);
 
-    for (unsigned n = 1;
-         status == STATUS_OK && n < LIMIT_IMPORT_CYCLE_TASKS && next.blocks.size > 0; n++) {
+    for (unsigned n = 1; status == STATUS_OK && n < LIMIT_IMPORT_CYCLE_TASKS && link->size > 0;
+         n++) {
         execution->work_bytes += EXECUTION_CHANGE_BYTES;
-        status = task_read(execution->txn, execution->ns.id, next.blocks, &next);
-        if (status == STATUS_OK && slice_equals(next.blocks, row->id)) {
-            row->blocks = slice_of(NULL, 0);
+        status = task_read(execution->txn, execution->ns.id, *link, &next);
+        if (status == STATUS_OK && slice_equals(*link, row->id)) {
+            *link_of(row, index) = slice_of(NULL, 0);
             break;
         }
     }
     return status == STATUS_END || status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* Count the parts of @row that came before it in the file. Holdfast exports them after it. */
-static enum status count_earlier_parts(struct execution *execution, struct task_row *row)
+/* Count the parts or the children of @row that came before it in the file. Holdfast exports them
+ * after it. */
+static enum status count_earlier(struct execution *execution, enum task_attribute index,
+                                 struct task_row *row)
 {
-    struct key prefix = key_task_index_prefix(execution->ns.id, TASK_BY_BLOCKED, row->id);
+    struct key prefix = key_task_index_prefix(execution->ns.id, index, row->id);
     struct cursor *cursor;
     struct task_row part;
     struct slice found;
@@ -133,10 +146,15 @@ static enum status count_earlier_parts(struct execution *execution, struct task_
         row->has_earlier_parts = true;
         execution->work_bytes += EXECUTION_CHANGE_BYTES;
         status = task_read(execution->txn, execution->ns.id, id, &part);
-        if (status == STATUS_OK) {
-            row->blocked_by += task_is_unfinished(&part) && row->status != TASK_SUCCEEDED ? 1 : 0;
-            status = cursor_next(cursor, &found, &id);
+        if (status != STATUS_OK) {
+            break;
         }
+        if (index == TASK_BY_PARENT) {
+            children_count(row, task_is_unfinished(&part));
+        } else if (task_is_unfinished(&part) && row->status != TASK_SUCCEEDED) {
+            row->blocked_by++;
+        }
+        status = cursor_next(cursor, &found, &id);
     }
     cursor_close(cursor);
     if (status == STATUS_NOT_FOUND) {
@@ -192,6 +210,34 @@ static enum status save_ended(struct execution *execution, struct task_row *row)
     return status;
 }
 
+/* The export may have been made before maintenance had cancelled them. */
+static enum status cancel_late_children(struct execution *execution, const struct task_row *parent)
+{
+    return !task_is_unfinished(parent) && parent->children > 0 ? children_release(execution, parent)
+                                                               : STATUS_OK;
+}
+
+/* A child that was being cancelled ends with its import, and can thus wake its parent. */
+static enum status count_child(struct execution *execution, const struct task_row *given,
+                               const struct task_row *child)
+{
+    struct task_row was;
+    struct task_row parent;
+    enum status status = children_read_parent(execution, child, &was);
+
+    if (status != STATUS_OK || (was.is_parent && !task_is_unfinished(given))) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    parent = was;
+    children_count(&parent, task_is_unfinished(given));
+    status = task_save(execution, &was, &parent);
+    if (status != STATUS_OK || !task_is_unfinished(given)) {
+        return status;
+    }
+    return task_is_unfinished(child) ? cancel_late_children(execution, &parent)
+                                     : children_note_end(execution, child);
+}
+
 enum status import_task(struct import_batch *batch, const struct import_task *given)
 {
     struct execution *execution = batch->execution;
@@ -202,7 +248,7 @@ enum status import_task(struct import_batch *batch, const struct import_task *gi
         return status == STATUS_OK ? import_refuse(batch, "id duplicates an earlier task") : status;
     }
     row = make_task(batch, &given->row);
-    status = break_cycle(execution, &row);
+    status = break_cycle(execution, row.parent.size > 0 ? TASK_BY_PARENT : TASK_BY_BLOCKED, &row);
     if (status != STATUS_OK) {
         return status;
     }
@@ -217,7 +263,10 @@ enum status import_task(struct import_batch *batch, const struct import_task *gi
     }
     status = find_agent(batch, &row);
     if (status == STATUS_OK) {
-        status = count_earlier_parts(execution, &row);
+        status = count_earlier(execution, TASK_BY_BLOCKED, &row);
+    }
+    if (status == STATUS_OK) {
+        status = count_earlier(execution, TASK_BY_PARENT, &row);
     }
     if (status == STATUS_OK) {
         status = write_texts(execution, given, &row);
@@ -225,7 +274,11 @@ enum status import_task(struct import_batch *batch, const struct import_task *gi
     if (status != STATUS_OK) {
         return status;
     }
-    return row.status == TASK_QUEUED ? save_queued(execution, &row) : save_ended(execution, &row);
+    status = row.status == TASK_QUEUED ? save_queued(execution, &row) : save_ended(execution, &row);
+    if (status == STATUS_OK) {
+        status = cancel_late_children(execution, &row);
+    }
+    return status == STATUS_OK ? count_child(execution, &given->row, &row) : status;
 }
 
 /* The limit on bytes does not apply: signals to existing waits can exceed it. */
@@ -245,7 +298,7 @@ enum status import_task_step(struct import_batch *batch, const struct import_ste
         return status == STATUS_OK ? import_refuse(batch, "name duplicates an earlier step")
                                    : status;
     }
-    if (was.steps >= LIMIT_TASK_STEPS) {
+    if (was.steps >= step_limit(execution)) {
         return import_skip(batch, IMPORT_SKIP_TOO_LARGE);
     }
     task = was;

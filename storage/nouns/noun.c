@@ -13,7 +13,8 @@
 #include "storage/tasks/join.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/schedule.h"
-#include "storage/tasks/step.h"
+#include "storage/tasks/steps/children.h"
+#include "storage/tasks/steps/step.h"
 
 /* A deleted namespace is emptied in this order, on every node: add below, never change it. */
 static const struct noun nouns[] = {
@@ -134,6 +135,12 @@ static const struct noun nouns[] = {
         .key = KEY_STEP,
         .purge_kind = PURGE_STEPS,
         .purge = step_purge,
+    },
+    {
+        .name = "children of a task",
+        .key = KEY_TASK_INDEX,
+        .due = DUE_CHILDREN,
+        .expire = children_maintain,
     },
 };
 

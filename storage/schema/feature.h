@@ -77,7 +77,7 @@
  * - a session's finished task stays for some seconds, whatever its retention (tasks/life.c)
  * - issuers keep the URL of their keys (nouns/issuer.h)
  * - a task that was released or retried still counts as started in its lane (tasks/create.c)
- * - durable steps, waits and signals (tasks/step.h)
+ * - durable steps, waits and signals (tasks/steps/step.h)
  * - a schedule ignores a first time that was computed before it changed (tasks/schedule.c)
  * - a poll takes more than 32 tasks
  * - more than two uncommitted entries if the majority is far (proposer.h)
@@ -86,7 +86,8 @@
  *
  * - a checksum, the level and the current members in a node's identity (raft/model/identity.h)
  * - nodes that may have lost acknowledged entries do not vote (raft/protocols/doubt.h)
- * - a damaged node replaces itself, and the state counts that (raft/recovery/set_aside.h) */
+ * - a damaged node replaces itself, and the state counts that (raft/recovery/set_aside.h)
+ * - child tasks (tasks/steps/children.h), and more records of steps in a task */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 
@@ -248,6 +249,13 @@
 
 /* The first at which nodes know doubt, and repair themselves after damage. */
 #define FEATURE_LEVEL_DAMAGE 5
+
+/* The first that knows child tasks. */
+#define FEATURE_LEVEL_CHILDREN 5
+
+/* The first at which a task has more than FEATURE_FEW_STEPS records. */
+#define FEATURE_LEVEL_MANY_STEPS 5
+#define FEATURE_FEW_STEPS        2000U
 
 /* What the programs of the first level take at most: limits.h has what the later ones take. */
 #define FEATURE_FIRST_ITEM_BYTES (1u << 20)

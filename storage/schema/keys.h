@@ -96,6 +96,11 @@ enum task_attribute {
     TASK_BY_USER = 3,
     TASK_BY_BLOCKED = 4, /* The task that waits for it. */
     TASK_BY_KEEPER = 5,  /* The same, if it is kept only for that task (tasks/join.h). */
+    /* A parent's children (tasks/steps/children.h): all; those that are unfinished and not being
+     * cancelled; those that are kept only for the parent. */
+    TASK_BY_PARENT = 6,
+    TASK_BY_PARENT_ACTIVE = 7,
+    TASK_BY_PARENT_KEPT = 8,
     /* An agent's tasks with one status: 16 + status. */
     TASK_BY_AGENT_STATUS = 16
 };

@@ -78,10 +78,26 @@ static unsigned append_level(const struct append_operation *append)
     return level;
 }
 
+static bool uses_children(const struct operation *operation)
+{
+    if (operation->kind != OPERATION_TASKS_CREATE) {
+        return operation->kind == OPERATION_TASK_SUSPEND && operation->task.waits_for_children;
+    }
+    for (uint32_t i = 0; i < operation->tasks.n_tasks; i++) {
+        if (operation->tasks.tasks[i].parent.size > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static unsigned tasks_level(const struct operation *operation)
 {
     const struct operation_body *body = operation_type(operation->kind)->body;
 
+    if (uses_children(operation)) {
+        return FEATURE_LEVEL_CHILDREN;
+    }
     if (body == &operation_body_agent &&
         (operation->agent.has_max_starts || operation->agent.has_manual)) {
         return FEATURE_LEVEL_START_RATE;

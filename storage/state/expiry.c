@@ -39,6 +39,17 @@ static enum status first_of_kind(struct txn *txn, enum key_kind kind, struct sli
     return txn_first(txn, key_slice(&prefix), found, payload);
 }
 
+enum status expiry_set_next(struct txn *txn, enum due_kind kind, uint64_t namespace_id,
+                            struct slice name, uint64_t now_ms)
+{
+    struct key key = key_due(now_ms + 1, (uint8_t)kind, namespace_id, name);
+    struct slice payload;
+    enum status status = txn_get(txn, key_slice(&key), &payload);
+
+    return status == STATUS_NOT_FOUND ? expiry_set(txn, kind, namespace_id, name, 0, now_ms + 1)
+                                      : status;
+}
+
 enum status expiry_next(struct txn *txn, struct due *due)
 {
     struct slice found;

@@ -21,13 +21,19 @@ enum due_kind {
     DUE_TOKEN = 8,
     DUE_PARTS = 9, /* Of the task with this name (tasks/join.h). */
     DUE_IMPORT = 10,
-    DUE_PARKED = 11 /* The schedules from this name on (tasks/schedule.h). */
+    DUE_PARKED = 11,  /* The schedules from this name on (tasks/schedule.h). */
+    DUE_CHILDREN = 12 /* Of the task with this name (tasks/steps/children.h). */
 };
 
 /* Move the entry of one thing: @old_due_ms as it was set before, @new_due_ms as it shall be; 0 for
  * none. Nothing is written when they are equal. STATUS_CORRUPT if the old entry is missing. */
 MUST_USE enum status expiry_set(struct txn *txn, enum due_kind kind, uint64_t namespace_id,
                                 struct slice name, uint64_t old_due_ms, uint64_t new_due_ms);
+
+/* Add an entry for the millisecond after @now_ms, unless it exists. Maintenance deletes the entry
+ * that it is working on, which may have the time @now_ms. */
+MUST_USE enum status expiry_set_next(struct txn *txn, enum due_kind kind, uint64_t namespace_id,
+                                     struct slice name, uint64_t now_ms);
 
 /* Is a thing with this time of expiry (0: none) gone at @now_ms? */
 static inline bool expiry_has_passed(uint64_t expires_at_ms, uint64_t now_ms)

@@ -13,6 +13,7 @@
 #include "storage/tasks/agent.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
+#include "storage/tasks/steps/children.h"
 
 struct creation {
     struct execution *execution;
@@ -21,6 +22,9 @@ struct creation {
     uint32_t nth;             /* The one that is being created. */
     uint32_t n_created;
     bool has_blockers; /* One of the new tasks blocks another. */
+    /* The parent of the last new children. Its row is written once for all of them. */
+    struct slice parent;
+    uint32_t n_children;
 };
 
 static void refuse_busy(struct operation_result *result, struct slice id)
@@ -94,7 +98,7 @@ static enum status find_newest(struct execution *execution, uint64_t agent, stru
 static bool counts_as_started(const struct execution *execution, const struct task_row *row)
 {
     return execution->feature_level >= FEATURE_LEVEL_EVER_STARTED
-               ? task_has_started(row) || row->steps > 0
+               ? task_has_started(row) || row->steps > 0 || row->is_parent
                : row->attempt > 0;
 }
 
@@ -223,12 +227,12 @@ static enum status meet_lane(struct creation *creation, uint64_t agent,
 
 /* --- Making one --- */
 
-static void refuse_unknown_blocked(struct creation *creation)
+static void refuse_unknown(struct creation *creation, const char *name)
 {
     struct buffer *field = &creation->execution->row;
 
     buffer_clear(field);
-    buffer_append_format(field, "/tasks/%u/blocks", creation->nth);
+    buffer_append_format(field, "/tasks/%u/%s", creation->nth, name);
     creation->result->outcome = OUTCOME_INVALID_FIELD;
     creation->result->text = buffer_slice(field);
 }
@@ -247,7 +251,7 @@ static enum status block(struct creation *creation, const struct new_task *given
     }
     status = task_read(execution->txn, execution->ns.id, given->blocks, &was);
     if (status == STATUS_NOT_FOUND) {
-        refuse_unknown_blocked(creation);
+        refuse_unknown(creation, "blocks");
         return STATUS_OK;
     }
     if (status != STATUS_OK) {
@@ -262,6 +266,53 @@ static enum status block(struct creation *creation, const struct new_task *given
     row = was;
     row.blocked_by++;
     return task_save(execution, &was, &row);
+}
+
+static enum status save_parent(struct creation *creation)
+{
+    struct execution *execution = creation->execution;
+    struct task_row was;
+    struct task_row row;
+    enum status status;
+
+    if (creation->n_children == 0) {
+        return STATUS_OK;
+    }
+    status = task_read(execution->txn, execution->ns.id, creation->parent, &was);
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_CORRUPT : status;
+    }
+    row = was;
+    for (; creation->n_children > 0; creation->n_children--) {
+        children_count(&row, true);
+    }
+    return task_save(execution, &was, &row);
+}
+
+/* The parent of the new task must exist, and be unfinished. */
+static enum status add_child(struct creation *creation, const struct new_task *given)
+{
+    struct execution *execution = creation->execution;
+    struct task_row parent;
+    enum status status;
+
+    if (creation->n_children == 0) {
+        status = task_read(execution->txn, execution->ns.id, given->parent, &parent);
+        if (status == STATUS_NOT_FOUND) {
+            refuse_unknown(creation, "parent");
+            return STATUS_OK;
+        }
+        if (status != STATUS_OK) {
+            return status;
+        }
+        if (!task_is_unfinished(&parent)) {
+            creation->result->outcome = OUTCOME_TASK_FINISHED;
+            return STATUS_OK;
+        }
+    }
+    creation->parent = given->parent;
+    creation->n_children++;
+    return STATUS_OK;
 }
 
 static enum status make(struct creation *creation, const struct agent_row *agent,
@@ -313,7 +364,7 @@ static enum status create(struct creation *creation, const struct new_task *give
         *id = stand_in;
         return STATUS_OK;
     }
-    status = block(creation, given);
+    status = given->parent.size > 0 ? add_child(creation, given) : block(creation, given);
     return status == STATUS_OK && !result_is_refusal(creation->result)
                ? make(creation, &agent, given)
                : status;
@@ -379,10 +430,18 @@ enum status execute_tasks_create(struct execution *execution, const struct opera
     }
     for (uint32_t i = 0; i < given->n_tasks && status == STATUS_OK; i++) {
         creation.nth = i;
-        status = create(&creation, &given->tasks[i], &ids[i]);
+        if (!slice_equals(given->tasks[i].parent, creation.parent)) {
+            status = save_parent(&creation);
+        }
+        if (status == STATUS_OK) {
+            status = create(&creation, &given->tasks[i], &ids[i]);
+        }
         if (status == STATUS_OK && result_is_refusal(result)) {
             return STATUS_OK;
         }
+    }
+    if (status == STATUS_OK) {
+        status = save_parent(&creation);
     }
     buffer_clear(&execution->row);
     for (uint32_t i = 0; i < given->n_tasks && status == STATUS_OK; i++) {

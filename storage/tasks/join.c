@@ -2,6 +2,7 @@
 
 #include "storage/schema/feature.h"
 #include "storage/state/expiry.h"
+#include "storage/tasks/steps/children.h"
 
 enum status join_read_blocked(struct execution *execution, const struct task_row *part,
                               struct task_row *blocked)
@@ -17,12 +18,15 @@ enum status join_read_blocked(struct execution *execution, const struct task_row
 
 enum status join_is_needed(struct execution *execution, const struct task_row *part, bool *needed)
 {
-    struct task_row blocked;
-    enum status status = execution->feature_level >= FEATURE_LEVEL_KEPT_PARTS
-                             ? join_read_blocked(execution, part, &blocked)
-                             : STATUS_NOT_FOUND;
+    struct task_row keeper;
+    enum status status = STATUS_NOT_FOUND;
 
-    *needed = status == STATUS_OK && task_is_unfinished(&blocked);
+    if (part->parent.size > 0) {
+        status = children_read_parent(execution, part, &keeper);
+    } else if (execution->feature_level >= FEATURE_LEVEL_KEPT_PARTS) {
+        status = join_read_blocked(execution, part, &keeper);
+    }
+    *needed = status == STATUS_OK && (part->parent.size > 0 || task_is_unfinished(&keeper));
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
@@ -38,9 +42,6 @@ enum status join_remove_or_keep(struct execution *execution, const struct task_r
 
 enum status join_release_parts(struct execution *execution, struct slice id)
 {
-    /* Not now: maintenance deletes the entry that it is working on, which may have this time. */
-    uint64_t due_ms = execution->now_ms + 1;
-    struct key key = key_due(due_ms, DUE_PARTS, execution->ns.id, id);
     struct key prefix = key_task_index_prefix(execution->ns.id, TASK_BY_KEEPER, id);
     struct slice payload;
     struct slice found;
@@ -50,10 +51,7 @@ enum status join_release_parts(struct execution *execution, struct slice id)
     if (status != STATUS_OK) {
         return status == STATUS_END ? STATUS_OK : status;
     }
-    status = txn_get(execution->txn, key_slice(&key), &payload);
-    return status == STATUS_NOT_FOUND
-               ? expiry_set(execution->txn, DUE_PARTS, execution->ns.id, id, 0, due_ms)
-               : status;
+    return expiry_set_next(execution->txn, DUE_PARTS, execution->ns.id, id, execution->now_ms);
 }
 
 /* STATUS_END: no part is left to be removed. The parts of an earlier task with this id come first,

@@ -10,7 +10,7 @@
 
 #include "storage/tasks/task.h"
 
-/* Has @named, whose id is in part->blocks, only reused the id of the task that @part blocked? Any
+/* Has @named, whose id is in part->blocks or part->parent, only reused the id of that task? Any
  * thread. */
 static inline bool join_is_id_reused(const struct task_row *part, const struct task_row *named)
 {
@@ -21,11 +21,12 @@ static inline bool join_is_id_reused(const struct task_row *part, const struct t
 MUST_USE enum status join_read_blocked(struct execution *execution, const struct task_row *part,
                                        struct task_row *blocked);
 
-/* Must the ended task @part be kept, because the task that it blocks is unfinished? */
+/* Must the ended task @part be kept, because the task that it blocks is unfinished, or because
+ * its parent exists? */
 MUST_USE enum status join_is_needed(struct execution *execution, const struct task_row *part,
                                     bool *needed);
 
-/* The retention of the ended task @row is over: remove it, or keep it as a part. */
+/* The retention of the ended task @row is over: remove it, or keep it while it is needed. */
 MUST_USE enum status join_remove_or_keep(struct execution *execution, const struct task_row *row);
 
 /* The task @id has ended: the parts that were kept for it become due. */

@@ -6,7 +6,8 @@
 #include "storage/state/expiry.h"
 #include "storage/tasks/attempts.h"
 #include "storage/tasks/join.h"
-#include "storage/tasks/step.h"
+#include "storage/tasks/steps/children.h"
+#include "storage/tasks/steps/step.h"
 
 #define PRIORITY_MS         3600000ull /* A step of priority counts like an hour of waiting. */
 #define MAX_BACKOFF_MS      3600000ull /* Unless the task has its own, or a longer first one. */
@@ -16,6 +17,23 @@
 static uint64_t earlier(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
+}
+
+static void end_suspension(struct task_row *row)
+{
+    row->suspended_on = slice_of(NULL, 0);
+    row->waits_for_children = false;
+}
+
+static bool has_lost_parent(const struct task_row *row)
+{
+    return row->parent.size > 0 && slice_equals_string(row->error_type, TASK_ERROR_PARENT_ENDED);
+}
+
+static void set_parent_ended(struct task_row *row, bool has_ended)
+{
+    row->error_type = slice_of_string(has_ended ? TASK_ERROR_PARENT_ENDED : "");
+    row->error_message = slice_of_string(has_ended ? "its parent task has ended" : "");
 }
 
 /* --- Into the queue --- */
@@ -102,7 +120,7 @@ enum status life_wait(struct execution *execution, struct task_row *row)
 {
     CHECK(row->status == TASK_QUEUED);
     if (row->run_at_ms <= execution->now_ms) {
-        row->suspended_on = slice_of(NULL, 0);
+        end_suspension(row);
     }
     if (keeps_place(execution, row)) {
         return STATUS_OK;
@@ -287,7 +305,7 @@ static uint64_t kept_ms(const struct execution *execution, const struct task_row
 
 bool life_is_only_followed(const struct execution *execution, const struct task_row *row)
 {
-    return !task_is_unfinished(row) && row->blocks.size == 0 &&
+    return !task_is_unfinished(row) && row->blocks.size + row->parent.size == 0 &&
            kept_ms(execution, row) > life_retention_ms(row) &&
            row->ended_at_ms + life_retention_ms(row) <= execution->now_ms;
 }
@@ -298,8 +316,11 @@ enum status life_end(struct execution *execution, enum task_status end, const st
     enum status status;
 
     CHECK(task_is_unfinished(row));
+    if (was->cancelled_at_ms != 0 && has_lost_parent(was)) {
+        set_parent_ended(row, end == TASK_CANCELLED);
+    }
     row->status = end;
-    row->suspended_on = slice_of(NULL, 0);
+    end_suspension(row);
     row->place = PLACE_NONE;
     row->place_number = 0;
     row->is_active = false;
@@ -317,7 +338,10 @@ enum status life_end(struct execution *execution, enum task_status end, const st
     if (status == STATUS_OK && execution->feature_level >= FEATURE_LEVEL_KEPT_PARTS) {
         status = join_release_parts(execution, row->id);
     }
-    return status;
+    if (status == STATUS_OK) {
+        status = children_note_end(execution, row);
+    }
+    return status == STATUS_OK && row->children > 0 ? children_release(execution, row) : status;
 }
 
 /* --- Back into the queue --- */
@@ -392,12 +416,11 @@ enum status life_return(struct execution *execution, const struct life_return *h
     return status == STATUS_OK ? task_save(execution, was, row) : status;
 }
 
-enum status life_cancel(struct execution *execution, struct task_row *row)
+static enum status cancel(struct execution *execution, const struct task_row *was,
+                          struct task_row *row)
 {
-    struct task_row was = *row;
-
     if (row->status == TASK_QUEUED) {
-        return life_end(execution, TASK_CANCELLED, &was, row);
+        return life_end(execution, TASK_CANCELLED, was, row);
     }
     if (row->status != TASK_RUNNING || row->cancelled_at_ms != 0) {
         return STATUS_OK;
@@ -407,7 +430,23 @@ enum status life_cancel(struct execution *execution, struct task_row *row)
     /* Who waits with the worker looks for this. */
     execution_note_change(execution, RESOURCE_TASK, CHANGE_TOUCH, row->id, row->agent_id,
                           row->user_id);
-    return task_save(execution, &was, row);
+    return task_save(execution, was, row);
+}
+
+enum status life_cancel(struct execution *execution, struct task_row *row)
+{
+    struct task_row was = *row;
+
+    return cancel(execution, &was, row);
+}
+
+enum status life_cancel_child(struct execution *execution, struct task_row *row)
+{
+    struct task_row was = *row;
+
+    CHECK(task_is_active_child(row));
+    set_parent_ended(row, true);
+    return cancel(execution, &was, row);
 }
 
 /* An open poll of the worker is answered when something of its instance changes. */
@@ -484,8 +523,14 @@ enum status life_retry(struct execution *execution, struct task_row *row)
     life_end_epoch(execution, row);
     row->ended_at_ms = 0;
     row->run_at_ms = execution->now_ms;
+    if (has_lost_parent(row)) {
+        set_parent_ended(row, false);
+    }
     status = execution->feature_level >= FEATURE_LEVEL_KEPT_PARTS ? life_block(execution, row)
                                                                   : STATUS_OK;
+    if (status == STATUS_OK) {
+        status = children_note_retry(execution, row);
+    }
     if (status == STATUS_OK) {
         status = life_wait(execution, row);
     }

@@ -1,5 +1,5 @@
 /* The life of a task: each step from one place to the next, and what it brings about for others of
- * its lane and for the task that waits for it.
+ * its lane, for the task that waits for it, and for its parent and children.
  *
  * @row is changed and saved. @was is the task as it is stored; where it is missing, @row is that.
  * Only the apply thread. */
@@ -71,6 +71,10 @@ MUST_USE enum status life_complete(struct execution *execution, const struct tas
 
 /* A worker is asked to end it; if there is none, it ends at once. */
 MUST_USE enum status life_cancel(struct execution *execution, struct task_row *row);
+
+/* The same for an active child whose parent has ended. It gets the error parent-ended, which it
+ * keeps unless it succeeds or is retried. */
+MUST_USE enum status life_cancel_child(struct execution *execution, struct task_row *row);
 
 /* It goes at once, also from under its worker, who is told with its next poll that it is gone; what
  * waited for it goes on. */

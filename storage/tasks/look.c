@@ -153,6 +153,7 @@ static bool is_wanted(const struct task_filter *filter, const struct task_row *r
 {
     return fits(filter->agent_id, row->agent_id) && fits(filter->session_id, row->session_id) &&
            fits(filter->user_id, row->user_id) && fits(filter->blocks, row->blocks) &&
+           fits(filter->parent, row->parent) &&
            (!filter->has_status || filter->status == row->status);
 }
 
@@ -178,6 +179,9 @@ static struct key choose_index(uint64_t namespace_id, const struct task_filter *
     if (filter->blocks.size > 0) {
         attribute = TASK_BY_BLOCKED;
         value = filter->blocks;
+    } else if (filter->parent.size > 0) {
+        attribute = TASK_BY_PARENT;
+        value = filter->parent;
     } else if (filter->session_id.size > 0) {
         attribute = TASK_BY_SESSION;
         value = filter->session_id;

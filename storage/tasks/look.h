@@ -46,6 +46,7 @@ struct task_filter {
     struct slice session_id;
     struct slice user_id;
     struct slice blocks;
+    struct slice parent;
     bool has_status;
     enum task_status status;
     enum list_order order; /* Of creation. */

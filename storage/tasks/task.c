@@ -4,6 +4,7 @@
 #include "storage/state/expiry.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/held.h"
+#include "storage/tasks/steps/children.h"
 
 /* --- Reading --- */
 
@@ -63,6 +64,7 @@ enum entry {
     ENTRY_ALL,
     ENTRY_AGENT,
     ENTRY_BLOCKED,
+    ENTRY_PARENT,
     /* These change when it is replaced. */
     ENTRY_SESSION,
     ENTRY_USER,
@@ -71,6 +73,7 @@ enum entry {
     ENTRY_READY,
     ENTRY_WAITING,
     ENTRY_ACTIVE,
+    ENTRY_ACTIVE_CHILD,
     ENTRY_KEPT,
     ENTRIES
 };
@@ -106,6 +109,12 @@ static bool find_entry(uint64_t namespace_id, const struct task_row *row, enum e
         exists = row->blocks.size > 0;
         *key = index_key(namespace_id, row, TASK_BY_BLOCKED, row->blocks);
         break;
+    case ENTRY_PARENT:
+        exists = row->parent.size > 0;
+        if (exists) {
+            *key = index_key(namespace_id, row, TASK_BY_PARENT, row->parent);
+        }
+        break;
     case ENTRY_STATUS:
         exists = row->status != TASK_SUCCEEDED;
         *key = index_key(namespace_id, row, TASK_BY_AGENT_STATUS + (unsigned)row->status,
@@ -127,10 +136,18 @@ static bool find_entry(uint64_t namespace_id, const struct task_row *row, enum e
             *key = key_lane_task(row->agent_object_id, row->lane, true, row->object_id);
         }
         break;
-    case ENTRY_KEPT:
-        exists = task_is_kept_part(row);
+    case ENTRY_ACTIVE_CHILD:
+        exists = task_is_active_child(row);
         if (exists) {
-            *key = index_key(namespace_id, row, TASK_BY_KEEPER, row->blocks);
+            *key = index_key(namespace_id, row, TASK_BY_PARENT_ACTIVE, row->parent);
+        }
+        break;
+    case ENTRY_KEPT:
+        exists = task_is_kept(row);
+        if (exists) {
+            *key = row->parent.size > 0
+                       ? index_key(namespace_id, row, TASK_BY_PARENT_KEPT, row->parent)
+                       : index_key(namespace_id, row, TASK_BY_KEEPER, row->blocks);
         }
         break;
     case ENTRIES:
@@ -380,6 +397,9 @@ enum status task_save(struct execution *execution, const struct task_row *was, s
     execution_note_change(execution, RESOURCE_TASK, now != NULL ? CHANGE_PUT : CHANGE_DELETE,
                           task->id, task->agent_id, task->user_id);
     status = agent_count_task(execution, was, now);
+    if (status == STATUS_OK && now == NULL) {
+        status = children_release(execution, was);
+    }
     if (status != STATUS_OK) {
         return status;
     }

@@ -4,10 +4,12 @@
  *   task row                   by namespace and id
  *   payload, progress, result  by object id, each if it is not null
  *   earlier attempts           likewise, if one did not succeed (attempts.h)
- *   steps and waits            likewise (step.h)
+ *   steps and waits            likewise (steps/step.h)
  *   index entries              in the order of creation: of all, by agent, session, user, the task
- *                              that waits for it, and by agent and status (but for "succeeded")
+ *                              that waits for it, its parent, and by agent and status (but for
+ *                              "succeeded")
  *   kept                       by the task that it is kept for, after its retention
+ *   active child               by its parent, until it ends or is being cancelled
  *   ready                      the agent's queue
  *   lane entries               behind others, or active
  *   held                       by the registration that runs it
@@ -22,9 +24,10 @@
 #include "storage/state/execution.h"
 
 /* The types of the errors that the cluster gives a task. */
-#define TASK_ERROR_TIMEOUT     "timeout"
-#define TASK_ERROR_WORKER_LOST "worker-lost"
-#define TASK_ERROR_CANCELLED   "cancelled" /* Only of an attempt. */
+#define TASK_ERROR_TIMEOUT      "timeout"
+#define TASK_ERROR_WORKER_LOST  "worker-lost"
+#define TASK_ERROR_CANCELLED    "cancelled" /* Only of an attempt. */
+#define TASK_ERROR_PARENT_ENDED "parent-ended"
 
 static inline bool task_is_unfinished(const struct task_row *row)
 {
@@ -37,10 +40,16 @@ static inline bool task_has_started(const struct task_row *row)
     return row->attempt > 0 || row->started_at_ms != 0 || row->suspended_on.size > 0;
 }
 
-/* Its retention is over, but the task that it blocks has not ended (join.h). */
-static inline bool task_is_kept_part(const struct task_row *row)
+/* Its retention is over, but its parent or the task that it blocks needs it (join.h). */
+static inline bool task_is_kept(const struct task_row *row)
 {
-    return !task_is_unfinished(row) && row->due_ms == 0 && row->blocks.size > 0;
+    return !task_is_unfinished(row) && row->due_ms == 0 && row->blocks.size + row->parent.size > 0;
+}
+
+/* Must the end of its parent cancel it? */
+static inline bool task_is_active_child(const struct task_row *row)
+{
+    return row->parent.size > 0 && task_is_unfinished(row) && row->cancelled_at_ms == 0;
 }
 
 /* Its revision, without the side effects of actions on many tasks. */

@@ -59,10 +59,19 @@ test('a dialog opens although the close event of the one before comes late', asy
 
 test('a dead temporary member causes no warning, but a dead permanent one does', async () => {
   const other = await openPage(browser, cluster.nodes[0].url)
-  const dead = { id: 'f'.repeat(16), name: 'r1', role: 'standby', healthy: false, last_contact_ms: 60_000, temporary: true }
+  const dead = {
+    id: 'f'.repeat(16),
+    name: 'r1',
+    role: 'standby',
+    healthy: false,
+    last_contact_ms: 60_000,
+    temporary: true,
+  }
   await other.route('**/v1/cluster', async (route) => {
     const view = await cluster.api('GET', '/v1/cluster')
-    await route.fulfill({ json: { ...view, warnings: [], members: [...view.members, { ...view.members[0], ...dead }] } })
+    await route.fulfill({
+      json: { ...view, warnings: [], members: [...view.members, { ...view.members[0], ...dead }] },
+    })
   })
   await other.reload()
   await other.getByRole('row', { name: /r1.*Temporary.*Unreachable/ }).waitFor()
@@ -121,6 +130,7 @@ test("a task's page shows every field with which it was created", async () => {
     lane: ['reports', /Lane\sreports/],
     parallel: [2, /Parallel\s2/],
     blocks: ['whole', /Blocks\swhole/],
+    parent: [null, /all-fields/], // It excludes a lane, so children have their own test.
     priority: [7, /Priority\s7/],
     run_at: ['2100-01-01T00:00:00Z', /Attempt 1 is due/],
     max_attempts: [5, /Max attempts\s5/],
@@ -169,4 +179,32 @@ test('a suspended task shows its steps in order, and takes a signal', async () =
   await shows('Wait for approval: done')
   await page.getByRole('button', { name: 'Show value' }).last().click()
   await page.locator('.steps').getByText('12345678901234567891').waitFor()
+})
+
+test('a parent links its children, and failures stand under their step', async () => {
+  const api = (method, path, body) => cluster.api(method, `/v1/namespaces/default/${path}`, body)
+  await api('POST', 'tasks', { tasks: [{ id: 'sum', agent_id: 'sums' }] })
+  const instance = await api('PUT', 'agents/sums/instances/i', {})
+  const [{ epoch }] = (await api('POST', 'agents/sums/instances/i/poll', { epoch: instance.epoch, take: 1 })).tasks
+  const failure = (step) => ({ step, error: { type: 'Busy', message: `<b>${step} was busy` } })
+  const records = {
+    '$holdfast/failure/1': failure('pay'),
+    '$holdfast/failure/2': failure('ask'),
+    '$holdfast/reset/1': 1,
+    pay: 2,
+  }
+  for (const [name, value] of Object.entries(records)) await api('POST', 'tasks/sum/steps', { epoch, name, value })
+  await api('POST', 'tasks', { tasks: ['part-1', 'part-2'].map((id) => ({ id, agent_id: 'parts', parent: 'sum' })) })
+  await api('POST', 'tasks/part-1/cancel')
+  await api('POST', 'tasks/sum/suspend', { epoch, name: 'parts', timeout_ms: 86_400_000, children: true })
+
+  await visit(page, 'agents?ns=default&id=sums&task=sum')
+  await shows('It waits for 1 child task,')
+  await shows('1 unfinished')
+  await shows('ask: no result')
+  assert.deepEqual(await page.locator('.steps code').allTextContents(), ['ask', 'pay', 'parts'])
+  assert.match(await page.locator('.steps li').nth(1).innerText(), /pay: done[^]*Failed: Busy\s+<b>pay was busy/)
+  await page.getByRole('link', { name: 'part-2' }).click()
+  await page.getByRole('link', { name: 'sum', exact: true }).click()
+  await shows('It waits for 1 child task,')
 })

@@ -24,6 +24,10 @@ check_out() {
     # This case starts no node. It counts errors exactly, and a pause of 2 s on a busy machine adds one.
     sed -i "s/^test('rule 14: the client prints nothing/test.skip('rule 14: the client prints nothing/" \
         "$2/clients/typescript/test/calls.test.js"
+    # These cases fill a task up to its limit of records, which feature level 5 has doubled.
+    [ ! -e "$2/clients/python/tests/full/test_steps.py" ] ||
+        sed -i -E 's/range\(2000\)/range(4000)/; s/\(2000, 2\)/(4000, 2)/; s/i < 1999/i < 3999/; s/2000, 1999/4000, 3999/' \
+            "$2/clients/python/tests/full/test_steps.py" "$2/clients/typescript/test/full/steps.test.js"
     (cd "$2/clients/typescript" && node scripts/build.js --noCheck --noResolve) # As in tools/build-client.
 }
 

@@ -248,7 +248,9 @@ static enum status check_record(struct export_check *check, uint64_t number,
                !slice_equals(record->step.task_id, buffer_slice(&check->task_id))) {
         check->stray_step_line = number;
     }
-    check->needs_steps = check->needs_steps || import_record_needs_steps(record);
+    if (import_record_level(record) > check->level) {
+        check->level = import_record_level(record);
+    }
     if (status == STATUS_OK) {
         status = check_order(check, number, record->kind, error);
     }

@@ -14,7 +14,7 @@ struct export_check {
     struct name_set names;
     /* What was found. */
     bool is_edited;
-    bool needs_steps;         /* It requires FEATURE_LEVEL_STEPS. */
+    unsigned level;           /* The feature level that its records require. */
     uint64_t stray_step_line; /* The first step that does not follow its task; 0: none. */
     uint64_t counts[IMPORT_KINDS];
     struct user_set users;

@@ -387,14 +387,17 @@ static void print_json(const struct importer *importer, const struct export_file
 /* Before the import begins, because that may delete the namespace. */
 static enum cli_exit check_steps(struct cli *cli, const struct export_check *check)
 {
-    unsigned level = FEATURE_LEVEL_STEPS;
-    const enum cli_exit code = check->needs_steps ? cli_feature_level(cli, &level) : CLI_OK;
+    unsigned level = check->level;
+    const enum cli_exit code =
+        level > FEATURE_LEVEL_IMPORTS ? cli_feature_level(cli, &level) : CLI_OK;
 
-    if (level < FEATURE_LEVEL_STEPS) {
+    if (level < check->level) {
         (void)error_set(&cli->error, STATUS_UNSUPPORTED,
-                        "the file has tasks with steps, which require feature level %d, but the "
+                        "the file has tasks with %s, which require feature level %u, but the "
                         "cluster is at level %u: upgrade all nodes first",
-                        FEATURE_LEVEL_STEPS, level);
+                        check->level == FEATURE_LEVEL_STEPS ? "steps"
+                                                            : "children or over 2000 steps",
+                        check->level, level);
         return CLI_FAILURE;
     }
     if (check->stray_step_line != 0) {

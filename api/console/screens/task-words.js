@@ -14,7 +14,7 @@ export const STATUSES = {
 const REASONS = {
 	blocked: ['violet', 'Blocked', 'Another task must finish first.'],
 	lane: ['info', 'Behind another task', 'An earlier task of the same session or lane is running or waiting.'],
-	suspended: ['grey', 'Suspended', 'The handler waits for a signal or a deadline, without a worker.'],
+	suspended: ['grey', 'Suspended', 'The handler waits for a signal, its children or a deadline, without a worker.'],
 	backoff: ['bad', 'Between attempts', 'The last attempt failed.'],
 	scheduled: ['grey', 'Not due yet', 'The start is set to a later time.'],
 	'read-only': ['warn', 'Read-only', 'No task starts while the namespace is read-only.'],

@@ -1,7 +1,7 @@
 // One task: why it waits, its attempts, and its payload.
 import {
-	between, callout, command, commandLine, count, duration, facts, h, isAhead, json, link, linkWith, loaded, panel, pathIn,
-	read, section, time, until
+	between, callout, command, commandLine, count, duration, facts, h, isAhead, json, link, linkWith, loaded, number, panel, pathIn,
+	read, readPage, section, time, until
 } from '../kit.js'
 import { taskButtons } from '../actions/agent.js'
 import { stepList } from './task-steps.js'
@@ -11,8 +11,10 @@ import { STATUSES, onWorker, reasonOf, statusBadge } from './task-words.js'
 const taskLink = id => h('a', { href: linkWith({ task: id }) }, h('code', id))
 
 /** @param {Task} task */
-function whyItWaits({ waiting, attempt, max_attempts, blocked_by, suspended_on }) {
+function whyItWaits({ waiting, attempt, max_attempts, blocked_by, suspended_on, children = 0, waits_for_children }) {
 	if (!waiting) return null
+	if (waits_for_children && waiting.until)
+		return callout('info', 'Suspended', `It waits for ${count(children, 'child task')}, for at most ${until(waiting.until)}.`)
 	if (suspended_on && waiting.until)
 		return callout('info', 'Suspended', 'It waits for the signal ', h('code', suspended_on), `, for at most ${until(waiting.until)}.`)
 	const { name, explanation } = reasonOf(waiting.reason)
@@ -57,7 +59,7 @@ function history(task) {
 
 /** @param {string} ns @param {Task} task */
 function details(ns, task) {
-	const { agent_id, session_id, user_id, lane, blocks } = task
+	const { agent_id, session_id, user_id, lane, blocks, parent } = task
 	const span = (/** @type {number | null | undefined} */ ms) => typeof ms === 'number' && duration(ms)
 	return facts([
 		['Agent', link('agents', { ns, id: agent_id, task: task.id }, agent_id)],
@@ -66,6 +68,7 @@ function details(ns, task) {
 		['User', user_id && link('sessions', { ns, user: user_id }, h('code', user_id))],
 		['Lane', lane !== session_id && lane],
 		['Blocks', blocks && taskLink(blocks)],
+		['Parent', parent && taskLink(parent)],
 		['Priority', task.priority],
 		['Parallel', lane && task.parallel],
 		['Max attempts', task.max_attempts],
@@ -76,6 +79,18 @@ function details(ns, task) {
 	])
 }
 
+/** @param {string} ns @param {Task} task */
+function childList(ns, { id, children }) {
+	if (children === undefined) return null // Below feature level 5.
+	const { data } = readPage('tasks', { parent: id }, pathIn(ns))
+	if (!data?.items.length) return null
+	return section(
+		'Children', h('p.detail', `${number(children)} unfinished`, data.next_cursor && `. These are the newest ${data.items.length}.`),
+		h('ol.history.children', data.items.map(it => h('li', { class: STATUSES[it.status][0], key: it.id }, h('div', taskLink(it.id), statusBadge(it))))),
+		data.next_cursor && commandLine(command(ns, 'task list', [], { parent: id, all: true }))
+	)
+}
+
 /** @param {string} ns @param {string} id */
 export function taskPanel(ns, id) {
 	/** @type {Reading<Task>} */
@@ -84,7 +99,7 @@ export function taskPanel(ns, id) {
 		text && text !== 'null' && section(title, json(`${id}-${title.toLowerCase()}`, text))
 	const body = (/** @type {Task} */ task) => [
 		h('section', whyItWaits(task), taskButtons(ns, task)), section('History', history(task)),
-		Boolean(task.steps) && section('Steps', stepList(ns, id)),
+		Boolean(task.steps) && section('Steps', stepList(ns, id)), childList(ns, task),
 		h('section', details(ns, task)), value('Payload', task.payload), value('Progress', task.progress),
 		value('Result', task.result),
 		section('On the command line', commandLine(command(ns, 'task get', [id])))

@@ -110,6 +110,7 @@ static const struct mirror_column tasks[] = {
     {"progress", COLUMN_JSON, AT(values.progress)},
     {"result", COLUMN_JSON, AT(values.result)},
     {"raw", COLUMN_RAW, .offset = 0},
+    {"parent", COLUMN_TEXT_OR_NULL, AT(task.parent)}, /* See write_task_upsert(). */
 };
 
 #define COLUMNS(list) #list, (list), sizeof(list) / sizeof *(list)
@@ -135,7 +136,7 @@ static void append_key(const struct mirror_layout *layout, struct buffer *sql)
     buffer_append_byte(sql, ')');
 }
 
-static void write_create(const struct mirror_layout *layout, struct buffer *sql)
+static void append_definitions(const struct mirror_layout *layout, struct buffer *sql)
 {
     static const char *const types[] = {[COLUMN_NAME] = "text COLLATE \"C\" NOT NULL",
                                         [COLUMN_TEXT] = "text NOT NULL",
@@ -152,20 +153,28 @@ static void write_create(const struct mirror_layout *layout, struct buffer *sql)
                                         [COLUMN_OBJECT] = "jsonb",
                                         [COLUMN_RAW] = "text"};
 
-    buffer_append_format(sql, "CREATE TABLE %s (", layout->name);
     for (size_t i = 0; i < layout->n_columns; i++) {
-        buffer_append_format(sql, "%s %s, ", layout->columns[i].name,
+        buffer_append_format(sql, "%s%s %s", i == 0 ? "" : ", ", layout->columns[i].name,
                              types[layout->columns[i].type]);
     }
-    buffer_append_string(sql, "PRIMARY KEY ");
+}
+
+static void write_create(const struct mirror_layout *layout, struct buffer *sql)
+{
+    buffer_append_format(sql, "CREATE TABLE %s (", layout->name);
+    append_definitions(layout, sql);
+    buffer_append_string(sql, ", PRIMARY KEY ");
     append_key(layout, sql);
     buffer_append_byte(sql, ')');
 }
 
 static void write_upsert(const struct mirror_layout *layout, struct buffer *sql)
 {
-    buffer_append_format(sql, "INSERT INTO %s SELECT * FROM new_%s ON CONFLICT ", layout->name,
-                         layout->name);
+    buffer_append_format(sql, "INSERT INTO %s SELECT", layout->name);
+    for (size_t i = 0; i < layout->n_columns; i++) {
+        buffer_append_format(sql, "%s %s", i == 0 ? "" : ",", layout->columns[i].name);
+    }
+    buffer_append_format(sql, " FROM new_%s ON CONFLICT ", layout->name);
     append_key(layout, sql);
     if (layout->columns == events) { /* They never change. */
         buffer_append_string(sql, " DO NOTHING");
@@ -178,14 +187,40 @@ static void write_upsert(const struct mirror_layout *layout, struct buffer *sql)
     }
 }
 
+/* Programs of feature level 4 cannot write to a table with the column "parent". So the first child
+ * adds it, which proves that none of them is left. */
+static void write_task_upsert(const struct mirror_layout *without_parent, struct buffer *sql)
+{
+    buffer_append_string(sql,
+                         "DO $$ BEGIN IF NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = "
+                         "'tasks'::regclass AND attname = 'parent') THEN "
+                         "IF NOT EXISTS (SELECT FROM new_tasks WHERE parent IS NOT NULL) THEN ");
+    write_upsert(without_parent, sql);
+    buffer_append_string(sql, "; RETURN; END IF; " MIRROR_ADD_PARENT "; END IF; ");
+    write_upsert(&mirror_layouts[MIRROR_NEW_TASKS], sql);
+    buffer_append_string(sql, "; END $$");
+}
+
 static void write_statements(void)
 {
     for (size_t i = 0; i < MIRROR_LAYOUTS; i++) {
-        write_create(&mirror_layouts[i], &creates[i]);
-        buffer_append_byte(&creates[i], 0);
-        write_upsert(&mirror_layouts[i], &upserts[i]);
+        struct mirror_layout created = mirror_layouts[i];
+
+        if (i == MIRROR_NEW_TASKS) {
+            created.n_columns--;
+            write_task_upsert(&created, &upserts[i]);
+        } else {
+            write_upsert(&created, &upserts[i]);
+        }
         buffer_append_byte(&upserts[i], 0);
+        write_create(&created, &creates[i]);
+        buffer_append_byte(&creates[i], 0);
     }
+}
+
+void mirror_append_columns(enum mirror_table table, struct buffer *sql)
+{
+    append_definitions(&mirror_layouts[table], sql);
 }
 
 const char *mirror_create_sql(enum mirror_table table)

@@ -78,4 +78,10 @@ extern const struct mirror_layout mirror_layouts[MIRROR_LAYOUTS];
 const char *mirror_create_sql(enum mirror_table table);
 const char *mirror_upsert_sql(enum mirror_table table);
 
+/* Append the names and types of all columns that a batch has. */
+void mirror_append_columns(enum mirror_table table, struct buffer *sql);
+
+/* The upsert of tasks runs this before it writes the first child. */
+#define MIRROR_ADD_PARENT "ALTER TABLE tasks ADD COLUMN parent text"
+
 #endif

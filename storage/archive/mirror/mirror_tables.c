@@ -45,21 +45,21 @@ static void fill_steps(void)
 /* Where a batch is copied to, before it is merged: temporary tables, which are found before others
  * of their names. Behind a pooler, each transaction creates those that it needs, and drops them. */
 static const struct staging {
-    const char *make;
+    const char *name;
+    const char *columns; /* NULL: those of its layout. */
     const char *copy;
     const char *clear;
 } stagings[MIRROR_TABLES] = {
 #define STAGING(name, columns)                                                                     \
     {                                                                                              \
-        "CREATE TEMPORARY TABLE IF NOT EXISTS " name " (" columns ")",                             \
-            "COPY " name " FROM STDIN (FORMAT binary)", "TRUNCATE " name                           \
+        name, columns, "COPY " name " FROM STDIN (FORMAT binary)", "TRUNCATE " name                \
     }
-    [MIRROR_NEW_NAMESPACES] = STAGING("new_namespaces", "LIKE namespaces"),
-    [MIRROR_NEW_SESSIONS] = STAGING("new_sessions", "LIKE sessions"),
-    [MIRROR_NEW_EVENTS] = STAGING("new_events", "LIKE events"),
-    [MIRROR_NEW_ITEMS] = STAGING("new_items", "LIKE items"),
-    [MIRROR_NEW_AGENTS] = STAGING("new_agents", "LIKE agents"),
-    [MIRROR_NEW_TASKS] = STAGING("new_tasks", "LIKE tasks"),
+    [MIRROR_NEW_NAMESPACES] = STAGING("new_namespaces", NULL),
+    [MIRROR_NEW_SESSIONS] = STAGING("new_sessions", NULL),
+    [MIRROR_NEW_EVENTS] = STAGING("new_events", NULL),
+    [MIRROR_NEW_ITEMS] = STAGING("new_items", NULL),
+    [MIRROR_NEW_AGENTS] = STAGING("new_agents", NULL),
+    [MIRROR_NEW_TASKS] = STAGING("new_tasks", NULL),
     [MIRROR_GONE_AGENTS] = STAGING("gone_agents", "namespace " NAME ", id " NAME),
     [MIRROR_GONE_TASKS] = STAGING("gone_tasks", "namespace " NAME ", id " NAME),
     [MIRROR_GONE_NAMESPACES] = STAGING("gone_namespaces", "name " NAME),
@@ -152,8 +152,13 @@ static enum status make_staging(struct postgres_connection *connection, size_t t
     struct buffer sql = BUFFER_EMPTY;
     enum status status;
 
-    buffer_append_format(&sql, "%s ON COMMIT %s", stagings[table].make,
-                         connection->is_pooled ? "DROP" : "DELETE ROWS");
+    buffer_append_format(&sql, "CREATE TEMPORARY TABLE IF NOT EXISTS %s (", stagings[table].name);
+    if (stagings[table].columns == NULL) {
+        mirror_append_columns((enum mirror_table)table, &sql);
+    } else {
+        buffer_append_string(&sql, stagings[table].columns);
+    }
+    buffer_append_format(&sql, ") ON COMMIT %s", connection->is_pooled ? "DROP" : "DELETE ROWS");
     buffer_append_byte(&sql, 0);
     status = postgres_run(connection, (const char *)sql.data, NULL, NULL, error);
     buffer_close(&sql);
@@ -450,6 +455,10 @@ static enum status merge_all(struct postgres_connection *connection,
     for (enum mirror_table table = 0; table < MIRROR_LAYOUTS && status == STATUS_OK; table++) {
         if (mirror_batch_count(batch, table) > 0) {
             status = postgres_run(connection, mirror_upsert_sql(table), NULL, NULL, error);
+        }
+        if (table == MIRROR_NEW_TASKS && postgres_connection_lacks_right(connection, status)) {
+            (void)error_prefix(error, "if table \"tasks\" has no column \"parent\", its owner has "
+                                      "to run: " MIRROR_ADD_PARENT);
         }
     }
     return status;

@@ -4,6 +4,7 @@
 #include "base/core/wire.h"
 #include "base/text/grammar.h"
 #include "storage/kv/row_format.h"
+#include "storage/schema/feature.h"
 #include "storage/schema/tasks/new_task.h"
 
 /* --- The fields, in the order in which they are written: see row_format.h --- */
@@ -106,6 +107,8 @@ static const struct row_field task_record_fields[] = {
     ROW_FIELD(import_record, task.texts[TASK_RESULT]),
     ROW_FIELD(import_record, task.texts[TASK_ATTEMPTS]),
     ROW_FIELD_SINCE(2, import_record, task.row.suspended_on),
+    ROW_FIELD_SINCE(3, import_record, task.row.parent),
+    ROW_FIELD_SINCE(3, import_record, task.row.waits_for_children),
 };
 
 static const struct row_field step_fields[] = {
@@ -272,10 +275,21 @@ static bool is_valid_task(const struct import_record *record)
            texts[TASK_RESULT].size <= LIMIT_TASK_BYTES && are_valid_attempts(texts[TASK_ATTEMPTS]);
 }
 
-bool import_record_needs_steps(const struct import_record *record)
+unsigned import_record_level(const struct import_record *record)
 {
-    return record->kind == IMPORT_STEP ||
-           (record->kind == IMPORT_TASK && record->task.row.suspended_on.size > 0);
+    const struct task_row *task = &record->task.row;
+
+    if (record->kind == IMPORT_STEP) {
+        return record->step.row.seq > FEATURE_FEW_STEPS ? FEATURE_LEVEL_MANY_STEPS
+                                                        : FEATURE_LEVEL_STEPS;
+    }
+    if (record->kind != IMPORT_TASK) {
+        return FEATURE_LEVEL_IMPORTS;
+    }
+    if (task->parent.size > 0 || task->waits_for_children) {
+        return FEATURE_LEVEL_CHILDREN;
+    }
+    return task->suspended_on.size > 0 ? FEATURE_LEVEL_STEPS : FEATURE_LEVEL_IMPORTS;
 }
 
 const char *import_step_contradiction(const struct step_row *step)

@@ -97,8 +97,8 @@ struct import_record {
     };
 };
 
-/* Does @record require FEATURE_LEVEL_STEPS? */
-bool import_record_needs_steps(const struct import_record *record);
+/* The feature level that @record requires. */
+unsigned import_record_level(const struct import_record *record);
 
 /* NULL, or why the status of @step contradicts its other fields. */
 const char *import_step_contradiction(const struct step_row *step);

@@ -356,6 +356,8 @@ static void get_task(struct decoder *decoder, struct operation *operation)
 
 const struct operation_body operation_body_task = {put_task, get_task, NULL};
 
+enum { STEP_HAS_ERROR = 1, STEP_WAITS_FOR_CHILDREN = 2, STEP_FLAGS = 4 };
+
 static void put_step(struct buffer *buffer, const struct operation *operation)
 {
     const struct task_operation *step = &operation->task;
@@ -364,7 +366,8 @@ static void put_step(struct buffer *buffer, const struct operation *operation)
     wire_put_bytes(buffer, step->name);
     wire_put_u64(buffer, step->epoch);
     wire_put_u64(buffer, step->delay_ms);
-    wire_put_u8(buffer, step->has_error ? 1 : 0);
+    wire_put_u8(buffer, (uint8_t)((step->has_error ? STEP_HAS_ERROR : 0) |
+                                  (step->waits_for_children ? STEP_WAITS_FOR_CHILDREN : 0)));
     if (step->has_error) {
         wire_put_bytes(buffer, step->error_type);
         wire_put_bytes(buffer, step->error_message);
@@ -376,13 +379,16 @@ static void put_step(struct buffer *buffer, const struct operation *operation)
 static void get_step(struct decoder *decoder, struct operation *operation)
 {
     struct task_operation *step = &operation->task;
+    unsigned flags;
 
     *step = (struct task_operation){.id = get_id(decoder)};
     step->name = get_optional_label(decoder);
     decoder_require(decoder, step->name.size > 0, "a step has no name");
     step->epoch = wire_get_u64(&decoder->reader);
     step->delay_ms = get_number(decoder, 0, LIMIT_TTL_MS);
-    step->has_error = decoder_get_known(decoder, 2, "unknown flag of a step") == 1;
+    flags = decoder_get_known(decoder, STEP_FLAGS, "unknown flag of a step");
+    step->has_error = (flags & STEP_HAS_ERROR) != 0;
+    step->waits_for_children = (flags & STEP_WAITS_FOR_CHILDREN) != 0;
     if (step->has_error) {
         step->error_type = get_optional_label(decoder);
         step->error_message = get_limited(decoder, LIMIT_TASK_ERROR_BYTES);

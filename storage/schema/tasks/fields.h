@@ -54,6 +54,7 @@ struct task_operation {
     /* STEP has a value or an error, SUSPEND its timeout as the delay, and SIGNAL a value. */
     struct slice name;
     bool has_error;
+    bool waits_for_children; /* SUSPEND. Needs FEATURE_LEVEL_CHILDREN. */
 };
 
 struct poll_operation {
@@ -134,6 +135,7 @@ struct new_task {
     uint64_t timeout_ms; /* 0: none. */
     uint64_t retention_ms;
     uint64_t max_backoff_ms; /* 0: not given. Needs FEATURE_LEVEL_LONG_BACKOFF. */
+    struct slice parent;     /* Empty: null. Needs FEATURE_LEVEL_CHILDREN. */
 };
 
 /* One task as a value by itself. Borrows from @bytes. STATUS_CORRUPT, STATUS_UNSUPPORTED. */

@@ -40,6 +40,8 @@ const struct task_field task_fields[TASK_MAX_FIELDS + 1] = {
     {"retention_ms", TASK_FORM_DURATION, SETTING, KEPT(retention_ms), .most = LIMIT_TTL_MS,
      .otherwise = TASK_DEFAULT_RETENTION_MS, .shown_level = FEATURE_LEVEL_TASK_SETTINGS},
     {"blocks", TASK_FORM_ID, 0, KEPT(blocks)},
+    {"parent", TASK_FORM_ID, 0, KEPT(parent), .level = FEATURE_LEVEL_CHILDREN,
+     .shown_level = FEATURE_LEVEL_CHILDREN},
     {"when_busy", TASK_FORM_WORD, TASK_IN_SCHEDULE, GIVEN(when_busy), .words = when_busy_words},
     {"payload", TASK_FORM_JSON, TASK_IN_SCHEDULE, GIVEN(payload), .most = LIMIT_TASK_BYTES},
     {"delay_ms", TASK_FORM_DELAY, 0, GIVEN(delay_ms), .most = LIMIT_TTL_MS},
@@ -92,6 +94,14 @@ static bool is_valid(const struct task_field *field, const void *value)
     }
 }
 
+const char *task_child_conflict(struct slice parent, struct slice blocks, struct slice lane)
+{
+    if (parent.size == 0 || blocks.size + lane.size == 0) {
+        return NULL;
+    }
+    return blocks.size > 0 ? "blocks" : "lane";
+}
+
 bool task_row_has_valid_fields(const struct task_row *row)
 {
     for (const struct task_field *field = task_fields; field->name != NULL; field++) {
@@ -99,13 +109,14 @@ bool task_row_has_valid_fields(const struct task_row *row)
             return false;
         }
     }
-    return true;
+    return task_child_conflict(row->parent, row->blocks, row->lane) == NULL;
 }
 
 /* --- In the log and in schedules --- */
 
-/* Added to when_busy: max_backoff_ms follows the other fields. */
+/* Added to when_busy: max_backoff_ms and parent follow the other fields, in this order. */
 #define HAS_MAX_BACKOFF 128U
+#define HAS_PARENT      64U
 
 void new_task_encode(const struct new_task *task, struct buffer *buffer)
 {
@@ -118,7 +129,8 @@ void new_task_encode(const struct new_task *task, struct buffer *buffer)
     wire_put_bytes(buffer, task->blocks);
     wire_put_bytes(buffer, task->payload);
     wire_put_u8(buffer,
-                (uint8_t)(task->when_busy | (task->max_backoff_ms != 0 ? HAS_MAX_BACKOFF : 0)));
+                (uint8_t)(task->when_busy | (task->max_backoff_ms != 0 ? HAS_MAX_BACKOFF : 0) |
+                          (task->parent.size > 0 ? HAS_PARENT : 0)));
     wire_put_u8(buffer, (uint8_t)task->parallel);
     wire_put_u8(buffer, (uint8_t)task->priority);
     wire_put_u64(buffer, task->delay_ms);
@@ -130,12 +142,16 @@ void new_task_encode(const struct new_task *task, struct buffer *buffer)
     if (task->max_backoff_ms != 0) {
         wire_put_u64(buffer, task->max_backoff_ms);
     }
+    if (task->parent.size > 0) {
+        wire_put_bytes(buffer, task->parent);
+    }
 }
 
 void new_task_get(struct decoder *decoder, struct new_task *task)
 {
     unsigned when_busy;
     bool has_max_backoff;
+    bool has_parent;
 
     task->id = wire_get_bytes(&decoder->reader);
     task->agent_id = wire_get_bytes(&decoder->reader);
@@ -147,7 +163,8 @@ void new_task_get(struct decoder *decoder, struct new_task *task)
     task->payload = wire_get_bytes(&decoder->reader);
     when_busy = wire_get_u8(&decoder->reader);
     has_max_backoff = (when_busy & HAS_MAX_BACKOFF) != 0;
-    when_busy &= ~HAS_MAX_BACKOFF;
+    has_parent = (when_busy & HAS_PARENT) != 0;
+    when_busy &= ~(HAS_MAX_BACKOFF | HAS_PARENT);
     if (when_busy >= WHEN_BUSY_KINDS) {
         decoder_refuse(decoder, STATUS_UNSUPPORTED, "unknown value of when_busy");
         when_busy = WHEN_BUSY_QUEUE;
@@ -164,6 +181,10 @@ void new_task_get(struct decoder *decoder, struct new_task *task)
     task->max_backoff_ms = has_max_backoff ? wire_get_u64(&decoder->reader) : 0;
     decoder_require(decoder, has_max_backoff == (task->max_backoff_ms != 0),
                     "a number is out of range");
+    task->parent = has_parent ? wire_get_bytes(&decoder->reader) : slice_of(NULL, 0);
+    decoder_require(decoder, has_parent == (task->parent.size > 0), "invalid id");
+    decoder_require(decoder, task_child_conflict(task->parent, task->blocks, task->lane) == NULL,
+                    "invalid field of a child task");
     for (const struct task_field *field = task_fields; field->name != NULL; field++) {
         decoder_require(decoder, is_valid(field, (const uint8_t *)task + field->offset),
                         "invalid field of a task");

@@ -60,6 +60,10 @@ bool task_field_is_set(const struct task_field *field, const void *value);
 /* Copy to @row the fields that have all of @flags. */
 void new_task_copy(const struct new_task *task, unsigned flags, struct task_row *row);
 
+/* The name of a field that a child cannot have, or NULL. In a lane, a child could wait for an
+ * ancestor that waits for it. */
+const char *task_child_conflict(struct slice parent, struct slice blocks, struct slice lane);
+
 /* Are the table's fields in @row within their limits? */
 bool task_row_has_valid_fields(const struct task_row *row);
 

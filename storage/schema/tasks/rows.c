@@ -92,6 +92,10 @@ static const struct row_field task_row_fields[] = {
     ROW_FIELD_SINCE(5, task_row, steps),
     ROW_FIELD_SINCE(5, task_row, step_bytes),
     ROW_FIELD_SINCE(5, task_row, suspended_on),
+    ROW_FIELD_SINCE(6, task_row, parent),
+    ROW_FIELD_SINCE(6, task_row, children),
+    ROW_FIELD_SINCE(6, task_row, is_parent),
+    ROW_FIELD_SINCE(6, task_row, waits_for_children),
 };
 
 const char *const step_kinds[STEP_KINDS + 1] = {"step", "wait"};

@@ -100,7 +100,7 @@ struct task_row {
     /* If its last changes were side effects of actions on many tasks, such as moving up in its
      * lane: its revision before them. Else 0. */
     uint64_t revision_before_bulk;
-    bool has_earlier_parts; /* An import brought tasks that block it before the task itself. */
+    bool has_earlier_parts; /* An import brought parts or children before the task itself. */
     /* Where it stands. All records by which it is found follow from these (task.c). */
     bool is_active; /* It has one of its lane's places, from its turn to its end. */
     bool was_ended; /* The task that it blocks was told. */
@@ -110,6 +110,10 @@ struct task_row {
     uint64_t steps;        /* Its records of steps and waits. */
     uint64_t step_bytes;
     struct slice suspended_on; /* The wait that it is queued for; empty: null. */
+    struct slice parent;       /* Empty: null. */
+    uint64_t children;         /* Those that are unfinished. */
+    bool is_parent;            /* It has or had children. */
+    bool waits_for_children;   /* It is suspended, and becomes due when the last child ends. */
 };
 
 /* Stored: never change or reuse a number. */

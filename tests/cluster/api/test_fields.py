@@ -47,6 +47,7 @@ SAMPLES = {
     "max_tasks": 1300,
     "metadata": {"team": "sales"},
     "parallel": 2,
+    "parent": None,  # It excludes a lane, so children have their own test.
     "pause_ms": 7_200_000,
     "paused": True,
     "payload": {"pages": 3},
@@ -79,9 +80,9 @@ KINDS = {
 
 # The exceptions.
 NOT_STORED = {"when_busy", "delay_ms", "pause_ms"}  # They act when the request is executed.
-NOT_SCHEDULED = {"id", "blocks", "delay_ms", "run_at"}
+NOT_SCHEDULED = {"id", "blocks", "parent", "delay_ms", "run_at"}
 NOT_REPLACED = {"id", "parallel"}
-SAME_TO_REPLACE = {"agent_id", "type", "lane", "blocks"}  # Otherwise the new task is queued.
+SAME_TO_REPLACE = {"agent_id", "type", "lane", "blocks", "parent"}  # Or the new task is queued.
 NOT_MIRRORED = {
     "namespace": {"quotas"},
     "agent": {"max_starts_per_minute", "manual"},
@@ -306,7 +307,8 @@ def test_the_mirror_has_every_field(filled, postgres, kind):
 
 
 def arguments_for(task):
-    flags = [f"--set={name}={value}" for name, value in without(task, OPERANDS).items()]
+    fields = without(task, OPERANDS).items()
+    flags = [f"--set={name}={'' if value is None else value}" for name, value in fields]
     return [task["agent_id"], json.dumps(task["payload"]), *flags]
 
 
@@ -317,7 +319,7 @@ def test_task_create_sets_every_field_and_task_get_shows_it(ns):
 
     assert_has(ns.read("task"), task)
     shown = ns.cli("task", "get", "x")
-    for name, value in without(task, NOT_STORED | {"payload"}).items():
+    for name, value in without(task, NOT_STORED | {"payload", "parent"}).items():
         assert re.search(rf"\b{name}\W+{value}\b", shown), shown
 
 
@@ -349,6 +351,60 @@ def test_steps_are_listed_in_order_and_keep_every_field_in_an_export(ns, tmp_pat
     assert "waits for a signal" in copy.cli("task", "get", "x")
     assert "not waiting" not in copy.cli("task", "signal", "x", "a", "yes", "--string")
     assert re.search(r"wait +a +done .* yes", copy.cli("task", "steps", "x", "a", "--values"))
+
+
+def test_failures_are_listed_under_their_step(ns):
+    ns.cli("task", "create", "a", "--id=x")
+    poll = {"epoch": ns.call("PUT", "/agents/a/instances/i", {})["epoch"], "take": 1}
+    epoch = ns.call("POST", "/agents/a/instances/i/poll", poll)["tasks"][0]["epoch"]
+    error = {"type": "Busy", "message": "m"}
+    records = {
+        "$holdfast/failure/1": {"step": "pay", "error": error, "final": False},
+        "other": 1,
+        "$holdfast/failure/2": {"step": "never", "error": error, "final": True},
+        "$holdfast/failure/3": "not a failure",
+        "$holdfast/reset/1": None,
+        "pay": 2,
+    }
+    for name, value in records.items():
+        ns.call("POST", "/tasks/x/steps", {"epoch": epoch, "name": name, "value": value})
+
+    def rows(*words):
+        return [line.split()[1:4] for line in ns.cli("task", "steps", "x", *words).splitlines()[1:]]
+
+    pay = [["step", "pay", "done"], ["failure", "pay", "retried"]]
+    assert rows() == [["step", "other", "done"], ["failure", "never", "final"], *pay]
+    assert rows("pay") == pay
+    listed = json.loads(ns.cli("task", "steps", "x", "-ojson"))
+    assert [(row["name"], "value" in row) for row in listed["items"]] == [
+        ("other", False),
+        ("pay", False),
+    ]
+    assert [row["error"] for row in listed["failures"]] == [error, error]
+
+
+def test_children_are_listed_exported_and_mirrored(ns, postgres, tmp_path):
+    ns.cli("task", "create", "a", "--id=x")
+    poll = {"epoch": ns.call("PUT", "/agents/a/instances/i", {})["epoch"], "take": 1}
+    epoch = ns.call("POST", "/agents/a/instances/i/poll", poll)["tasks"][0]["epoch"]
+    ns.cli("namespace", "export", ns.name, tmp_path / "without.jsonl")
+    assert "parent" not in (tmp_path / "without.jsonl").read_text()  # 0.4.0 can import it.
+    ns.cli("task", "create", "a", "--id=child", "--set=parent=x")
+    wait = {"epoch": epoch, "name": "w", "timeout_ms": 10**9, "children": True}
+    ns.call("POST", "/tasks/x/suspend", wait)
+    copy = Namespace(ns.url)
+
+    ns.cli("namespace", "export", ns.name, tmp_path / "export.jsonl")
+    copy.cli("namespace", "import", copy.name, tmp_path / "export.jsonl")
+
+    (child,) = json.loads(copy.cli("task", "list", "--parent=x", "-ojson"))["items"]
+    assert (child["id"], child["parent"]) == ("child", "x")
+    assert "it has unfinished children" in copy.cli("task", "get", "x")
+    copy.cli("task", "cancel", "child")
+    assert copy.read("task")["suspended_on"] is None
+    query = "SELECT to_json(t) ->> 'parent' FROM holdfast_mirror.tasks t WHERE id = 'child'"
+    until(lambda: postgres.ask("SELECT to_regclass('holdfast_mirror.tasks')"))
+    assert until(lambda: postgres.ask(f"{query} AND namespace = '{copy.name}'")) == "x"
 
 
 def test_help_lists_every_field(filled):

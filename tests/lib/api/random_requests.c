@@ -65,7 +65,10 @@ static const struct {
              "(|,'when_busy':'(queue|replace|interrupt|reject)')"},
     {"new_task", "{'id':'<free_task>',<work>(||,'blocks':'<task>')(|||||,'delay_ms':<ms>|"
                  ",'delay_ms':0|,'run_at':'(1970-01-01|2023-11-15|9999-12-31)T00:00:00Z')}"},
-    {"new_tasks", "{'tasks':[<new_task>(|||,<new_task>(|,<new_task>))]}"},
+    {"child", "'id':'<free_task>','agent_id':'<agent>','parent':'<task>'(||,'user_id':'<user>'),"
+              "'retention_ms':(0|<ms>)"},
+    {"new_tasks", "{'tasks':[(<new_task>|<new_task>|<new_task>|{<child>})"
+                  "(||||,{<child>}|,<new_task>(|,<new_task>))]}"},
     {"delay", "(||,'delay_ms':(0|<ms>))"},
     {"fail", "{'epoch':<task_epoch>(|,'error':{'type':'t','message':'m'})"
              "(|,'retry':(true|false))<delay>}"},
@@ -94,7 +97,7 @@ static const struct {
     {"bulk", "'max_revision':<revision>(|||,'cursor':(null|'x'))"},
     {"line", "{'kind':('agent','id':'<agent>'|'item','key':'<key>','value':<value>|"
              "'session','id':'<session>'(|}\n{'kind':'event','session_id':'<session>',<event>)|"
-             "'task','id':'<free_task>',<work>(||,'blocks':'<task>')|"
+             "'task','id':'<free_task>',<work>(||,'blocks':'<task>')|'task',<child>|"
              "'schedule','id':'c',<cron>,'task':{<work>})}\n"},
     {"rights", "'rights':['(read|write):<ns>']"},
     {"hex", "0123456789abcde(0|f)"},
@@ -171,13 +174,14 @@ static const struct kind {
     {8, "POST", "<in>/tasks/<task>/steps", "<once>", "<step>"},
     {2, "GET", "<in>/tasks/<task>/steps(|?values|?kind=wait|?name=a&limit=1)", "", ""},
     {8, "POST", "<in>/tasks/<task>/suspend", "<once>",
-     "{'epoch':<task_epoch>,'name':'(a|b|c)','timeout_ms':(0|50|5000)}"},
+     "{'epoch':<task_epoch>,'name':'(a|b|c)','timeout_ms':(0|50|5000)(|,'children':true)}"},
     {4, "POST", "<in>/tasks/<task>/signal", "<once>", "<signal>"},
     {6, "POST", "<in>/tasks/<task>/cancel", "<once>", ""},
     {8, "POST", "<in>/tasks/<task>/retry", "<once>", "(|{'now':(true|false)})"},
     {5, "GET",
      "<in>/tasks(/<task>|?<page>(|&agent_id=<agent>)(||&session_id=<session>)(||&user_id=<user>)"
-     "(||&blocks=<task>)(|&status=(queued|running|succeeded|failed|cancelled))(|&values=true))",
+     "(|||&blocks=<task>|&parent=<task>)"
+     "(|&status=(queued|running|succeeded|failed|cancelled))(|&values=true))",
      "", ""},
     {3, "PUT", "<in>/schedules/(c|d)", "<write>", "{<cron>,'task':{<work>}}"},
     {2, "PATCH", "<in>/schedules/(c|d)", "<write>",

@@ -9,6 +9,7 @@
 
 #include "storage/tasks/agent.h"
 #include "storage/tasks/held.h"
+#include "storage/tasks/join.h"
 #include "storage/tasks/task.h"
 #include "tests/lib/storage/walked_counters.h"
 
@@ -244,7 +245,8 @@ static void expect_task(struct expected *expected, const struct task_row *row)
     expected->tasks++;
     expected->index += 2 + count_if(row->session_id.size > 0) + count_if(row->user_id.size > 0) +
                        count_if(row->blocks.size > 0) + count_if(row->status != TASK_SUCCEEDED) +
-                       count_if(task_is_kept_part(row));
+                       count_if(task_is_kept(row)) + count_if(row->parent.size > 0) +
+                       count_if(task_is_active_child(row));
     expected->ready += count_if(row->place == PLACE_READY);
     expected->lane_tasks += count_if(row->is_active) + count_if(row->place == PLACE_LANE);
     expected->held += count_if(row->status == TASK_RUNNING);
@@ -254,6 +256,7 @@ static void expect_task(struct expected *expected, const struct task_row *row)
     expected->running += count_if(row->status == TASK_RUNNING);
     assert_true(is_queued || row->place == PLACE_NONE);
     assert_true(row->suspended_on.size == 0 || (is_queued && row->due_ms == row->run_at_ms));
+    assert_true(!row->waits_for_children || row->suspended_on.size > 0);
     assert_true(row->place != PLACE_READY || row->blocked_by == 0);
     assert_true(row->lane.size > 0 || !row->is_active);
     assert_true(row->lane.size == 0 || row->is_active ||
@@ -284,13 +287,39 @@ static unsigned each_record(struct txn *txn, enum key_kind kind, record_cb cb, v
     return n;
 }
 
+static void check_children(struct txn *txn, uint64_t namespace_id, const struct task_row *parent)
+{
+    struct key prefix = key_task_index_prefix(namespace_id, TASK_BY_PARENT, parent->id);
+    struct task_row child;
+    struct cursor *cursor;
+    struct slice key;
+    struct slice id;
+    uint64_t unfinished = 0;
+    enum status status;
+
+    assert_int_equal(cursor_open(txn, &cursor), STATUS_OK);
+    status = cursor_seek(cursor, key_slice(&prefix), &key, &id);
+    while (status == STATUS_OK && slice_starts_with(key, key_slice(&prefix))) {
+        assert_int_equal(task_read(txn, namespace_id, id, &child), STATUS_OK);
+        if (!join_is_id_reused(&child, parent)) {
+            assert_true(parent->is_parent);
+            unfinished += count_if(task_is_unfinished(&child));
+        }
+        status = cursor_next(cursor, &key, &id);
+    }
+    cursor_close(cursor);
+    assert_int_equal(parent->children, unfinished);
+}
+
 static void on_task(struct txn *txn, struct slice key, struct slice payload, void *data)
 {
+    uint64_t namespace_id;
     struct task_row row;
+    struct slice id;
 
-    (void)txn;
-    (void)key;
+    assert_true(key_parse_id_name(key, KEY_TASK, &namespace_id, &id));
     assert_int_equal(task_row_decode(payload, &row), STATUS_OK);
+    check_children(txn, namespace_id, &row);
     expect_task(data, &row);
 }
 

@@ -114,6 +114,14 @@ static void records_of_tasks(void **state)
     check_record("agent", (struct import_record){IMPORT_AGENT, .agent = agent});
     check_record("task", (struct import_record){IMPORT_TASK,
                                                 .task = {task, {TEXT("1"), TEXT("2"), TEXT("3")}}});
+    check_record("task-child",
+                 (struct import_record){IMPORT_TASK, .task.row = {.id = TEXT("t"),
+                                                                  .agent_id = TEXT("a"),
+                                                                  .parallel = 1,
+                                                                  .max_attempts = 2,
+                                                                  .suspended_on = TEXT("w"),
+                                                                  .parent = TEXT("p"),
+                                                                  .waits_for_children = true}});
     check_record(
         "step", (struct import_record){IMPORT_STEP, .step = {TEXT("t"),
                                                              {STEP_KIND_WAIT, STEP_DONE, TEXT("w"),

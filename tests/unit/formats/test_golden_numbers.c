@@ -140,9 +140,10 @@ static const struct number key_kinds[] = {
 };
 
 static const struct number task_attributes[] = {
-    NUMBER(TASK_BY_NONE),   NUMBER(TASK_BY_AGENT),   NUMBER(TASK_BY_SESSION),
-    NUMBER(TASK_BY_USER),   NUMBER(TASK_BY_BLOCKED), NUMBER(TASK_BY_AGENT_STATUS),
-    NUMBER(TASK_BY_KEEPER),
+    NUMBER(TASK_BY_NONE),        NUMBER(TASK_BY_AGENT),   NUMBER(TASK_BY_SESSION),
+    NUMBER(TASK_BY_USER),        NUMBER(TASK_BY_BLOCKED), NUMBER(TASK_BY_AGENT_STATUS),
+    NUMBER(TASK_BY_KEEPER),      NUMBER(TASK_BY_PARENT),  NUMBER(TASK_BY_PARENT_ACTIVE),
+    NUMBER(TASK_BY_PARENT_KEPT),
 };
 
 static const struct number kinds_of_steps[] = {NUMBER(STEP_KIND_STEP), NUMBER(STEP_KIND_WAIT)};
@@ -239,7 +240,7 @@ static const struct number import_skips[] = {
 static const struct number due_kinds[] = {
     NUMBER(DUE_ITEM),  NUMBER(DUE_SESSION),  NUMBER(DUE_TOMBSTONE), NUMBER(DUE_IDEMPOTENCY),
     NUMBER(DUE_TASK),  NUMBER(DUE_INSTANCE), NUMBER(DUE_ERASURE),   NUMBER(DUE_TOKEN),
-    NUMBER(DUE_PARTS), NUMBER(DUE_IMPORT),   NUMBER(DUE_PARKED),
+    NUMBER(DUE_PARTS), NUMBER(DUE_IMPORT),   NUMBER(DUE_PARKED),    NUMBER(DUE_CHILDREN),
 };
 
 static const struct number purge_kinds[] = {

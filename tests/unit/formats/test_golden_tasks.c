@@ -83,7 +83,7 @@ static void operations_on_tasks(void **state)
 {
     struct new_task tasks[] = {
         {TEXT("t1"), TEXT("a"), TEXT("type"), TEXT("s"), TEXT("user"), TEXT("lane"), TEXT("t0"),
-         TEXT("{\"n\":1}"), WHEN_BUSY_INTERRUPT, 2, 3, 4, 5, 6, 7, 8, 9, 0},
+         TEXT("{\"n\":1}"), WHEN_BUSY_INTERRUPT, 2, 3, 4, 5, 6, 7, 8, 9, .max_backoff_ms = 0},
         {.id = TEXT("t2"), .agent_id = TEXT("a"), .parallel = 1, .max_attempts = 1}};
     const struct task_operation task = {TEXT("t1"), 1,     TEXT("[1]"), TEXT("type"),   TEXT("no"),
                                         true,       false, 2,           .is_now = false};
@@ -105,6 +105,16 @@ static void operations_on_tasks(void **state)
         "task_suspend", "ns",
         (struct operation){OPERATION_TASK_SUSPEND,
                            .task = {TEXT("t1"), .name = TEXT("n"), .epoch = 1, .delay_ms = 2}});
+    check_operation("task_suspend-children", "ns",
+                    (struct operation){OPERATION_TASK_SUSPEND,
+                                       .task = {TEXT("t1"), .name = TEXT("n"), .epoch = 1,
+                                                .waits_for_children = true}});
+    check_operation(
+        "tasks_create-parent", "ns",
+        (struct operation){
+            OPERATION_TASKS_CREATE,
+            .tasks = {1, &(struct new_task){TEXT("t1"), TEXT("a"), .parallel = 1, .max_attempts = 2,
+                                            .max_backoff_ms = 3, .parent = TEXT("p")}}});
     check_operation(
         "task_signal", "ns",
         (struct operation){OPERATION_TASK_SIGNAL,
@@ -265,6 +275,9 @@ static void rows(void **state)
     check_task_row("task_row-steps",
                    (struct task_row){
                        .id = TEXT("t1"), .steps = 1, .step_bytes = 2, .suspended_on = TEXT("w")});
+    check_task_row(
+        "task_row-children",
+        (struct task_row){.id = TEXT("t1"), .parent = TEXT("p"), .children = 2, .is_parent = true});
     check_step_row("step_row",
                    (struct step_row){STEP_KIND_WAIT, STEP_TIMED_OUT, TEXT("w"), 1, TEXT("2"),
                                      TEXT("error"), TEXT("message"), 3, 4, 5});

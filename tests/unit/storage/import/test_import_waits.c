@@ -1,4 +1,4 @@
-/* Importing the steps and waits of tasks. */
+/* Importing the steps, waits and children of tasks. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -19,7 +19,7 @@
 
 static struct import_fixture *begin(void **state)
 {
-    import_do(*state, (struct operation){OPERATION_FEATURE_RAISE, .feature_level = 4});
+    import_do(*state, (struct operation){OPERATION_FEATURE_RAISE, .feature_level = 5});
     import_begin(*state, IMPORT_CREATE);
     return *state;
 }
@@ -86,6 +86,49 @@ static void records_beyond_the_limit_are_reported(void **state)
     }
 }
 
+#define PARENT                                                                                     \
+    "{'kind':'task','id':'t','agent_id':'a','lane':'l','suspended_on':'w','waits_for_children':"   \
+    "true,'children':7,'run_at':" IMPORT_IN_MINUTE "}\n"
+#define CHILD(id, more) "{'kind':'task','id':'" id "','agent_id':'a','parent':'t'" more "}\n"
+
+static void the_count_of_children_is_rebuilt_in_any_order(void **state)
+{
+    struct import_fixture *f = begin(state);
+
+    import_lines(f, CHILD("early", "") PARENT CHILD("late", ",'session_id':'s'")
+                        CHILD("old", ",'status':'succeeded','ended_at':" IMPORT_MONTH_AGO));
+    import_assert_skipped(f, "");
+    import_end(f);
+    assert_int_equal(import_task_row(f, "t").children, 2);
+    assert_true(import_task_row(f, "t").is_active);
+    import_do(f, (struct operation){OPERATION_TASK_CANCEL, .task.id = slice_of_string("early")});
+    assert_int_equal(import_task_row(f, "t").place, PLACE_NONE);
+    import_do(f, (struct operation){OPERATION_TASK_CANCEL, .task.id = slice_of_string("late")});
+    assert_int_equal(import_task_row(f, "t").place, PLACE_READY);
+}
+
+static void a_child_that_ends_with_its_import_wakes_the_parent(void **state)
+{
+    struct import_fixture *f = begin(state);
+
+    import_lines(f, PARENT CHILD("c", ",'status':'running','cancelling':true"));
+    import_end(f);
+    assert_int_equal(import_task_row(f, "t").place, PLACE_READY);
+}
+
+static void children_of_an_ended_parent_are_cancelled_and_a_cycle_is_broken(void **state)
+{
+    struct import_fixture *f = begin(state);
+
+    import_lines(f, CHILD("early", "") "{'kind':'task','id':'t','agent_id':'a','status':'failed','"
+                                       "parent':'early'}\n" CHILD("late", ""));
+    import_end(f);
+    import_wait_ms(f, 2);
+    assert_int_equal(import_task_row(f, "t").parent.size, 0);
+    assert_int_equal(import_task_row(f, "early").status, TASK_CANCELLED);
+    assert_int_equal(import_task_row(f, "late").status, TASK_CANCELLED);
+}
+
 static void a_status_must_agree_with_the_other_fields(void **state)
 {
     static const char *const members[] = {
@@ -117,6 +160,9 @@ int main(void)
         TEST(a_deadline_may_come_before_its_record),
         TEST(a_timeout_holds_on_an_earlier_clock),
         TEST(records_beyond_the_limit_are_reported),
+        TEST(the_count_of_children_is_rebuilt_in_any_order),
+        TEST(a_child_that_ends_with_its_import_wakes_the_parent),
+        TEST(children_of_an_ended_parent_are_cancelled_and_a_cycle_is_broken),
         TEST(a_status_must_agree_with_the_other_fields),
     };
 

@@ -2,8 +2,8 @@
  *
  * They are keyed by the task's object id, so they become unreadable with the task, and maintenance
  * removes them later. The task's row counts them. Only the apply thread, except for step_list(). */
-#ifndef HOLDFAST_STORAGE_TASKS_STEP_H
-#define HOLDFAST_STORAGE_TASKS_STEP_H
+#ifndef HOLDFAST_STORAGE_TASKS_STEPS_STEP_H
+#define HOLDFAST_STORAGE_TASKS_STEPS_STEP_H
 
 #include "storage/state/expiry.h"
 #include "storage/state/view.h"
@@ -13,8 +13,12 @@
 MUST_USE enum status step_read(struct txn *txn, const struct task_row *task, enum step_kind kind,
                                struct slice name, struct step_row *step);
 
+/* How many records a task can have. */
+uint64_t step_limit(const struct execution *execution);
+
 /* Is @task within its limits with the new record @step? */
-bool step_fits(const struct task_row *task, const struct step_row *step);
+bool step_fits(const struct execution *execution, const struct task_row *task,
+               const struct step_row *step);
 
 /* Store a new record. A seq of 0 becomes the next one. task_save() has to follow. */
 MUST_USE enum status step_add(struct execution *execution, struct task_row *task,

@@ -1,5 +1,6 @@
-#include "storage/tasks/step.h"
+#include "storage/tasks/steps/step.h"
 
+#include "storage/schema/feature.h"
 #include "storage/state/view_walk.h"
 
 #define PURGE_UNIT_BYTES 8192U /* So many bytes count as one more record of a purge. */
@@ -22,9 +23,16 @@ static uint64_t bytes_of(const struct step_row *step)
     return step->name.size + step->value.size + step->error_type.size + step->error_message.size;
 }
 
-bool step_fits(const struct task_row *task, const struct step_row *step)
+uint64_t step_limit(const struct execution *execution)
 {
-    return task->steps < LIMIT_TASK_STEPS &&
+    return execution->feature_level >= FEATURE_LEVEL_MANY_STEPS ? LIMIT_TASK_STEPS
+                                                                : FEATURE_FEW_STEPS;
+}
+
+bool step_fits(const struct execution *execution, const struct task_row *task,
+               const struct step_row *step)
+{
+    return task->steps < step_limit(execution) &&
            task->step_bytes + bytes_of(step) <= LIMIT_TASK_STEP_BYTES;
 }
 

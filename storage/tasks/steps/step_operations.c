@@ -3,7 +3,7 @@
 #include "storage/tasks/action.h"
 #include "storage/tasks/life.h"
 #include "storage/tasks/operations.h"
-#include "storage/tasks/step.h"
+#include "storage/tasks/steps/step.h"
 
 static enum status refuse(struct operation_result *result, enum outcome outcome)
 {
@@ -66,7 +66,7 @@ enum status execute_task_step(struct execution *execution, const struct operatio
         step.error_type = given->error_type;
         step.error_message = given->error_message;
     }
-    if (!step_fits(&was, &step)) {
+    if (!step_fits(execution, &was, &step)) {
         return refuse(result, OUTCOME_STEPS_FULL);
     }
     task = was;
@@ -75,16 +75,19 @@ enum status execute_task_step(struct execution *execution, const struct operatio
     return status == STATUS_OK ? task_save(execution, &was, &task) : status;
 }
 
-/* If @wait already has its outcome, the task is due at once, so no signal is missed. */
+/* If @wait already has its outcome, or the children have finished, the task is due at once, so no
+ * signal or end of a child is missed. */
 static enum status release_for(struct execution *execution, const struct step_row *wait,
-                               const struct task_row *was, struct task_row *task)
+                               bool waits_for_children, const struct task_row *was,
+                               struct task_row *task)
 {
     struct life_return how = {.has_delay = true};
     enum status status = life_note_return(execution, task);
 
     if (status == STATUS_OK && step_is_overdue(wait, execution->now_ms)) {
         status = step_time_out(execution, task, wait->name);
-    } else if (wait->status == STEP_WAITING) {
+    } else if (wait->status == STEP_WAITING && (!waits_for_children || task->children > 0)) {
+        task->waits_for_children = waits_for_children;
         task->suspended_on = wait->name;
         how.delay_ms = wait->until_ms - execution->now_ms;
     }
@@ -111,13 +114,13 @@ enum status execute_task_suspend(struct execution *execution, const struct opera
     task = was;
     status = step_read(execution->txn, &was, STEP_KIND_WAIT, given->name, &wait);
     if (status == STATUS_NOT_FOUND) {
-        if (!step_fits(&was, &wait)) {
+        if (!step_fits(execution, &was, &wait)) {
             return refuse(result, OUTCOME_STEPS_FULL);
         }
         status = add_progress(execution, &task, &wait);
     }
     if (status == STATUS_OK) {
-        status = release_for(execution, &wait, &was, &task);
+        status = release_for(execution, &wait, given->waits_for_children, &was, &task);
     }
     action_answer(execution, &task, result);
     return status;
@@ -132,8 +135,8 @@ static enum status store_signal(struct execution *execution, const struct task_o
 
     if (status == STATUS_NOT_FOUND) {
         *wait = ended_record(execution, STEP_KIND_WAIT, given);
-        return step_fits(task, wait) ? step_add(execution, task, wait)
-                                     : refuse(result, OUTCOME_STEPS_FULL);
+        return step_fits(execution, task, wait) ? step_add(execution, task, wait)
+                                                : refuse(result, OUTCOME_STEPS_FULL);
     }
     if (status != STATUS_OK) {
         return status;
