@@ -66,15 +66,19 @@ static void print_member(struct cli *cli, const char *lead, const json_t *object
     }
 }
 
-static void print_waiting(struct cli *cli, const json_t *waiting)
+static void print_waiting(struct cli *cli, const json_t *task)
 {
+    const json_t *waiting = json_object_get(task, "waiting");
     const char *reason = json_string_value(json_object_get(waiting, "reason"));
     size_t start = cli->out.size;
 
     if (reason == NULL) {
         return;
     }
-    buffer_append_format(&cli->out, "\nThe task is waiting because %s", explain(reason));
+    buffer_append_format(&cli->out, "\nThe task is waiting because %s",
+                         json_is_true(json_object_get(task, "waits_for_children"))
+                             ? "it has unfinished children"
+                             : explain(reason));
     print_member(cli, " (", waiting, "reason");
     print_member(cli, ", task ", waiting, "task_id");
     print_member(cli, ", until ", waiting, "until");
@@ -115,7 +119,7 @@ void cli_print_task(struct cli *cli, json_t *task)
     (void)json_object_del(fields, "attempts");
     cli_print_document(cli, fields);
     json_decref(fields);
-    print_waiting(cli, json_object_get(task, "waiting"));
+    print_waiting(cli, task);
     print_attempts(cli, json_object_get(task, "attempts"));
 }
 

@@ -1,41 +1,87 @@
 /* holdfast task steps and task signal. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
 #include "tools/agents/cli_agent_commands.h"
 #include "tools/cli/cli_run.h"
 
+/* The clients store their own data in records with these names (docs/api/steps.md). */
+#define OWN_PREFIX     "$holdfast/"
+#define FAILURE_PREFIX OWN_PREFIX "failure/"
+
 struct ordered {
-    json_int_t seq;
+    json_int_t place; /* The seq of the record, or of the step that a failure belongs to. */
+    json_int_t rank;  /* 0, or the seq of a failure. */
     json_t *record;
 };
 
-static int compare_seqs(const void *a, const void *b)
+static int compare_places(const void *a, const void *b)
 {
-    json_int_t left = ((const struct ordered *)a)->seq;
-    json_int_t right = ((const struct ordered *)b)->seq;
+    const struct ordered *left = a;
+    const struct ordered *right = b;
+    json_int_t difference =
+        left->place != right->place ? left->place - right->place : left->rank - right->rank;
 
-    return (left > right) - (left < right);
+    return (difference > 0) - (difference < 0);
 }
 
-/* The API orders them by kind and name. */
-static void sort_by_seq(struct cli *cli, json_t *page)
+static bool has_prefix(const json_t *record, const char *prefix)
 {
-    json_t *records = json_object_get(page, "items");
+    return strncmp(cli_text_of(record, "name"), prefix, strlen(prefix)) == 0;
+}
+
+static bool has_kind(const json_t *record, const char *kind)
+{
+    return strcmp(cli_text_of(record, "kind"), kind) == 0;
+}
+
+/* By seq, with each failure under its step. The API orders records by kind and name. */
+static void sort_records(json_t *records)
+{
     size_t n = json_array_size(records);
     struct ordered *list = memory_new_zeroed(n + 1, sizeof *list);
+    json_t *steps = json_object();
 
-    (void)cli;
     for (size_t i = 0; i < n; i++) {
-        list[i].record = json_incref(json_array_get(records, i));
-        list[i].seq = cli_number_of(list[i].record, "seq");
+        json_t *record = json_array_get(records, i);
+
+        if (has_kind(record, "step")) {
+            CHECK(json_object_set_nocheck(steps, cli_text_of(record, "name"), record) == 0);
+        }
     }
-    qsort(list, n, sizeof *list, compare_seqs);
+    for (size_t i = 0; i < n; i++) {
+        json_t *record = json_incref(json_array_get(records, i));
+        const json_t *step = json_object_get(steps, cli_text_of(record, "name"));
+        json_int_t seq = cli_number_of(record, "seq");
+
+        list[i] = has_kind(record, "failure") && step != NULL
+                      ? (struct ordered){cli_number_of(step, "seq"), seq, record}
+                      : (struct ordered){seq, 0, record};
+    }
+    qsort(list, n, sizeof *list, compare_places);
     for (size_t i = 0; i < n; i++) {
         CHECK(json_array_set_new(records, i, list[i].record) == 0);
     }
+    json_decref(steps);
     free(list);
+}
+
+/* A row like a record, with the name and the error from the value of @record. NULL: that value is
+ * not a failure. */
+static json_t *describe_failure(const json_t *record)
+{
+    json_t *value = json_loads(cli_text_of(record, "value"), JSON_ALLOW_NUL, NULL);
+    const char *status = json_is_true(json_object_get(value, "final")) ? "final" : "retried";
+    json_t *row =
+        json_pack("{s:s, s:O, s:O, s:s, s:O, s:O}", "kind", "failure", "name",
+                  json_object_get(value, "step"), "seq", json_object_get(record, "seq"), "status",
+                  json_is_true(json_object_get(value, "discarded")) ? "discarded" : status, "error",
+                  json_object_get(value, "error"), "ended_at", json_object_get(record, "ended_at"));
+
+    json_decref(value);
+    return row;
 }
 
 static void print_records(struct cli *cli, const json_t *records)
@@ -67,21 +113,93 @@ static void print_records(struct cli *cli, const json_t *records)
 
 static void print_page(struct cli *cli, const json_t *page)
 {
-    print_records(cli, json_object_get(page, "items"));
+    json_t *rows = json_copy(json_object_get(page, "items"));
+
+    (void)json_array_extend(rows, json_object_get(page, "failures")); /* May be absent. */
+    sort_records(rows);
+    print_records(cli, rows);
+    json_decref(rows);
 }
 
-static enum cli_exit run_steps(struct cli *cli)
+/* @name: NULL for all records. */
+static enum cli_exit fetch_records(struct cli *cli, const char *name, bool with_values,
+                                   json_t **page)
 {
     struct client_request request = cli_request_for(cli, "GET", "tasks/", "/steps");
 
     cli_add_query(&request, "limit", "500");
-    if (cli->options->n_operands > 1) {
-        cli_add_query(&request, "name", cli->options->operands[1]);
+    if (name != NULL) {
+        cli_add_query(&request, "name", name);
     }
-    if (cli_given(cli->options, CLI_VALUES)) {
+    if (with_values) {
         cli_add_query(&request, "values", "true");
     }
-    return cli_show_list(cli, &request, sort_by_seq, print_page);
+    cli_add_list_flags(cli, &request);
+    return cli_fetch_list(cli, &request, page);
+}
+
+static bool has_failures(const json_t *page)
+{
+    const json_t *records = json_object_get(page, "items");
+
+    for (size_t i = 0; i < json_array_size(records); i++) {
+        if (has_prefix(json_array_get(records, i), FAILURE_PREFIX)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Leave the handler's records in "items", and move the failures to "failures". */
+static void arrange(const struct cli *cli, const char *name, json_t *page)
+{
+    const json_t *records = json_object_get(page, "items");
+    json_t *failures = json_array();
+    json_t *items = json_array();
+
+    for (size_t i = 0; i < json_array_size(records); i++) {
+        json_t *record = json_array_get(records, i);
+        json_t *failure = has_prefix(record, FAILURE_PREFIX) ? describe_failure(record) : NULL;
+        json_t *row = failure != NULL ? failure : record;
+        bool is_wanted = name != NULL ? strcmp(name, cli_text_of(row, "name")) == 0
+                                      : !has_prefix(row, OWN_PREFIX);
+
+        if (!cli_given(cli->options, CLI_VALUES)) {
+            (void)json_object_del(record, "value"); /* May be absent. */
+        }
+        if (is_wanted) {
+            CHECK(json_array_append(failure != NULL ? failures : items, row) == 0);
+        }
+        json_decref(failure);
+    }
+    sort_records(items);
+    sort_records(failures);
+    if (json_array_size(failures) > 0) {
+        CHECK(json_object_set(page, "failures", failures) == 0);
+    }
+    json_decref(failures);
+    CHECK(json_object_set_new(page, "items", items) == 0);
+}
+
+static enum cli_exit run_steps(struct cli *cli)
+{
+    const char *name = cli->options->n_operands > 1 ? cli->options->operands[1] : NULL;
+    bool with_values = cli_given(cli->options, CLI_VALUES);
+    json_t *page;
+    enum cli_exit code = fetch_records(cli, NULL, false, &page);
+
+    /* Values can be large, but only a failure's value names its step. */
+    if (code == CLI_OK && (with_values || has_failures(page))) {
+        const char *only = has_failures(page) ? NULL : name;
+
+        json_decref(page);
+        code = fetch_records(cli, only, true, &page);
+    }
+    if (code == CLI_OK) {
+        arrange(cli, name, page);
+        cli_show_page(cli, page, print_page);
+    }
+    return code;
 }
 
 static void print_signal(struct cli *cli, const json_t *records)
@@ -125,7 +243,10 @@ const struct cli_command cli_step_commands[] = {
         .least_operands = 1,
         .most_operands = 2,
         .summary = "list a task's steps and waits, oldest first",
-        .text = "Examples:\n"
+        .text = "A step's failed executions follow it, with the kind \"failure\". With -o json, "
+                "they are in \"failures\".\n"
+                "\n"
+                "Examples:\n"
                 "  holdfast task steps hello\n"
                 "  holdfast task steps hello approval --values -o json\n",
         .flags = CLI_READ_FLAGS | CLI_FLAG(VALUES),

@@ -115,6 +115,8 @@ const struct cli_flag_info cli_flags[N_CLI_FLAGS] = {
     [CLI_SESSION] = {"session", 0, VALUE_REQUIRED, "ID", SCOPE_LISTED, "session id"},
     [CLI_BLOCKS] = {"blocks", 0, VALUE_REQUIRED, "ID", SCOPE_LISTED,
                     "only the tasks that block task ID"},
+    [CLI_PARENT] = {"parent", 0, VALUE_REQUIRED, "ID", SCOPE_LISTED,
+                    "only the children of task ID"},
     [CLI_NOW] = {"now", 0, VALUE_NONE, NULL, SCOPE_LISTED,
                  "if the task is queued, skip its backoff or delay"},
     [CLI_ERROR] = {"error", 0, VALUE_REQUIRED, "TYPE", SCOPE_LISTED,

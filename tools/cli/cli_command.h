@@ -114,6 +114,7 @@ enum cli_flag {
     CLI_FULL_SPEED,
     CLI_SET,
     CLI_VALUES,
+    CLI_PARENT,
     N_CLI_FLAGS
 };
 

@@ -295,6 +295,17 @@ static void print_page(struct cli *cli, const json_t *page)
     buffer_close(&text);
 }
 
+void cli_show_page(struct cli *cli, json_t *page,
+                   void (*print)(struct cli *cli, const json_t *page))
+{
+    if (cli->options->as_json) {
+        print_page(cli, page);
+    } else {
+        print(cli, page);
+    }
+    json_decref(page);
+}
+
 enum cli_exit cli_show_list(struct cli *cli, struct client_request *request,
                             void (*arrange)(struct cli *cli, json_t *page),
                             void (*print)(struct cli *cli, const json_t *page))
@@ -310,12 +321,7 @@ enum cli_exit cli_show_list(struct cli *cli, struct client_request *request,
     if (arrange != NULL) {
         arrange(cli, page);
     }
-    if (cli->options->as_json) {
-        print_page(cli, page);
-    } else {
-        print(cli, page);
-    }
-    json_decref(page);
+    cli_show_page(cli, page, print);
     return CLI_OK;
 }
 

@@ -64,6 +64,10 @@ enum cli_exit cli_show_list(struct cli *cli, struct client_request *request,
                             void (*arrange)(struct cli *cli, json_t *page),
                             void (*print)(struct cli *cli, const json_t *page));
 
+/* Print what cli_fetch_list() gave in that way, and release it. */
+void cli_show_page(struct cli *cli, json_t *page,
+                   void (*print)(struct cli *cli, const json_t *page));
+
 /* Send @request, and print the row that comes back, or its "items": as JSON, or by @print. */
 enum cli_exit cli_show_row(struct cli *cli, struct client_request *request,
                            void (*print)(struct cli *cli, const json_t *rows));

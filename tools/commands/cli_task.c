@@ -256,11 +256,8 @@ static enum cli_exit run_task_list(struct cli *cli)
     static const struct {
         enum cli_flag flag;
         const char *name;
-    } filters[] = {{CLI_AGENT, "agent_id"},
-                   {CLI_USER, "user_id"},
-                   {CLI_SESSION, "session_id"},
-                   {CLI_BLOCKS, "blocks"},
-                   {CLI_STATUS, "status"}};
+    } filters[] = {{CLI_AGENT, "agent_id"}, {CLI_USER, "user_id"},  {CLI_SESSION, "session_id"},
+                   {CLI_BLOCKS, "blocks"},  {CLI_PARENT, "parent"}, {CLI_STATUS, "status"}};
     struct client_request request = cli_request(cli, "GET", "tasks", NULL);
 
     for (size_t i = 0; i < sizeof filters / sizeof *filters; i++) {
@@ -287,7 +284,9 @@ static void explain_cancel(const json_t *task)
 
 static void explain_retry(const json_t *task)
 {
-    if (json_is_string(json_object_get(task, "suspended_on"))) {
+    if (json_is_true(json_object_get(task, "waits_for_children"))) {
+        cli_warn("nothing was changed: the task is waiting for its children");
+    } else if (json_is_string(json_object_get(task, "suspended_on"))) {
         cli_warn("nothing was changed: the task is waiting for a signal");
     } else if (has_status(task, "queued")) {
         cli_warn("nothing was changed: the task has not failed permanently and is queued to run at "
@@ -476,9 +475,10 @@ const struct cli_command cli_task_commands[] = {
         .summary = "list tasks, newest first",
         .text = "Examples:\n"
                 "  holdfast task list --agent coder --status failed\n"
-                "  holdfast task list --blocks sum\n",
+                "  holdfast task list --blocks sum\n"
+                "  holdfast task list --parent hello\n",
         .flags = CLI_READ_FLAGS | CLI_LIST_FLAGS | CLI_FLAG(AGENT) | CLI_FLAG(USER) |
-                 CLI_FLAG(SESSION) | CLI_FLAG(BLOCKS) | CLI_FLAG(STATUS),
+                 CLI_FLAG(SESSION) | CLI_FLAG(BLOCKS) | CLI_FLAG(PARENT) | CLI_FLAG(STATUS),
         .run = run_task_list,
     },
     {
