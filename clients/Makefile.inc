@@ -11,6 +11,8 @@ client_tests = \
 	clients/python/tests/test_chat_turn.py \
 	clients/python/tests/test_contract.py \
 	clients/python/tests/test_drafts.py \
+	clients/python/tests/test_step_property.py \
+	clients/python/tests/test_step_replay.py \
 	clients/python/tests/test_step_rules.py \
 	clients/python/tests/test_steps.py \
 	clients/python/tests/test_testing.py \
@@ -23,6 +25,8 @@ client_tests = \
 	clients/typescript/test/drafts.test.js \
 	clients/typescript/test/hooks.test.js \
 	clients/typescript/test/lock.test.js \
+	clients/typescript/test/step-property.test.js \
+	clients/typescript/test/step-replay.test.js \
 	clients/typescript/test/steps.test.js \
 	clients/typescript/test/testing.test.js \
 	clients/typescript/test/worker.test.js \
@@ -34,6 +38,7 @@ EXTRA_DIST += tests/cluster/api/test_fields.py
 clients_tests = \
 	clients/python/tests/full/_async/test_methods.py \
 	clients/python/tests/full/_sync/test_methods.py \
+	clients/python/tests/full/test_children.py \
 	clients/python/tests/full/test_dev_node.py \
 	clients/python/tests/full/test_example.py \
 	clients/python/tests/full/test_failover.py \
@@ -60,6 +65,7 @@ clients_tests = \
 	clients/typescript/test/full/ai.test.js \
 	clients/typescript/test/full/busy-worker.test.js \
 	clients/typescript/test/full/answers.test.js \
+	clients/typescript/test/full/children.test.js \
 	clients/typescript/test/full/example.test.js \
 	clients/typescript/test/full/express-session.test.js \
 	clients/typescript/test/full/failover.test.js \

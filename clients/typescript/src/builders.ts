@@ -54,16 +54,16 @@ export const TASK: is.ShapeOf<ScheduleFields['task']> = {
   retention_ms: is.orNull(is.milliseconds),
 }
 
-const newTask = is.object(
-  {
-    id: is.orNull(is.id),
-    ...TASK,
-    blocks: is.orNull(is.id),
-    delay_ms: is.orNull(is.milliseconds),
-    run_at: is.orNull(is.time),
-  } satisfies is.ShapeOf<NewTask>,
-  ['agent_id'],
-)
+export const NEW_TASK: is.ShapeOf<NewTask> = {
+  id: is.orNull(is.id),
+  ...TASK,
+  blocks: is.orNull(is.id),
+  parent: is.orNull(is.id),
+  delay_ms: is.orNull(is.milliseconds),
+  run_at: is.orNull(is.time),
+}
+
+const newTask = is.object(NEW_TASK, ['agent_id'])
 const EVENT: is.ShapeOf<NewEvent> = { id: is.orNull(is.id), type: is.label, data: is.json }
 const newEvents = is.listOf(is.object(EVENT, ['type', 'data']), 256)
 

@@ -27,6 +27,7 @@ export class List<Row, Extra = unknown> implements AsyncIterable<Row> {
     path: string,
     options: ListOptions & Pick<SendOptions, 'background'>,
     convert = (row: object): Row => row as Row,
+    isWanted: (row: Row) => boolean = () => true,
   ) {
     const { signal, deadline_ms, consistency, min_revision, background, ...query } = options
     this.#page = async (cursor) => {
@@ -38,7 +39,7 @@ export class List<Row, Extra = unknown> implements AsyncIterable<Row> {
         min_revision,
         background,
       })
-      return { ...page, items: page.items.map(convert) }
+      return { ...page, items: page.items.map(convert).filter(isWanted) }
     }
   }
 

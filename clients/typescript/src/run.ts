@@ -2,6 +2,7 @@
 import * as is from './arguments.js'
 import { pathOf } from './builders.js'
 import { call } from './call.js'
+import type { ChildOutcome, NewChild } from './children.js'
 import type { Client } from './client.js'
 import type { Cluster, Scope } from './cluster.js'
 import type { Completions } from './completions.js'
@@ -10,7 +11,8 @@ import { Fenced, HoldfastError, InvalidArgument, isInvalidRequest, messageOf } f
 import { runInside } from './hooks.js'
 import { repeatable, write, type Operation } from './operation.js'
 import type { RunningStep } from './step-body.js'
-import { STEPS, Steps, failureAfterRefusal, labelOf, type Ending, type Suspension } from './steps.js'
+import { failureAfterRefusal, labelOf, type StepOptions } from './step-rules.js'
+import { STEPS, Steps, type Ending, type Suspension } from './steps.js'
 import {
   Fail,
   HandlerStuck,
@@ -21,7 +23,7 @@ import {
   type StopReason,
 } from './task-errors.js'
 import { Backoff, TIMED_OUT, sleep, within } from './time.js'
-import { collectInto, type Step, type Transaction } from './transaction.js'
+import { collectInto, transactionOf, type Step, type Transaction } from './transaction.js'
 import type { ErrorFields, Stored, Task } from './types.js'
 
 // How long a stopped handler may take before it is reported. Nodes wait 30 s for a cancelled one.
@@ -38,8 +40,16 @@ interface Internals {
 type Lazy = 'signal' | 'stop_reason' | 'effects' | 'client'
 type Outcome = Ending | { result: unknown }
 
+type Children = <Result = unknown>(
+  name: string,
+  tasks: readonly NewChild[],
+  options: { timeout_ms: number },
+) => Promise<ChildOutcome<Result>[]>
+/** The method hides the row's count. This type only lets programs pass a running task where a `Task` is expected. */
+type RowsCount = number
+
 /** What a handler gets: the task's row, and the means to work on it. */
-export interface RunningTask<Payload = unknown> extends Omit<Task, 'payload' | 'result' | 'duplicate'> {
+export interface RunningTask<Payload = unknown> extends Omit<Task, 'payload' | 'result' | 'duplicate' | 'children'> {
   payload: Payload
   /** Aborts with `TaskStopped` when the handler should stop. */
   readonly signal: AbortSignal
@@ -55,7 +65,9 @@ export interface RunningTask<Payload = unknown> extends Omit<Task, 'payload' | '
   /** Stores up to 16 KiB of JSON, which the next attempt finds in `progress`. */
   saveProgress(progress: unknown): Promise<void>
   /** Executes `work` and stores its value under `name`. Later runs of the handler get that value without executing it. */
-  step<Value>(name: string, work: (step: RunningStep) => Value): Promise<Stored<Awaited<Value>>>
+  step<Value>(name: string, work: (step: RunningStep) => Value, options?: StepOptions): Promise<Stored<Awaited<Value>>>
+  /** Creates the tasks once, waits for all of them without holding a worker, and returns their outcomes in that order. */
+  children: Children & RowsCount
   /** Waits for `tasks.signal()` without holding a worker; the handler then runs again. Undefined after the timeout. */
   waitFor<Value = unknown>(name: string, options: { timeout_ms: number }): Promise<{ value: Value } | undefined>
   /** A wait without a result. A signal with this name ends it early. */
@@ -75,6 +87,8 @@ export interface RunContext {
   describeError?: (error: unknown, task: Task) => ErrorFields
   /** Aborts when the worker sends nothing more. */
   silenced: AbortSignal
+  /** The worker is closing, and begins no more steps. */
+  isLeaving(): boolean
 }
 
 /** Repeats the request until it is answered, or the worker sends nothing more. */
@@ -229,12 +243,15 @@ export class Run {
         is.json(progress, 'progress')
         await call(this.#scope(), this.#request('progress', { progress }))
       },
-      step: (name, work) => this.#getSteps().step(name, work) as Promise<never>,
+      step: (name, work, options) => this.#getSteps().step(name, work, options) as Promise<never>,
       waitFor: (name, options) => this.#getSteps().wait(name, options) as Promise<never>,
       sleep: (name, ms) => this.#getSteps().wait(name, { timeout_ms: ms }, () => undefined) as Promise<void>,
       [STEPS]: this.#getSteps.bind(this),
       [RUN]: self,
       ...(this.row as Task & { payload: never }),
+      // It replaces the row's count.
+      children: ((name: string, tasks: NewChild[], options: { timeout_ms: number }) =>
+        this.#getSteps().children(name, tasks, options)) as never,
     }
     for (const { name, descriptor } of Run.#GETTERS) Object.defineProperty(task, name, descriptor)
     return task as typeof task & Pick<RunningTask, Lazy>
@@ -270,11 +287,13 @@ export class Run {
     if (this.#steps) return this.#steps
     this.#steps = new Steps({
       cluster: this.#context.cluster,
+      scope: this.#scope(),
       row: this.row,
       signal: this.#signal(),
       silenced: this.#context.silenced,
       newDraft: (options) => this.#draft(options),
       isAbandoned: () => this.#isAbandoned,
+      isLeaving: () => this.#context.isLeaving(),
       describe: (error) => this.#describe(error),
       stop: (reason) => this.stop(reason),
     })
@@ -332,9 +351,16 @@ export class Run {
 
   #endAfter(error: unknown): Promise<void> {
     if (this.stop_reason === 'cancelled') return this.#send(this.#request('release', {}))
-    return error instanceof Release
-      ? this.#send(this.#request('release', { delay_ms: error.delay_ms }))
-      : this.#fail(error)
+    // A step can have more attempts than its task. Its stored failure has lowered the task's `attempt` to 1.
+    const isReleased = error instanceof Release || (this.#steps?.isStepRetried && this.row.max_attempts === 1)
+    return isReleased ? this.#send(this.#request('release', { delay_ms: this.#delayAfter(error) })) : this.#fail(error)
+  }
+
+  /** Undefined for the task's own backoff. */
+  #delayAfter(error: unknown): number | undefined {
+    const own_ms = error instanceof Fail || error instanceof Release ? error.delay_ms : undefined
+    const backoff_ms = this.#steps?.backoff_ms
+    return backoff_ms === undefined ? own_ms : Math.max(backoff_ms, own_ms ?? 0)
   }
 
   /** A task that was merely dropped would come again for ever, so the attempt has to fail. */
@@ -360,13 +386,31 @@ export class Run {
     }
   }
 
+  /** False if `fail` has to be sent alone. Never rejects. */
+  async #failWithReset(fields: object): Promise<boolean> {
+    try {
+      const reset = await this.#getSteps().reset()
+      // The record lowers `attempt`, so the request has to say that no attempt is left.
+      if (reset)
+        await this.#send(repeatable(transactionOf([reset, this.#request('fail', { ...fields, retry: false })])))
+      return reset !== undefined
+    } catch (error) {
+      if (!(error instanceof Fenced) && !this.#context.silenced.aborted) this.#context.cluster.report(error)
+      return false
+    }
+  }
+
   /** Never rejects. */
   async #fail(cause: unknown): Promise<void> {
     const { cluster, silenced } = this.#context
     const retry = this.#unstorable && this.#unstorable.error === cause ? false : undefined
-    const choices = cause instanceof Fail ? { retry: cause.retry, delay_ms: cause.delay_ms } : { retry }
+    const choices = { retry: cause instanceof Fail ? cause.retry : retry, delay_ms: this.#delayAfter(cause) }
     const backoff = new Backoff()
     let fields: object = { error: this.#describe(cause), ...choices }
+    if (this.row.steps || this.#steps) {
+      const isFinal = choices.retry === false || this.#getSteps().isLastAttempt
+      if (isFinal && (await this.#failWithReset(fields))) return
+    }
     for (let refusals = 0; !silenced.aborted;) {
       try {
         return await this.#send(this.#request('fail', fields))

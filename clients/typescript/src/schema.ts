@@ -763,6 +763,8 @@ export interface components {
             when_busy?: components["schemas"]["WhenBusy"] | null;
             /** @description The id of a task that waits for this one to finish. */
             blocks?: string | null;
+            /** @description The id of an unfinished task whose child this one is. Excludes blocks and lane. Requires feature level 5. */
+            parent?: string | null;
             /** @description Each step counts as one hour of waiting. Default: 0. */
             priority?: number | null;
             delay_ms?: number | null;
@@ -1340,6 +1342,8 @@ export interface components {
             name: string;
             /** @description How long to wait. Ignored if the wait already exists. */
             timeout_ms: number;
+            /** @description Also make the task due when it has no unfinished children. The wait stays open. Requires feature level 5. */
+            children?: boolean | null;
         };
         /**
          * @description cancelled: stop the work and end the task. gone: the attempt has ended, or another instance has the task.
@@ -1356,6 +1360,8 @@ export interface components {
             lane: string | null;
             parallel: number;
             blocks: string | null;
+            /** @description The task whose child this one is. Omitted below feature level 5. */
+            parent?: string | null;
             blocked_by: number;
             priority: number;
             status: components["schemas"]["TaskStatus"];
@@ -1401,6 +1407,10 @@ export interface components {
             step_bytes?: number;
             /** @description The name of the wait for which the task is queued. Omitted below feature level 4. */
             suspended_on?: string | null;
+            /** @description The number of its unfinished children. Omitted below feature level 5. */
+            children?: number;
+            /** @description The task is suspended, and becomes due when its last child finishes. Omitted below feature level 5. */
+            waits_for_children?: boolean;
         };
         TaskAttempt: {
             attempt: number;

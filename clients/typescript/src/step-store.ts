@@ -1,17 +1,26 @@
 // The requests with which a run reads and writes the records of its task. Each is repeated until it is answered.
 import { pathOf } from './builders.js'
-import { call, type SendOptions } from './call.js'
+import { bodyOf, type SendOptions } from './call.js'
 import type { Cluster } from './cluster.js'
 import { Conflict } from './errors.js'
 import { List } from './list.js'
 import { repeatable, write, type Operation } from './operation.js'
+import { StepHistory } from './step-history.js'
 import { transactionOf } from './transaction.js'
 import type { ErrorFields, StepRecord, Task } from './types.js'
+
+export interface Commit {
+  seq: number
+  /** The step already had this record. */
+  existing?: StepRecord
+}
+
+type Results = { results: [{ body: StepRecord }] }
 
 export class StepStore {
   /** A new record has lowered the task's `attempt`. */
   hasProgressed = false
-  readonly #records = { step: new Map<string, StepRecord>(), wait: new Map<string, StepRecord>() }
+  readonly history = new StepHistory()
   readonly #path: string
   readonly #options: SendOptions
 
@@ -24,39 +33,36 @@ export class StepStore {
     this.#options = { deadline_ms: Infinity, signal, background: true, consistency: 'linearizable' }
   }
 
-  async load(): Promise<void> {
+  /** Fills the history, and returns the number of records. */
+  async load(): Promise<number> {
     if (this.row.steps === undefined)
       throw new Error(
         'steps and waits require feature level 4: upgrade all nodes, and remove their --feature-level flag',
       )
-    if (this.row.steps === 0) return
-    for await (const record of this.#list({})) this.#records[record.kind].set(record.name, record)
-  }
-
-  /** A run uses each loaded record at most once, so it is not kept. */
-  take(kind: StepRecord['kind'], name: string): StepRecord | undefined {
-    const record = this.#records[kind].get(name)
-    this.#records[kind].delete(name)
-    return record
+    const records = this.row.steps === 0 ? [] : await this.#list({}).toArray()
+    for (const record of records.sort((a, b) => a.seq - b.seq)) this.history.add(record)
+    return records.length
   }
 
   encode(name: string, outcome: { value: unknown } | { error: ErrorFields }): Operation {
     return write('POST', this.#path, { epoch: this.row.epoch, name, ...outcome })
   }
 
-  /** Returns the stored record if the step already has one. The first operation comes from `encode`. */
-  async commit(name: string, operations: Operation[]): Promise<StepRecord | undefined> {
-    let existing: StepRecord | undefined
-    try {
-      const transaction = repeatable(transactionOf(operations))
-      await call({ cluster: this.cluster }, transaction, { ...this.#options, queue: 'calls' })
-    } catch (error) {
-      if (error instanceof Conflict && error.type === 'step-exists')
-        existing = (await this.#list({ kind: 'step', name }).toArray(1))[0]
-      if (existing === undefined) throw error
-    }
+  /** The first operation comes from `encode`. */
+  async commit(name: string, operations: Operation[]): Promise<Commit> {
+    const transaction = repeatable(transactionOf(operations))
+    const options: SendOptions = { ...this.#options, queue: 'calls' }
+    const commit = await bodyOf<Results>({ cluster: this.cluster }, transaction, options).then(
+      ({ results }) => ({ seq: results[0].body.seq }),
+      async (error: unknown) => {
+        if (!(error instanceof Conflict && error.type === 'step-exists')) throw error
+        const [existing] = await this.#list({ kind: 'step', name }).toArray(1)
+        if (existing === undefined) throw error
+        return { seq: existing.seq, existing }
+      },
+    )
     this.hasProgressed = true
-    return existing
+    return commit
   }
 
   #list(filters: object): List<StepRecord> {

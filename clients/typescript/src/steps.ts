@@ -2,13 +2,26 @@
 //
 // Frameworks swallow exceptions, so an exception alone never decides anything here. The first `ending` does.
 import * as is from './arguments.js'
-import type { Cluster } from './cluster.js'
-import { Fenced, InvalidArgument, isInvalidRequest, messageOf, type HoldfastError } from './errors.js'
+import { runChildren, type NewChild } from './children.js'
+import type { Cluster, Scope } from './cluster.js'
+import { Fenced, InvalidArgument, messageOf } from './errors.js'
 import type { Operation } from './operation.js'
 import { StepBody, type DraftMaker, type RunningStep } from './step-body.js'
-import { StepStore } from './step-store.js'
-import { Fail, Release, RunEnded, StepFailed, TaskStopped, type StopReason } from './task-errors.js'
-import { within } from './time.js'
+import { FAILURE, OWN, RESET, firstNameOf, type Failure, type StepHistory } from './step-history.js'
+import { StepOrder } from './step-order.js'
+import {
+  backoffOf,
+  checkStepOptions,
+  checkWaitOptions,
+  failureAfterRefusal,
+  forbidsRetry,
+  labelOf,
+  misuse,
+  type StepOptions,
+} from './step-rules.js'
+import { StepStore, type Commit } from './step-store.js'
+import { Release, RunEnded, StepFailed, TaskStopped, type StopReason } from './task-errors.js'
+import { onAbort, within } from './time.js'
 import type { ErrorFields, StepRecord, Task } from './types.js'
 
 const MOST_EFFECTS = 255
@@ -25,6 +38,8 @@ export const stepsOf = (task: object): Steps | undefined => (task as { [STEPS]?:
 export interface Suspension {
   name: string
   timeout_ms: number
+  /** The task also wakes when its children have finished. */
+  children?: true
 }
 
 export type Ending = { error: unknown } | { wait: Suspension }
@@ -32,32 +47,27 @@ export type Ending = { error: unknown } | { wait: Suspension }
 /** What the steps need from their run. */
 export interface StepHost {
   cluster: Cluster
+  /** Its writes are fenced. */
+  scope: Scope
   row: Task
   /** The task's signal. */
   signal: AbortSignal
   silenced: AbortSignal
   newDraft: DraftMaker
   isAbandoned(): boolean
+  /** The worker is closing, and begins no more steps. */
+  isLeaving(): boolean
   describe(error: unknown): ErrorFields | undefined
   stop(reason: StopReason): void
 }
 
 type Kind = StepRecord['kind']
+type Work = (step: RunningStep) => unknown
 
-const checkWait = is.object({ timeout_ms: is.milliseconds }, ['timeout_ms'])
-
-export const labelOf = (kind: Kind, name: unknown): string => `${kind} ${JSON.stringify(String(name).slice(0, 200))}`
-
-const misuse = (message: string, cause?: unknown): Fail =>
-  Object.assign(new Fail(message, { retry: false, cause }), { name: 'StepMisuse' })
-
-/** The error with which the attempt fails after the nodes have refused a record. */
-export function failureAfterRefusal(label: string, error: unknown): unknown {
-  const { status, type } = Object(error) as Partial<HoldfastError>
-  const message = `${label} cannot be stored (${messageOf(error)})`
-  if (type === 'steps-full') return misuse(`${message}: continue the work in a new task`, error)
-  if (status === 413) return misuse(`${message}: store large data elsewhere, and return a reference to it`, error)
-  return isInvalidRequest(error) ? misuse(`${message}: correct the invalid value`, error) : error
+/** A stored value that the handler may reject, so that the next attempt computes another. */
+export interface Rejectable {
+  step: string
+  isRejectedBy(error: unknown): boolean
 }
 
 function outcomeOf({ name, status, value, error }: StepRecord): unknown {
@@ -67,14 +77,27 @@ function outcomeOf({ name, status, value, error }: StepRecord): unknown {
 
 export class Steps {
   ending: Ending | undefined
+  /** The longest backoff of the steps whose failures this run has stored. */
+  backoff_ms: number | undefined
+  /** It applies until the next step or wait begins. */
+  rejectable: Rejectable | undefined
   readonly #host: StepHost
   readonly #store: StepStore
+  readonly #order: StepOrder
+  /** Each returns an error if the run must not continue with a wait or its completion. */
+  readonly #guards: (() => Error | undefined)[] = []
+  /** The errors that are stored as failures with attempts left. */
+  readonly #retried = new Set<unknown>()
+  /** Two steps were pending at once, so the task's counter of attempts says nothing about either. */
+  #hasBranched = false
+  #hasReportedOrder = false
   readonly #names = { step: new Set<string>(), wait: new Set<string>() }
   /** The steps and waits that have not settled, with their labels. */
   readonly #pending = new Map<Promise<unknown>, string>()
   #pendingWait: string | undefined
   /** Failures that the handler has seen. They are stored if it continues. */
   readonly #failures: StepFailed[] = []
+  #loaded: Promise<void> | undefined
   /** Resolves when the records are loaded and earlier failures are stored. */
   #ready: Promise<void> | undefined
   #isClosed = false
@@ -83,6 +106,8 @@ export class Steps {
   constructor(host: StepHost) {
     this.#host = host
     this.#store = new StepStore(host.cluster, host.row, host.silenced)
+    this.#order = new StepOrder(host.cluster.nextTurn)
+    onAbort(host.signal, () => this.#order.stopWaiting())
   }
 
   /** The step of this run whose function is the caller. */
@@ -97,13 +122,26 @@ export class Steps {
     return (this.#store.hasProgressed ? Math.min(attempt, 1) : attempt) >= max_attempts
   }
 
-  step(name: string, work: (step: RunningStep) => unknown): Promise<unknown> {
-    return this.#begin(
-      'step',
-      name,
-      () => is.callback(work, 'work'),
-      (record) => (record ? outcomeOf(record) : this.#execute(name, work)),
-    )
+  /** A step with attempts left has ended the run, so the task continues whatever its own `max_attempts`. */
+  get isStepRetried(): boolean {
+    return this.ending !== undefined && 'error' in this.ending && this.#retried.has(this.ending.error)
+  }
+
+  async history(): Promise<StepHistory> {
+    await this.#load()
+    return this.#store.history
+  }
+
+  nextTurn(): Promise<void> {
+    return this.#host.cluster.nextTurn()
+  }
+
+  step(name: string, work: Work, options?: StepOptions): Promise<unknown> {
+    const check = (): void => {
+      is.callback(work, 'work')
+      if (options !== undefined) checkStepOptions(options, 'options')
+    }
+    return this.#begin('step', name, check, () => this.#replayOrExecute(name, work, options))
   }
 
   /** `convert` makes the result from the outcome. */
@@ -111,13 +149,56 @@ export class Steps {
     return this.#begin(
       'wait',
       name,
-      () => checkWait(options, 'options'),
-      (record) => {
+      () => checkWaitOptions(options, 'options'),
+      () => {
+        const record = this.#store.history.take('wait', name)
         if (record === undefined || record.status === 'waiting')
           throw this.#end({ wait: { name, timeout_ms: options.timeout_ms } })
         return convert(record.status === 'done' ? { value: record.value ?? null } : undefined)
       },
     )
+  }
+
+  /** A wait that also uses its name for a step. */
+  children(name: string, tasks: readonly NewChild[], options: { timeout_ms: number }): Promise<unknown> {
+    const { history } = this.#store
+    const check = (): void => {
+      checkWaitOptions(options, 'options')
+      if (this.#names.step.has(name)) throw new InvalidArgument('its name', 'was already used for a step')
+      this.#names.step.add(name)
+    }
+    return this.#begin('wait', name, check, async () => {
+      const host = {
+        ...this.#host,
+        isWaitOver: (history.take('wait', name)?.status ?? 'waiting') !== 'waiting',
+        isStored: (step: string) => history.has(step),
+        step: (step: string, work: Work) => this.#replayOrExecute(step, work),
+      }
+      const outcomes = await runChildren(host, name, tasks).catch((error: unknown) => {
+        throw error instanceof Fenced ? this.#lose() : this.#end({ error })
+      })
+      if (outcomes) return outcomes
+      throw this.#end({ wait: { name, timeout_ms: options.timeout_ms, children: true } })
+    })
+  }
+
+  addGuard(guard: () => Error | undefined): void {
+    this.#guards.push(guard)
+  }
+
+  /** Ends the run if a guard objects. */
+  checkGuards(): void {
+    for (const guard of this.#guards) {
+      const error = this.#isOver ? undefined : guard()
+      if (error) this.#end({ error })
+    }
+  }
+
+  /** For a task that fails for good: the operation after which `retry` gives its steps new attempts, if one is needed. */
+  async reset(): Promise<Operation | undefined> {
+    if (this.#host.row.steps) await (this.#loaded ?? this.#store.load())
+    if (!this.#store.history.hasFailures) return undefined
+    return this.#store.encode(RESET + this.#host.cluster.uuid(), { value: null })
   }
 
   /** Throws if the caller is the function of a step, which later runs skip. */
@@ -130,7 +211,9 @@ export class Steps {
 
   /** The handler has thrown. */
   endWith(error: unknown): void {
-    if (this.#ready === undefined) return // The run has not used steps.
+    if (this.#loaded === undefined) return // The run has not used steps.
+    const { rejectable } = this
+    if (!this.#isOver && rejectable?.isRejectedBy(error)) this.#keepPending(this.#discard(rejectable.step, error), '')
     this.#end(this.endingAfter(error))
   }
 
@@ -143,6 +226,7 @@ export class Steps {
   /** Waits for the pending steps and waits, and accepts no more. Afterwards, `ending` is final. */
   async close(hasHandlerReturned: boolean): Promise<void> {
     const seen = new Set(this.#failures)
+    this.#order.stopWaiting()
     if (this.#pending.size > 0) {
       const settled = this.settled()
       await within(settled, Infinity, this.#host.signal)
@@ -150,6 +234,7 @@ export class Steps {
     }
     const unseen = this.#failures.find((failure) => !seen.has(failure))
     if (unseen) this.#end({ error: unseen })
+    this.checkGuards()
     this.#shouldReportLateCall = hasHandlerReturned && (this.ending ? 'wait' in this.ending : !this.#isOver)
     this.#isClosed = true
   }
@@ -176,26 +261,40 @@ export class Steps {
   #end(ending: Ending): unknown {
     if (!this.#isOver) {
       this.ending = ending
+      this.#order.stopWaiting()
       void this.settled().then(() => this.#host.stop('ended'))
     }
     return this.#interruption()
   }
 
-  #begin(kind: Kind, name: string, check: () => void, act: (record?: StepRecord) => unknown): Promise<unknown> {
+  #lose(): TaskStopped {
+    this.#host.stop('lost')
+    return new TaskStopped('lost')
+  }
+
+  #begin(kind: Kind, name: string, check: () => void, act: () => unknown): Promise<unknown> {
     const label = labelOf(kind, name)
-    let promise: Promise<unknown>
     try {
       this.#admit(kind, name, label, check)
-      if (kind === 'wait') this.#pendingWait = label
-      promise = this.#perform(kind, name, act)
-      this.#pending.set(promise, label)
     } catch (error) {
       // The delay keeps a loop that swallows the exception from blocking the process.
-      promise = this.#host.cluster.nextTurn().then(() => Promise.reject(error))
+      const refusal = this.nextTurn().then(() => Promise.reject(error))
+      refusal.catch(() => undefined) // The run's ending has the error, and the handler may never await this.
+      return refusal
     }
+    if (kind === 'wait') this.#pendingWait = label
+    this.#hasBranched ||= this.#pending.size > 0
+    this.rejectable = undefined
+    this.#order.noteActivity()
+    return this.#keepPending(this.#perform(kind, act), label)
+  }
+
+  #keepPending(promise: Promise<unknown>, label: string): Promise<unknown> {
+    this.#pending.set(promise, label)
     // This runs before the caller's continuation, and marks the promise as handled.
     const forget = (): void => {
-      if (this.#pending.delete(promise) && kind === 'wait') this.#pendingWait = undefined
+      this.#pending.delete(promise)
+      if (this.#pendingWait === label) this.#pendingWait = undefined
     }
     promise.then(forget, forget)
     return promise
@@ -208,9 +307,11 @@ export class Steps {
       this.#host.cluster.warn(misuse(`${label} of task ${this.#host.row.id} began after its run ended: ${remedy}`))
     }
     this.refuseInsideStep(label, 'call it from the handler, before or after that step')
+    if (kind === 'wait' && this.#pending.size === 0) this.checkGuards()
     if (this.#isOver) throw this.#interruption()
     try {
       is.label(name, 'its name')
+      if (name.startsWith(OWN)) throw new InvalidArgument('its name', `must not begin with ${OWN}`)
       check()
     } catch (error) {
       throw this.#end({ error: misuse(`${label} is invalid: ${messageOf(error)}`, error) })
@@ -222,23 +323,56 @@ export class Steps {
     this.#names[kind].add(name)
   }
 
-  async #perform(kind: Kind, name: string, act: (record?: StepRecord) => unknown): Promise<unknown> {
-    this.#ready ??= this.#store.load().catch((error: unknown) => Promise.reject(this.#end({ error })))
-    for (const failure of this.#failures.splice(0)) this.#ready = this.#ready.then(() => this.#storeFailure(failure))
-    await this.#ready
-    // A wait stays pending for a turn, so that whatever runs beside it is noticed.
-    if (kind === 'wait') await this.#host.cluster.nextTurn()
-    if (this.#isOver) throw this.#interruption()
-    return act(this.#store.take(kind, name))
+  #load(): Promise<void> {
+    return (this.#loaded ??= this.#store.load().then(
+      (count) => this.#order.expect(this.#store.history.positions, count),
+      (error: unknown) => Promise.reject(this.#end({ error })),
+    ))
   }
 
-  async #storeFailure({ step, type, message }: StepFailed): Promise<void> {
-    const existing = await this.#commit(step, [this.#store.encode(step, { error: { type, message } })])
+  async #perform(kind: Kind, act: () => unknown): Promise<unknown> {
+    this.#ready ??= this.#load()
+    for (const failure of this.#failures.splice(0))
+      this.#ready = this.#order.pause(this.#ready.then(() => this.#storeFailed(failure)))
+    await this.#ready
+    // A wait stays pending for a turn, so that whatever runs beside it is noticed.
+    if (kind === 'wait') await this.nextTurn()
+    if (this.#isOver) throw this.#interruption()
+    return act()
+  }
+
+  /** The handler has continued after the failure, so it becomes the step's record. */
+  async #storeFailed({ step, type, message }: StepFailed): Promise<void> {
+    const { existing } = await this.#commit(step, [this.#store.encode(step, { error: { type, message } })])
     if (existing === undefined || (existing.error?.type === type && existing.error.message === message)) return
     throw this.#end({ error: new Release() })
   }
 
-  async #execute(name: string, work: (step: RunningStep) => unknown): Promise<unknown> {
+  async #replayOrExecute(name: string, work: Work, options?: StepOptions): Promise<unknown> {
+    const { history } = this.#store
+    const position = history.positionOf(name)
+    const record = history.take('step', name)
+    if (position === undefined && record === undefined) {
+      if (this.#host.isLeaving()) throw this.#end({ error: new Release() })
+      return this.#execute(name, work, options)
+    }
+    if (position !== undefined) {
+      if (this.#order.wasSkipped(position)) this.#reportOrder(name)
+      await this.#order.turnOf(position)
+    }
+    if (record) return outcomeOf(record)
+    throw this.#exceptionFor(new StepFailed(name, history.finalErrorOf(name) ?? {}))
+  }
+
+  #reportOrder(name: string): void {
+    if (this.#hasReportedOrder) return
+    this.#hasReportedOrder = true
+    const problem = `${labelOf('step', name)} of task ${this.#host.row.id} was replayed after steps that it once preceded`
+    const cause = 'the handler was changed, or one of its parallel branches does I/O outside steps'
+    this.#host.cluster.warn(Object.assign(new Error(`${problem}: ${cause}`), { name: 'StepOrderChanged' }))
+  }
+
+  async #execute(name: string, work: Work, options?: StepOptions): Promise<unknown> {
     const { cluster, row, newDraft } = this.#host
     const body = new StepBody(row, name)
     let isCommitted = false
@@ -247,15 +381,16 @@ export class Steps {
       try {
         value = await cluster.stepContext.run(body, () => work(body.argument(cluster.namespace, newDraft)))
       } catch (error) {
-        throw this.#exceptionAfter(body, error)
-      } finally {
         body.close()
+        throw await this.#exceptionAfter(body, error, options)
       }
+      body.close()
       if (body.isMisused) throw this.#interruption()
       const record = this.#encode(body, value ?? null)
-      const existing = await this.#commit(name, [record, ...body.effects])
+      const { seq, existing } = await this.#commit(name, [record, ...body.effects])
+      isCommitted = existing === undefined
+      await this.#order.turnOf(seq)
       if (existing) return outcomeOf(existing)
-      isCommitted = true
       return (JSON.parse(record.body as string) as { value?: unknown }).value ?? null
     } finally {
       if (!this.#isOver) body.endDrafts(isCommitted) // The end of a run ends all its drafts.
@@ -275,33 +410,69 @@ export class Steps {
     }
   }
 
-  async #commit(name: string, operations: Operation[]): Promise<StepRecord | undefined> {
+  async #commit(name: string, operations: Operation[]): Promise<Commit> {
     if (this.#isClosed || this.#host.isAbandoned()) throw this.#interruption()
     try {
-      return await this.#store.commit(name, operations)
+      return await this.#order.track(this.#store.commit(name, operations))
     } catch (error) {
-      if (error instanceof Fenced && !error.op) {
-        this.#host.stop('lost')
-        throw new TaskStopped('lost')
-      }
+      if (error instanceof Fenced && !error.op) throw this.#lose()
       if (this.#isOver && !this.#host.silenced.aborted) this.#host.cluster.report(error)
       throw this.#end({ error: failureAfterRefusal(labelOf('step', name), error) })
     }
   }
 
   /** What a step throws after its function has thrown `error`. */
-  #exceptionAfter({ name, invalidEffect }: StepBody, error: unknown): unknown {
-    const { cluster, signal, describe } = this.#host
+  async #exceptionAfter({ name, invalidEffect }: StepBody, error: unknown, options?: StepOptions): Promise<unknown> {
+    const { cluster, row, signal, describe } = this.#host
     if (signal.aborted) return error
     if (error instanceof Release || error instanceof RunEnded) return this.#end({ error })
     if (error !== undefined && error === invalidEffect)
       return this.#end({ error: misuse(`${labelOf('step', name)} has an invalid effect: ${messageOf(error)}`, error) })
-    const isFinal = this.isLastAttempt || (error instanceof Fail && error.retry === false)
+    const count = this.#store.history.failuresOf(name) + 1
+    const isCounted = options !== undefined || count > 1 || this.#hasBranched || forbidsRetry(error)
+    const isLast = isCounted ? count >= (options?.max_attempts ?? row.max_attempts) : this.isLastAttempt
+    const final = isLast || forbidsRetry(error)
     // The run reports only the error that ends it.
-    if (isFinal || this.#isOver) cluster.report(error)
-    if (!isFinal || this.#isOver) return this.#end({ error })
+    if (final || this.#isOver) cluster.report(error)
+    if (!final) this.#end({ error })
+    if (!final && !isCounted) return this.#interruption()
     const failure = new StepFailed(name, describe(error) ?? {}, { cause: error })
+    if (isCounted) {
+      const { seq } = await this.#storeFailure(failure, { final })
+      if (final) await this.#order.turnOf(seq)
+      else this.#backOff(count, error, options)
+    }
+    return this.#exceptionFor(failure)
+  }
+
+  #exceptionFor(failure: StepFailed): unknown {
+    if (this.#isOver) return this.#interruption()
     this.#failures.push(failure)
     return failure
+  }
+
+  async #storeFailure({ step, type, message }: StepFailed, flags: Omit<Failure, 'step' | 'error'>): Promise<Commit> {
+    const name = FAILURE + this.#host.cluster.uuid()
+    const value = { step, error: { type, message }, ...flags }
+    const commit = await this.#commit(name, [this.#store.encode(name, { value })])
+    this.#store.history.addFailure(value, commit.seq)
+    return commit
+  }
+
+  #backOff(count: number, error: unknown, options?: StepOptions): void {
+    this.#retried.add(error)
+    this.backoff_ms = Math.max(this.backoff_ms ?? 0, backoffOf(count, error, this.#host.row, options))
+  }
+
+  /** The handler has thrown because of the step's value, so the next attempt must not get that value again. */
+  async #discard(step: string, error: unknown): Promise<void> {
+    const { cluster, row, describe } = this.#host
+    const failure = new StepFailed(step, describe(error) ?? {}, { cause: error })
+    const count = this.#store.history.failuresOf(firstNameOf(step)) + 1
+    const final = count >= row.max_attempts
+    await this.#storeFailure(failure, { final, discarded: true })
+    if (!final) return this.#backOff(count, error)
+    cluster.report(error)
+    this.ending = { error: failure }
   }
 }

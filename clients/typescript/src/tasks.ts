@@ -5,6 +5,7 @@ import type { Scope } from './cluster.js'
 import { Fenced, unlessAbsent } from './errors.js'
 import { LIST, List, type ListOptions } from './list.js'
 import { read, write } from './operation.js'
+import { OWN } from './step-history.js'
 import { now } from './time.js'
 import { collectInto, commit, type Step, type Transaction } from './transaction.js'
 import type {
@@ -26,6 +27,8 @@ export interface TaskFilters extends ListOptions {
   user_id?: string
   /** Only the tasks that this one waits for. */
   blocks?: string
+  /** Only the children of this task. */
+  parent?: string
   status?: TaskStatus
   /** Adds `payload`, `progress` and `result` to each row. */
   values?: boolean
@@ -53,6 +56,7 @@ const checkFilters = is.object({
   session_id: is.id,
   user_id: is.label,
   blocks: is.id,
+  parent: is.id,
   status: is.oneOf('queued', 'running', 'succeeded', 'failed', 'cancelled'),
   values: is.boolean,
   ...LIST,
@@ -92,6 +96,7 @@ export class Tasks {
     return unlessAbsent(bodyOf(this.#scope, build.get(pathOf('tasks', id), options), options))
   }
 
+  /** Newest first, unless `order` is `asc`. */
   list<Payload = unknown, Result = unknown>(options: TaskFilters = {}): List<Task<Payload, Result>> {
     checkFilters(options, 'options')
     return new List(this.#scope, 'tasks', options)
@@ -127,11 +132,11 @@ export class Tasks {
     return bodyOf(this.#scope, build.signalTask(id, name, value, options), options)
   }
 
-  /** The task's stored steps and waits, by kind and name. `seq` gives their order of creation. */
+  /** The task's stored steps and waits, by kind and name. `seq` gives their order of creation. Omits the library's own records. */
   steps<Value = unknown>(id: string, options: StepFilters = {}): List<StepRecord<Value>> {
     const path = `${pathOf('tasks', id)}/steps`
     checkStepFilters(options, 'options')
-    return new List(this.#scope, path, options)
+    return new List<StepRecord<Value>>(this.#scope, path, options, undefined, ({ name }) => !name.startsWith(OWN))
   }
 
   /** Completes a queued task for a person. Of two who decide, the second gets `Fenced`. */

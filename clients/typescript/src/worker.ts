@@ -13,6 +13,8 @@ import type { ErrorFields, Task } from './types.js'
 // After the grace period: for ends that are under way, and for all that is left.
 const LAST_ENDS_MS = 2500
 const LEAVE_MS = 5000
+// After this part of the grace period, no new step begins. Until then, short handlers finish.
+const STEPS_SHARE_OF_GRACE = 0.1
 
 export interface WorkerOptions {
   /** How many handlers run at a time: 1 (the default) to 10 000. */
@@ -67,6 +69,7 @@ export class Worker {
   readonly #polling = new AbortController()
   readonly #ending = new AbortController()
   #closing: Promise<void> | undefined
+  #last_step_at = Infinity
   #onIdle: (() => void) | undefined
 
   constructor(
@@ -95,6 +98,7 @@ export class Worker {
       completions: new Completions((operation) => sendEnd(context, operation), cluster.nextTurn),
       describeError: options.describeError,
       silenced: this.#ending.signal,
+      isLeaving: () => now() >= this.#last_step_at,
       slots: new Slots(cluster, concurrency),
       registration: { ttl_ms, address, metadata },
       polling: this.#polling.signal,
@@ -148,6 +152,7 @@ export class Worker {
   }
 
   async #close(): Promise<void> {
+    this.#last_step_at = now() + STEPS_SHARE_OF_GRACE * this.#grace_ms
     for (const instance of this.#instances) instance.drain()
     await this.#untilAll(({ runs }) => runs.size === 0, this.#grace_ms)
     const began = now()

@@ -80,7 +80,7 @@ test('a failure is stored if the handler continues, and is the same in each run'
 test("if the handler throws instead, the task fails with the step's error, and a retry executes the step", async (t) => {
   let work = refuse
   const task = await finish(t, hf, (task) => task.step('pay', work).catch(() => Promise.reject(new Error('wrapped'))))
-  assert.deepEqual([task.error, task.attempt, task.steps], [{ type: 'Fail', message: 'declined' }, 1, 0])
+  assert.deepEqual([task.error, task.attempt, task.steps], [{ type: 'Fail', message: 'declined' }, 1, 2])
   work = one
   await hf.tasks.retry(task.id)
   assert.equal((await hf.tasks.wait(task.id)).result, 1)

@@ -107,7 +107,7 @@ async function runModel<Message extends UIMessage>(
 function willRunAgain(task: RunningTask, error: unknown): boolean {
   const steps = stepsOf(task)
   const ending = steps?.endingAfter(error) ?? { error }
-  if ('wait' in ending || ending.error instanceof Release) return true
+  if ('wait' in ending || ending.error instanceof Release || steps?.isStepRetried) return true
   const isLast = steps?.isLastAttempt ?? task.attempt >= task.max_attempts
   return !isLast && !(ending.error instanceof Fail && ending.error.retry === false)
 }
@@ -156,6 +156,7 @@ export function answerWith<Message extends UIMessage = UIMessage>(generate: Gene
       // The wait ends at once when the signal aborts, also if the model ignores it.
       const context = { messages, body: task.payload?.body, signal, task }
       if (!signal.aborted) await within(runModel(generate, context, writer), Infinity, signal)
+      steps?.checkGuards()
       if (steps?.ending) throw new RunEnded()
       if (!signal.aborted) await writer.complete()
       else if (task.stop_reason === 'cancelled') await writer.stop()

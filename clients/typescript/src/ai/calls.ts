@@ -1,6 +1,8 @@
 // The states of tool calls in a message. A model refuses a conversation in which a call has no result.
 import { isToolUIPart, type UIMessage } from 'ai'
 
+import { canComeFromTool } from './tool-parts.js'
+
 export type Part = UIMessage['parts'][number]
 export type ToolPart = Extract<Part, { toolCallId: string }>
 
@@ -69,15 +71,23 @@ export function interrupted(message: UIMessage): UIMessage {
   return mapCalls({ ...message, parts }, (call) => (call.state === 'approval-requested' ? call : closedCall(call)))
 }
 
+const isNewResult = (part: Part, old: Part | undefined): boolean =>
+  isToolUIPart(part) && isFinished(part) && old !== undefined && isToolUIPart(old) && !isFinished(old)
+
 /** The part of an answer that the next attempt continues. Its first `stored` parts keep their places. */
 export function upToLastResult(message: UIMessage, stored: Part[]): UIMessage {
   const added = message.parts.slice(stored.length).filter((part) => !isToolUIPart(part) || isFinished(part))
   // After a provider's own tool, the model's turn is not over, so there is nothing to continue from.
-  const kept = added.slice(0, added.findLastIndex((part) => isToolUIPart(part) && !part.providerExecuted) + 1)
+  const end = added.findLastIndex((part) => isToolUIPart(part) && !part.providerExecuted) + 1
   const earlier = stored.map((old, i) => {
     const part = message.parts[i] ?? old
     return isToolUIPart(part) && !isFinished(part) ? old : part
   })
+  const hasNewResult = end > 0 || earlier.some((part, i) => isNewResult(part, stored[i]))
+  // What the finished tools have written follows their calls, up to the next step.
+  const next = added.findIndex((part, i) => i >= end && part.type === 'step-start')
+  const written = hasNewResult ? added.slice(end, next < 0 ? undefined : next).filter(canComeFromTool) : []
+  const kept = [...added.slice(0, end), ...written]
   return { ...message, parts: [...earlier, ...interrupted({ ...message, parts: kept }).parts] }
 }
 

@@ -1,17 +1,16 @@
-// Makes each model call and tool call of the SDK's loop a step, and names those steps.
+// Makes each model call and tool call of the SDK's loop a step.
 import { gateway, type LanguageModel, type ToolSet } from 'ai'
 
 import * as is from '../arguments.js'
-import { segmentOf } from '../langgraph/layout.js'
 import type { RunningTask } from '../run.js'
-import { generateInStep, streamInStep, type Model, type ModelCall } from './model-steps.js'
-import { executeInStep, type Execute } from './tool-steps.js'
+import { Loop, type Answer } from './loop.js'
+import { generateInStep, streamInStep, type Model } from './model-steps.js'
 
 /** The member of a task through which `durable` reaches the answer that `answerWith` is writing. */
 export const ANSWER_WRITER = Symbol.for('holdfast-client.answer-writer')
 
 interface AnsweringTask extends RunningTask {
-  [ANSWER_WRITER]?: { isDurable: boolean; readonly stepPrefix: string }
+  [ANSWER_WRITER]?: Answer & { isDurable: boolean }
 }
 
 export interface DurableOptions<Tools extends ToolSet> {
@@ -55,36 +54,19 @@ export function durable<Tools extends ToolSet = ToolSet>(
   const writer = (task as AnsweringTask)[ANSWER_WRITER]
   if (writer) writer.isDurable = true
 
-  const loop = options.name === undefined ? '' : `${options.name}/`
-  let prefix = loop
-  let number = 0
-  const uses = new Map<string, number>()
-
-  function nextCall(given: ModelCall['options'], answerPrefix = ''): ModelCall {
-    prefix = answerPrefix + loop
-    uses.clear()
-    return { task, name: `${prefix}model/${++number}`, model: model as unknown as Model, options: given }
-  }
-
-  /** Some providers give all calls of one response the same id. */
-  function toolStepName(id: string): string {
-    const use = (uses.get(id) ?? 0) + 1
-    uses.set(id, use)
-    return `${prefix}tool/${number}/${segmentOf(id)}${use > 1 ? `/${use}` : ''}`
-  }
-
-  const { specificationVersion, provider, modelId, supportedUrls } = model
+  const loop = new Loop(task, options.tools ?? {}, options.name, writer)
+  const call = { task, loop, model: model as unknown as Model }
   const calls: Model = {
-    doGenerate: (given) => generateInStep(nextCall(given)),
-    doStream: (given) => streamInStep(nextCall(given, writer?.stepPrefix)),
+    doGenerate: (given) => generateInStep({ ...call, options: given }),
+    doStream: (given) => streamInStep({ ...call, options: given }),
   }
-  const tools = Object.entries(options.tools ?? {}).map(([name, tool]: [string, unknown]) => {
-    const given = tool as { execute: Execute } | undefined
-    return [name, given?.execute ? { ...given, execute: executeInStep(task, given, toolStepName) } : tool]
-  })
+  const { specificationVersion, provider, modelId, supportedUrls } = model
+  // The SDK has no public option for the ids of approval requests.
+  const internal = { _internal: { generateId: () => loop.nextId() } }
   return {
     model: { specificationVersion, provider, modelId, supportedUrls, ...calls } as typeof model,
-    tools: Object.fromEntries(tools) as Tools,
+    tools: loop.tools as Tools,
     maxRetries: 0,
+    ...internal,
   }
 }

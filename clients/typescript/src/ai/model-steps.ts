@@ -1,15 +1,19 @@
 // One call of a model as a step. It uses only what all versions of the SDK's provider interface have in common.
 import type { RunningTask } from '../run.js'
+import { stepsOf } from '../steps.js'
 import { StepFailed } from '../task-errors.js'
 import { onAbort, sleep, within } from '../time.js'
+import type { Loop } from './loop.js'
 import { exceptionFor } from './model-errors.js'
 import { relay } from './relay.js'
+import type { ToolCall } from './stored-calls.js'
 import { decode, encode } from './tagged-json.js'
 
 interface Part {
   type: string
   id?: string
   delta?: string
+  text?: string
   providerMetadata?: unknown
   error?: unknown
   finishReason?: string | { unified: string; raw?: string }
@@ -21,22 +25,43 @@ interface ModelOptions {
 }
 
 export interface Model {
-  doGenerate(options: ModelOptions): PromiseLike<{ response?: object }>
+  doGenerate(options: ModelOptions): PromiseLike<{ content: Part[]; response?: object }>
   doStream(options: ModelOptions): PromiseLike<{ stream: ReadableStream<Part> }>
 }
 
 export interface ModelCall {
   task: RunningTask
-  name: string
+  loop: Loop
   model: Model
   options: ModelOptions
 }
 
+/** Whether the SDK has thrown this because the text is not the object that the application has asked for. */
+function isAbout(error: unknown, text: string): boolean {
+  const { name, text: rejected } = Object(error) as { name?: unknown; text?: unknown }
+  return name === 'AI_NoObjectGeneratedError' && (rejected ?? '') === text
+}
+
+/** Prepares for what the SDK does with a stored response. */
+function noteResponse({ task, loop }: ModelCall, step: string, parts: Part[]): void {
+  const calls = parts.filter(({ type }) => type === 'tool-call') as unknown as ToolCall[]
+  loop.noteToolCalls(calls)
+  const steps = stepsOf(task)
+  if (steps === undefined || calls.length > 0) return // Its tools may have run, so it is never discarded.
+  const text = parts.map((part) => (part.type === 'text' ? part.text : part.type === 'text-delta' ? part.delta : ''))
+  const isRejectedBy = (error: unknown): boolean =>
+    [error, (Object(error) as Error).cause].some((each) => isAbout(each, text.join('')))
+  steps.rejectable = { step, isRejectedBy }
+}
+
 /** The step ends as soon as the task or the call is stopped, even if the model ignores its signal. */
-async function modelStep<Value extends object>(
-  { task, name, options }: ModelCall,
+async function modelStep<Value extends Part[] | { content: Part[] }>(
+  call: ModelCall,
+  isStream: boolean,
   work: (options: Required<ModelOptions>) => Promise<Value>,
 ): Promise<Value> {
+  const { task, loop, options } = call
+  const name = await loop.nextModelStep(isStream)
   const stored = await task.step(name, async () => {
     const stopper = new AbortController()
     const { signal } = stopper
@@ -52,11 +77,13 @@ async function modelStep<Value extends object>(
       for (const stopListening of listeners) stopListening()
     }
   })
-  return decode(stored)
+  const value = decode<Value>(stored)
+  noteResponse(call, name, Array.isArray(value) ? value : (value as { content: Part[] }).content)
+  return value
 }
 
 export function generateInStep(call: ModelCall): ReturnType<Model['doGenerate']> {
-  return modelStep(call, async (options) => {
+  return modelStep(call, false, async (options) => {
     const result = await call.model.doGenerate(options)
     return { ...result, request: undefined, response: { ...result.response, headers: undefined, body: undefined } }
   })
@@ -83,7 +110,7 @@ function addMerged(parts: Part[], part: Part): void {
 /** Emits parts until the first that makes the SDK act. Returns the others when the step is stored. */
 async function recordStream(call: ModelCall, emit: (part: Part) => void): Promise<Part[]> {
   const live: Part[] = []
-  const parts = await modelStep(call, async (options) => {
+  const parts = await modelStep(call, true, async (options) => {
     const held: Part[] = []
     const write = (part: Part): void => {
       if (part.type === 'error') throw part.error

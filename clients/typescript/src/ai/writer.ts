@@ -12,6 +12,7 @@ import { Log, PARTIAL_MESSAGE, eventOf, incompleteEventOf, isLeftBy, sizeOf, why
 import { Merger } from './merger.js'
 import { assemble, isSame, missingChunks } from './messages.js'
 import { ToolEffects } from './tool-effects.js'
+import { ToolParts } from './tool-parts.js'
 
 const MAX_LOG_BYTES = 64 * 1024 * 1024
 
@@ -41,6 +42,7 @@ function asSent(chunk: UIMessageChunk): UIMessageChunk {
 
 export class AnswerWriter {
   readonly effects: ToolEffects
+  readonly toolParts = new ToolParts()
   /** Set by `durable`. The next run replays the answer from its steps, so a partial message would repeat them. */
   isDurable = false
   /** A retried task continues the message that it has left. That needs new steps, because the old ones are in it. */
@@ -82,8 +84,10 @@ export class AnswerWriter {
 
   /** Throws if the chunk can never be stored. It does not wait, because a stream that breaks drops its unread chunks. */
   add(chunk: UIMessageChunk): void {
+    if (isToolResult(chunk)) for (const part of this.toolParts.before(chunk.toolCallId)) this.#merger.add(part)
     try {
-      this.#merger.add(asSent(chunk.type === 'start' ? { ...chunk, messageId: this.#base.id } : chunk))
+      const sent = asSent(chunk.type === 'start' ? { ...chunk, messageId: this.#base.id } : chunk)
+      if (!this.isDurable || this.toolParts.accepts(sent)) this.#merger.add(sent)
     } catch (error) {
       if (!isToolResult(chunk)) throw error
       this.add({ type: 'tool-output-error', toolCallId: chunk.toolCallId, errorText: messageOf(error) })

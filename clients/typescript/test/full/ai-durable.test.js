@@ -2,8 +2,18 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 
-import { convertToModelMessages, customProvider, generateText, stepCountIs, streamText } from 'ai'
+import {
+  Output,
+  convertToModelMessages,
+  createUIMessageStream,
+  customProvider,
+  generateText,
+  jsonSchema,
+  stepCountIs,
+  streamText,
+} from 'ai'
 import { durable, stepOf } from 'holdfast-client/ai'
 
 import { App, callIn, decide, never } from '../lib/ai-app.js'
@@ -215,3 +225,193 @@ for (const payload of [{ message_id: 'first' }, {}]) {
     assert.deepEqual(app.prompts, [])
   })
 }
+
+// --- What the SDK does between two steps ---
+
+const failsOnce = (reply) => {
+  let hasFailed = false
+  return (context) => (context.results.length > 0 && !hasFailed && (hasFailed = true) ? [overloaded()] : reply(context))
+}
+const callThenText = (...ids) => failsOnce(({ results }) => (results.length ? text('Done') : calls(...ids)))
+
+/** The same replies for `generateText`. */
+function generating(reply) {
+  const model = modelOf(reply)
+  async function doGenerate(options) {
+    const parts = []
+    for await (const part of (await model.doStream(options)).stream) parts.push(part)
+    if (parts[0].error) throw parts[0].error
+    const texts = parts.filter(({ delta }) => delta).map(({ delta }) => ({ type: 'text', text: delta }))
+    return { ...parts.at(-1), content: [...texts, ...parts.filter(({ toolName }) => toolName)], warnings: [] }
+  }
+  return { ...model, doGenerate }
+}
+
+const SDK_CALLS = { generateText, streamText }
+const ask = (sdkCall, task, reply, tools, options = { prompt: 'Go' }) =>
+  sdkCall({ ...durable(task, { model: generating(reply), tools, name: options.name }), ...LOOP, ...options })
+
+for (const [name, sdkCall] of Object.entries(SDK_CALLS)) {
+  test(`a call that has run asks for no approval afterwards (${name})`, async (t) => {
+    let spent = 0
+    const reply = callThenText('pay')
+    const { id, result } = await finish(t, hf, async (task) => {
+      const needsApproval = () => task.step('budget', () => 100).then((budget) => spent + 80 > budget)
+      const pay = toolOf(() => (spent += 80), { needsApproval: spent === 0 ? needsApproval : true })
+      return (await ask(sdkCall, task, reply, { pay })).text
+    })
+    assert.deepEqual([result, spent], ['Done', 80])
+    assert.match((await recordsOf(hf, id)).join(), /budget done,approval\/1\/pay done,tool\/1\/pay done/)
+  })
+
+  test(`an approval request keeps its id, also after its rule is removed (${name})`, async (t) => {
+    const ids = []
+    await finish(t, hf, async (task) => {
+      const pay = toolOf(assert.fail, { needsApproval: ids.length === 0 })
+      const content = await (await ask(sdkCall, task, () => calls('pay', 'pay/2'), { pay })).content
+      ids.push(content.flatMap(({ approvalId }) => approvalId ?? []))
+      await task.sleep('pause', 1)
+    })
+    assert.deepEqual([new Set(ids[0]).size, ids[1]], [2, ids[0]])
+  })
+
+  const refusing = jsonSchema({ type: 'object' }, { validate: () => ({ success: false, error: new Error('changed') }) })
+  for (const [change, toolsAfter] of Object.entries({
+    'a changed schema': (mail) => ({ mail: { ...mail, inputSchema: refusing } }),
+    'a removed tool': () => ({ other: toolOf(assert.fail) }),
+  })) {
+    test(`a stored call replays despite ${change} (${name})`, async (t) => {
+      let [mails, seen] = [0]
+      const reply = failsOnce(({ results }) => (results.length ? (seen = results) && text('Done') : calls('mail')))
+      const mail = toolOf(() => ++mails)
+      const handler = async (task) => (await ask(sdkCall, task, reply, mails ? toolsAfter(mail) : { mail })).text
+      assert.deepEqual([(await finish(t, hf, handler)).result, mails, seen[0].output.value], ['Done', 1, 1])
+    })
+  }
+
+  test(`a model that returns broken JSON is called max_attempts times, and again after a retry (${name})`, async (t) => {
+    let count = 0
+    const reply = () => text(++count <= 6 ? '{"title": ' : '{"title": "Tea"}')
+    const output = Output.object({ schema: jsonSchema({ type: 'object' }) })
+    const handler = async (task) => (await ask(sdkCall, task, reply, {}, { prompt: 'Go', output })).output
+    const { id, error } = await finish(t, hf, handler)
+    assert.deepEqual([error.type, count], ['AI_NoObjectGeneratedError', 3])
+    await hf.tasks.retry(id)
+    assert.deepEqual([(await hf.tasks.wait(id)).status, count], ['failed', 6])
+    await hf.tasks.retry(id)
+    assert.deepEqual((await hf.tasks.wait(id)).result, { title: 'Tea' })
+    assert.equal((await recordsOf(hf, id)).at(-1), 'model/1#7 done')
+  })
+}
+
+test('a stored call that the SDK skips fails the task, and names its record', async (t) => {
+  const reply = callThenText('mail')
+  const { error, attempts } = await finish(t, hf, async (task) => {
+    const settings = durable(task, { model: modelOf(reply), tools: { mail: toolOf(() => 1), other: toolOf(() => 2) } })
+    // Version 6 would still execute an inactive tool, but no version executes one that it is not given.
+    const tools = task.steps ? { other: settings.tools.other } : settings.tools
+    return streamText({ ...settings, tools, ...LOOP, prompt: 'Go' }).text
+  })
+  assert.match(error.message, /step "tool\/1\/mail" has run, but the AI SDK now refuses/)
+  assert.equal(attempts.length, 2)
+})
+
+test('toModelOutput sees a Buffer or a class instance, and gives the same result in each run', async (t) => {
+  const seen = []
+  const reply = ({ results }) => {
+    if (results.length === 0) return calls('bytes', 'map')
+    return seen.push(results.map(({ output }) => output.value).sort()) === 1 ? [overloaded()] : text('Done')
+  }
+  const converting = (output, convert) =>
+    toolOf(() => output, { toModelOutput: ({ output }) => ({ type: 'text', value: convert(output) }) })
+  const tools = {
+    bytes: converting({ image: Buffer.from('PNG') }, ({ image }) => image.toString('base64')),
+    map: converting(new Map([['k', 'value']]), (map) => map.get('k')),
+  }
+  await finish(t, hf, (task) => stream(task, reply, tools).text)
+  assert.deepEqual(seen, Array(2).fill(['UE5H', 'value']))
+})
+
+/** Its tool `look` writes a source and two data parts. */
+class SourceApp extends App {
+  call = (name) => calls(name)
+
+  answer({ task, messages, signal }, reply) {
+    return createUIMessageStream({
+      execute: async ({ writer }) => {
+        const look = toolOf(async (_, { toolCallId }) => {
+          this.executions++
+          writer.write({ type: 'source-url', sourceId: toolCallId, url: 'https://example.org/' })
+          await this.afterSource?.(toolCallId)
+          writer.write({ type: 'data-note', data: toolCallId })
+          writer.write({ type: 'data-hint', data: 1, transient: true })
+          return 'found'
+        })
+        const given = { model: modelOf(reply), tools: { look } }
+        const settings = this.isPlain ? { ...given, maxRetries: 0 } : durable(task, given)
+        const prompt = await convertToModelMessages(messages, { ignoreIncompleteToolCalls: true })
+        writer.merge(streamText({ ...settings, ...LOOP, messages: prompt, abortSignal: signal }).toUIMessageStream())
+      },
+    })
+  }
+
+  async written() {
+    await this.task(1)
+    const [{ data }] = await hf.sessions.events(this.id, { order: 'desc' }).toArray(1)
+    return data.parts.flatMap((part) => (part.sourceId ? `source ${part.sourceId}` : (part.data ?? []))).sort()
+  }
+}
+
+for (const isPlain of [false, true]) {
+  test(`what a tool has written survives a failed model call ${isPlain ? 'without' : 'with'} durable()`, async (t) => {
+    const app = Object.assign(new SourceApp(t, hf), { isPlain })
+    app.say = () => (app.prompts.length < 3 ? [overloaded()] : text('Done'))
+    await app.open(['look'])
+    assert.deepEqual([await app.written(), app.executions], [['look', 'source look'], 1])
+  })
+}
+
+test("a source in a parallel tool's record is not repeated when its own tool runs again", async (t) => {
+  const app = new SourceApp(t, hf)
+  const written = gate()
+  const answer = app.answer.bind(app)
+  app.answer = (context) => {
+    const { id, epoch, steps, signal } = context.task
+    app.afterSource = async (call) => {
+      if (call === 'look') return written
+      written.open()
+      if (steps > 0) return
+      await until(async () => (await recordsOf(hf, id)).includes('tool/1/look done'))
+      await Promise.all([once(signal, 'abort'), hf.request('POST', `tasks/${id}/release`, { body: { epoch } })])
+    }
+    return answer(context, ({ results }) => (results.length ? text('Done') : calls('look', 'look/2')))
+  }
+  await app.open(['look'])
+  assert.deepEqual([await app.written(), app.executions], [['look', 'look/2', 'source look', 'source look/2'], 3])
+})
+
+test('closing a worker during a chat repeats no call, and loses no source', async (t) => {
+  const app = new SourceApp(t, hf)
+  await app.worker.close()
+  app.startWorker(20_000)
+  app.afterSource = async () => {
+    void app.worker.close()
+    await sleep(2050)
+    app.startWorker()
+  }
+  await app.open(['look'])
+  assert.deepEqual([await app.written(), app.executions, app.prompts.length], [['look', 'source look'], 1, 2])
+})
+
+test('a chat says that a tool has run if its result cannot be stored', async (t) => {
+  const app = new App(t, hf)
+  app.answer = ({ task }, reply) => {
+    const settings = durable(task, { model: modelOf(reply), tools: { look: toolOf(() => ({ id: 5n })) } })
+    return streamText({ ...settings, ...LOOP, prompt: 'look' }).toUIMessageStream({ onError: ({ message }) => message })
+  }
+  await app.open(['look'])
+  assert.equal(
+    callIn((await app.open()).lastMessage).errorText,
+    'The tool has run, but its result could not be stored.',
+  )
+})

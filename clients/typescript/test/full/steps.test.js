@@ -1,20 +1,20 @@
 // Steps and waits through kills, restores and imports, at their limits, and beside the last release without them.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 
-import { HandlerStuck, NotFound } from 'holdfast-client'
+import { Fail, HandlerStuck, NotFound } from 'holdfast-client'
 
 import { Cluster } from '../lib/cluster.js'
 import { emptyClient, erase, gate } from '../lib/integrations.js'
 import { runPage } from '../lib/page.js'
 import { TOP } from '../lib/project.js'
-import { DAY, finish, finishWithKills, recordsOf, start, suspended } from '../lib/steps.js'
+import { DAY, copiers, finish, finishWithKills, recordsOf, start, suspended } from '../lib/steps.js'
 
 const run = promisify(execFile)
 const BUILD = dirname(process.env.HOLDFASTD ?? '.')
@@ -40,6 +40,11 @@ test('300 steps append 300 ordered events, despite killed workers and leaders an
 test('a fallback follows three failures, and survives a kill', async () => {
   const [{ result }, notes] = await finishWithKills(cluster, 'fallback', {}, (_, notes) => notes.length === 4)
   assert.deepEqual([result, notes], ['RangeError: declined', ['pay', 'pay', 'pay', 'escalate', 'escalate']])
+})
+
+test("a step's count survives a killed worker", async () => {
+  const [{ error }, notes] = await finishWithKills(cluster, 'counted', {}, (_, notes) => notes.length === 3)
+  assert.deepEqual([error.message, notes.length], ['busy', 6])
 })
 
 test('when signals race with the suspension and the deadline, the handler sees the one that was accepted', async (t) => {
@@ -89,22 +94,22 @@ for (const [kind, more] of [
   ['step', (task) => task.step('more', () => 1)],
   ['wait', (task) => task.sleep('more', 1)],
 ]) {
-  test(`2000 records are reloaded, and one more ${kind} fails the task`, async (t) => {
+  test(`4000 records are reloaded, and one more ${kind} fails the task`, async (t) => {
     let executions = 0
     const task = await finish(t, hf, async (task) => {
       const branch = async (first) => {
-        for (let i = first; i < 1999; i += 50) await task.step(`step/${i}`, () => ++executions)
+        for (let i = first; i < 3999; i += 50) await task.step(`step/${i}`, () => ++executions)
       }
       await Promise.all(range(50).map(branch))
       await task.sleep('pause', 1)
       await more(task)
     })
-    assert.deepEqual([task.status, task.attempt, task.steps, executions], ['failed', 1, 2000, 1999])
+    assert.deepEqual([task.status, task.attempt, task.steps, executions], ['failed', 1, 4000, 3999])
     assert.match(task.error.message, new RegExp(`${kind} "more".*steps-full.*new task`))
   })
 }
 
-test('1000 children wake their parent once', async (t) => {
+test('1000 parts of a join wake their parent once, through a collector', async (t) => {
   const squares = hf.worker('squares', ({ payload }) => payload ** 2, { concurrency: 64 })
   const collector = hf.worker('collector', async ({ id, payload, effects }) => {
     let sum = 0
@@ -150,21 +155,6 @@ function earlierClock() {
   return { LD_PRELOAD, HOLDFAST_TEST_CLOCK: file }
 }
 
-const copiers = {
-  async restore(file, target) {
-    const [node] = target.nodes
-    cluster.cli('-e', cluster.endpoints.join(), '-t', '120s', 'snapshot', 'save', file)
-    await target.stopNode(node)
-    rmSync(node.directory, { recursive: true })
-    const addresses = ['--api-address', `127.0.0.1:${node.api}`, '--peer-address', `127.0.0.1:${node.peer}`]
-    target.cli('restore', file, '--data-dir', node.directory, ...addresses)
-    await target.startNode(node)
-  },
-  import(file, target, namespace) {
-    cluster.cli('-e', cluster.endpoints.join(), '-t', '120s', 'namespace', 'export', namespace, file)
-    target.cli('-e', target.endpoints.join(), '-t', '120s', 'namespace', 'import', namespace, file)
-  },
-}
 for (const [name, copy] of Object.entries(copiers)) {
   test(`a wait survives ${name} onto an earlier clock`, async (t) => {
     const source = await emptyClient(cluster)
@@ -175,7 +165,7 @@ for (const [name, copy] of Object.entries(copiers)) {
 
     const target = await Cluster.start({ size: 1, env: earlierClock() })
     assert.ok((await target.client().sessions.create({})).created_at < records[0].created_at)
-    await copy(join(cluster.directory, name), target, namespace)
+    await copy(cluster, join(cluster.directory, name), target, namespace)
     const hf = target.client({ namespace })
     const worker = hf.worker(id, approval)
     t.after(() => worker.close())
@@ -197,11 +187,24 @@ async function assertNeedsUpgrade(t, options) {
 
 test('at feature level 3, no step executes', (t) => assertNeedsUpgrade(t, { flags: ['--feature-level', '3'] }))
 
-const [, release] = /^\| 3 \| `(\w{40})`/m.exec(readFileSync(join(TOP, 'docs/compatibility.md'), 'utf8'))
+const releaseOf = (format) =>
+  new RegExp(`^\\| ${format} \\| .(\\w{40})`, 'm').exec(readFileSync(join(TOP, 'docs/compatibility.md'), 'utf8'))[1]
+const release = releaseOf(3)
 const skip = await run('git', ['-C', TOP, 'cat-file', '-e', release]).then(
   () => false,
   () => `the Git history does not contain ${release}`,
 )
+
+/** The exports of that release's client. */
+async function importClient(commit) {
+  const cwd = join(cluster.directory, commit)
+  mkdirSync(cwd)
+  await run('git', ['-C', TOP, 'archive', '-o', join(cwd, 'client.tar'), `${commit}:clients/typescript`])
+  await run('tar', ['-xf', 'client.tar'], { cwd })
+  const flags = ['--bundle', '--platform=node', '--format=esm', '--outfile=client.js']
+  await run(join(TOP, 'node_modules/.bin/esbuild'), ['src/node.ts', ...flags], { cwd })
+  return import(pathToFileURL(join(cwd, 'client.js')))
+}
 
 test('on a released node, no step executes', { skip }, async (t) => {
   const programs = join(process.env.HOLDFAST_RELEASES ?? join(BUILD, 'tests/releases'), release)
@@ -210,13 +213,7 @@ test('on a released node, no step executes', { skip }, async (t) => {
 })
 
 test('a released client keeps waiting for a suspended task', { skip }, async (t) => {
-  const cwd = join(cluster.directory, 'released')
-  mkdirSync(cwd)
-  await run('git', ['-C', TOP, 'archive', '-o', join(cwd, 'client.tar'), `${release}:clients/typescript`])
-  await run('tar', ['-xf', 'client.tar'], { cwd })
-  const flags = ['--bundle', '--platform=node', '--format=esm', '--outfile=client.js']
-  await run(join(TOP, 'node_modules/.bin/esbuild'), ['src/node.ts', ...flags], { cwd })
-  const { Holdfast } = await import(pathToFileURL(join(cwd, 'client.js')))
+  const { Holdfast } = await importClient(release)
   const released = new Holdfast({ endpoints: cluster.endpoints })
 
   const id = await start(t, hf, approval)
@@ -225,6 +222,36 @@ test('a released client keeps waiting for a suspended task', { skip }, async (t)
   assert.equal((await released.tasks.wait(id, { wait_ms: 100 })).status, 'queued')
   await hf.tasks.signal(id, 'go')
   assert.equal((await waiting).status, 'succeeded')
+})
+
+test('a task alternates between the client of 0.4.0 and this one, and repeats no stored step', { skip }, async () => {
+  const { Holdfast } = await importClient(releaseOf(4))
+  const clients = [new Holdfast({ endpoints: cluster.endpoints }), hf]
+  const executed = []
+  async function handler(task) {
+    const step = (name, work) => task.step(name, () => executed.push(name) && work())
+    const refuse = () => Promise.reject(new Fail('declined', { retry: false }))
+    const values = []
+    for (const round of range(4)) {
+      const branch = async (name, delay_ms) => {
+        await step(`${round}/${name}/slow`, () => sleep(delay_ms))
+        return step(`${round}/${name}`, () => name)
+      }
+      values.push(await step(`${round}/pay`, refuse).catch((error) => error.step && error.message))
+      values.push(...(await Promise.all([branch('tea', 30), branch('rice', 0)])))
+      await task.waitFor(`go/${round}`, DAY)
+    }
+    return values
+  }
+  const { id, agent_id } = await hf.tasks.create({ agent_id: 'alternating' })
+  for (const round of range(5)) {
+    const worker = clients[round % 2].worker(agent_id, handler)
+    await (round < 4 ? suspended(hf, id, `go/${round}`) : hf.tasks.wait(id))
+    await worker.close()
+    if (round < 4) await hf.tasks.signal(id, `go/${round}`)
+  }
+  assert.deepEqual((await hf.tasks.get(id)).result, Array(4).fill(['declined', 'tea', 'rice']).flat())
+  assert.deepEqual([executed.length, new Set(executed).size], [20, 20])
 })
 
 test('the code of docs/steps.md runs', async () => {

@@ -1,5 +1,5 @@
 // Compiles only if the types fit the package's use. It is never run.
-import { Fenced, Holdfast, HoldfastError, type Snapshot } from 'holdfast-client'
+import { Fenced, Holdfast, HoldfastError, type Snapshot, type Task } from 'holdfast-client'
 
 declare function model(text: string, signal: AbortSignal): AsyncIterable<string>
 declare function show(snapshot: Snapshot<string, string>): void
@@ -48,6 +48,15 @@ export const refunds = hf.worker('refunds', async ({ step, waitFor }) => {
   const nothing: null = await step('notify', () => {})
   const isApproved: boolean | undefined = (await waitFor<boolean>('approval', { timeout_ms: 1 }))?.value
   return isApproved ?? nothing
+})
+
+export const sums = hf.worker<number[]>('sums', async (task) => {
+  task satisfies Task // As in programs from before task.children().
+  await task.step('fetch', () => 1, { max_attempts: 5, backoff_ms: 100 })
+  // @ts-expect-error Children have no lane.
+  await task.children('wrong', [{ agent_id: 'squares', lane: 'l' }], { timeout_ms: 1 })
+  const [first] = await task.children<number>('squares', [{ agent_id: 'squares' }], { timeout_ms: 1 })
+  return first?.result satisfies number | null | undefined
 })
 
 // @ts-expect-error A task needs an agent.

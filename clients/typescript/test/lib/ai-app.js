@@ -32,9 +32,9 @@ export class App {
     t.after(() => this.worker.close())
   }
 
-  startWorker() {
+  startWorker(grace_ms = 0) {
     const handler = current.answerWith((context) => this.generate(context))
-    this.worker = this.hf.worker(this.id, handler, { grace_ms: 0 })
+    this.worker = this.hf.worker(this.id, handler, { grace_ms })
   }
 
   generate(context, options) {

@@ -32,6 +32,16 @@ const handlers = {
     }
   },
 
+  counted: (task) =>
+    task.step('pay', () => note('pay').then(() => Promise.reject(new Error('busy'))), { max_attempts: 5 }),
+
+  async parent(task) {
+    await note('run')
+    const tasks = Array.from({ length: 3000 }, (_, payload) => ({ agent_id: 'long', payload, retention_ms: 0 }))
+    const outcomes = await task.children('parts', tasks, { timeout_ms: 86_400_000 })
+    return outcomes.filter(({ result }, i) => result === String(i).padEnd(10_000)).length
+  },
+
   agent(task) {
     const model = modelOf(async ({ results }) => {
       await note('model')
@@ -45,6 +55,7 @@ const handlers = {
 let commits = 0
 
 async function dropSomeResponses(url, init) {
+  if (String(init.body).includes('$holdfast/children/')) await note('page')
   const response = await fetch(url, init)
   if (!url.endsWith('/transactions') || ++commits % 7 > 0) return response
   await response.arrayBuffer()

@@ -1,5 +1,6 @@
 // What the tests of steps share.
 import { fork } from 'node:child_process'
+import { rmSync } from 'node:fs'
 
 import { PATIENCE_MS, until } from './cluster.js'
 
@@ -23,6 +24,35 @@ export const suspended = (hf, id, name) => until(async () => (await hf.tasks.get
 export async function recordsOf(hf, id) {
   const records = await hf.tasks.steps(id).toArray()
   return records.sort((a, b) => a.seq - b.seq).map(({ name, status }) => `${name} ${status}`)
+}
+
+/** The records that the library has stored for itself, with their values, in order of creation. */
+export async function ownRecordsOf(hf, id) {
+  const records = []
+  let cursor
+  do {
+    const { body } = await hf.request('GET', `tasks/${id}/steps`, { query: { values: true, limit: 500, cursor } })
+    records.push(...body.items.filter(({ name }) => name.startsWith('$holdfast/')))
+    cursor = body.next_cursor
+  } while (cursor)
+  return records.sort((a, b) => a.seq - b.seq)
+}
+
+/** The ways to move a namespace from `cluster` through `file` to the single node of `target`. */
+export const copiers = {
+  async restore(cluster, file, target) {
+    const [node] = target.nodes
+    cluster.cli('-e', cluster.endpoints.join(), '-t', '120s', 'snapshot', 'save', file)
+    await target.stopNode(node)
+    rmSync(node.directory, { recursive: true })
+    const addresses = ['--api-address', `127.0.0.1:${node.api}`, '--peer-address', `127.0.0.1:${node.peer}`]
+    target.cli('restore', file, '--data-dir', node.directory, ...addresses)
+    await target.startNode(node)
+  },
+  import(cluster, file, target, namespace) {
+    cluster.cli('-e', cluster.endpoints.join(), '-t', '120s', 'namespace', 'export', namespace, file)
+    target.cli('-e', target.endpoints.join(), '-t', '120s', 'namespace', 'import', namespace, file)
+  },
 }
 
 /**
