@@ -20,10 +20,11 @@ class Awaitable:
         async def method(*values, **named):
             return member(*values, **named)
 
-        return method if name in ("wait_for", "sleep") else member
+        return method if name in ("wait_for", "sleep", "children") else member
 
-    async def step(self, name, work):
-        return self._task.step(name, (lambda step: drive(work(step))) if callable(work) else work)
+    async def step(self, name, work, **options):
+        body = (lambda step: drive(work(step))) if callable(work) else work
+        return self._task.step(name, body, **options)
 
 
 def drive(value):
@@ -80,6 +81,16 @@ def run(hf, handler, **fields):
 
 def statuses(hf, id="t"):
     return {record.name: record.status for record in hf.tasks.steps(id)}
+
+
+def own_records(hf, id="t"):
+    """Those that the library has stored for itself, in order of creation."""
+    records, query = [], {"values": True, "limit": 500}
+    while query.get("cursor", "") is not None:
+        page = hf.request("GET", f"tasks/{id}/steps", query=query).body
+        records += [each for each in page["items"] if each["name"].startswith("$holdfast/")]
+        query["cursor"] = page["next_cursor"]
+    return sorted(records, key=lambda record: record["seq"])
 
 
 def say(effects, data, **fields):

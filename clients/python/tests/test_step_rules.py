@@ -26,9 +26,13 @@ async def start(fake, handler, **fields):
     return worker
 
 
-def page(name, value, cursor=None):
-    record = {"kind": "step", "name": name, "status": "done", "value": value}
+def page(name, value, cursor=None, seq=1):
+    record = {"kind": "step", "name": name, "seq": seq, "status": "done", "value": value}
     return ok({"items": [record], "next_cursor": cursor})
+
+
+def stored(seq=1):
+    return ok({"results": [{"body": {"seq": seq}}]})
 
 
 async def test_a_step_is_one_request_and_has_a_fixed_key(fake):
@@ -36,7 +40,7 @@ async def test_a_step_is_one_request_and_has_a_fixed_key(fake):
         await task.step("café/1", lambda step: say(step.effects, 1) or step.key)
 
     await start(fake, handler, created_at="2026-01-02T03:04:05.678Z")
-    commit = await fake.answer(OF_A_TASK)
+    commit = await fake.answer(OF_A_TASK, stored())
     record, effect = commit.body["ops"]
     # printf 'default\nt\n1767323045678\ncafé/1' | sha256sum
     assert record["body"] == {
@@ -53,7 +57,7 @@ async def test_records_are_loaded_once_and_match_by_name(fake):
         return await asyncio.gather(task.step("b", str), task.step("a", str))
 
     await start(fake, handler, steps=3)
-    for answer in "cut", page("a", 1, "c"), page("b", 2, "d"), page("unused", 3):
+    for answer in "cut", page("a", 1, "c"), page("b", 2, "d", 2), page("unused", 3, seq=3):
         assert "stale" not in (await fake.answer(LOAD, answer)).line
     assert (await fake.take(OF_A_TASK)).body["result"] == [2, 1]
 
@@ -69,6 +73,8 @@ async def test_the_stored_outcome_wins(fake, work, ending, result):
         return await task.step("fallback", str)
 
     await start(fake, handler)
+    if ending == "release":
+        await fake.answer(COMMIT, stored(2))  # The failure.
     await fake.answer(COMMIT, "cut")
     await fake.answer(COMMIT, problem(409, "step-exists", op=0))
     await fake.answer(LOAD, page("x", "stored"))
@@ -139,9 +145,11 @@ async def test_a_completion_awaits_pending_calls(fake, ending, caplog):
 
     await start(fake, handler)
     await fake.tick(0 if ending == "suspend" else 9000)
-    if ending == "complete":
-        await fake.answer(COMMIT)
-    assert (await fake.answer(OF_A_TASK)).line == f"POST tasks/t/{ending}"
+    if ending != "suspend":
+        await fake.answer(COMMIT, stored())
+    end = await fake.answer(OF_A_TASK)
+    path = end.body["ops"][1]["path"] if ending == "fail" else end.line  # After the reset.
+    assert path.endswith(f"tasks/t/{ending}")
     branches.clear()
     gc.collect()
     assert "never retrieved" not in caplog.text
@@ -193,9 +201,9 @@ async def test_a_branch_that_outlives_its_step_may_call_steps(fake):
         return await branches[0]
 
     await start(fake, handler)
-    await fake.answer(COMMIT)
+    await fake.answer(COMMIT, stored(1))
     await fake.tick(1000)
-    await fake.answer(COMMIT)
+    await fake.answer(COMMIT, stored(2))
     assert (await fake.take("/complete")).body["result"] == 2
 
 
@@ -215,8 +223,53 @@ async def test_a_draft_ends_with_its_step(fake, end):
     await start(fake, handler)
     await fake.answer("/drafts/")
     await fake.tick(100)
-    await fake.answer(OF_A_TASK)
+    await fake.answer(OF_A_TASK, stored())
     await fake.tick(50)
     if end != "event":
         assert (await fake.answer("/drafts/")).body == {"from": 0, "parts": []}
     await fake.expect_no("/drafts/")
+
+
+async def test_an_outcome_waits_for_a_commit_that_it_has_overtaken(fake):
+    seen = []
+
+    async def handler(task):
+        async def branch(name):
+            seen.append(await task.step(name, lambda step: step.name))
+
+        await asyncio.gather(branch("a"), branch("b"))
+
+    await start(fake, handler)
+    slow = await fake.take(COMMIT)
+    await fake.answer(COMMIT, stored(2))
+    await fake.tick(1500)
+    assert seen == []
+    slow.answer(stored(1))
+    await fake.take("/complete")
+    assert seen == ["a", "b"]
+
+
+async def test_removed_and_reversed_steps_cost_one_second_and_one_warning(fake, caplog):
+    async def handler(task):
+        return [await task.step(str(i), str) for i in range(400, 0, -2)]
+
+    await start(fake, handler, steps=400)
+    records = [page(str(i), i, seq=i)["json"]["items"][0] for i in range(1, 401)]
+    await fake.answer(LOAD, ok({"items": records, "next_cursor": None}))
+    await fake.tick(999)
+    await fake.expect_no(OF_A_TASK)
+    await fake.tick(1)
+    assert (await fake.take("/complete")).body["result"] == [*range(400, 0, -2)]
+    assert [record.message[:10] for record in caplog.records] == ["step '398'"]
+
+
+@pytest.mark.parametrize(("step_ms", "ending"), [(2499, "transactions"), (2501, "release")])
+async def test_no_step_begins_after_a_tenth_of_the_grace_period(fake, step_ms, ending):
+    async def handler(task):
+        await task.step("slow", lambda _: asyncio.sleep(step_ms / 1000))
+        await task.step("next", str)
+
+    (await start(fake, handler)).close()
+    await fake.tick(step_ms)
+    await fake.answer(COMMIT, stored())
+    assert (await fake.take(OF_A_TASK)).line.endswith(ending)

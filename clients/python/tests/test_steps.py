@@ -48,7 +48,7 @@ def test_every_run_sees_the_same_values_and_failures(hf, kind, caplog):
     task = run(hf, as_kind(kind, handler))
     value = {"b": [1.0, 2**70], "a": "\0é"}
     assert seen == [repr([value, None, "bad", "Fail", "\0\n?" + "é" * 1022])] * 2
-    assert (task.status, task.steps, said(hf), caplog.text) == ("succeeded", 4, [1, 2], "")
+    assert (task.status, task.steps, said(hf), caplog.text) == ("succeeded", 5, [1, 2], "")
     [record] = hf.tasks.steps("t", kind="step", name="x", values=True)
     assert (record.seq, record.value) == (1, value)
 

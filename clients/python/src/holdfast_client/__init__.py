@@ -21,7 +21,7 @@ from ._errors import (
 from ._frames import Snapshot
 from ._hooks import RequestInfo
 from ._ids import new_id, safe_id
-from ._options import UNSET, NewEvent, NewTask, ScheduledTask, SessionFields
+from ._options import UNSET, NewChild, NewEvent, NewTask, ScheduledTask, SessionFields
 from ._rows import (
     Agent,
     AgentRow,
@@ -30,6 +30,7 @@ from ._rows import (
     Change,
     ChangeFrame,
     Changes,
+    ChildOutcome,
     Draft,
     Event,
     FailureGroup,
@@ -76,6 +77,7 @@ __all__ = [
     "Change",
     "ChangeFrame",
     "Changes",
+    "ChildOutcome",
     "Conflict",
     "Draft",
     "DraftWriter",
@@ -91,6 +93,7 @@ __all__ = [
     "ItemRow",
     "Lock",
     "Mark",
+    "NewChild",
     "NewEvent",
     "NewTask",
     "NotFound",

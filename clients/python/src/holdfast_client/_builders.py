@@ -43,6 +43,7 @@ TASK: Shape = {
     **SCHEDULED_TASK,
     "id": check.id,
     "blocks": check.id,
+    "parent": check.id,
     "delay_ms": check.milliseconds,
     "run_at": check.time,
 }

@@ -12,6 +12,7 @@ from ._async.call import call as async_call
 from ._async.client import AsyncClient
 from ._background.draft import DraftWriter
 from ._background.registration import WorkerSettings
+from ._background.retries import Retries
 from ._background.run import DescribeError, Run, StopReason
 from ._background.step import Step
 from ._background.steps import steps_of
@@ -19,10 +20,10 @@ from ._cluster import Cluster, Scope
 from ._collector import Operations
 from ._hooks import RequestInfo, wrap_handler
 from ._operation import given
-from ._options import Consistency, TokenSource
-from ._rows import Signal, TaskRow
+from ._options import Consistency, NewChild, TokenSource
+from ._rows import ChildOutcome, Signal, TaskRow
 from ._settings import Certificates
-from ._step_calls import arun_step, arun_wait, run_step, run_wait
+from ._step_calls import arun_children, arun_step, arun_wait, run_children, run_step, run_wait
 from ._sync.call import call
 from ._sync.client import Client
 from ._worker import Worker
@@ -161,6 +162,9 @@ class AsyncHoldfast(_Base, AsyncClient):
 class _RunningTask(TaskRow):
     _run: Run = field(repr=False)
 
+    def __post_init__(self) -> None:
+        object.__delattr__(self, "children")  # The row's count would hide the method.
+
     @property
     def effects(self) -> Operations:
         """Operations that are executed together with the end of the task, or not at all."""
@@ -197,9 +201,27 @@ class Task(_RunningTask):
         check.json(progress, "progress")
         call(self._run.scope, self._run.step("progress", progress=progress), {})
 
-    def step(self, name: str, work: Callable[[Step], object]) -> Any:
-        """Calls `work` and stores its value as JSON. Later runs return the stored value."""
-        return run_step(steps_of(self._run), name, work)
+    def step(
+        self,
+        name: str,
+        work: Callable[[Step], object],
+        *,
+        max_attempts: int | None = None,
+        backoff_ms: float | None = None,
+        max_backoff_ms: float | None = None,
+    ) -> Any:
+        """Calls `work` and stores its value as JSON. Later runs return the stored value.
+
+        The options are the step's retry policy. Each defaults to the task's setting.
+        """
+        retries = Retries(max_attempts, backoff_ms, max_backoff_ms)
+        return run_step(steps_of(self._run), name, work, retries)
+
+    def children(  # type: ignore[override]
+        self, name: str, tasks: Sequence[NewChild], *, timeout_ms: float
+    ) -> list[ChildOutcome]:
+        """Creates the tasks once, waits for all, and returns their outcomes in that order."""
+        return run_children(steps_of(self._run), name, tasks, timeout_ms)
 
     def wait_for(self, name: str, *, timeout_ms: float) -> Signal | None:
         """Returns the signal, or None after the timeout. Until then, the task is suspended."""
@@ -223,12 +245,28 @@ class AsyncTask(_RunningTask):
         check.json(progress, "progress")
         await async_call(self._run.scope, self._run.step("progress", progress=progress), {})
 
-    async def step(self, name: str, work: Callable[[Step], object]) -> Any:
+    async def step(
+        self,
+        name: str,
+        work: Callable[[Step], object],
+        *,
+        max_attempts: int | None = None,
+        backoff_ms: float | None = None,
+        max_backoff_ms: float | None = None,
+    ) -> Any:
         """Calls `work` and stores its value as JSON. Later runs return the stored value.
 
         An awaitable value is awaited. Once `work` has begun, only the task's stop cancels it.
+        The options are the step's retry policy. Each defaults to the task's setting.
         """
-        return await arun_step(steps_of(self._run), name, work)
+        retries = Retries(max_attempts, backoff_ms, max_backoff_ms)
+        return await arun_step(steps_of(self._run), name, work, retries)
+
+    async def children(  # type: ignore[override]
+        self, name: str, tasks: Sequence[NewChild], *, timeout_ms: float
+    ) -> list[ChildOutcome]:
+        """Creates the tasks once, waits for all, and returns their outcomes in that order."""
+        return await arun_children(steps_of(self._run), name, tasks, timeout_ms)
 
     async def wait_for(self, name: str, *, timeout_ms: float) -> Signal | None:
         """Returns the signal, or None after the timeout. Until then, the task is suspended."""

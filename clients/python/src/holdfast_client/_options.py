@@ -85,14 +85,10 @@ class AppendFields(CutFields, total=False):
     state_patch: Mapping[str, Any] | None
 
 
-class _TaskSettings(TypedDict, total=False):
+class _WorkSettings(TypedDict, total=False):
     type: str | None
     payload: Any
     session_id: str | None
-    user_id: str | None
-    lane: str | Unset | None
-    parallel: int | None
-    when_busy: Literal["queue", "replace", "interrupt", "reject"] | None
     priority: int | None
     max_attempts: int | None
     backoff_ms: float | None
@@ -101,9 +97,28 @@ class _TaskSettings(TypedDict, total=False):
     retention_ms: float | None
 
 
+class _TaskSettings(_WorkSettings, total=False):
+    user_id: str | None
+    lane: str | Unset | None
+    parallel: int | None
+    when_busy: Literal["queue", "replace", "interrupt", "reject"] | None
+
+
+class _ChildFields(_WorkSettings, total=False):
+    delay_ms: float | None
+    run_at: datetime | str | None
+
+
+class NewChild(_ChildFields):
+    """A new task without the fields that follow from its parent."""
+
+    agent_id: str
+
+
 class TaskFields(_TaskSettings, total=False):
     id: str | None
     blocks: str | None
+    parent: str | None
     delay_ms: float | None
     run_at: datetime | str | None
 
@@ -183,6 +198,7 @@ class TaskFilters(ListOptions, total=False):
     session_id: str | None
     user_id: str | None
     blocks: str | None
+    parent: str | None
     status: TaskStatus | None
     values: bool | None
 

@@ -182,6 +182,24 @@ class TaskRow(TaskChange):
     """The number of stored steps and waits. None below feature level 4."""
     step_bytes: int | None = dataclasses.field(default=None, kw_only=True)
     suspended_on: str | None = dataclasses.field(default=None, kw_only=True)
+    parent: str | None = dataclasses.field(default=None, kw_only=True)
+    children: int | None = dataclasses.field(default=None, kw_only=True)
+    """The number of unfinished children. None below feature level 5."""
+    waits_for_children: bool | None = dataclasses.field(default=None, kw_only=True)
+
+
+@dataclass(frozen=True)
+class ChildOutcome:
+    """`result` is None unless the child has succeeded, and `error` unless it has failed."""
+
+    id: str
+    status: Literal["succeeded", "failed", "cancelled", "timed_out"]
+    result: Any
+    error: TaskError | None
+
+
+OWN_RECORDS = "$holdfast/"
+"""The prefix of the steps that the library stores for itself. docs/api/steps.md describes them."""
 
 
 @dataclass(frozen=True)

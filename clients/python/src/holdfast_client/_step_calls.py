@@ -3,18 +3,19 @@
 import asyncio
 import inspect
 import time
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from concurrent.futures import CancelledError, Future
 from contextlib import asynccontextmanager, contextmanager, nullcontext, suppress
 from typing import Any
 
 from ._background import thread
 from ._background.endings import Outcome, Release, RunEnded
+from ._background.retries import Retries
 from ._background.step import Step
 from ._background.steps import Steps
 from ._io_async import cleaning_up
-from ._options import StepKind
-from ._rows import Signal
+from ._options import NewChild, StepKind
+from ._rows import ChildOutcome, Signal
 
 Work = Callable[[Step], object]
 
@@ -29,10 +30,12 @@ def _block(request: Future[None] | None) -> None:
 
 
 @contextmanager
-def _pending(steps: Steps, kind: StepKind, name: str, argument: object) -> Iterator[None]:
+def _pending(
+    steps: Steps, kind: StepKind, name: str, argument: object, retries: Retries | None = None
+) -> Iterator[None]:
     is_accepted = False
     try:
-        with steps.pending(kind, name, argument) as ready:
+        with steps.pending(kind, name, argument, retries) as ready:
             is_accepted = True
             _block(ready)
             yield
@@ -52,11 +55,26 @@ def _execute(step: Step, work: Work) -> Outcome:
     return Outcome(value)
 
 
-def run_step(steps: Steps, name: str, work: Work) -> Any:
-    with _pending(steps, "step", name, work):
+def _value_of(outcome: Outcome) -> Any:
+    if outcome.error is not None:
+        raise outcome.error
+    return outcome.result
+
+
+def run_step(steps: Steps, name: str, work: Work, retries: Retries) -> Any:
+    with _pending(steps, "step", name, work, retries):
         if (step := steps.begin(name)) is not None:
-            _block(steps.finish(step, _execute(step, work)))
-        return steps.take_value(name)
+            _block(steps.finish(step, _execute(step, work), retries))
+        _block(steps.turn_of(name))
+        return _value_of(steps.take_outcome(name, steps.order.end_in_thread))
+
+
+def run_children(
+    steps: Steps, name: str, tasks: Sequence[NewChild], timeout_ms: float
+) -> list[ChildOutcome]:
+    with _pending(steps, "wait", name, timeout_ms):
+        _block(steps.begin_children(name, tasks, timeout_ms))
+        return steps.take_children()
 
 
 def run_wait(steps: Steps, name: str, timeout_ms: float) -> Signal | None:
@@ -71,10 +89,12 @@ def _mark_handled(task: asyncio.Task[Any]) -> None:
 
 @asynccontextmanager
 async def _apending(
-    steps: Steps, kind: StepKind, name: str, argument: object
+    steps: Steps, kind: StepKind, name: str, argument: object, retries: Retries | None = None
 ) -> AsyncIterator[None]:
     try:
-        with steps.pending(kind, name, argument) as ready:
+        with steps.pending(kind, name, argument, retries) as ready:
+            if kind == "step":
+                steps.order.hold_in_loop()
             if ready is not None and not ready.done():
                 await asyncio.wait([asyncio.wrap_future(ready)])
             else:
@@ -124,6 +144,10 @@ class _Shield:
             except asyncio.CancelledError as error:
                 self.cancellation = error
 
+    async def wait_for_request(self, request: Future[None] | None) -> None:
+        if request is not None and not request.done():
+            await self.wait(asyncio.wrap_future(request))
+
 
 def _outcome_of(body: asyncio.Task[Outcome]) -> Outcome:
     """A loop that ends cancels all its tasks. That is not a failure of the step."""
@@ -135,16 +159,27 @@ def _outcome_of(body: asyncio.Task[Outcome]) -> Outcome:
     return outcome
 
 
-async def arun_step(steps: Steps, name: str, work: Work) -> Any:
-    async with _apending(steps, "step", name, work):
-        if (step := steps.begin(name)) is not None:
-            with _Shield() as shield:
+async def arun_step(steps: Steps, name: str, work: Work, retries: Retries) -> Any:
+    async with _apending(steps, "step", name, work, retries):
+        # A cancellation also waits for the turn, so it takes effect at the same point in each run.
+        with _Shield() as shield:
+            if (step := steps.begin(name)) is not None:
                 body = thread.spawn(_aexecute(step, work))
                 steps.cancel_on_stop(body)
                 await shield.wait(body)
-                if (commit := steps.finish(step, _outcome_of(body))) is not None:
-                    await shield.wait(asyncio.wrap_future(commit))
-        return steps.take_value(name)
+                await shield.wait_for_request(steps.finish(step, _outcome_of(body), retries))
+            await shield.wait_for_request(steps.turn_of(name))
+            outcome = steps.take_outcome(name, steps.order.end_in_loop)
+        return _value_of(outcome)
+
+
+async def arun_children(
+    steps: Steps, name: str, tasks: Sequence[NewChild], timeout_ms: float
+) -> list[ChildOutcome]:
+    async with _apending(steps, "wait", name, timeout_ms):
+        with _Shield() as shield:
+            await shield.wait_for_request(steps.begin_children(name, tasks, timeout_ms))
+            return steps.take_children()
 
 
 async def arun_wait(steps: Steps, name: str, timeout_ms: float) -> Signal | None:

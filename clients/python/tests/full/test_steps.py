@@ -77,6 +77,7 @@ def test_300_steps_commit_once_through_kills_and_lost_responses(cluster, hf, kin
     ("handler", "kills", "result", "counts"),
     [
         ("fallback", 1, "ZeroDivisionError", {"pay": 3, "escalate": 2}),
+        ("counted", 1, "ZeroDivisionError", {"pay": 6}),
         ("loop", 1, None, {"model": 26, "tool": 24}),
         ("approval", 0, None, {"model": 2, "tool": 1}),
     ],
@@ -163,11 +164,11 @@ def test_a_busy_loop_that_swallows_everything_is_suspended(hf, kind):
         assert ended(hf).result == 1
 
 
-def test_record_2001_fails_the_task(hf, kind):
+def test_record_4001_fails_the_task(hf, kind):
     calls = []
 
     async def handler(task):
-        for i in range(2000):
+        for i in range(4000):
             await task.step(str(i), lambda step: calls.append(step.name) or "x" * 1024)
         await (task.sleep("x", 1) if task.steps else task.step("x", str))
 
@@ -176,7 +177,7 @@ def test_record_2001_fails_the_task(hf, kind):
         assert re.match("step 'x' .*steps-full.*new task", ended(hf).error.message)
         hf.tasks.retry("t")
         assert re.match("wait 'x' .*steps-full.*new task", ended(hf).error.message)
-    assert (len(calls), len(ended(hf).attempts)) == (2000, 2)
+    assert (len(calls), len(ended(hf).attempts)) == (4000, 2)
 
 
 def ask(task):
@@ -231,13 +232,18 @@ def test_a_wait_survives_the_move_to_another_cluster(
             assert (ended(moved).result, said(moved)) == ([None, "yes"], ["asked"])
 
 
-@pytest.fixture
-def release():
-    """The commit of the last release without steps."""
-    commit = re.search(r"\| 3 \| `(\w{40})`", (TOP / "docs/compatibility.md").read_text())[1]
+def commit_of(data_format):
+    text = (TOP / "docs/compatibility.md").read_text()
+    commit = re.search(rf"\| {data_format} \| `(\w{{40}})`", text)[1]
     if subprocess.run(["git", "-C", TOP, "cat-file", "-e", commit]).returncode != 0:
         pytest.skip(f"the Git history does not contain {commit}")
     return commit
+
+
+@pytest.fixture
+def release():
+    """The commit of the last release without steps."""
+    return commit_of(3)
 
 
 def test_no_body_executes_on_a_cluster_without_steps(release, kind):
@@ -294,24 +300,36 @@ def test_the_refund_of_the_manual(hf, page):
     assert hf.items.get("offers/made").value == 1
 
 
-@pytest.mark.parametrize(("count", "is_cancelled"), [(1000, False), (0, False), (3, True)])
-def test_children_wake_their_parent_once(hf, page, count, is_cancelled):
+@pytest.mark.parametrize("count", [1000, 0])
+def test_children_wake_their_parent_once(hf, page, count):
     runs = []
     hf.tasks.create("a", id="t", user_id="ada", payload=[*range(count)])
-    with working(hf, lambda task: runs.append(task.id) or page["parent"](task)):
-        suspended(hf, "children")
-        if is_cancelled:
-            hf.tasks.cancel("t")
-        [collector] = hf.tasks.list(agent_id="collector")
-        with (
-            working(hf, lambda task: task.payload, "child", concurrency=16),
-            working(hf, page["collector"], "collector"),
-        ):
-            assert ended(hf, collector.id).status == "succeeded"
-        assert (ended(hf).result, len(runs)) == (
-            (None, 1) if is_cancelled else (sum(range(count)), 2)
-        )
-    assert len(hf.tasks.list(user_id="ada").to_list()) == count + 2
+    with (
+        working(hf, lambda task: runs.append(task.id) or page["parent"](task)),
+        working(hf, lambda task: task.payload, "child", concurrency=16),
+    ):
+        assert (ended(hf).result, len(runs)) == (sum(range(count)), 2 if count else 1)
+    assert len(hf.tasks.list(user_id="ada").to_list()) == count + 1
+
+
+def test_a_task_alternates_between_the_client_of_0_4_0_and_this_one(cluster, hf, tmp_path):
+    archive = tmp_path / "client.zip"
+    source = f"{commit_of(4)}:clients/python/src"
+    subprocess.run(["git", "-C", TOP, "archive", "-o", archive, source], check=True)
+    command = [sys.executable, "-B", Path(__file__).with_name("step_agent.py"), "async", "rounds"]
+    hf.tasks.create("a", id="t")
+    for number in range(4):
+        client = archive if number % 2 == 0 else PACKAGE / "src"
+        env = environment(hf, cluster.endpoints, f"{client}:{PACKAGE}/tests")
+        with subprocess.Popen(command, env=env) as worker:
+            try:
+                suspended(hf, f"go/{number}") if number < 3 else ended(hf)
+            finally:
+                worker.terminate()
+        if number < 3:
+            hf.tasks.signal("t", f"go/{number}")
+    assert ended(hf).result == ["declined", "tea", "rice"] * 3
+    assert [item.value for item in hf.items.list(values=True)] == [1] * 15
 
 
 def test_the_code_of_the_manual_passes_mypy(tmp_path):

@@ -1,4 +1,4 @@
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from typing import Generic
 
 from .. import _checks as check
@@ -12,13 +12,20 @@ class AsyncRows(Generic[Row]):
     """All rows that match, read page by page while they are used. `limit` is a page's size."""
 
     def __init__(
-        self, scope: Scope, path: str, kind: type[Row], options: Options, filters: check.Shape
+        self,
+        scope: Scope,
+        path: str,
+        kind: type[Row],
+        options: Options,
+        filters: check.Shape,
+        is_wanted: Callable[[Row], bool] | None = None,
     ) -> None:
         check.keywords(options, filters, check.LIST)
         self._scope = scope
         self._path = path
         self._kind = kind
         self._options = options
+        self._is_wanted = is_wanted
 
     async def page(self, cursor: str | None = None) -> Page[Row]:
         """The first page, or the one for the `next_cursor` of another."""
@@ -26,6 +33,8 @@ class AsyncRows(Generic[Row]):
         query = {name: value for name, value in self._options.items() if name not in check.READ}
         reply = await call(self._scope, read(self._path, **query, cursor=cursor), self._options)
         rows = [load(self._kind, row) for row in reply.body["items"]]
+        if self._is_wanted is not None:
+            rows = list(filter(self._is_wanted, rows))
         return Page(rows, reply.body["next_cursor"], reply.body.get("last_seq"))
 
     async def __aiter__(self) -> AsyncIterator[Row]:

@@ -11,7 +11,7 @@ from .._cluster import Scope
 from .._collector import Operations
 from .._errors import Fenced
 from .._operation import Options, read, write
-from .._rows import StepRecord, TaskRow, load
+from .._rows import OWN_RECORDS, StepRecord, TaskRow, load
 from .._time import has_passed, now
 from .call import call, call_unless_absent
 from .rows import AsyncRows
@@ -23,10 +23,15 @@ FILTERS = {
     "session_id": check.id,
     "user_id": check.label,
     "blocks": check.id,
+    "parent": check.id,
     "status": check.one_of("queued", "running", "succeeded", "failed", "cancelled"),
     "values": check.boolean,
 }
 STEP_FILTERS = {"kind": check.one_of("step", "wait"), "name": check.label, "values": check.boolean}
+
+
+def _is_of_handler(record: StepRecord) -> bool:
+    return not record.name.startswith(OWN_RECORDS)
 
 
 class AsyncTasks:
@@ -52,6 +57,7 @@ class AsyncTasks:
         return None if reply is None else load(TaskRow, reply.body)
 
     def list(self, **filters: Unpack[opt.TaskFilters]) -> AsyncRows[TaskRow]:
+        """Newest first, unless `order` is "asc"."""
         return AsyncRows(self._scope, "tasks", TaskRow, filters, FILTERS)
 
     async def wait(
@@ -97,9 +103,9 @@ class AsyncTasks:
         return load(StepRecord, (await call(self._scope, operation, options)).body)
 
     def steps(self, id: str, **filters: Unpack[opt.StepFilters]) -> AsyncRows[StepRecord]:
-        """The task's stored steps and waits, ordered by kind and name."""
+        """The task's stored steps and waits, by kind and name, without the library's own."""
         path = f"{build.path_of('tasks', id)}/steps"
-        return AsyncRows(self._scope, path, StepRecord, filters, STEP_FILTERS)
+        return AsyncRows(self._scope, path, StepRecord, filters, STEP_FILTERS, _is_of_handler)
 
     async def decide(
         self,

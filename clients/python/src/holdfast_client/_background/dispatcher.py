@@ -25,6 +25,8 @@ LONGEST_START_MS = 10  # How long a poll waits for the handlers that the last on
 # After the grace period: for the ends that are under way, and for all that is left.
 LAST_ENDS_MS = 2500
 LEAVE_MS = 5000
+# After this part of the grace period, no new step begins. Until then, short handlers finish.
+STEPS_SHARE_OF_GRACE = 0.1
 # How long a handler may take to return after it was told to stop, before the worker warns.
 STUCK_AFTER_S = {"lost": 5, "cancelled": 30, "ended": GRACE_S}
 
@@ -48,8 +50,11 @@ class Dispatcher:
         self._ending: set[asyncio.Task[None]] = set()
         self._stuck_timers: dict[Run, asyncio.TimerHandle] = {}
         self._is_grace_over = False
+        self._last_step_at = math.inf
 
     def close(self) -> None:
+        last_step_at = now() + STEPS_SHARE_OF_GRACE * self.settings.grace_ms
+        self._last_step_at = min(self._last_step_at, last_step_at)
         self.is_closing = True
         self._start_waiting()
         self.changed.set()
@@ -135,7 +140,11 @@ class Dispatcher:
 
     def accept(self, run: Run, registration: Registration) -> None:
         run.on_overdue = self._end_overdue
+        run.is_leaving = self._is_leaving
         self._waiting[run] = registration
+
+    def _is_leaving(self) -> bool:
+        return now() >= self._last_step_at
 
     async def start_accepted(self) -> None:
         """Lets the handlers begin, so that the next poll can complete those that return at once."""

@@ -61,6 +61,8 @@ class Outcome:
 class Suspension:
     name: str
     timeout_ms: float
+    children: bool | None = None
+    """The task also wakes when its children have finished."""
 
 
 def find_error(error: BaseException, kind: type[Error]) -> Error | None:

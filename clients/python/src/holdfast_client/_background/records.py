@@ -3,31 +3,37 @@
 import math
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from .._async.call import call
 from .._async.rows import AsyncRows
 from .._async.tasks import STEP_FILTERS
 from .._cluster import Scope
 from .._errors import Conflict
 from .._operation import Operation, transaction_of
 from .._rows import StepRecord
-from .run import Run
+
+if TYPE_CHECKING:
+    from .run import Run
 
 READ = {"values": True, "limit": 500, "consistency": "linearizable", "deadline_ms": math.inf}
 
 
-async def read_records(run: Run, **filters: Any) -> list[StepRecord]:
+async def read_records(run: "Run", **filters: Any) -> list[StepRecord]:
     scope, path = Scope(run.scope.cluster), f"tasks/{run.row.id}/steps"
     return await AsyncRows(scope, path, StepRecord, READ | filters, STEP_FILTERS).to_list()
 
 
-async def write_record(run: Run, name: str, operations: Sequence[Operation]) -> StepRecord | None:
-    """Commits a step's record and effects. If the step already has a record, returns that."""
+async def write_record(
+    run: "Run", name: str, operations: Sequence[Operation]
+) -> tuple[int, StepRecord | None]:
+    """Commits a step's record and effects. Returns its seq, and the record if it had one before."""
+    request = replace(transaction_of(operations), kind="repeatable")
     try:
-        await run.send(replace(transaction_of(operations), kind="repeatable"))
+        reply = await call(Scope(run.scope.cluster), request, {"deadline_ms": math.inf})
     except Conflict as error:
         if error.type == "step-exists":
             for record in await read_records(run, kind="step", name=name):
-                return record
+                return record.seq, record
         raise
-    return None
+    return reply.body["results"][0]["body"]["seq"], None

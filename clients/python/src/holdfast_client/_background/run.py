@@ -11,8 +11,9 @@ from .._async.call import call
 from .._cluster import Cluster, Scope
 from .._collector import Operations
 from .._errors import Fenced, HoldfastError, InvalidArgument, logger
+from .._ids import new_id
 from .._io_async import sleep_until
-from .._operation import Operation, write
+from .._operation import Operation, transaction_of, write
 from .._rows import TaskError, TaskRow
 from .._time import Backoff, now
 from .draft import DraftWriter
@@ -25,6 +26,8 @@ from .endings import (
     Suspension,
     outcome_of_refusal,
 )
+from .history import RESET, History
+from .records import read_records
 
 if TYPE_CHECKING:
     from .steps import Steps
@@ -49,6 +52,8 @@ class Run:
         self.has_returned = False
         self.on_overdue: Callable[[Run], None]
         """Set by the dispatcher. Sends the ending without waiting any longer for the handler."""
+        self.is_leaving: Callable[[], bool]
+        """Set by the dispatcher. True when the worker is closing, and begins no more steps."""
         self.commit: Callable[[Run, list[Operation]], Awaitable[None]]
         """Set by the registration. Stores the effects and the end of the task."""
         self.steps: Steps | None = None
@@ -115,13 +120,15 @@ class Run:
         error = outcome.error
         if error is not None and not is_cancelled and not isinstance(error, Release):
             logger.error("the handler of task %r failed", self.row.id, exc_info=error)
-            await self._fail(error, is_final=outcome.is_final or self.effects._has_raised(error))
-            return
+            # A step can have more attempts than its task. Its stored failure has lowered `attempt`.
+            if not (self.steps and self.steps.is_retried(error) and self.row.max_attempts == 1):
+                is_final = outcome.is_final or self.effects._has_raised(error)
+                await self._fail(error, is_final=is_final)
+                return
         try:
-            if is_cancelled or isinstance(error, Release):
-                end = self.step(
-                    "release", delay_ms=error.delay_ms if isinstance(error, Release) else None
-                )
+            if is_cancelled or error is not None:
+                own_ms = error.delay_ms if isinstance(error, Release) else None
+                end = self.step("release", delay_ms=self._delay_ms(own_ms))
             else:
                 check.json(outcome.result, "result")
                 end = self.step("complete", result=outcome.result)
@@ -158,8 +165,33 @@ class Run:
             logger.exception("cannot describe the error of task %r", self.row.id)
             return None
 
+    def _delay_ms(self, own_ms: float | None) -> float | None:
+        """None for the task's own backoff."""
+        delays = [own_ms, self.steps.backoff_ms if self.steps else None]
+        return max((each for each in delays if each is not None), default=None)
+
+    async def _fail_with_reset(self, fields: dict[str, Any]) -> bool:
+        """After a reset, `retry` gives the steps new attempts. False: send `fail` alone."""
+        attempt = self.steps.attempt if self.steps else self.row.attempt
+        if fields.get("retry") is not False and attempt < self.row.max_attempts:
+            return False
+        try:
+            history = self.steps.history if self.steps else None
+            if not (history or History(await read_records(self))).failures:
+                return False
+            # The record lowers `attempt`, so the request has to say that no attempt is left.
+            reset = self.action("steps", {"name": RESET + new_id()})
+            request = transaction_of([reset, self.action("fail", fields | {"retry": False})])
+            await self.send(replace(request, kind="repeatable"))
+        except HoldfastError as refusal:
+            if not isinstance(refusal, Fenced):
+                logger.warning("cannot reset the steps of task %r: %s", self.row.id, refusal)
+            return False
+        return True
+
     async def _fail(self, error: BaseException, *, is_final: bool) -> None:
-        choices = error.choices if isinstance(error, Fail) else {}
+        choices: dict[str, Any] = {**error.choices} if isinstance(error, Fail) else {}
+        choices["delay_ms"] = self._delay_ms(choices.get("delay_ms"))
         if is_final:
             choices = {"retry": False}
         # After each 400 or 413, the next request says less.
@@ -168,6 +200,8 @@ class Run:
             choices,
             {"retry": choices.get("retry")},
         ]
+        if (self.row.steps or self.steps) and await self._fail_with_reset(forms[0]):
+            return
         backoff = Backoff()
         while True:
             try:

@@ -8,17 +8,19 @@ state under the run's mutex. Requests run in the background thread, and report o
 import asyncio
 import json
 import re
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager
 from typing import Any, NoReturn
 
 from .. import _checks as check
 from .._errors import Fenced, HoldfastError, InvalidArgument, logger
+from .._ids import new_id
 from .._operation import Operation, encode
-from .._options import StepKind
-from .._rows import Signal, StepRecord
+from .._options import NewChild, StepKind
+from .._rows import OWN_RECORDS, ChildOutcome, Signal, StepRecord
 from . import thread
+from .children import Children
 from .endings import (
     Fail,
     Outcome,
@@ -29,7 +31,10 @@ from .endings import (
     find_error,
     outcome_of_refusal,
 )
+from .history import FAILURE, History
+from .order import Order, Turn
 from .records import read_records, write_record
+from .retries import OPTIONS, Retries
 from .run import LONGEST_MESSAGE, Run
 from .step import Step, enclosing_step
 
@@ -51,8 +56,18 @@ def _truncate(text: str, most_bytes: int) -> str:
 class Steps:
     def __init__(self, run: Run) -> None:
         self._run = run
-        self._outcomes: dict[str, Outcome] = {}  # Of steps, until the handler takes them.
-        self._signals: dict[str, Signal | None] = {}  # Of waits. None is a timeout.
+        self.order = Order(run.mutex)
+        self.attempt = run.row.attempt
+        """Since the last progress, as the cluster counts."""
+        self.backoff_ms: float | None = None
+        """The longest backoff of the steps whose failures this run has stored."""
+        self._history = History()
+        self._is_loaded = not run.row.steps
+        self._turns: dict[str, Turn] = {}
+        self._children: list[ChildOutcome] | None = None
+        self._retried: list[BaseException] = []  # Stored as failures with attempts left.
+        self._has_branched = False  # Then the task's counter says nothing about any step.
+        self._has_reported_order = False
         self._unstored: list[StepFailed] = []
         self._used: set[tuple[StepKind, str]] = set()
         self._pending: set[tuple[StepKind, str]] = set()
@@ -60,46 +75,104 @@ class Steps:
         self._requests: set[Future[None]] = set()
         self._ready: Future[None] | None = None  # What new steps and waits have to wait for.
         self._in_order = asyncio.Lock()
-        self._attempt = run.row.attempt  # Since the last progress, as the cluster counts.
         self._ending: Outcome | Suspension | None = None
         self._has_handler_returned = run.has_returned
         self._on_settled: Callable[[], None] | None = None
         self._timer: asyncio.TimerHandle | None = None
         run.effects._before_change = self._check_task_effect
 
+    @property
+    def history(self) -> History | None:
+        """None until the records are loaded."""
+        return self._history if self._is_loaded else None
+
+    def is_retried(self, error: BaseException) -> bool:
+        """True for the error of a step that has attempts left."""
+        return any(error is each for each in self._retried)
+
     # --- Calls of the handler ---
 
     @contextmanager
-    def pending(self, kind: StepKind, name: str, argument: object) -> Iterator[Future[None] | None]:
+    def pending(
+        self, kind: StepKind, name: str, argument: object, retries: Retries | None = None
+    ) -> Iterator[Future[None] | None]:
         """Surrounds a step or wait. Gives the request that has to finish before it begins."""
         with self._run.mutex:
-            self._check_call(kind, name, argument)
-            if not self._used and self._run.row.steps:
+            self._check_call(kind, name, argument, retries)
+            if not self._used and not self._is_loaded:
                 self._ready = self._request(self._load)
             while self._unstored:
-                self._ready = self._request(self._store_failure, self._unstored.pop(0))
+                self._ready = self._request(self._store_failed, self._unstored.pop(0))
+            self._has_branched = self._has_branched or bool(self._pending)
             self._used.add((kind, name))
             self._pending.add((kind, name))
+            self.order.begin_call(name)
             ready = self._ready
         try:
             yield ready
         finally:
             with self._run.mutex:
                 self._pending.remove((kind, name))
+                self.order.end_call(name)
+                if (turn := self._turns.pop(name, None)) is not None:
+                    self.order.end(turn)  # The caller was interrupted before it took its outcome.
                 self._notify()
 
     def take_signal(self, name: str, timeout_ms: float) -> Signal | None:
         with self._run.mutex:
-            if name not in self._signals:
+            if name not in self._history.signals:
                 self._end(Suspension(name, timeout_ms))
             self._require_running()
-            return self._signals.pop(name)
+            return self._history.signals.pop(name)
 
-    def begin(self, name: str) -> Step | None:
-        """None if the step is stored."""
+    def begin_children(
+        self, name: str, tasks: Sequence[NewChild], timeout_ms: float
+    ) -> Future[None]:
+        """For a pending wait, which also uses its name for a step."""
+        subject = f"wait {name!r}"
         with self._run.mutex:
             self._require_running()
-            return None if name in self._outcomes else Step(self._run, name)
+            if ("step", name) in self._used:
+                self._misuse(subject, "is invalid: its name was already used for a step")
+            self._used.add(("step", name))
+            if self._run.row.children is None:
+                self._require_upgrade("task.children()", 5)
+            self.order.skip(self._history.positions.get(name, 0))
+        try:
+            children = Children(self._run, self._history, name, tasks)
+        except InvalidArgument as error:
+            self._misuse(subject, f"is invalid: its {error}")
+        with self._run.mutex:
+            self._require_running()
+            return self._request(self._collect, children, Suspension(name, timeout_ms, True))
+
+    def take_children(self) -> list[ChildOutcome]:
+        with self._run.mutex:
+            outcomes, self._children = self._children, None
+            return self._raise_ended() if outcomes is None else outcomes
+
+    def begin(self, name: str) -> Step | None:
+        """None if the step has an outcome."""
+        with self._run.mutex:
+            self._require_running()
+            if (position := self._history.positions.get(name)) is not None:
+                self._report_if_skipped(name, position)
+                self._turns[name] = self.order.add(position)
+            elif self._run.is_leaving():
+                self._end(Outcome(error=Release()))
+                self._raise_ended()
+            self.order.end_call(name)
+            return Step(self._run, name) if position is None else None
+
+    def _report_if_skipped(self, name: str, position: int) -> None:
+        if self.order.was_skipped(position) and not self._has_reported_order:
+            self._has_reported_order = True
+            logger.warning(
+                "step %r of task %r was replayed after steps that it once preceded: the handler "
+                "was changed, or one of its parallel branches does I/O outside steps",
+                name,
+                self._run.row.id,
+            )
 
     def cancel_on_stop(self, body: asyncio.Task[Outcome]) -> None:
         with self._run.mutex:
@@ -113,12 +186,11 @@ class Steps:
         with self._run.mutex:
             self._bodies.discard(body)
 
-    def finish(self, step: Step, outcome: Outcome) -> Future[None] | None:
-        """Accepts the outcome of a body. Returns the request that commits it, if there is one."""
+    def finish(self, step: Step, outcome: Outcome, retries: Retries) -> Future[None] | None:
+        """Accepts the outcome of a body. Returns the request that stores it, if there is one."""
         effects = step.effects._seal()
         if outcome.error is not None:
-            self._fail(step, outcome.error)
-            return None
+            return self._fail(step, outcome.error, retries)
         subject = f"step {step.name!r}"
         if len(effects) > MOST_EFFECTS:
             self._misuse(subject, f"has more than {MOST_EFFECTS} effects: split the step")
@@ -133,16 +205,28 @@ class Steps:
                 self._raise_ended()
             return self._request(self._commit, step, value, [record, *effects])
 
-    def take_value(self, name: str) -> Any:
+    def turn_of(self, name: str) -> Future[None] | None:
+        """What the step has to wait for before it takes its outcome."""
         with self._run.mutex:
-            outcome = self._outcomes.pop(name, None) or self._raise_ended()
-        if outcome.error is not None:
-            raise outcome.error
-        return outcome.result
+            return self._turns[name].granted if name in self._turns else None
+
+    def take_outcome(self, name: str, end_turn: Callable[[Turn], None]) -> Outcome:
+        with self._run.mutex:
+            if (turn := self._turns.pop(name, None)) is not None:
+                end_turn(turn)
+            outcome = self._history.outcomes.pop(name, None) or self._raise_ended()
+            if name in self._history.unrecorded and isinstance(outcome.error, StepFailed):
+                if self._has_handler_returned:
+                    self._end(outcome)
+                self._require_running()
+                self._unstored.append(outcome.error)
+            return outcome
 
     # --- Misuse and failures ---
 
-    def _check_call(self, kind: StepKind, name: str, argument: object) -> None:
+    def _check_call(
+        self, kind: StepKind, name: str, argument: object, retries: Retries | None
+    ) -> None:
         subject = f"{kind} {name!r}"
         if self._has_handler_returned:
             if not isinstance(self._ending, Outcome) and not self._run.is_interrupted:
@@ -157,8 +241,11 @@ class Steps:
         self._require_running()
         try:
             check.label(name, "name")
-            if kind == "step":
+            if name.startswith(OWN_RECORDS):
+                raise InvalidArgument("name", f"must not begin with {OWN_RECORDS}")
+            if retries is not None:
                 check.function(argument, "work")
+                check.fields(OPTIONS)(vars(retries), "")
             else:
                 check.milliseconds(argument, "timeout")
         except InvalidArgument as error:
@@ -170,9 +257,12 @@ class Steps:
             remedy = "nothing may run beside a wait, so finish one before starting the other"
             self._misuse(subject, f"overlaps {other[0]} {other[1]!r}: {remedy}")
         if self._run.row.steps is None:
-            problem = f"{subject} requires feature level 4: upgrade the cluster"
-            self._end(Outcome(error=HoldfastError(problem)))
-            self._raise_ended()
+            self._require_upgrade(subject, 4)
+
+    def _require_upgrade(self, subject: str, level: int) -> NoReturn:
+        problem = f"{subject} requires feature level {level}: upgrade the cluster"
+        self._end(Outcome(error=HoldfastError(problem)))
+        self._raise_ended()
 
     def _check_task_effect(self) -> None:
         self._check_outside_step("task.effects", "use step.effects")
@@ -187,7 +277,7 @@ class Steps:
         self._end(Outcome(error=error, is_final=True))
         raise RunEnded(str(error)) from error
 
-    def _fail(self, step: Step, error: BaseException) -> None:
+    def _fail(self, step: Step, error: BaseException, retries: Retries) -> Future[None] | None:
         if self._run.is_interrupted:
             raise error  # Its drafts stay, because task.effects may still replace them.
         step._end_drafts()
@@ -195,20 +285,27 @@ class Steps:
             invalid = find_error(error, InvalidArgument)
             self._misuse(f"step {step.name!r}", f"has an invalid effect: {invalid}")
         error = find_error(error, Release) or find_error(error, Fail) or error
-        is_final = isinstance(error, Fail) and error.choices["retry"] is False
-        is_last = is_final or self._attempt >= self._run.row.max_attempts
-        is_failure = not isinstance(error, Release | RunEnded)
-        failure = self._failure_of(step.name, error) if is_last and is_failure else None
+        if isinstance(error, Release | RunEnded):
+            self._end(Outcome(error=error))
+            return None
+        row, count = self._run.row, self._history.failures[step.name] + 1
+        forbids_retry = isinstance(error, Fail) and error.choices["retry"] is False
+        is_counted = forbids_retry or retries.is_given or count > 1 or self._has_branched
+        attempt = count if is_counted else self.attempt
+        is_final = forbids_retry or attempt >= (retries.max_attempts or row.max_attempts)
+        failure = self._failure_of(step.name, error) if is_final or is_counted else None
+        delay_ms = None if is_final else retries.delay_after(count, error, row)
         with self._run.mutex:
             if self._ending is not None:
-                if is_failure:
-                    id = self._run.row.id
-                    logger.warning("step %r of task %r also failed", step.name, id, exc_info=error)
-            elif failure is None or self._has_handler_returned:
-                self._end(Outcome(error=failure or error))
-            else:
-                self._unstored.append(failure)
-                self._outcomes[step.name] = Outcome(error=failure)
+                logger.warning("step %r of task %r also failed", step.name, row.id, exc_info=error)
+            if not is_final:
+                self._end(Outcome(error=error))
+            if failure is None or self._run.is_abandoned or self._run.has_returned:
+                return None
+            if is_counted:
+                return self._request(self._store_failure, failure, error, delay_ms)
+            self._history.add_final(failure)
+            return None
 
     def _failure_of(self, name: str, error: BaseException) -> StepFailed:
         """Shortens the texts as a node would, so that every run sees the same failure."""
@@ -241,41 +338,79 @@ class Steps:
 
     async def _load(self) -> None:
         async with self._in_order:
-            for record in await read_records(self._run):
-                self._remember(record)
+            records = await read_records(self._run)
+            with self._run.mutex:
+                self._history, self._is_loaded = History(records), True
+                self.order.expect(self._history.positions.values(), len(records))
 
-    def _remember(self, record: StepRecord) -> None:
-        name, error = record.name, record.error
-        if record.status == "failed":
-            type, message = (error.type, error.message) if error else (None, None)
-            self._outcomes[name] = Outcome(error=StepFailed(name, type, message))
-        elif record.kind == "step":
-            self._outcomes[name] = Outcome(record.value)
-        elif record.status != "waiting":
-            self._signals[name] = Signal(record.value) if record.status == "done" else None
+    async def _write(
+        self, name: str, operations: list[Operation], deliver_to: str | None = None
+    ) -> StepRecord | None:
+        """Returns the record if it existed. The step `deliver_to` gets a turn at its position."""
+        with self.order.committing():
+            seq, existing = await write_record(self._run, name, operations)
+            with self._run.mutex:
+                self.attempt = min(self.attempt, 1)
+                self.order.note_record(seq)
+                if deliver_to is not None and ("step", deliver_to) in self._pending:
+                    self._turns[deliver_to] = self.order.add(seq)
+        return existing
 
     async def _commit(self, step: Step, value: Any, operations: list[Operation]) -> None:
         with self._storing(step.name):
-            if stored := await write_record(self._run, step.name, operations):
-                self._remember(stored)
+            if stored := await self._write(step.name, operations, step.name):
+                self._history.add(stored)
             else:
-                self._outcomes[step.name] = Outcome(value)
+                self._history.outcomes[step.name] = Outcome(value)
             step._end_drafts(operations)
 
-    async def _store_failure(self, failure: StepFailed) -> None:
+    async def _store_failure(
+        self, failure: StepFailed, error: BaseException, delay_ms: float | None
+    ) -> None:
+        """Without a delay, the failure is final."""
+        name, is_final = FAILURE + new_id(), delay_ms is None
+        value = {"step": failure.step, "error": self._run.describe(failure), "final": is_final}
+        record = self._run.action("steps", {"name": name, "value": value})
+        with self._storing(failure.step):
+            await self._write(name, [record], failure.step if is_final else None)
+            self._history.failures[failure.step] += 1
+            if delay_ms is None:
+                self._history.add_final(failure)
+            else:
+                self._retried.append(error)
+                self.backoff_ms = max(self.backoff_ms or 0, delay_ms)
+
+    async def _store_failed(self, failure: StepFailed) -> None:
+        """The handler has continued after the failure, so it becomes the step's record."""
         error = {"type": failure.type, "message": failure.message}
         record = self._run.action("steps", {"name": failure.step, "error": error})
         async with self._in_order:
             with self._storing(failure.step):
-                stored = await write_record(self._run, failure.step, [record])
+                stored = await self._write(failure.step, [record])
                 if stored is not None and stored.status != "failed":
                     self._end(Outcome(error=Release()))  # The handler is in the wrong branch.
+
+    async def _collect(self, children: Children, wait: Suspension) -> None:
+        async def store(name: str, value: Any, effects: list[Operation]) -> Any:
+            if self._run.is_leaving():
+                raise Release
+            record = self._run.action("steps", {"name": name, "value": value})
+            stored = await self._write(name, [record, *effects])
+            return value if stored is None else stored.value
+
+        with self._storing(wait.name):
+            try:
+                self._children = await children.collect(store)
+            except InvalidArgument as error:
+                misuse = InvalidArgument(f"wait {wait.name!r}", f"is invalid: its {error}")
+                self._end(Outcome(error=misuse, is_final=True))
+            if self._children is None:
+                self._end(wait)
 
     @contextmanager
     def _storing(self, name: str) -> Iterator[None]:
         try:
             yield
-            self._attempt = min(self._attempt, 1)
         except HoldfastError as error:
             if isinstance(error, Fenced) and not error.problem.get("op"):  # Not an effect's epoch.
                 self._run.stop("lost")
@@ -292,6 +427,7 @@ class Steps:
         with self._run.mutex:
             if self._ending is None and not self._run.is_interrupted:
                 self._ending = ending
+                self.order.stop_waiting()
                 self._notify()
 
     def _require_running(self) -> None:
@@ -332,6 +468,7 @@ class Steps:
             on_settled()
 
     def on_stop(self) -> None:
+        self.order.stop_waiting()
         while self._bodies:
             thread.cancel(self._bodies.pop())
         if self._run.is_abandoned:
@@ -343,6 +480,7 @@ class Steps:
         with self._run.mutex:
             self._has_handler_returned = True
             self._on_settled = on_settled
+            self.order.stop_waiting()
             if (error := outcome.error) is not None:
                 failure = find_error(error, StepFailed)
                 if failure is None and self._unstored and not isinstance(error, Release):
@@ -357,6 +495,6 @@ class Steps:
         """Returns the ending that replaces the handler's outcome."""
         with self._run.mutex:
             self._cancel_requests()
-            self._outcomes.clear()
-            self._signals.clear()
+            self._history.outcomes.clear()
+            self._history.signals.clear()
             return self._ending

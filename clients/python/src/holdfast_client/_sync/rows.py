@@ -1,5 +1,5 @@
 # Generated from ../_async by scripts/make_sync.py. Do not edit.
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Generic
 
 from .. import _checks as check
@@ -13,13 +13,20 @@ class Rows(Generic[Row]):
     """All rows that match, read page by page while they are used. `limit` is a page's size."""
 
     def __init__(
-        self, scope: Scope, path: str, kind: type[Row], options: Options, filters: check.Shape
+        self,
+        scope: Scope,
+        path: str,
+        kind: type[Row],
+        options: Options,
+        filters: check.Shape,
+        is_wanted: Callable[[Row], bool] | None = None,
     ) -> None:
         check.keywords(options, filters, check.LIST)
         self._scope = scope
         self._path = path
         self._kind = kind
         self._options = options
+        self._is_wanted = is_wanted
 
     def page(self, cursor: str | None = None) -> Page[Row]:
         """The first page, or the one for the `next_cursor` of another."""
@@ -27,6 +34,8 @@ class Rows(Generic[Row]):
         query = {name: value for name, value in self._options.items() if name not in check.READ}
         reply = call(self._scope, read(self._path, **query, cursor=cursor), self._options)
         rows = [load(self._kind, row) for row in reply.body["items"]]
+        if self._is_wanted is not None:
+            rows = list(filter(self._is_wanted, rows))
         return Page(rows, reply.body["next_cursor"], reply.body.get("last_seq"))
 
     def __iter__(self) -> Iterator[Row]:

@@ -1,0 +1,61 @@
+"""What the records of a task say: outcomes, their order, and the failures that count."""
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Any
+
+from .._rows import OWN_RECORDS, Signal, StepRecord
+from .endings import Outcome, StepFailed
+
+FAILURE = f"{OWN_RECORDS}failure/"
+RESET = f"{OWN_RECORDS}reset/"
+
+
+class History:
+    def __init__(self, records: Iterable[StepRecord] = ()) -> None:
+        self.outcomes: dict[str, Outcome] = {}
+        """Of steps, until the handler takes them."""
+        self.signals: dict[str, Signal | None] = {}
+        """Of waits. None is a timeout."""
+        self.positions: dict[str, int] = {}
+        """By step: the seq at which its outcome reaches the handler."""
+        self.failures: Counter[str] = Counter()
+        """By step, since the task last failed for good."""
+        self.unrecorded: set[str] = set()
+        """The steps whose outcome is a final failure, which is not their own record yet."""
+        for record in sorted(records, key=lambda record: record.seq):
+            self.add(record)
+
+    def add(self, record: StepRecord) -> None:
+        name, error = record.name, record.error
+        if record.kind == "wait":
+            if record.status != "waiting":
+                self.signals[name] = Signal(record.value) if record.status == "done" else None
+        elif name.startswith(FAILURE):
+            self._add_failure(record.value, record.seq)
+        elif name.startswith(RESET):
+            for step in self.unrecorded:
+                del self.outcomes[step], self.positions[step]
+            self.unrecorded.clear()
+            self.failures.clear()
+        else:
+            is_failed = record.status == "failed"
+            type, message = (error.type, error.message) if error else (None, None)
+            failure = StepFailed(name, type, message) if is_failed else None
+            self.outcomes[name] = Outcome(record.value, failure)
+            if not (is_failed and name in self.unrecorded) and not name.startswith(OWN_RECORDS):
+                self.positions[name] = record.seq
+            self.unrecorded.discard(name)
+
+    def _add_failure(self, value: Any, seq: int) -> None:
+        if not isinstance(value, dict) or not isinstance(step := value.get("step"), str):
+            return  # No client has written it.
+        self.failures[step] += 1
+        if value.get("final") and step not in self.outcomes:
+            error = value.get("error") or {}
+            self.add_final(StepFailed(step, error.get("type"), error.get("message")))
+            self.positions[step] = seq
+
+    def add_final(self, failure: StepFailed) -> None:
+        self.outcomes[failure.step] = Outcome(error=failure)
+        self.unrecorded.add(failure.step)
