@@ -13,6 +13,15 @@ install_client() {
     "$top/tools/build-client"
 }
 
+# Compile the client of --earlier-client in $work/client.
+build_earlier_client() {
+    mkdir "$work/client"
+    git -C "$top" archive "$earlier_client:clients/typescript" | tar -x -C "$work/client" ||
+        die "--earlier-client $earlier_client is not a commit with a TypeScript client"
+    ln -s "$top/clients/typescript/node_modules" "$work/client/node_modules"
+    "$top/clients/typescript/node_modules/.bin/tsc" --project "$work/client" --noCheck --noResolve --declaration false >&2
+}
+
 # package_version DIRECTORY DEPENDENCY
 package_version() { node -p 'require(process.argv[1]).dependencies[process.argv[2]]' "$1/package.json" "$2"; }
 

@@ -10,11 +10,28 @@ measure_steps() {
     say "$1: $(tail -n 1 "$work/$1.figures")"
 }
 
-# Each system starts empty, and runs alone.
-measure_systems() {
+measure_this() {
+    daemon=$build/holdfastd
     start_fresh holdfast
     measure_steps holdfast "$holdfast_endpoints"
     end_nodes KILL 2>/dev/null # Without the shell's reports of killed jobs.
+}
+
+# With the benchmark of that commit, which loads the client beside it.
+measure_earlier() {
+    [ -n "$earlier" ] || return 0
+    daemon=$earlier/holdfastd
+    start_fresh holdfast
+    node "$work/client/bench/steps/measure.js" holdfast "$holdfast_endpoints" "$seconds" 64 1 >>"$work/earlier.figures"
+    say "earlier: $(tail -n 1 "$work/earlier.figures")"
+    end_nodes KILL 2>/dev/null
+}
+
+# measure_systems ROUND: each system starts empty, and runs alone. The two builds take turns at being first.
+measure_systems() {
+    (($1 % 2)) || measure_earlier
+    measure_this
+    ! (($1 % 2)) || measure_earlier
 
     start_postgres
     start_standby
@@ -52,23 +69,27 @@ isolate_network() {
 
 run_steps() {
     local round
+    [ "${earlier:+1}" = "${earlier_client:+1}" ] || die '--earlier and --earlier-client must be given together'
     install_client "$bench"
     isolate_network
+    [ -z "$earlier" ] || build_earlier_client
     restate_server=$bench/node_modules/@restatedev/restate-server-linux-$(node -p process.arch)/bin/restate-server
     describe_machine
     describe_node
     for round in $(seq "$rounds"); do
         say "round $round of $rounds: steps per second and the client's CPU time per step, with 64 tasks and with 1"
-        measure_systems
+        measure_systems "$round"
     done
     echo
     echo "| steps per second | 1 task | Holdfast's ratio | 64 tasks | Holdfast's ratio | the client's CPU time per step at 64 tasks, us |"
     echo '| --- | --- | --- | --- | --- | --- |'
     print_system holdfast 'Holdfast, 3 nodes'
+    [ -z "$earlier" ] || print_system earlier 'the earlier build and client'
     print_system dbos "DBOS $(package_version "$bench" @dbos-inc/dbos-sdk), $postgres_title"
     print_system restate "Restate $(package_version "$bench" @restatedev/restate-server), 3 nodes"
     printf '\nMedians and ranges of %s rounds of %s s. A task has 20 steps of 1 KiB.\n\n' "$rounds" "$seconds"
 
+    daemon=$build/holdfastd
     archive=none start_fresh holdfast # Only the tasks may cause commands.
     node "$bench/print-counts.js" "$holdfast_endpoints" "$tasks"
     end_nodes KILL 2>/dev/null

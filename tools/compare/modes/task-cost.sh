@@ -6,14 +6,6 @@ client=$top/clients/typescript
 rows=("the worker's CPU time, ms" "the creating client's CPU time, ms" "the three nodes' CPU time, ms"
     requests commands 'stored per node, kB')
 
-build_earlier_client() {
-    mkdir "$work/client"
-    git -C "$top" archive "$earlier_client:clients/typescript" | tar -x -C "$work/client" ||
-        die "--earlier-client $earlier_client is not a commit with a TypeScript client"
-    ln -s "$client/node_modules" "$work/client/node_modules"
-    "$client/node_modules/.bin/tsc" --project "$work/client" --noCheck --noResolve --declaration false >&2
-}
-
 # measure_cost NAME BUILD CLIENT KIND: one round. The client always talks to the leader, as forwarding costs CPU time.
 measure_cost() {
     local leading
