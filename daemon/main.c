@@ -172,10 +172,11 @@ static void report_damage(struct process *process, const struct error *error)
     }
     if (error->status != STATUS_NOT_FOUND && strstr(error->text, IDENTITY_WHAT_TO_DO) == NULL) {
         (void)error_set(&told, error->status, /* Reported below. */
-                        "%.300s; it cannot repair itself, because %.80s: " IDENTITY_WHAT_TO_DO,
+                        "%.270s; it cannot repair itself, because %.80s: " IDENTITY_WHAT_TO_DO,
                         error_quote(error), why_not.text);
     }
     (void)fail(EXIT_DAMAGED, &told); /* The main thread exits. */
+    repair_advise(process->options);
 }
 
 /* After report_damage(). Returns if no repair follows. */

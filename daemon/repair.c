@@ -10,6 +10,7 @@
 #include "base/os/log.h"
 #include "raft/model/damage.h"
 #include "raft/recovery/set_aside.h"
+#include "storage/archive/archiver/archive.h"
 
 /* Large for a stack. */
 struct identities {
@@ -57,6 +58,41 @@ static bool is_empty(const char *directory, struct identities *found)
     return set_aside_stage(directory) == SET_ASIDE_WAITING &&
            identity_read(directory, &found->own, &found->cluster, NULL) == STATUS_OK &&
            found->own.stage == IDENTITY_EMPTY;
+}
+
+/* Below feature level 5, the identity has only the members that formed the cluster. */
+static bool lacks_majority(const struct identities *found)
+{
+    if (found->cluster.n_members == 0) {
+        return found->own.n_members == 1;
+    }
+    return identity_cluster_voters(&found->cluster, found->own.id) <=
+           identity_cluster_voters(&found->cluster, 0) / 2;
+}
+
+void repair_advise(const struct options *options)
+{
+    struct identities *found = memory_new(sizeof *found);
+    struct buffer url = BUFFER_EMPTY;
+    char *directory = realpath(options->data_directory, NULL);
+
+    if (directory != NULL &&
+        identity_read(directory, &found->own, &found->cluster, NULL) == STATUS_OK) {
+        archive_name_for_restore(options->archive, directory, &url);
+        if (!lacks_majority(found)) {
+            log_warn("repair",
+                     "to remove the member, run on another node: holdfast member remove %s",
+                     options->name);
+        } else if (url.size > 0) {
+            log_warn("repair",
+                     "no majority is left without this node; keep its data directory, and restore "
+                     "the archive: holdfast restore '%.*s' --data-dir '%s.new' --name %s",
+                     (int)url.size, (const char *)url.data, directory, options->name);
+        }
+    }
+    free(directory);
+    buffer_close(&url);
+    free(found);
 }
 
 bool repair_find_identity(const struct options *options, struct identity *identity)

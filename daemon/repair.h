@@ -14,6 +14,10 @@
  * @why_not is the reason. */
 bool repair_is_possible(const struct options *options, const char *cause, struct error *why_not);
 
+/* Any thread. After damage that is not repaired: log the command that replaces this node, or that
+ * restores the cluster if the other voters are no majority. */
+void repair_advise(const struct options *options);
+
 /* For the checks of the settings: true if the node is about to replace itself, or waits for that.
  * Then @identity is the one that it had. */
 bool repair_find_identity(const struct options *options, struct identity *identity);

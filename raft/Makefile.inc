@@ -110,8 +110,12 @@ libraftroom_a_SOURCES = \
 	raft/recovery/image_choice.c raft/recovery/image_choice.h \
 	raft/recovery/offline.c raft/recovery/offline.h \
 	raft/recovery/offline_members.c raft/recovery/offline_members.h \
+	raft/recovery/offline_private.h \
+	raft/recovery/offline_restore.c \
+	raft/recovery/offline_survey.c \
 	raft/recovery/received.c raft/recovery/received.h \
 	raft/recovery/set_aside.c raft/recovery/set_aside.h \
+	raft/recovery/state_copy.c raft/recovery/state_copy.h \
 	raft/recovery/state_receiver.c raft/recovery/state_receiver.h \
 	raft/recovery/state_sender.c raft/recovery/state_sender.h \
 	raft/recovery/state_sender_archive.c raft/recovery/state_sender_private.h \

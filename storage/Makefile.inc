@@ -13,31 +13,32 @@ libstorage_a_SOURCES = \
 	storage/archive/archiver/archiver_lag.c \
 	storage/archive/archiver/archiver_loss.c \
 	storage/archive/archiver/archiver_merge.c \
+	storage/archive/archiver/archiver_parent.c \
 	storage/archive/archiver/archiver_private.h \
 	storage/archive/archiver/archiver_prune.c \
 	storage/archive/archiver/archiver_space.c \
 	storage/archive/archiver/archiver_turn.c \
 	storage/archive/archiver/archiver_upkeep.c \
+	storage/archive/archiver/chain_state.c storage/archive/archiver/chain_state.h \
 	storage/archive/archiver/forecast.c storage/archive/archiver/forecast.h \
 	storage/archive/archiver/full_due.c storage/archive/archiver/full_due.h \
 	storage/archive/archiver/job.c storage/archive/archiver/job.h \
 	storage/archive/backup/ahead.c storage/archive/backup/ahead.h \
 	storage/archive/backup/catalog.c storage/archive/backup/catalog.h \
 	storage/archive/backup/catalog_order.c \
+	storage/archive/backup/chain_walk.c storage/archive/backup/chain_walk.h \
 	storage/archive/backup/contents.c storage/archive/backup/contents.h \
 	storage/archive/backup/copy.c storage/archive/backup/copy.h \
+	storage/archive/backup/copy_check.c storage/archive/backup/copy_check.h \
 	storage/archive/backup/delta.c storage/archive/backup/delta.h \
 	storage/archive/backup/full.c storage/archive/backup/full.h \
 	storage/archive/backup/full_cursor.c storage/archive/backup/full_cursor.h \
 	storage/archive/backup/manifest.c storage/archive/backup/manifest.h \
 	storage/archive/backup/marks.c storage/archive/backup/marks.h \
 	storage/archive/backup/merge.c storage/archive/backup/merge.h \
+	storage/archive/backup/parent.c storage/archive/backup/parent.h \
 	storage/archive/backup/prune.c storage/archive/backup/prune.h \
 	storage/archive/backup/repository_open.c storage/archive/backup/repository_open.h \
-	storage/archive/backup/restore.c storage/archive/backup/restore.h \
-	storage/archive/backup/restore_part.c \
-	storage/archive/backup/restore_private.h \
-	storage/archive/backup/restore_replay.c \
 	storage/archive/backup/retention.c storage/archive/backup/retention.h \
 	storage/archive/feed/chain_reader.c storage/archive/feed/chain_reader.h \
 	storage/archive/feed/feed.c storage/archive/feed/feed.h \
@@ -69,6 +70,13 @@ libstorage_a_SOURCES = \
 	storage/archive/repository/object.c storage/archive/repository/object.h \
 	storage/archive/repository/repository.c storage/archive/repository/repository.h \
 	storage/archive/repository/repository_private.h \
+	storage/archive/restore/restore.c storage/archive/restore/restore.h \
+	storage/archive/restore/restore_continue.c \
+	storage/archive/restore/restore_part.c \
+	storage/archive/restore/restore_plan.c \
+	storage/archive/restore/restore_private.h \
+	storage/archive/restore/restore_replay.c \
+	storage/archive/restore/restore_start.c \
 	storage/archive/s3/aws_credentials.c storage/archive/s3/aws_credentials.h \
 	storage/archive/s3/aws_endpoints.c storage/archive/s3/aws_endpoints.h \
 	storage/archive/s3/aws_key.c \
@@ -181,6 +189,7 @@ libstorage_a_SOURCES = \
 	storage/schema/tasks/new_task.c storage/schema/tasks/new_task.h \
 	storage/schema/tasks/result.c storage/schema/tasks/result.h \
 	storage/schema/tasks/rows.c storage/schema/tasks/rows.h \
+	storage/snapshot/clone.c storage/snapshot/clone.h \
 	storage/snapshot/image.c storage/snapshot/image.h \
 	storage/snapshot/image_export.c storage/snapshot/image_export.h \
 	storage/snapshot/image_file.c storage/snapshot/image_file.h \
@@ -250,6 +259,7 @@ unit_tests += \
 	tests/unit/storage/archive/repository/test_archive_directory \
 	tests/unit/storage/archive/repository/test_archive_no_links \
 	tests/unit/storage/archive/repository/test_archive_object \
+	tests/unit/storage/archive/restore/test_routes \
 	tests/unit/storage/archive/s3/test_aws_credentials \
 	tests/unit/storage/archive/s3/test_s3 \
 	tests/unit/storage/archive/s3/test_s3_reads \

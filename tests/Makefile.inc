@@ -13,6 +13,7 @@ tests_lib_libtests_a_SOURCES = \
 	tests/lib/api/stub_server.c tests/lib/api/stub_server.h \
 	tests/lib/archive/archive_chain.c tests/lib/archive/archive_chain.h \
 	tests/lib/archive/archive_fixture.c tests/lib/archive/archive_fixture.h \
+	tests/lib/archive/archive_harm.c tests/lib/archive/archive_harm.h \
 	tests/lib/archive/merge_fixture.c tests/lib/archive/merge_fixture.h \
 	tests/lib/archive/mirror_fixture.c tests/lib/archive/mirror_fixture.h \
 	tests/lib/archive/mirror_model.c tests/lib/archive/mirror_model.h \
@@ -167,6 +168,7 @@ cluster_tests = \
 	tests/cluster/backup/test_archive \
 	tests/cluster/backup/test_archive_s3 \
 	tests/cluster/backup/test_archive_writers \
+	tests/cluster/backup/test_each_object \
 	tests/cluster/backup/test_export \
 	tests/cluster/backup/test_join_from_archive \
 	tests/cluster/backup/test_mirror \
@@ -174,6 +176,7 @@ cluster_tests = \
 	tests/cluster/backup/test_mirror_tables \
 	tests/cluster/backup/test_namespace_restore \
 	tests/cluster/backup/test_postgres \
+	tests/cluster/backup/test_restored_cluster \
 	tests/cluster/backup/test_snapshot \
 	tests/cluster/nodes/test_addresses \
 	tests/cluster/nodes/test_bootstrap \
@@ -279,6 +282,7 @@ manual_scripts = \
 	tests/manual/test_manual_cli \
 	tests/manual/test_manual_export \
 	tests/manual/test_manual_postgres \
+	tests/manual/test_manual_prepared \
 	tests/manual/test_manual_security \
 	tests/manual/test_manual_tutorial \
 	tests/manual/test_manual_workers \

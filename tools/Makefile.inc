@@ -50,10 +50,13 @@ libtools_a_SOURCES = \
 	tools/backup/cli_archive.c tools/backup/cli_archive.h \
 	tools/backup/cli_archive_copy.c \
 	tools/backup/cli_archive_full.c \
+	tools/backup/cli_archive_gaps.c \
 	tools/backup/cli_archive_prune.c \
 	tools/backup/cli_backup_commands.h \
 	tools/backup/cli_compact.c \
+	tools/backup/cli_inspect.c \
 	tools/backup/cli_offline.c tools/backup/cli_offline.h \
+	tools/backup/cli_offline_restore.c \
 	tools/backup/cli_snapshot.c tools/backup/cli_snapshot.h \
 	tools/backup/cli_snapshot_save.c \
 	tools/backup/cli_snapshot_stream.c \
@@ -148,6 +151,8 @@ tools_compare_bench_wan_LDADD = libbase.a
 
 unit_tests += \
 	tests/unit/tools/backup/test_cli_archive \
+	tests/unit/tools/backup/test_cli_inspect \
+	tests/unit/tools/backup/test_cli_prepare \
 	tests/unit/tools/backup/test_data_owner \
 	tests/unit/tools/bench/test_bench_load \
 	tests/unit/tools/bench/test_bench_turns \
@@ -201,3 +206,4 @@ tests_unit_tools_commands_test_cli_members_LDFLAGS = $(STOPPED_CLOCK)
 tests_unit_tools_commands_test_cli_status_SOURCES = \
 	tests/unit/tools/commands/test_cli_status.c $(STOPPED_CLOCK_FILES)
 tests_unit_tools_commands_test_cli_status_LDFLAGS = $(STOPPED_CLOCK)
+tests_unit_tools_backup_test_cli_prepare_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fsync,--wrap=mdb_txn_commit

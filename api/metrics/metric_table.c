@@ -297,8 +297,8 @@ const struct metric metric_table[] = {
              "started a new chain with a full backup."},
     {"holdfast_archive_losses_total", "counter", METRIC_ARCHIVES, VALUE(archives[0].status.losses),
      .labels = "repository",
-     .help = "Number of times that the repository had lost its latest backups, and this node "
-             "archived them again."},
+     .help = "Number of times that the repository had lost or damaged a backup, and this node "
+             "replaced it."},
     {"holdfast_archive_fenced_total", "counter", METRIC_ARCHIVES, VALUE(archives[0].status.fenced),
      .labels = "repository",
      .help = "Incremental backups that this node did not write because another node had written "

@@ -67,7 +67,7 @@ static bool is_acceptable(struct changes *changes, const struct frame_hello *hel
         membership_find_removed(changes->options.table, hello->id) != NULL) {
         (void)snprintf(text, sizeof text,
                        "the node was removed from this cluster (id %016" PRIx64
-                       "): remove its data directory, and let it join as a new member",
+                       "): move its data directory away, and let it join as a new member",
                        hello->id);
         refuse_joiner(changes, MEMBER_REASON_REMOVED, text);
         return false;

@@ -57,7 +57,7 @@ static enum status check_pending(const struct bootstrap *bootstrap, struct error
     return error_set(
         error, STATUS_MISMATCH,
         "this node started forming cluster %s with a different list of nodes than "
-        "--initial-cluster: use the original list, or remove the data directories of all nodes",
+        "--initial-cluster: use the original list, or move away the data directories of all nodes",
         identity->cluster_id);
 }
 
@@ -291,7 +291,7 @@ static enum status refuse_to_form(const struct bootstrap *bootstrap,
     if (bootstrap->identity.stage != IDENTITY_EMPTY) {
         return error_set(error, STATUS_MISMATCH,
                          "node \"%.*s\" %s cluster %.*s, but this node started forming cluster %s: "
-                         "remove the data directory of whichever node is wrong",
+                         "move away the data directory of whichever node is wrong",
                          (int)hello->name.size, (const char *)hello->name.data,
                          is_member ? "is a member of" : "started forming",
                          (int)hello->cluster_id.size, (const char *)hello->cluster_id.data,
@@ -304,12 +304,13 @@ static enum status refuse_to_form(const struct bootstrap *bootstrap,
                          (int)hello->name.size, (const char *)hello->name.data,
                          (int)hello->cluster_id.size, (const char *)hello->cluster_id.data);
     }
-    return error_set(error, STATUS_MISMATCH,
-                     "this node has no data, but node \"%.*s\" has already started forming cluster "
-                     "%.*s: if this node has lost its data since then, remove the data directories "
-                     "of all nodes and restart them",
-                     (int)hello->name.size, (const char *)hello->name.data,
-                     (int)hello->cluster_id.size, (const char *)hello->cluster_id.data);
+    return error_set(
+        error, STATUS_MISMATCH,
+        "this node has no data, but node \"%.*s\" has already started forming cluster "
+        "%.*s: if this node has lost its data since then, move away the data directories "
+        "of all nodes and restart them",
+        (int)hello->name.size, (const char *)hello->name.data, (int)hello->cluster_id.size,
+        (const char *)hello->cluster_id.data);
 }
 
 /* What follows from the other's identity, whoever made the connection. */

@@ -74,7 +74,7 @@ enum member_reason joining_judge(const struct identity *own, bool joins,
         (!slice_equals_string(offer->cluster_id, own->cluster_id) || offer->id != own->id)) {
         return refuse(text, MEMBER_REASON_OTHER_CLUSTER, STATUS_MISMATCH,
                       "the node has already started joining a different cluster, or with a "
-                      "different id: remove its data directory and restart it");
+                      "different id: move its data directory away and restart it");
     }
     if (differs_too_much(offer->wall_ms, wall_ms)) {
         (void)error_set(

@@ -170,8 +170,8 @@ static void look_at_member(struct search *search, const struct node_member *memb
     }
     if (member->has_copy) {
         add(search, WARNING_COPY, member->id,
-            "a second process with a copy of the data directory of %s was refused: delete that "
-            "copy, because it could lose acknowledged writes if it starts while the member is down",
+            "a second process with a copy of the data directory of %s was refused: stop it for "
+            "good, because it could lose acknowledged writes if it starts while the member is down",
             name_of(member, (char[MEMBER_NAME_BYTES]){0}));
     }
     if (member->unreached_ms >= PATIENCE_MS) {

@@ -282,9 +282,11 @@ static enum status check_unfinished(const struct identity_directory *directory, 
         if (!is_any_allowed && (command == NULL || !slice_equals_string(found, command))) {
             status = error_set(error, STATUS_INVALID,
                                "data directory \"%s\" is incomplete because \"%.*s\" was "
-                               "interrupted: run that command again",
+                               "interrupted: run that command again%s",
                                directory->path, (int)(found.size < 128 ? found.size : 128),
-                               (const char *)found.data);
+                               (const char *)found.data,
+                               slice_equals_string(found, IDENTITY_RESTORE) ? ", without --prepare"
+                                                                            : "");
         }
     }
     buffer_close(&text);

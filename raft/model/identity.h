@@ -30,10 +30,12 @@
 #define IDENTITY_READ_ERRORS   "read-errors" /* daemon/bad_pages.h */
 #define IDENTITY_UNFINISHED    "unfinished"
 #define IDENTITY_TEMPORARY     "temporary"
+#define IDENTITY_RESTORE       "holdfast restore" /* As a command in that mark. */
 
 /* Of what is damaged beyond repair. */
 #define IDENTITY_WHAT_TO_DO                                                                        \
-    "stop this node, remove the directory, and let it join the cluster again as a new member"
+    "move the directory away, remove the member, and let this node join again; if no majority is " \
+    "left, restore the archive"
 
 struct identity_member {
     uint64_t id;

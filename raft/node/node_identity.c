@@ -44,7 +44,7 @@ static enum status check_settings(const struct node *node, struct error *error)
         return error_set(
             error, STATUS_INVALID,
             "the node in data directory \"%s\" has started forming a cluster: restart it with the "
-            "same --initial-cluster, or remove the directory to use the node in another cluster",
+            "same --initial-cluster, or move the directory away to use the node in another cluster",
             node->data_directory);
     }
     if (list == NULL && !node->options.joins) {

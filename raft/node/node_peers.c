@@ -175,7 +175,7 @@ static void on_removed(void *data, const struct error *why)
 
     (void)error_set(&error, STATUS_CLOSED,
                     "this node was removed from the cluster (%s); to use this machine again, "
-                    "remove the data directory \"%s\" and let it join as a new member",
+                    "move the data directory \"%s\" away and let it join as a new member",
                     error_quote(why), node->data_directory); /* Told below. */
     node_exit_with(node, NODE_EXIT_REMOVED, &error);
 }

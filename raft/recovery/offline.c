@@ -6,42 +6,37 @@
  * 4. A log is made that begins behind it, and takes the place of the old one.
  * 5. The identity is written, and the mark removed.
  *
- * Restoring is the same, but for 2: an image, or an archive, is imported into a directory beside
- * the state's, which takes its place in 4.
+ * A restore ends with the same steps (offline_restore.c).
  *
  * What can go wrong: it is cut off anywhere. The next run finds the mark. If the state was made
  * that of a new cluster already, it goes on with that one at 4; else it begins again, and finds
- * executed or imported what was. */
+ * executed what was. */
 #include "raft/recovery/offline.h"
 
-#include <dirent.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/os/clock.h"
-#include "base/os/files.h"
 #include "base/core/limits.h"
 #include "base/core/memory.h"
+#include "base/os/clock.h"
+#include "base/os/files.h"
 #include "raft/log/kernel_aio.h"
+#include "raft/log/segments.h"
+#include "raft/recovery/offline_private.h"
 #include "raft/recovery/received.h"
 #include "raft/seam/seed.h"
-#include "raft/log/segments.h"
-#include "storage/archive/backup/restore.h"
+#include "storage/archive/backup/parent.h"
 #include "storage/kv/compact.h"
 #include "storage/kv/scrub/scrub.h"
-#include "storage/schema/entry.h"
-#include "storage/snapshot/image_file.h"
-#include "storage/snapshot/image_import.h"
 #include "storage/machine/rebase.h"
 #include "storage/machine/replay.h"
+#include "storage/schema/entry.h"
 
 #define ENTRY_OF_COMMANDS 1 /* libraft's RAFT_COMMAND, as it is on disk. */
 #define COMPACT           "holdfast compact"
 #define RECOVER           "holdfast recover"
-#define RESTORE           "holdfast restore"
 
 /* --- Looking --- */
 
@@ -275,8 +270,8 @@ static enum status replay_log(struct store *store, const char *log, uint64_t aft
 
 /* --- The new cluster --- */
 
-static void draw_identity(struct offline_made *made, const char *name, const char *peer_address,
-                          const char *api_address)
+void offline_draw_identity(struct offline_made *made, const char *name, const char *peer_address,
+                           const char *api_address)
 {
     struct identity *identity = &made->identity;
 
@@ -292,9 +287,24 @@ static void draw_identity(struct offline_made *made, const char *name, const cha
                    api_address);
 }
 
-/* Make the state that of @made's cluster, at an index and in a term above all that was. */
-static enum status rebase_state(struct store *store, uint64_t last_index, uint64_t last_term,
-                                struct offline_made *made, struct error *error)
+static enum status remember_parent(struct store *store, const struct machine_position *old,
+                                   const char *old_base, const struct offline_made *made,
+                                   struct error *error)
+{
+    struct parent parent = {.old_index = old->applied_index,
+                            .old_hash = {old->hash[0], old->hash[1]},
+                            .time_ms = old->time_ms,
+                            .index = made->index,
+                            .term = made->term,
+                            .revision = made->revision};
+
+    memcpy(parent.cluster_id, made->identity.cluster_id, sizeof parent.cluster_id);
+    (void)snprintf(parent.old_base, sizeof parent.old_base, "%s", old_base); /* Fits. */
+    return parent_remember(store, &parent, error);
+}
+
+enum status offline_rebase(struct store *store, uint64_t last_index, uint64_t last_term,
+                           const char *old_base, struct offline_made *made, struct error *error)
 {
     uint64_t random = identity_draw_id();
     struct machine_position position;
@@ -310,18 +320,21 @@ static enum status rebase_state(struct store *store, uint64_t last_index, uint64
     /* The cluster's time counts where the clock of this machine was never set. */
     made->revision =
         rebase_revision(position.revision, highest(clock_wall_ms(), position.time_ms), random);
-    return rebase(store, made->identity.cluster_id, made->index, made->term, made->revision, error);
+    status = remember_parent(store, &position, old_base, made, error);
+    return status == STATUS_OK ? rebase(store, made->identity.cluster_id, made->index, made->term,
+                                        made->revision, error)
+                               : status;
 }
 
-/* An earlier run came so far: go on with its cluster. */
-static void take_rebased(const struct offline_facts *facts, struct offline_made *made)
+void offline_take_rebased(const struct machine_position *state, const char *cluster_id,
+                          struct offline_made *made)
 {
-    memcpy(made->identity.cluster_id, facts->new_cluster_id, sizeof facts->new_cluster_id);
-    made->index = facts->state.applied_index;
-    made->term = facts->state.applied_term;
-    made->revision = facts->state.revision;
-    made->old_revision = facts->state.origin_revision;
-    made->time_ms = facts->state.time_ms;
+    memcpy(made->identity.cluster_id, cluster_id, sizeof made->identity.cluster_id);
+    made->index = state->applied_index;
+    made->term = state->applied_term;
+    made->revision = state->revision;
+    made->old_revision = state->origin_revision;
+    made->time_ms = state->time_ms;
 }
 
 /* A log that begins behind the state, in the place of what is there. */
@@ -346,8 +359,8 @@ static enum status make_log(const struct identity_directory *directory,
     return status;
 }
 
-static enum status conclude(struct identity_directory *directory, const struct offline_made *made,
-                            struct error *error)
+enum status offline_conclude(struct identity_directory *directory, const struct offline_made *made,
+                             struct error *error)
 {
     enum status status = make_log(directory, made, error);
 
@@ -373,7 +386,7 @@ static enum status recover_state(const struct identity_directory *directory,
     enum status status;
 
     if (facts->is_rebased) {
-        take_rebased(facts, made);
+        offline_take_rebased(&facts->state, facts->new_cluster_id, made);
         return STATUS_OK;
     }
     status = segments_term(raft, &term, error);
@@ -389,8 +402,8 @@ static enum status recover_state(const struct identity_directory *directory,
     }
     status = replay_log(store, raft, facts->state.applied_index, error);
     if (status == STATUS_OK) {
-        status =
-            rebase_state(store, facts->last_index, highest(term, facts->last_term), made, error);
+        status = offline_rebase(store, facts->last_index, highest(term, facts->last_term), "", made,
+                                error);
     }
     store_close(store);
     return status;
@@ -443,14 +456,14 @@ static enum status recover(struct identity_directory *directory, struct offline_
     memcpy(made->old_cluster_id, facts->unfinished.cluster_id, sizeof made->old_cluster_id);
     if (facts->is_renamed) { /* Only the mark is left. */
         made->identity = facts->identity;
-        take_rebased(facts, made);
+        offline_take_rebased(&facts->state, facts->new_cluster_id, made);
         return identity_end_change(directory, &made->identity, error);
     }
     self = offline_members_find(&facts->members, facts->identity.id);
     self = self == NULL ? &nobody : self;
-    draw_identity(made, facts->identity.name, self->peer_address, self->api_address);
+    offline_draw_identity(made, facts->identity.name, self->peer_address, self->api_address);
     status = recover_state(directory, facts, made, error);
-    return status == STATUS_OK ? conclude(directory, made, error) : status;
+    return status == STATUS_OK ? offline_conclude(directory, made, error) : status;
 }
 
 enum status offline_recover(const char *path, struct offline_made *made, struct error *error)
@@ -467,182 +480,6 @@ enum status offline_recover(const char *path, struct offline_made *made, struct 
         identity_close(directory);
     }
     free(facts);
-    return status;
-}
-
-/* --- Restoring --- */
-
-static bool is_nobodys(const char *name)
-{
-    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lock") == 0 ||
-           strcmp(name, "exit-reports") == 0 || /* daemon/sentry/exit_file.h */
-           strcmp(name, "lost+found") == 0; /* An empty file system has that. */
-}
-
-static enum status refuse_unless_empty(const char *path, struct error *error)
-{
-    DIR *directory = opendir(path);
-    const struct dirent *entry;
-    enum status status = STATUS_OK;
-
-    if (directory == NULL) {
-        return errno == ENOENT ? STATUS_OK : files_error("read", path, error);
-    }
-    while (status == STATUS_OK && (entry = readdir(directory)) != NULL) {
-        if (!is_nobodys(entry->d_name)) {
-            status =
-                error_set(error, STATUS_EXISTS,
-                          "\"%s\" is not empty (it contains \"%s\"): restore into a new or empty "
-                          "directory",
-                          path, entry->d_name);
-        }
-    }
-    (void)closedir(directory); /* Only read. */
-    return status;
-}
-
-static enum status on_imported(void *data, uint64_t bytes, uint64_t of_bytes, struct error *error)
-{
-    const struct offline_restore *options = data;
-
-    (void)error;
-    if (options->on_progress != NULL) {
-        options->on_progress(options->data, bytes, of_bytes);
-    }
-    return STATUS_OK;
-}
-
-/* What is restored: the one or the other. */
-struct source {
-    struct image_file *file;
-    struct restore *archive;
-};
-
-static enum status open_source(const struct offline_restore *options, struct source *source,
-                               struct error *error)
-{
-    *source = (struct source){.file = NULL};
-    return options->image != NULL ? image_file_open(options->image, &source->file, error)
-                                  : restore_open(options->archive, &source->archive, error);
-}
-
-static void close_source(struct source *source)
-{
-    image_file_close(source->file);
-    restore_close(source->archive);
-}
-
-static const char *cluster_of(const struct source *source)
-{
-    return source->file != NULL ? image_file_facts(source->file)->cluster_id
-                                : restore_facts(source->archive)->cluster_id;
-}
-
-static bool is_shared(const struct source *source)
-{
-    char base[NAMES_BASE_BYTES];
-
-    if (source->archive == NULL) {
-        return false;
-    }
-    names_base(cluster_of(source), 0, base);
-    return strcmp(base, restore_facts(source->archive)->base) == 0;
-}
-
-static enum status restore_state(const struct offline_restore *options, const char *state,
-                                 const struct source *source, struct offline_made *made,
-                                 struct error *error)
-{
-    char *new_state = files_join(state, ".new");
-    struct store *store;
-    enum status status = source->file != NULL
-                             ? image_import_file(source->file, new_state, on_imported,
-                                                 (void *)(uintptr_t)options, error)
-                             : restore_run(source->archive, new_state, error);
-
-    if (status == STATUS_OK) {
-        status = open_store(new_state, &store, error);
-    }
-    if (status == STATUS_OK) {
-        status = rebase_state(store, 0, 0, made, error);
-        store_close(store);
-    }
-    if (status == STATUS_OK) {
-        status = files_replace(new_state, state, error);
-    }
-    free(new_state);
-    return status;
-}
-
-static enum status restore(const struct offline_restore *options,
-                           struct identity_directory *directory, const struct source *source,
-                           struct offline_made *made, struct error *error)
-{
-    enum status status = identity_begin_change(directory, RESTORE, error);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    memcpy(made->old_cluster_id, cluster_of(source), sizeof made->old_cluster_id);
-    made->was_shared = is_shared(source);
-    draw_identity(made, options->name, options->peer_address, options->api_address);
-    status = restore_state(options, identity_state_directory(directory), source, made, error);
-    return status == STATUS_OK ? conclude(directory, made, error) : status;
-}
-
-static bool was_cut_off(const char *path)
-{
-    char *mark = files_join(path, "/" IDENTITY_UNFINISHED);
-    bool is_there = access(mark, F_OK) == 0;
-
-    free(mark);
-    return is_there;
-}
-
-/* A directory that belongs to something else is not touched. */
-static enum status open_for_restore(const char *path, struct identity_directory **directory,
-                                    struct error *error)
-{
-    struct identity *identity;
-    struct identity_unfinished unfinished;
-    enum status status = was_cut_off(path) ? STATUS_OK : refuse_unless_empty(path, error);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    identity = memory_new_zeroed(1, sizeof *identity); /* Large for a stack. */
-    status = identity_open_offline(path, RESTORE, directory, identity, &unfinished, error);
-    if (status == STATUS_OK && identity->stage != IDENTITY_EMPTY && !unfinished.is_there) {
-        identity_close(*directory);
-        status =
-            error_set(error, STATUS_EXISTS,
-                      "\"%s\" is the data directory of node \"%s\": restore into a new or empty "
-                      "directory",
-                      path, identity->name);
-    }
-    free(identity);
-    return status;
-}
-
-enum status offline_restore(const struct offline_restore *options, struct offline_made *made,
-                            struct error *error)
-{
-    struct identity_directory *directory;
-    struct source source;
-    enum status status = kernel_aio_check(error);
-
-    if (status == STATUS_OK) {
-        status = open_source(options, &source, error);
-    }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    status = open_for_restore(options->directory, &directory, error);
-    if (status == STATUS_OK) {
-        status = restore(options, directory, &source, made, error);
-        identity_close(directory);
-    }
-    close_source(&source);
     return status;
 }
 

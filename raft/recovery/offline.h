@@ -37,6 +37,10 @@ struct offline_facts {
 MUST_USE enum status offline_inspect(const char *path, struct offline_facts *facts,
                                      struct error *error);
 
+/* For a damaged directory: only the identity, if it is readable, and the end of the log up to any
+ * damage. It takes no lock, and does not open the state. */
+void offline_survey(const char *path, struct offline_facts *facts);
+
 /* Is @a's log newer than @b's? The one of the newest log has every write that a majority had, if
  * any of those that are compared was in that majority. */
 bool offline_is_newer(const struct offline_facts *a, const struct offline_facts *b);
@@ -45,6 +49,8 @@ bool offline_is_newer(const struct offline_facts *a, const struct offline_facts 
 struct offline_made {
     char old_cluster_id[IDENTITY_CLUSTER_BYTES + 1];
     bool was_shared;          /* Restored from what all nodes archived to one repository. */
+    bool was_continued;       /* Restored from an existing copy, ... */
+    uint64_t steps;           /* ... and with so many steps. */
     bool is_unchecked;        /* Recovered from a state that is too large to scrub first. */
     struct identity identity; /* Of its only member. */
     uint64_t old_revision;    /* The last one of the old cluster that is in it, ... */
@@ -71,17 +77,25 @@ struct restore_options;
 
 struct offline_restore {
     const char *image; /* A file; or NULL: */
-    const struct restore_options *archive; /* storage/archive/backup/restore.h */
-    const char *directory; /* Missing, empty, or where the same was cut off. */
+    const struct restore_options *archive; /* storage/archive/restore/restore.h */
+    const char *directory; /* Missing, empty, prepared, or where a restore was interrupted. */
     const char *name;      /* The node's. */
     const char *peer_address;
     const char *api_address;
+    /* With an archive. */
+    bool prepares;          /* Only bring the copy up to the target, ... */
+    uint64_t scrub_ms;      /* ... and scrub it for so long. */
+    const char *from_state; /* As in state_copy_adopt(), unless there is a copy; or NULL. */
+    bool starts_over;       /* Discard the copy first. */
     void (*on_progress)(void *data, uint64_t bytes, uint64_t of_bytes); /* Of an image, or NULL. */
+    /* The restore does @what instead of the usual. Both the function and @why may be NULL. */
+    void (*on_notice)(void *data, const char *what, const char *why);
     void *data;
 };
 
 /* STATUS_EXISTS: the directory is not empty. STATUS_CORRUPT, STATUS_UNSUPPORTED: see
- * image_file_open(). From an archive: as restore_open() and restore_run(). */
+ * image_file_open(). From an archive: as restore_open(), restore_run() and restore_continue(). If
+ * it only prepares, @made has the old cluster's id, and the copy's old_revision, time and index. */
 MUST_USE enum status offline_restore(const struct offline_restore *options,
                                      struct offline_made *made, struct error *error);
 

@@ -250,6 +250,9 @@
 /* The first at which nodes know doubt, and repair themselves after damage. */
 #define FEATURE_LEVEL_DAMAGE 5
 
+/* The first whose archive links a restored cluster to the old one. */
+#define FEATURE_LEVEL_PARENT 5
+
 /* The first that knows child tasks. */
 #define FEATURE_LEVEL_CHILDREN 5
 

@@ -271,7 +271,7 @@ static bool restore_snapshot(struct chaos *chaos)
 
 static bool restore_vote(struct chaos *chaos)
 {
-    return restore_if_it_ended(chaos, "remove the directory");
+    return restore_if_it_ended(chaos, "move the directory away");
 }
 
 /* --- The state --- */

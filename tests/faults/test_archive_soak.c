@@ -16,7 +16,7 @@
 #include <cmocka.h>
 
 #include "storage/archive/backup/repository_open.h"
-#include "storage/archive/backup/restore.h"
+#include "storage/archive/restore/restore.h"
 #include "tests/lib/archive/archive_chain.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/load/archive_watch.h"

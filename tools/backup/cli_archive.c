@@ -65,8 +65,7 @@ static void on_damage(void *data, const char *why)
     struct cli_archive *archive = data;
 
     progress_end(&archive->progress);
-    (void)fprintf(stderr, "holdfast: warning: %s; using the original incremental backups instead\n",
-                  why);
+    cli_warn("%s; trying other backups", why);
 }
 
 static void on_mismatch(void *data, const char *warning)
@@ -137,6 +136,8 @@ enum cli_exit cli_archive_check_file(struct cli *cli, const char *path)
                                           CLI_TO_TIME,
                                           CLI_LATEST,
                                           CLI_CLUSTER,
+                                          CLI_PREPARE,
+                                          CLI_FROM_STATE,
                                           CLI_KEY_FILE};
     struct stat there;
     enum cli_exit code = CLI_OK;
@@ -388,12 +389,13 @@ static json_t *chain_to_json(const char *base, const struct catalog *catalog)
         (void)json_array_append_new(fulls, full_to_json(&catalog->fulls[i - 1]));
     }
     text_time(catalog->last_time_ms, time_text);
-    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:s, s:o, s:o, s:s*}", "chain", base, "items",
-                     fulls, "deltas", number(catalog->n_deltas), "merged",
+    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:s, s:o, s:o, s:s*, s:s*, s:[]}", "chain", base,
+                     "items", fulls, "deltas", number(catalog->n_deltas), "merged",
                      number(catalog->n_merged), "revision", number(catalog->last_revision), "time",
                      time_text, "index", number(catalog->last_index), "bytes",
                      number(catalog->bytes), "damage",
-                     catalog->end_damage[0] == '\0' ? NULL : catalog->end_damage);
+                     catalog->end_damage[0] == '\0' ? NULL : catalog->end_damage, "parent",
+                     catalog->has_parent ? catalog->parent.old_base : NULL, "gaps");
 }
 
 static void print_chain(struct cli *cli, const json_t *chain)
@@ -411,6 +413,10 @@ static void print_chain(struct cli *cli, const json_t *chain)
         buffer_append_format(&cli->out, "  the newest part is damaged: %s\n",
                              text_of(chain, "damage"));
     }
+    if (json_object_get(chain, "parent") != NULL) {
+        buffer_append_format(&cli->out, "  restored from %s\n", text_of(chain, "parent"));
+    }
+    cli_archive_print_gaps(&cli->out, json_object_get(chain, "gaps"));
     print_fulls(cli, chain);
 }
 
@@ -437,31 +443,37 @@ enum cli_exit cli_archive_each_chain(struct cli *cli, struct repository *reposit
     return status == STATUS_OK ? CLI_OK : cli_archive_exit(status);
 }
 
+struct listing {
+    const struct master_keys *keys;
+    json_t *chains;
+};
+
 static enum status list_chain(struct cli *cli, struct repository *repository, const char *base,
                               const struct catalog *catalog, void *data)
 {
-    json_t *all = data;
+    const struct listing *listing = data;
     json_t *chain = chain_to_json(base, catalog);
+    const enum status status = cli_archive_find_gaps(repository, base, catalog, listing->keys,
+                                                     json_object_get(chain, "gaps"), &cli->error);
 
-    (void)repository;
-    if (!cli->options->as_json) {
-        buffer_append_string(&cli->out, json_array_size(all) > 0 ? "\n" : "");
+    if (status == STATUS_OK && !cli->options->as_json) {
+        buffer_append_string(&cli->out, json_array_size(listing->chains) > 0 ? "\n" : "");
         print_chain(cli, chain);
     }
-    (void)json_array_append_new(all, chain);
-    return STATUS_OK;
+    (void)json_array_append_new(listing->chains, chain);
+    return status;
 }
 
 static enum cli_exit list_chains(struct cli *cli, struct repository *repository,
                                  const struct cli_archive *archive)
 {
-    json_t *all = json_array();
-    enum cli_exit code = cli_archive_each_chain(cli, repository, archive, list_chain, all);
+    struct listing listing = {.keys = archive->keys, .chains = json_array()};
+    enum cli_exit code = cli_archive_each_chain(cli, repository, archive, list_chain, &listing);
 
     if (code == CLI_OK && cli->options->as_json) {
-        cli_print_json(cli, all);
+        cli_print_json(cli, listing.chains);
     }
-    json_decref(all);
+    json_decref(listing.chains);
     return code;
 }
 
@@ -633,7 +645,12 @@ static enum cli_exit verify(struct cli *cli, const struct cli_archive *archive,
 
     if (status == STATUS_OK) {
         status = restore_run(restore, state, &cli->error);
-        if (status == STATUS_OK) {
+        if (status == STATUS_OK && restore_facts(restore)->bypassed > 0) {
+            status = error_set(&cli->error, STATUS_CORRUPT,
+                               "the archive is damaged, although revision %" PRIu64
+                               " can be restored from its other backups",
+                               restore_facts(restore)->revision);
+        } else if (status == STATUS_OK) {
             print_verified(cli, archive->options.url, restore_facts(restore));
         }
         restore_close(restore);
@@ -704,12 +721,14 @@ const struct cli_command cli_archive_commands[] = {
         .least_operands = 1,
         .most_operands = 1,
         .summary = "verify an archive with a test restore",
-        .text = "Restores the archive as \"holdfast restore\" does, but into a temporary directory "
-                "that is deleted afterward. After each step, the state is checked against the "
-                "recorded state hash.\n"
-                "\n"
-                "Examples:\n"
-                "  holdfast archive verify file:///var/lib/holdfast/archive && echo good\n",
+        .text =
+            "Restores the archive as \"holdfast restore\" does, but into a temporary directory "
+            "that is deleted afterward. After each step, the state is checked against the "
+            "recorded state hash. If a full or incremental backup is damaged, the exit status is "
+            "1, even if a restore can avoid it.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast archive verify file:///var/lib/holdfast/archive && echo good\n",
         .flags = CLI_FLAG(TO_REVISION) | CLI_FLAG(TO_TIME) | CLI_FLAG(LATEST) | CLI_FLAG(CLUSTER) |
                  CLI_FLAG(KEY_FILE) | CLI_FLAG(WORK_DIR),
         .target = CLI_TARGET_FILES,

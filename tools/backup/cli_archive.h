@@ -3,9 +3,9 @@
 #define HOLDFAST_TOOLS_CLI_ARCHIVE_H
 
 #include "storage/archive/backup/catalog.h"
-#include "storage/archive/backup/restore.h"
-#include "tools/client/cli_progress.h"
+#include "storage/archive/restore/restore.h"
 #include "tools/cli/cli_run.h"
+#include "tools/client/cli_progress.h"
 
 struct cli_archive {
     struct restore_options options; /* Borrows from what follows, and from the command line. */
@@ -35,6 +35,14 @@ typedef enum status (*cli_chain_cb)(struct cli *cli, struct repository *reposito
 MUST_USE enum cli_exit cli_archive_each_chain(struct cli *cli, struct repository *repository,
                                               const struct cli_archive *archive, cli_chain_cb cb,
                                               void *data);
+/* Add the periods that cannot be restored to the array @gaps. It reads the header of each object
+ * with steps that a restore would use. As chain_reader_follow(). */
+MUST_USE enum status cli_archive_find_gaps(struct repository *repository, const char *base,
+                                           const struct catalog *catalog,
+                                           const struct master_keys *keys, json_t *gaps,
+                                           struct error *error);
+void cli_archive_print_gaps(struct buffer *out, const json_t *gaps);
+
 /* --work-dir, TMPDIR or /tmp. */
 const char *cli_archive_work_directory(const struct cli *cli);
 

@@ -1,6 +1,8 @@
 /* holdfast archive prune: remove what a policy does not want any more, without a node. */
 #include <inttypes.h>
+#include <stdlib.h>
 
+#include "base/core/memory.h"
 #include "base/os/clock.h"
 #include "base/text/quantity.h"
 #include "storage/archive/backup/prune.h"
@@ -15,6 +17,8 @@ struct pruned {
     uint64_t now_ms;
     bool is_done; /* Else it is only told. */
     json_t *chains;
+    struct parent *parents; /* Of the chains that have no verified full backup yet. */
+    size_t n_parents;
 };
 
 /* --- What goes --- */
@@ -68,10 +72,46 @@ static void print_chain(struct cli *cli, const char *base, const struct counts *
     }
 }
 
+static enum status collect_parent(struct cli *cli, struct repository *repository, const char *base,
+                                  const struct catalog *catalog, void *data)
+{
+    struct pruned *pruned = data;
+
+    (void)cli;
+    (void)repository;
+    (void)base;
+    if (catalog->has_parent && catalog_newest_verified(catalog) == catalog->n_fulls) {
+        pruned->parents =
+            memory_resize(pruned->parents, (pruned->n_parents + 1) * sizeof *pruned->parents);
+        pruned->parents[pruned->n_parents++] = catalog->parent;
+    }
+    return STATUS_OK;
+}
+
+/* Keeps the backups from which another cluster was restored. */
+static struct retention_policy policy_of(const struct pruned *pruned, const char *base,
+                                         const struct catalog *catalog)
+{
+    struct retention_policy policy = pruned->policy;
+
+    for (size_t i = 0; i < pruned->n_parents; i++) {
+        const struct parent *parent = &pruned->parents[i];
+        const size_t full = catalog_find_full(catalog, parent->old_index, UINT64_MAX, UINT64_MAX);
+        const uint64_t index = full < catalog->n_fulls ? catalog->fulls[full].index : 1;
+
+        if (strcmp(parent->old_base, base) == 0 &&
+            (policy.in_use_index == 0 || index < policy.in_use_index)) {
+            policy.in_use_index = index > 0 ? index : 1;
+        }
+    }
+    return policy;
+}
+
 static enum status prune_chain(struct cli *cli, struct repository *repository, const char *base,
                                const struct catalog *catalog, void *data)
 {
     struct pruned *pruned = data;
+    const struct retention_policy policy = policy_of(pruned, base, catalog);
     struct prune_totals totals = {.removed = 0};
     struct retention_plan plan;
     struct counts counts;
@@ -84,7 +124,7 @@ static enum status prune_chain(struct cli *cli, struct repository *repository, c
     };
     enum status status = STATUS_OK;
 
-    retention_plan(catalog, &pruned->policy, pruned->now_ms, &plan);
+    retention_plan(catalog, &policy, pruned->now_ms, &plan);
     counts = count(catalog, &plan);
     if (pruned->is_done) {
         status = prune(&options, &totals, &cli->error);
@@ -124,6 +164,7 @@ static enum cli_exit take_policy(struct cli *cli, struct retention_policy *polic
 static enum cli_exit prune_all(struct cli *cli, const struct cli_archive *archive,
                                struct pruned *pruned)
 {
+    struct cli_archive all = *archive;
     struct repository *repository;
     enum cli_exit code = cli_archive_open_repository(cli, archive->options.url, &repository);
 
@@ -131,7 +172,12 @@ static enum cli_exit prune_all(struct cli *cli, const struct cli_archive *archiv
         return code;
     }
     pruned->chains = json_array();
-    code = cli_archive_each_chain(cli, repository, archive, prune_chain, pruned);
+    all.options.cluster_id = NULL;
+    code = cli_archive_each_chain(cli, repository, &all, collect_parent, pruned);
+    if (code == CLI_OK) {
+        code = cli_archive_each_chain(cli, repository, archive, prune_chain, pruned);
+    }
+    free(pruned->parents);
     if (code == CLI_OK && cli->options->as_json) {
         cli_print_json(cli, pruned->chains);
     } else if (code == CLI_OK && !pruned->is_done) {

@@ -1,16 +1,14 @@
-/* holdfast restore and holdfast recover: data directories on which no node runs. */
+/* holdfast recover, and what it shares with holdfast restore: data directories on which no node
+ * runs. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/core/limits.h"
 #include "base/core/memory.h"
 #include "base/net/address.h"
 #include "base/os/files.h"
-#include "base/text/grammar.h"
 #include "base/text/hex.h"
 #include "raft/recovery/offline.h"
 #include "storage/kv/scrub/scrub.h"
@@ -19,27 +17,6 @@
 #include "tools/backup/cli_offline.h"
 #include "tools/backup/data_owner.h"
 #include "tools/cli/cli_run.h"
-#include "tools/client/cli_progress.h"
-
-#define DEFAULT_NAME         "n1"
-#define DEFAULT_PEER_ADDRESS "127.0.0.1:7081"
-#define DEFAULT_API_ADDRESS  "127.0.0.1:7080"
-
-static enum cli_exit exit_of(enum status status)
-{
-    switch (status) {
-    case STATUS_NOT_FOUND:
-        return CLI_NOT_FOUND;
-    case STATUS_INVALID:
-        return CLI_USAGE;
-    case STATUS_MISMATCH:
-    case STATUS_EXISTS:
-    case STATUS_BUSY:
-        return CLI_CONFLICT;
-    default:
-        return CLI_FAILURE;
-    }
-}
 
 static void append_escaped(struct buffer *out, const char *text)
 {
@@ -62,7 +39,7 @@ static enum status keep_owner(const char *directory, enum status status, struct 
 enum cli_exit cli_offline_finish(const char *directory, enum status status, struct error *error)
 {
     status = keep_owner(directory, status, error);
-    return status == STATUS_OK ? CLI_OK : exit_of(status);
+    return status == STATUS_OK ? CLI_OK : cli_archive_exit(status);
 }
 
 static void warn_of_unchecked(void)
@@ -214,7 +191,7 @@ static json_t *made_to_json(const char *directory, const struct offline_made *ma
                      start.size);
 }
 
-static void print_made(struct cli *cli, const char *directory, const struct offline_made *made)
+void cli_offline_print_made(struct cli *cli, const char *directory, const struct offline_made *made)
 {
     struct buffer start = BUFFER_EMPTY;
     struct buffer *out = &cli->out;
@@ -230,6 +207,9 @@ static void print_made(struct cli *cli, const char *directory, const struct offl
         return;
     }
     text_time(made->time_ms, time_text);
+    if (made->was_continued) {
+        buffer_append_format(out, "continued from the copy, with %" PRIu64 " steps\n", made->steps);
+    }
     append_escaped(out, directory);
     buffer_append_format(out,
                          " is ready: the first node of the new cluster %s\n"
@@ -251,128 +231,9 @@ static void print_made(struct cli *cli, const char *directory, const struct offl
     buffer_close(&start);
 }
 
-/* --- restore --- */
-
-/* The flag's value as the daemon writes addresses. */
-static bool take_address(struct cli *cli, enum cli_flag flag, const char *otherwise,
-                         char text[LIMIT_ADDRESS_BYTES + 1])
-{
-    const char *given = cli->options->values[flag];
-    struct address address;
-
-    if (address_parse(slice_of_string(given == NULL ? otherwise : given), ADDRESS_LISTEN, 0,
-                      &address, &cli->error) != STATUS_OK) {
-        (void)error_prefix(&cli->error, "--%s", cli_flags[flag].name); /* Returned by the caller. */
-        return false;
-    }
-    (void)address_format(&address, text);
-    return true;
-}
-
-static void on_restored(void *data, uint64_t bytes, uint64_t of_bytes)
-{
-    progress_show(data, bytes, of_bytes);
-}
-
-/* Parts of the snapshot are read again when the state is built. */
-static enum cli_exit refuse_what_is_no_file(struct cli *cli, const char *path)
-{
-    struct stat there;
-
-    if (stat(path, &there) == 0 && !S_ISREG(there.st_mode)) {
-        return cli_fail(
-            cli, CLI_USAGE,
-            "\"%s\" is not a regular file: save the snapshot to a file and restore from that",
-            path);
-    }
-    return CLI_OK;
-}
-
-/* Does the file begin like a namespace export: with JSON, or with a zstd frame? */
-static bool looks_like_export(const char *path)
-{
-    FILE *file = fopen(path, "rbe");
-    char start[4] = "";
-
-    if (file != NULL) {
-        (void)!fread(start, 1, sizeof start, file); /* A shorter file leaves zeros. */
-        (void)fclose(file);
-    }
-    return start[0] == '{' || memcmp(start, "\x28\xb5\x2f\xfd", sizeof start) == 0;
-}
-
-static enum cli_exit restore(struct cli *cli, struct offline_restore *options,
-                             struct offline_made *made)
-{
-    const char *from = cli->options->operands[0];
-    bool is_archive = is_url(from);
-    struct cli_archive archive = {.keys = NULL};
-    struct progress progress;
-    enum cli_exit code =
-        is_archive ? cli_archive_begin(cli, from, &archive) : cli_archive_check_file(cli, from);
-    enum status status;
-
-    if (code == CLI_OK && !is_archive) {
-        from = strcmp(from, "-") == 0 ? "/dev/stdin" : from;
-        code = refuse_what_is_no_file(cli, from);
-    }
-    if (code == CLI_OK && !is_archive && looks_like_export(from)) {
-        code = cli_fail(cli, CLI_FAILURE,
-                        "\"%s\" is not a snapshot: if it is a namespace export, use holdfast "
-                        "namespace import",
-                        from);
-    }
-    if (code != CLI_OK) {
-        cli_archive_close(&archive);
-        return code;
-    }
-    options->image = is_archive ? NULL : from;
-    options->archive = is_archive ? &archive.options : NULL;
-    options->data = &progress;
-    progress_begin(is_archive ? &archive.progress : &progress, "restoring");
-    status =
-        keep_owner(options->directory, offline_restore(options, made, &cli->error), &cli->error);
-    if (is_archive) {
-        cli_archive_close(&archive);
-    } else {
-        progress_end(&progress);
-    }
-    return status == STATUS_OK ? CLI_OK : exit_of(status);
-}
-
-static enum cli_exit run_restore(struct cli *cli)
-{
-    const char *const *values = cli->options->values;
-    struct offline_made *made = memory_new_zeroed(1, sizeof *made); /* Large for a stack. */
-    char peer_address[LIMIT_ADDRESS_BYTES + 1];
-    char api_address[LIMIT_ADDRESS_BYTES + 1];
-    struct offline_restore options = {
-        .directory = values[CLI_DATA_DIR],
-        .name = values[CLI_NAME] == NULL ? DEFAULT_NAME : values[CLI_NAME],
-        .peer_address = peer_address,
-        .api_address = api_address,
-        .on_progress = on_restored,
-    };
-    enum cli_exit code = CLI_USAGE;
-
-    if (!grammar_is_name(slice_of_string(options.name))) {
-        code = cli_fail(cli, CLI_USAGE,
-                        "--name: \"%s\" is not a valid name: use letters, digits, -, _ or .",
-                        options.name);
-    } else if (take_address(cli, CLI_PEER_ADDRESS, DEFAULT_PEER_ADDRESS, peer_address) &&
-               take_address(cli, CLI_API_ADDRESS, DEFAULT_API_ADDRESS, api_address)) {
-        code = restore(cli, &options, made);
-        if (code == CLI_OK) {
-            print_made(cli, options.directory, made);
-        }
-    }
-    free(made);
-    return code;
-}
-
 /* --- recover: looking --- */
 
-static json_t *facts_to_json(const char *directory, const struct offline_facts *facts)
+json_t *cli_offline_facts_to_json(const char *directory, const struct offline_facts *facts)
 {
     const struct identity *identity = &facts->identity;
     json_t *names = json_array();
@@ -392,119 +253,13 @@ static json_t *facts_to_json(const char *directory, const struct offline_facts *
                      facts->unfinished.is_there, "in_doubt", facts->is_in_doubt);
 }
 
-struct survey {
-    size_t n;
-    struct offline_facts *facts;
-    char **directories;
-    size_t newest;
-    bool same_cluster;
-};
-
-static enum cli_exit look(struct cli *cli, struct survey *survey)
-{
-    survey->facts = memory_new_zeroed(survey->n, sizeof *survey->facts);
-    survey->same_cluster = true;
-    for (size_t i = 0; i < survey->n; i++) {
-        const char *directory = survey->directories[i];
-        enum status status = keep_owner(
-            directory, offline_inspect(directory, &survey->facts[i], &cli->error), &cli->error);
-
-        if (status != STATUS_OK) {
-            return exit_of(status);
-        }
-        if (offline_is_newer(&survey->facts[i], &survey->facts[survey->newest])) {
-            survey->newest = i;
-        }
-        survey->same_cluster =
-            survey->same_cluster &&
-            strcmp(survey->facts[i].identity.cluster_id, survey->facts[0].identity.cluster_id) == 0;
-    }
-    return CLI_OK;
-}
-
-static void print_survey_table(struct cli *cli, const struct survey *survey)
-{
-    static const char *const heading[] = {"DIRECTORY", "NODE", "REVISION", "EXECUTED", "LOG END",
-                                          "TERM",      "TIME", "",         NULL};
-    struct table table;
-    char time_text[TEXT_TIME_BYTES];
-
-    table_init(&table, heading);
-    for (size_t i = 0; i < survey->n; i++) {
-        const struct offline_facts *facts = &survey->facts[i];
-
-        text_time(facts->time_ms, time_text);
-        table_add_string(&table, survey->directories[i]);
-        table_add_string(&table, facts->identity.name);
-        table_add_format(&table, "%" PRIu64, facts->state.revision);
-        table_add_format(&table, "%" PRIu64, facts->state.applied_index);
-        table_add_format(&table, "%" PRIu64, facts->last_index);
-        table_add_format(&table, "%" PRIu64, facts->last_term);
-        table_add_string(&table, time_text);
-        table_add_string(&table, facts->unfinished.is_there                    ? "unfinished"
-                                 : survey->same_cluster && i == survey->newest ? "newest"
-                                                                               : "");
-    }
-    cli_print_table(cli, &table);
-}
-
-static void append_doubt(struct buffer *out, const struct offline_facts *facts)
+void cli_offline_append_doubt(struct buffer *out, const struct offline_facts *facts)
 {
     if (facts->is_in_doubt) {
         buffer_append_string(out, "warning: ");
         append_escaped(out, facts->identity.name);
         buffer_append_string(out, " is in doubt: its log may lack writes that it acknowledged\n");
     }
-}
-
-static void print_survey(struct cli *cli, const struct survey *survey)
-{
-    if (cli->options->as_json) {
-        json_t *json = json_object();
-        json_t *list = json_array();
-
-        for (size_t i = 0; i < survey->n; i++) {
-            (void)json_array_append_new(list,
-                                        facts_to_json(survey->directories[i], &survey->facts[i]));
-        }
-        (void)json_object_set_new(json, "directories", list);
-        (void)json_object_set_new(
-            json, "newest",
-            survey->same_cluster ? json_string(survey->directories[survey->newest]) : json_null());
-        cli_print_json(cli, json);
-        json_decref(json);
-        return;
-    }
-    print_survey_table(cli, survey);
-    for (size_t i = 0; i < survey->n; i++) {
-        append_doubt(&cli->out, &survey->facts[i]);
-    }
-    if (!survey->same_cluster) {
-        buffer_append_string(&cli->out, "warning: these data directories belong to different "
-                                        "clusters, so they cannot be compared\n");
-    }
-}
-
-static enum cli_exit inspect(struct cli *cli)
-{
-    const struct cli_options *options = cli->options;
-    char *one = (char *)(uintptr_t)options->values[CLI_DATA_DIR];
-    struct survey survey = {.n = options->n_operands, .directories = options->operands};
-    enum cli_exit code;
-
-    if (survey.n == 0) {
-        survey.n = one == NULL ? 0 : 1;
-        survey.directories = &one;
-    }
-    if (survey.n == 0) {
-        return cli_fail(cli, CLI_USAGE, "specify the data directories to inspect");
-    }
-    code = look(cli, &survey);
-    if (code == CLI_OK) {
-        print_survey(cli, &survey);
-    }
-    free(survey.facts);
-    return code;
 }
 
 /* --- recover: doing it --- */
@@ -553,7 +308,7 @@ static void print_plan(struct cli *cli, const char *directory, const struct offl
                          facts->state.applied_index, facts->last_index, facts->last_term,
                          facts->n_entries, entries(facts->n_entries), time_text);
     append_others(out, facts);
-    append_doubt(out, facts);
+    cli_offline_append_doubt(out, facts);
     if (facts->unfinished.was_removed) {
         buffer_append_string(out, "warning: this node was removed from its cluster and has no "
                                   "writes from after its removal\n");
@@ -579,7 +334,7 @@ static enum cli_exit plan(struct cli *cli, const char *directory)
     }
     if (status == STATUS_OK) {
         if (cli->options->as_json) {
-            json_t *json = facts_to_json(directory, facts);
+            json_t *json = cli_offline_facts_to_json(directory, facts);
 
             cli_print_json(cli, json);
             json_decref(json);
@@ -591,7 +346,7 @@ static enum cli_exit plan(struct cli *cli, const char *directory)
     return status == STATUS_OK
                ? cli_fail(cli, CLI_CONFLICT,
                           "nothing was changed; to recover this data directory, add --yes")
-               : exit_of(status);
+               : cli_archive_exit(status);
 }
 
 static enum cli_exit recover(struct cli *cli, const char *directory)
@@ -604,10 +359,10 @@ static enum cli_exit recover(struct cli *cli, const char *directory)
         warn_of_unchecked();
     }
     if (status == STATUS_OK) {
-        print_made(cli, directory, made);
+        cli_offline_print_made(cli, directory, made);
     }
     free(made);
-    return status == STATUS_OK ? CLI_OK : exit_of(status);
+    return status == STATUS_OK ? CLI_OK : cli_archive_exit(status);
 }
 
 static enum cli_exit run_recover(struct cli *cli)
@@ -615,7 +370,7 @@ static enum cli_exit run_recover(struct cli *cli)
     const char *directory = cli->options->values[CLI_DATA_DIR];
 
     if (cli_given(cli->options, CLI_INSPECT)) {
-        return inspect(cli);
+        return cli_inspect(cli);
     }
     return cli_given(cli->options, CLI_YES) ? recover(cli, directory) : plan(cli, directory);
 }
@@ -652,29 +407,36 @@ const struct cli_command cli_offline_commands[] = {
         .least_operands = 1,
         .most_operands = 1,
         .summary = "create a new cluster from a snapshot or archive",
-        .text = "Creates the data directory DIR, which must be empty or not exist. The result is a "
-                "new cluster with its own UUID, whose revisions start far above those of the old "
-                "cluster. Start the first node with the printed command, then add the others with "
-                "--join. If the restore is interrupted, run it again. By default, the node uses "
-                "127.0.0.1:7080 for clients and 127.0.0.1:7081 for other nodes.\n"
-                "\n"
-                "An archive is restored to its latest point, or to the last point at or before "
-                "--to-revision or --to-time. If the archive ends before that target, nothing is "
-                "restored unless you add --latest. The restored state must have the hash that "
-                "the archiving node recorded, unless you add --accept-hash-mismatch.\n"
-                "\n"
-                "Examples:\n"
-                "  holdfast restore backup.image --data-dir /var/lib/holdfast --name n1\n"
-                "  holdfast restore file:///mnt/n1/archive --data-dir /var/lib/holdfast\n"
-                "  holdfast restore file:///mnt/h --data-dir h --to-time 2026-11-29T12:00:00Z\n",
+        .text =
+            "Creates the data directory DIR, which must be empty or not exist. The result is a "
+            "new cluster with its own UUID, whose revisions start far above those of the old "
+            "cluster. Start the first node with the printed command, then add the others with "
+            "--join. If the restore is interrupted, run it again. By default, the node uses "
+            "127.0.0.1:7080 for clients and 127.0.0.1:7081 for other nodes.\n"
+            "\n"
+            "An archive is restored to its latest point, or to the last point at or before "
+            "--to-revision or --to-time. If the archive ends before that target, nothing is "
+            "restored unless you add --latest. The restored state must have the hash that "
+            "the archiving node recorded, unless you add --accept-hash-mismatch.\n"
+            "\n"
+            "With --prepare, the command only brings a copy of the state in DIR up to date. Run "
+            "it on a timer. A later restore into DIR continues from the copy, so its time does "
+            "not depend on the size of the state.\n"
+            "\n"
+            "Examples:\n"
+            "  holdfast restore backup.image --data-dir /var/lib/holdfast --name n1\n"
+            "  holdfast restore file:///mnt/n1/archive --data-dir /var/lib/holdfast\n"
+            "  holdfast restore file:///mnt/h --data-dir h --to-time 2026-11-29T12:00:00Z\n"
+            "  holdfast restore file:///mnt/h --data-dir prepared --prepare --delay 1h\n",
         .flags = CLI_FLAG(DATA_DIR) | CLI_FLAG(NAME) | CLI_FLAG(PEER_ADDRESS) |
                  CLI_FLAG(API_ADDRESS) | CLI_FLAG(TO_REVISION) | CLI_FLAG(TO_TIME) |
                  CLI_FLAG(LATEST) | CLI_FLAG(ACCEPT_HASH_MISMATCH) | CLI_FLAG(CLUSTER) |
-                 CLI_FLAG(KEY_FILE),
+                 CLI_FLAG(KEY_FILE) | CLI_FLAG(PREPARE) | CLI_FLAG(DELAY) | CLI_FLAG(START_OVER) |
+                 CLI_FLAG(FROM_STATE),
         .target = CLI_TARGET_FILES,
         .is_long = true,
-        .check = cli_offline_check,
-        .run = run_restore,
+        .check = cli_offline_check_restore,
+        .run = cli_offline_restore,
     },
     {
         .name = "recover",

@@ -115,6 +115,10 @@ enum cli_flag {
     CLI_SET,
     CLI_VALUES,
     CLI_PARENT,
+    CLI_PREPARE,
+    CLI_DELAY,
+    CLI_START_OVER,
+    CLI_FROM_STATE,
     N_CLI_FLAGS
 };
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/os/files.h"
+#include "storage/archive/backup/chain_walk.h"
 #include "storage/export/export.h"
 #include "storage/snapshot/image_file.h"
 #include "storage/snapshot/image_import.h"
@@ -40,7 +41,7 @@ static enum status restore_state(struct source *source, struct restore *restore,
     if (source->wanted.is_filtered && restore_is_at_full(restore)) {
         const enum status status = restore_run_part(restore, &source->wanted, source->state, error);
 
-        if (status != STATUS_UNSUPPORTED) {
+        if (!chain_walk_skips(status)) {
             return status;
         }
         cli_warn("restoring the entire state: %s", error->text);

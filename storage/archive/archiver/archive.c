@@ -134,6 +134,29 @@ static enum status make_local_url(const char *directory, char **url, struct erro
     return STATUS_OK;
 }
 
+void archive_name_for_restore(const char *urls, const char *data_directory, struct buffer *name)
+{
+    bool has_local = false;
+    struct error error;
+    char *url;
+
+    while (name->size == 0 && !archive_is_off(urls) && (url = next_word(&urls)) != NULL) {
+        struct repository *repository;
+
+        if (strcasecmp(url, ARCHIVE_LOCAL) == 0) {
+            has_local = true;
+        } else if (repository_open(&(struct repository_options){.url = url}, &repository, &error) ==
+                   STATUS_OK) {
+            buffer_append_string(name, repository_url(repository));
+            repository_close(repository);
+        }
+        free(url);
+    }
+    if (name->size == 0 && has_local) {
+        buffer_append_format(name, "file://%s/archive", data_directory);
+    }
+}
+
 static enum status add(struct archive *archive, const char *url, struct error *error)
 {
     struct archiver_options options = archive->options.archiver;

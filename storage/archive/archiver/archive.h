@@ -33,6 +33,9 @@ struct archive_options {
 MUST_USE enum status archive_check(const char *urls, struct error *error);
 /* Append a line for each of @urls, a list that was checked, in which nothing can be written now. */
 void archive_look(const char *urls, struct buffer *warnings);
+/* Append the URL from which a node with @urls would best be restored, without secrets; or nothing.
+ */
+void archive_name_for_restore(const char *urls, const char *data_directory, struct buffer *name);
 /* Does @urls name no repository? */
 bool archive_is_off(const char *urls);
 

@@ -67,12 +67,39 @@ static bool find_restore(const struct archiver_status *statuses, size_t n, char 
             (void)snprintf(
                 text, ARCHIVE_WARNING_BYTES,
                 "a restore from %s would take about %s, and --archive-restore-target is "
-                "%s: keep a standby in another region and raise the target, or reduce "
-                "the state",
+                "%s: keep a prepared restore or a standby in another region and raise the "
+                "target, or reduce the state",
                 statuses[i].url,
                 quantity_format_duration(round_up(ms, ms > MINUTE_MS ? MINUTE_MS : QUANTITY_SECOND),
                                          estimate),
                 quantity_format_duration(target_ms, target));
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The node's own repository never has the backups of the cluster that it was restored from. */
+static bool find_exposed(const struct archiver_status *statuses, size_t n, char *text)
+{
+    bool has_shared = false;
+
+    for (size_t i = 0; i < n; i++) {
+        has_shared = has_shared || !statuses[i].is_local;
+    }
+    for (size_t i = 0; i < n; i++) {
+        const bool is_damaged = statuses[i].exposure == ARCHIVER_DAMAGED;
+
+        if (is_damaged ||
+            (statuses[i].exposure == ARCHIVER_RESTORED && !(has_shared && statuses[i].is_local))) {
+            (void)snprintf(text, ARCHIVE_WARNING_BYTES,
+                           is_damaged
+                               ? "a backup in %s is damaged or missing, so the newest writes "
+                                 "may not be restorable until the next full backup is "
+                                 "complete"
+                               : "this cluster was restored, and its writes cannot be "
+                                 "restored from %s until its first full backup is complete",
+                           statuses[i].url);
             return true;
         }
     }
@@ -86,6 +113,7 @@ static const struct {
     [ARCHIVE_WARNING_SPACE] = {"archive-space-low", find_space},
     [ARCHIVE_WARNING_RETENTION] = {"archive-retention-short", find_retention},
     [ARCHIVE_WARNING_RESTORE] = {"restore-slow", find_restore},
+    [ARCHIVE_WARNING_EXPOSED] = {"archive-unprotected", find_exposed},
 };
 
 const char *archive_warning_code(enum archive_warning warning)

@@ -16,6 +16,7 @@
  * - Another archiver has written what this one was about to: its delta is read, and the chain goes
  *   on behind it.
  * - The repository has lost what was archived last: that is archived again (archiver_loss.c).
+ * - A backup that the newest point needs is damaged or gone: a new full is made (archiver_loss.c).
  * - What is there is of another history: that is told, and nothing is written (archiver_history.c).
  * - What is executed comes faster than it is archived: the journal keeps it, and the lag shows. */
 #include <errno.h>
@@ -134,7 +135,7 @@ static enum status watch_other(struct archiver *archiver, struct error *error)
 {
     enum status status = STATUS_OK;
 
-    archiver->has_catalog = false;
+    chain_state_note(&archiver->chain, CHAIN_FORGOTTEN);
     archiver->jobs.test_failure[0] = '\0'; /* The other one tries. */
     archiver->jobs.full_failure[0] = '\0';
     archiver_give_up_merge(archiver);
@@ -143,7 +144,7 @@ static enum status watch_other(struct archiver *archiver, struct error *error)
         archiver->known_index = 0; /* Who archives tells what is lost. */
         status = archiver_load_catalog(archiver, error);
         archiver->known_index = 0;
-        archiver->has_catalog = false; /* It changes. */
+        chain_state_note(&archiver->chain, CHAIN_FORGOTTEN); /* It changes. */
         if (status == STATUS_OK) {
             stand_in_if_needed(archiver);
             status = archiver_forecast(archiver, error);
@@ -164,12 +165,14 @@ static void succeed(struct archiver *archiver, enum archiver_activity rests, boo
     archiver_note_lag(archiver);
     archiver_lock(archiver);
     if (rests == ARCHIVER_STANDBY) {
-        archiver->foreign_since_ms = 0; /* The member that archives reports it. */
+        chain_state_note_foreign(&archiver->chain, false,
+                                 0); /* The member that archives reports it. */
+        archiver->status.exposure = ARCHIVER_PROTECTED;
     }
     archiver->status.activity = failure[0] == '\0' ? rests : ARCHIVER_FAILING;
     memcpy(archiver->status.error, failure, sizeof archiver->status.error);
     if (is_done) {
-        archiver->foreign_since_ms = 0;
+        chain_state_note_foreign(&archiver->chain, false, 0);
         archiver->status.completed = jobs->completed;
     }
     archiver_unlock(archiver);
@@ -188,12 +191,12 @@ static void fail(struct archiver *archiver, enum status status, const struct err
          (archiver->jobs.running == NULL || job_result(archiver->jobs.running) != NULL))) {
         archiver_abandon_jobs(archiver);
     }
-    archiver->has_catalog = false;
+    chain_state_note(&archiver->chain, CHAIN_FORGOTTEN);
     archiver_lock(archiver);
     archiver->status.activity = ARCHIVER_FAILING;
     archiver->status.failures++;
-    if (status == STATUS_MISMATCH && archiver->foreign_since_ms == 0) {
-        archiver->foreign_since_ms = clock_ms();
+    if (status == STATUS_MISMATCH) {
+        chain_state_note_foreign(&archiver->chain, true, clock_ms());
     }
     memcpy(archiver->status.error, error->text, sizeof archiver->status.error);
     archiver_unlock(archiver);
@@ -225,7 +228,7 @@ static void set_base(struct archiver *archiver, uint64_t node_id)
     if (strcmp(base, archiver->base) != 0) {
         archiver_end_jobs(archiver); /* Also removes the copy that a killed process left. */
         memcpy(archiver->base, base, sizeof base);
-        archiver->has_catalog = false;
+        chain_state_note(&archiver->chain, CHAIN_FORGOTTEN);
         archiver->known_index = 0;
     }
 }
@@ -261,7 +264,7 @@ static void turn(struct archiver *archiver)
     archiver_lift_journal_limit(archiver, is_archiving);
     if (status == STATUS_OK) {
         succeed(archiver, is_writer ? ARCHIVER_IDLE : ARCHIVER_STANDBY,
-                is_archiving && archiver->ahead_since_ms == 0);
+                is_archiving && archiver->chain.ahead_since_ms == 0);
     } else if (!archiver_is_canceled(archiver)) {
         fail(archiver, status, &error);
         archiver_note_lag(archiver);

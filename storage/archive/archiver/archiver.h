@@ -105,12 +105,17 @@ struct archiver_forecast {
     uint64_t restore_target_ms;
 };
 
+/* Why the newest writes cannot be restored until the next full backup is complete. */
+enum archiver_exposure { ARCHIVER_PROTECTED, ARCHIVER_RESTORED, ARCHIVER_DAMAGED };
+
 struct archiver_status {
     char url[256];
     bool is_local;
     bool is_encrypted;
     enum archiver_activity activity;
     char error[ERROR_MAX_TEXT]; /* Of the last failure, while it lasts; else "". */
+    enum archiver_exposure exposure;
+    char damage[ERROR_MAX_TEXT]; /* The last reason for ARCHIVER_DAMAGED; "": there was none. */
     uint64_t completed;         /* The last request of archiver_ask() that is done. */
     /* Where the chain ends. */
     uint64_t index;

@@ -21,6 +21,11 @@ uint64_t archiver_end_of_chain(const struct archiver *archiver)
     return index > archiver->full_index ? index : archiver->full_index;
 }
 
+bool archiver_has_full(const struct archiver *archiver)
+{
+    return archiver->status.last_full.directory[0] != '\0';
+}
+
 /* What a restore can begin with; NULL: nothing. */
 static const struct catalog_full *newest_whole(const struct catalog *catalog)
 {
@@ -83,6 +88,7 @@ static void find_lag_from(const struct archiver *archiver, uint64_t last_index,
 
 enum status archiver_load_catalog(struct archiver *archiver, struct error *error)
 {
+    const struct catalog_full last_full = archiver->status.last_full;
     const struct catalog_full *newest;
     struct archiver_lag lag;
     struct catalog catalog;
@@ -93,11 +99,6 @@ enum status archiver_load_catalog(struct archiver *archiver, struct error *error
                                         archiver->options.keys, known, &catalog, error);
 
     if (status != STATUS_OK) {
-        return status;
-    }
-    if (catalog.end_damage[0] != '\0') { /* What comes behind it? */
-        status = error_set(error, STATUS_CORRUPT, "%s", catalog.end_damage);
-        catalog_close(&catalog);
         return status;
     }
     if (catalog.n_damaged > 0) {
@@ -117,8 +118,8 @@ enum status archiver_load_catalog(struct archiver *archiver, struct error *error
     archiver->lag = lag;
     archiver_count_catalog(archiver);
     archiver_unlock(archiver);
-    archiver->has_catalog = true;
-    archiver_note_end(archiver);
+    chain_state_note(&archiver->chain, CHAIN_LOADED);
+    archiver_note_losses(archiver, &last_full);
     return STATUS_OK;
 }
 
@@ -139,6 +140,8 @@ static void add_delta(struct archiver *archiver, const struct delta_facts *facts
     catalog->deltas[catalog->n_deltas++] = (struct catalog_delta){
         .first_index = facts->first_index, .last_index = UINT64_MAX, .bytes = bytes};
     catalog->bytes += bytes;
+    catalog->end_damage[0] = '\0';
+    catalog->end_damage_index = 0;
     catalog->last_index = facts->last_index;
     catalog->last_revision = facts->last_revision;
     catalog->last_time_ms = facts->last_time_ms;
@@ -193,7 +196,7 @@ static enum status take_back(struct archiver *archiver, const char *name,
     archiver->status.losses++;
     archiver->status.gaps++;
     archiver_unlock(archiver);
-    archiver->hole_index = facts->first_index - 1;
+    chain_state_note_hole(&archiver->chain, facts->first_index - 1);
     return STATUS_OK;
 }
 
@@ -227,6 +230,10 @@ static enum status put_delta(struct archiver *archiver, struct slice steps, stru
         if (status == STATUS_NOT_FOUND) {
             return take_back(archiver, name, &facts, bytes, error);
         }
+        if (status == STATUS_CORRUPT) {
+            archiver_note_damage(archiver, facts.first_index - 1, error->text);
+            status = STATUS_OK;
+        }
     }
     if (status == STATUS_OK) {
         archiver_lock(archiver);
@@ -243,9 +250,13 @@ static enum status put_delta(struct archiver *archiver, struct slice steps, stru
 enum status archiver_make_delta(struct archiver *archiver, struct error *error)
 {
     struct buffer steps = BUFFER_EMPTY;
-    enum status status = journal_read(archiver->options.journal, archiver_end_of_chain(archiver),
-                                      DELTA_BYTES, &steps, error);
+    const uint64_t end_index = archiver_end_of_chain(archiver);
+    enum status status;
 
+    if (archiver->catalog.end_damage_index > end_index) { /* It has the next name. */
+        return error_set(error, STATUS_NOT_FOUND, "%s", archiver->catalog.end_damage);
+    }
+    status = journal_read(archiver->options.journal, end_index, DELTA_BYTES, &steps, error);
     if (status == STATUS_OK) {
         archiver_set_activity(archiver, ARCHIVER_DELTA);
         status = put_delta(archiver, buffer_slice(&steps), error);

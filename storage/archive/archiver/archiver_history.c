@@ -112,7 +112,7 @@ static void note_wrong_state(struct archiver *archiver, uint64_t index)
         return;
     }
     archiver->wrong_state_index = index;
-    archiver->distrusts_full = true;
+    chain_state_trust_full(&archiver->chain, false);
     log_warn("archive",
              "the archive has this cluster's entries, but another state hash or revision, so one "
              "of the nodes was damaged; continuing with a new full backup repository=%s "
@@ -127,13 +127,21 @@ enum status archiver_check_history(struct archiver *archiver, const char *name,
     enum status status;
 
     if (!find_step(archiver->options.journal, facts->last_index, &step)) {
-        archiver->knows_history = false; /* This node may not have reached that index yet. */
+        chain_state_note(&archiver->chain,
+                         CHAIN_DOUBTED); /* This node may not have reached that index yet. */
         return STATUS_OK;
     }
     if (memcmp(step.hash, facts->last_hash, sizeof step.hash) == 0) {
         return STATUS_OK; /* The hash includes the revision. */
     }
     status = compare_entries(archiver, name, error);
+    if (status == STATUS_CORRUPT && step.time_ms != facts->last_time_ms) {
+        return refuse_history(archiver, facts->last_index, error);
+    }
+    if (status == STATUS_CORRUPT) {
+        archiver_note_damage(archiver, facts->last_index, error->text);
+        return STATUS_OK;
+    }
     if (status == STATUS_OK) {
         note_wrong_state(archiver, facts->last_index);
     }
@@ -175,10 +183,9 @@ static enum status refuse_when_ahead(struct archiver *archiver, uint64_t last_in
 {
     uint64_t now_ms = clock_ms();
 
-    if (archiver->ahead_since_ms == 0) {
-        archiver->ahead_since_ms = now_ms;
-    }
-    if (now_ms - archiver->ahead_since_ms < AHEAD_INTERVALS * archiver->options.schedule.delta_ms) {
+    chain_state_note_ahead(&archiver->chain, true, now_ms);
+    if (now_ms - archiver->chain.ahead_since_ms <
+        AHEAD_INTERVALS * archiver->options.schedule.delta_ms) {
         return STATUS_OK;
     }
     return error_set(
@@ -186,7 +193,8 @@ static enum status refuse_when_ahead(struct archiver *archiver, uint64_t last_in
         "\"%s\" in %s goes up to log index %" PRIu64 ", but this cluster is only at %" PRIu64
         ". The cluster was rolled back, and cannot continue in this archive: archive to another "
         "repository",
-        archiver->base, archiver->status.url, newest_point(archiver).index, last_index);
+        archiver->base, archiver->status.url, catalog_highest_index(&archiver->catalog),
+        last_index);
 }
 
 static enum status compare_end(struct archiver *archiver, const struct step *newest,
@@ -203,7 +211,7 @@ static enum status compare_end(struct archiver *archiver, const struct step *new
     if (is_known && step.time_ms != newest->time_ms) {
         return refuse_history(archiver, newest->index, error);
     }
-    if (catalog->n_deltas > 0) {
+    if (catalog->n_deltas > 0 && catalog->end_damage_index == 0) {
         names_delta(archiver->base, catalog->deltas[catalog->n_deltas - 1].first_index, name);
         status = delta_look(archiver->repository, name, archiver->options.keys, &facts, error);
         if (status == STATUS_OK) {
@@ -219,22 +227,23 @@ static enum status compare_end(struct archiver *archiver, const struct step *new
 enum status archiver_check_end(struct archiver *archiver, struct error *error)
 {
     const struct step newest = newest_point(archiver);
+    const uint64_t highest_index = catalog_highest_index(&archiver->catalog);
     struct journal_statistics journal;
     enum status status = STATUS_OK;
 
     journal_statistics(archiver->options.journal, &journal);
-    if (journal.last_index < newest.index) {
+    if (journal.last_index < highest_index) {
         uint64_t applied_index = 0;
 
-        archiver->knows_history = false;
+        chain_state_note(&archiver->chain, CHAIN_DOUBTED);
         status = read_applied_index(archiver->options.store, &applied_index, error);
-        if (status == STATUS_OK && applied_index < newest.index) {
+        if (status == STATUS_OK && applied_index < highest_index) {
             return refuse_when_ahead(archiver, applied_index, error);
         }
-    } else if (!archiver->knows_history && newest.index > 0) {
+    } else if (archiver->chain.history != CHAIN_OWN && newest.index > 0) {
         status = compare_end(archiver, &newest, error);
-        archiver->knows_history = status == STATUS_OK;
+        chain_state_note(&archiver->chain, status == STATUS_OK ? CHAIN_MATCHED : CHAIN_DOUBTED);
     }
-    archiver->ahead_since_ms = 0;
+    chain_state_note_ahead(&archiver->chain, false, 0);
     return status;
 }

@@ -217,7 +217,7 @@ static void finish_export(struct archiver *archiver, const struct job_result *re
     archiver->status.made_fulls++;
     archiver->status.made_bytes += full->bytes;
     archiver_unlock(archiver);
-    archiver->distrusts_full = false;
+    chain_state_trust_full(&archiver->chain, true);
     jobs->completed = jobs->asked;
     jobs->full_failure[0] = '\0';
     jobs->n_failures = 0;
@@ -246,6 +246,9 @@ enum status archiver_finish_job(struct archiver *archiver, struct error *error)
     job_close(jobs->running);
     jobs->running = NULL;
     jobs->in_use_index = 0;
+    if (result.has_damage) {
+        archiver_note_damage(archiver, 0, result.error.text);
+    }
     if (result.status != STATUS_OK) {
         fail_job(archiver, &result.error);
     } else if (is_export) {

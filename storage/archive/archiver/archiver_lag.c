@@ -103,9 +103,9 @@ void archiver_tell_lag(const struct archiver *archiver, const struct journal_sta
         status->lag_entries = journal->last_index - status->index;
     }
     /* The chain of another history may reach further than this cluster, and has none of its writes. */
-    if (archiver->foreign_since_ms != 0 &&
-        (since_ms == 0 || archiver->foreign_since_ms < since_ms)) {
-        since_ms = archiver->foreign_since_ms;
+    if (archiver->chain.foreign_since_ms != 0 &&
+        (since_ms == 0 || archiver->chain.foreign_since_ms < since_ms)) {
+        since_ms = archiver->chain.foreign_since_ms;
     }
     status->lag_ms = since_ms == 0 ? 0 : clock_ms() - since_ms;
 }

@@ -5,12 +5,18 @@
  * What is lost is the newest, so one object tells: the one that was created last. It is looked at
  * in each interval, and once more behind each new delta, as the server may have changed while that
  * was created. If it is gone, the catalog is loaded anew: the chain goes on where it ends now, from
- * the journal, or else with a full. */
+ * the journal, or else with a full.
+ *
+ * Damage is different, because a name cannot be used twice: a new full makes the object
+ * unnecessary. Each interval checks the header of the newest delta, and that the newest full is
+ * there. Merging and the test restore read the rest. */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/os/clock.h"
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
+#include "storage/archive/backup/chain_walk.h"
 
 void archiver_newest_object(const struct archiver *archiver, char name[NAMES_BYTES])
 {
@@ -21,7 +27,7 @@ void archiver_newest_object(const struct archiver *archiver, char name[NAMES_BYT
     if (full->directory[0] != '\0' &&
         (catalog->n_deltas == 0 || full->index >= catalog->last_index)) {
         names_manifest(full->directory, name);
-    } else if (catalog->n_deltas > 0) {
+    } else if (catalog->n_deltas > 0 && catalog->end_damage_index == 0) {
         names_delta(archiver->base, catalog->deltas[catalog->n_deltas - 1].first_index, name);
     }
 }
@@ -29,25 +35,79 @@ void archiver_newest_object(const struct archiver *archiver, char name[NAMES_BYT
 enum status archiver_find_object(struct archiver *archiver, const char *name, struct error *error)
 {
     struct buffer byte = BUFFER_EMPTY;
-    enum status status = name[0] == '\0'
-                             ? STATUS_OK
-                             : repository_read(archiver->repository, name, 0, 1, &byte, error);
+    struct names_parsed parsed;
+    struct delta_facts facts;
+    enum status status;
 
+    if (!names_parse(name, &parsed)) {
+        return STATUS_OK;
+    }
+    if (parsed.kind == NAMES_DELTA) {
+        return delta_look(archiver->repository, name, archiver->options.keys, &facts, error);
+    }
+    status = repository_read(archiver->repository, name, 0, 1, &byte, error);
     buffer_close(&byte);
     return status;
 }
 
-void archiver_note_end(struct archiver *archiver)
+void archiver_note_damage(struct archiver *archiver, uint64_t index, const char *why)
 {
+    const uint64_t end_index = archiver_end_of_chain(archiver);
+
+    if (index == 0) {
+        chain_state_trust_full(&archiver->chain, false);
+    } else if (index > archiver->status.last_full.index) {
+        /* The listing does not show where the last delta ends. */
+        chain_state_note_hole(&archiver->chain, index == UINT64_MAX ? end_index : index);
+    } else {
+        return;
+    }
+    if (strcmp(archiver->status.damage, why) != 0) {
+        log_warn("archive", "a backup is unusable, so a new full backup follows repository=%s: %s",
+                 archiver->status.url, why);
+        archiver_lock(archiver);
+        (void)snprintf(archiver->status.damage, sizeof archiver->status.damage, "%s", why);
+        archiver->status.losses++;
+        archiver_unlock(archiver);
+    }
+}
+
+/* @last_full is known to have existed only while this node archives. */
+static void note_lost_full(struct archiver *archiver, const struct catalog_full *last_full)
+{
+    const struct catalog *catalog = &archiver->catalog;
+    const struct catalog_full *newest = &archiver->status.last_full;
+    char why[ERROR_MAX_TEXT];
+
+    if (catalog->n_fulls > 0 && catalog->fulls[catalog->n_fulls - 1].index > newest->index) {
+        catalog_describe_broken(catalog, &catalog->fulls[catalog->n_fulls - 1], why);
+        archiver_note_damage(archiver, catalog->fulls[catalog->n_fulls - 1].index, why);
+    } else if (archiver->known_index != 0 && last_full->index > newest->index) {
+        (void)snprintf(why, sizeof why, "the full backup \"%s\" is gone", last_full->directory);
+        archiver_note_damage(archiver, 0, why);
+    }
+}
+
+void archiver_note_losses(struct archiver *archiver, const struct catalog_full *last_full)
+{
+    const struct catalog *catalog = &archiver->catalog;
     uint64_t known_index = archiver->known_index;
 
+    if (archiver->chain.hole_index > catalog_highest_index(catalog)) {
+        chain_state_forget_hole(&archiver->chain); /* What followed it is gone too. */
+    }
+    note_lost_full(archiver, last_full);
     archiver->known_index = archiver_end_of_chain(archiver);
-    if (archiver->known_index >= known_index) {
+    if (catalog->end_damage_index != 0) {
+        archiver_give_up_merge(archiver);
+        archiver_note_damage(archiver, catalog->end_damage_index, catalog->end_damage);
+    }
+    if (catalog->end_damage_index != 0 || archiver->known_index >= known_index) {
         return;
     }
     archiver_give_up_merge(archiver);
     archiver->merged_index = 0;
-    archiver->knows_history = false;
+    chain_state_note(&archiver->chain, CHAIN_DOUBTED);
     log_warn("archive",
              "the repository has lost its newest backups, after a failover or because an older "
              "copy was restored: archiving them again repository=%s after=%" PRIu64 " to=%" PRIu64,
@@ -55,6 +115,28 @@ void archiver_note_end(struct archiver *archiver)
     archiver_lock(archiver);
     archiver->status.losses++;
     archiver_unlock(archiver);
+}
+
+/* The manifest, and one segment after the other. */
+static enum status find_full(struct archiver *archiver, struct error *error)
+{
+    const struct catalog_full *full = &archiver->status.last_full;
+    char name[NAMES_BYTES];
+    enum status status;
+
+    if (full->n_segments == 0) {
+        return STATUS_OK;
+    }
+    names_manifest(full->directory, name);
+    status = archiver_find_object(archiver, name, error);
+    if (status == STATUS_OK) {
+        names_segment(full->directory, archiver->next_segment++ % full->n_segments, name);
+        status = archiver_find_object(archiver, name, error);
+    }
+    if (status == STATUS_CORRUPT) { /* A listing would not show that. */
+        archiver_note_damage(archiver, 0, error->text);
+    }
+    return status;
 }
 
 enum status archiver_check_presence(struct archiver *archiver, bool is_asked, struct error *error)
@@ -68,5 +150,8 @@ enum status archiver_check_presence(struct archiver *archiver, bool is_asked, st
     archiver->presence_due_ms = archiver_later(clock_ms(), archiver->options.schedule.delta_ms);
     archiver_newest_object(archiver, name);
     status = archiver_find_object(archiver, name, error);
-    return status == STATUS_NOT_FOUND ? archiver_load_catalog(archiver, error) : status;
+    if (status == STATUS_OK) {
+        status = find_full(archiver, error);
+    }
+    return chain_walk_skips(status) ? archiver_load_catalog(archiver, error) : status;
 }

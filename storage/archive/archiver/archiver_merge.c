@@ -9,11 +9,13 @@
  * - The repository fails: what was read is given up; the next turn that works begins again.
  * - The node ends, or another archives: the same. */
 #include <inttypes.h>
+#include <stdio.h>
 
+#include "base/core/memory.h"
 #include "base/os/clock.h"
 #include "base/os/log.h"
-#include "base/core/memory.h"
 #include "storage/archive/archiver/archiver_private.h"
+#include "storage/archive/backup/chain_walk.h"
 
 #define TURN_MS  1000u
 #define LATER_MS 60000u /* The disk is short: it waits so long. */
@@ -47,12 +49,6 @@ void archiver_give_up_merge(struct archiver *archiver)
     archiver->merge = NULL;
 }
 
-/* It will not be different the next time. */
-static bool is_lasting(enum status status)
-{
-    return status == STATUS_CORRUPT || status == STATUS_NOT_FOUND || status == STATUS_UNSUPPORTED;
-}
-
 /* STATUS_END: it does not belong to what is there. */
 static enum status add(struct archiver *archiver, size_t i, struct error *error)
 {
@@ -64,14 +60,18 @@ static enum status add(struct archiver *archiver, size_t i, struct error *error)
         return archiver_spend(archiver, merge_facts(archiver->merge)->content_bytes - before,
                               error);
     }
-    if (!is_lasting(status)) {
+    if (!chain_walk_skips(status)) {
         return status;
     }
     if (merge_count(archiver->merge) == 0) {
         log_warn("archive", "could not merge an incremental backup repository=%s: %s",
                  archiver->status.url, error->text);
         archiver->merged_index = first_index;
-        archiver->has_catalog = status != STATUS_NOT_FOUND; /* Another archiver was first. */
+        if (status == STATUS_NOT_FOUND) { /* Another archiver was first. */
+            chain_state_note(&archiver->chain, CHAIN_FORGOTTEN);
+        } else {
+            archiver_note_damage(archiver, archiver->catalog.deltas[i].last_index, error->text);
+        }
     }
     return STATUS_END;
 }
@@ -164,6 +164,20 @@ static bool is_old(const struct archiver *archiver)
     return archiver->catalog.last_time_ms >= archiver_later(facts->first_time_ms, 2 * merge_ms);
 }
 
+/* No delta begins after @index. A listing alone cannot show that. */
+static void note_hole(struct archiver *archiver, uint64_t index)
+{
+    const struct catalog *catalog = &archiver->catalog;
+    const size_t i = catalog_find_delta(catalog, index);
+    char why[ERROR_MAX_TEXT];
+
+    if (i + 1 < catalog->n_deltas && catalog->deltas[i].last_index > index) {
+        (void)snprintf(why, sizeof why, "no incremental backup in %slog/ starts at index %" PRIu64,
+                       archiver->base, index + 1); /* Fits. */
+        archiver_note_damage(archiver, catalog->deltas[i].last_index, why);
+    }
+}
+
 /* STATUS_END: there is nothing to do for now. */
 static enum status merge_some(struct archiver *archiver, struct error *error)
 {
@@ -179,6 +193,9 @@ static enum status merge_some(struct archiver *archiver, struct error *error)
     }
     archiver_set_activity(archiver, ARCHIVER_MERGING);
     i = find_delta_at(&archiver->catalog, merge_facts(archiver->merge)->last_index + 1);
+    if (i == archiver->catalog.n_deltas) {
+        note_hole(archiver, merge_facts(archiver->merge)->last_index);
+    }
     status = i == archiver->catalog.n_deltas ? STATUS_END : add(archiver, i, error);
     return status == STATUS_END ? finish(archiver, error) : status;
 }
@@ -191,8 +208,8 @@ enum status archiver_merge_when_due(struct archiver *archiver, struct error *err
     if (archiver->options.schedule.merge_ms == UINT64_MAX || begun_ms < archiver->merge_due_ms) {
         return STATUS_OK;
     }
-    while (status == STATUS_OK && archiver->has_catalog && !archiver_is_canceled(archiver) &&
-           clock_ms() - begun_ms < TURN_MS) {
+    while (status == STATUS_OK && archiver->chain.history != CHAIN_UNKNOWN &&
+           !archiver_is_canceled(archiver) && clock_ms() - begun_ms < TURN_MS) {
         status = merge_some(archiver, error);
     }
     if (status != STATUS_OK && status != STATUS_END) {

@@ -9,6 +9,7 @@
 
 #include "base/core/pace.h"
 #include "storage/archive/archiver/archiver.h"
+#include "storage/archive/archiver/chain_state.h"
 #include "storage/archive/archiver/forecast.h"
 #include "storage/archive/archiver/job.h"
 #include "storage/archive/backup/merge.h"
@@ -55,9 +56,10 @@ struct archiver {
     /* The thread's own. */
     char cluster_id[NAMES_CLUSTER_BYTES + 1];
     char base[NAMES_BASE_BYTES];
-    bool has_catalog;
-    bool knows_history;      /* The deltas that were found there are of this cluster's. */
-    uint64_t ahead_since_ms; /* That the chain is, of what was executed; 0: it is not. */
+    struct chain_state chain;
+    bool is_restored; /* This node's state began the cluster, after a restore or a recovery. */
+    bool has_sought_parent;
+    unsigned next_segment; /* Of the newest full, to look for. */
     uint64_t presence_due_ms;
     uint64_t known_index; /* Where the chain ended last, while this node archives; else 0. */
     uint64_t prune_due_ms;
@@ -68,10 +70,7 @@ struct archiver {
     bool is_large; /* The state exceeds options.large_bytes. */
     struct forecast_sizes sizes;
     struct forecast_restore restore;
-    bool has_gap;        /* The journal lacks the steps after the chain's end. */
-    uint64_t hole_index; /* The repository lacks steps up to here: a full must reach it. */
     uint64_t wrong_state_index; /* The chain has this node's entries there, but another state. */
-    bool distrusts_full;        /* No full backup was made since that was found. */
     bool lifts_journal_limit;
     uint64_t squeeze_due_ms;
     bool prunes_on;        /* The last turn's pruning has left some, and the catalog is new. */
@@ -94,7 +93,6 @@ struct archiver {
     bool is_woken; /* A job is done. */
     enum archiver_activity job_activity; /* ARCHIVER_IDLE: there is no job. */
     uint64_t n_asked;
-    uint64_t foreign_since_ms; /* That the chain is known to have another history; 0: it is not. */
     struct archiver_lag lag;
     struct archiver_status status; /* Its lag is told when it is asked for. */
     struct catalog catalog;        /* Changed by the thread alone. */
@@ -160,21 +158,29 @@ MUST_USE enum status archiver_live_hash(struct archiver *archiver, uint64_t inde
 
 /* The object that was created last, as far as is known; "": there is none. */
 void archiver_newest_object(const struct archiver *archiver, char name[NAMES_BYTES]);
-/* STATUS_NOT_FOUND: it is gone. STATUS_OK also for "". */
+/* STATUS_NOT_FOUND: it is gone. STATUS_CORRUPT: its beginning is damaged. STATUS_OK also for "". */
 MUST_USE enum status archiver_find_object(struct archiver *archiver, const char *name,
                                           struct error *error);
-/* The catalog was loaded: tell if the chain ends earlier than it did. */
-void archiver_note_end(struct archiver *archiver);
-/* Now and then, or when @is_asked: see whether the newest object is there, and load the catalog if
- * not. */
+/* The catalog was loaded: report what it lacks. @last_full: the newest whole one before. */
+void archiver_note_losses(struct archiver *archiver, const struct catalog_full *last_full);
+/* Now and then, or when @is_asked: check the newest object and the newest full backup. */
 MUST_USE enum status archiver_check_presence(struct archiver *archiver, bool is_asked,
                                              struct error *error);
+/* Report that the steps up to @index are unusable, or with 0 the newest full backup. A new one
+ * follows, unless the newest is later. */
+void archiver_note_damage(struct archiver *archiver, uint64_t index, const char *why);
+
+/* archiver_parent.c */
+
+/* Until the chain has a full backup: create its parent, if this is a restored cluster. */
+MUST_USE enum status archiver_link_parent(struct archiver *archiver, struct error *error);
 
 /* archiver_chain.c */
 
 /* Up to where the chain goes: the next delta comes behind that. A full may be further, while what
  * led to it is still to come: it takes part in that only where there is a gap. */
 uint64_t archiver_end_of_chain(const struct archiver *archiver);
+bool archiver_has_full(const struct archiver *archiver);
 /* What the status says of the catalog. With the lock held. */
 void archiver_count_catalog(struct archiver *archiver);
 MUST_USE enum status archiver_load_catalog(struct archiver *archiver, struct error *error);

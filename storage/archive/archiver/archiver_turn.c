@@ -6,11 +6,6 @@
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
 
-static bool has_full(const struct archiver *archiver)
-{
-    return archiver->status.last_full.directory[0] != '\0';
-}
-
 /* --- Incremental backups --- */
 
 static bool delta_is_due(const struct archiver *archiver, bool is_forced)
@@ -28,7 +23,8 @@ static enum status make_deltas(struct archiver *archiver, bool is_forced, struct
     enum status status = STATUS_OK;
 
     journal_statistics(archiver->options.journal, &journal);
-    if (!archiver->knows_history) { /* The journal may have reached the chain's end just now. */
+    if (archiver->chain.history !=
+        CHAIN_OWN) { /* The journal may have reached the chain's end just now. */
         status = archiver_check_end(archiver, error);
         status = status == STATUS_NOT_FOUND ? STATUS_IO : status; /* It is no gap in the journal. */
     }
@@ -42,52 +38,63 @@ static enum status make_deltas(struct archiver *archiver, bool is_forced, struct
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Whether the newest full is after the gap, and the journal has the steps that follow it. */
-static bool can_skip_gap(struct archiver *archiver, struct error *error)
+static bool journal_continues(struct archiver *archiver, uint64_t index)
 {
-    const struct catalog_full *newest = &archiver->status.last_full;
     struct buffer steps = BUFFER_EMPTY;
-    enum status status;
+    const enum status status = journal_read(archiver->options.journal, index, 1, &steps, NULL);
 
-    if (newest->index <= archiver_end_of_chain(archiver)) {
-        return false;
-    }
-    status = journal_read(archiver->options.journal, newest->index, 1, &steps, error);
     buffer_close(&steps);
     return status == STATUS_OK || status == STATUS_END;
 }
 
+/* Whether the newest full is after the gap, and the journal has the steps that follow it. */
+static bool can_skip_gap(struct archiver *archiver)
+{
+    const uint64_t index = archiver->status.last_full.index;
+
+    return index > archiver_end_of_chain(archiver) && index >= archiver->catalog.end_damage_index &&
+           journal_continues(archiver, index);
+}
+
+/* A damaged delta may seem to go beyond the full until another one follows it. So that one begins
+ * with the full's last step, and need not wait for the next write. */
 static void skip_gap(struct archiver *archiver)
 {
+    const uint64_t damaged_index = archiver->catalog.end_damage_index;
+    uint64_t index = archiver->status.last_full.index;
     struct archiver_lag lag;
 
-    archiver_find_lag(archiver, archiver->status.last_full.index, 0, &lag);
+    if (damaged_index != 0 && index > damaged_index && journal_continues(archiver, index - 1)) {
+        index--;
+    }
+    archiver_find_lag(archiver, index, 0, &lag);
     archiver_lock(archiver);
     archiver->status.gaps++;
-    archiver->full_index = archiver->status.last_full.index;
+    archiver->full_index = index;
     archiver->lag = lag;
     archiver_count_catalog(archiver);
     archiver_unlock(archiver);
-    archiver->has_gap = false;
+    chain_state_note_gap(&archiver->chain, false);
 }
 
 static enum status continue_chain(struct archiver *archiver, bool is_forced, struct error *error)
 {
-    const bool had_gap = archiver->has_gap;
-    enum status status = make_deltas(archiver, is_forced || had_gap, error);
+    const bool had_gap = archiver->chain.has_gap;
+    const bool is_damaged = archiver->catalog.end_damage_index != 0;
+    enum status status = make_deltas(archiver, is_forced || had_gap || is_damaged, error);
 
-    archiver->has_gap = status == STATUS_NOT_FOUND;
-    if (!archiver->has_gap) {
+    chain_state_note_gap(&archiver->chain, status == STATUS_NOT_FOUND);
+    if (status != STATUS_NOT_FOUND) {
         return status;
     }
-    if (!had_gap) {
+    if (!had_gap && !is_damaged) {
         log_warn("archive",
                  "there is a gap in the archive repository=%s index=%" PRIu64
                  ": this node no longer has the log entries after this index, so it starts a new "
                  "chain with a full backup",
                  archiver->status.url, archiver_end_of_chain(archiver));
     }
-    if (!can_skip_gap(archiver, error)) {
+    if (!can_skip_gap(archiver)) {
         return STATUS_OK;
     }
     skip_gap(archiver);
@@ -96,11 +103,30 @@ static enum status continue_chain(struct archiver *archiver, bool is_forced, str
 
 /* --- Jobs --- */
 
-/* New writes cannot be restored until there is a full backup of the live state. */
+static enum chain_fault fault_of(const struct archiver *archiver)
+{
+    return chain_state_fault(&archiver->chain, archiver->status.last_full.index);
+}
+
+/* The chain needs a full backup of the live state. */
 static bool is_broken(const struct archiver *archiver)
 {
-    return !has_full(archiver) || archiver->has_gap || archiver->distrusts_full ||
-           archiver->status.last_full.index < archiver->hole_index;
+    return !archiver_has_full(archiver) || fault_of(archiver) != CHAIN_SOUND;
+}
+
+static void note_exposure(struct archiver *archiver)
+{
+    enum archiver_exposure exposure = ARCHIVER_PROTECTED;
+
+    if (fault_of(archiver) == CHAIN_DAMAGE) {
+        exposure = ARCHIVER_DAMAGED;
+    } else if (archiver->is_restored && !archiver_has_full(archiver) &&
+               (!archiver->catalog.has_parent || archiver->chain.has_gap)) {
+        exposure = ARCHIVER_RESTORED;
+    }
+    archiver_lock(archiver);
+    archiver->status.exposure = exposure;
+    archiver_unlock(archiver);
 }
 
 /* Otherwise the journal could overflow during each backup that is to repair the chain. */
@@ -142,7 +168,7 @@ static enum status back_up(struct archiver *archiver, const struct archiver_turn
 {
     const bool begins_full =
         wants_full(archiver, turn->is_chosen) && !archiver_other_has_copy(archiver);
-    enum status status = has_full(archiver)
+    enum status status = archiver_has_full(archiver) || archiver->catalog.has_parent
                              ? continue_chain(archiver, begins_full || turn->is_asked, error)
                              : STATUS_OK;
 
@@ -171,11 +197,11 @@ static enum status check_chain(struct archiver *archiver, bool is_asked, struct 
 {
     enum status status;
 
-    if (archiver->has_catalog) {
-        status = archiver_check_presence(archiver, is_asked, error);
-    } else {
-        archiver->knows_history = false;
-        status = archiver_load_catalog(archiver, error);
+    status = archiver->chain.history == CHAIN_UNKNOWN
+                 ? archiver_load_catalog(archiver, error)
+                 : archiver_check_presence(archiver, is_asked, error);
+    if (status == STATUS_OK) {
+        status = archiver_link_parent(archiver, error);
     }
     if (status == STATUS_OK) {
         status = archiver_finish_job(archiver, error);
@@ -190,7 +216,7 @@ enum status archiver_take_turn(struct archiver *archiver, const struct archiver_
     enum status status = check_chain(archiver, turn->is_asked, error);
 
     /* A chain that is ahead of this node may turn out to have another history. */
-    if (status != STATUS_OK || archiver->ahead_since_ms != 0) {
+    if (status != STATUS_OK || archiver->chain.ahead_since_ms != 0) {
         return status;
     }
     status = archiver_prune_when_due(archiver, error); /* First: it may make room for the rest. */
@@ -200,7 +226,8 @@ enum status archiver_take_turn(struct archiver *archiver, const struct archiver_
     if (status == STATUS_OK) {
         status = back_up(archiver, turn, may_test, error);
     }
-    if (status == STATUS_OK && has_full(archiver) && !turn->is_asked &&
+    note_exposure(archiver);
+    if (status == STATUS_OK && archiver_has_full(archiver) && !turn->is_asked &&
         archiver->jobs.completed == archiver->status.completed) {
         status = archiver_merge_when_due(archiver, error);
     }

@@ -12,9 +12,11 @@
 #include "base/os/files.h"
 #include "base/os/log.h"
 #include "base/os/thread.h"
+#include "storage/archive/backup/chain_walk.h"
 #include "storage/archive/backup/marks.h"
 #include "storage/archive/backup/repository_open.h"
-#include "storage/archive/backup/restore.h"
+#include "storage/archive/feed/chain_reader.h"
+#include "storage/archive/restore/restore.h"
 
 #define SPACE_CHECK_BYTES (8u << 20)
 #define LONGEST_SLEEP_MS  50u /* Before the job checks whether it was canceled. */
@@ -78,13 +80,96 @@ static enum status on_work(void *data, uint64_t bytes, struct error *error)
     return check_space(job, error);
 }
 
+/* --- The backups of the newest point --- */
+
+struct check {
+    struct job *job;
+    uint64_t index;      /* Up to which they are readable. */
+    struct error damage; /* The last one. */
+};
+
+static enum status on_checked_bytes(void *data, struct slice content, struct error *error)
+{
+    const struct check *check = data;
+
+    return on_work(check->job, content.size, error);
+}
+
+static enum status on_checked_step(void *data, const struct step *step, struct error *error)
+{
+    struct check *check = data;
+
+    check->index = step->index;
+    return on_work(check->job, step->entry.size, error);
+}
+
+static void on_skip(void *data, const char *why)
+{
+    struct check *check = data;
+
+    (void)error_set(&check->damage, STATUS_CORRUPT, "%s", why); /* Used if nothing replaces it. */
+}
+
+static enum status check_from(const struct chain_reader *chain, const struct catalog_full *full,
+                              struct check *check, struct error *error)
+{
+    struct manifest manifest;
+    enum status status = full_manifest(chain->repository, full->directory, &manifest, error);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = full_read(chain->repository, full->directory, &manifest, chain->keys, on_checked_bytes,
+                       check, error);
+    manifest_close(&manifest);
+    check->index = full->index;
+    if (status == STATUS_OK) {
+        status = chain_reader_steps(chain, full->index, on_checked_step, check, error);
+    }
+    if (status != STATUS_OK || check->index >= chain->catalog.last_index) {
+        return status;
+    }
+    if (check->damage.status != STATUS_OK) {
+        return error_set(error, STATUS_CORRUPT, "%s", check->damage.text);
+    }
+    return error_set(error, STATUS_CORRUPT,
+                     "no incremental backup in %slog/ starts at index %" PRIu64, chain->base,
+                     check->index + 1);
+}
+
+/* A test restore stops at a random point, but a disaster needs the newest one. */
+static enum status check_newest(struct job *job, struct error *error)
+{
+    struct check check = {.job = job};
+    struct chain_reader chain = {.repository = job->repository,
+                                 .keys = job->options.full.keys,
+                                 .data = &check,
+                                 .on_skip = on_skip};
+    enum status status =
+        catalog_load(job->repository, job->base, chain.keys, &chain.catalog, error);
+    size_t i;
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    memcpy(chain.base, job->base, sizeof chain.base);
+    i = catalog_find_full(&chain.catalog, UINT64_MAX, UINT64_MAX, UINT64_MAX);
+    if (i < chain.catalog.n_fulls) {
+        status = check_from(&chain, &chain.catalog.fulls[i], &check, error);
+        job->result.has_damage = chain_walk_skips(status);
+    }
+    catalog_close(&chain.catalog);
+    job->begun_ms = clock_ms(); /* The forecast needs the time of the restore alone. */
+    return status;
+}
+
 /* --- Test restores --- */
 
 static void on_damage(void *data, const char *why)
 {
     const struct job *job = data;
 
-    log_warn("archive", "the test restore skipped a merged backup repository=%s: %s",
+    log_warn("archive", "the test restore skipped a backup repository=%s: %s",
              repository_url(job->repository), why);
 }
 
@@ -138,9 +223,12 @@ static enum status test_restore(struct job *job, struct error *error)
 {
     struct job_result *result = &job->result;
     struct restore_facts facts;
-    enum status status = restore_copy(job, &facts, error);
+    enum status status = job->options.kind == JOB_TEST ? check_newest(job, error) : STATUS_OK;
 
-    if (status != STATUS_OK) {
+    if (status == STATUS_OK) {
+        status = restore_copy(job, &facts, error);
+    }
+    if (status != STATUS_OK || facts.full_directory[0] == '\0') { /* A parent gets no mark. */
         return status;
     }
     memcpy(result->full_directory, facts.full_directory, sizeof result->full_directory);

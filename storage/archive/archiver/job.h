@@ -11,7 +11,7 @@ struct job;
 
 enum job_kind {
     JOB_NONE,
-    JOB_TEST,        /* Restore a copy, and remove it. */
+    JOB_TEST,        /* Read the backups of the newest point; restore a copy, and remove it. */
     JOB_RESTORE,     /* Restore a copy, and keep it if that succeeds. */
     JOB_EXPORT_COPY, /* Make a full backup of the copy, and remove the copy. */
     JOB_EXPORT_LIVE, /* Make a full backup of the live state. */
@@ -37,6 +37,7 @@ struct job_options {
 struct job_result {
     enum status status;
     struct error error;
+    bool has_damage; /* It failed because a backup that the newest point needs is unusable. */
     char full_directory[NAMES_BYTES];       /* Of the backup that was restored or created. */
     struct names_verification verification; /* Of a restore; it is recorded in the repository. */
 };

@@ -5,6 +5,7 @@
 
 #include "base/core/check.h"
 #include "base/core/memory.h"
+#include "storage/archive/backup/chain_walk.h"
 #include "storage/archive/backup/full.h"
 
 /* What is listed of one full. */
@@ -26,6 +27,7 @@ struct loading {
     size_t n_pins;
     struct catalog_full *verified; /* Directory and verification only. */
     size_t n_verified;
+    bool lists_parent;
 };
 
 /* Room for one more in a list that grows by doubling. */
@@ -108,6 +110,8 @@ static bool on_object(void *data, const struct repository_object *object)
         loading->verified[loading->n_verified].verified = parsed.verification;
         memcpy(loading->verified[loading->n_verified++].directory, parsed.full_directory,
                sizeof parsed.full_directory);
+    } else if (parsed.kind == NAMES_PARENT) {
+        loading->lists_parent = true;
     } else if (parsed.kind == NAMES_DELTA) {
         catalog->deltas = grow(catalog->deltas, catalog->n_deltas, sizeof *catalog->deltas);
         catalog->deltas[catalog->n_deltas++] =
@@ -174,6 +178,21 @@ static void note_damage(struct catalog *catalog, const struct listed *listed,
     memcpy(catalog->damage, error->text, sizeof catalog->damage);
 }
 
+/* Of two with one index, the later one may replace a damaged one. */
+static int compare_fulls(const void *a, const void *b)
+{
+    const struct catalog_full *one = a;
+    const struct catalog_full *other = b;
+
+    if (one->index != other->index) {
+        return one->index < other->index ? -1 : 1;
+    }
+    if (one->created_ms != other->created_ms) {
+        return one->created_ms < other->created_ms ? -1 : 1;
+    }
+    return strcmp(one->directory, other->directory);
+}
+
 /* Fulls without a manifest are none. */
 static enum status read_manifests(struct loading *loading, struct repository *repository,
                                   struct error *error)
@@ -194,11 +213,51 @@ static enum status read_manifests(struct loading *loading, struct repository *re
             if (status == STATUS_CORRUPT) {
                 note_damage(catalog, &loading->listed[i], full, error);
                 status = STATUS_OK;
+            } else if (status == STATUS_NOT_FOUND) { /* It was removed after the listing. */
+                n--;
+                status = STATUS_OK;
             }
         }
     }
     catalog->n_fulls = n;
+    if (n > 0) {
+        qsort(catalog->fulls, n, sizeof *catalog->fulls, compare_fulls);
+    }
     return status;
+}
+
+static enum status read_parent(struct catalog *catalog, struct repository *repository,
+                               const char *base, struct error *error)
+{
+    const enum status status = parent_read(repository, base, &catalog->parent, error);
+
+    catalog->has_parent = status == STATUS_OK;
+    if (chain_walk_skips(status) && catalog->n_fulls == 0) {
+        memcpy(catalog->damage, error->text, sizeof catalog->damage);
+    }
+    return chain_walk_skips(status) ? STATUS_OK : status;
+}
+
+uint64_t catalog_highest_index(const struct catalog *catalog)
+{
+    const uint64_t full = catalog->n_fulls == 0 ? 0 : catalog->fulls[catalog->n_fulls - 1].index;
+    const uint64_t steps = catalog->end_damage_index > catalog->last_index
+                               ? catalog->end_damage_index
+                               : catalog->last_index;
+
+    return full > steps ? full : steps;
+}
+
+void catalog_describe_broken(const struct catalog *catalog, const struct catalog_full *full,
+                             char why[ERROR_MAX_TEXT])
+{
+    if (strstr(catalog->damage, full->directory) != NULL) {
+        memcpy(why, catalog->damage, ERROR_MAX_TEXT);
+        return;
+    }
+    (void)snprintf(why, ERROR_MAX_TEXT, "the full backup \"%s\" is damaged: %s", full->directory,
+                   full->created_ms == 0 ? "its manifest cannot be read"
+                                         : "a segment is missing or has the wrong size");
 }
 
 static void mark_pinned(struct loading *loading)
@@ -237,23 +296,24 @@ static void go_to(struct catalog *catalog, const struct delta_facts *facts)
     }
 }
 
-/* The merged one that goes furthest; n_merged: there is none. */
-static size_t furthest_merged(const struct catalog *catalog)
+/* The merged one that goes furthest, except for those that @is_seen; n_merged: there is none. */
+static size_t furthest_merged(const struct catalog *catalog, const bool *is_seen)
 {
     size_t found = catalog->n_merged;
 
     for (size_t i = 0; i < catalog->n_merged; i++) {
-        if (found == catalog->n_merged ||
-            catalog->merged[i].last_index > catalog->merged[found].last_index) {
+        if (!is_seen[i] && (found == catalog->n_merged ||
+                            catalog->merged[i].last_index > catalog->merged[found].last_index)) {
             found = i;
         }
     }
     return found;
 }
 
-/* If it is damaged, that is noted. */
+/* Damage is noted, with the highest @index that the object certainly had. A missing key is no
+ * damage: an archiver without it must not continue unencrypted. */
 static enum status look_at_end(struct catalog *catalog, struct repository *repository,
-                               const char *name, const struct master_keys *keys,
+                               const char *name, uint64_t index, const struct master_keys *keys,
                                struct error *error)
 {
     struct delta_facts facts;
@@ -261,40 +321,74 @@ static enum status look_at_end(struct catalog *catalog, struct repository *repos
 
     if (status == STATUS_OK) {
         go_to(catalog, &facts);
-    } else if (status == STATUS_CORRUPT && catalog->end_damage[0] == '\0') {
+    }
+    if (status != STATUS_CORRUPT && status != STATUS_UNSUPPORTED) {
+        return status;
+    }
+    if (index > catalog->end_damage_index) {
+        catalog->end_damage_index = index;
         memcpy(catalog->end_damage, error->text, sizeof catalog->end_damage);
     }
-    return status == STATUS_CORRUPT ? STATUS_OK : status;
+    return STATUS_OK;
 }
 
 /* What is merged is never the end of a chain, unless something was taken away. */
+static enum status find_merged_end(struct catalog *catalog, struct repository *repository,
+                                   const char *base, const struct master_keys *keys,
+                                   struct error *error)
+{
+    bool *is_seen = memory_new_zeroed(catalog->n_merged + 1, sizeof *is_seen);
+    char name[NAMES_BYTES];
+    enum status status = STATUS_OK;
+
+    for (size_t i = furthest_merged(catalog, is_seen);
+         status == STATUS_OK && i < catalog->n_merged &&
+         catalog->merged[i].last_index > catalog->last_index;
+         i = furthest_merged(catalog, is_seen)) {
+        is_seen[i] = true;
+        catalog_merged_name(base, &catalog->merged[i], name);
+        status = look_at_end(catalog, repository, name, catalog->merged[i].last_index, keys, error);
+    }
+    free(is_seen);
+    return status;
+}
+
 static enum status find_end(struct catalog *catalog, struct repository *repository,
                             const char *base, const struct master_keys *keys, struct error *error)
 {
-    size_t i = furthest_merged(catalog);
-    uint64_t begins = 0;
     char name[NAMES_BYTES];
     enum status status = STATUS_OK;
 
     for (size_t k = catalog->n_deltas; k > 0 && status == STATUS_OK && catalog->last_index == 0;
          k--) {
-        begins = catalog->deltas[k - 1].first_index;
+        const uint64_t begins = catalog->deltas[k - 1].first_index;
+
         names_delta(base, begins, name);
-        status = look_at_end(catalog, repository, name, keys, error);
+        status = look_at_end(catalog, repository, name, begins, keys, error);
     }
-    if (status == STATUS_OK && i < catalog->n_merged && catalog->merged[i].last_index >= begins) {
-        catalog_merged_name(base, &catalog->merged[i], name);
-        status = look_at_end(catalog, repository, name, keys, error);
+    if (status == STATUS_OK) {
+        status = find_merged_end(catalog, repository, base, keys, error);
+    }
+    if (catalog->last_index >= catalog->end_damage_index) { /* Other objects have its steps. */
+        catalog->end_damage[0] = '\0';
+        catalog->end_damage_index = 0;
     }
     for (size_t k = catalog->n_fulls; k > 0 && status == STATUS_OK && catalog->last_index == 0;
          k--) {
         const struct catalog_full *full = &catalog->fulls[k - 1];
 
-        if (full->created_ms != 0) { /* Else its manifest is damaged. */
+        /* Its manifest is intact, and it does not hide a damaged delta. */
+        if (full->created_ms != 0 &&
+            (catalog->end_damage_index == 0 || full->index < catalog->end_damage_index)) {
             catalog->last_index = full->index;
             catalog->last_revision = full->revision;
             catalog->last_time_ms = full->time_ms;
         }
+    }
+    if (catalog->last_index == 0 && catalog->has_parent) {
+        catalog->last_index = catalog->parent.index;
+        catalog->last_revision = catalog->parent.revision;
+        catalog->last_time_ms = catalog->parent.time_ms;
     }
     return status;
 }
@@ -319,6 +413,9 @@ enum status catalog_reload(struct repository *repository, const char *base,
     status = list_objects(&loading, repository, error);
     if (status == STATUS_OK) {
         status = read_manifests(&loading, repository, error);
+    }
+    if (status == STATUS_OK && loading.lists_parent) {
+        status = read_parent(catalog, repository, base, error);
     }
     catalog_settle(catalog);
     if (status == STATUS_OK) {

@@ -5,6 +5,7 @@
 
 #include "storage/archive/backup/delta.h"
 #include "storage/archive/backup/manifest.h"
+#include "storage/archive/backup/parent.h"
 
 struct catalog_full {
     char directory[NAMES_BYTES];
@@ -60,8 +61,11 @@ struct catalog {
     char damage[ERROR_MAX_TEXT]; /* What is wrong with the last of them; "": none. */
     /* What is wrong with what comes last, merged or not; "": nothing. */
     char end_damage[ERROR_MAX_TEXT];
-    /* Up to where the deltas go, without what is damaged at the end; without any, the newest full.
-     * Zeros: there is nothing. */
+    uint64_t end_damage_index; /* The highest index that it certainly had; 0: there is none. */
+    bool has_parent;
+    struct parent parent;
+    /* Up to where the deltas go, without what is damaged at the end; without any, the newest full,
+     * or else the parent. Zeros: there is nothing. */
     uint64_t last_index;
     uint64_t last_revision;
     uint64_t last_time_ms;
@@ -101,6 +105,13 @@ uint64_t catalog_step_bytes(const struct catalog *catalog, uint64_t from_index, 
 /* The newest whole full that was verified, and the one that was verified last; n_fulls: none. */
 size_t catalog_newest_verified(const struct catalog *catalog);
 size_t catalog_last_verified(const struct catalog *catalog);
+
+/* The highest log index that any object, usable or not, is known to have had. */
+uint64_t catalog_highest_index(const struct catalog *catalog);
+
+/* Why @full is not whole. */
+void catalog_describe_broken(const struct catalog *catalog, const struct catalog_full *full,
+                             char why[ERROR_MAX_TEXT]);
 
 void catalog_merged_name(const char *base, const struct catalog_merged *merged,
                          char name[NAMES_BYTES]);

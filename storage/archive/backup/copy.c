@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "base/core/check.h"
-#include "base/os/files.h"
 #include "base/core/memory.h"
+#include "base/os/files.h"
 #include "storage/archive/backup/ahead.h"
-#include "storage/archive/backup/full.h"
+#include "storage/archive/backup/copy_check.h"
 
 #define THREADS 4u /* That read ahead. */
 
@@ -102,21 +102,79 @@ static bool was_removed(const struct item *item, enum status status)
     return status == STATUS_NOT_FOUND && (item->kind == NAMES_DELTA || item->kind == NAMES_MERGED);
 }
 
-/* Somebody else may copy at the same time. STATUS_END: it is not there any more. */
-static enum status copy_item(const struct copy_options *options, const struct item *item,
+static void note_damage(const struct copy_options *options, struct copy_totals *totals,
+                        const struct error *why)
+{
+    totals->damaged++;
+    if (options->on_damage != NULL) {
+        options->on_damage(options->data, why->text);
+    }
+}
+
+static void note_missing_segments(const struct copy_options *options, const struct items *here,
+                                  const struct item *item, const struct manifest *manifest,
+                                  struct copy_totals *totals)
+{
+    struct names_parsed parsed;
+    struct item segment;
+    struct error why;
+
+    CHECK(names_parse(item->name, &parsed)); /* It was parsed when it was listed. */
+    for (unsigned i = 0; i < manifest->n_segments; i++) {
+        names_segment(parsed.full_directory, i, segment.name);
+        if (find(here, &segment) == NULL) {
+            (void)error_set(&why, STATUS_NOT_FOUND, "\"%s\" is missing in %s", segment.name,
+                            repository_url(options->from)); /* Reported below. */
+            note_damage(options, totals, &why);
+        }
+    }
+}
+
+/* STATUS_END: it is gone or damaged. */
+static enum status fetch_intact(const struct copy_options *options, const struct items *here,
+                                const struct item *item, struct repository_content *content,
+                                struct copy_totals *totals, struct error *error)
+{
+    struct manifest manifest = {.n_segments = 0};
+    enum status status = fetch(options, item, content->fd, content, error);
+
+    if (was_removed(item, status)) {
+        return STATUS_END;
+    }
+    if (status == STATUS_OK) {
+        status =
+            copy_check(options->from, item->name, content->fd, options->keys, &manifest, error);
+        if (status == STATUS_NOT_FOUND || status == STATUS_UNSUPPORTED) {
+            totals->unchecked++;
+            return STATUS_OK;
+        }
+    }
+    if (status == STATUS_CORRUPT) {
+        note_damage(options, totals, error);
+        return STATUS_END;
+    }
+    note_missing_segments(options, here, item, &manifest, totals);
+    manifest_close(&manifest);
+    return status;
+}
+
+/* Somebody else may copy at the same time. If the destination @has_other of another size, that is
+ * an error unless the source is damaged. STATUS_END: as above. */
+static enum status copy_item(const struct copy_options *options, const struct items *here,
+                             const struct item *item, bool has_other, struct copy_totals *totals,
                              struct error *error)
 {
     struct repository_content content;
-    enum status status;
-    int fd;
+    enum status status = full_work_file(options->work_directory, &content.fd, error);
 
-    status = full_work_file(options->work_directory, &fd, error);
     if (status != STATUS_OK) {
         return status;
     }
-    status = fetch(options, item, fd, &content, error);
-    if (was_removed(item, status)) {
-        status = STATUS_END;
+    status = fetch_intact(options, here, item, &content, totals, error);
+    if (status == STATUS_OK && has_other) {
+        status = error_set(error, STATUS_MISMATCH,
+                           "\"%s\" in %s differs in size from the same object in %s", item->name,
+                           repository_url(options->to), repository_url(options->from));
     }
     if (status == STATUS_OK) {
         status = repository_create(options->to, item->name, &content, error);
@@ -124,26 +182,21 @@ static enum status copy_item(const struct copy_options *options, const struct it
     if (status == STATUS_UNCERTAIN) {
         status = repository_create(options->to, item->name, &content, error);
     }
-    (void)close(fd); /* It is gone now. */
+    (void)close(content.fd); /* It is gone now. */
     return status == STATUS_EXISTS ? STATUS_OK : status;
 }
 
 /* --- All --- */
 
-static enum status copy_if_missing(const struct copy_options *options, const struct item *item,
-                                   const struct items *there, struct copy_totals *totals,
-                                   struct error *error)
+static enum status copy_if_missing(const struct copy_options *options, const struct items *here,
+                                   const struct item *item, const struct items *there,
+                                   struct copy_totals *totals, struct error *error)
 {
     const struct item *other = find(there, item);
     enum status status = STATUS_OK;
 
-    if (other != NULL && other->bytes != item->bytes) {
-        return error_set(error, STATUS_MISMATCH,
-                         "\"%s\" in %s differs in size from the same object in %s", item->name,
-                         repository_url(options->to), repository_url(options->from));
-    }
-    if (other == NULL) {
-        status = copy_item(options, item, error);
+    if (other == NULL || other->bytes != item->bytes) {
+        status = copy_item(options, here, item, other != NULL, totals, error);
         if (status == STATUS_END) {
             return STATUS_OK;
         }
@@ -173,7 +226,7 @@ static enum status copy_all(const struct copy_options *options, const struct ite
     for (unsigned round = 0; round < 2; round++) {
         for (size_t i = 0; i < here->n && status == STATUS_OK; i++) {
             if (is_of_round(&here->list[i], round)) {
-                status = copy_if_missing(options, &here->list[i], there, totals, error);
+                status = copy_if_missing(options, here, &here->list[i], there, totals, error);
             }
         }
     }

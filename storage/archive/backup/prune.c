@@ -1,6 +1,7 @@
 #include "storage/archive/backup/prune.h"
 
 #include "base/core/check.h"
+#include "storage/archive/backup/chain_walk.h"
 #include "storage/archive/backup/marks.h"
 
 struct pruning {
@@ -115,7 +116,7 @@ static enum status check_merged(struct pruning *pruning, size_t i, bool *is_soun
     status = delta_read(pruning->options->repository, name, pruning->options->keys, &facts,
                         on_checked_step, pruning, error);
     *is_sound = status == STATUS_OK;
-    if (status != STATUS_CORRUPT && status != STATUS_NOT_FOUND && status != STATUS_UNSUPPORTED) {
+    if (!chain_walk_skips(status)) {
         return status;
     }
     pruning->totals->damaged++;

@@ -167,6 +167,10 @@ void retention_plan(const struct catalog *catalog, const struct retention_policy
     for (size_t i = 0; i < kept; i++) {
         bool is_old = age_ms(&catalog->fulls[i], now_ms) >= policy->fulls_ms + policy->grace_ms;
 
+        /* The age of one with a damaged manifest is unknown, and the damage may be temporary. */
+        if (catalog->fulls[i].created_ms == 0 && !catalog->fulls[i].is_whole && i > anchor) {
+            continue;
+        }
         if (is_old && (anchor == catalog->n_fulls ? false : i != anchor)) {
             drop_full(catalog, i, plan);
         }

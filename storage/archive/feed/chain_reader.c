@@ -1,9 +1,6 @@
 #include "storage/archive/feed/chain_reader.h"
 
-#include <stdlib.h>
-
-#include "base/core/memory.h"
-#include "base/os/log.h"
+#include "storage/archive/backup/chain_walk.h"
 #include "storage/archive/backup/full.h"
 #include "storage/schema/feature.h"
 #include "storage/schema/keys.h"
@@ -132,7 +129,7 @@ static enum status on_step(void *data, const struct step *step, struct error *er
     return walk->cb(walk->data, &next, error);
 }
 
-/* Advances the position if the object has later steps. Damage is only logged. */
+/* Advances the position if the object has later steps. Damage is only reported. */
 static enum status visit(struct walk *walk, const char *name, uint64_t bytes, struct error *error)
 {
     const struct chain_reader *chain = walk->chain;
@@ -142,44 +139,32 @@ static enum status visit(struct walk *walk, const char *name, uint64_t bytes, st
             ? delta_look(chain->repository, name, chain->keys, &facts, error)
             : delta_read(chain->repository, name, chain->keys, &facts, on_step, walk, error);
 
-    if (status == STATUS_CORRUPT || status == STATUS_NOT_FOUND) {
-        log_warn("state", "could not use an incremental backup for a transfer: %s", error->text);
+    if (chain_walk_skips(status)) {
+        if (chain->on_skip != NULL) {
+            chain->on_skip(chain->data, error->text);
+        }
         return STATUS_OK;
     }
     if (status == STATUS_OK && facts.last_index > walk->position.index) {
         walk->position.index = facts.last_index;
         memcpy(walk->position.hash, facts.last_hash, sizeof facts.last_hash);
+        walk->position.revision = facts.last_revision;
+        walk->position.time_ms = facts.last_time_ms;
         walk->position.bytes += bytes;
     }
     return status;
 }
 
-/* Merged backups are preferred, and no object is visited twice. */
 static enum status walk_chain(struct walk *walk, struct error *error)
 {
-    const struct catalog *catalog = &walk->chain->catalog;
-    bool *is_visited = memory_new_zeroed(catalog->n_merged + 1, sizeof *is_visited);
-    size_t next_delta = 0;
+    struct chain_walk objects = chain_walk_open(&walk->chain->catalog, walk->chain->base);
+    struct chain_object object;
     enum status status = STATUS_OK;
 
-    while (status == STATUS_OK) {
-        size_t merged = catalog_find_merged(catalog, walk->position.index, is_visited);
-        size_t delta = catalog_find_delta(catalog, walk->position.index);
-        char name[NAMES_BYTES];
-
-        if (merged < catalog->n_merged) {
-            is_visited[merged] = true;
-            catalog_merged_name(walk->chain->base, &catalog->merged[merged], name);
-            status = visit(walk, name, catalog->merged[merged].bytes, error);
-        } else if (delta >= next_delta && delta < catalog->n_deltas) {
-            next_delta = delta + 1;
-            names_delta(walk->chain->base, catalog->deltas[delta].first_index, name);
-            status = visit(walk, name, catalog->deltas[delta].bytes, error);
-        } else {
-            break;
-        }
+    while (status == STATUS_OK && chain_walk_next(&objects, walk->position.index, &object)) {
+        status = visit(walk, object.name, object.bytes, error);
     }
-    free(is_visited);
+    chain_walk_close(&objects);
     return status;
 }
 

@@ -1,4 +1,4 @@
-/* Reads one chain for a state transfer: a full backup piece by piece, or the steps after an index.
+/* Reads one chain without executing it: a full backup piece by piece, or the steps after an index.
  *
  * One thread, which may wait for the repository. */
 #ifndef HOLDFAST_STORAGE_ARCHIVE_CHAIN_READER_H
@@ -12,6 +12,9 @@ struct chain_reader {
     const struct master_keys *keys;
     char base[NAMES_BASE_BYTES];
     struct catalog catalog;
+    void *data;
+    void (*on_skip)(void *data,
+                    const char *why); /* An object with steps is unusable. May be NULL. */
 };
 
 /* Call @cb with each piece of the image of the full backup in @directory, starting with the piece
@@ -27,8 +30,10 @@ MUST_USE enum status chain_reader_level(const struct chain_reader *chain, const 
 
 struct chain_position {
     uint64_t index;
-    uint64_t hash[2]; /* Of the state at that index. */
-    uint64_t bytes;   /* Of the objects that were passed. */
+    uint64_t hash[2]; /* Of the state at that index, like the next two. */
+    uint64_t revision;
+    uint64_t time_ms;
+    uint64_t bytes; /* Of the objects that were passed. */
 };
 
 /* Advance @position to the end of the chain, or to the first gap. Reads only the objects' headers.

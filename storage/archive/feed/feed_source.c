@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/os/clock.h"
+#include "base/os/log.h"
 #include "storage/archive/backup/full.h"
 #include "storage/archive/backup/repository_open.h"
 #include "storage/archive/feed/chain_reader.h"
@@ -127,20 +128,13 @@ static enum status produce_steps(struct source *source, struct error *error)
 
 /* --- Full backups --- */
 
-static const struct catalog_full *find_full(const struct source *source)
+static bool is_candidate(const struct source *source, const struct catalog_full *full)
 {
     const struct feed_request *request = source->request;
 
-    for (size_t i = source->chain.catalog.n_fulls; i > 0; i--) {
-        const struct catalog_full *full = &source->chain.catalog.fulls[i - 1];
-
-        if (full->is_whole && full->index > request->after &&
-            (request->kind != FEED_BEGUN_BACKUP || full->index == request->begun_index) &&
-            !feed_knows_damage(source->feed, full->directory)) {
-            return full;
-        }
-    }
-    return NULL;
+    return full->is_whole && full->index > request->after &&
+           (request->kind != FEED_BEGUN_BACKUP || full->index == request->begun_index) &&
+           !feed_knows_damage(source->feed, full->directory);
 }
 
 /* The journal counts whole files, and most of the first may be archived. */
@@ -193,17 +187,13 @@ static enum status check_full(const struct source *source, const char *directory
     return status == STATUS_OK ? check_continued(source, &end, error) : status;
 }
 
-static enum status produce_full(struct source *source, struct error *error)
+static enum status produce_pieces(struct source *source, const struct catalog_full *full,
+                                  struct error *error)
 {
-    const struct catalog_full *full = find_full(source);
     const struct feed_request *request = source->request;
     struct manifest manifest;
-    enum status status;
+    enum status status = full_manifest(source->chain.repository, full->directory, &manifest, error);
 
-    if (full == NULL) {
-        return error_set(error, STATUS_NOT_FOUND, "there is no suitable full backup");
-    }
-    status = full_manifest(source->chain.repository, full->directory, &manifest, error);
     if (status != STATUS_OK) {
         return status;
     }
@@ -215,14 +205,38 @@ static enum status produce_full(struct source *source, struct error *error)
                                      full->index == request->begun_index ? request->begun_bytes : 0,
                                      feed_put, source->feed, error);
     }
-    if (status == STATUS_CORRUPT) {
-        feed_note_damage(source->feed, full->directory);
-    }
     manifest_close(&manifest);
     return status;
 }
 
+/* After damage in the middle of a backup, the next feed tries the older ones. */
+static enum status produce_full(struct source *source, struct error *error)
+{
+    const struct catalog *catalog = &source->chain.catalog;
+    enum status status = error_set(error, STATUS_NOT_FOUND, "there is no suitable full backup");
+
+    for (size_t i = catalog->n_fulls; i > 0 && !source->has_begun; i--) {
+        const struct catalog_full *full = &catalog->fulls[i - 1];
+
+        if (is_candidate(source, full)) {
+            status = produce_pieces(source, full, error);
+            if (status != STATUS_CORRUPT) {
+                break;
+            }
+            log_warn("state", "could not use a full backup for a transfer: %s", error->text);
+            feed_note_damage(source->feed, full->directory);
+        }
+    }
+    return status;
+}
+
 /* --- Repositories --- */
+
+static void on_skip(void *data, const char *why)
+{
+    (void)data;
+    log_warn("state", "could not use an incremental backup for a transfer: %s", why);
+}
 
 static enum status produce_from(struct source *source, const char *url, struct error *error)
 {
@@ -252,8 +266,10 @@ static enum status produce_from(struct source *source, const char *url, struct e
 enum status feed_produce(struct feed *feed, const struct feeds_options *options,
                          const struct feed_request *request, struct error *error)
 {
-    struct source source = {
-        .feed = feed, .options = options, .request = request, .chain.keys = options->keys};
+    struct source source = {.feed = feed,
+                            .options = options,
+                            .request = request,
+                            .chain = {.keys = options->keys, .on_skip = on_skip}};
     enum status status = error_set(error, STATUS_NOT_FOUND, "it has no archive");
 
     for (size_t i = 0; !source.has_begun && !feed_is_stopped(feed); i++) {

@@ -429,6 +429,10 @@ static enum status read_object(struct repository *repository, const char *name, 
         }
     } else {
         status = files_read(fd, offset, size, path, bytes, error);
+        if (status == STATUS_IO && errno == EIO) { /* A bad sector concerns only this object. */
+            status =
+                error_set(error, STATUS_CORRUPT, "could not read \"%s\": %s", path, strerror(EIO));
+        }
         drop_cache(fd, offset);
         (void)close(fd); /* Only read. */
     }

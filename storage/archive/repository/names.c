@@ -8,6 +8,7 @@
 
 #define SEGMENT  "/seg-"
 #define MANIFEST "/MANIFEST"
+#define PARENT   "PARENT"
 #define FULL     "full"
 #define PINS     "pins"
 #define VERIFIED "verified"
@@ -78,6 +79,11 @@ void names_verified(const char *full_directory, const struct names_verification 
     CHECK(snprintf(name, NAMES_BYTES, "%s%014" PRIu64 "-%020" PRIu64 "-%010" PRIu64, prefix,
                    at_most(verification->when_ms, NAMES_MAX_MS), verification->revision,
                    at_most(verification->took_ms, NAMES_MAX_TOOK_MS)) < (int)NAMES_BYTES);
+}
+
+void names_parent(const char *base, char name[NAMES_BYTES])
+{
+    (void)snprintf(name, NAMES_BYTES, "%s" PARENT, base);
 }
 
 void names_delta(const char *base, uint64_t first_index, char name[NAMES_BYTES])
@@ -195,6 +201,10 @@ bool names_parse(const char *name, struct names_parsed *parsed)
         return false;
     }
     memcpy(parsed->base, name, base_size);
+    if (strcmp(rest, PARENT) == 0) {
+        parsed->kind = NAMES_PARENT;
+        return true;
+    }
     if (parse_full(name, rest, parsed) || parse_delta(name, rest, parsed) ||
         parse_merged(name, rest, parsed) || parse_pin(name, rest, parsed) ||
         parse_verified(name, rest, parsed)) {

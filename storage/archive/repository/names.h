@@ -5,6 +5,7 @@
  *   CLUSTER/CHAIN/full/INDEX-TOKEN/MANIFEST  which is there when it was written, last (manifest.h)
  *   CLUSTER/CHAIN/log/FIRST                  what was executed from a log index on (delta.h)
  *   CLUSTER/CHAIN/merged/FIRST-LAST-CREATED  the same, of many of those, up to LAST (merge.h)
+ *   CLUSTER/CHAIN/PARENT                     where a restored cluster's chain begins (parent.h)
  *   CLUSTER/CHAIN/pins/INDEX-TOKEN           this full is never removed, as long as that is there
  *   CLUSTER/CHAIN/verified/INDEX-TOKEN-WHEN-REVISION-TOOK  a restore from this full was tried, and
  *                                            was right
@@ -34,6 +35,7 @@ void names_full_directory(const char *base, uint64_t index, uint32_t token, char
 void names_segment(const char *full_directory, unsigned number, char name[NAMES_BYTES]);
 void names_manifest(const char *full_directory, char name[NAMES_BYTES]);
 void names_pin(const char *full_directory, char name[NAMES_BYTES]);
+void names_parent(const char *base, char name[NAMES_BYTES]);
 void names_delta(const char *base, uint64_t first_index, char name[NAMES_BYTES]);
 /* @created_ms: above NAMES_MAX_MS, that is taken. */
 void names_merged(const char *base, uint64_t first_index, uint64_t last_index, uint64_t created_ms,
@@ -61,7 +63,8 @@ enum names_kind {
     NAMES_DELTA,
     NAMES_MERGED,
     NAMES_PIN,
-    NAMES_VERIFIED
+    NAMES_VERIFIED,
+    NAMES_PARENT
 };
 
 struct names_parsed {

@@ -298,16 +298,22 @@ static enum status want(struct reader *reader, size_t size)
 static enum status take_key(struct reader *reader, struct slice name, struct slice wrapped)
 {
     char text[LIMIT_NAME_BYTES + 1] = "";
+    enum status status;
 
     if (wrapped.size != WRAPPED_KEY_BYTES || name.size > LIMIT_NAME_BYTES) {
         return damaged(reader, "it has no data key");
     }
     memcpy(text, name.data, name.size);
-    if (master_keys_unwrap(reader->reading->keys, text, wrapped.data, reader->sealing.data_key,
-                           reader->error) != STATUS_OK) {
-        return error_prefix(reader->error, "could not decrypt \"%s\"", reader->reading->name);
+    status = master_keys_unwrap(reader->reading->keys, text, wrapped.data, reader->sealing.data_key,
+                                reader->error);
+    if (status == STATUS_CORRUPT) { /* The header has matched its hash, so it is not damaged. */
+        return error_set(reader->error, STATUS_PERMISSION,
+                         "could not decrypt \"%s\": the key file has a different key named \"%s\"",
+                         reader->reading->name, text);
     }
-    return STATUS_OK;
+    return status == STATUS_OK
+               ? STATUS_OK
+               : error_prefix(reader->error, "could not decrypt \"%s\"", reader->reading->name);
 }
 
 static enum status read_fields(struct reader *reader, struct slice header, struct slice *facts)

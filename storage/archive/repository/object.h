@@ -29,7 +29,7 @@
 #define OBJECT_READ_BYTES (4u << 20)
 
 /* Stored: never change or reuse a number. */
-enum object_kind { OBJECT_SEGMENT = 1, OBJECT_DELTA = 2 };
+enum object_kind { OBJECT_SEGMENT = 1, OBJECT_DELTA = 2, OBJECT_PARENT = 3 };
 /* Stored: never change or reuse a number. */
 enum object_codec { OBJECT_PLAIN = 0, OBJECT_ZSTD = 1 };
 
@@ -74,7 +74,7 @@ struct object_reading {
 
 /* STATUS_CORRUPT: it is damaged, cut off, goes on behind its end, or is another object.
  * STATUS_UNSUPPORTED: of a later program. STATUS_NOT_FOUND: there is none, or its key is not among
- * @keys. Others as repository_read(). */
+ * @keys. STATUS_PERMISSION: @keys has another key with that name. Others as repository_read(). */
 MUST_USE enum status object_read(const struct object_reading *reading, struct error *error);
 /* The same for block @number alone, of an object with OBJECT_PLAIN. sha256 is not compared. */
 MUST_USE enum status object_read_block(const struct object_reading *reading, uint64_t number,

@@ -6,7 +6,7 @@
 #define HOLDFAST_TESTS_ARCHIVE_FIXTURE_H
 
 #include "storage/archive/archiver/archiver.h"
-#include "storage/archive/backup/restore.h"
+#include "storage/archive/restore/restore.h"
 #include "tests/lib/storage/state.h"
 
 #define ARCHIVE_FIXTURE_CLUSTER  "01234567-89ab-cdef-0123-456789abcdef"

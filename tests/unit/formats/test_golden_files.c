@@ -14,6 +14,7 @@
 #include "raft/seam/seam_private.h"
 #include "storage/archive/backup/delta.h"
 #include "storage/archive/backup/manifest.h"
+#include "storage/archive/backup/parent.h"
 #include "storage/archive/backup/repository_open.h"
 #include "storage/machine/journal.h"
 #include "tests/lib/base/golden.h"
@@ -265,6 +266,22 @@ static void encrypted_delta_is_read(void **state)
 }
 
 /* It may get new fields. */
+static void parent_is_as_it_was(void **state)
+{
+    const struct parent parent = {CLUSTER, CLUSTER "/cluster/", 1, {2, 3}, 4, 5, 6, 7};
+    struct buffer bytes = BUFFER_EMPTY;
+    struct parent read;
+
+    (void)state;
+    parent_encode(&parent, &bytes);
+    golden_check("parent", buffer_slice(&bytes));
+    assert_true(parent_decode(golden_sample("parent"), &read));
+    buffer_clear(&bytes);
+    parent_encode(&read, &bytes);
+    assert_true(slice_equals(buffer_slice(&bytes), golden_sample("parent")));
+    buffer_close(&bytes);
+}
+
 static void manifest_is_read(void **state)
 {
     struct fixture *f = *state;
@@ -378,6 +395,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(segment_is_as_it_was, setup, teardown),
         cmocka_unit_test_setup_teardown(delta_is_read, setup, teardown),
         cmocka_unit_test_setup_teardown(encrypted_delta_is_read, setup, teardown),
+        cmocka_unit_test_setup_teardown(parent_is_as_it_was, setup, teardown),
         cmocka_unit_test_setup_teardown(manifest_is_read, setup, teardown),
         cmocka_unit_test_setup_teardown(identity_is_read, setup, teardown),
         cmocka_unit_test_setup_teardown(promise_is_as_it_was, setup, teardown),

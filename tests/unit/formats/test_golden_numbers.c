@@ -257,6 +257,7 @@ static const struct number image_kinds[] = {
 static const struct number object_kinds[] = {
     NUMBER(OBJECT_SEGMENT),
     NUMBER(OBJECT_DELTA),
+    NUMBER(OBJECT_PARENT),
 };
 
 static const struct number object_codecs[] = {

@@ -277,7 +277,7 @@ static void a_damaged_identity_is_refused(void **state)
     for (size_t cut = 0; cut < size - 2; cut += 7) {
         assert_int_equal(truncate(path, (off_t)(size - 2 - cut)), 0);
         assert_int_equal(open_as(f, "n1"), STATUS_CORRUPT);
-        assert_non_null(strstr(f->error.text, "join the cluster again"));
+        assert_non_null(strstr(f->error.text, "move the directory away"));
     }
 }
 
@@ -336,7 +336,7 @@ static void a_damaged_directory_refuses_and_says_why(void **state)
 
     assert_int_equal(open_as(f, "n1"), STATUS_CORRUPT);
     assert_non_null(strstr(f->error.text, "record \"x\" fails its checksum"));
-    assert_non_null(strstr(f->error.text, "remove the directory"));
+    assert_non_null(strstr(f->error.text, "move the directory away"));
 }
 
 static void a_lack_of_descriptors_is_not_taken_for_damage_or_removal(void **state)
@@ -506,7 +506,7 @@ static void the_directory_of_a_removed_node_refuses(void **state)
 
     assert_int_equal(open_as(f, "n1"), STATUS_CLOSED);
     assert_non_null(strstr(f->error.text, "was removed from the cluster (it was removed)"));
-    assert_non_null(strstr(f->error.text, "remove the directory"));
+    assert_non_null(strstr(f->error.text, "move the directory away"));
 }
 
 static void that_a_node_joins_is_remembered(void **state)

@@ -18,8 +18,10 @@
 #include <jansson.h>
 
 #include "base/os/files.h"
-#include "tests/lib/archive/archive_fixture.h"
+#include "storage/archive/backup/full.h"
+#include "storage/archive/backup/marks.h"
 #include "tests/lib/api/cli_fixture.h"
+#include "tests/lib/archive/archive_harm.h"
 #include "tests/lib/base/patience.h"
 #include "tests/lib/base/process.h"
 #include "tests/lib/base/scratch.h"
@@ -220,6 +222,66 @@ static void what_is_wanted_is_not_pruned(void **state)
     assert_int_equal(run(f, "prune", f->archive->url, "--retention", "x", NULL), CLI_USAGE);
 }
 
+static enum status ignore_progress(void *data, uint64_t bytes, struct error *error)
+{
+    (void)data;
+    (void)bytes;
+    (void)error;
+    return STATUS_OK;
+}
+
+static void make_old_full(struct fixture *f, const char *cluster_id, uint64_t now_ms,
+                          char directory[NAMES_BYTES])
+{
+    struct archive_fixture *archive = f->archive;
+    char base[NAMES_BASE_BYTES];
+    const struct full_making making = {.repository = archive->repository,
+                                       .base = base,
+                                       .store = archive->state->store,
+                                       .cluster_id = cluster_id,
+                                       .node = "n1",
+                                       .program = "test",
+                                       .work_directory = archive->work_path,
+                                       .now_ms = now_ms,
+                                       .on_progress = ignore_progress};
+    struct manifest manifest;
+
+    names_base(cluster_id, 0, base);
+    assert_int_equal(full_create(&making, &manifest, directory, &archive->error), STATUS_OK);
+    manifest_close(&manifest);
+    archive_fixture_go_on(archive, 1);
+}
+
+static void a_parent_is_kept_until_its_child_is_verified(void **state)
+{
+    static const char old[] = "00000000-0000-4000-8000-000000000001";
+    const struct names_verification verification = {.when_ms = 1};
+    struct fixture *f = *state;
+    struct archive_fixture *archive = f->archive;
+    struct parent parent = {.cluster_id = "00000000-0000-4000-8000-000000000002",
+                            .old_index = archive->state->index,
+                            .index = archive->state->index + 1};
+    char base[NAMES_BASE_BYTES];
+    char full[NAMES_BYTES];
+
+    make_old_full(f, old, 1000, full);
+    make_old_full(f, old, 2000, full);
+    make_old_full(f, parent.cluster_id, 3000, full);
+    names_base(old, 0, parent.old_base);
+    names_base(parent.cluster_id, 0, base);
+    assert_int_equal(
+        parent_create(archive->repository, base, &parent, archive->work_path, &archive->error),
+        STATUS_OK);
+    assert_int_equal(run(f, "prune", archive->url, "--cluster", old, "--yes", NULL), CLI_OK);
+    assert_non_null(strstr(output(f), "were removed: 0 full"));
+
+    assert_int_equal(marks_verified(archive->repository, full, &verification, archive->work_path,
+                                    &archive->error),
+                     STATUS_OK);
+    assert_int_equal(run(f, "prune", archive->url, "--cluster", old, "--yes", NULL), CLI_OK);
+    assert_non_null(strstr(output(f), "were removed: 1 full"));
+}
+
 static void a_copy_has_what_the_archive_has(void **state)
 {
     struct fixture *f = *state;
@@ -363,6 +425,95 @@ static void a_restore_warns_that_its_command_turns_encryption_off(void **state)
     scratch_remove(directory);
 }
 
+/* Of the objects with @part in their names, the one with this @number; -1 is the last. */
+static void harm(struct fixture *f, const char *part, int number, enum harm_kind kind)
+{
+    struct archive_fixture_objects objects;
+    const char *name = NULL;
+    int seen = 0;
+
+    archive_fixture_list(f->archive, &objects);
+    for (size_t i = 0; i < objects.n; i++) {
+        if (strstr(objects.names[i], part) != NULL && (seen++ == number || number < 0)) {
+            name = objects.names[i];
+        }
+    }
+    assert_non_null(name);
+    archive_harm(f->archive->repository, name, kind);
+}
+
+static void verify_reports_damage_that_a_restore_avoids(void **state)
+{
+    struct fixture *f = *state;
+
+    harm(f, "/seg-", 1, HARM_CONTENT);
+    archive_fixture_check_latest(f->archive);
+    assert_int_equal(run(f, "verify", f->archive->url, NULL), CLI_FAILURE);
+    assert_non_null(strstr(f->cli.error.text, "the archive is damaged, although"));
+    harm(f, "/seg-", 1, HARM_REMOVAL);
+    assert_int_equal(run(f, "verify", f->archive->url, NULL), CLI_FAILURE);
+}
+
+static void the_list_shows_gaps(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(run(f, "list", f->archive->url, NULL), CLI_OK);
+    assert_null(strstr(output(f), "gap"));
+    harm(f, "/log/", 0, HARM_REMOVAL);
+    assert_int_equal(run(f, "list", f->archive->url, NULL), CLI_OK);
+    assert_non_null(strstr(output(f), "gap: nothing can be restored after revision"));
+    assert_non_null(strstr(output(f), "and before revision"));
+    harm(f, "/MANIFEST", 0, HARM_REMOVAL);
+    harm(f, "/MANIFEST", 0, HARM_REMOVAL);
+    assert_int_equal(run(f, "list", f->archive->url, NULL), CLI_OK);
+    assert_non_null(strstr(output(f), "because no full backup is complete"));
+}
+
+static void a_copy_leaves_out_damaged_objects(void **state)
+{
+    struct fixture *f = *state;
+    struct archive_fixture_objects before;
+    struct archive_fixture_objects after;
+    char second[96];
+
+    (void)snprintf(second, sizeof second, "file://%s/second", f->archive->directory);
+    archive_fixture_list(f->archive, &before);
+    harm(f, "/log/", 0, HARM_CONTENT);
+    harm(f, "/seg-", 0, HARM_REMOVAL);
+    assert_int_equal(run(f, "copy", f->archive->url, second, NULL), CLI_FAILURE);
+    assert_non_null(strstr(f->cli.error.text, "missing in the source: 2"));
+    harm(f, "/seg-", 0, HARM_TRUNCATION); /* Its copy is intact. */
+    assert_int_equal(run(f, "copy", f->archive->url, second, NULL), CLI_FAILURE);
+
+    archive_fixture_use_url(f->archive, second);
+    archive_fixture_list(f->archive, &after);
+    assert_int_equal(after.n, before.n - 2);
+    archive_fixture_check_latest(f->archive);
+}
+
+static void a_copy_says_what_it_could_not_check(void **state)
+{
+    struct fixture *f = *state;
+    struct master_keys *keys = archive_fixture_use_key(f->archive);
+    char second[96];
+    char key_file[96];
+
+    archive_fixture_open_archiver(f->archive);
+    archive_fixture_go_on(f->archive, 1);
+    archive_fixture_catch_up(f->archive);
+    archive_fixture_close_archiver(f->archive);
+    master_keys_close(keys);
+    harm(f, "/log/", -1, HARM_CONTENT);
+    (void)snprintf(second, sizeof second, "file://%s/second", f->archive->directory);
+    (void)snprintf(key_file, sizeof key_file, "%s/keys", f->archive->directory);
+
+    assert_int_equal(run(f, "copy", f->archive->url, second, "--archive-key-file", key_file, NULL),
+                     CLI_FAILURE);
+    assert_int_equal(run(f, "copy", f->archive->url, second, NULL), CLI_OK);
+    assert_non_null(strstr(output(f), "1 encrypted objects were not checked"));
+}
+
 static void an_export_is_not_taken_for_a_damaged_snapshot(void **state)
 {
     static const char *const starts[] = {"{\"kind\":\"header\"}\n", "\x28\xb5\x2f\xfd"};
@@ -401,6 +552,11 @@ int main(void)
         TEST(only_files_and_urls_are_restored),
         TEST(a_restore_says_how_the_node_gets_its_key),
         TEST(a_restore_warns_that_its_command_turns_encryption_off),
+        TEST(verify_reports_damage_that_a_restore_avoids),
+        TEST(the_list_shows_gaps),
+        TEST(a_parent_is_kept_until_its_child_is_verified),
+        TEST(a_copy_leaves_out_damaged_objects),
+        TEST(a_copy_says_what_it_could_not_check),
         TEST(an_export_is_not_taken_for_a_damaged_snapshot),
     };
 

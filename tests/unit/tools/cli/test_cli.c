@@ -223,6 +223,8 @@ static void mistakes_are_told(void **state)
         {{"snapshot", "verify", "f", "--stale"},
          "--stale is not a valid flag for \"snapshot verify\" (try --help)"},
         {{"restore", "f"}, "--data-dir is missing (try --help)"},
+        {{"restore", "f", "--delay", "1h"},
+         "--delay requires --prepare; --to-time selects an earlier point"},
         {{"restore", "f", "--data-dir", "d", "--yes"},
          "--yes is not a valid flag for \"restore\" (try --help)"},
         {{"recover"}, "--data-dir is missing (try --help)"},

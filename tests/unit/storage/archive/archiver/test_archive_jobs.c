@@ -66,7 +66,9 @@ enum status __wrap_repository_create(struct repository *repository, const char *
 enum status __wrap_repository_read(struct repository *repository, const char *name, uint64_t offset,
                                    size_t size, struct buffer *bytes, struct error *error)
 {
-    pause_at(name, &paused_read);
+    if (size > 1) { /* The archiver itself checks with one byte that an object is there. */
+        pause_at(name, &paused_read);
+    }
     return __real_repository_read(repository, name, offset, size, bytes, error);
 }
 

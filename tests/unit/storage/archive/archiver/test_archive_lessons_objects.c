@@ -253,16 +253,24 @@ static bool has_failed(void *data)
     struct failure *failure = data;
 
     archiver_status(failure->archiver, &failure->status);
-    return failure->status.failures > 0 && failure->status.error[0] != '\0';
+    return failure->status.damage[0] != '\0' ||
+           (failure->status.failures > 0 && failure->status.error[0] != '\0');
+}
+
+static bool is_restorable(void *data)
+{
+    struct archive_fixture *f = data;
+    struct restore_facts facts;
+
+    return archive_fixture_restore(f, UINT64_MAX, UINT64_MAX, &facts) == STATUS_OK &&
+           memcmp(facts.hash, f->points[f->n_points - 1].hash, sizeof facts.hash) == 0;
 }
 
 /* Archive with one kind of object harmed: what tells it is the next look at the chain, or the
- * restore that the archiver tries by itself; and no restore gives a state, but from a full backup
- * that was made behind that. */
+ * restore that the archiver tries by itself; and a new full backup follows. */
 static void check_that_harm_is_told(struct archive_fixture *f, const char *victim, enum harm harm)
 {
     struct failure failure;
-    struct restore_facts facts;
     struct patience patience = patience_start();
 
     bad.victim = victim;
@@ -281,18 +289,14 @@ static void check_that_harm_is_told(struct archive_fixture *f, const char *victi
     if (!await_condition(has_failed, &failure)) {
         fail_msg("%s with harm %d is not told", victim, (int)harm);
     }
-    archive_fixture_close_archiver(f);
-
     if (strstr(failure.status.error, victim) == NULL &&
+        strstr(failure.status.damage, victim) == NULL &&
+        strstr(failure.status.damage, "has the wrong size") == NULL &&
         strstr(failure.status.error, "does not list all of its objects") == NULL) {
         fail_msg("%s with harm %d is told as: %s", victim, (int)harm, failure.status.error);
     }
-    if (archive_fixture_restore(f, UINT64_MAX, UINT64_MAX, &facts) == STATUS_OK) {
-        assert_string_not_equal(facts.full_directory, failure.status.last_full.directory);
-    } else {
-        assert_true(strstr(f->error.text, victim) != NULL ||
-                    strstr(f->error.text, "no complete full backup") != NULL);
-    }
+    assert_true(await_condition(is_restorable, f));
+    archive_fixture_close_archiver(f);
 }
 
 /* There, uploads carried no hash that the server would have checked, and nobody looked at them

@@ -69,10 +69,10 @@ static void a_damaged_end_is_told_and_what_is_before_it_restored(void **state)
     assert_non_null(strstr(f->error.text, objects.names[objects.n - 1]));
     assert_non_null(strstr(f->error.text, "with --to-revision"));
     archive_fixture_check_restore(f, before.revision, UINT64_MAX, &before);
-    archive_fixture_open_archiver(f); /* It cannot know what comes behind. */
-    assert_true(await_condition(archive_fixture_has_failed, f->archiver));
-    archiver_status(f->archiver, &status);
-    assert_non_null(strstr(status.error, objects.names[objects.n - 1]));
+    archive_fixture_open_archiver(f);
+    status = archive_fixture_ask(f);
+    assert_non_null(strstr(status.damage, objects.names[objects.n - 1]));
+    assert_string_equal(status.error, "");
 }
 
 /* What is older is as good as it was, and the archiver makes another one. */

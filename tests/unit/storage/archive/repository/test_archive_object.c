@@ -363,7 +363,7 @@ static void old_keys_read_old_objects_and_others_do_not(void **state)
 
     assert_string_equal(master_keys_current(f->keys), "key-2");
     assert_int_equal(read_it(f, f->keys), STATUS_OK);
-    assert_int_equal(read_it(f, wrong), STATUS_CORRUPT);
+    assert_int_equal(read_it(f, wrong), STATUS_PERMISSION);
     assert_non_null(strstr(f->error.text, "key-1"));
     assert_int_equal(read_it(f, NULL), STATUS_NOT_FOUND);
     assert_non_null(strstr(f->error.text, "key-1"));

@@ -1,6 +1,7 @@
-/* From an archive to a store: the newest full that is not behind the wanted point is imported, and
- * the deltas behind it are executed, step by step, up to that point. Where a merged object is
- * damaged, the deltas that it was made of are used, if they are still there.
+/* From an archive to a store: the newest full backup before the target is imported, and the later
+ * steps are executed up to the target. If an object is unusable, the restore tries the incremental
+ * backups that a merged one was made of, the chains of other nodes, older full backups, and the
+ * parent of a restored cluster. If all fail, its error names the last point that it can reach.
  *
  * After each step, the state is compared with the hash and the revision that the archiving node
  * recorded. A damaged node archives the right entries with wrong hashes, so only the last step
@@ -30,12 +31,14 @@ struct restore_options {
     /* The last point that is wanted; UINT64_MAX: as far as it goes. A point between two steps of
      * the archive is the earlier one of them. */
     uint64_t to_revision;
-    uint64_t to_time_ms; /* The cluster's time. */
-    uint64_t to_index;   /* Stop at this log index at the latest; 0: no limit. */
-    bool is_temporary;   /* As in store_options. */
-    bool or_latest;      /* If the archive ends before that point, its end will do. */
+    uint64_t to_time_ms;   /* The cluster's time. */
+    uint64_t to_index;     /* Stop at this log index at the latest; 0: no limit. */
+    uint64_t delay_ms;     /* Stop so long before the archive's end at the latest. */
+    bool has_copy;         /* For restore_continue(), which needs no full backup. */
+    bool is_temporary;     /* As in store_options. */
+    bool or_latest;        /* If the archive ends before that point, its end will do. */
     bool accepts_mismatch; /* Keep the state even if its last step has another hash or revision. */
-    unsigned n_threads;  /* That read ahead, 16 MiB each; 0: RESTORE_THREADS. */
+    unsigned n_threads;    /* That read ahead, 16 MiB each; 0: RESTORE_THREADS. */
     void *data;
     bool (*is_canceled)(void *data); /* As in repository.h. */
     uint64_t patience_ms;            /* As there. */
@@ -44,11 +47,14 @@ struct restore_options {
     /* About so many more bytes of the state were written. It may wait, to keep a rate; a failure
      * stops the restore. May be NULL. */
     enum status (*on_work)(void *data, uint64_t bytes, struct error *error);
-    /* A merged object, or the manifest of a full, is damaged, @why says which, and what is in it is
-     * taken from elsewhere. May be NULL. */
+    /* An object is unusable, @why says which, and other objects are tried. May be NULL. */
     void (*on_damage)(void *data, const char *why);
     /* The restore succeeds, but some steps did not match; @warning says which. May be NULL. */
     void (*on_mismatch)(void *data, const char *warning);
+    /* @directory now has a complete state, from which restore_continue() could go on. May be NULL.
+     */
+    enum status (*on_loaded)(void *loaded_data, const char *directory, struct error *error);
+    void *loaded_data;
 };
 
 /* Find out from what to restore; nothing is written. STATUS_NOT_FOUND: there is no such archive,
@@ -60,7 +66,8 @@ MUST_USE enum status restore_open(const struct restore_options *options, struct 
 struct restore_facts {
     char cluster_id[NAMES_CLUSTER_BYTES + 1];
     char base[NAMES_BASE_BYTES];
-    char full_directory[NAMES_BYTES];
+    uint64_t end_index;               /* The highest log index that the archive mentions. */
+    char full_directory[NAMES_BYTES]; /* "": it starts from a parent. */
     uint64_t full_index;
     uint64_t full_revision;
     uint64_t full_bytes; /* In the repository. */
@@ -73,7 +80,11 @@ struct restore_facts {
     uint64_t state_bytes; /* Imported, as the image has it. */
     uint64_t hash[2];     /* txn_state_hash() */
     unsigned damaged;     /* Merged objects that are, in whose place others were used. */
+    unsigned bypassed;    /* Other objects that are. */
     uint64_t mismatches;  /* Steps after which the state had another hash or revision. */
+    /* After a failure. */
+    bool is_stuck;        /* No object has the next step. */
+    bool is_copy_damaged; /* The store is, and not the archive. */
 };
 /* Of the plan, before restore_run(); and what came of it. */
 const struct restore_facts *restore_facts(const struct restore *restore);
@@ -86,10 +97,22 @@ const struct restore_facts *restore_facts(const struct restore *restore);
 MUST_USE enum status restore_run(struct restore *restore, const char *directory,
                                  struct error *error);
 
+/* In place of restore_run(), for a @directory that has an earlier state of the cluster. It reads no
+ * full backup. STATUS_MISMATCH: the copy is after the target, or has another history; it is
+ * unchanged then. Otherwise as restore_run(), which may follow, and skips the full backups that
+ * would get stuck at the same gap. */
+MUST_USE enum status restore_continue(struct restore *restore, const char *directory,
+                                      struct error *error);
+/* After it got stuck: is there a full backup beyond the gap? And the error, with the last point
+ * that the copy can reach. */
+bool restore_has_later_start(const struct restore *restore);
+enum status restore_explain_gap(const struct restore *restore, struct error *error);
+
 /* The wanted point has the revision of a full backup. */
 bool restore_is_at_full(const struct restore *restore);
 /* Then, in place of restore_run(): make a store in the new @directory that has only the records
- * which the filtered export @wanted reads. STATUS_UNSUPPORTED: restore_run() is needed after all. */
+ * which the filtered export @wanted reads. After a failure for which chain_walk_skips() is true,
+ * restore_run() may still succeed. */
 MUST_USE enum status restore_run_part(struct restore *restore, const struct export_options *wanted,
                                       const char *directory, struct error *error);
 

@@ -1,6 +1,7 @@
 /* Restoring only the records of some sessions and items from a full backup. */
+#include "storage/archive/backup/full.h"
 #include "storage/archive/backup/full_cursor.h"
-#include "storage/archive/backup/restore_private.h"
+#include "storage/archive/restore/restore_private.h"
 #include "storage/export/needed_keys.h"
 #include "storage/kv/bulk.h"
 #include "storage/schema/feature.h"
@@ -8,6 +9,7 @@
 #define STEP_BYTES (8u << 20) /* Of records in memory. */
 
 struct part {
+    struct manifest manifest;
     struct needed_keys *needed;
     struct bulk *bulk;
     struct buffer last_key; /* That was read. */
@@ -15,10 +17,16 @@ struct part {
 
 bool restore_is_at_full(const struct restore *restore)
 {
-    return restore->options.to_revision == restore->facts.full_revision ||
-           (restore->catalog.last_revision <= restore->facts.full_revision &&
-            restore->full + 1 == restore->catalog.n_fulls &&
-            restore->catalog.end_damage[0] == '\0');
+    const struct restore_start *start = &restore->starts[0];
+    const struct catalog *catalog = &start->chain->catalog;
+
+    if (start->full == NULL) {
+        return false;
+    }
+    return restore->options.to_revision == start->full->revision ||
+           (catalog->last_revision <= start->full->revision && restore->damaged_end == NULL &&
+            (restore->facts.end_index == start->index ||
+             restore->facts.end_index == catalog->last_index));
 }
 
 /* A later version may keep parts of a session in records that this one would leave out. */
@@ -56,9 +64,8 @@ static enum status on_record(void *data, struct slice key, struct slice payload,
 
 static enum status copy_records(struct restore *restore, struct part *part, struct error *error)
 {
-    struct full_cursor *cursor =
-        full_cursor_open(restore->repository, restore->facts.full_directory, &restore->manifest,
-                         restore->options.keys);
+    struct full_cursor *cursor = full_cursor_open(
+        restore->repository, restore->facts.full_directory, &part->manifest, restore->options.keys);
     enum status status = STATUS_OK;
     struct slice from;
 
@@ -78,19 +85,26 @@ enum status restore_run_part(struct restore *restore, const struct export_option
 {
     struct part part = {.last_key = BUFFER_EMPTY};
     struct buffer note = BUFFER_EMPTY;
-    enum status status = bulk_open(directory, 0, &part.bulk, &note, error);
+    enum status status =
+        full_manifest(restore->repository, restore->facts.full_directory, &part.manifest, error);
 
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = bulk_open(directory, 0, &part.bulk, &note, error);
     buffer_close(&note);
     if (status != STATUS_OK) {
+        manifest_close(&part.manifest);
         return status;
     }
     part.needed = needed_keys_open(wanted);
     status = copy_records(restore, &part, error);
     if (status == STATUS_OK) {
-        status = bulk_finish(part.bulk, &restore->manifest.facts.state, error);
+        status = bulk_finish(part.bulk, &part.manifest.facts.state, error);
     }
     needed_keys_close(part.needed);
     bulk_close(part.bulk);
+    manifest_close(&part.manifest);
     buffer_close(&part.last_key);
     return status;
 }

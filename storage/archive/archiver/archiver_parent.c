@@ -1,0 +1,73 @@
+/* Begins the chain of a restored cluster at the point from which it was restored (parent.h). */
+#include "base/os/log.h"
+#include "storage/archive/archiver/archiver_private.h"
+#include "storage/machine/machine.h"
+#include "storage/schema/feature.h"
+
+/* STATUS_NOT_FOUND: this repository cannot restore the old cluster up to that point. */
+static enum status find_old_chain(struct archiver *archiver, const struct parent *parent,
+                                  struct error *error)
+{
+    struct catalog old;
+    enum status status =
+        catalog_load(archiver->repository, parent->old_base, archiver->options.keys, &old, error);
+    size_t full;
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    full = catalog_find_full(&old, parent->old_index, UINT64_MAX, UINT64_MAX);
+    if ((full == old.n_fulls && !old.has_parent) ||
+        (old.last_index < parent->old_index &&
+         (full == old.n_fulls || old.fulls[full].index != parent->old_index))) {
+        status = error_set(error, STATUS_NOT_FOUND, "it lacks the old cluster's backups");
+    }
+    catalog_close(&old);
+    return status;
+}
+
+static enum status link_parent(struct archiver *archiver, const struct parent *parent,
+                               struct error *error)
+{
+    enum status status = find_old_chain(archiver, parent, error);
+
+    if (status != STATUS_OK) {
+        log_info("archive",
+                 "the restored cluster's writes are protected only after its first full backup "
+                 "repository=%s: %s",
+                 archiver->status.url, error->text);
+        return STATUS_OK;
+    }
+    status = parent_create(archiver->repository, archiver->base, parent, archiver->work_directory,
+                           error);
+    return status == STATUS_OK || status == STATUS_EXISTS ? archiver_load_catalog(archiver, error)
+                                                          : status;
+}
+
+enum status archiver_link_parent(struct archiver *archiver, struct error *error)
+{
+    const struct catalog *catalog = &archiver->catalog;
+    struct machine_position position;
+    struct parent parent;
+    enum status status;
+
+    if (archiver->has_sought_parent || archiver_has_full(archiver)) {
+        return STATUS_OK;
+    }
+    status = parent_recall(archiver->options.store, archiver->cluster_id, &parent, error);
+    archiver->is_restored = status == STATUS_OK;
+    if (status == STATUS_NOT_FOUND ||
+        (status == STATUS_OK && (parent.old_base[0] == '\0' || catalog->last_index != 0))) {
+        archiver->has_sought_parent = true;
+        return STATUS_OK;
+    }
+    if (status == STATUS_OK) {
+        status = machine_position(archiver->options.store, &position, error);
+    }
+    if (status != STATUS_OK || position.feature_level < FEATURE_LEVEL_PARENT) {
+        return status;
+    }
+    status = link_parent(archiver, &parent, error);
+    archiver->has_sought_parent = status == STATUS_OK;
+    return status;
+}

@@ -1,0 +1,195 @@
+/* holdfast restore: a new cluster from a snapshot or an archive, or a copy that is prepared for it.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/core/memory.h"
+#include "base/net/address.h"
+#include "base/text/grammar.h"
+#include "base/text/quantity.h"
+#include "tools/backup/cli_archive.h"
+#include "tools/backup/cli_offline.h"
+
+#define DEFAULT_NAME         "n1"
+#define DEFAULT_PEER_ADDRESS "127.0.0.1:7081"
+#define DEFAULT_API_ADDRESS  "127.0.0.1:7080"
+#define SCRUB_MS             30000U /* A tenth of the timers' interval. */
+
+/* The flag's value as the daemon writes addresses. */
+static bool take_address(struct cli *cli, enum cli_flag flag, const char *otherwise,
+                         char text[LIMIT_ADDRESS_BYTES + 1])
+{
+    const char *given = cli->options->values[flag];
+    struct address address;
+
+    if (address_parse(slice_of_string(given == NULL ? otherwise : given), ADDRESS_LISTEN, 0,
+                      &address, &cli->error) != STATUS_OK) {
+        (void)error_prefix(&cli->error, "--%s", cli_flags[flag].name); /* Returned by the caller. */
+        return false;
+    }
+    (void)address_format(&address, text);
+    return true;
+}
+
+static void on_restored(void *data, uint64_t bytes, uint64_t of_bytes)
+{
+    progress_show(data, bytes, of_bytes);
+}
+
+static void on_notice(void *data, const char *what, const char *why)
+{
+    progress_end(data);
+    cli_warn("%s%s%s", what, why == NULL ? "" : ": ", why == NULL ? "" : why);
+}
+
+/* Parts of the snapshot are read again when the state is built. */
+static enum cli_exit refuse_what_is_no_file(struct cli *cli, const char *path)
+{
+    struct stat there;
+
+    if (stat(path, &there) == 0 && !S_ISREG(there.st_mode)) {
+        return cli_fail(
+            cli, CLI_USAGE,
+            "\"%s\" is not a regular file: save the snapshot to a file and restore from that",
+            path);
+    }
+    return CLI_OK;
+}
+
+/* Does the file begin like a namespace export: with JSON, or with a zstd frame? */
+static bool looks_like_export(const char *path)
+{
+    FILE *file = fopen(path, "rbe");
+    char start[4] = "";
+
+    if (file != NULL) {
+        (void)!fread(start, 1, sizeof start, file); /* A shorter file leaves zeros. */
+        (void)fclose(file);
+    }
+    return start[0] == '{' || memcmp(start, "\x28\xb5\x2f\xfd", sizeof start) == 0;
+}
+
+static enum cli_exit check_snapshot(struct cli *cli, const char *path)
+{
+    const enum cli_exit code = refuse_what_is_no_file(cli, path);
+
+    if (code == CLI_OK && looks_like_export(path)) {
+        return cli_fail(cli, CLI_FAILURE,
+                        "\"%s\" is not a snapshot: if it is a namespace export, use holdfast "
+                        "namespace import",
+                        path);
+    }
+    return code;
+}
+
+static enum cli_exit take_delay(struct cli *cli, uint64_t *delay_ms)
+{
+    const char *text = cli->options->values[CLI_DELAY];
+
+    if (text != NULL && quantity_parse_duration(text, QUANTITY_SECOND, delay_ms) != STATUS_OK) {
+        return cli_fail(cli, CLI_USAGE, "--delay: \"%s\" is not " QUANTITY_TIMES, text);
+    }
+    return CLI_OK;
+}
+
+static enum cli_exit restore(struct cli *cli, struct offline_restore options,
+                             struct offline_made *made)
+{
+    const char *from = cli->options->operands[0];
+    struct cli_archive archive = {.keys = NULL};
+    enum cli_exit code;
+
+    if (strstr(from, "://") != NULL) {
+        options.archive = &archive.options;
+        code = cli_archive_begin(cli, from, &archive);
+        code = code == CLI_OK ? take_delay(cli, &archive.options.delay_ms) : code;
+    } else {
+        options.image = strcmp(from, "-") == 0 ? "/dev/stdin" : from;
+        code = cli_archive_check_file(cli, from);
+        code = code == CLI_OK ? check_snapshot(cli, options.image) : code;
+    }
+    if (code == CLI_OK) {
+        options.data = &archive.progress;
+        progress_begin(&archive.progress, "restoring");
+        code = cli_offline_finish(options.directory, offline_restore(&options, made, &cli->error),
+                                  &cli->error);
+    }
+    cli_archive_close(&archive);
+    return code;
+}
+
+static void print_prepared(struct cli *cli, const char *directory, const struct offline_made *made)
+{
+    char time_text[TEXT_TIME_BYTES];
+
+    text_time(made->time_ms, time_text);
+    if (cli->options->as_json) {
+        json_t *json =
+            json_pack("{s:s, s:s, s:I, s:s, s:I, s:I, s:b}", "data_dir", directory, "cluster_id",
+                      made->old_cluster_id, "revision", (json_int_t)made->old_revision, "time",
+                      time_text, "index", (json_int_t)made->index, "steps", (json_int_t)made->steps,
+                      "continued", made->was_continued);
+
+        cli_print_json(cli, json);
+        json_decref(json);
+        return;
+    }
+    text_append_escaped(&cli->out, slice_of_string(directory), TEXT_LINE);
+    buffer_append_format(
+        &cli->out,
+        " is prepared: revision %" PRIu64 " of cluster %s,\n"
+        "  %s by that cluster's clock; %" PRIu64 " steps after %s\n"
+        "Omit --prepare and --delay to finish the restore at this point or a later "
+        "one.\n",
+        made->old_revision, made->old_cluster_id, time_text, made->steps,
+        made->was_continued ? "the previous copy" : "a full backup");
+}
+
+enum status cli_offline_check_restore(const struct cli_options *options, struct error *error)
+{
+    if (cli_given(options, CLI_DELAY) && !cli_given(options, CLI_PREPARE)) {
+        return error_set(error, STATUS_INVALID,
+                         "--delay requires --prepare; --to-time selects an earlier point");
+    }
+    return cli_offline_check(options, error);
+}
+
+enum cli_exit cli_offline_restore(struct cli *cli)
+{
+    const char *const *values = cli->options->values;
+    struct offline_made *made = memory_new_zeroed(1, sizeof *made); /* Large for a stack. */
+    char peer_address[LIMIT_ADDRESS_BYTES + 1];
+    char api_address[LIMIT_ADDRESS_BYTES + 1];
+    const struct offline_restore options = {
+        .directory = values[CLI_DATA_DIR],
+        .name = values[CLI_NAME] == NULL ? DEFAULT_NAME : values[CLI_NAME],
+        .peer_address = peer_address,
+        .api_address = api_address,
+        .prepares = cli_given(cli->options, CLI_PREPARE),
+        .scrub_ms = SCRUB_MS,
+        .from_state = values[CLI_FROM_STATE],
+        .starts_over = cli_given(cli->options, CLI_START_OVER),
+        .on_progress = on_restored,
+        .on_notice = on_notice,
+    };
+    enum cli_exit code = CLI_USAGE;
+
+    if (!grammar_is_name(slice_of_string(options.name))) {
+        code = cli_fail(cli, CLI_USAGE,
+                        "--name: \"%s\" is not a valid name: use letters, digits, -, _ or .",
+                        options.name);
+    } else if (take_address(cli, CLI_PEER_ADDRESS, DEFAULT_PEER_ADDRESS, peer_address) &&
+               take_address(cli, CLI_API_ADDRESS, DEFAULT_API_ADDRESS, api_address)) {
+        code = restore(cli, options, made);
+    }
+    if (code == CLI_OK && options.prepares) {
+        print_prepared(cli, options.directory, made);
+    } else if (code == CLI_OK) {
+        cli_offline_print_made(cli, options.directory, made);
+    }
+    free(made);
+    return code;
+}
