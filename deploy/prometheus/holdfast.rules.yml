@@ -159,6 +159,20 @@ groups:
           summary: A restore from the archive would take about {{ $value | humanizeDuration }}, which is longer than the target.
           runbook_url: docs/runbooks.md#holdfastrestoreslow
 
+      # From the node exporter (deploy/note-prepared), or from kube-state-metrics (deploy/prepare-cronjob.yaml).
+      - alert: HoldfastPreparedRestoreBehind
+        expr: |
+          time() - (
+            holdfast_prepared_timestamp_seconds
+            or max by (namespace, cronjob) (
+              {__name__=~"kube_cronjob_(status_last_successful_time|created)", cronjob="holdfast-prepare"})
+          ) > 1800
+        labels:
+          severity: ticket
+        annotations:
+          summary: The prepared restore has not been brought up to date for {{ $value | humanizeDuration }}.
+          runbook_url: docs/runbooks.md#holdfastpreparedrestorebehind
+
       # Uses the leader's view, because a partitioned node reports all others as unhealthy.
       - alert: HoldfastMemberDown
         expr: |

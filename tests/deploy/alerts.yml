@@ -171,6 +171,20 @@ tests:
       - {expr: *firing, eval_time: 24m, exp_samples: []}
       - {expr: *firing, eval_time: 26m, exp_samples: [{labels: '{alertname="HoldfastRestoreSlow"}', value: 1}]}
 
+  - name: HoldfastPreparedRestoreBehind, for a timer and for a CronJob that has stopped succeeding
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x200'}
+      - {series: 'holdfast_prepared_timestamp_seconds{job="node",instance="a"}', values: '0x200'}
+      - {series: 'holdfast_prepared_timestamp_seconds{job="node",instance="b"}', values: '0+15x200'}
+      - {series: 'kube_cronjob_created{namespace="n",cronjob="holdfast-prepare"}', values: '0x200'}
+      - {series: 'kube_cronjob_status_last_successful_time{namespace="n",cronjob="holdfast-prepare"}', values: '600x200'}
+      - {series: 'kube_cronjob_created{namespace="n",cronjob="other"}', values: '0x200'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 30m, exp_samples: []}
+      - {expr: *firing, eval_time: 31m, exp_samples: [{labels: '{alertname="HoldfastPreparedRestoreBehind"}', value: 1}]}
+      - {expr: *firing, eval_time: 41m, exp_samples: [{labels: '{alertname="HoldfastPreparedRestoreBehind"}', value: 2}]}
+
   # The clock of these tests begins in 1970, so a timestamp of 0 ("never") is far below 0 here.
   - name: HoldfastArchiveUnproven when no test restore has ever succeeded
     interval: 15s
