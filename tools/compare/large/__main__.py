@@ -21,6 +21,9 @@ own, and ends when the server is ready."""
 AGING_NOTES = """\
 Three times, a tenth of the sessions expired and was replaced by new ones. The first full backup
 was made without limits, and is not included."""
+PREPARED_NOTES = """\
+The copy and the only full backup were made before the turns, without limits. Both restores start
+with an empty page cache, and end when the node is ready."""
 
 
 def measure(system: Holdfast | Postgres, part: str) -> dict[str, float]:
@@ -80,11 +83,26 @@ def compare_aged_sizes(model: Model, options: argparse.Namespace) -> None:
     print(AGING_NOTES)
 
 
+def compare_prepared_sizes(model: Model, options: argparse.Namespace) -> None:
+    table = Table()
+    for column, size_bytes in ("an eighth", options.size // 8), ("full size", options.size):
+        say(f"{column}: filling")
+        node = Holdfast(model, size_bytes)
+        n_turns = node.prepare_and_continue(options.turns)
+        table.add(column, {"state, GB": node.state_bytes / 1e9, "turns to replay": n_turns})
+        for _ in range(options.rounds):
+            table.add(column, {"finishing a prepared restore, s": node.finish_prepared().seconds})
+            table.add(column, {"whole restore, s": node.restore().seconds})
+        node.close()
+    table.show(["full size", "an eighth"])
+    print(PREPARED_NOTES)
+
+
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     for flag in "--build", "--work":
         parser.add_argument(flag, required=True, type=lambda text: Path(text).resolve())
-    for flag in "--size", "--memory", "--iops", "--disk-rate", "--rounds", "--seconds":
+    for flag in "--size", "--memory", "--iops", "--disk-rate", "--rounds", "--seconds", "--turns":
         parser.add_argument(flag, required=True, type=int)
     for flag in "--parts", "--postgres", "--transfer-rate":
         parser.add_argument(flag, required=True)
@@ -115,10 +133,12 @@ def main() -> None:
             f"{disk.bytes_per_s / 1e6 or 'unlimited'} MB/s; --transfer-rate is "
             f"{model.transfer_rate}. Rounds: {options.rounds}, shown as median (range)."
         )
-        if compared := [part for part in parts if part != "aging"]:
+        if compared := [part for part in parts if part not in ("aging", "prepared")]:
             compare(model, options, compared)
         if "aging" in parts:
             compare_aged_sizes(model, options)
+        if "prepared" in parts:
+            compare_prepared_sizes(model, options)
 
 
 signal.signal(signal.SIGTERM, signal.default_int_handler)

@@ -23,6 +23,8 @@ from .model import (
 from .programs import PATIENCE_S, Command, Failed, run, serving
 from .table import say
 
+REPLAYED_TURNS_PER_S = 2000  # While they are written.
+
 
 class Node:
     def __init__(self, model: Model, number: int) -> None:
@@ -57,6 +59,8 @@ class Holdfast:
         """Store the history and make the first full backup, without limits."""
         self._model = model
         self._node, self._other = Node(model, 1), Node(model, 2)
+        self._prepared = model.work / "prepared"
+        self._url = f"file://{self._node.directory}/archive"
         self.history = History(model.build, FEW_ACTIVE_SESSIONS if is_aged else ACTIVE_SESSIONS)
         node = self._node
         with node.running(None, "--archive=none", f"--initial-cluster=n1={node.peer_address}"):
@@ -76,6 +80,8 @@ class Holdfast:
 
     def close(self) -> None:
         shutil.rmtree(self._node.directory)
+        if self._prepared.exists():
+            shutil.rmtree(self._prepared)
 
     def _cold_node(self) -> contextlib.AbstractContextManager[None]:
         evict(self._node.directory)
@@ -103,7 +109,7 @@ class Holdfast:
         return job
 
     def restore(self) -> Job:
-        group, url = self._model.second, f"file://{self._node.directory}/archive"
+        group, url = self._model.second, self._url
         evict(self._node.directory)
         with contextlib.ExitStack() as stack:
             with measured(group) as job:
@@ -112,6 +118,32 @@ class Holdfast:
             self._check_copy()
         shutil.rmtree(self._other.directory)
         return job
+
+    def prepare_and_continue(self, n_turns: int) -> int:
+        """Prepare a restore, and then archive about so many turns. Returns their number."""
+        node, program = self._node, self._model.build / "holdfast"
+        run([program, "restore", self._url, f"--data-dir={self._prepared}", "--prepare"])
+        fulls = set(node.directory.glob("archive/*/*/full/*"))
+        with node.running(None, "--archive-interval=1"):
+            report = self._bench(
+                "--workload=turns",
+                f"--connections={TURN_CLIENTS}",
+                f"--rate={REPLAYED_TURNS_PER_S}",
+                f"--duration={max(1000 * n_turns // REPLAYED_TURNS_PER_S, 1)}ms",
+            )
+            self._n_events = node.api.get(f"{NAMESPACE}/stats")["events"]
+            revision = node.api.get("/v1/cluster")["revision"]
+            while node.api.get("/v1/archives")["repositories"][0]["revision"] < revision:
+                time.sleep(0.2)
+        # The node may have made another, because a restore would take long.
+        for directory in set(node.directory.glob("archive/*/*/full/*")) - fulls:
+            shutil.rmtree(directory)
+        return int(json.loads(report)["latency_ms"]["count"])
+
+    def finish_prepared(self) -> Job:
+        shutil.copytree(self._prepared, self._other.directory)
+        evict(self._other.directory)
+        return self.restore()
 
     def join(self) -> Job:
         flags = [f"--join=http://{self._node.address}", "--role=standby", "--archive=none"]

@@ -11,15 +11,16 @@ to_bytes() {
 }
 
 run_large() {
-    local known='backup|restore|join|reads|turns|aging'
+    local known='backup|restore|join|reads|turns|aging|prepared'
     [[ $parts, =~ ^(($known),)+$ ]] || die "--parts $parts is not a list of ${known//|/, }"
     [[ $iops =~ ^[0-9]+$ ]] || die "--iops $iops is not a number"
+    [[ $turns =~ ^[1-9][0-9]*$ ]] || die "--turns $turns is not a positive number"
     to_bytes size 1M
     to_bytes memory 512M
     to_bytes disk_rate 0
     choose_ports
     describe_machine
-    run_package large --size "$size" --parts "$parts" \
+    run_package large --size "$size" --parts "$parts" --turns "$turns" \
         --memory "$memory" --iops "$iops" --disk-rate "$disk_rate" --rounds "$rounds" --seconds "$seconds" \
         --postgres "$with_postgres" --transfer-rate "$transfer_rate" --ports "${api[1]}" "${peer[1]}" "${api[2]}" "${peer[2]}"
 }
