@@ -203,6 +203,8 @@ console_files = \
 	api/console/styles/parts.css \
 	api/console/styles/screens.css
 api/server/console_files.$(OBJEXT): $(console_files)
+# In its depend mode, ccache does not see the files of .incbin, and would return an object with the old ones.
+api/server/console_files.$(OBJEXT) api/server/openapi.$(OBJEXT): export CCACHE_DISABLE = 1
 EXTRA_DIST += $(console_files) api/console/README.md api/console/tsconfig.json api/console/types.d.ts
 
 if LLHTTP_FROM_SOURCES
