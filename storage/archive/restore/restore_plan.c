@@ -117,6 +117,9 @@ static void apply_delay(struct restore *restore)
     for (size_t i = 0; i < restore->n_chains; i++) {
         const struct catalog *catalog = &restore->chains[i].catalog;
 
+        if (catalog->has_parent && catalog->parent.time_ms < oldest_ms) {
+            oldest_ms = catalog->parent.time_ms;
+        }
         for (size_t k = 0; k < catalog->n_fulls; k++) {
             if (catalog->fulls[k].is_whole && catalog->fulls[k].time_ms < oldest_ms) {
                 oldest_ms = catalog->fulls[k].time_ms;

@@ -128,6 +128,7 @@ static void assert_victim_ends_damaged(struct fixture *f, const char *why)
     assert_true(process_exited_with(&node->process, STATUS_DAMAGED));
     expect_log_soon(node, why);
     expect_log_soon(node, "move the directory away");
+    expect_log_soon(node, "run on another node: holdfast member remove n");
 }
 
 static void assert_others_go_on(struct fixture *f)

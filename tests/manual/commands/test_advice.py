@@ -141,6 +141,21 @@ def test_archives(sh):
     )
 
 
+def test_a_damaged_sole_node_is_restored_from_its_own_directory(sh):
+    node = "holdfastd --name $N --data-dir $N $ADDRESSES"
+    process = sh.start(f"{node} --initial-cluster $N=$PEER")
+    sh.run(f"{READY}; holdfast -e $API -n default put k 1; holdfast -e $API archive now")
+    process.kill()
+    process.wait()
+    sh.follow(
+        "restore the archive: holdfast restore",
+        f"yes | head -c 8192 >$N/state/data.mdb || true; {node}",
+        """eval "$(grep -o 'holdfast restore .*--name [a-z0-9]*' <<<"$MESSAGE") $ADDRESSES" """,
+    )
+    sh.start("holdfastd --name $N --data-dir $N.new $ADDRESSES")
+    sh.run(f"{READY}; holdfast -e $API -n default get k")
+
+
 def test_tokens(secure):
     sh = secure
     sh.follow(

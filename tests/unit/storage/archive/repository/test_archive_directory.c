@@ -363,10 +363,28 @@ static void an_object_is_there_whole_or_its_failure_is_told(void **state)
     assert_true(was_uncertain);
 }
 
+/* Reading the unmapped start of a process's memory gives EIO, like a bad sector. */
+static void a_read_error_is_damage_of_one_object(void **state)
+{
+    struct fixture *f = *state;
+    struct buffer bytes = BUFFER_EMPTY;
+    char path[256];
+
+    assert_int_equal(repository_put(f->repository, "good", slice_of_string("x"), &f->error),
+                     STATUS_OK);
+    (void)snprintf(path, sizeof path, "%s/bad", repository_path(f->repository));
+    assert_int_equal(symlink("/proc/self/mem", path), 0);
+    assert_int_equal(repository_read(f->repository, "bad", 0, 1, &bytes, &f->error),
+                     STATUS_CORRUPT);
+    assert_non_null(strstr(f->error.text, path));
+    buffer_close(&bytes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_directory_keeps_the_contract, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_read_error_is_damage_of_one_object, setup, teardown),
         cmocka_unit_test_setup_teardown(a_directory_is_local_unless_it_is_shared, setup, teardown),
         cmocka_unit_test_setup_teardown(urls_that_name_no_directory_are_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_being_created_or_is_no_file_is_not_listed, setup,
