@@ -65,7 +65,7 @@ def test_a_request_has_the_fields_of_its_schema(shape, types, schema):
 def test_each_method_sends_a_path_and_parameters_of_the_document(fake):
     hf = fake.client()
     answer = {
-        "items": [{}],
+        "items": [{"name": "a"}],
         "next_cursor": None,
         "value": 1,
         "deleted": 0,

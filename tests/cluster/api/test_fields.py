@@ -299,7 +299,7 @@ def test_the_mirror_has_every_field(filled, postgres, kind):
     row = json.loads(until(lambda: postgres.ask(query)).replace("+00:00", "Z"))
 
     missing = NOT_MIRRORED.get(kind, set())
-    assert_has(row, without(request_of(kind), missing))
+    assert_has(row, without(request_of(kind), missing | {"parent"}))  # The first child adds it.
     assert missing.isdisjoint(row)
 
 
