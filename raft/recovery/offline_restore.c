@@ -456,6 +456,7 @@ static enum status open_source(struct restoring *restoring, struct error *error)
     wanted = *options->archive;
     wanted.has_copy =
         options->from_state != NULL || (is_unfinished(options->directory) && !options->starts_over);
+    wanted.is_alone = true;
     wanted.on_loaded = on_loaded;
     wanted.loaded_data = restoring;
     status = restore_open(&wanted, &restoring->archive, error);

@@ -15,6 +15,8 @@
 #include "base/os/usage.h"
 
 #define LOOK_ENTRIES 64u /* After so many, as it takes a commit. */
+/* A larger flush writes fewer pages for each entry, and cloud disks limit those writes. */
+#define ALONE_FACTOR 4u
 
 struct replay {
     struct store *store;
@@ -122,6 +124,10 @@ enum status replay_open(struct store *store, enum replay_source source, struct r
     opened->store = store;
     opened->source = source;
     opened->budget = budget_of(usage_memory_limit_bytes(""));
+    if (source == REPLAY_ARCHIVE_ALONE) {
+        opened->budget.flush_bytes *= ALONE_FACTOR;
+        opened->budget.flush_pages *= ALONE_FACTOR;
+    }
     CHECK(pthread_mutex_init(&opened->mutex, NULL) == 0);
     CHECK(pthread_cond_init(&opened->changed, NULL) == 0);
     opened->has_flusher = pthread_create(&opened->flusher, NULL, run_flusher, opened) == 0;

@@ -11,7 +11,8 @@ struct replay;
 /* Where the entries come from. */
 enum replay_source {
     REPLAY_OWN_LOG, /* The node's own, which has them on disk: machine_set_stored(). */
-    REPLAY_ARCHIVE
+    REPLAY_ARCHIVE,
+    REPLAY_ARCHIVE_ALONE /* The same, with the memory that a node would need for other things. */
 };
 
 /* @store is borrowed until replay_close(). As machine_open(). */

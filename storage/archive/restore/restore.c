@@ -160,7 +160,9 @@ enum status restore_open_state(struct restore *restore, const char *directory, s
     facts->mismatches = 0;
     facts->is_stuck = false;
     attempt->last_match = (struct restore_point){facts->index, facts->revision, facts->time_ms};
-    return replay_open(attempt->store, REPLAY_ARCHIVE, &attempt->replay, error);
+    return replay_open(attempt->store,
+                       restore->options.is_alone ? REPLAY_ARCHIVE_ALONE : REPLAY_ARCHIVE,
+                       &attempt->replay, error);
 }
 
 void restore_end_attempt(struct restore *restore)

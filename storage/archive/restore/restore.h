@@ -35,6 +35,7 @@ struct restore_options {
     uint64_t to_index;     /* Stop at this log index at the latest; 0: no limit. */
     uint64_t delay_ms;     /* Stop so long before the archive's end at the latest. */
     bool has_copy;         /* For restore_continue(), which needs no full backup. */
+    bool is_alone;         /* It may use the memory of a node, to replay faster. */
     bool is_temporary;     /* As in store_options. */
     bool or_latest;        /* If the archive ends before that point, its end will do. */
     bool accepts_mismatch; /* Keep the state even if its last step has another hash or revision. */

@@ -91,7 +91,12 @@ def compare_prepared_sizes(model: Model, options: argparse.Namespace) -> None:
         n_turns = node.prepare_and_continue(options.turns)
         table.add(column, {"state, GB": node.state_bytes / 1e9, "turns to replay": n_turns})
         for _ in range(options.rounds):
-            table.add(column, {"finishing a prepared restore, s": node.finish_prepared().seconds})
+            job = node.finish_prepared()
+            figures = {
+                "finishing a prepared restore, s": job.seconds,
+                "its peak anonymous memory, MiB": job.peak_anonymous_bytes / 2**20,
+            }
+            table.add(column, figures)
             table.add(column, {"whole restore, s": node.restore().seconds})
         node.close()
     table.show(["full size", "an eighth"])
