@@ -99,7 +99,8 @@ clients_tests = \
 	tests/console/full/writes.test.js \
 	tests/released/test_clients \
 	tests/released/test_clients_full \
-	tests/released/test_helpers
+	tests/released/test_helpers \
+	tests/released/test_unfinished_tasks
 
 # Without what npm and the compiler have put there.
 dist-hook: dist-commit
