@@ -206,6 +206,19 @@ void archive_fixture_await_first_full(struct archive_fixture *f)
     assert_true(await_condition(has_first_full, f->archiver));
 }
 
+static bool has_made_full(void *data)
+{
+    struct archiver_status status;
+
+    archiver_status(data, &status);
+    return status.made_fulls > 0 && status.activity == ARCHIVER_IDLE;
+}
+
+void archive_fixture_await_new_full(struct archive_fixture *f)
+{
+    assert_true(await_condition(has_made_full, f->archiver));
+}
+
 struct archiver_status archive_fixture_ask(struct archive_fixture *f)
 {
     return archive_fixture_ask_archiver(f->archiver);

@@ -68,6 +68,8 @@ void archive_fixture_open_journal(struct archive_fixture *f);
 void archive_fixture_open_archiver(struct archive_fixture *f);
 /* One that has just begun has made its first full. */
 void archive_fixture_await_first_full(struct archive_fixture *f);
+/* It has made a full by itself, after damage. */
+void archive_fixture_await_new_full(struct archive_fixture *f);
 /* Wait for deltas up to what was executed. */
 void archive_fixture_catch_up(struct archive_fixture *f);
 /* All that was executed is archived, and a full is made. */

@@ -243,7 +243,7 @@ static void an_earlier_target_keeps_the_copy(void **state)
 
 static void another_cluster_or_history_keeps_the_copy(void **state)
 {
-    static const char *const words[] = {"not to cluster " OTHER_CLUSTER, "has another history",
+    static const char *const words[] = {"not to cluster fedcba98", "has another history",
                                         "does not have the hash"};
     struct fixture *f = *state;
 

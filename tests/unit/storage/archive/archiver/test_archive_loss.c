@@ -192,15 +192,13 @@ static void a_full_takes_the_place_of_what_no_journal_has(void **state)
 static void a_repository_that_lost_everything_begins_with_a_full(void **state)
 {
     struct archive_fixture *f = *state;
-    struct archive_fixture_objects objects;
     char path[400];
+    char away[400];
 
     archive_some(f);
-    archive_fixture_list(f, &objects);
-    for (size_t i = 0; i < objects.n; i++) { /* The one that it looks for goes last. */
-        (void)snprintf(path, sizeof path, "%s/archive/%s", f->directory, objects.names[i]);
-        assert_int_equal(unlink(path), 0);
-    }
+    (void)snprintf(path, sizeof path, "%s/archive/%s", f->directory, f->cluster_id);
+    (void)snprintf(away, sizeof away, "%s/away", f->directory);
+    assert_int_equal(rename(path, away), 0);
 
     check_all(f, 0);
 }

@@ -109,8 +109,10 @@ static void a_damaged_manifest_is_gone_around(void **state)
     assert_non_null(strstr(f->damage, parsed.full_directory));
 
     archive_fixture_open_archiver(f);
+    archive_fixture_await_new_full(f);
     archive_fixture_go_on(f, 10);
-    status = archive_fixture_ask(f);
+    archive_fixture_catch_up(f);
+    archiver_status(f->archiver, &status);
     assert_string_equal(status.error, "");
     assert_int_equal(status.fulls, 3);
     archive_fixture_close_archiver(f);

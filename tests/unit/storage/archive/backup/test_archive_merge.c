@@ -375,6 +375,7 @@ static void a_delta_that_is_damaged_is_told_and_left_as_it_is(void **state)
     f->options.schedule.merge_ms = MERGE_FIXTURE_RANGE_MS;
     archive_fixture_open_archiver(f);
     assert_true(await_condition(is_all_merged_but_one_or_two, f));
+    archive_fixture_await_new_full(f);
     archive_fixture_go_on(f, 1);
     archive_fixture_catch_up(f);
     archiver_status(f->archiver, &status);
