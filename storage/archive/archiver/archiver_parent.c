@@ -1,28 +1,36 @@
 /* Begins the chain of a restored cluster at the point from which it was restored (parent.h). */
 #include "base/os/log.h"
 #include "storage/archive/archiver/archiver_private.h"
+#include "storage/archive/feed/chain_reader.h"
 #include "storage/machine/machine.h"
 #include "storage/schema/feature.h"
 
-/* STATUS_NOT_FOUND: this repository cannot restore the old cluster up to that point. */
+/* STATUS_NOT_FOUND: this repository cannot restore the old cluster up to that point. A restore from
+ * a copy may have started after a gap. */
 static enum status find_old_chain(struct archiver *archiver, const struct parent *parent,
                                   struct error *error)
 {
-    struct catalog old;
+    struct chain_reader old = {.repository = archiver->repository, .keys = archiver->options.keys};
+    const struct catalog *catalog = &old.catalog;
+    struct chain_position position = {.index = 0};
     enum status status =
-        catalog_load(archiver->repository, parent->old_base, archiver->options.keys, &old, error);
+        catalog_load(old.repository, parent->old_base, old.keys, &old.catalog, error);
     size_t full;
 
     if (status != STATUS_OK) {
         return status;
     }
-    full = catalog_find_full(&old, parent->old_index, UINT64_MAX, UINT64_MAX);
-    if ((full == old.n_fulls && !old.has_parent) ||
-        (old.last_index < parent->old_index &&
-         (full == old.n_fulls || old.fulls[full].index != parent->old_index))) {
-        status = error_set(error, STATUS_NOT_FOUND, "it lacks the old cluster's backups");
+    memcpy(old.base, parent->old_base, sizeof old.base);
+    full = catalog_find_full(catalog, parent->old_index, UINT64_MAX, UINT64_MAX);
+    if (full < catalog->n_fulls || catalog->has_parent) {
+        position.index =
+            full < catalog->n_fulls ? catalog->fulls[full].index : catalog->parent.index;
+        status = chain_reader_follow(&old, &position, error);
     }
-    catalog_close(&old);
+    if (status == STATUS_OK && position.index < parent->old_index) {
+        status = error_set(error, STATUS_NOT_FOUND, "it lacks backups of the old cluster");
+    }
+    catalog_close(&old.catalog);
     return status;
 }
 

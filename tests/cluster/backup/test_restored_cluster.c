@@ -19,7 +19,7 @@ static unsigned port_of(const struct archived_cluster *f)
 }
 
 /* Its full backup takes minutes at the lowest rate. */
-static void fill_and_lose(struct archived_cluster *f, char cluster_id[40])
+static void fill(struct archived_cluster *f, char cluster_id[40])
 {
     const char *directory = f->cluster.directory;
 
@@ -32,15 +32,13 @@ static void fill_and_lose(struct archived_cluster *f, char cluster_id[40])
     assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u archive now", port_of(f)));
     assert_true(command_line_run(&f->cli, "-e 127.0.0.1:%u status -o json", port_of(f)));
     (void)snprintf(cluster_id, 40, "%s", command_line_text(&f->cli, "cluster_id"));
-    cluster_kill_all(&f->cluster);
 }
 
 /* @cluster_id becomes that of the new cluster. */
-static void restore_and_start(struct archived_cluster *f, const char *url, char cluster_id[40])
+static void finish_and_start(struct archived_cluster *f, const char *url, char cluster_id[40])
 {
     struct cluster_node *node = &f->cluster.nodes[0];
 
-    assert_true(remove_tree(node->data_directory));
     assert_true(command_line_run(&f->cli,
                                  "restore '%s' --cluster %s --data-dir %s --name n1 --peer-address "
                                  "127.0.0.1:%u --api-address 127.0.0.1:%u -o json",
@@ -51,6 +49,12 @@ static void restore_and_start(struct archived_cluster *f, const char *url, char 
     node->initial_cluster = f->alone;
     assert_true(cluster_start_node(&f->cluster, 0));
     assert_true(cluster_wait_node_ready(&f->cluster, 0));
+}
+
+static void restore_and_start(struct archived_cluster *f, const char *url, char cluster_id[40])
+{
+    assert_true(remove_tree(f->cluster.nodes[0].data_directory));
+    finish_and_start(f, url, cluster_id);
 }
 
 static void write_and_await(struct archived_cluster *f, const char *key)
@@ -82,7 +86,8 @@ static void its_archived_writes_are_restored(void **state)
     char cluster_id[40];
 
     archived_cluster_need(f);
-    fill_and_lose(f, cluster_id);
+    fill(f, cluster_id);
+    cluster_kill_all(&f->cluster);
     slow_down(f, "--transfer-rate=64K");
     for (unsigned generation = 0; generation < 2; generation++) {
         restore_and_start(f, f->place.url, cluster_id);
@@ -108,7 +113,8 @@ static void in_another_repository_it_warns_until_then(void **state)
     char cluster_id[40];
 
     archived_cluster_need(f);
-    fill_and_lose(f, cluster_id);
+    fill(f, cluster_id);
+    cluster_kill_all(&f->cluster);
     slow_down(f, "--transfer-rate=64K");
     (void)snprintf(f->list, sizeof f->list, "local file://%s/new?shared", f->cluster.directory);
     restore_and_start(f, f->place.url, cluster_id);
@@ -123,6 +129,32 @@ static void in_another_repository_it_warns_until_then(void **state)
     f->passed = true;
 }
 
+static void after_a_gap_in_the_old_chain_it_warns_too(void **state)
+{
+    struct archived_cluster *f = *state;
+    struct cluster_node *node = &f->cluster.nodes[0];
+    char cluster_id[40];
+
+    archived_cluster_need(f);
+    if (f->place.kind != ARCHIVE_PLACE_DIRECTORY) {
+        skip();
+    }
+    fill(f, cluster_id);
+    write_and_await(f, "in-the-gap");
+    write_and_await(f, "after-it");
+    cluster_kill_all(&f->cluster);
+    slow_down(f, "--transfer-rate=64K");
+    assert_true(remove_tree(node->data_directory));
+    assert_true(command_line_run(&f->cli, "restore '%s' --data-dir %s --prepare", f->place.url,
+                                 node->data_directory));
+    assert_true(process_run("/dev/null",
+                            "rm \"$(ls %s/shared/*/cluster/log/* | tail -n 2 | head -n 1)\"",
+                            f->cluster.directory));
+    finish_and_start(f, f->place.url, cluster_id);
+    assert_true(await_condition(warns, f));
+    f->passed = true;
+}
+
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, archived_cluster_setup, archived_cluster_teardown)
 
@@ -130,6 +162,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(its_archived_writes_are_restored),
+        TEST(after_a_gap_in_the_old_chain_it_warns_too),
         TEST(in_another_repository_it_warns_until_then),
     };
 
