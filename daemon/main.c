@@ -256,7 +256,8 @@ static enum status open_parts(const struct options *options, struct process *pro
         .allow_insecure_peers = options->allow_insecure_peers,
         .election_timeout_ms = (unsigned)options->election_timeout_ms,
         .heartbeat_ms = (unsigned)options->heartbeat_ms,
-        .checkpoint_bytes = options->checkpoint_bytes,
+        .checkpoint_bytes = options->checkpoint_bytes != 0 ? options->checkpoint_bytes
+                                                           : process->budget.checkpoint_bytes,
         .free_disk_floor_bytes = options->free_disk_floor_bytes,
         .scrub_interval_s = options->scrub_interval_s,
         .archive = options->archive,

@@ -125,10 +125,11 @@ static const struct setting settings[] = {
      "how long a node waits without a heartbeat from the leader before it starts an election"},
     {"heartbeat", SETTING_DURATION, FIELD(heartbeat_ms), "30ms", 5, 10000, QUANTITY_MS, "TIME",
      "how often an idle leader sends heartbeats"},
-    {"checkpoint-size", SETTING_SIZE, FIELD(checkpoint_bytes), "64M", 1u << 20, 64u << 20, 0,
-     "SIZE",
+    {"checkpoint-size", SETTING_SIZE, FIELD(checkpoint_bytes), NULL, 1u << 20,
+     LIMIT_CHECKPOINT_BYTES, 0, "SIZE",
      "amount of Raft log written between checkpoints, and retained after one; a lower value saves "
-     "memory, but a member that was offline needs a full state transfer sooner"},
+     "memory, but a member that was offline needs a full state transfer sooner. The default rises "
+     "from 16M with 512 MiB of memory to 64M with 2 GiB"},
     {"transfer-rate", SETTING_SIZE, FIELD(transfer_rate_bytes), "64M", 64u << 10, 1ull << 40, 0,
      "SIZE",
      "maximum bytes per second for snapshots, full backups and test restores, and for sending the "

@@ -112,12 +112,15 @@ libstorage_a_SOURCES = \
 	storage/kv/compact.c storage/kv/compact.h \
 	storage/kv/cursor.c \
 	storage/kv/file_format.c \
-	storage/kv/flush.c \
+	storage/kv/flush/flush.c \
+	storage/kv/flush/free_pages.c \
+	storage/kv/flush/gap.c storage/kv/flush/gap.h \
+	storage/kv/flush/paced_writes.c storage/kv/flush/paced_writes.h \
+	storage/kv/flush/throttle.c storage/kv/flush/throttle.h \
+	storage/kv/flush/unflushed.c \
 	storage/kv/front.c \
-	storage/kv/gap.c storage/kv/gap.h \
 	storage/kv/lookup.c \
 	storage/kv/memtable.c storage/kv/memtable.h \
-	storage/kv/paced_writes.c storage/kv/paced_writes.h \
 	storage/kv/page_calls.h \
 	storage/kv/prefetch.c storage/kv/prefetch.h \
 	storage/kv/read_ahead.c storage/kv/read_ahead.h \
@@ -128,7 +131,6 @@ libstorage_a_SOURCES = \
 	storage/kv/scrub/scrub_schedule.c \
 	storage/kv/store.c storage/kv/store.h \
 	storage/kv/store_private.h \
-	storage/kv/throttle.c storage/kv/throttle.h \
 	storage/kv/txn.c \
 	storage/kv/volume.c storage/kv/volume.h \
 	storage/machine/applier.c storage/machine/applier.h \
@@ -277,6 +279,7 @@ unit_tests += \
 	tests/unit/storage/json/test_jsontext \
 	tests/unit/storage/json/test_outline \
 	tests/unit/storage/kv/test_flush_faults \
+	tests/unit/storage/kv/test_flush_pages \
 	tests/unit/storage/kv/test_front \
 	tests/unit/storage/kv/test_gap \
 	tests/unit/storage/kv/test_layers \
@@ -374,6 +377,8 @@ tests_unit_storage_kv_test_flush_faults_LDFLAGS = \
 tests_unit_storage_kv_test_front_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=memtable_next
 tests_unit_storage_machine_test_journal_LDFLAGS = $(FAULTS)
 tests_unit_storage_machine_test_journal_hold_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=files_space
+tests_unit_storage_kv_test_flush_pages_LDFLAGS = \
+	$(AM_LDFLAGS) -Wl,--wrap=madvise,--wrap=usage_memory_limit_bytes
 tests_unit_storage_machine_test_replay_LDFLAGS = \
 	$(AM_LDFLAGS) -Wl,--wrap=mdb_txn_commit,--wrap=usage_memory_limit_bytes
 tests_unit_storage_machine_test_totals_SOURCES = tests/unit/storage/machine/test_totals.c $(FAKE_NODE)

@@ -6,7 +6,10 @@
 #define MOST_KEPT_BYTES  (64u << 20)
 #define LEAST_KEPT_BYTES (1u << 20)
 /* Smaller flushes write the same pages of the tree more often. */
-#define LEAST_FLUSH_PARTS 4u
+#define LEAST_FLUSH_BYTES (48U << 20)
+#define LEAST_FLUSH_PAGES (LIMIT_FLUSH_PAGES / 4)
+/* Each checkpoint forces a flush, and libraft keeps the log of two in memory. */
+#define LEAST_CHECKPOINT_BYTES (16U << 20)
 
 /* Rises evenly from @least at BUDGET_LEAST_BYTES to @most at BUDGET_FULL_BYTES. */
 static uint64_t scale(uint64_t memory_bytes, uint64_t least, uint64_t most)
@@ -30,10 +33,9 @@ struct budget budget_of(uint64_t memory_bytes)
         .answer_bytes = scale(memory_bytes, 2ull * LIMIT_READ_BYTES, LIMIT_LARGE_ANSWERS_BYTES),
         .pending_bytes = scale(memory_bytes, 2ull * LIMIT_COMMAND_BYTES, LIMIT_PENDING_BYTES),
         .apply_bytes = scale(memory_bytes, 2ull * LIMIT_UNEXECUTED_BYTES, LIMIT_APPLY_BYTES),
-        .flush_bytes =
-            scale(memory_bytes, LIMIT_FLUSH_BYTES / LEAST_FLUSH_PARTS, LIMIT_FLUSH_BYTES),
-        .flush_pages =
-            scale(memory_bytes, LIMIT_FLUSH_PAGES / LEAST_FLUSH_PARTS, LIMIT_FLUSH_PAGES),
+        .flush_bytes = scale(memory_bytes, LEAST_FLUSH_BYTES, LIMIT_FLUSH_BYTES),
+        .flush_pages = scale(memory_bytes, LEAST_FLUSH_PAGES, LIMIT_FLUSH_PAGES),
+        .checkpoint_bytes = scale(memory_bytes, LEAST_CHECKPOINT_BYTES, LIMIT_CHECKPOINT_BYTES),
         .kept_bytes = scale(memory_bytes, LEAST_KEPT_BYTES, MOST_KEPT_BYTES),
         .waits_for_large_flush = memory_bytes < BUDGET_FULL_BYTES,
     };

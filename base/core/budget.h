@@ -15,14 +15,15 @@
 #define BUDGET_FULL_BYTES  (2ull << 30)
 
 struct budget {
-    uint64_t body_bytes;    /* At most LIMIT_LARGE_BODIES_BYTES. */
-    uint64_t answer_bytes;  /* At most LIMIT_LARGE_ANSWERS_BYTES. */
-    uint64_t pending_bytes; /* At most LIMIT_PENDING_BYTES. */
-    uint64_t apply_bytes;   /* At most LIMIT_APPLY_BYTES. */
-    uint64_t flush_bytes;   /* At most LIMIT_FLUSH_BYTES. */
-    uint64_t flush_pages;   /* At most LIMIT_FLUSH_PAGES. */
-    uint64_t kept_bytes;    /* Free memory that malloc() keeps for each thread. */
-    /* After an entry that writes more than LIMIT_FLUSH_BYTES, execution waits for its flush. */
+    uint64_t body_bytes;       /* At most LIMIT_LARGE_BODIES_BYTES. */
+    uint64_t answer_bytes;     /* At most LIMIT_LARGE_ANSWERS_BYTES. */
+    uint64_t pending_bytes;    /* At most LIMIT_PENDING_BYTES. */
+    uint64_t apply_bytes;      /* At most LIMIT_APPLY_BYTES. */
+    uint64_t flush_bytes;      /* At most LIMIT_FLUSH_BYTES. */
+    uint64_t flush_pages;      /* At most LIMIT_FLUSH_PAGES. */
+    uint64_t checkpoint_bytes; /* At most LIMIT_CHECKPOINT_BYTES, unless it is configured. */
+    uint64_t kept_bytes;       /* Free memory that malloc() keeps for each thread. */
+    /* After an entry that leaves more than flush_bytes, execution waits for its flush. */
     bool waits_for_large_flush;
 };
 

@@ -105,7 +105,10 @@ static void on_skip(void *data, uint64_t index, uint64_t term)
 
 static void on_need_durable(void *data, uint64_t index)
 {
-    execute(data, new_work(APPLIED_DURABLE, index, 0));
+    struct applied *work = new_work(APPLIED_DURABLE, index, 0);
+
+    work->may_wait = true;
+    execute(data, work);
 }
 
 static void on_needs_state(void *data, uint64_t index)

@@ -406,15 +406,33 @@ enum memtable_found memtable_get(struct memtable *table, struct slice key, uint6
 
 /* --- Writing --- */
 
-/* Each level holds a quarter of the one below (xorshift64: G. Marsaglia, "Xorshift RNGs", 2003). */
+/* xorshift64: G. Marsaglia, "Xorshift RNGs", 2003. */
+static uint64_t draw_bits(struct memtable *table)
+{
+    table->random ^= table->random << 13;
+    table->random ^= table->random >> 7;
+    table->random ^= table->random << 17;
+    return table->random >> 8;
+}
+
+struct memtable_node *memtable_draw(struct memtable *table)
+{
+    const struct hash_table *hashed = atomic_load_explicit(&table->hashed, memory_order_relaxed);
+    struct memtable_node *node = NULL;
+
+    CHECK(table->keys > 0);
+    while (node == NULL) {
+        node = node_in(&hashed->slots[draw_bits(table) & (hashed->n_slots - 1)]);
+    }
+    return node;
+}
+
+/* Each level holds a quarter of the one below. */
 static unsigned draw_height(struct memtable *table)
 {
     unsigned height = 1;
 
-    table->random ^= table->random << 13;
-    table->random ^= table->random >> 7;
-    table->random ^= table->random << 17;
-    for (uint64_t bits = table->random >> 8; height < MAX_HEIGHT && (bits & 3) == 0; bits >>= 2) {
+    for (uint64_t bits = draw_bits(table); height < MAX_HEIGHT && (bits & 3) == 0; bits >>= 2) {
         height++;
     }
     return height;

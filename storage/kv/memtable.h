@@ -54,6 +54,9 @@ size_t memtable_keys(const struct memtable *table);
  * change log. Some of them may not be counted. */
 size_t memtable_successors(const struct memtable *table);
 
+/* The writer only. A random node of a table that has keys. */
+struct memtable_node *memtable_draw(struct memtable *table);
+
 enum memtable_found {
     MEMTABLE_NOTHING, /* The table does not know the record: look below. */
     MEMTABLE_RECORD,

@@ -113,6 +113,13 @@ struct store_unflushed {
 };
 void store_unflushed(struct store *store, struct store_unflushed *unflushed);
 
+/* Correct the estimate of pages by a sample, if it could be above @least_pages. A sample reads up
+ * to 512 leaves, so it is taken only after STORE_SAMPLE_KEYS new keys. The same thread. STATUS_IO,
+ * STATUS_CORRUPT. */
+#define STORE_SAMPLE_KEYS 2048U
+MUST_USE enum status store_sample_pages(struct store *store, size_t least_pages,
+                                        struct error *error);
+
 /* Records added less records deleted since the store was opened. The apply thread. */
 int64_t store_record_balance(const struct store *store);
 

@@ -83,6 +83,12 @@ struct scrub {
     struct scrub_progress progress;
 };
 
+/* The last store_sample_pages() of the active memtable. The writer's. */
+struct page_sample {
+    size_t keys;   /* That the memtable had; 0: there was no sample. */
+    size_t n_last; /* Sampled keys that were the last on their leaf. */
+};
+
 struct store {
     struct store_options options;
     char *directory;
@@ -91,6 +97,7 @@ struct store {
     MDB_dbi records;
     MDB_dbi local;
     struct txn writer;
+    struct page_sample sample;
     struct scrub scrub;
     atomic_bool damaged;
     struct read_ahead read_ahead; /* Only the flushing thread changes it. */
@@ -120,6 +127,10 @@ void store_adjust_read_ahead(struct store *store);
 
 /* store_drop_cache() for the offsets from @from to before @end, which are multiples of a page. */
 void store_drop_range(const struct store *store, size_t from, size_t end);
+
+/* store_drop_range() for the pages that transaction @txnid has freed. The flushing thread. Gives
+ * LMDB's result. */
+int free_pages_drop(struct store *store, size_t txnid);
 
 /* Make the names of the environment's files durable. */
 enum status store_sync_directory(struct store *store, struct error *error);

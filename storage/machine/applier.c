@@ -4,7 +4,7 @@
  * 2. The thread takes all that is queued. It executes each entry, commits, publishes what is
  *    visible, posts the waits that are satisfied, and gives the work back.
  * 3. When enough is unflushed, or it is old enough, or durability is asked for, it freezes that and
- *    wakes the flush thread.
+ *    wakes the flush thread. throttle.h has the delays.
  * 4. The flush thread flushes, and wakes the apply thread, which gives back the work that asked for
  *    durability before the flush began.
  *
@@ -23,16 +23,16 @@
 #include <stdlib.h>
 
 #include "base/core/check.h"
-#include "base/os/clock.h"
 #include "base/core/limits.h"
 #include "base/core/memory.h"
+#include "base/os/clock.h"
 #include "base/os/log.h"
 #include "base/os/thread.h"
 #include "base/os/watchdog.h"
-#include "storage/kv/paced_writes.h"
-#include "storage/machine/rates.h"
+#include "storage/kv/flush/paced_writes.h"
+#include "storage/kv/flush/throttle.h"
 #include "storage/kv/scrub/scrub.h"
-#include "storage/kv/throttle.h"
+#include "storage/machine/rates.h"
 #include "storage/machine/warm_appends.h"
 
 #define MS_NS 1000000u
@@ -84,8 +84,12 @@ struct applier {
     struct applied *current;
     struct maintenance_meter meter;
     struct queue asked;    /* Work that wants durability: for the next flush. */
+    uint64_t asked_ns;     /* When the first of it came. */
+    bool may_wait;         /* All of it. */
     struct queue promised; /* For the flush that runs. */
-    uint64_t flush_due_ns; /* UINT64_MAX: nothing is unflushed. */
+    uint64_t oldest_ns;    /* When the oldest unflushed entry was executed; 0: there is none. */
+    unsigned delay_percent; /* Of the flush delay, for the next flush. */
+    uint64_t flush_due_ns;  /* See plan_flush_ns(). */
     uint64_t flush_began_ns;
     bool is_behind;      /* Execution was slowed down in the flush before. */
     double used;         /* Of the room for what is unflushed, after the last entry. */
@@ -97,11 +101,10 @@ struct applier {
 
 /* All nodes execute the same entries at the same time. If they flushed at the same time too, they
  * would do it against each other, where they share a disk. */
-static uint64_t draw_flush_due_ns(struct applier *applier)
+static void note_oldest_unflushed(struct applier *applier)
 {
-    unsigned percent = 50 + (unsigned)rand_r(&applier->random) % 51;
-
-    return clock_ns() + APPLIER_FLUSH_DELAY_MS * 10000ull * percent;
+    applier->oldest_ns = clock_ns();
+    applier->delay_percent = 50 + (unsigned)rand_r(&applier->random) % 51;
 }
 
 static void lock(struct applier *applier)
@@ -200,22 +203,47 @@ static void give_back(struct applier *applier, struct queue *queue)
 }
 
 /* How much of the room for what is unflushed is used; 1 and more: all of it. */
-static double used_room(struct applier *applier)
+static double used_room(const struct applier *applier, const struct store_unflushed *unflushed)
 {
-    struct store_unflushed unflushed;
-    double bytes;
-    double pages;
+    double bytes = (double)unflushed->bytes / (double)applier->options.budget.flush_bytes;
+    double pages = (double)unflushed->pages / (double)applier->options.budget.flush_pages;
 
-    store_unflushed(applier->options.store, &unflushed);
-    bytes = (double)unflushed.bytes / (double)applier->options.budget.flush_bytes;
-    pages = (double)unflushed.pages / (double)applier->options.budget.flush_pages;
     return bytes > pages ? bytes : pages;
+}
+
+/* The pages are sampled only when their estimate would slow execution down or start a flush. */
+static void measure_unflushed(struct applier *applier, struct store_unflushed *unflushed)
+{
+    double least_pages = THROTTLE_FROM * (double)applier->options.budget.flush_pages;
+    struct error error;
+
+    if (store_sample_pages(applier->options.store, (size_t)least_pages, &error) != STATUS_OK) {
+        fail(applier, &error);
+    }
+    store_unflushed(applier->options.store, unflushed);
+}
+
+/* When the next flush begins, unless the room fills first. UINT64_MAX: there is nothing to do. */
+static uint64_t plan_flush_ns(const struct applier *applier, uint64_t pages)
+{
+    uint64_t due_ns = UINT64_MAX;
+
+    if (applier->oldest_ns != 0) {
+        due_ns = applier->oldest_ns +
+                 throttle_flush_delay_ms(pages) * MS_NS / 100 * applier->delay_percent;
+    }
+    if (!queue_is_empty(&applier->asked)) {
+        uint64_t delay_ms = applier->may_wait ? throttle_checkpoint_delay_ms(pages) : 0;
+        uint64_t asked_ns = applier->asked_ns + delay_ms * MS_NS;
+
+        due_ns = asked_ns < due_ns ? asked_ns : due_ns;
+    }
+    return due_ns;
 }
 
 static bool flush_is_due(const struct applier *applier)
 {
-    return !queue_is_empty(&applier->asked) || clock_ns() >= applier->flush_due_ns ||
-           applier->used >= THROTTLE_AIM;
+    return clock_ns() >= applier->flush_due_ns || applier->used >= THROTTLE_AIM;
 }
 
 /* Freeze what is unflushed and have it flushed. Nothing is being flushed. */
@@ -228,6 +256,7 @@ static void start_flush(struct applier *applier)
         fail(applier, &error);
         return;
     }
+    applier->oldest_ns = 0;
     applier->flush_due_ns = UINT64_MAX;
     applier->flush_began_ns = clock_ns();
     applier->used = 0;
@@ -291,21 +320,30 @@ static void slow_down(struct applier *applier, double added)
 
 /* A flush holds its records twice, in the memtable and in LMDB's dirty pages. Where memory is
  * short, the next large transaction must not add a third copy. */
-static bool is_flush_too_large(struct applier *applier)
+static bool is_flush_too_large(const struct applier *applier,
+                               const struct store_unflushed *unflushed)
 {
-    struct store_unflushed unflushed;
+    const struct budget *budget = &applier->options.budget;
 
-    store_unflushed(applier->options.store, &unflushed);
-    return applier->options.budget.waits_for_large_flush && unflushed.bytes > LIMIT_FLUSH_BYTES;
+    return budget->waits_for_large_flush && unflushed->bytes > budget->flush_bytes;
 }
 
 /* Start a flush if one is due; wait for the one that runs if it is due even so. */
 static void keep_flushing(struct applier *applier)
 {
-    double used = used_room(applier);
-    double added = used - applier->used;
+    struct store_unflushed unflushed;
+    double used;
+    double added;
     bool is_flushing;
 
+    if (applier->failed) {
+        finish_flush(applier);
+        return;
+    }
+    measure_unflushed(applier, &unflushed);
+    applier->flush_due_ns = plan_flush_ns(applier, unflushed.pages);
+    used = used_room(applier, &unflushed);
+    added = used - applier->used;
     finish_flush(applier);
     lock(applier);
     is_flushing = applier->is_flushing;
@@ -325,10 +363,8 @@ static void keep_flushing(struct applier *applier)
         wait_for_flush(applier);
     }
     if (!applier->failed) {
-        bool is_too_large = is_flush_too_large(applier);
-
         start_flush(applier);
-        if (is_too_large) {
+        if (is_flush_too_large(applier, &unflushed)) {
             wait_for_flush(applier);
         }
     }
@@ -516,8 +552,8 @@ static void run_one(struct applier *applier, struct applied *work)
         }
     }
     if (!applier->failed) {
-        if (applier->flush_due_ns == UINT64_MAX) {
-            applier->flush_due_ns = draw_flush_due_ns(applier);
+        if (applier->oldest_ns == 0) {
+            note_oldest_unflushed(applier);
         }
         work->state_index = machine_applied_index(applier->machine);
         machine_state_hash(applier->machine, work->state_hash);
@@ -536,6 +572,11 @@ static void ask_for_durability(struct applier *applier, struct applied *work)
 {
     CHECK(applier->failed || machine_applied_index(applier->machine) >= work->index);
     machine_set_stored(applier->machine, work->stored);
+    if (queue_is_empty(&applier->asked)) {
+        applier->asked_ns = clock_ns();
+        applier->may_wait = true;
+    }
+    applier->may_wait = applier->may_wait && work->may_wait;
     queue_push(&applier->asked, &work->link);
 }
 

@@ -17,10 +17,6 @@
 #include "storage/machine/machine.h"
 #include "storage/machine/maintenance_meter.h"
 
-/* A flush begins when the oldest that is unflushed is so old, if not before (limits.h). The longer
- * it waits, the more records share the pages that it writes; a start after a crash takes longer. */
-#define APPLIER_FLUSH_DELAY_MS 8000u
-
 struct applier;
 struct rates;
 
@@ -37,6 +33,7 @@ struct applied {
     uint64_t index;
     uint64_t term;
     uint64_t stored;     /* The highest index in this node's own log on disk. */
+    bool may_wait;       /* APPLIED_DURABLE: a flush that is due within seconds will do. */
     struct buffer entry; /* Owned; APPLIED_ENTRY only. */
     /* Filled in: what is executed now, which is more if this was executed before, and the hash of
      * the state (txn_state_hash()). 0: not known. */

@@ -15,8 +15,8 @@
 #include "base/os/usage.h"
 
 #define LOOK_ENTRIES 64u /* After so many, as it takes a commit. */
-/* A larger flush writes fewer pages for each entry, and cloud disks limit those writes. */
-#define ALONE_FACTOR 4u
+/* Beside a running node, a replay gets this part of the memory for flushes. */
+#define SHARED_PARTS 4U
 
 struct replay {
     struct store *store;
@@ -124,9 +124,9 @@ enum status replay_open(struct store *store, enum replay_source source, struct r
     opened->store = store;
     opened->source = source;
     opened->budget = budget_of(usage_memory_limit_bytes(""));
-    if (source == REPLAY_ARCHIVE_ALONE) {
-        opened->budget.flush_bytes *= ALONE_FACTOR;
-        opened->budget.flush_pages *= ALONE_FACTOR;
+    if (source != REPLAY_ARCHIVE_ALONE) {
+        opened->budget.flush_bytes /= SHARED_PARTS;
+        opened->budget.flush_pages /= SHARED_PARTS;
     }
     CHECK(pthread_mutex_init(&opened->mutex, NULL) == 0);
     CHECK(pthread_cond_init(&opened->changed, NULL) == 0);
@@ -161,9 +161,12 @@ static enum status see_whether_full(struct replay *replay, bool *is_full, struct
     replay->n_not_looked = 0;
     status = machine_commit(replay->machine, error);
     if (status == STATUS_OK) {
+        status = store_sample_pages(replay->store, replay->budget.flush_pages, error);
+    }
+    if (status == STATUS_OK) {
         store_unflushed(replay->store, &unflushed);
         *is_full = unflushed.bytes >= replay->budget.flush_bytes ||
-                   unflushed.pages >= replay->budget.flush_pages / 2;
+                   unflushed.pages >= replay->budget.flush_pages;
     }
     return status;
 }

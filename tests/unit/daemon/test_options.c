@@ -270,7 +270,7 @@ static void waits_and_the_checkpoint_size_have_defaults_and_ranges(void **state)
     assert_int_equal(f->options.receive_timeout_s, 10);
     assert_int_equal(f->options.send_timeout_s, 30);
     assert_int_equal(f->options.reload_interval_s, 10);
-    assert_int_equal(f->options.checkpoint_bytes, 64 << 20);
+    assert_int_equal(f->options.checkpoint_bytes, 0); /* The budget of memory decides. */
     for (size_t i = 0; i < sizeof ranges / sizeof *ranges; i++) {
         for (size_t k = 1; k <= 4; k++) {
             assert_int_equal(parse(f, "--name", "n1", ranges[i][0], ranges[i][k], NULL),

@@ -13,7 +13,7 @@
 static uint64_t sum_of(struct budget budget)
 {
     return budget.body_bytes + budget.answer_bytes + budget.pending_bytes + budget.apply_bytes +
-           budget.flush_bytes + budget.kept_bytes;
+           budget.flush_bytes + 2 * budget.checkpoint_bytes + budget.kept_bytes;
 }
 
 static void with_enough_memory_the_limits_are_the_largest(void **state)
@@ -30,6 +30,7 @@ static void with_enough_memory_the_limits_are_the_largest(void **state)
         assert_int_equal(budget.apply_bytes, LIMIT_APPLY_BYTES);
         assert_int_equal(budget.flush_bytes, LIMIT_FLUSH_BYTES);
         assert_int_equal(budget.flush_pages, LIMIT_FLUSH_PAGES);
+        assert_int_equal(budget.checkpoint_bytes, LIMIT_CHECKPOINT_BYTES);
         assert_false(budget.waits_for_large_flush);
     }
 }
@@ -44,6 +45,7 @@ static void without_memory_each_limit_still_holds_the_largest_request(void **sta
     assert_true(budget.pending_bytes >= LIMIT_FRAME_BYTES);
     assert_true(budget.apply_bytes >= LIMIT_UNEXECUTED_BYTES + LIMIT_COMMAND_BYTES);
     assert_true(budget.flush_bytes >= LIMIT_COMMAND_BYTES);
+    assert_true(budget.checkpoint_bytes >= LIMIT_COMMAND_BYTES);
 }
 
 static void the_limits_grow_with_the_memory_and_by_less(void **state)

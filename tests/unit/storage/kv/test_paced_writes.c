@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "base/os/files.h"
-#include "storage/kv/paced_writes.h"
+#include "storage/kv/flush/paced_writes.h"
 #include "storage/kv/store.h"
 #include "tests/lib/base/scratch.h"
 #include "tests/lib/storage/state.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "storage/kv/throttle.h"
+#include "storage/kv/flush/throttle.h"
 
 #define MS    1000000ull
 #define ENTRY 0.002 /* Of the room. */
@@ -91,6 +91,24 @@ static void no_rest_is_longer_than_a_tenth_of_a_second(void **state)
     assert_int_equal(throttle_rest_ns(0.5, 1.5, MS, 60000 * MS, 0), 100 * MS);
 }
 
+static void a_flush_waits_longer_the_more_it_writes(void **state)
+{
+    (void)state;
+    assert_int_equal(throttle_flush_delay_ms(0), 8000);
+    assert_int_equal(throttle_flush_delay_ms(2000), 8000);
+    assert_int_equal(throttle_flush_delay_ms(2001), 8004);
+    assert_int_equal(throttle_flush_delay_ms(14999), 59996);
+    assert_int_equal(throttle_flush_delay_ms(15001), 60000);
+}
+
+static void a_checkpoint_waits_only_for_a_large_flush(void **state)
+{
+    (void)state;
+    assert_int_equal(throttle_checkpoint_delay_ms(0), 0);
+    assert_int_equal(throttle_checkpoint_delay_ms(7999), 7999);
+    assert_int_equal(throttle_checkpoint_delay_ms(8001), 8000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -101,6 +119,8 @@ int main(void)
         cmocka_unit_test(the_first_flush_is_waited_for_as_well),
         cmocka_unit_test(entries_that_come_slowly_enough_need_no_rest),
         cmocka_unit_test(no_rest_is_longer_than_a_tenth_of_a_second),
+        cmocka_unit_test(a_flush_waits_longer_the_more_it_writes),
+        cmocka_unit_test(a_checkpoint_waits_only_for_a_large_flush),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

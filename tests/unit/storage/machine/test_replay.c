@@ -19,7 +19,9 @@
 
 #define TERM       3u
 #define LARGE      (LIMIT_ITEM_BYTES - 1000)
-#define N_LARGE    (LIMIT_FLUSH_BYTES / LIMIT_ITEM_BYTES) /* More than one flush. */
+#define N_LARGE                                                                                    \
+    (LIMIT_FLUSH_BYTES / 4 / LIMIT_ITEM_BYTES) /* More than one flush beside a node.               \
+                                                */
 #define KEYS_BYTES 16u
 
 /* --- A disk that is full: linked with --wrap for LMDB's commit --- */

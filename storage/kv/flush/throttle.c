@@ -1,8 +1,27 @@
-#include "storage/kv/throttle.h"
+#include "storage/kv/flush/throttle.h"
 
 #define LEAST_ROOM 0.01 /* The last of it is not shared out more finely. */
 /* Whoever waits for execution is to notice as little as possible. */
 #define LONGEST_REST_NS 100e6
+
+#define LEAST_DELAY_MS 8000U
+#define MOST_DELAY_MS  60000U
+#define MS_PER_PAGE    4U /* 250 requests per second are a small part of any disk. */
+
+uint64_t throttle_flush_delay_ms(uint64_t pages)
+{
+    const uint64_t delay_ms = pages * MS_PER_PAGE;
+
+    if (delay_ms < LEAST_DELAY_MS) {
+        return LEAST_DELAY_MS;
+    }
+    return delay_ms < MOST_DELAY_MS ? delay_ms : MOST_DELAY_MS;
+}
+
+uint64_t throttle_checkpoint_delay_ms(uint64_t pages)
+{
+    return pages < LEAST_DELAY_MS ? pages : LEAST_DELAY_MS; /* A millisecond for each. */
+}
 
 uint64_t throttle_rest_ns(double added, double used, uint64_t took_ns, uint64_t flush_ns,
                           uint64_t expected_ns)

@@ -5,6 +5,7 @@
  * 2. store_flush() writes the frozen records in the order of their keys, with the facts, in one
  *    LMDB transaction, and LMDB syncs it.
  * 3. The frozen memtable leaves the layers; the last reader that still looks into it releases it.
+ * 4. If the state exceeds memory, the pages that the flush has freed leave the page cache.
  *
  * What can go wrong: LMDB cannot write (full, I/O). Then LMDB's transaction is gone as a whole, the
  * file holds the state of the flush before, and the process must stop. */
@@ -12,8 +13,9 @@
 
 #include "base/core/buffer.h"
 #include "base/core/check.h"
+#include "base/core/memory.h"
 #include "base/core/mutation.h"
-#include "storage/kv/gap.h"
+#include "storage/kv/flush/gap.h"
 #include "storage/kv/record.h"
 #include "storage/kv/row_format.h"
 #include "storage/kv/store_private.h"
@@ -79,24 +81,6 @@ enum status store_load_state(struct store *store, MDB_txn *mdb, struct state *st
 
 /* --- Freezing --- */
 
-/* Records whose keys come in a row share pages. Any other one may have a page to itself. */
-#define SUCCESSORS_PER_PAGE 8u
-
-void store_unflushed(struct store *store, struct store_unflushed *unflushed)
-{
-    size_t successors;
-
-    CHECK(!store->writer.is_active);
-    CHECK(pthread_mutex_lock(&store->mutex) == 0);
-    successors = memtable_successors(store->layers.active);
-    unflushed->bytes = memtable_bytes(store->layers.active);
-    unflushed->records = memtable_keys(store->layers.active);
-    unflushed->pages = unflushed->records - successors + successors / SUCCESSORS_PER_PAGE;
-    unflushed->is_empty = !store->has_unflushed;
-    unflushed->is_flushing = store->layers.frozen != NULL;
-    CHECK(pthread_mutex_unlock(&store->mutex) == 0);
-}
-
 void store_freeze(struct store *store)
 {
     struct memtable *next = memtable_new();
@@ -105,6 +89,7 @@ void store_freeze(struct store *store)
     CHECK(pthread_mutex_lock(&store->mutex) == 0);
     CHECK(store->has_unflushed);
     CHECK(store->layers.frozen == NULL);
+    store->sample = (struct page_sample){.keys = 0};
     store->layers.frozen = store->layers.active;
     store->layers.active = next;
     store->frozen_state = store->layers.state;
@@ -197,6 +182,16 @@ static int write_layer(struct store *store, MDB_txn *mdb, struct memtable *table
     return rv != 0 ? rv : store_save_state(store, mdb, &store->frozen_state);
 }
 
+/* The old copies of the pages that transaction @txnid rewrote, and free memory that malloc() keeps,
+ * would displace live pages. */
+static enum status make_room_in_cache(struct store *store, size_t txnid, struct error *error)
+{
+    const int rv = free_pages_drop(store, txnid);
+
+    memory_release_unused();
+    return rv == 0 ? STATUS_OK : store_fail(store, rv, "read from store", error);
+}
+
 enum status store_flush(struct store *store, struct error *error)
 {
     struct memtable *table = store->layers.frozen; /* Only this thread makes it NULL. */
@@ -232,5 +227,5 @@ enum status store_flush(struct store *store, struct error *error)
     store_check_invariants(store);
     CHECK(pthread_mutex_unlock(&store->mutex) == 0);
     memtable_unref(table);
-    return STATUS_OK;
+    return store_exceeds_memory(store) ? make_room_in_cache(store, txnid, error) : STATUS_OK;
 }

@@ -2,7 +2,7 @@
 #undef _FILE_OFFSET_BITS
 #undef _TIME_BITS
 
-#include "storage/kv/paced_writes.h"
+#include "storage/kv/flush/paced_writes.h"
 
 #include <fcntl.h>
 #include <stdbool.h>

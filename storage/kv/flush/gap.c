@@ -1,4 +1,4 @@
-#include "storage/kv/gap.h"
+#include "storage/kv/flush/gap.h"
 
 #include "storage/kv/store_private.h"
 
