@@ -1,8 +1,9 @@
-/* 1. cold_history_read() submits a job, unless the same page was read recently.
+/* 1. cold_reads_add() submits a job for each page, unless the same page was read recently.
  * 2. touch() reads the session and its events on a thread of the warmer, and discards them.
- * 3. on_warm() starts the ordinary read on the api thread.
+ * 3. After the last job, on_warm() starts the ordinary read on the api thread.
  *
- * If the warmer is full, the ordinary read starts immediately and may wait for the disk. */
+ * If the warmer is full, the ordinary read does not wait for that page, and may wait for the disk.
+ */
 #include "api/data/cold_history.h"
 
 #include <stdlib.h>
@@ -14,12 +15,17 @@
 #include "base/os/clock.h"
 #include "storage/machine/warmer.h"
 
+struct cold_reads {
+    struct request *request;
+    reads_serve_cb serve;
+    unsigned n_pending; /* Jobs, and one more until cold_reads_finish(). */
+};
+
 struct history_job {
     struct warmer_job base;
     struct message message;
     struct api_thread *thread;
-    struct request *request; /* Only the api thread uses it. */
-    reads_serve_cb serve;
+    struct cold_reads *reads; /* Only the api thread uses it. */
 
     struct buffer ns;
     struct buffer session_id;
@@ -74,7 +80,7 @@ static void on_warm(struct message *message)
     struct history_job *job = CONTAINER_OF(message, struct history_job, message);
 
     job->thread->outstanding--;
-    consistency_read(job->request, job->serve);
+    cold_reads_finish(job->reads);
     free_job(job);
 }
 
@@ -91,17 +97,17 @@ static uint64_t hash_page(const struct request *request, const struct history_ra
     return XXH3_64bits_withSeed(query->position.data, query->position.size, hash);
 }
 
-static bool submit(struct request *request, const struct history_range *range,
-                   const struct page_query *query, reads_serve_cb serve)
+static void submit(struct cold_reads *reads, const struct history_range *range,
+                   const struct page_query *query)
 {
+    const struct request *request = reads->request;
     struct history_job *job = memory_new(sizeof *job);
 
     *job = (struct history_job){
         .base = {.touch = touch, .on_done = on_touched, .size_bytes = sizeof *job},
         .message.deliver = on_warm,
         .thread = request->thread,
-        .request = request,
-        .serve = serve,
+        .reads = reads,
         .after_seq = range->after_seq,
         .before_seq = range->before_seq,
         .order = query->order,
@@ -112,20 +118,39 @@ static bool submit(struct request *request, const struct history_range *range,
     buffer_append_slice(&job->position, buffer_slice(&query->position));
     if (!warmer_submit(request->thread->warmer, &job->base)) {
         free_job(job);
-        return false;
+        return;
     }
     request->thread->outstanding++;
-    return true;
+    reads->n_pending++;
 }
 
-void cold_history_read(struct request *request, const struct history_range *range,
-                       const struct page_query *query, reads_serve_cb serve)
+struct cold_reads *cold_reads_begin(struct request *request, reads_serve_cb serve)
 {
-    const struct api_thread *thread = request->thread;
+    struct cold_reads *reads;
 
-    if (!store_exceeds_memory(thread->store) ||
-        warmer_note_use(thread->warmer, hash_page(request, range, query), clock_ms()) ||
-        !submit(request, range, query, serve)) {
+    if (!store_exceeds_memory(request->thread->store)) {
         consistency_read(request, serve);
+        return NULL;
+    }
+    reads = memory_new(sizeof *reads);
+    *reads = (struct cold_reads){.request = request, .serve = serve, .n_pending = 1};
+    return reads;
+}
+
+void cold_reads_add(struct cold_reads *reads, const struct history_range *range,
+                    const struct page_query *query)
+{
+    const struct request *request = reads->request;
+
+    if (!warmer_note_use(request->thread->warmer, hash_page(request, range, query), clock_ms())) {
+        submit(reads, range, query);
+    }
+}
+
+void cold_reads_finish(struct cold_reads *reads)
+{
+    if (--reads->n_pending == 0) {
+        consistency_read(reads->request, reads->serve);
+        free(reads);
     }
 }

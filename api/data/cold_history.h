@@ -1,4 +1,4 @@
-/* Keeps the disk reads for a page of events off the event loop (storage/machine/warmer.h). */
+/* Keeps the disk reads for pages of events off the event loop (storage/machine/warmer.h). */
 #ifndef HOLDFAST_API_COLD_HISTORY_H
 #define HOLDFAST_API_COLD_HISTORY_H
 
@@ -11,9 +11,20 @@ struct history_range {
     uint64_t before_seq;
 };
 
-/* Like consistency_read(), but first has the page read from disk if it may not be cached.
- * @range and @query are copied. */
-void cold_history_read(struct request *request, const struct history_range *range,
-                       const struct page_query *query, reads_serve_cb serve);
+/* The pages that one request will read. */
+struct cold_reads;
+
+/* Like consistency_read(), but first has the pages read from disk that may not be cached. Gives
+ * NULL if the state fits in memory, and the read has begun. Otherwise the caller adds the pages,
+ * and finishes. */
+struct cold_reads *cold_reads_begin(struct request *request, reads_serve_cb serve);
+/* @range and @query are copied. */
+void cold_reads_add(struct cold_reads *reads, const struct history_range *range,
+                    const struct page_query *query);
+/* Takes @reads. */
+void cold_reads_finish(struct cold_reads *reads);
+
+/* Add the page that @request, a GET of events in a transaction, asks for (events.c). */
+void events_add_cold_read(struct cold_reads *reads, struct request *request);
 
 #endif

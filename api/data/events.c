@@ -191,8 +191,25 @@ static void answer_list(struct request *request, struct view *view, void *data)
 static void start_list(struct request *request, void *data)
 {
     const struct event_list *list = data;
+    struct cold_reads *reads = cold_reads_begin(request, events_list_from);
 
-    cold_history_read(request, &list->range, &list->query, events_list_from);
+    if (reads != NULL) {
+        cold_reads_add(reads, &list->range, &list->query);
+        cold_reads_finish(reads);
+    }
+}
+
+void events_add_cold_read(struct cold_reads *reads, struct request *request)
+{
+    struct event_list list = {0};
+    struct input input;
+
+    input_init(&input, request);
+    if (read_list(&input, &list) == STATUS_OK) { /* Otherwise the read itself is refused later. */
+        cold_reads_add(reads, &list.range, &list.query);
+    }
+    buffer_close(&list.query.position);
+    input_close(&input);
 }
 
 void events_list_from(struct request *request, struct view *view)

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 
 #include "api/access/access.h"
+#include "api/data/cold_history.h"
 #include "api/data/handlers.h"
 #include "api/data/transaction_reads.h"
 #include "api/dispatch/router.h"
 #include "api/dispatch/write.h"
 #include "api/input/conditions.h"
-#include "api/input/consistency.h"
 #include "api/input/fields.h"
 #include "api/input/params.h"
 #include "api/thread/context.h"
@@ -440,6 +440,22 @@ static void close_transaction(struct transaction *transaction)
     free(transaction->operations);
 }
 
+static void start_reads(struct request *request, const struct transaction *transaction,
+                        reads_serve_cb serve)
+{
+    struct cold_reads *reads = cold_reads_begin(request, serve);
+
+    if (reads == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < transaction->n_steps; i++) {
+        if (transaction->reads[i].serve == events_list_from) {
+            events_add_cold_read(reads, transaction->reads[i].request);
+        }
+    }
+    cold_reads_finish(reads);
+}
+
 /* Once for a transaction that writes. For one that reads, twice: when it comes, with @view NULL,
  * and when it may look. */
 static void run(struct request *request, struct view *view)
@@ -462,7 +478,7 @@ static void run(struct request *request, struct view *view)
             write_command(&input, &command, WRITE_ANSWER_RESULTS);
         }
     } else if (view == NULL) {
-        consistency_read(request, run);
+        start_reads(request, &transaction, run);
     } else {
         transaction_reads_answer(request, view, transaction.reads, transaction.n_steps);
     }

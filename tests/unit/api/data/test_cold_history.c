@@ -66,6 +66,25 @@ static void the_api_thread_does_not_wait_for_cold_events(void **state)
     read_cold(f, EVENTS "?order=desc&limit=200&before_seq=300");
 }
 
+static void nor_does_it_wait_for_those_of_a_transaction(void **state)
+{
+    static const char body[] =
+        "{\"ops\":[{\"method\":\"GET\",\"path\":\"sessions/s/events?limit=200\"},"
+        "{\"method\":\"GET\",\"path\":\"sessions/none/events\"},"
+        "{\"method\":\"GET\",\"path\":\"sessions/s\"},"
+        "{\"method\":\"GET\",\"path\":\"sessions/s/events?order=desc&limit=200\"}]}";
+    struct api_fixture *f = *state;
+    uint64_t faults;
+
+    store_drop_cache(f->thread.store);
+    faults = usage_thread_major_faults();
+    api_expect(f, "POST", NS "/transactions", "", body, 200, "{\"status\":404}");
+    assert_in_range(usage_thread_major_faults() - faults, 0, 6);
+    api_expect(f, "POST", NS "/transactions", "",
+               "{\"ops\":[{\"method\":\"GET\",\"path\":\"sessions/s/events?limit=0\"}]}", 400,
+               "\"op\":0");
+}
+
 static void a_repeated_read_gets_the_same_page_immediately(void **state)
 {
     static const char target[] = EVENTS "?consistency=stale";
@@ -99,6 +118,7 @@ int main(void)
 #define TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(the_api_thread_does_not_wait_for_cold_events),
+        TEST(nor_does_it_wait_for_those_of_a_transaction),
         TEST(a_repeated_read_gets_the_same_page_immediately),
         TEST(errors_are_those_of_an_ordinary_read),
     };
