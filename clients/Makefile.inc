@@ -23,6 +23,7 @@ client_tests = \
 	clients/typescript/test/chat-turn.test.js \
 	clients/typescript/test/conformance.test.js \
 	clients/typescript/test/drafts.test.js \
+	clients/typescript/test/histories.test.js \
 	clients/typescript/test/hooks.test.js \
 	clients/typescript/test/lock.test.js \
 	clients/typescript/test/step-property.test.js \

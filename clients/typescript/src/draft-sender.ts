@@ -4,7 +4,7 @@ import { describeProblem, shortTypeOf } from './attempts.js'
 import { call, errorOf, targetOf } from './call.js'
 import type { Caller } from './caller.js'
 import type { Cluster } from './cluster.js'
-import { Aborted, HoldfastError, OutcomeUnknown, Unavailable, isInvalidRequest } from './errors.js'
+import { Aborted, HoldfastError, isInvalidRequest, isUnserved } from './errors.js'
 import type { Operation } from './operation.js'
 import { UPGRADE_CHECK_MS, after, now } from './time.js'
 import type { Problem } from './types.js'
@@ -28,13 +28,24 @@ export interface DraftSource {
   isWanted(): boolean
   /** The JSON members `from` and `parts`. */
   encode(): string
-  /** Called once for each `enqueue()`. No error means success. */
+  /** Called once for each `begin()` or `enqueue()`. No error means success. */
   settle(error?: unknown): void
   /** Called instead of `settle()` if the draft is no longer wanted. */
   skip(): void
 }
 
-export const isUnserved = (error: unknown): boolean => error instanceof Unavailable || error instanceof OutcomeUnknown
+/** Drafts, oldest first, in groups that may share a request. The groups take turns. */
+type Groups = Map<unknown, Set<DraftSource>>
+
+function addTo(groups: Groups, group: unknown, draft: DraftSource): void {
+  groups.set(group, (groups.get(group) ?? new Set<DraftSource>()).add(draft))
+}
+
+function soon({ caller }: DraftSource, callback: () => void): void {
+  if (caller)
+    after(0, callback) // An async token function can answer first.
+  else void Promise.resolve().then(callback)
+}
 
 const senders = new WeakMap<Cluster, DraftSender>()
 
@@ -42,8 +53,12 @@ export class DraftSender {
   readonly #cluster: Cluster
   /** For the next round. */
   #waiting: DraftSource[] = []
-  /** Of earlier rounds, oldest first, in groups that may share a request. The groups take turns. */
-  readonly #due = new Map<unknown, Set<DraftSource>>()
+  /** For the end of this turn of the event loop. */
+  #beginning: DraftSource[] = []
+  /** Of earlier rounds. */
+  readonly #due: Groups = new Map()
+  /** First parts, which go before those. */
+  readonly #urgent: Groups = new Map()
   #requests = 0
   #round_at = -Infinity
   #unbatched_until = -Infinity
@@ -58,35 +73,42 @@ export class DraftSender {
     return sender
   }
 
+  /** Somebody is waiting for the first parts of a draft, so they do not wait for a round. */
+  begin(draft: DraftSource): void {
+    if (this.#beginning.push(draft) > 1) return
+    if (this.#waiting.length === 0 && now() >= this.#round_at + INTERVAL_MS) this.#round_at = now()
+    soon(draft, () => {
+      for (const first of this.#beginning) addTo(this.#urgent, first.caller?.group, first)
+      this.#beginning = []
+      this.#sendDue()
+    })
+  }
+
   enqueue(draft: DraftSource): void {
     if (this.#waiting.push(draft) > 1) return
     const time = now()
     this.#round_at = Math.max(this.#round_at + INTERVAL_MS, time)
     if (this.#round_at > time) after(this.#round_at - time, () => this.#beginRound())
-    else if (draft.caller)
-      after(0, () => this.#beginRound()) // An async token function can answer first.
-    else void Promise.resolve().then(() => this.#beginRound())
+    else soon(draft, () => this.#beginRound())
   }
 
   #beginRound(): void {
     // Small delays of the timer do not add up. After a long one, the process is busy and must not try to catch up.
     if (now() - this.#round_at > INTERVAL_MS / 2) this.#round_at = now()
-    for (const draft of this.#waiting) this.#makeDue(draft, draft.caller?.group)
+    for (const draft of this.#waiting) addTo(this.#due, draft.caller?.group, draft)
     this.#waiting = []
     this.#sendDue()
   }
 
-  #makeDue(draft: DraftSource, group: unknown): void {
-    this.#due.set(group, (this.#due.get(group) ?? new Set<DraftSource>()).add(draft))
-  }
-
   #sendDue(): void {
-    for (const [group, due] of this.#due) {
-      if (this.#requests === MOST_REQUESTS) return
-      const [drafts, contents] = this.#takeBatch(due)
-      this.#due.delete(group)
-      if (due.size > 0) this.#due.set(group, due) // The loop reaches it again.
-      this.#startRequest(drafts, contents)
+    for (const groups of [this.#urgent, this.#due]) {
+      for (const [group, due] of groups) {
+        if (this.#requests === MOST_REQUESTS) return
+        const [drafts, contents] = this.#takeBatch(due)
+        groups.delete(group)
+        if (due.size > 0) groups.set(group, due) // The loop reaches it again.
+        this.#startRequest(drafts, contents)
+      }
     }
   }
 
@@ -164,7 +186,7 @@ export class DraftSender {
   /** The batch has failed as a whole. If a draft fails alone too, it reports the cause. */
   #sendSeparately(drafts: DraftSource[], isRouteServed: boolean): void {
     if (!isRouteServed) this.#unbatched_until = now() + UPGRADE_CHECK_MS
-    for (const draft of drafts) this.#makeDue(draft, draft)
+    for (const draft of drafts) addTo(this.#due, draft, draft)
   }
 
   #errorOf({ request }: DraftSource, result: Partial<Problem>): HoldfastError {

@@ -1,8 +1,8 @@
 import * as is from './arguments.js'
 import { Caller } from './caller.js'
 import type { Cluster, Scope } from './cluster.js'
-import { DraftSender, isUnserved, type DraftSource } from './draft-sender.js'
-import { Fenced, HoldfastError } from './errors.js'
+import { DraftSender, type DraftSource } from './draft-sender.js'
+import { Fenced, HoldfastError, isUnserved } from './errors.js'
 import { repeatable, write, type Operation } from './operation.js'
 import { now } from './time.js'
 
@@ -106,7 +106,8 @@ class Upload implements DraftSource {
     if (this.#isEnqueued || !this.isWanted()) return
     this.#isEnqueued = true
     if (this.#cluster.hasTokenFunction) this.caller ??= new Caller(this.#cluster.askForToken)
-    this.#sender.enqueue(this)
+    if (this.#sent === undefined) this.#sender.begin(this)
+    else this.#sender.enqueue(this)
   }
 
   #fail(error: unknown): void {

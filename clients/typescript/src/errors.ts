@@ -145,3 +145,5 @@ export function messageOf(error: unknown): string {
   if (typeof code === 'string') return code
   return typeof error === 'object' && error !== null ? Object.prototype.toString.call(error) : String(error)
 }
+
+export const isUnserved = (error: unknown): boolean => error instanceof Unavailable || error instanceof OutcomeUnknown

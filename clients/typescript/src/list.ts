@@ -1,7 +1,7 @@
 import * as is from './arguments.js'
 import { bodyOf, type SendOptions } from './call.js'
 import type { Scope } from './cluster.js'
-import { read, type Query } from './operation.js'
+import { read, type Operation, type Query } from './operation.js'
 import type { Order, ReadOptions } from './types.js'
 
 export interface ListOptions extends ReadOptions {
@@ -28,11 +28,12 @@ export class List<Row, Extra = unknown> implements AsyncIterable<Row> {
     options: ListOptions & Pick<SendOptions, 'background'>,
     convert = (row: object): Row => row as Row,
     isWanted: (row: Row) => boolean = () => true,
+    send: <Body>(scope: Scope, operation: Operation, options: SendOptions) => Promise<Body> = bodyOf,
   ) {
     const { signal, deadline_ms, consistency, min_revision, background, ...query } = options
     this.#page = async (cursor) => {
       const operation = read(path, { ...(query as Query), cursor })
-      const page = await bodyOf<Page<object> & Extra>(scope, operation, {
+      const page = await send<Page<object> & Extra>(scope, operation, {
         signal,
         deadline_ms,
         consistency,

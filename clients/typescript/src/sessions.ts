@@ -12,6 +12,7 @@ import type { Scope } from './cluster.js'
 import { Draft, type DraftOptions } from './draft.js'
 import { unlessAbsent } from './errors.js'
 import { followSession, type FollowOptions, type SessionFrame } from './follow.js'
+import { Histories } from './histories.js'
 import { LIST, List, type ListOptions } from './list.js'
 import { repeatable, write } from './operation.js'
 import type {
@@ -125,7 +126,7 @@ export class Sessions {
   /** The log, the oldest event first. Reading it throws `NotFound` if the session does not exist. */
   events<Data = unknown>(id: SessionId, options: EventFilters = {}): List<SessionEvent<Data>, { last_seq: number }> {
     checkEventFilters(options, 'options')
-    return new List(this.#scope, `${pathOf('sessions', id)}/events`, options)
+    return new List(this.#scope, `${pathOf('sessions', id)}/events`, options, undefined, undefined, Histories.read)
   }
 
   /** Removes the events after this number. */

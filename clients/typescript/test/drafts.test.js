@@ -56,7 +56,24 @@ test('16 requests of 256 drafts are in flight, and later drafts collect their pa
   add('b')
   await fake.answer(BATCH, results(...Array(256).fill(OK)))
   assert.equal(fake.requests.length, 16)
-  assert.deepEqual(contents(fake.requests.at(-1))[0], ['s4096', 0, 'a', 'b'])
+  assert.match(fake.requests.at(-1).line, /s4096\/drafts/)
+  assert.deepEqual(fake.requests.at(-1).body, { from: 0, parts: ['a', 'b'] })
+})
+
+test('the first parts of a draft wait neither for a round nor behind other drafts', async (t) => {
+  const { fake, add } = begin(t, 17 * 256)
+  for (let i = 0; i < 17; i++) await fake.answer(BATCH, results(...Array(256).fill(OK)))
+  add('b')
+  await fake.tick(10)
+  fake.hf.sessions.draft('early').add('a')
+  await fake.answer(/early\/drafts/)
+  await fake.expectNo()
+
+  await fake.tick(40)
+  fake.hf.sessions.draft('late').add('a')
+  await fake.expectNo(/late/)
+  await fake.answer(BATCH, results(...Array(256).fill(OK)))
+  await fake.take(/late\/drafts/)
 })
 
 test('large parts are spread over several batches', async (t) => {
