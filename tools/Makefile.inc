@@ -5,6 +5,9 @@ noinst_PROGRAMS = tools/compare/bench-delivery tools/compare/bench-floor tools/c
 if HAVE_NGHTTP2
 noinst_PROGRAMS += tools/compare/bench-etcd
 endif
+if HAVE_FUSE
+noinst_PROGRAMS += tools/compare/bench-volume
+endif
 
 EXTRA_DIST += \
 	tools/README.md \
@@ -140,6 +143,9 @@ tools_compare_bench_etcd_CFLAGS = $(AM_CFLAGS) $(NGHTTP2_CFLAGS)
 tools_compare_bench_etcd_LDADD = libtools.a libbase.a $(NGHTTP2_LIBS) -lm
 tools_compare_bench_floor_SOURCES = tools/compare/bench-floor.c
 tools_compare_bench_floor_LDADD = libbase.a
+tools_compare_bench_volume_SOURCES = tools/compare/bench-volume.c
+tools_compare_bench_volume_CFLAGS = $(AM_CFLAGS) $(FUSE_CFLAGS)
+tools_compare_bench_volume_LDADD = libbase.a $(FUSE_LIBS)
 tools_compare_bench_wan_SOURCES = \
 	tools/compare/wan/line.c tools/compare/wan/line.h \
 	tools/compare/wan/main.c \

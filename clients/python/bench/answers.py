@@ -14,6 +14,7 @@ from holdfast_client import AsyncHoldfast, AsyncTask
 TOKEN_MS = 20
 
 counts = {"connections": 0, "failures": 0}
+started_at: dict[str | None, float] = {}
 
 
 class FailureCounter(logging.Handler):
@@ -29,6 +30,7 @@ def count_connection(event: str, _arguments: tuple[object, ...]) -> None:
 
 
 async def answer(task: AsyncTask) -> None:
+    started_at[task.session_id] = 1000 * time.monotonic()
     await task.client.sessions.events(task.session_id, order="desc", limit=20).page()
     draft = task.draft()
     began = round(1000 * time.monotonic())
@@ -51,7 +53,7 @@ async def main(endpoints: str, concurrency: int) -> None:
     )
     serving = asyncio.create_task(worker.serve())
     await asyncio.to_thread(sys.stdin.read)
-    print(json.dumps(counts))
+    print(json.dumps({**counts, "started_at": started_at}))
     worker.close()
     await serving
 

@@ -3,21 +3,28 @@
 import argparse
 import signal
 import sys
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 
-from .cgroups import Disk, Group, Unavailable
+from .cgroups import Group, Unavailable
 from .holdfast import Holdfast
-from .model import COLD_CLIENTS, TURN_CLIENTS, Model
+from .model import COLD_CLIENTS, Machine, Model
 from .postgres import Postgres
 from .programs import Failed
 from .table import Table, say
+from .volume import Volume, make_mounts_private
+
+SPARE_VOLUME_BYTES = 16 << 30  # For logs, and for what the turns add.
 
 COMPARISON_NOTES = """\
 One server each, with the same sessions and events. Every measurement starts with an empty page
 cache. Backups go to the server's own disk. Holdfast's is compressed, and for a large state includes
-a test restore; PostgreSQL's is a plain pg_basebackup. A restore or a new member has limits of its
-own, and ends when the server is ready."""
+a test restore; PostgreSQL's is a plain pg_basebackup. A restore or a new member has a machine of
+its own, and ends when the server is ready. Chat turns run without an archive, and their rounds
+follow each other after a warm-up."""
+VARIANTS_NOTES = """\
+Each row changes one thing in the chat turns of one node. With three nodes, the requests are per
+node."""
 AGING_NOTES = """\
 Three times, a tenth of the sessions expired and was replaced by new ones. The first full backup
 was made without limits, and is not included."""
@@ -33,16 +40,23 @@ def measure(system: Holdfast | Postgres, part: str) -> dict[str, float]:
         return {"restore, s": system.restore().seconds}
     if part == "join":
         return {"new member, s": system.join().seconds}
-    if part == "reads":
-        cold, cached = system.reads()
-        return {
-            f"cold histories/s, {COLD_CLIENTS} clients": cold.per_s,
-            "cold history, p99, ms": cold.p99_ms,
-            "cached read beside them, p50, ms": cached.p50_ms,
-            "cached read beside them, p99, ms": cached.p99_ms,
-        }
-    turns = system.turns()
-    return {f"turns/s, {TURN_CLIENTS} clients": turns.per_s, "turn, p99, ms": turns.p99_ms}
+    cold, cached = system.reads()
+    return {
+        f"cold histories/s, {COLD_CLIENTS} clients": cold.per_s,
+        "cold history, p99, ms": cold.p99_ms,
+        "cached read beside them, p50, ms": cached.p50_ms,
+        "cached read beside them, p99, ms": cached.p99_ms,
+    }
+
+
+def measure_writes(system: Holdfast | Postgres, model: Model, part: str, table: Table) -> None:
+    prefix = f"{model.memory_bytes >> 20} MiB: "
+    if part == "turns":
+        for turns in system.turns(model):
+            table.add(system.title, {prefix + row: value for row, value in turns.figures().items()})
+    elif isinstance(system, Holdfast):
+        for seconds in system.starts_after_kill(model):
+            table.add(system.title, {f"{prefix}start after SIGKILL, s": seconds})
 
 
 def compare(model: Model, options: argparse.Namespace, parts: list[str]) -> None:
@@ -50,18 +64,46 @@ def compare(model: Model, options: argparse.Namespace, parts: list[str]) -> None
     say("filling Holdfast")
     holdfast = Holdfast(model, options.size)
     systems: list[Holdfast | Postgres] = [holdfast]
+    if options.earlier:
+        say("filling the earlier build")
+        systems.append(Holdfast(model, options.size, earlier=Path(options.earlier)))
     if options.postgres == "true":
         say("filling PostgreSQL")
         systems.append(Postgres(model, len(holdfast.history.ids)))
     for system in systems:
         table.add(system.title, {"state, GB": system.state_bytes / 1e9})
     for part in parts:
-        for system in systems * options.rounds:
-            table.add(system.title, measure(system, part))
+        if part not in ("turns", "kill"):
+            for system in systems * model.rounds:
+                table.add(system.title, measure(system, part))
+            continue
+        for memory_bytes in options.memory:
+            with model.with_memory(memory_bytes) as sized:
+                for system in systems:
+                    measure_writes(system, sized, part, table)
     table.show([system.title for system in systems])
     print(COMPARISON_NOTES)
     for system in systems:
         system.close()
+
+
+def compare_variants(model: Model, options: argparse.Namespace) -> None:
+    table = Table()
+    say("filling Holdfast")
+    node = Holdfast(model, options.size)
+    variants = {
+        "a local archive": node.turns(model, archive="local"),
+        "three nodes": node.turns(model, is_cluster=True),
+        "random idempotency keys": node.turns(model, "--random-keys"),
+        "tasks retained for a day": node.turns(model, "--task-retention=1d"),
+    }
+    for variant, rounds in variants.items():
+        for turns in rounds:
+            for column, value in turns.figures().items():
+                table.add(column, {variant: value})
+    node.close()
+    table.show(list(turns.figures()), has_ratios=False)
+    print(VARIANTS_NOTES)
 
 
 def compare_aged_sizes(model: Model, options: argparse.Namespace) -> None:
@@ -71,7 +113,7 @@ def compare_aged_sizes(model: Model, options: argparse.Namespace) -> None:
         node = Holdfast(model, size_bytes, is_aged=True)
         size_gb = node.state_bytes / 1e9
         table.add(column, {"aged state, GB": size_gb})
-        for name, run in [("full backup", node.backup), ("restore", node.restore)] * options.rounds:
+        for name, run in [("full backup", node.backup), ("restore", node.restore)] * model.rounds:
             job = run()
             figures = {
                 f"{name}, s per GB": job.seconds / size_gb,
@@ -88,9 +130,10 @@ def compare_prepared_sizes(model: Model, options: argparse.Namespace) -> None:
     for column, size_bytes in ("an eighth", options.size // 8), ("full size", options.size):
         say(f"{column}: filling")
         node = Holdfast(model, size_bytes)
-        n_turns = node.prepare_and_continue(options.turns)
+        with model.unlimited():
+            n_turns = node.prepare_and_continue(options.turns)
         table.add(column, {"state, GB": node.state_bytes / 1e9, "turns to replay": n_turns})
-        for _ in range(options.rounds):
+        for _ in range(model.rounds):
             job = node.finish_prepared()
             figures = {
                 "finishing a prepared restore, s": job.seconds,
@@ -107,39 +150,53 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     for flag in "--build", "--work":
         parser.add_argument(flag, required=True, type=lambda text: Path(text).resolve())
-    for flag in "--size", "--memory", "--iops", "--disk-rate", "--rounds", "--seconds", "--turns":
+    for flag in "--size", "--iops", "--disk-rate", "--rounds", "--seconds", "--warmup", "--turns":
         parser.add_argument(flag, required=True, type=int)
-    for flag in "--parts", "--postgres", "--transfer-rate":
+    for flag in "--parts", "--postgres", "--earlier", "--transfer-rate":
         parser.add_argument(flag, required=True)
-    parser.add_argument("--ports", required=True, type=int, nargs=4)
+    for flag in "--memory", "--ports":
+        parser.add_argument(flag, required=True, type=int, nargs="+")
     return parser.parse_args()
+
+
+def create_machines(options: argparse.Namespace, stack: ExitStack) -> list[Machine]:
+    make_mounts_private()
+    options.work.chmod(0o711)  # For the user postgres.
+    machines = []
+    for name in "first", "second", "third":
+        group = stack.enter_context(closing(Group(name, options.memory[0])))
+        volume = Volume(options.build, options.work / name, 9 * options.size + SPARE_VOLUME_BYTES)
+        stack.callback(volume.close)
+        machines.append(Machine(volume, group))
+    return machines
 
 
 def main() -> None:
     options = parse_arguments()
     parts = options.parts.split(",")
-    disk = Disk(options.work, options.iops, options.disk_rate)
-    with (
-        closing(Group("first", options.memory, disk)) as first,
-        closing(Group("second", options.memory, disk)) as second,
-    ):
+    with ExitStack() as stack:
         model = Model(
             build=options.build,
-            work=options.work,
             ports=options.ports,
+            rounds=options.rounds,
             seconds=options.seconds,
+            warmup_s=options.warmup,
             transfer_rate=options.transfer_rate,
-            memory_bytes=options.memory,
-            first=first,
-            second=second,
+            memory_bytes=options.memory[0],
+            iops=options.iops,
+            bytes_per_s=options.disk_rate,
+            machines=create_machines(options, stack),
         )
         print(
-            f"Each server has {options.memory >> 20} MiB, {disk.iops or 'unlimited'} IOPS and "
-            f"{disk.bytes_per_s / 1e6 or 'unlimited'} MB/s; --transfer-rate is "
-            f"{model.transfer_rate}. Rounds: {options.rounds}, shown as median (range)."
+            f"Each server has {model.memory_bytes >> 20} MiB, unless a row says otherwise, and "
+            f"{model.iops or 'unlimited'} IOPS and {model.bytes_per_s / 1e6 or 'unlimited'} MB/s "
+            f"for reads and writes together; --transfer-rate is {model.transfer_rate}. "
+            f"Rounds: {model.rounds}, shown as median (range)."
         )
-        if compared := [part for part in parts if part not in ("aging", "prepared")]:
+        if compared := [part for part in parts if part not in ("variants", "aging", "prepared")]:
             compare(model, options, compared)
+        if "variants" in parts:
+            compare_variants(model, options)
         if "aging" in parts:
             compare_aged_sizes(model, options)
         if "prepared" in parts:

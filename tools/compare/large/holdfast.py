@@ -4,8 +4,11 @@ import contextlib
 import json
 import random
 import shutil
+import signal
 import time
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from .api import NAMESPACE, Api
 from .cgroups import Group, evict
@@ -22,15 +25,17 @@ from .model import (
 )
 from .programs import PATIENCE_S, Command, Failed, run, serving
 from .table import say
+from .turns import Round, steady_rounds
 
 REPLAYED_TURNS_PER_S = 2000  # While they are written.
 
 
 class Node:
-    def __init__(self, model: Model, number: int) -> None:
+    def __init__(self, model: Model, build: Path, title: str, number: int) -> None:
         self._model = model
+        self._build = build
         self.name = f"n{number}"
-        self.directory = model.work / self.name
+        self.directory = model.machines[number - 1].volume.path / title
         self.api = Api(self.directory)
         self.address = f"127.0.0.1:{model.ports[2 * number - 2]}"
         self.peer_address = f"127.0.0.1:{model.ports[2 * number - 1]}"
@@ -41,27 +46,37 @@ class Node:
             f"--peer-address={self.peer_address}",
         ]
 
-    def running(self, group: Group | None, *flags: str) -> contextlib.AbstractContextManager[None]:
+    def running(
+        self, group: Group | None, *flags: str, stop: signal.Signals = signal.SIGINT
+    ) -> contextlib.AbstractContextManager[None]:
         """Without a group, the node runs as fast as it can."""
         rate = self._model.transfer_rate if group else "2G"
         settings = [*self.identity, "--archive-local-space=0", f"--transfer-rate={rate}", *flags]
-        command: Command = [self._model.build / "holdfastd", *settings]
-        return serving(command, group, self.directory.with_suffix(".log"), self.api.is_ready)
+        command: Command = [self._build / "holdfastd", *settings]
+        return serving(command, group, self.directory.with_suffix(".log"), self.api.is_ready, stop)
 
     def administer(self, *arguments: str) -> None:
-        run([self._model.build / "holdfast", "-e", self.directory, f"-t{PATIENCE_S}s", *arguments])
+        run([self._build / "holdfast", "-e", self.directory, f"-t{PATIENCE_S}s", *arguments])
 
 
 class Holdfast:
-    title = "Holdfast"
-
-    def __init__(self, model: Model, size_bytes: int, *, is_aged: bool = False) -> None:
+    def __init__(
+        self, model: Model, size_bytes: int, *, is_aged: bool = False, earlier: Path | None = None
+    ) -> None:
         """Store the history and make the first full backup, without limits."""
+        self.title = "earlier" if earlier else "Holdfast"
         self._model = model
-        self._node, self._other = Node(model, 1), Node(model, 2)
-        self._prepared = model.work / "prepared"
+        self._build = earlier or model.build
+        self._nodes = [Node(model, self._build, self.title, number) for number in (1, 2, 3)]
+        self._node, self._other = self._nodes[:2]
+        self._first, self._second = (machine.group for machine in model.machines[:2])
+        self._prepared = self._other.directory.with_name("prepared")
         self._url = f"file://{self._node.directory}/archive"
         self.history = History(model.build, FEW_ACTIVE_SESSIONS if is_aged else ACTIVE_SESSIONS)
+        with model.unlimited():
+            self._fill(size_bytes, is_aged)
+
+    def _fill(self, size_bytes: int, is_aged: bool) -> None:
         node = self._node
         with node.running(None, "--archive=none", f"--initial-cluster=n1={node.peer_address}"):
             fill(node.api, self.history, size_bytes)
@@ -85,15 +100,16 @@ class Holdfast:
 
     def _cold_node(self) -> contextlib.AbstractContextManager[None]:
         evict(self._node.directory)
-        return self._node.running(self._model.first)
+        return self._node.running(self._first)
 
     def _bench(self, *flags: str) -> str:
         common = [f"--endpoint={self._node.address}", "--warmup=0", "--output=json"]
         return run([self._model.build / "holdfast-bench", *common, *flags])
 
-    def _load(self, *flags: str) -> Load:
-        report = json.loads(self._bench(f"--duration={self._model.seconds}", *flags))
-        return Load(report["rate_per_s"], report["latency_ms"]["p50"], report["latency_ms"]["p99"])
+    def _load(self, seconds: int, *flags: str) -> Load:
+        report = json.loads(self._bench(f"--duration={seconds}", *flags))
+        latency = report["latency_ms"]
+        return Load(latency["count"], report["rate_per_s"], latency["p50"], latency["p99"])
 
     def _check_copy(self) -> None:
         n_events = self._other.api.get(f"{NAMESPACE}/stats")["events"]
@@ -104,16 +120,16 @@ class Holdfast:
         with self._cold_node():
             # An unchanged state would need no new backup.
             self._node.api.request("PUT", f"{NAMESPACE}/items/changed", str(time.time()))
-            with measured(self._model.first) as job:
+            with measured(self._first) as job:
                 self._node.administer("archive", "now")
         return job
 
     def restore(self) -> Job:
-        group, url = self._model.second, self._url
+        group, url = self._second, self._url
         evict(self._node.directory)
         with contextlib.ExitStack() as stack:
             with measured(group) as job:
-                run([self._model.build / "holdfast", "restore", url, *self._other.identity], group)
+                run([self._build / "holdfast", "restore", url, *self._other.identity], group)
                 stack.enter_context(self._other.running(group, "--archive=none"))
             self._check_copy()
         shutil.rmtree(self._other.directory)
@@ -121,7 +137,7 @@ class Holdfast:
 
     def prepare_and_continue(self, n_turns: int) -> int:
         """Prepare a restore, and then archive about so many turns. Returns their number."""
-        node, program = self._node, self._model.build / "holdfast"
+        node, program = self._node, self._build / "holdfast"
         run([program, "restore", self._url, f"--data-dir={self._prepared}", "--prepare"])
         fulls = set(node.directory.glob("archive/*/*/full/*"))
         with node.running(None, "--archive-interval=1"):
@@ -141,15 +157,16 @@ class Holdfast:
         return int(json.loads(report)["latency_ms"]["count"])
 
     def finish_prepared(self) -> Job:
-        shutil.copytree(self._prepared, self._other.directory)
+        with self._model.unlimited():
+            shutil.copytree(self._prepared, self._other.directory)
         evict(self._other.directory)
         return self.restore()
 
     def join(self) -> Job:
         flags = [f"--join=http://{self._node.address}", "--role=standby", "--archive=none"]
         with self._cold_node(), contextlib.ExitStack() as stack:
-            with measured(self._model.second) as job:
-                stack.enter_context(self._other.running(self._model.second, *flags))
+            with measured(self._second) as job:
+                stack.enter_context(self._other.running(self._second, *flags))
             self._check_copy()
             self._node.administer("member", "remove", self._other.name)
         shutil.rmtree(self._other.directory)
@@ -171,10 +188,63 @@ class Holdfast:
             self._node.api.request("GET", f"{NAMESPACE}/items?values=true")
             start = time.monotonic()
             clients = pool.map(self._read_histories, [start + self._model.seconds] * COLD_CLIENTS)
-            cached = self._load("--workload=get", "--keys=1", *pace)
+            cached = self._load(self._model.seconds, "--workload=get", "--keys=1", *pace)
             cold_ms = [latency for client in clients for latency in client]
             return Load.of(cold_ms, len(cold_ms) / (time.monotonic() - start)), cached
 
-    def turns(self) -> Load:
-        with self._cold_node():
-            return self._load("--workload=turns", f"--connections={TURN_CLIENTS}")
+    @contextlib.contextmanager
+    def _discarding_changes(self) -> Iterator[None]:
+        """After the block, there is only the first node, with the data that it had before."""
+        kept = self._node.directory.with_suffix(".kept")
+        with self._model.unlimited():
+            run(["cp", "-a", self._node.directory, kept])
+        evict(kept)
+        yield
+        with self._model.unlimited():
+            for node in self._nodes:
+                if node.directory.exists():
+                    shutil.rmtree(node.directory)
+            kept.rename(self._node.directory)
+
+    def _add_voters(self) -> None:
+        with self._model.unlimited(), contextlib.ExitStack() as stack:
+            stack.enter_context(self._node.running(None, "--archive=none"))
+            for node in self._nodes[1:]:
+                join = f"--join=http://{self._node.address}"
+                stack.enter_context(node.running(None, "--archive=none", join))
+            while any(m["role"] != "voter" for m in self._node.api.get("/v1/cluster")["members"]):
+                time.sleep(0.2)
+
+    def turns(
+        self, model: Model, *load_flags: str, archive: str = "none", is_cluster: bool = False
+    ) -> Iterator[Round]:
+        nodes = self._nodes if is_cluster else [self._node]
+        machines = model.machines[: len(nodes)]
+        flags = ["--workload=turns", f"--connections={TURN_CLIENTS}", *load_flags]
+        flags += [f"--endpoint={node.address}" for node in nodes[1:]]
+        with self._discarding_changes(), contextlib.ExitStack() as stack:
+            if is_cluster:
+                self._add_voters()
+            # No node is ready without a majority, and each ends with the thread that started it.
+            pool = stack.enter_context(ThreadPoolExecutor(len(nodes)))
+            servers = []
+            for node, machine in zip(nodes, machines, strict=True):
+                evict(node.directory)
+                servers.append(node.running(machine.group, f"--archive={archive}"))
+            list(pool.map(stack.enter_context, servers))
+            yield from steady_rounds(model, machines, lambda seconds: self._load(seconds, *flags))
+
+    def starts_after_kill(self, model: Model) -> Iterator[float]:
+        """Seconds until a read succeeds, after a SIGKILL at the end of a load of chat turns."""
+        node, group = self._node, model.machines[0].group
+        with self._discarding_changes():
+            for number in range(model.rounds + 1):
+                evict(node.directory)
+                start = time.monotonic()
+                with node.running(group, "--archive=none", stop=signal.SIGKILL):
+                    node.api.get(f"{NAMESPACE}/stats")
+                    if number > 0:
+                        yield time.monotonic() - start
+                    if number < model.rounds:
+                        flags = ["--workload=turns", f"--connections={TURN_CLIENTS}"]
+                        self._load(model.seconds, *flags)

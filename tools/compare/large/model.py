@@ -8,6 +8,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from .cgroups import Group
+from .programs import run
+from .volume import Volume
 
 COLD_CLIENTS = 16
 CACHED_CLIENTS = 4
@@ -16,15 +18,48 @@ TURN_CLIENTS = 64
 
 
 @dataclasses.dataclass(frozen=True)
+class Machine:
+    volume: Volume
+    group: Group
+
+
+@dataclasses.dataclass(frozen=True)
 class Model:
     build: Path
-    work: Path
     ports: list[int]  # Two for each machine.
+    rounds: int
     seconds: int  # The duration of each load.
+    warmup_s: int  # Before the rounds of chat turns.
     transfer_rate: str
     memory_bytes: int
-    first: Group  # The machine of the server.
-    second: Group  # The machine of a restored server or a new member.
+    iops: int
+    bytes_per_s: int
+    # The server has the first. A restored server or a new member has the second.
+    machines: list[Machine]
+
+    def limit_volumes(self) -> None:
+        for machine in self.machines:
+            machine.volume.limit(self.iops, self.bytes_per_s)
+
+    @contextlib.contextmanager
+    def unlimited(self) -> Iterator[None]:
+        """For preparations. What they write is on the volumes before the limits return."""
+        for machine in self.machines:
+            machine.volume.limit(0, 0)
+        yield
+        run(["sync", "--file-system", *(machine.volume.path for machine in self.machines)])
+        self.limit_volumes()
+
+    @contextlib.contextmanager
+    def with_memory(self, memory_bytes: int) -> Iterator["Model"]:
+        """The same volumes, on machines with so much memory."""
+        with contextlib.ExitStack() as stack:
+            machines = []
+            for machine in self.machines:
+                group = Group(f"{machine.volume.path.name}-again", memory_bytes)
+                stack.callback(group.close)
+                machines.append(Machine(machine.volume, group))
+            yield dataclasses.replace(self, memory_bytes=memory_bytes, machines=machines)
 
 
 @dataclasses.dataclass
@@ -37,14 +72,15 @@ class Job:
 
 @dataclasses.dataclass(frozen=True)
 class Load:
+    count: int
     per_s: float
     p50_ms: float
     p99_ms: float
 
     @classmethod
     def of(cls, latencies_ms: list[float], per_s: float) -> "Load":
-        ordered = sorted(latencies_ms)
-        return cls(per_s, ordered[len(ordered) // 2], ordered[len(ordered) * 99 // 100])
+        ordered, n = sorted(latencies_ms), len(latencies_ms)
+        return cls(n, per_s, ordered[n // 2], ordered[n * 99 // 100])
 
 
 @contextlib.contextmanager

@@ -21,6 +21,7 @@ from .model import (
 )
 from .postgres_server import PostgresServer, program
 from .programs import Failed, command_line, run
+from .turns import Round, steady_rounds
 
 TURNS = Path(__file__).resolve().parent.parent / "turns"
 TEXTS = 1024
@@ -43,19 +44,34 @@ def _event_rows(history: History, n_sessions: int) -> Iterator[str]:
                 yield f"{number + 1}\t{last_seq[number]}\t{kind}\t{data}\n"
 
 
+def _buffers(model: Model) -> str:
+    return f"shared_buffers={model.memory_bytes // 4 >> 20}MB"
+
+
 class Postgres:
     def __init__(self, model: Model, n_sessions: int) -> None:
         """Store the history and make the first backup, without limits."""
         self._model = model
         self._n_sessions = n_sessions
-        self._home = model.work / "postgres"
+        self._home = model.machines[0].volume.path / "postgres"
+        self._first, self._second = (machine.group for machine in model.machines[:2])
         self._backup = self._home / "backup"
+        self._logs = self._home.parent.with_name("pgbench")  # Not on a volume.
+        self._logs.mkdir()
+        shutil.chown(self._logs, "postgres")
         self._server = server = PostgresServer(self._home / "primary", model.ports[0])
-        self._other = PostgresServer(self._home / "copy", model.ports[2])
-        server.create()
+        other_home = model.machines[1].volume.path / "postgres"
+        self._other = PostgresServer(other_home / "copy", model.ports[2])
+        with model.unlimited():
+            server.create()
+            self._other.create_parent()
+            self._prepare()
+
+    def _prepare(self) -> None:
+        model, server = self._model, self._server
         with (server.directory / "postgresql.conf").open("a") as settings:
             settings.write((TURNS / "postgresql.conf").read_text())
-            settings.write(f"ssl = off\nshared_buffers = {model.memory_bytes // 4 >> 20}MB\n")
+            settings.write(f"ssl = off\n{_buffers(model)}\n")
         with server.running(None, "--fsync=off"):
             self._fill(History(model.build))
             self._base_backup(self._backup, None)
@@ -64,6 +80,7 @@ class Postgres:
 
     def close(self) -> None:
         shutil.rmtree(self._home)
+        shutil.rmtree(self._other.directory.parent)
 
     def _copy(self, columns: str, rows: Iterable[str]) -> None:
         command = command_line(self._server.psql(f"COPY {columns} FROM STDIN"))
@@ -83,19 +100,19 @@ class Postgres:
 
     def _cold_server(self) -> contextlib.AbstractContextManager[None]:
         evict(self._server.directory)
-        return self._server.running(self._model.first)
+        return self._server.running(self._first)
 
     def _base_backup(self, target: Path, group: Group | None, *flags: str) -> None:
         source = ["-d", self._server.url, "--checkpoint=fast"]
         run([*program("pg_basebackup"), *source, "-D", target, *flags], group)
 
-    def _load(self, name: str, script: str, *flags: str) -> Load:
-        path = self._home / f"{name}.sql"
+    def _load(self, name: str, script: str, seconds: int, *flags: str) -> Load:
+        path = self._logs / f"{name}.sql"
         path.write_text(script)
         path.chmod(0o644)
-        common = ["-n", "-Mprepared", f"-T{self._model.seconds}", "-l", f"--log-prefix={path}"]
+        common = ["-n", "-Mprepared", f"-T{seconds}", "-l", f"--log-prefix={path}"]
         report = run([*program("pgbench"), *common, "-f", path, *flags, self._server.url])
-        (log,) = self._home.glob(f"{path.name}.*")
+        (log,) = self._logs.glob(f"{path.name}.*")
         latencies_ms = [int(line.split()[2]) / 1000 for line in log.read_text().splitlines()]
         log.unlink()
         if not latencies_ms:
@@ -104,13 +121,13 @@ class Postgres:
 
     def backup(self) -> Job:
         shutil.rmtree(self._backup)
-        with self._cold_server(), measured(self._model.first) as job:
-            self._base_backup(self._backup, self._model.first)
+        with self._cold_server(), measured(self._first) as job:
+            self._base_backup(self._backup, self._first)
         return job
 
     def restore(self) -> Job:
         """The server syncs the copied files before its recovery."""
-        group = self._model.second
+        group = self._second
         evict(self._backup)
         with contextlib.ExitStack() as stack, measured(group) as job:
             run(["cp", "-a", "--reflink=never", self._backup, self._other.directory], group)
@@ -119,7 +136,7 @@ class Postgres:
         return job
 
     def join(self) -> Job:
-        group = self._model.second
+        group = self._second
         with self._cold_server(), contextlib.ExitStack() as stack, measured(group) as job:
             self._base_backup(self._other.directory, group, "--write-recovery-conf")
             stack.enter_context(self._other.running(group))
@@ -127,15 +144,25 @@ class Postgres:
         return job
 
     def reads(self) -> tuple[Load, Load]:
+        seconds = self._model.seconds
         pace = [f"-c{CACHED_CLIENTS}", f"--rate={CACHED_READS_PER_S}"]
         flags = [f"-c{COLD_CLIENTS}", f"-Dsessions={self._n_sessions}"]
         with self._cold_server(), ThreadPoolExecutor(1) as pool:
             self._server.ask(READ_CACHED)
-            cached = pool.submit(self._load, "cached", READ_CACHED, *pace)
-            return self._load("cold", READ_HISTORY, *flags), cached.result()
+            cached = pool.submit(self._load, "cached", READ_CACHED, seconds, *pace)
+            return self._load("cold", READ_HISTORY, seconds, *flags), cached.result()
 
-    def turns(self) -> Load:
+    def _turns(self, seconds: int) -> Load:
         flags = [f"-c{TURN_CLIENTS}", f"-Dclients={TURN_CLIENTS}", f"-Dtexts={TEXTS}", "-Dn=0"]
-        with self._cold_server():
-            sessions = f"-Dsessions={self._server.ask('SELECT count(*) FROM sessions')}"
-            return self._load("turn", (TURNS / "turn.sql").read_text(), sessions, *flags)
+        script = (TURNS / "turn.sql").read_text()
+        with ThreadPoolExecutor(1) as pool:
+            expiry = pool.submit(self._load, "expire", (TURNS / "expire.sql").read_text(), seconds)
+            load = self._load("turn", script, seconds, f"-Dsessions={self._n_sessions}", *flags)
+            expiry.result()
+        self._n_sessions += load.count // 10  # See turn.sql. Counting them would read them all.
+        return load
+
+    def turns(self, model: Model) -> Iterator[Round]:
+        evict(self._server.directory)
+        with self._server.running(model.machines[0].group, f"--{_buffers(model)}"):
+            yield from steady_rounds(model, model.machines[:1], self._turns)

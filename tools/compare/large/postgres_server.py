@@ -25,13 +25,17 @@ class PostgresServer:
         self.url = f"postgres://bench@127.0.0.1:{port}/postgres"
         self._port = port
 
-    def create(self) -> None:
-        """Create the data directory and its parent, which then belongs to the server's user."""
+    def create_parent(self) -> None:
+        """Create the parent of the data directory, for the server's user."""
         home = self.directory.parent
         home.mkdir()
         if os.getuid() == 0:
             home.parent.chmod(0o711)
             shutil.chown(home, "postgres")
+
+    def create(self) -> None:
+        """Create the data directory and its parent."""
+        self.create_parent()
         flags = ["-U", "bench", "-A", "trust", "-E", "UTF8", "--locale=C", "--data-checksums"]
         run([*program("initdb"), "-D", self.directory, "--no-sync", *flags])
 

@@ -34,9 +34,13 @@ def run(command: Command, group: Group | None = None) -> str:
 
 @contextlib.contextmanager
 def serving(
-    command: Command, group: Group | None, log: Path, is_ready: Callable[[], bool]
+    command: Command,
+    group: Group | None,
+    log: Path,
+    is_ready: Callable[[], bool],
+    stop: signal.Signals = signal.SIGINT,
 ) -> Iterator[None]:
-    """Start a server, wait until it is ready, and stop it with SIGINT after the block."""
+    """Start a server, wait until it is ready, and send it `stop` after the block."""
     with log.open("w") as output:
         server = subprocess.Popen(
             command_line(command, group), stderr=output, cwd="/", start_new_session=True
@@ -53,5 +57,5 @@ def serving(
         tail = log.read_text().splitlines()[-5:]
         raise Failed("\n".join([str(error), f"{log.stem} {state}; its log ends:", *tail])) from None
     finally:
-        server.send_signal(signal.SIGINT)
+        server.send_signal(stop)
         server.wait()

@@ -20,8 +20,14 @@ def _cell(values: list[float]) -> str:
     return _number(statistics.median(values)) + spread
 
 
+def _ratio(first: list[float] | None, second: list[float] | None) -> str:
+    if not first or not second or not statistics.median(second):
+        return "-"
+    return f"{statistics.median(first) / statistics.median(second):.2f}"
+
+
 class Table:
-    """With two columns, a third shows the ratio of the first to the second."""
+    """After the columns come the ratios of the first to each other one."""
 
     def __init__(self) -> None:
         self._rows: dict[str, dict[str, list[float]]] = {}
@@ -31,13 +37,11 @@ class Table:
             say(f"{column}: {row}: {_number(value)}")
             self._rows.setdefault(row, {}).setdefault(column, []).append(value)
 
-    def show(self, columns: list[str], title: str = "") -> None:
-        has_ratio = len(columns) == 2
-        header = [title, *columns, *(["ratio"] if has_ratio else [])]
-        lines = [header, ["---"] * len(header)]
+    def show(self, columns: list[str], title: str = "", *, has_ratios: bool = True) -> None:
+        others = columns[1:] if has_ratios else []
+        ratios = ["ratio" if len(others) == 1 else f"ratio to {column}" for column in others]
+        lines = [[title, *columns, *ratios], ["---"] * (1 + len(columns) + len(ratios))]
         for row, values in self._rows.items():
             lines.append([row, *(_cell(values.get(column, [])) for column in columns)])
-            if has_ratio and len(values) == 2:
-                first, second = (statistics.median(values[column]) for column in columns)
-                lines[-1].append(f"{first / second:.2f}" if second else "")
+            lines[-1] += (_ratio(values.get(columns[0]), values.get(other)) for other in others)
         print("", *(f"| {' | '.join(line)} |" for line in lines), "", sep="\n")

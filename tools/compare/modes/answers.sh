@@ -4,7 +4,8 @@
 
 bench=$top/clients/typescript/bench/answers
 rows=('frames of the median answer, of 160' 'frames of the worst answer' 'lag, median, ms' 'lag, p99, ms'
-    'time to the first token, median, ms' 'time to the stored answer, median, ms' 'connections that the worker opened'
+    'time to the first token, median, ms' 'its stages, means: from the question to the handler, ms' 'reading the history, ms'
+    'from the model to the follower, ms' 'time to the stored answer, median, ms' 'connections that the worker opened'
     'requests that failed or timed out' 'CPU time per answer: servers, us' 'worker, us' 'followers, us' 'total, us'
     'peak memory: servers, MiB' 'worker, MiB')
 redis_persists=no
@@ -27,6 +28,8 @@ measure_holdfast() {
 
 measure_node() { measure_holdfast node "$1" node "$bench/worker.js" holdfast; }
 
+measure_earlier() { WORKER_CLIENT=$work/client measure_holdfast earlier "$1" node "$bench/worker.js" holdfast; }
+
 measure_python() {
     [ "$1" -le $most_python_answers ] || return 0
     PYTHONPATH=$top/clients/python/src measure_holdfast python "$1" "$python" -B "$top/clients/python/bench/answers.py"
@@ -47,11 +50,12 @@ measure_redis() {
 
 print_answers() {
     local row name ours theirs
-    printf '\n| %s answers at once | Holdfast, Node.js | Holdfast, Python | Redis, Node.js | Holdfast / Redis, Node.js |\n' "$1"
-    echo '| --- | --- | --- | --- | --- |'
+    printf '\n| %s answers at once |%s Holdfast, Node.js | Holdfast, Python | Redis, Node.js | Holdfast / Redis, Node.js |\n' "$1" \
+        "${earlier_client:+ earlier client |}"
+    echo "| --- |${earlier_client:+ --- |} --- | --- | --- | --- |"
     for row in "${!rows[@]}"; do
         printf '| %s |' "${rows[row]}"
-        for name in node python redis; do
+        for name in ${earlier_client:+earlier} node python redis; do
             printf ' %s |' "$([ ! -s "$work/$name-$1.figures" ] || median_and_range "$work/$name-$1.figures" $((row + 1)))"
         done
         ours=$(figure "$work/node-$1.figures" $((row + 1)))
@@ -67,12 +71,13 @@ run_answers() {
     [[ $parts != *redis* ]] || command -v redis-server >/dev/null || die 'redis-server is missing (apt-get install redis-server)'
     [[ $parts != *python* || -n $python ]] || install_python_packages
     install_client "$bench/.."
+    [ -z "$earlier_client" ] || build_earlier_client
     describe_machine
     describe_node
     for round in $(seq "$rounds"); do
         say "round $round of $rounds"
         for count in ${answers//,/ }; do
-            for part in ${parts//,/ }; do "measure_$part" "$count"; done
+            for part in ${earlier_client:+earlier} ${parts//,/ }; do "measure_$part" "$count"; done
         done
     done
     for count in ${answers//,/ }; do print_answers "$count"; done

@@ -11,16 +11,23 @@ to_bytes() {
 }
 
 run_large() {
-    local known='backup|restore|join|reads|turns|aging|prepared'
+    local known='backup|restore|join|reads|turns|kill|variants|aging|prepared'
+    local -a memories sizes
     [[ $parts, =~ ^(($known),)+$ ]] || die "--parts $parts is not a list of ${known//|/, }"
     [[ $iops =~ ^[0-9]+$ ]] || die "--iops $iops is not a number"
+    [[ $warmup =~ ^[0-9]+$ ]] || die "--warmup $warmup is not a number"
     [[ $turns =~ ^[1-9][0-9]*$ ]] || die "--turns $turns is not a positive number"
     to_bytes size 1M
-    to_bytes memory 512M
     to_bytes disk_rate 0
+    IFS=, read -ra sizes <<<"$memory"
+    for memory in "${sizes[@]:-}"; do
+        to_bytes memory 512M
+        memories+=("$memory")
+    done
     choose_ports
     describe_machine
-    run_package large --size "$size" --parts "$parts" --turns "$turns" \
-        --memory "$memory" --iops "$iops" --disk-rate "$disk_rate" --rounds "$rounds" --seconds "$seconds" \
-        --postgres "$with_postgres" --transfer-rate "$transfer_rate" --ports "${api[1]}" "${peer[1]}" "${api[2]}" "${peer[2]}"
+    run_package large --size "$size" --parts "$parts" --turns "$turns" --memory "${memories[@]}" --iops "$iops" \
+        --disk-rate "$disk_rate" --rounds "$rounds" --seconds "$seconds" --warmup "$warmup" --postgres "$with_postgres" \
+        --earlier "$earlier" --transfer-rate "$transfer_rate" \
+        --ports "${api[1]}" "${peer[1]}" "${api[2]}" "${peer[2]}" "${api[3]}" "${peer[3]}"
 }

@@ -1,10 +1,13 @@
-import { Holdfast } from '../../dist/esm/node.js'
-
 import { generate } from './model.js'
 
-export function work(address, concurrency, onError) {
+// Only a worker uses the client in WORKER_CLIENT.
+const client = (process.argv[1].endsWith('worker.js') && process.env.WORKER_CLIENT) || '../..'
+const { Holdfast } = await import(`${client}/dist/esm/node.js`)
+
+export function work(address, concurrency, onStart, onError) {
   const hf = new Holdfast({ endpoints: address.split(','), onError })
   const answer = async (task) => {
+    onStart(task.session_id)
     await task.client.sessions.events(task.session_id, { order: 'desc', limit: 20 }).page()
     const draft = task.draft()
     await generate(task.payload, (token) => draft.add(token))

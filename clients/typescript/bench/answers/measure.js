@@ -71,7 +71,9 @@ async function follow(stream, tokens, lags) {
     } else if (frame.type === 'event' && frame.event.type === 'answer') {
       assert(frame.event.data.startsWith(` ${first_token ?? ''}`), 'the draft differs from the answer')
       assert.equal(frame.event.data.split(' ').length - 1, tokens)
-      return { frames, first_ms: (first_at ?? now()) - asked_at, whole_ms: now() - asked_at }
+      first_at ??= now()
+      const produced_at = Number.parseInt(frame.event.data)
+      return { frames, asked_at, produced_at, first_at, first_ms: first_at - asked_at, whole_ms: now() - asked_at }
     }
   }
 }
@@ -83,7 +85,7 @@ async function askAll(groups, tokens) {
       await sleep((i * ARRIVAL_MS) / groups.length)
       const followed = Promise.all(streams.map((stream) => follow(stream, tokens, lags)))
       await application.ask(ids, QUESTION, tokens)
-      return followed
+      return (await followed).map((answer, k) => ({ ...answer, session: ids[k] }))
     }),
   )
   return { answers: answers.flat(), lags }
@@ -104,12 +106,20 @@ worker.stdin.end()
 const counts = await json(worker.stdout)
 
 const column = (name) => answers.map((answer) => answer[name])
+const meanOf = (times) => sum(times) / times.length
+const stages = [
+  column('asked_at'),
+  column('session').map((session) => counts.started_at[session]),
+  column('produced_at'),
+  column('first_at'),
+].map(meanOf)
 const figures = [
   quantile(column('frames'), 0.5),
   quantile(column('frames'), 0),
   quantile(lags, 0.5),
   quantile(lags, 0.99),
   quantile(column('first_ms'), 0.5),
+  ...stages.slice(1).map((at, i) => at - stages[i]),
   quantile(column('whole_ms'), 0.5),
   counts.connections,
   counts.failures + failures,

@@ -11,7 +11,7 @@ async function execute(pipeline) {
   for (const [error] of await pipeline.exec()) if (error) throw error
 }
 
-export async function work(address, _concurrency, onError) {
+export async function work(address, _concurrency, onStart, onError) {
   const queue = new Redis(address).on('error', onError)
   const redis = new Redis(address, { enableAutoPipelining: true }).on('error', onError)
   const changed = new Set()
@@ -33,6 +33,7 @@ export async function work(address, _concurrency, onError) {
   }, FLUSH_MS)
 
   async function answer({ session, tokens }) {
+    onStart(session)
     await redis.xrevrange(session, '+', '-', 'COUNT', 20)
     const draft = { session, id: randomUUID(), from: 0, parts: [] }
     await generate(tokens, (token) => {
