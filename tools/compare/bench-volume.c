@@ -3,7 +3,7 @@
  *
  * usage: bench-volume IMAGE FILE
  *
- * FILE shows the image until SIGINT. Its extended attribute "user.limits" sets the limits per
+ * FILE shows the image until SIGTERM. Its extended attribute "user.limits" sets the limits per
  * second, as "REQUESTS BYTES"; 0 is no limit, and the default. Nothing is ever synced. */
 #define FUSE_USE_VERSION 31
 #include <fuse.h>

@@ -8,6 +8,7 @@ import contextlib
 import ctypes
 import dataclasses
 import os
+import signal
 from pathlib import Path
 
 from .cgroups import Unavailable
@@ -48,8 +49,8 @@ class Volume:
         os.truncate(image, size_bytes)
         self._file.touch()
         with contextlib.ExitStack() as stack:
-            log = path.with_suffix(".log")
-            stack.enter_context(serving([server, image, self._file], None, log, self._is_served))
+            command, log = [server, image, self._file], path.with_suffix(".log")
+            stack.enter_context(serving(command, None, log, self._is_served, signal.SIGTERM))
             self._mount(stack)
             stack.callback(self.limit, 0, 0)
             self._stack = stack.pop_all()
