@@ -21,14 +21,15 @@
 #include <unistd.h>
 
 #include "api/server/server.h"
-#include "base/core/version.h"
-#include "base/net/authority_file.h"
 #include "base/core/check.h"
 #include "base/core/incident.h"
+#include "base/core/version.h"
+#include "base/net/authority_file.h"
 #include "base/os/files.h"
 #include "base/os/log.h"
 #include "base/os/saved_text.h"
 #include "base/os/thread.h"
+#include "base/os/usage.h"
 #include "base/os/watchdog.h"
 #include "daemon/bad_pages.h"
 #include "daemon/dev.h"
@@ -608,6 +609,7 @@ static int start(struct options *options, char **argv)
     signals_block();
     sentry_init(options);
     bad_pages_catch(options->data_directory, end_in_handler);
+    usage_configure_memory_limit(options->memory_limit_bytes);
     process.budget = resources_prepare();
     sentry_start();
     if (repair_prepare(options, &process.repair, &error) != STATUS_OK) {

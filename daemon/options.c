@@ -135,7 +135,8 @@ static void warn_of_variables(struct options *options)
 
 /* --- The flags --- */
 
-enum { FLAG_CONFIG = SETTINGS_MAX + 1, FLAG_CHECK, FLAG_HELP, FLAG_VERSION, FLAG_DEV, FLAG_EOF };
+/* What getopt_long() returns. Lower numbers are letters, among them its errors ':' and '?'. */
+enum { FLAG_CONFIG = 256, FLAG_CHECK, FLAG_HELP, FLAG_VERSION, FLAG_DEV, FLAG_EOF, FLAG_SETTING };
 
 /* What the flags said, before they are applied on top of file and environment. */
 struct flags {
@@ -169,7 +170,7 @@ static void list_flags(struct option known[MAX_FLAGS])
     for (; (setting = setting_at(n)) != NULL; n++) {
         known[n] = (struct option){
             setting->name, setting->kind == SETTING_SWITCH ? optional_argument : required_argument,
-            NULL, (int)n + 1};
+            NULL, FLAG_SETTING + (int)n};
     }
     /* A released abbreviation, which --dev would make ambiguous. */
     known[n++] = (struct option){"d", required_argument, NULL, (int)index_of("data-dir") + 1};
@@ -249,7 +250,7 @@ static enum status read_flags(int argc, char **argv, struct flags *flags, struct
         } else if (found == FLAG_EOF) {
             flags->stops_on_eof = true;
         } else {
-            size_t i = (size_t)found - 1;
+            size_t i = (size_t)(found - FLAG_SETTING);
 
             take_value(flags, i,
                        setting_at(i)->kind == SETTING_SWITCH ? take_switch(argc, argv) : optarg);
@@ -521,7 +522,7 @@ static void find_how_to_report(int argc, char **argv, struct options *options,
     while ((found = getopt_long(argc, argv, ":h", known, NULL)) != -1) {
         if (found == FLAG_CHECK) {
             *action = OPTIONS_CHECK;
-        } else if (found > 0 && setting_at((size_t)found - 1) == format &&
+        } else if (found >= FLAG_SETTING && setting_at((size_t)(found - FLAG_SETTING)) == format &&
                    setting_set(format, options, optarg, NULL) != STATUS_OK) {
             options->log_format = LOG_FORMAT_AUTO;
         }

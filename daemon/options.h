@@ -59,6 +59,7 @@ struct options {
     uint64_t election_timeout_ms;
     uint64_t heartbeat_ms;
     uint64_t checkpoint_bytes; /* 0: not set. */
+    uint64_t memory_limit_bytes; /* 0: not set. */
     uint64_t free_disk_floor_bytes;
     uint64_t scrub_interval_s; /* 0: never. */
     char *archive;             /* Repositories: a list. */

@@ -125,6 +125,10 @@ static const struct setting settings[] = {
      "how long a node waits without a heartbeat from the leader before it starts an election"},
     {"heartbeat", SETTING_DURATION, FIELD(heartbeat_ms), "30ms", 5, 10000, QUANTITY_MS, "TIME",
      "how often an idle leader sends heartbeats"},
+    {"memory-limit", SETTING_SIZE, FIELD(memory_limit_bytes), NULL, 64u << 20, UINT64_MAX, 0,
+     "SIZE",
+     "memory that the node sizes its buffers for, if it cannot see its limit; it does not enforce "
+     "the limit"},
     {"checkpoint-size", SETTING_SIZE, FIELD(checkpoint_bytes), NULL, 1u << 20,
      LIMIT_CHECKPOINT_BYTES, 0, "SIZE",
      "amount of Raft log written between checkpoints, and retained after one; a lower value saves "

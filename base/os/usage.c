@@ -37,38 +37,56 @@ uint64_t usage_memory_bytes(void)
     return kib * 1024;
 }
 
-/* The number in a file; "max", or no file: none. */
-static uint64_t read_limit(const char *path)
+/* The number after @prefix at the start of a line; "max", or no such line or file: none. */
+static uint64_t read_limit(const char *path, const char *prefix)
 {
     FILE *file = fopen(path, "re");
+    const size_t size = strlen(prefix);
     uint64_t limit = UINT64_MAX;
-    char line[32];
+    char line[128];
 
     if (file == NULL) {
         return UINT64_MAX;
     }
-    if (fgets(line, sizeof line, file) != NULL && line[0] >= '0' && line[0] <= '9') {
-        limit = strtoull(line, NULL, 10);
+    while (limit == UINT64_MAX && fgets(line, sizeof line, file) != NULL) {
+        if (strncmp(line, prefix, size) == 0 && line[size] >= '0' && line[size] <= '9') {
+            limit = strtoull(line + size, NULL, 10);
+        }
     }
     (void)fclose(file); /* Nothing was written. */
     return limit;
 }
 
+struct limit_file {
+    const char *name;
+    const char *prefix;
+};
+
+#define LIMIT_FILES 2
+/* The kernel slows a group down and reclaims its memory above memory.high. */
+static const struct limit_file version_2[LIMIT_FILES] = {{"memory.max", ""}, {"memory.high", ""}};
+/* The second includes parents that a container cannot see. */
+static const struct limit_file version_1[LIMIT_FILES] = {
+    {"memory.limit_in_bytes", ""}, {"memory.stat", "hierarchical_memory_limit "}};
+
 /* The lowest limit of @group and of all groups around it. A container may see its own group as the
  * top, under a path that is the host's: groups that are not there limit nothing. */
-static uint64_t lowest_limit(const char *top, char *group, const char *name)
+static uint64_t lowest_limit(const char *top, char *group,
+                             const struct limit_file files[LIMIT_FILES])
 {
     uint64_t lowest = UINT64_MAX;
     char path[2 * LINE_BYTES];
     char *end;
 
     for (;;) {
-        uint64_t limit;
+        for (unsigned i = 0; i < LIMIT_FILES; i++) {
+            uint64_t limit;
 
-        (void)snprintf(path, sizeof path, "%s%s/%s", top, group,
-                       name); /* Cut off, it is no file. */
-        limit = read_limit(path);
-        lowest = limit < lowest ? limit : lowest;
+            (void)snprintf(path, sizeof path, "%s%s/%s", top, group,
+                           files[i].name); /* Cut off, it is no file. */
+            limit = read_limit(path, files[i].prefix);
+            lowest = limit < lowest ? limit : lowest;
+        }
         end = strrchr(group, '/');
         if (end == NULL) {
             return lowest;
@@ -91,11 +109,11 @@ static uint64_t limit_of_line(const char *root, char *line)
     group[strcspn(group, "\n")] = '\0';
     if (controllers[1] == '\0') {
         (void)snprintf(top, sizeof top, "%s/sys/fs/cgroup", root);
-        return lowest_limit(top, group, "memory.max");
+        return lowest_limit(top, group, version_2);
     }
     if (strcmp(controllers + 1, "memory") == 0) {
         (void)snprintf(top, sizeof top, "%s/sys/fs/cgroup/memory", root);
-        return lowest_limit(top, group, "memory.limit_in_bytes");
+        return lowest_limit(top, group, version_1);
     }
     return UINT64_MAX;
 }
@@ -105,12 +123,22 @@ static uint64_t machine_memory_bytes(void)
     return (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
+static uint64_t configured_bytes;
+
+void usage_configure_memory_limit(uint64_t bytes)
+{
+    configured_bytes = bytes;
+}
+
 uint64_t usage_memory_limit_bytes(const char *root)
 {
     uint64_t lowest = machine_memory_bytes();
     char line[LINE_BYTES];
     FILE *file;
 
+    if (configured_bytes != 0 && configured_bytes < lowest) {
+        lowest = configured_bytes;
+    }
     (void)snprintf(line, sizeof line, "%s/proc/self/cgroup", root);
     file = fopen(line, "re");
     while (file != NULL && fgets(line, sizeof line, file) != NULL) {

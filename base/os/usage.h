@@ -12,6 +12,8 @@ uint64_t usage_memory_bytes(void);
  * (cgroups of version 2 or 1), or the memory of the machine. @root: where /proc and /sys are; "".
  */
 uint64_t usage_memory_limit_bytes(const char *root);
+/* One more limit, for a group that the process cannot see; 0: none. Before threads start. */
+void usage_configure_memory_limit(uint64_t bytes);
 
 /* Processor time of all its threads. */
 uint64_t usage_processor_ns(void);

@@ -9,8 +9,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/text/flags.h"
 #include "base/core/limits.h"
+#include "base/os/saved_text.h"
+#include "base/os/usage.h"
+#include "base/text/flags.h"
 #include "base/text/quantity.h"
 #include "base/text/suggestion.h"
 
@@ -545,6 +547,27 @@ static enum status set_authorization(struct cli_options *options, struct error *
     return STATUS_OK;
 }
 
+/* Restores size their buffers as a node does. */
+static enum status set_memory_limit(struct error *error)
+{
+    const char *text = getenv("HOLDFAST_MEMORY_LIMIT");
+    uint64_t bytes = 0;
+    char *unquoted;
+    enum status status;
+
+    if (text == NULL || text[0] == '\0') {
+        return STATUS_OK;
+    }
+    unquoted = saved_text_unquote(text);
+    status = quantity_parse_size(unquoted, &bytes);
+    free(unquoted);
+    if (status != STATUS_OK) {
+        return error_set(error, STATUS_INVALID, "HOLDFAST_MEMORY_LIMIT must be " QUANTITY_SIZES);
+    }
+    usage_configure_memory_limit(bytes);
+    return STATUS_OK;
+}
+
 static enum status set_defaults(struct cli_options *options, struct error *error)
 {
     const char *ns = getenv("HOLDFAST_NAMESPACE");
@@ -555,7 +578,8 @@ static enum status set_defaults(struct cli_options *options, struct error *error
     options->ns = cli_given(options, CLI_NAMESPACE) ? options->values[CLI_NAMESPACE]
                   : ns != NULL && ns[0] != '\0'     ? ns
                                                     : "default";
-    status = set_endpoints(options, error);
+    status = set_memory_limit(error);
+    status = status == STATUS_OK ? set_endpoints(options, error) : status;
     return status == STATUS_OK ? set_authorization(options, error) : status;
 }
 

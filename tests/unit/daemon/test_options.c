@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "daemon/options.h"
+#include "daemon/setting.h"
 
 #define MAX_ARGS 16
 
@@ -260,6 +261,7 @@ static void waits_and_the_checkpoint_size_have_defaults_and_ranges(void **state)
         {"--send-timeout", "1", "3600", "0", "3601"},
         {"--slow-request", "1", "3600000", "0", "3600001"},
         {"--reload-interval", "1", "10", "0", "11"},
+        {"--memory-limit", "64M", "1T", "67108863", "much"},
         {"--checkpoint-size", "1M", "64M", "1048575", "67108865"},
     };
     struct fixture *f = *state;
@@ -276,6 +278,18 @@ static void waits_and_the_checkpoint_size_have_defaults_and_ranges(void **state)
             assert_int_equal(parse(f, "--name", "n1", ranges[i][0], ranges[i][k], NULL),
                              k <= 2 ? STATUS_OK : STATUS_INVALID);
         }
+    }
+}
+
+static void every_setting_has_a_flag(void **state)
+{
+    struct fixture *f = *state;
+    const struct setting *setting;
+    char flag[64];
+
+    for (size_t i = 0; (setting = setting_at(i)) != NULL; i++) {
+        (void)snprintf(flag, sizeof flag, "--%s=1", setting->name);
+        assert_int_equal(parse(f, flag, "--help", NULL), STATUS_OK);
     }
 }
 
@@ -440,6 +454,7 @@ int main(void)
         TEST(a_flag_without_value_is_true),
         TEST(help_and_version_need_nothing_else),
         TEST(a_temporary_member_only_joins),
+        TEST(every_setting_has_a_flag),
         cmocka_unit_test_setup_teardown(a_list_that_is_given_twice_is_not_cut_silently, setup,
                                         teardown),
     };

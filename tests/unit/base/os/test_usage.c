@@ -90,6 +90,40 @@ static void groups_of_version_1_have_a_limit_too(void **state)
     assert_int_equal(usage_memory_limit_bytes(root), 5 * MIB);
 }
 
+static void memory_high_is_a_limit(void **state)
+{
+    (void)state;
+    write_file("/proc/self/cgroup", "0::/a/b\n");
+    write_file("/sys/fs/cgroup/a/b/memory.max", "3145728\n");
+    write_file("/sys/fs/cgroup/a/b/memory.high", "max\n");
+    assert_int_equal(usage_memory_limit_bytes(root), 3 * MIB);
+    write_file("/sys/fs/cgroup/a/memory.high", "2097152\n");
+    assert_int_equal(usage_memory_limit_bytes(root), 2 * MIB);
+}
+
+static void version_1_shows_the_limit_of_a_hidden_parent(void **state)
+{
+    (void)state;
+    write_file("/proc/self/cgroup", "4:memory:/ecs/task/container\n");
+    write_file("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
+    write_file(
+        "/sys/fs/cgroup/memory/memory.stat",
+        "cache 1\nhierarchical_memsw_limit 7\nhierarchical_memory_limit 6291456\ntotal_rss 2\n");
+    assert_int_equal(usage_memory_limit_bytes(root), 6 * MIB);
+}
+
+static void a_configured_limit_counts_if_it_is_the_lowest(void **state)
+{
+    (void)state;
+    write_file("/proc/self/cgroup", "0::/\n");
+    write_file("/sys/fs/cgroup/memory.max", "3145728\n");
+    usage_configure_memory_limit(2 * MIB);
+    assert_int_equal(usage_memory_limit_bytes(root), 2 * MIB);
+    usage_configure_memory_limit(4 * MIB);
+    assert_int_equal(usage_memory_limit_bytes(root), 3 * MIB);
+    usage_configure_memory_limit(0);
+}
+
 /* The system counts the pages of each mapping, and may be off by 64 of them. */
 static void mapped_files_are_no_used_memory(void **state)
 {
@@ -155,6 +189,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_container_finds_its_limit_under_the_path_of_the_host,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(groups_of_version_1_have_a_limit_too, setup, teardown),
+        cmocka_unit_test_setup_teardown(memory_high_is_a_limit, setup, teardown),
+        cmocka_unit_test_setup_teardown(version_1_shows_the_limit_of_a_hidden_parent, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_configured_limit_counts_if_it_is_the_lowest, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(mapped_files_are_no_used_memory, setup, teardown),
         cmocka_unit_test(open_files_are_counted),
         cmocka_unit_test(a_process_that_can_open_no_more_files_has_its_limit_open),
