@@ -129,6 +129,7 @@ libtools_a_SOURCES = \
 	tools/tenant/name_set.c tools/tenant/name_set.h \
 	tools/tenant/restore_objects.c tools/tenant/restore_objects.h \
 	tools/tenant/restore_source.c tools/tenant/restore_source.h \
+	tools/tenant/step_counts.c tools/tenant/step_counts.h \
 	tools/tenant/user_set.h \
 	tools/tenant/work_file.c tools/tenant/work_file.h
 

@@ -3,6 +3,7 @@
  * A task finds its place as a new one does, so lanes fill in the order of the file. No worker can
  * take it before IMPORT_END. */
 #include "storage/import/batch.h"
+#include "storage/schema/feature.h"
 #include "storage/tasks/agent.h"
 #include "storage/tasks/attempts.h"
 #include "storage/tasks/join.h"
@@ -299,7 +300,10 @@ enum status import_task_step(struct import_batch *batch, const struct import_ste
                                    : status;
     }
     if (was.steps >= step_limit(execution)) {
-        return import_skip(batch, IMPORT_SKIP_TOO_LARGE);
+        /* Without the record, the task would execute that step again. */
+        return execution->feature_level >= FEATURE_LEVEL_MANY_STEPS
+                   ? import_refuse(batch, "task_id names a task that cannot have more steps")
+                   : import_skip(batch, IMPORT_SKIP_TOO_LARGE);
     }
     task = was;
     step.created_at_ms = import_time(batch, step.created_at_ms);

@@ -35,6 +35,11 @@ void jsontext_begin(struct jsontext *reader, struct slice text)
     }
 }
 
+void jsontext_allow_envelope(struct jsontext *reader)
+{
+    reader->spare_levels = LIMIT_JSON_DEPTH; /* Far more than any response adds. */
+}
+
 /* --- Tokens --- */
 
 static bool is_space(uint8_t c)
@@ -310,7 +315,7 @@ struct jsontext_inside jsontext_enter(struct jsontext *reader)
 
     if (reader->refusal == NULL) {
         CHECK(c == '{' || c == '[');
-        if (reader->depth == LIMIT_JSON_DEPTH) {
+        if (reader->depth == LIMIT_JSON_DEPTH + reader->spare_levels) {
             refuse(reader, reader->at, TOO_DEEP);
         } else {
             reader->depth++;

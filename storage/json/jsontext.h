@@ -20,6 +20,7 @@ struct jsontext {
     struct slice text;
     size_t at;
     unsigned depth;
+    unsigned spare_levels;
     size_t n_loose;      /* White space and escapes so far that compact text does not have. */
     struct buffer names; /* The hashes of those in the objects that are open. */
     const char *refusal; /* What is wrong at @at; NULL: nothing. */
@@ -36,6 +37,9 @@ struct jsontext_inside {
  * skipped.
  */
 void jsontext_begin(struct jsontext *reader, struct slice text);
+
+/* The text is a response, which puts levels of its own around the values that a node accepted. */
+void jsontext_allow_envelope(struct jsontext *reader);
 
 /* The byte that the next value begins with; 0: none does. */
 uint8_t jsontext_peek(struct jsontext *reader);

@@ -13,6 +13,7 @@ struct parser {
     struct buffer name;
     struct buffer text;
     bool is_bounded;
+    bool is_response;
 };
 
 static const struct outline *find(const struct outline *outline, struct slice name)
@@ -154,6 +155,9 @@ static enum status parse_document(struct parser parser, struct slice text,
     json_t *parsed;
 
     jsontext_begin(&parser.reader, text);
+    if (parser.is_response) {
+        jsontext_allow_envelope(&parser.reader);
+    }
     parsed = parse(&parser, &whole);
     status = jsontext_finish(&parser.reader, error);
     if (status == STATUS_OK) {
@@ -176,6 +180,12 @@ enum status outline_parse_all(struct slice text, const struct outline *outline, 
                               struct error *error)
 {
     return parse_document((struct parser){.is_bounded = false}, text, outline, value, error);
+}
+
+enum status outline_parse_response(struct slice text, const struct outline *outline, json_t **value,
+                                   struct error *error)
+{
+    return parse_document((struct parser){.is_response = true}, text, outline, value, error);
 }
 
 /* --- Writing --- */

@@ -42,9 +42,13 @@ struct outline {
 MUST_USE enum status outline_parse(struct slice text, const struct outline *outline, json_t **value,
                                    struct error *error);
 
-/* The same without bounds, for answers of a node: nothing is left out. */
+/* The same without bounds: nothing is left out. */
 MUST_USE enum status outline_parse_all(struct slice text, const struct outline *outline,
                                        json_t **value, struct error *error);
+
+/* outline_parse_all() for a response of a node, which may be deeper than a request. */
+MUST_USE enum status outline_parse_response(struct slice text, const struct outline *outline,
+                                            json_t **value, struct error *error);
 
 /* Append @value, which has text where @outline says so, as compact JSON. */
 void outline_write(const json_t *value, const struct outline *outline, struct buffer *text);

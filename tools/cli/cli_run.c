@@ -186,7 +186,7 @@ enum cli_exit cli_send_for_json(struct cli *cli, struct client_request *request,
         return code;
     }
     *json = NULL;
-    if (outline_parse_all(buffer_slice(&answer.body), outline, json, NULL) != STATUS_OK ||
+    if (outline_parse_response(buffer_slice(&answer.body), outline, json, NULL) != STATUS_OK ||
         !json_is_object(*json)) {
         json_decref(*json);
         client_answer_close(&answer);

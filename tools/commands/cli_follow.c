@@ -100,7 +100,7 @@ static void print_news(struct follower *follower, struct slice data)
         text_append_escaped(&line, data, TEXT_JSON);
         print_line(follower, &line);
         buffer_close(&line);
-    } else if (outline_parse_all(data, outline, &news, NULL) != STATUS_OK) {
+    } else if (outline_parse_response(data, outline, &news, NULL) != STATUS_OK) {
         (void)fprintf(stderr, "holdfast: a stream frame is not the expected JSON\n");
     } else if (follower->stream == CLI_STREAM_CHANGES) {
         print_revision(follower, news);

@@ -5,6 +5,7 @@
 
 #include "base/core/check.h"
 #include "base/core/limits.h"
+#include "storage/schema/feature.h"
 #include "storage/tasks/schedule.h"
 
 #define EDITED_ADVICE "if you edited it, or another program wrote it, add --edited"
@@ -203,6 +204,39 @@ static enum status check_event(struct export_check *check, uint64_t number,
     return STATUS_OK;
 }
 
+/* A task that lost a step would execute it again. */
+static enum status check_task(struct export_check *check, uint64_t number, struct slice id,
+                              struct error *error)
+{
+    const uint64_t step_line = step_counts_first_line(&check->steps, id);
+
+    buffer_clear(&check->task_id);
+    buffer_append_slice(&check->task_id, id);
+    if (step_line == 0) {
+        return STATUS_OK;
+    }
+    return refuse(error, step_line, "task_id",
+                  "the step must come after its task \"%.*s\", which is in line %" PRIu64
+                  ": sort the file so that each task is followed by its own steps",
+                  (int)id.size, (const char *)id.data, number);
+}
+
+static enum status check_step(struct export_check *check, uint64_t number, struct slice task_id,
+                              struct error *error)
+{
+    const uint64_t n = check->may_be_edited ? step_counts_add(&check->steps, task_id, number) : 0;
+
+    if (check->stray_step_line == 0 && !slice_equals(task_id, buffer_slice(&check->task_id))) {
+        check->stray_step_line = number;
+    }
+    if (n > FEATURE_FEW_STEPS && check->level < FEATURE_LEVEL_MANY_STEPS) {
+        check->level = FEATURE_LEVEL_MANY_STEPS;
+    }
+    return n > LIMIT_TASK_STEPS ? refuse(error, number, "task_id",
+                                         "a task can have at most %u steps", LIMIT_TASK_STEPS)
+                                : STATUS_OK;
+}
+
 static struct slice user_of(const struct import_record *record)
 {
     struct new_task task;
@@ -242,11 +276,9 @@ static enum status check_record(struct export_check *check, uint64_t number,
     } else if (record->kind == IMPORT_EVENT_ID) {
         status = check_session_of(check, number, record->event_id.session_id, error);
     } else if (record->kind == IMPORT_TASK) {
-        buffer_clear(&check->task_id);
-        buffer_append_slice(&check->task_id, record->task.row.id);
-    } else if (record->kind == IMPORT_STEP && check->stray_step_line == 0 &&
-               !slice_equals(record->step.task_id, buffer_slice(&check->task_id))) {
-        check->stray_step_line = number;
+        status = check_task(check, number, record->task.row.id, error);
+    } else if (record->kind == IMPORT_STEP) {
+        status = check_step(check, number, record->step.task_id, error);
     }
     if (import_record_level(record) > check->level) {
         check->level = import_record_level(record);
@@ -324,6 +356,7 @@ enum status export_check_finish(struct export_check *check, struct error *error)
 void export_check_close(struct export_check *check)
 {
     name_set_close(&check->names);
+    step_counts_close(&check->steps);
     buffer_close(&check->name);
     buffer_close(&check->session_id);
     buffer_close(&check->task_id);

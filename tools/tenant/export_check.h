@@ -1,11 +1,12 @@
 /* The rules of an export that one line cannot show: the order of lines, names that occur twice,
- * the limits of a session's log, and the end line. A file that passes is not refused halfway by
- * the cluster. One thread. */
+ * the limits of a session's log and a task's steps, and the end line. A file that passes is not
+ * refused halfway by the cluster. One thread. */
 #ifndef HOLDFAST_TOOLS_EXPORT_CHECK_H
 #define HOLDFAST_TOOLS_EXPORT_CHECK_H
 
 #include "tools/tenant/export_lines.h"
 #include "tools/tenant/name_set.h"
+#include "tools/tenant/step_counts.h"
 #include "tools/tenant/user_set.h"
 
 /* Zero it, and set the first two members. */
@@ -25,6 +26,7 @@ struct export_check {
     struct buffer name;
     struct buffer session_id;
     struct buffer task_id;
+    struct step_counts steps; /* Only if it may be edited. */
     uint64_t seq;
     uint64_t log_events;
     uint64_t log_bytes;

@@ -401,8 +401,8 @@ static enum cli_exit check_steps(struct cli *cli, const struct export_check *che
         return CLI_FAILURE;
     }
     if (check->stray_step_line != 0) {
-        cli_warn("the step in line %llu does not follow its task; such steps are skipped unless "
-                 "their task comes earlier in the file",
+        cli_warn("the step in line %llu does not follow its task; such steps are skipped if their "
+                 "task is not in the file",
                  (unsigned long long)check->stray_step_line);
     }
     return code;

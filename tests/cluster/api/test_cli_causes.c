@@ -142,6 +142,27 @@ static void rights_for_a_missing_namespace_get_a_warning(void **state)
                    "\"shop\" does not exist");
 }
 
+/* A response has more levels than the request that stored its values. */
+static void the_deepest_values_are_shown_and_exported(void **state)
+{
+    static const char *const readers[] = {"task steps deep --values", "task get deep", "get deep",
+                                          "session events deep"};
+    char command[128];
+
+    (void)state;
+    expect_message("deep() { printf \"[%.0s\" $(seq $1); printf \"]%.0s\" $(seq $1); }; "
+                   "hf task create a --id deep \"$(deep 61)\" && "
+                   "hf task signal deep form \"$(deep 63)\" && hf put deep \"$(deep 64)\" && "
+                   "hf session create deep && hf session append deep \"$(deep 61)\" && "
+                   "hf namespace export default deep.jsonl && "
+                   "hf namespace import copy deep.jsonl --full-speed 2>&1",
+                   CLI_OK, NULL);
+    for (size_t i = 0; i < sizeof readers / sizeof *readers; i++) {
+        (void)snprintf(command, sizeof command, "hf -n copy %s >&2", readers[i]);
+        expect_message(command, CLI_OK, "[[[[");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -155,6 +176,7 @@ int main(void)
         cmocka_unit_test(cancelling_a_running_task_is_explained),
         cmocka_unit_test(a_schedule_is_shown_with_its_task),
         cmocka_unit_test(rights_for_a_missing_namespace_get_a_warning),
+        cmocka_unit_test(the_deepest_values_are_shown_and_exported),
     };
     int failed;
 

@@ -73,17 +73,18 @@ static void a_timeout_holds_on_an_earlier_clock(void **state)
     assert_int_equal(send_signal(f), OUTCOME_WAIT_EXPIRED);
 }
 
-static void records_beyond_the_limit_are_reported(void **state)
+static void records_beyond_the_limit_are_refused(void **state)
 {
     struct import_fixture *f = begin(state);
     char line[64];
 
     import_lines(f, TASK);
-    for (unsigned i = 0; i <= LIMIT_TASK_STEPS; i++) {
+    for (unsigned i = 0; i < LIMIT_TASK_STEPS; i++) {
         (void)snprintf(line, sizeof line, "{'kind':'step','task_id':'t','name':'%u'}", i);
         import_lines(f, line);
-        import_assert_skipped(f, i < LIMIT_TASK_STEPS ? "" : "1 too-large");
+        import_assert_skipped(f, "");
     }
+    import_assert_refused(f, "{'kind':'step','task_id':'t','name':'last'}", 1, "task_id");
 }
 
 #define PARENT                                                                                     \
@@ -159,7 +160,7 @@ int main(void)
         TEST(a_wait_continues_and_keeps_its_lane),
         TEST(a_deadline_may_come_before_its_record),
         TEST(a_timeout_holds_on_an_earlier_clock),
-        TEST(records_beyond_the_limit_are_reported),
+        TEST(records_beyond_the_limit_are_refused),
         TEST(the_count_of_children_is_rebuilt_in_any_order),
         TEST(a_child_that_ends_with_its_import_wakes_the_parent),
         TEST(children_of_an_ended_parent_are_cancelled_and_a_cycle_is_broken),

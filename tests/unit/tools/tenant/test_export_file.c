@@ -212,6 +212,25 @@ static void lines_that_contradict_each_other_are_refused(void **state)
     assert_accepted(f, true);
 }
 
+#define TASK(id)       "{\"kind\":\"task\",\"id\":\"" id "\",\"agent_id\":\"a\"}\n"
+#define STEP(id, name) "{\"kind\":\"step\",\"task_id\":\"" id "\",\"name\":\"" name "\"}\n"
+
+static void no_step_of_an_imported_task_is_lost(void **state)
+{
+    struct fixture *f = *state;
+
+    set_text(f, HEADER TASK("a") STEP("b", "pay") STEP("b", "ship") TASK("b"));
+    assert_refused(f, true, "line 3, field \"task_id\": the step must come after its task \"b\"");
+
+    set_text(f, HEADER TASK("a") STEP("a", "pay") TASK("b") STEP("gone", "pay"));
+    for (unsigned i = 1; i < LIMIT_TASK_STEPS; i++) {
+        buffer_append_format(&f->text, STEP("a", "%u"), i);
+    }
+    assert_accepted(f, true);
+    buffer_append_string(&f->text, STEP("a", "last"));
+    assert_refused(f, true, "line 4005, field \"task_id\": a task can have at most 4000 steps");
+}
+
 static void append_repeated(struct fixture *f, char byte, size_t n)
 {
     memset(buffer_extend(&f->text, n), byte, n);
@@ -290,13 +309,10 @@ static void a_change_after_the_check_is_noticed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_file_saved_on_windows_is_unchanged),
-        TEST(other_encodings_are_named),
-        TEST(a_file_that_is_cut_anywhere_is_refused),
-        TEST(a_changed_file_needs_the_flag),
-        TEST(lines_that_contradict_each_other_are_refused),
-        TEST(a_line_has_at_most_8_mib),
-        TEST(a_log_has_its_limits),
+        TEST(a_file_saved_on_windows_is_unchanged),         TEST(other_encodings_are_named),
+        TEST(a_file_that_is_cut_anywhere_is_refused),       TEST(a_changed_file_needs_the_flag),
+        TEST(lines_that_contradict_each_other_are_refused), TEST(a_line_has_at_most_8_mib),
+        TEST(no_step_of_an_imported_task_is_lost),          TEST(a_log_has_its_limits),
         TEST(a_change_after_the_check_is_noticed),
     };
 
