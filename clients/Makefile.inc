@@ -16,6 +16,7 @@ client_tests = \
 	clients/python/tests/test_step_rules.py \
 	clients/python/tests/test_steps.py \
 	clients/python/tests/test_testing.py \
+	clients/python/tests/test_tokens.py \
 	clients/python/tests/test_traps.py \
 	clients/python/tests/test_worker.py \
 	clients/typescript/test/arguments.test.js \

@@ -4,7 +4,7 @@ import { utf8 } from './encoding.js'
 import { InvalidArgument, isUnrouted, messageOf } from './errors.js'
 import type { Gate } from './gate.js'
 import { authorizationOf } from './settings.js'
-import { ABORTED, Backoff, TIMED_OUT, now, sleep, withinMoving } from './time.js'
+import { ABORTED, Backoff, TIMED_OUT, now, sleep, within, withinMoving } from './time.js'
 import { isUntrusted, type Exchange, type HttpRequest, type HttpResponse } from './transport.js'
 import type { Problem } from './types.js'
 
@@ -13,6 +13,7 @@ const LONGEST_LIMIT_MS = 16_000
 // Socket buffers, proxies and fetch() hide an upload's progress, so a body gets the time that a slow link needs.
 const FIRST_MS_PER_KIB = 8
 const MOST_MS_PER_KIB = 1024
+const SLOW_TOKEN_MS = 10
 const QUOTED_CHARACTERS = 200
 
 export interface Success {
@@ -105,6 +106,8 @@ interface AttemptOptions {
   isStream?: boolean
   /** The attempt first waits for a place there. That time does not count as silence. */
   gate?: Gate
+  /** Called if the token is slow to arrive. */
+  onWait?: () => void
 }
 
 export class Attempts {
@@ -136,19 +139,58 @@ export class Attempts {
 
   /** Makes one attempt. `url` is a path with its query. It ends after a silence, when the signal aborts, or at `end`. */
   async send(request: HttpRequest, options: AttemptOptions): Promise<Outcome> {
-    const { gate, end = Infinity } = options
-    const mustWait = gate !== undefined && !gate.tryEnter()
-    if (mustWait && !(await gate.wait(end - now(), this.#signal))) return QUEUED
+    const { gate, wait_ms = 0, end = Infinity } = options
+    if (gate !== undefined && !gate.tryEnter() && !(await this.#enter(gate, end))) return QUEUED
+    let held = gate
     try {
-      if (mustWait && (now() >= end || this.#signal?.aborted)) return QUEUED
-      if (mustWait && this.#failures === 0) this.#index = this.#cluster.current // It may have changed meanwhile.
-      return await this.#sendNow(request, options)
+      const asked_at = now()
+      const { authorization, isPending } = this.#askForToken()
+      if (isPending && !(await this.#hasEnded(authorization, Math.min(SLOW_TOKEN_MS, end - asked_at)))) {
+        // Callers with other tokens can use the place meanwhile.
+        held?.leave()
+        held = undefined
+        options.onWait?.()
+        const limit_ms = Math.min(this.#limit_ms + wait_ms, end - asked_at)
+        if (!(await this.#hasEnded(authorization, asked_at + limit_ms - now()))) return this.#noteNoToken(limit_ms)
+        if (gate !== undefined && !gate.tryEnter() && !(await this.#enter(gate, end))) return QUEUED
+        held = gate
+      }
+      return await this.#sendNow(request, authorization, options)
     } finally {
-      gate?.leave()
+      held?.leave()
     }
   }
 
-  async #sendNow(request: HttpRequest, { wait_ms = 0, end = Infinity, isStream = false }): Promise<Outcome> {
+  /** Waits for a place. Returns false, without one, if the call has ended meanwhile. */
+  async #enter(gate: Gate, end: number): Promise<boolean> {
+    if (!(await gate.wait(end - now(), this.#signal))) return false
+    if (now() >= end || this.#signal?.aborted) {
+      gate.leave()
+      return false
+    }
+    if (this.#failures === 0) this.#index = this.#cluster.current // It may have changed meanwhile.
+    return true
+  }
+
+  async #hasEnded(promise: Promise<unknown>, limit_ms: number): Promise<boolean> {
+    return Array.isArray(await within(Promise.allSettled([promise]), limit_ms, this.#signal))
+  }
+
+  #noteNoToken(limit_ms: number): Failure {
+    this.#limit_ms = Math.min(2 * this.#limit_ms, LONGEST_LIMIT_MS)
+    const late = `no token from the token function within ${Math.round(limit_ms)} ms`
+    return {
+      reason: `${this.endpoint}: ${this.#signal?.aborted ? 'cancelled' : late}`,
+      problem: {},
+      isUncertain: false,
+    }
+  }
+
+  async #sendNow(
+    request: HttpRequest,
+    asked: Promise<string | undefined>,
+    { wait_ms = 0, end = Infinity, isStream = false },
+  ): Promise<Outcome> {
     const { endpoint } = this
     const began = now()
     const silence_ms = this.#limit_ms + wait_ms
@@ -163,7 +205,7 @@ export class Attempts {
       return Math.min(active_at + silence_ms + upload_ms, end)
     }
     const attempt = async (): Promise<Outcome | undefined> => {
-      const authorization = await this.#authorization()
+      const authorization = await asked
       if (isOver) return undefined
       const headers = { ...this.#cluster.headers, ...request.headers, ...(authorization && { authorization }) }
       exchange = this.#cluster.transport({ ...request, url: endpoint + request.url, headers }, onProgress)
@@ -188,8 +230,7 @@ export class Attempts {
         const limit_ms = Math.round(dueAt() - began)
         this.#limit_ms = Math.min(2 * this.#limit_ms, LONGEST_LIMIT_MS)
         this.#ms_per_kib = Math.min(2 * this.#ms_per_kib, MOST_MS_PER_KIB)
-        const missing = hasResponse ? 'complete response' : exchange ? 'response' : 'token from the token function'
-        return failure(`no ${missing} within ${limit_ms} ms`)
+        return failure(`no ${hasResponse ? 'complete response' : 'response'} within ${limit_ms} ms`)
       }
       if (!isFailure(outcome) && this.#failures > 0) this.#cluster.current = this.#index
       return outcome
@@ -209,10 +250,16 @@ export class Attempts {
     return mustShare ? Math.min(needed_ms, left_ms / 2) : needed_ms
   }
 
-  async #authorization(): Promise<string | undefined> {
-    const token = await this.#cluster.askForToken({ refresh: this.#token === 'refresh' })
-    if (this.#token === 'refresh') this.#token = 'refreshed'
-    return authorizationOf(token, 'the result of the token function')
+  #askForToken(): { authorization: Promise<string | undefined>; isPending: boolean } {
+    let isPending = false
+    const ask = async (): Promise<string | undefined> => {
+      const result = this.#cluster.askForToken({ refresh: this.#token === 'refresh' })
+      isPending = typeof result === 'object' && result !== null
+      const token = await result
+      if (this.#token === 'refresh') this.#token = 'refreshed'
+      return authorizationOf(token, 'the result of the token function')
+    }
+    return { authorization: ask(), isPending }
   }
 
   /** True once after a 401, if the next attempt can have a fresh token. */

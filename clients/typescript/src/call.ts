@@ -35,6 +35,8 @@ export interface SendOptions extends ReadOptions, WriteOptions {
   renew?: () => Operation
   /** Called after each attempt that has failed, with the time at which it began. */
   onRetry?: (began: number) => void
+  /** Called when the token is slow to arrive, and before each retry. */
+  onWait?: () => void
   /** The client sends the request on its own. */
   background?: boolean
   /** Where it waits if many requests are in flight. By default, only background writes are not among the `calls`. */
@@ -143,7 +145,7 @@ async function sendWithRetries<Body>(
     const began = now()
     const request = requestOf(scope, operation, options, idempotency_key)
     if (addedHeaders) request.headers = { ...addedHeaders, ...request.headers }
-    const outcome = await attempts.send(request, { wait_ms: operation.wait_ms, end, gate })
+    const outcome = await attempts.send(request, { wait_ms: operation.wait_ms, end, gate, onWait: options.onWait })
     if (!isFailure(outcome)) {
       const { status, header } = outcome.response
       const type = header('content-type') ?? ''
@@ -172,6 +174,7 @@ async function sendWithRetries<Body>(
 
     if (now() < end) cluster.report(errorOf({ ...failure, reason: `${failure.reason}; trying again` }, facts))
     options.onRetry?.(began)
+    options.onWait?.()
     if (!shouldRefresh) await attempts.moveOn(failure, end)
     if (now() >= end && !signal?.aborted) throw timeOut(failure)
   }

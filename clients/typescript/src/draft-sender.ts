@@ -1,5 +1,6 @@
 // Sends the drafts of one client in rounds. Drafts share requests, and few requests are in flight. So under overload,
-// each request carries more parts, and the client's other calls do not wait.
+// each request carries more parts, and the client's other calls do not wait. A request that waits for its token or for a
+// retry counts only against the limit of that token, so that other tokens continue.
 import { describeProblem, shortTypeOf } from './attempts.js'
 import { call, errorOf, targetOf } from './call.js'
 import type { Caller } from './caller.js'
@@ -59,7 +60,10 @@ export class DraftSender {
   readonly #due: Groups = new Map()
   /** First parts, which go before those. */
   readonly #urgent: Groups = new Map()
-  #requests = 0
+  /** Requests by group. */
+  readonly #requests = new Map<unknown, number>()
+  /** One function for each request that does not wait. */
+  readonly #active = new Set<() => void>()
   #round_at = -Infinity
   #unbatched_until = -Infinity
 
@@ -103,7 +107,8 @@ export class DraftSender {
   #sendDue(): void {
     for (const groups of [this.#urgent, this.#due]) {
       for (const [group, due] of groups) {
-        if (this.#requests === MOST_REQUESTS) return
+        if (this.#active.size === MOST_REQUESTS) return
+        if (this.#countRequests(due.values().next().value?.caller?.group, 0) === MOST_REQUESTS) continue
         const [drafts, contents] = this.#takeBatch(due)
         groups.delete(group)
         if (due.size > 0) groups.set(group, due) // The loop reaches it again.
@@ -115,13 +120,26 @@ export class DraftSender {
   #startRequest(drafts: DraftSource[], contents: string[]): void {
     const [first] = drafts
     if (first === undefined) return
-    const send = (): Promise<void> =>
-      drafts.length === 1 ? this.#sendAlone(first, contents.join()) : this.#sendBatch(drafts, contents)
-    this.#requests++
-    void (first.caller?.run(send) ?? send()).finally(() => {
-      this.#requests--
+    const group = first.caller?.group
+    const leave = (): void => {
+      this.#active.delete(leave)
       this.#sendDue()
+    }
+    const send = (): Promise<void> =>
+      drafts.length === 1 ? this.#sendAlone(first, contents.join(), leave) : this.#sendBatch(drafts, contents, leave)
+    this.#active.add(leave)
+    this.#countRequests(group, 1)
+    void (first.caller?.run(send) ?? send()).finally(() => {
+      this.#countRequests(group, -1)
+      leave()
     })
+  }
+
+  #countRequests(group: unknown, change: number): number {
+    const count = (this.#requests.get(group) ?? 0) + change
+    if (count === 0) this.#requests.delete(group)
+    else this.#requests.set(group, count)
+    return count
   }
 
   #takeBatch(due: Set<DraftSource>): [DraftSource[], string[]] {
@@ -144,30 +162,30 @@ export class DraftSender {
   }
 
   /** Stopped drafts are not retried. Their attempt may finish, because aborting it would close its connection. */
-  async #call(drafts: DraftSource[], operation: Operation, fence?: string): Promise<unknown> {
+  async #call(drafts: DraftSource[], operation: Operation, onWait: () => void, fence?: string): Promise<unknown> {
     const retries = new AbortController()
     const check = (): Operation => {
       if (!drafts.some((draft) => draft.isWanted())) retries.abort()
       return operation
     }
-    const options = { signal: retries.signal, background: true, onRetry: check, renew: check }
+    const options = { signal: retries.signal, background: true, onRetry: check, onWait, renew: check }
     return (await call({ cluster: this.#cluster, fence }, operation, options)).body
   }
 
-  async #sendAlone(draft: DraftSource, content: string): Promise<void> {
+  async #sendAlone(draft: DraftSource, content: string, onWait: () => void): Promise<void> {
     try {
-      await this.#call([draft], { ...draft.request, body: `{${content}}` }, draft.fence)
+      await this.#call([draft], { ...draft.request, body: `{${content}}` }, onWait, draft.fence)
       draft.settle()
     } catch (error) {
       draft.settle(error)
     }
   }
 
-  async #sendBatch(drafts: DraftSource[], contents: string[]): Promise<void> {
+  async #sendBatch(drafts: DraftSource[], contents: string[], onWait: () => void): Promise<void> {
     const body = `{"drafts":[${drafts.map((draft, i) => `{${draft.identity},${contents[i]}}`).join()}]}`
     let results: unknown
     try {
-      const reply = await this.#call(drafts, { method: 'POST', path: 'drafts', kind: 'repeatable', body })
+      const reply = await this.#call(drafts, { method: 'POST', path: 'drafts', kind: 'repeatable', body }, onWait)
       results = (Object(reply) as { results?: unknown }).results
     } catch (error) {
       if (isUnserved(error) || error instanceof Aborted) return drafts.forEach((draft) => draft.settle(error))

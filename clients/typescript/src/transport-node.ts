@@ -12,6 +12,8 @@ const MOST_IDLE = 1024
 const PIECE_BYTES = 64 * 1024
 // These runtimes imitate node:http, and their sockets do not report a connection or an upload's progress.
 const IS_IMITATED = 'bun' in process.versions || 'deno' in process.versions
+// Firewalls and proxies send control bytes and folded lines in headers, which Node's parser rejects by default.
+const HEADER_ERRORS = /^HPE_(INVALID_HEADER_TOKEN|UNEXPECTED_SPACE|CR_EXPECTED|LF_EXPECTED)$/
 
 /** Returns the next piece on each call. It takes far less CPU time for small pieces than the message's own iterator. */
 function readerOf(message: http.IncomingMessage): HttpResponse['read'] {
@@ -74,11 +76,12 @@ export function nodeTransport(ca: string | undefined): Transport {
   const pool = { keepAlive: true, timeout: IDLE_MS, maxFreeSockets: MOST_IDLE }
   const plain = new http.Agent(pool)
   const secure = new https.Agent({ ...pool, ca, rejectUnauthorized: true })
+  let insecureHTTPParser: true | undefined
 
   return ({ url, method, headers, body }, onProgress = () => undefined) => {
     const isSecure = url.startsWith('https:')
     const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }
-    const options = { method, headers: { ...headers, ...length }, agent: isSecure ? secure : plain }
+    const options = { method, headers: { ...headers, ...length }, agent: isSecure ? secure : plain, insecureHTTPParser }
     const request = (isSecure ? https : http).request(url, options)
     let mayBeSent = IS_IMITATED
 
@@ -91,7 +94,8 @@ export function nodeTransport(ca: string | undefined): Transport {
         noteResponseFrom(url)
         resolve(wrap(message, onProgress))
       })
-      request.on('error', (error) => {
+      request.on('error', (error: NodeJS.ErrnoException) => {
+        if (HEADER_ERRORS.test(error.code ?? '')) insecureHTTPParser = true // For the next attempt.
         if (IS_IMITATED && isUnconnected(error, url)) mayBeSent = false
         reject(error)
       })

@@ -159,6 +159,31 @@ test("a token function that hangs or fails for one caller does not delay another
   assert.match(fake.errors[0].message, /the token function failed: no login/)
 })
 
+test('1000 slow tokens hold up neither the drafts nor the calls of another', async (t) => {
+  const users = [...Array.from({ length: 1000 }, (_, i) => `slow${i}-`), 'ann']
+  const { fake } = await beginAs(t, users, (user) => (user?.startsWith('slow') ? new Promise(() => {}) : 'ann'))
+  await fake.tick(1000)
+  await fake.answer(/ann1000\/drafts/)
+  fake.hf.sessions.draft('other').add('a')
+  await fake.tick(1)
+  await fake.answer(/other\/drafts/)
+})
+
+test('a token whose requests are retried has at most 16, and holds up no other', async (t) => {
+  let token = 'eve'
+  const { fake } = await beginAs(t, [], () => token)
+  const limited = { ...problem(429, 'rate-limited'), headers: { 'retry-after': '20' } }
+  for (let i = 0; i < 17; i++) {
+    fake.hf.sessions.draft(`eve${i}`).add('a')
+    await fake.tick(1)
+    await (i < 16 ? fake.answer(/eve/, limited) : fake.expectNo())
+  }
+  token = 'ann'
+  fake.hf.sessions.draft('ann').add('a')
+  await fake.tick(1)
+  assert.equal((await fake.take(/ann\/drafts/)).headers.authorization, 'Bearer ann')
+})
+
 test('a rejected token does not stop batches', async (t) => {
   const { fake, add } = begin(t, 2)
   await fake.answer(BATCH, problem(401, 'unauthorized'))

@@ -4,11 +4,12 @@ import json
 import math
 import re
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from email.utils import mktime_tz, parsedate_tz
 from typing import Any
 
+from ._background import thread
 from ._cluster import Cluster, Scope
 from ._errors import (
     HoldfastError,
@@ -89,6 +90,8 @@ class Attempts:
         self._failures = 0
         self._untrusted: set[int] = set()
         self._token = "usual"
+        self.prepared: list[str | Failure | None] = []
+        """The result of the next `authorize()`, if it is known."""
 
     @property
     def endpoint(self) -> Endpoint:
@@ -103,6 +106,8 @@ class Attempts:
         return TimeLimits(self._limit_ms, wait_ms + upload_ms, deadline)
 
     def authorize(self) -> str | Failure | None:
+        if self.prepared:
+            return self.prepared.pop()
         try:
             authorization = self.cluster.authorize(self._token == "refresh")
         except Exception as error:
@@ -209,6 +214,9 @@ class Call(Attempts):
         key = (given(options, "idempotency_key") or new_id()) if operation.kind == "write" else None
         super().__init__(scope.cluster, operation, key)
         self.added_headers: Mapping[str, str] = {}
+        self.caller = scope.caller if thread.is_current.get() else None
+        self.on_wait: Callable[[], None] = given(options, "on_wait", lambda: None)
+        """Called when the call waits for its token, or before a retry."""
         self._fence = scope.fence
         self._options = options
         self._deadline_ms: float = given(options, "deadline_ms", scope.cluster.deadline_ms)

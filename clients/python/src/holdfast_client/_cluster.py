@@ -3,11 +3,12 @@
 import functools
 import ssl
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from . import _checks as check
 from . import _settings as settings
+from ._background.caller import Caller
 from ._errors import InvalidArgument
 from ._hooks import Hook
 from ._io_async import AsyncPools
@@ -84,3 +85,12 @@ class Scope:
     cluster: Cluster
     fence: str | None = None
     """The value of Task-Epoch."""
+    caller: Caller | None = None
+    """Whose token the background thread asks for."""
+
+    def for_background(self) -> "Scope":
+        """Background work that uses the result gets the token of the current context."""
+        return replace(self, caller=Caller()) if self.cluster.has_token_function else self
+
+    def unfenced(self) -> "Scope":
+        return replace(self, fence=None)

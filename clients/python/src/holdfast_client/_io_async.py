@@ -20,7 +20,10 @@ from ._settings import Endpoint
 from ._time import seconds_until
 
 if TYPE_CHECKING:
+    from ._attempts import Call
     from ._cluster import Cluster
+
+SLOW_TOKEN_MS = 10
 
 
 async def sleep_until(time: float) -> None:
@@ -132,6 +135,19 @@ class AsyncPools:
             by_client[self] = _Connections(self._trust)
             await anext(by_client[self].closer)
         return by_client[self]
+
+
+async def prepare_token(call: "Call") -> None:
+    """In the background, a slow token must hold up neither the thread nor a turn."""
+    if call.caller is None:
+        return
+    timer = asyncio.get_running_loop().call_later(SLOW_TOKEN_MS / 1000, call.on_wait)
+    call.prepared.clear()
+    try:
+        async with until(call.end):
+            call.prepared.append(await call.caller.call(call.authorize))
+    finally:
+        timer.cancel()
 
 
 @asynccontextmanager

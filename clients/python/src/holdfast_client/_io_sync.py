@@ -19,6 +19,7 @@ from ._settings import Endpoint
 from ._time import seconds_until
 
 if TYPE_CHECKING:
+    from ._attempts import Call
     from ._cluster import Cluster
 
 
@@ -136,6 +137,10 @@ class Pools:
         if self._connections.pid != os.getpid():
             self._connections = _Connections(self._trust)
         return self._connections
+
+
+def prepare_token(call: "Call") -> None:
+    """The background thread does not use the blocking client."""
 
 
 @contextmanager

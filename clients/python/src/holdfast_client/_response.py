@@ -1,10 +1,37 @@
 """Collects the responses of one connection from httptools, the binding of the llhttp parser."""
 
+import re
+
 import httptools
 
 from ._http import ProtocolError, Request
 
 LONGEST_HEAD = 100 * 1024
+
+
+_END_OF_HEAD = re.compile(rb"\n\r?\n")
+_FOLD = re.compile(rb"\r?\n[ \t]+")
+_CONTROL = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
+_LENGTH = re.compile(rb"(?im)^content-length:(.*)\n")
+
+
+def _repair(data: bytes) -> bytes | None:
+    """Rewrites what proxies send and llhttp rejects. None until the final head is complete.
+
+    RFC 9112 requires a client to accept folded lines, and RFC 9110 allows it to accept a repeated
+    length. Some firewalls put control bytes into their cookies.
+    """
+    heads, start = [], 0
+    while end := _END_OF_HEAD.search(data, start):
+        head = _CONTROL.sub(b" ", _FOLD.sub(b" ", data[start : end.start() + 1]))
+        lengths = {each.strip() for line in _LENGTH.findall(head) for each in line.split(b",")}
+        if len(lengths) == 1:
+            head = _LENGTH.sub(b"", head) + b"Content-Length: %s\r\n" % lengths.pop()
+        heads.append(head + b"\r\n")
+        start = end.end()
+        if head[9:10] != b"1":
+            return b"".join(heads) + data[start:]
+    return None
 
 
 class _SurplusData(Exception):
@@ -37,6 +64,9 @@ class ResponseReader:
         self._is_head = request.method == "HEAD"
         self._pieces: list[bytes] = []
         self._head_bytes = 0
+        self._received = b""
+        """Until the head of the final response is complete."""
+        self._needs_repair = False
         self.status = 0
         """0 until the head of the final response is complete."""
         self.headers: dict[str, str] = {}
@@ -60,19 +90,34 @@ class ResponseReader:
         if not data:
             self._end()
             return
-        try:
-            self._parser.feed_data(data)
-        except (httptools.HttpParserError, httptools.HttpParserUpgrade) as error:
-            self.keeps_alive = False
-            # A signal handler can raise an exception, such as KeyboardInterrupt, in a callback.
-            if isinstance(error, httptools.HttpParserCallbackError) and not self._has_surplus:
-                raise error.__context__ or error from None
-            if not self.is_complete:
-                raise ProtocolError(f"the response is not valid HTTP: {error}") from error
+        if not self.status:
+            self._received += data
+        if self.status or not self._needs_repair:
+            self._parse(data)
+        if self._needs_repair and not self.status and (repaired := _repair(self._received)):
+            self._parser = self._new_parser()
+            self._parse(repaired)
         # This also limits trailers and chunk extensions.
         self._head_bytes = self._head_bytes + len(data) if self.needs_data else 0
         if self._head_bytes > LONGEST_HEAD:
             raise ProtocolError(f"the response has more than {LONGEST_HEAD} bytes of headers")
+
+    def _parse(self, data: bytes) -> None:
+        try:
+            self._parser.feed_data(data)
+        except (httptools.HttpParserError, httptools.HttpParserUpgrade) as error:
+            is_of_callback = isinstance(error, httptools.HttpParserCallbackError)
+            is_in_head = isinstance(error, httptools.HttpParserError) and not self.status
+            may_repair = self._received.startswith(b"HTTP/1.") and not self._needs_repair
+            if is_in_head and may_repair and not is_of_callback:
+                self._needs_repair = True
+                return
+            self.keeps_alive = False
+            # A signal handler can raise an exception, such as KeyboardInterrupt, in a callback.
+            if is_of_callback and not self._has_surplus:
+                raise error.__context__ or error from None
+            if not self.is_complete:
+                raise ProtocolError(f"the response is not valid HTTP: {error}") from error
 
     def _end(self) -> None:
         self.keeps_alive = False
@@ -99,7 +144,7 @@ class ResponseReader:
 
     def on_headers_complete(self) -> None:
         if (status := self._parser.get_status_code()) >= 200:
-            self.status = status
+            self.status, self._received = status, b""
             self.keeps_alive &= self._parser.should_keep_alive()
             self.is_complete = self._is_head
 

@@ -40,10 +40,24 @@ const OPERATORS: Record<string, (value: unknown, operand: unknown) => boolean> =
   $nin: (value, operand) => !isAmong(value, operand),
 }
 
+/** The member with this name, or else the one at a path such as `place.city` or `tags[0]`. */
+export function memberAt(value: Record<string, unknown>, path: string): unknown {
+  if (Object.hasOwn(value, path)) return value[path]
+  let found: unknown = value
+  for (const name of path.split(/\.|(?=\[\d+\])/)) {
+    if (Array.isArray(found) && /^\[\d+\]$/.test(name)) found = found[Number(name.slice(1, -1))]
+    else found = is.isObject(found) && Object.hasOwn(found, name) ? found[name] : undefined
+  }
+  return found
+}
+
 function compileMember(member: string, operand: unknown, name: string): Predicate {
   if (!member.startsWith('$')) {
+    if (Object.hasOwn(OPERATORS, member.slice(member.lastIndexOf('.') + 1))) {
+      throw new InvalidArgument(name, 'ends with an operator, which needs an object of its own')
+    }
     const matches = compile(operand, name)
-    return (value) => is.isObject(value) && matches(Object.hasOwn(value, member) ? value[member] : null)
+    return (value) => is.isObject(value) && matches(memberAt(value, member) ?? null)
   }
   const operator = OPERATORS[member]
   if (operator === undefined) {

@@ -3,7 +3,7 @@ import type { RunnableConfig } from '@langchain/core/runnables'
 import type { CheckpointListOptions } from '@langchain/langgraph-checkpoint'
 
 import { checkpointIdOf, namespaceOf } from './config.js'
-import { isEqual } from './filter.js'
+import { isEqual, memberAt } from './filter.js'
 import { lastSegmentOf } from './layout.js'
 import type { CheckpointRow, Reader } from './reader.js'
 import { CURRENT } from './requests.js'
@@ -30,6 +30,6 @@ export async function* select(
     const row_id = lastSegmentOf(row.key)
     if ((id !== '' && row_id !== id) || (before_id !== '' && row_id >= before_id)) continue
     const metadata = Object(conditions.length > 0 && (await reader.metadataOf(row))) as Record<string, unknown>
-    if (conditions.every(([name, value]) => isEqual(metadata[name], value))) yield row
+    if (conditions.every(([name, value]) => isEqual(memberAt(metadata, name), value))) yield row
   }
 }

@@ -9,7 +9,7 @@ from .._cluster import Scope
 from .._errors import NotFound, is_absence
 from .._hooks import RequestInfo, around_request
 from .._http import FAILURES, TimeLimits
-from .._io_async import AsyncExchange, sleep_until, turn
+from .._io_async import AsyncExchange, prepare_token, sleep_until, turn
 from .._operation import Operation, Options
 from .._rows import Reply
 from .._time import now
@@ -26,6 +26,7 @@ async def _attempt(state: Call, operation: Operation) -> Reply | Failure:
     request = state.request_of(operation)
     exchange = AsyncExchange(state.cluster)
     try:
+        await prepare_token(state)
         async with turn(state.cluster, request, state.end), aclosing(exchange):
             if isinstance(authorization := state.authorize(), Failure):
                 return authorization
@@ -48,7 +49,9 @@ async def _attempts(
             began = now()
             if isinstance(outcome := await _attempt(state, operation), Reply):
                 return outcome
-            await sleep_until(state.plan_retry(outcome))
+            retry_at = state.plan_retry(outcome)
+            state.on_wait()
+            await sleep_until(retry_at)
             state.check_deadline(outcome)
             operation = renew(began) if renew else operation
     except BaseException as error:

@@ -37,7 +37,7 @@ class Dispatcher:
     def __init__(
         self, cluster: Cluster, settings: WorkerSettings, handlers: LoopHandlers | ThreadHandlers
     ) -> None:
-        self.scope = Scope(cluster)
+        self.scope = Scope(cluster).for_background()
         self.settings = settings
         self.commits = Commits(self.scope)
         self.changed = asyncio.Event()

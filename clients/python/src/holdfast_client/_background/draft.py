@@ -37,6 +37,8 @@ class DraftWriter:
             except InvalidArgument as error:
                 buffer.fail(error)
                 return
+            if not buffer.parts:
+                buffer.scope = buffer.scope.for_background()
             buffer.parts.append(encode(part))
             if not buffer.is_scheduled:
                 buffer.is_scheduled = True

@@ -25,6 +25,8 @@ class DraftBuffer:
         self.needs_end = False
         self.was_sent = False
         self.goes_alone = False
+        self.token: object = self if scope.cluster.has_token_function else None
+        """Drafts with equal tokens share requests. The draft itself while it is unknown."""
         self.confirmed = 0
         """How many parts the nodes have."""
         self.backoff: Backoff | None = None

@@ -2,20 +2,24 @@
 
 A draft with new parts waits for the next tick, then for a free request, then for the response. It
 is in only one of these places, so its updates stay in order.
+
+Only drafts with the same token share a request. A request that waits for its token or for a retry
+counts only against the limit of that token, so that other tokens continue.
 """
 
 import asyncio
 import math
 import os
-from collections import deque
-from collections.abc import Mapping
+from collections import Counter, deque
+from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 from .._async.call import call
 from .._attempts import RETRIED
-from .._cluster import Cluster, Scope
+from .._cluster import Cluster
 from .._errors import HoldfastError, OutcomeUnknown, Unavailable, logger
-from .._operation import Operation
+from .._operation import Operation, Options
 from .._time import UPGRADE_CHECK_MS, Backoff, now, seconds_until
 from . import thread
 from .draft_buffer import DraftBuffer, Update
@@ -36,10 +40,11 @@ class DraftSender:
 
     def __init__(self) -> None:
         self._scheduled: deque[DraftBuffer] = deque()  # Waiting for the next tick.
-        self._due: deque[DraftBuffer] = deque()  # Waiting for a free request.
+        self._due: dict[object, deque[DraftBuffer]] = {}  # Waiting for a free request, by token.
         self._is_awake = False
         self._timer: asyncio.TimerHandle | None = None
-        self._requests = 0
+        self._requests: Counter[object] = Counter()  # By token.
+        self._active: set[object] = set()  # One object for each request that does not wait.
         self._batches_from = -math.inf
 
     def schedule(self, draft: DraftBuffer) -> None:
@@ -69,30 +74,61 @@ class DraftSender:
         self._is_awake = True
         next_at = (due_at if now() < due_at + INTERVAL_MS else now()) + INTERVAL_MS
         self._timer = thread.get_loop().call_later(seconds_until(next_at), self._tick, next_at)
-        self._due.extend(self._scheduled.popleft() for _ in range(len(self._scheduled)))
+        for _ in range(len(self._scheduled)):
+            draft = self._scheduled.popleft()
+            if draft.token is draft and draft.scope.caller is not None and not draft.was_sent:
+                asked = draft.scope.caller.call(partial(draft.scope.cluster.authorize, False))
+                asked.add_done_callback(partial(self._on_token, draft))
+            else:
+                self._queue_of(draft).append(draft)
+        self._start_requests()
+
+    def _queue_of(self, draft: DraftBuffer) -> deque[DraftBuffer]:
+        return self._due.setdefault(draft.token, deque())
+
+    def _on_token(self, draft: DraftBuffer, asked: asyncio.Future[str | None]) -> None:
+        if asked.exception() is None:  # Otherwise, the draft's own requests report the failure.
+            draft.token = asked.result()
+        self._queue_of(draft).append(draft)
         self._start_requests()
 
     def _start_requests(self) -> None:
-        while self._requests < MOST_REQUESTS and (updates := self._take_updates()):
-            self._requests += 1
-            thread.spawn(self._send(updates)).add_done_callback(self._on_request_end)
+        """The tokens take turns."""
+        while len(self._active) < MOST_REQUESTS:
+            free = (each for each in self._due if self._requests[each] < MOST_REQUESTS)
+            if (token := next(free, self)) is self:
+                return
+            updates = self._take_updates(due := self._due.pop(token))
+            if due:
+                self._due[token] = due
+            if updates:
+                self._requests[token] += 1
+                self._active.add(place := object())
+                sending = thread.spawn(self._send(updates, partial(self._leave, place)))
+                sending.add_done_callback(partial(self._on_request_end, token, place))
 
-    def _on_request_end(self, _: object) -> None:
-        self._requests -= 1
+    def _leave(self, place: object) -> None:
+        self._active.discard(place)
         self._start_requests()
 
-    def _take_updates(self) -> list[Update]:
+    def _on_request_end(self, token: object, place: object, _: object) -> None:
+        self._requests[token] -= 1
+        if self._requests[token] == 0:
+            del self._requests[token]
+        self._leave(place)
+
+    def _take_updates(self, due: deque[DraftBuffer]) -> list[Update]:
         updates: list[Update] = []
         size = 0
         most = BATCH_DRAFTS if now() >= self._batches_from else 1
-        while self._due and len(updates) < most:
-            draft = self._due.popleft()
+        while due and len(updates) < most:
+            draft = due.popleft()
             if (update := draft.next_update()) is None:
                 draft.is_scheduled = False
                 continue
             size += len(update.members)
             if updates and (draft.goes_alone or size > BATCH_BYTES):
-                self._due.appendleft(draft)
+                due.appendleft(draft)
                 break
             updates.append(update)
             draft.was_sent = True
@@ -101,9 +137,10 @@ class DraftSender:
                 break
         return updates
 
-    async def _send(self, updates: list[Update]) -> None:
+    async def _send(self, updates: list[Update], on_wait: Callable[[], None]) -> None:
+        send = self._send_alone if len(updates) == 1 else self._send_batch
         try:
-            await (self._send_alone(updates) if len(updates) == 1 else self._send_batch(updates))
+            await send(updates, {"on_wait": on_wait})
         except (Unavailable, OutcomeUnknown) as error:
             logger.warning("a draft was not sent: %s", error)
             for update in updates:
@@ -122,13 +159,13 @@ class DraftSender:
         updates[:] = wanted
         return updates
 
-    async def _send_alone(self, updates: list[Update]) -> None:
+    async def _send_alone(self, updates: list[Update], options: Options) -> None:
         def request(_: float = 0) -> Operation:
             return self._drop_stopped(updates)[0].as_request()
 
         [update] = updates
         try:
-            await call(update.draft.scope, request(), {}, request)
+            await call(update.draft.scope, request(), options, request)
             update.note_success()
         except (Unavailable, OutcomeUnknown):
             raise
@@ -136,13 +173,13 @@ class DraftSender:
             update.note_refusal(error.problem, error)
         self._finish(update, update.draft.confirmed)
 
-    async def _send_batch(self, updates: list[Update]) -> None:
+    async def _send_batch(self, updates: list[Update], options: Options) -> None:
         def request(_: float = 0) -> Operation:
             entries = b",".join(update.as_entry() for update in self._drop_stopped(updates))
             return Operation("POST", "drafts", "repeatable", body=b'{"drafts":[%s]}' % entries)
 
         try:
-            reply = await call(Scope(updates[0].draft.scope.cluster), request(), {}, request)
+            reply = await call(updates[0].draft.scope.unfenced(), request(), options, request)
         except (Unavailable, OutcomeUnknown):
             raise
         except HoldfastError as error:
@@ -161,7 +198,7 @@ class DraftSender:
             self._batches_from = now() + UPGRADE_CHECK_MS
         for update in reversed(updates):
             update.draft.goes_alone = True
-            self._due.appendleft(update.draft)
+            self._queue_of(update.draft).appendleft(update.draft)
 
     def _note_result(self, update: Update, result: Mapping[str, Any]) -> None:
         draft, status = update.draft, result["status"]

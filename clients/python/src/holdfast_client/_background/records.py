@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 from .._async.call import call
 from .._async.rows import AsyncRows
 from .._async.tasks import STEP_FILTERS
-from .._cluster import Scope
 from .._errors import Conflict
 from .._operation import Operation, transaction_of
 from .._rows import StepRecord
@@ -20,7 +19,7 @@ READ = {"values": True, "limit": 500, "consistency": "linearizable", "deadline_m
 
 
 async def read_records(run: "Run", **filters: Any) -> list[StepRecord]:
-    scope, path = Scope(run.scope.cluster), f"tasks/{run.row.id}/steps"
+    scope, path = run.scope.unfenced(), f"tasks/{run.row.id}/steps"
     return await AsyncRows(scope, path, StepRecord, READ | filters, STEP_FILTERS).to_list()
 
 
@@ -30,7 +29,7 @@ async def write_record(
     """Commits a step's record and effects. Returns its seq, and the record if it had one before."""
     request = replace(transaction_of(operations), kind="repeatable")
     try:
-        reply = await call(Scope(run.scope.cluster), request, {"deadline_ms": math.inf})
+        reply = await call(run.scope.unfenced(), request, {"deadline_ms": math.inf})
     except Conflict as error:
         if error.type == "step-exists":
             for record in await read_records(run, kind="step", name=name):

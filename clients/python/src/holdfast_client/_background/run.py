@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from .. import _checks as check
 from .._async.call import call
-from .._cluster import Cluster, Scope
+from .._cluster import Scope
 from .._collector import Operations
 from .._errors import Fenced, HoldfastError, InvalidArgument, logger
 from .._ids import new_id
@@ -39,11 +39,9 @@ DescribeError = Callable[[BaseException, TaskRow], TaskError]
 
 
 class Run:
-    def __init__(
-        self, cluster: Cluster, row: TaskRow, describe_error: DescribeError | None
-    ) -> None:
+    def __init__(self, scope: Scope, row: TaskRow, describe_error: DescribeError | None) -> None:
         self.row = row
-        self.scope = Scope(cluster, f"{row.id}={row.epoch}")
+        self.scope = Scope(scope.cluster, f"{row.id}={row.epoch}", scope.caller)
         self.effects = Operations()
         self.stopping = threading.Event()
         self.stop_reason: StopReason | None = None
@@ -149,7 +147,7 @@ class Run:
             await self._fail(refusal, is_final=outcome.is_final)
 
     async def send(self, operation: Operation) -> None:
-        await call(Scope(self.scope.cluster), operation, {"deadline_ms": math.inf})
+        await call(self.scope.unfenced(), operation, {"deadline_ms": math.inf})
 
     def describe(self, error: BaseException) -> dict[str, str | None] | None:
         try:

@@ -10,7 +10,7 @@ from .._cluster import Scope
 from .._errors import NotFound, is_absence
 from .._hooks import RequestInfo, around_request
 from .._http import FAILURES, TimeLimits
-from .._io_sync import Exchange, sleep_until, turn
+from .._io_sync import Exchange, prepare_token, sleep_until, turn
 from .._operation import Operation, Options
 from .._rows import Reply
 from .._time import now
@@ -27,6 +27,7 @@ def _attempt(state: Call, operation: Operation) -> Reply | Failure:
     request = state.request_of(operation)
     exchange = Exchange(state.cluster)
     try:
+        prepare_token(state)
         with turn(state.cluster, request, state.end), closing(exchange):
             if isinstance(authorization := state.authorize(), Failure):
                 return authorization
@@ -49,7 +50,9 @@ def _attempts(
             began = now()
             if isinstance(outcome := _attempt(state, operation), Reply):
                 return outcome
-            sleep_until(state.plan_retry(outcome))
+            retry_at = state.plan_retry(outcome)
+            state.on_wait()
+            sleep_until(retry_at)
             state.check_deadline(outcome)
             operation = renew(began) if renew else operation
     except BaseException as error:

@@ -64,7 +64,7 @@ def hold(scope: Scope, key: str, ttl_ms: float, wait_ms: float) -> Iterator[Lock
     check.rule(lambda value: value >= 1, "at least 1")(ttl_ms, "ttl_ms")
     check.limit_ms(wait_ms, "wait_ms")
     lock, since = _take(scope, key, ttl_ms, now() + wait_ms)
-    renewals = thread.start(keep, scope, lock, ttl_ms, since)
+    renewals = thread.start(keep, scope.for_background(), lock, ttl_ms, since)
     try:
         yield lock
     finally:

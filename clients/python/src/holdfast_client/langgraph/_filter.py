@@ -2,6 +2,7 @@
 
 import json
 import operator
+import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -46,10 +47,25 @@ OPERATORS: dict[str, Operator] = {
 }
 
 
+def member_at(value: Mapping[str, Any], path: str) -> Any:
+    """The member with this name, or else the one at a path such as `place.city` or `tags[0]`."""
+    if path in value:
+        return value[path]
+    found: Any = value
+    for name in re.split(r"\.|(?=\[[0-9]+\])", path):
+        if isinstance(found, list) and re.fullmatch(r"\[[0-9]+\]", name):
+            found = next(iter(found[int(name[1:-1]) :]), None)
+        else:
+            found = found.get(name) if isinstance(found, Mapping) else None
+    return found
+
+
 def _compile_member(member: str, operand: Any, name: str) -> Predicate:
     if not member.startswith("$"):
+        if member.rpartition(".")[2] in OPERATORS:
+            raise InvalidArgument(name, "ends with an operator, which needs an object of its own")
         matches = _compile(operand, name)
-        return lambda value: isinstance(value, dict) and matches(value.get(member))
+        return lambda value: isinstance(value, dict) and matches(member_at(value, member))
     if member not in OPERATORS:
         known = ", ".join(OPERATORS)
         raise InvalidArgument(name, f"is an unknown operator; expected one of: {known}")

@@ -9,6 +9,7 @@ from langgraph.checkpoint.serde.base import SerializerProtocol
 
 from .. import InvalidArgument
 from ._config import member_of
+from ._filter import member_at
 from ._layout import THREADS, ThreadKeys, last_segment_of
 from ._plans import Found, Listing, Plan
 from ._reader import CheckpointRow, Reader
@@ -86,4 +87,4 @@ class Selection:
         if not self._metadata:
             return True
         metadata = yield from reader.metadata_of(row)
-        return all(metadata.get(name) == value for name, value in self._metadata.items())
+        return all(member_at(metadata, name) == value for name, value in self._metadata.items())

@@ -1,0 +1,70 @@
+"""Calls the token function for the background thread.
+
+The function may read context variables, so it runs in the context of the code that started the
+work. It may also be slow, so it runs in another thread.
+"""
+
+import asyncio
+import contextvars
+import os
+import queue
+import threading
+from collections.abc import Callable
+from concurrent.futures import Future
+from typing import TypeVar
+
+from . import green
+
+Result = TypeVar("Result")
+
+IDLE_S = 10
+
+
+class _Pool:
+    """Starts a thread if none is idle. Unlike ThreadPoolExecutor, it does not delay an exit."""
+
+    def __init__(self) -> None:
+        self._jobs: queue.SimpleQueue[Callable[[], None]] = queue.SimpleQueue()
+        self._idle = threading.Semaphore(0)
+
+    def submit(self, job: Callable[[], None]) -> None:
+        if not self._idle.acquire(blocking=False):
+            threading.Thread(target=self._serve, name="holdfast-token", daemon=True).start()
+        self._jobs.put(job)
+
+    def _serve(self) -> None:
+        while True:
+            try:
+                self._jobs.get(timeout=IDLE_S)()
+            except queue.Empty:
+                if self._idle.acquire(blocking=False):  # Otherwise, a job is on its way.
+                    return
+            else:
+                self._idle.release()
+
+
+_pools: dict[int, _Pool] = {}  # By process: a fork copies no thread.
+
+
+class Caller:
+    """The code that creates this object."""
+
+    def __init__(self) -> None:
+        self._context = contextvars.copy_context()
+
+    def call(self, function: Callable[[], Result]) -> asyncio.Future[Result]:
+        """For the background thread."""
+        future: Future[Result] = Future()
+
+        def job() -> None:
+            if future.set_running_or_notify_cancel():
+                try:
+                    future.set_result(self._context.copy().run(function))
+                except BaseException as error:
+                    future.set_exception(error)
+
+        if green.is_patched():
+            job()
+        else:
+            (_pools.get(pid := os.getpid()) or _pools.setdefault(pid, _Pool())).submit(job)
+        return asyncio.wrap_future(future)
