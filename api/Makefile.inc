@@ -11,6 +11,7 @@ libapi_a_SOURCES = \
 	api/access/host.c api/access/host.h \
 	api/access/issuer_origins.c api/access/issuer_origins.h \
 	api/access/key_refresher.c api/access/key_refresher.h \
+	api/access/key_wait.c api/access/key_wait.h \
 	api/access/own_key.c api/access/own_key.h \
 	api/access/proxies.c api/access/proxies.h \
 	api/access/scope.c api/access/scope.h \
@@ -73,6 +74,7 @@ libapi_a_SOURCES = \
 	api/keys/jwt_key_files.c api/keys/jwt_key_files.h \
 	api/keys/jwt_keys.c api/keys/jwt_keys.h \
 	api/keys/key_fetch.c api/keys/key_fetch.h \
+	api/keys/key_merge.c api/keys/key_merge.h \
 	api/keys/known_issuers.c api/keys/known_issuers.h \
 	api/keys/recent_tokens.c api/keys/recent_tokens.h \
 	api/keys/server_names.c api/keys/server_names.h \
@@ -270,6 +272,7 @@ unit_tests += \
 	tests/unit/api/keys/test_certificates \
 	tests/unit/api/keys/test_jwt \
 	tests/unit/api/keys/test_jwt_keys \
+	tests/unit/api/keys/test_key_merge \
 	tests/unit/api/keys/test_recent_tokens \
 	tests/unit/api/keys/test_user_tokens \
 	tests/unit/api/metrics/test_metrics_page \

@@ -37,6 +37,7 @@ libbase_a_SOURCES = \
 	base/os/file_tree.c base/os/file_tree.h \
 	base/os/files.c base/os/files.h \
 	base/os/interposed.c base/os/interposed.h \
+	base/os/job_warning.c base/os/job_warning.h \
 	base/os/log.c base/os/log.h \
 	base/os/log_ecs.c base/os/log_ecs.h \
 	base/os/log_fields.c base/os/log_fields.h \

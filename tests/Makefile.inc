@@ -259,6 +259,7 @@ interop_scripts = \
 	tests/interop/test_bench_regions \
 	tests/interop/test_bugsink \
 	tests/interop/test_generated_clients \
+	tests/interop/test_key_caches.mjs \
 	tests/interop/test_key_rotation.mjs \
 	tests/interop/test_large_state_s3 \
 	tests/interop/test_log_shipper \

@@ -5,10 +5,11 @@
 #include "api/access/caller.h"
 #include "api/access/foreign_pages.h"
 #include "api/access/host.h"
+#include "api/access/key_wait.h"
 #include "api/access/scope.h"
 #include "api/http/problem.h"
-#include "api/input/consistency.h"
 #include "api/keys/jwt.h"
+#include "api/keys/user_tokens.h"
 #include "api/render/render.h"
 #include "api/render/render_tokens.h"
 #include "api/thread/client_rates.h"
@@ -16,7 +17,6 @@
 #include "api/thread/late_refusal.h"
 #include "api/thread/node_status.h"
 #include "api/thread/reads.h"
-#include "storage/nouns/issuer.h"
 
 /* --- Refusals --- */
 
@@ -150,6 +150,8 @@ static void set_caller(struct request *request, const struct caller *caller)
     request->is_admin = rights_include(caller->rights, RIGHT_ADMIN, request->ns);
     request->entry_revision = caller->revision;
     request->expires_at_ms = caller->expires_at_ms;
+    request->voucher = caller->voucher;
+    request->missed_revision = caller->missed_revision;
 }
 
 /* Has the caller the right, or one for a part of the namespace where that is enough? */
@@ -222,7 +224,8 @@ void access_grant(const struct request *request, struct access_grant *grant)
         .link = request->link,
         .right = request->right,
         .has_token = caller_token(request, &token),
-        .entry_revision = is_user || request->part_rights.size > 0 ? request->entry_revision : 0,
+        .entry_revision = request->part_rights.size > 0 ? request->entry_revision : 0,
+        .voucher = request->voucher,
         .expires_at_ms = request->expires_at_ms,
         .ns_size = (uint8_t)request->ns.size,
     };
@@ -241,17 +244,11 @@ void access_grant(const struct request *request, struct access_grant *grant)
 static enum status find_again(struct api_thread *thread, struct view *view,
                               const struct access_grant *grant, struct caller *caller)
 {
-    struct issuer_row issuer;
     struct token_row token;
     enum status status;
 
     *caller = (struct caller){0};
-    if (grant->issuer_size > 0) {
-        status = view_issuer(view, slice_of(grant->issuer, grant->issuer_size), &issuer);
-        if (status == STATUS_OK) {
-            caller->revision = issuer.revision;
-        }
-    } else if (grant->has_token) {
+    if (grant->has_token) {
         status = view_token_by_hash(view, grant->token_hash, &token);
         if (status == STATUS_OK) {
             caller->rights = token.rights;
@@ -273,10 +270,26 @@ static bool has_ended(struct api_thread *thread, const struct view *view,
     return grant->expires_at_ms > 0 && jwt_has_expired(grant->expires_at_ms, now_ms);
 }
 
+static bool has_right_again(struct api_thread *thread, struct view *view,
+                            const struct access_grant *grant)
+{
+    struct caller caller;
+
+    if (grant->issuer_size > 0) {
+        return user_tokens_is_vouched(thread->user_tokens, view,
+                                      slice_of(grant->issuer, grant->issuer_size), grant->voucher);
+    }
+    if (find_again(thread, view, grant, &caller) != STATUS_OK) {
+        return false;
+    }
+    return grant->entry_revision > 0
+               ? caller.revision == grant->entry_revision
+               : rights_include(caller.rights, grant->right, slice_of(grant->ns, grant->ns_size));
+}
+
 bool access_lasts(struct api_thread *thread, const struct access_grant *grant)
 {
     struct view *view;
-    struct caller caller;
     bool may = false;
 
     if (grant->link == LINK_SOCKET) {
@@ -284,12 +297,7 @@ bool access_lasts(struct api_thread *thread, const struct access_grant *grant)
     }
     view = reads_view_begin(thread->reads);
     if (view != NULL) {
-        enum status status = find_again(thread, view, grant, &caller);
-
-        may = status == STATUS_OK && !has_ended(thread, view, grant) &&
-              (grant->entry_revision > 0 ? caller.revision == grant->entry_revision
-                                         : rights_include(caller.rights, grant->right,
-                                                          slice_of(grant->ns, grant->ns_size)));
+        may = !has_ended(thread, view, grant) && has_right_again(thread, view, grant);
         reads_view_end(thread->reads);
     }
     return may;
@@ -334,7 +342,7 @@ void access_call(struct request *request, struct route_handler handler)
     } else if (may_be_known_elsewhere(request, status)) {
         request->handler = handler.call;
         request->on_unconfirmed = on_unconfirmed;
-        consistency_read(request, on_confirmed);
+        key_wait_then_read(request, on_confirmed);
     } else {
         refuse_caller(request, handler.right, status, &why);
     }
@@ -408,7 +416,7 @@ void whoami_get(struct request *request)
     if (request->caller_size == 0 && may_be_known_elsewhere(request, status)) {
         response_close(&response);
         request->on_unconfirmed = on_whoami_unconfirmed;
-        consistency_read(request, on_whoami_confirmed);
+        key_wait_then_read(request, on_whoami_confirmed);
     } else {
         answer_whoami(request, status, &response, &why);
     }

@@ -18,10 +18,11 @@ MUST_USE bool access_allow(struct request *request, enum right needed);
 struct access_grant {
     enum request_link link;
     enum right right;
-    /* Of rights that last only while their entry stays as it was: a user's, and those for a part of
-     * the namespace. Else 0. */
+    /* Of a token's rights for a part of the namespace, which last only while its entry stays as it
+     * was. Else 0. */
     uint64_t entry_revision;
-    uint64_t expires_at_ms; /* Of the token that a user has, whose issuer this is. */
+    struct request_voucher voucher; /* Of a user. */
+    uint64_t expires_at_ms;         /* Of the token that a user has, whose issuer this is. */
     uint8_t issuer_size;
     char issuer[LIMIT_NAMESPACE_BYTES];
     bool has_token;

@@ -130,10 +130,11 @@ static enum status find_user(const struct request *request, struct view *view, s
                                   .rights = user.rights,
                                   .revision = user.revision,
                                   .expires_at_ms = user.expires_at_ms,
+                                  .voucher = user.voucher,
                                   .fault = find_fault(&user, error)};
     } else if (status == STATUS_PERMISSION) {
-        key_refresher_note_miss(thread->key_refresher, user_tokens_take_miss(thread->user_tokens),
-                                token);
+        caller->missed_revision = user_tokens_take_miss(thread->user_tokens);
+        key_refresher_note_miss(thread->key_refresher, caller->missed_revision, token);
     }
     return status == STATUS_PERMISSION ? STATUS_INVALID : status;
 }

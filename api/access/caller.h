@@ -15,8 +15,10 @@ struct caller {
     struct slice user; /* His id; empty: it is no user, or the issuer does not name him. */
     bool is_user;
     struct slice rights;
-    uint64_t revision;      /* Of the entry. */
-    uint64_t expires_at_ms; /* Of the token that a user has; 0: of none. */
+    uint64_t revision;              /* Of the entry. */
+    uint64_t expires_at_ms;         /* Of the token that a user has; 0: of none. */
+    struct request_voucher voucher; /* Of a user. */
+    uint64_t missed_revision;       /* As in struct request. */
     const char
         *fault; /* Why what it sent gives fewer rights than it may expect; NULL: no reason. */
 };

@@ -6,12 +6,14 @@
 #include "api/keys/jwt_key_files.h"
 #include "api/keys/jwt_keys.h"
 #include "api/keys/key_fetch.h"
+#include "api/keys/key_merge.h"
 #include "api/thread/context.h"
+#include "api/thread/node_status.h"
 #include "base/core/check.h"
 #include "base/core/memory.h"
+#include "base/os/job_warning.h"
 #include "base/os/log.h"
 #include "base/os/thread.h"
-#include "storage/json/outline.h"
 #include "storage/nouns/issuer.h"
 #include "storage/schema/result.h"
 
@@ -22,6 +24,7 @@
 #define PERIOD_MS    300000u /* Unless the response has a shorter max-age. */
 #define TIMEOUT_MS   10000u
 #define MAX_JOBS     8u
+#define MAX_MERGES   4u     /* Of one response, while other nodes change the issuer. */
 #define QUIET_MS     60000u /* Between two fetches for key ids that have come only once. */
 #define HEADERS      1024u
 #define REPEATED     3u /* Misses, of which one refused request causes two. */
@@ -30,24 +33,27 @@
 struct source {
     struct link link;
     struct buffer name;
+    struct buffer url;
+    uint64_t created_at_ms;
     uint64_t revision;
     uint64_t listed_at; /* The last revision of all issuers at which it had a URL. */
     uint64_t allowed_ms;
     uint64_t due_ms;
     uint64_t quiet_until_ms;
-    bool was_missed; /* Since its last fetch began. */
-    bool is_failing;
-    struct job *job; /* NULL: none is running. */
+    bool was_missed;      /* Since its last fetch began. */
+    struct error failure; /* Of its last fetch, or STATUS_OK. */
+    struct job *job;      /* NULL: none is running. */
 };
 
 /* A fetch, and the command that may follow it. */
 struct job {
     struct key_refresher *refresher;
     struct source *source;
-    uint64_t revision;
-    struct buffer url; /* With a NUL. */
-    struct buffer old_keys;
-    struct buffer new_keys; /* Empty: they are the same. */
+    struct buffer url;  /* With a NUL. */
+    struct buffer keys; /* Empty: there was no well-formed response. */
+    struct key_response response;
+    unsigned n_merges;
+    uint64_t wait_ms; /* Until the next job, if this one succeeds. */
     struct key_fetch fetch;
     enum status status;
     struct error error;
@@ -83,30 +89,69 @@ static void remove_source(struct source *source)
 {
     queue_remove(&source->link);
     buffer_close(&source->name);
+    buffer_close(&source->url);
     free(source);
+}
+
+static void publish_warning(struct key_refresher *refresher)
+{
+    const struct source *first = NULL;
+    unsigned n = 0;
+
+    for (struct source *source = NULL; (source = next_source(refresher, source)) != NULL;) {
+        if (source->failure.status != STATUS_OK && n++ == 0) {
+            first = source;
+        }
+    }
+    if (first == NULL) {
+        job_warning_clear(JOB_WARNING_KEYS);
+        return;
+    }
+    job_warning_set(JOB_WARNING_KEYS, "node %s cannot refresh the keys of issuer %.*s%s: %s",
+                    refresher->thread->name, (int)first->name.size, (const char *)first->name.data,
+                    n > 1 ? " and of others" : "", first->failure.text);
+}
+
+static uint64_t cluster_time_ms(struct key_refresher *refresher)
+{
+    return api_node_status(refresher->thread)->time_ms;
+}
+
+/* While a key is about to be removed, fetches come closer and closer: each node can still find the
+ * key, and the removal is not late. */
+static uint64_t wait_for_marks_ms(struct key_refresher *refresher, struct slice keys)
+{
+    const uint64_t mark_ms = key_merge_first_mark(keys);
+    const uint64_t now_ms = cluster_time_ms(refresher);
+
+    return mark_ms > now_ms ? (mark_ms - now_ms) / 2 : 0;
+}
+
+/* With the mutex. */
+static void make_due_within(struct key_refresher *refresher, struct source *source,
+                            uint64_t wait_ms)
+{
+    const uint64_t due_ms =
+        api_now_ms(refresher->thread) + (wait_ms < PERIOD_MS ? wait_ms : PERIOD_MS);
+
+    source->due_ms = due_ms < source->due_ms ? due_ms : source->due_ms;
 }
 
 /* --- A job --- */
 
-static enum status keep_if_changed(struct job *job)
+/* A well-formed set without a usable key is a failure, but it withdraws the stored keys. */
+static enum status read_response(struct job *job, struct slice text)
 {
-    json_t *fetched = NULL;
-    json_t *stored = NULL;
-    enum status status;
+    const enum status status = jwt_keys_convert(text, &job->keys, &job->error);
 
-    if (job->new_keys.size > LIMIT_ISSUER_KEYS_BYTES) {
+    if (status != STATUS_OK && jwt_keys_are_unusable(text)) {
+        buffer_append_string(&job->keys, "{\"keys\":[]}");
+    }
+    if (job->keys.size > LIMIT_ISSUER_KEYS_BYTES) {
+        buffer_close(&job->keys);
         return error_set(&job->error, STATUS_TOO_LARGE, "the keys have more than %u bytes",
                          LIMIT_ISSUER_KEYS_BYTES);
     }
-    status = outline_parse_all(buffer_slice(&job->new_keys), NULL, &fetched, &job->error);
-    if (status == STATUS_OK) {
-        status = outline_parse_all(buffer_slice(&job->old_keys), NULL, &stored, &job->error);
-    }
-    if (status == STATUS_OK && jwt_keys_are_same(fetched, stored)) {
-        buffer_close(&job->new_keys);
-    }
-    json_decref(fetched);
-    json_decref(stored);
     return status;
 }
 
@@ -118,10 +163,7 @@ static void *fetch_keys(void *data)
     thread_set_name("keys");
     job->status = key_fetch_run(&job->fetch, &text, &job->error);
     if (job->status == STATUS_OK) {
-        job->status = jwt_keys_convert(buffer_slice(&text), &job->new_keys, &job->error);
-    }
-    if (job->status == STATUS_OK) {
-        job->status = keep_if_changed(job);
+        job->status = read_response(job, buffer_slice(&text));
     }
     buffer_close(&text);
     mailbox_post(&job->refresher->thread->mailbox, &job->fetched);
@@ -133,59 +175,67 @@ static void end_job(struct job *job, uint64_t wait_ms)
 {
     struct key_refresher *refresher = job->refresher;
     struct source *source = job->source;
-    uint64_t due_ms = api_now_ms(refresher->thread) + wait_ms;
     bool is_failing = job->status != STATUS_OK && job->status != STATUS_CANCELED;
 
-    if (is_failing && !source->is_failing) {
-        log_warn("http", "could not refresh the keys of issuer %.*s, so the stored ones stay: %s",
-                 (int)source->name.size, (const char *)source->name.data, job->error.text);
+    if (is_failing && source->failure.status == STATUS_OK) {
+        log_warn("http", "could not refresh the keys of issuer %.*s, so the stored ones %s: %s",
+                 (int)source->name.size, (const char *)source->name.data,
+                 job->keys.size > 0 ? "will be removed" : "stay", job->error.text);
     }
     CHECK(pthread_mutex_lock(&refresher->mutex) == 0);
-    source->is_failing = is_failing;
-    source->due_ms = due_ms < source->due_ms ? due_ms : source->due_ms;
+    source->failure = job->error;
+    source->failure.status = is_failing ? job->status : STATUS_OK;
+    make_due_within(refresher, source, is_failing && wait_ms > RETRY_MS ? RETRY_MS : wait_ms);
     source->job = NULL;
     CHECK(pthread_mutex_unlock(&refresher->mutex) == 0);
+    publish_warning(refresher);
     refresher->n_jobs--;
     refresher->thread->outstanding--;
     buffer_close(&job->url);
-    buffer_close(&job->old_keys);
-    buffer_close(&job->new_keys);
+    buffer_close(&job->keys);
     buffer_close(&job->submission.command);
     buffer_close(&job->submission.result);
     free(job);
 }
 
-/* Whatever the outcome is, the next fetch shows whether the stored keys are current. */
+static void merge_keys(struct job *job);
+
+/* If the issuer has changed meanwhile, this node has that change by now. */
 static void on_stored(struct message *message)
 {
     struct job *job = CONTAINER_OF(message, struct job, submission.base.message);
     struct operation_result operation;
     struct result result;
 
-    if (job->submission.base.status == STATUS_OK &&
-        result_decode(buffer_slice(&job->submission.result), &result) == STATUS_OK &&
-        result_next(&result.operations, &operation) && operation.outcome == OUTCOME_OK) {
+    if (job->submission.base.status != STATUS_OK) {
+        end_job(job, PAUSE_MS);
+    } else if (result_decode(buffer_slice(&job->submission.result), &result) == STATUS_OK &&
+               result_next(&result.operations, &operation) && operation.outcome == OUTCOME_OK) {
         log_info("http", "stored new keys issuer=%.*s", (int)job->source->name.size,
                  (const char *)job->source->name.data);
+        end_job(job, job->wait_ms);
+    } else {
+        merge_keys(job);
     }
-    end_job(job, PAUSE_MS);
 }
 
-static void store_keys(struct job *job)
+static void store_keys(struct job *job, uint64_t revision, struct slice keys)
 {
     struct api_thread *thread = job->refresher->thread;
     struct operation operation = {
         .kind = OPERATION_ISSUER_PATCH,
-        .preconditions.if_match = {.kind = CONDITION_TAGS, .n_tags = 1, .tags = {job->revision}},
+        .preconditions.if_match = {.kind = CONDITION_TAGS, .n_tags = 1, .tags = {revision}},
         .issuer = {.name = buffer_slice(&job->source->name),
-                   .keys = {FIELD_SET, buffer_slice(&job->new_keys)},
+                   .keys = {FIELD_SET, keys},
                    .keys_url = {FIELD_SET, slice_of_string(job->fetch.url)}},
     };
     const struct command command = {.n_operations = 1, .operations = &operation};
 
-    job->submission.base.message.deliver = on_stored;
-    job->submission.base.home = &thread->mailbox;
-    job->submission.feature_level = command_feature_level(&command);
+    buffer_close(&job->submission.command);
+    buffer_close(&job->submission.result);
+    job->submission =
+        (struct submission){.base = {.message.deliver = on_stored, .home = &thread->mailbox},
+                            .feature_level = command_feature_level(&command)};
     command_encode(&command, &job->submission.command);
     if (node_enqueue(thread->node, &job->submission) == STATUS_OK) {
         node_wake(thread->node);
@@ -194,36 +244,72 @@ static void store_keys(struct job *job)
     }
 }
 
+/* Until the next fetch, if @keys are the stored ones. */
+static uint64_t usual_wait_ms(struct job *job, struct slice keys)
+{
+    const uint64_t period_ms =
+        job->fetch.max_age_s > 0 ? job->fetch.max_age_s * 1000ULL : PERIOD_MS;
+    const uint64_t marks_ms = wait_for_marks_ms(job->refresher, keys);
+
+    return marks_ms < period_ms ? marks_ms : period_ms;
+}
+
+/* The response is merged with the issuer as it is now, unless that has another URL. */
+static void merge_keys(struct job *job)
+{
+    struct api_thread *thread = job->refresher->thread;
+    struct buffer merged = BUFFER_EMPTY;
+    struct issuer_row row = {.revision = 0};
+
+    job->wait_ms = PAUSE_MS;
+    if (job->n_merges++ < MAX_MERGES && !atomic_load(&job->fetch.is_canceled) &&
+        view_begin(thread->store, &thread->view, NULL) == STATUS_OK) {
+        if (view_issuer(&thread->view, buffer_slice(&job->source->name), &row) == STATUS_OK &&
+            slice_equals_string(row.keys_url, job->fetch.url)) {
+            key_merge(row.keys, &job->response, &merged);
+            job->wait_ms = usual_wait_ms(job, merged.size > 0 ? buffer_slice(&merged) : row.keys);
+        }
+        view_end(&thread->view);
+    }
+    if (merged.size == 0) {
+        end_job(job, job->wait_ms);
+    } else if (api_node_status(thread)->leader_id == 0) {
+        end_job(job, PAUSE_MS); /* The cluster time of the marks may be wrong. */
+    } else {
+        store_keys(job, row.revision, buffer_slice(&merged));
+    }
+    buffer_close(&merged);
+}
+
 static void on_fetched(struct message *message)
 {
     struct job *job = CONTAINER_OF(message, struct job, fetched);
 
     CHECK(pthread_join(job->thread, NULL) == 0);
-    if (job->status != STATUS_OK || atomic_load(&job->fetch.is_canceled)) {
+    if (job->keys.size == 0) {
         end_job(job, RETRY_MS);
-    } else if (job->new_keys.size > 0) {
-        store_keys(job);
-    } else {
-        end_job(job, job->fetch.max_age_s > 0 ? job->fetch.max_age_s * 1000ull : PERIOD_MS);
+        return;
     }
+    job->response.keys = buffer_slice(&job->keys);
+    job->response.arrived_ms = cluster_time_ms(job->refresher);
+    job->response.max_age_s = job->fetch.max_age_s;
+    merge_keys(job);
 }
 
-static void start_job(struct key_refresher *refresher, struct source *source,
-                      const struct issuer_row *row)
+/* take_due() has given @source its job. */
+static void start_job(struct key_refresher *refresher, struct source *source)
 {
-    struct job *job = memory_new_zeroed(1, sizeof *job);
+    struct job *job = source->job;
     enum status status;
 
     job->refresher = refresher;
     job->source = source;
-    job->revision = row->revision;
-    buffer_append_slice(&job->url, row->keys_url);
+    buffer_append_slice(&job->url, buffer_slice(&source->url));
     buffer_append_byte(&job->url, 0);
-    buffer_append_slice(&job->old_keys, row->keys);
+    job->response.asked_ms = cluster_time_ms(refresher);
     job->fetch.url = (const char *)job->url.data;
     job->fetch.timeout_ms = TIMEOUT_MS;
     job->fetched.deliver = on_fetched;
-    source->job = job;
     refresher->n_jobs++;
     refresher->thread->outstanding++;
     status = thread_start(&job->thread, "keys", fetch_keys, job, &job->error);
@@ -235,7 +321,7 @@ static void start_job(struct key_refresher *refresher, struct source *source,
 
 /* --- Scheduling --- */
 
-/* A new or changed issuer is due, so that a wrong URL shows before the provider rotates. */
+/* A new issuer or URL is due, so that a wrong URL shows before the provider rotates. */
 static bool on_row(void *data, const struct issuer_row *row)
 {
     struct key_refresher *refresher = data;
@@ -253,9 +339,16 @@ static bool on_row(void *data, const struct issuer_row *row)
         buffer_append_slice(&source->name, row->name);
         queue_push(&refresher->sources, &source->link);
     }
+    if (source->created_at_ms != row->created_at_ms ||
+        !slice_equals(buffer_slice(&source->url), row->keys_url)) {
+        source->created_at_ms = row->created_at_ms;
+        buffer_clear(&source->url);
+        buffer_append_slice(&source->url, row->keys_url);
+        source->due_ms = 0;
+    }
     if (source->revision != row->revision) {
         source->revision = row->revision;
-        source->due_ms = 0;
+        make_due_within(refresher, source, wait_for_marks_ms(refresher, row->keys));
     }
     source->listed_at = refresher->revision;
     CHECK(pthread_mutex_unlock(&refresher->mutex) == 0);
@@ -289,6 +382,7 @@ static struct source *take_due(struct key_refresher *refresher)
         }
         if (source->listed_at != refresher->revision) {
             remove_source(source);
+            publish_warning(refresher);
         } else if (source->due_ms <= now_ms &&
                    source->allowed_ms <= (due == NULL ? now_ms : due->allowed_ms)) {
             due = source;
@@ -299,6 +393,7 @@ static struct source *take_due(struct key_refresher *refresher)
         due->due_ms = now_ms + PERIOD_MS;
         due->quiet_until_ms = due->was_missed ? now_ms + QUIET_MS : 0;
         due->was_missed = false;
+        due->job = memory_new_zeroed(1, sizeof *due->job);
     }
     CHECK(pthread_mutex_unlock(&refresher->mutex) == 0);
     return due;
@@ -308,14 +403,10 @@ static void start_due_jobs(struct key_refresher *refresher, struct view *view)
 {
     enum status status = list_sources(refresher, view); /* The store itself reports damage. */
     struct source *source;
-    struct issuer_row row;
 
     while (status == STATUS_OK && refresher->n_jobs < MAX_JOBS &&
            (source = take_due(refresher)) != NULL) {
-        status = view_issuer(view, buffer_slice(&source->name), &row);
-        if (status == STATUS_OK) {
-            start_job(refresher, source, &row);
-        }
+        start_job(refresher, source);
     }
 }
 
@@ -403,6 +494,25 @@ void key_refresher_note_miss(struct key_refresher *refresher, uint64_t revision,
     CHECK(pthread_mutex_unlock(&refresher->mutex) == 0);
 }
 
+bool key_refresher_fetches_before(struct key_refresher *refresher, uint64_t revision,
+                                  uint64_t until_ms)
+{
+    bool fetches = false;
+
+    if (refresher == NULL || revision == 0) {
+        return false;
+    }
+    CHECK(pthread_mutex_lock(&refresher->mutex) == 0);
+    for (struct source *source = NULL; (source = next_source(refresher, source)) != NULL;) {
+        if (source->revision == revision) {
+            fetches =
+                source->job != NULL || (source->due_ms < until_ms && source->allowed_ms < until_ms);
+        }
+    }
+    CHECK(pthread_mutex_unlock(&refresher->mutex) == 0);
+    return fetches;
+}
+
 unsigned key_refresher_count_failing(struct key_refresher *refresher)
 {
     unsigned n = 0;
@@ -412,7 +522,7 @@ unsigned key_refresher_count_failing(struct key_refresher *refresher)
     }
     CHECK(pthread_mutex_lock(&refresher->mutex) == 0);
     for (struct source *source = NULL; (source = next_source(refresher, source)) != NULL;) {
-        n += source->is_failing ? 1 : 0;
+        n += source->failure.status != STATUS_OK ? 1 : 0;
     }
     CHECK(pthread_mutex_unlock(&refresher->mutex) == 0);
     return n;

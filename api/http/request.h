@@ -70,6 +70,12 @@ struct request_waits {
     uint64_t committed_ms;    /* When that was committed, or given up. */
 };
 
+/* What a user's token was accepted by. It stays valid while the issuer has both. */
+struct request_voucher {
+    uint64_t terms; /* See struct known_issuer. */
+    uint64_t key;   /* Its fingerprint. */
+};
+
 struct request {
     struct api_thread *thread;
     enum method method;
@@ -97,6 +103,8 @@ struct request {
     /* Why the bearer token gives fewer rights than its sender may expect; empty: no reason. */
     struct buffer token_fault;
     uint64_t entry_revision;                  /* Of the entry that the rights come from. */
+    struct request_voucher voucher;
+    uint64_t missed_revision; /* Of the issuer whose keys did not verify the token; 0: none. */
     uint64_t expires_at_ms;                   /* Of the token that a user has; 0: of none. */
     bool is_in_part;                          /* Such requests are served, too. */
     void (*handler)(struct request *request); /* Called when the rights are confirmed. */

@@ -6,6 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
 #include <openssl/rsa.h>
+#include <xxhash.h>
 
 #include "base/core/check.h"
 #include "base/text/base64.h"
@@ -138,6 +139,19 @@ const char *jwk_find_secret(const json_t *object)
         }
     }
     return NULL;
+}
+
+uint64_t jwk_fingerprint(const json_t *object)
+{
+    static const char *const names[] = {"kty", "kid", "alg", "n", "e", "crv", "x", "y"};
+    uint64_t hash = 0;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const struct slice text = text_of(json_object_get(object, names[i]));
+
+        hash = XXH3_64bits_withSeed(text.data, text.size, hash + i);
+    }
+    return hash;
 }
 
 /* --- A key from its numbers --- */
@@ -279,7 +293,7 @@ static const char *read_purpose(const json_t *object, struct jwk *key)
 const char *jwk_read(const json_t *object, struct jwk *key)
 {
     const json_t *id = find_member(object, "kid");
-    struct jwk read = {.has_id = id != NULL};
+    struct jwk read = {.has_id = id != NULL, .fingerprint = jwk_fingerprint(object)};
     const char *reason = read_numbers(object, &read);
 
     ERR_clear_error();

@@ -27,6 +27,7 @@ extern const struct jwk_curve jwk_curves[]; /* Ends with {0}. */
 struct jwk {
     bool has_id;
     struct buffer id;
+    uint64_t fingerprint;
     /* Private. */
     const struct jwk_curve *curve;         /* NULL: RSA. */
     const struct jwk_algorithm *algorithm; /* NULL: any that fits. */
@@ -35,6 +36,10 @@ struct jwk {
 
 /* The name of a member that only a private or secret key has; NULL: @object has none. */
 const char *jwk_find_secret(const json_t *object);
+
+/* A hash of the members that decide which tokens a key verifies. Providers change others, such as
+ * times and certificates, while the key stays the same. */
+uint64_t jwk_fingerprint(const json_t *object);
 
 /* Fills in @key and returns NULL, or returns why @object cannot verify signatures. */
 const char *jwk_read(const json_t *object, struct jwk *key);

@@ -229,7 +229,8 @@ enum status jwt_check(const struct jwt *jwt, uint64_t now_ms, uint64_t *expires_
     return status;
 }
 
-enum status jwt_verify(const struct jwt *jwt, const struct jwt_keys *keys, struct error *error)
+enum status jwt_verify(const struct jwt *jwt, const struct jwt_keys *keys, uint64_t *fingerprint,
+                       struct error *error)
 {
     const json_t *algorithm = json_object_get(jwt->header, "alg");
     const json_t *key_id = find_member(jwt->header, slice_of_string("kid"));
@@ -244,5 +245,5 @@ enum status jwt_verify(const struct jwt *jwt, const struct jwt_keys *keys, struc
     signature.algorithm = text_of(algorithm);
     signature.has_key_id = key_id != NULL;
     signature.key_id = key_id == NULL ? slice_of(NULL, 0) : text_of(key_id);
-    return jwt_keys_verify(keys, &signature, error);
+    return jwt_keys_verify(keys, &signature, fingerprint, error);
 }

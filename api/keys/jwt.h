@@ -39,7 +39,7 @@ bool jwt_has_expired(uint64_t expires_at_ms, uint64_t now_ms);
 
 /* Is it signed by one of @keys? Takes 0.04 to 1 ms. STATUS_PERMISSION with the reason. */
 MUST_USE enum status jwt_verify(const struct jwt *jwt, const struct jwt_keys *keys,
-                                struct error *error);
+                                uint64_t *fingerprint, struct error *error);
 
 /* Append a claim that names somebody: a string, or a whole number; nothing if there is none. */
 void jwt_append_claim(const struct jwt *jwt, struct slice name, struct buffer *text);

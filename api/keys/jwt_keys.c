@@ -7,12 +7,11 @@
 #include "base/core/memory.h"
 #include "storage/json/outline.h"
 
-#define MAX_KEYS  64u
 #define MAX_TRIES 8u /* For a token that names no key: each takes 0.04 to 1 ms. */
 
 struct jwt_keys {
     unsigned n;
-    struct jwk keys[MAX_KEYS];
+    struct jwk keys[JWT_KEYS_MOST];
 };
 
 /* --- Reading --- */
@@ -40,9 +39,9 @@ static enum status read_keys(const json_t *list, struct jwt_keys *keys, struct e
         if (reason != NULL) {
             first = first_reason == NULL ? i : first;
             first_reason = first_reason == NULL ? reason : first_reason;
-        } else if (keys->n == MAX_KEYS) {
+        } else if (keys->n == JWT_KEYS_MOST) {
             jwk_close(&key);
-            return error_set(error, STATUS_INVALID, "more than %u keys", MAX_KEYS);
+            return error_set(error, STATUS_INVALID, "more than %u keys", JWT_KEYS_MOST);
         } else {
             keys->keys[keys->n++] = key;
         }
@@ -57,6 +56,42 @@ static enum status read_keys(const json_t *list, struct jwt_keys *keys, struct e
                                             first + 1, first_reason);
 }
 
+json_t *jwt_keys_list(json_t *document)
+{
+    json_t *list = json_object_get(document, "keys");
+
+    if (json_object_get(document, "kty") == NULL) {
+        return json_is_array(list) ? json_incref(list) : NULL;
+    }
+    list = json_pack("[O]", document);
+    CHECK(list != NULL);
+    return list;
+}
+
+bool jwt_keys_are_unusable(struct slice json)
+{
+    json_t *document;
+    json_t *list;
+    bool are_unusable;
+
+    if (outline_parse_all(json, NULL, &document, NULL) != STATUS_OK) {
+        return false;
+    }
+    list = jwt_keys_list(document);
+    are_unusable = list != NULL;
+    for (size_t i = 0; i < json_array_size(list) && are_unusable; i++) {
+        const json_t *jwk = json_array_get(list, i);
+        struct jwk key = {0};
+
+        are_unusable = json_is_string(json_object_get(jwk, "kty")) &&
+                       jwk_find_secret(jwk) == NULL && jwk_read(jwk, &key) != NULL;
+        jwk_close(&key);
+    }
+    json_decref(list);
+    json_decref(document);
+    return are_unusable;
+}
+
 enum status jwt_keys_parse(struct slice json, struct jwt_keys **keys, struct error *error)
 {
     struct jwt_keys *read;
@@ -67,12 +102,7 @@ enum status jwt_keys_parse(struct slice json, struct jwt_keys **keys, struct err
     if (status != STATUS_OK) {
         return status;
     }
-    if (json_object_get(document, "kty") != NULL) {
-        list = json_pack("[O]", document);
-        CHECK(list != NULL);
-    } else {
-        list = json_incref(json_object_get(document, "keys"));
-    }
+    list = jwt_keys_list(document);
     read = memory_new_zeroed(1, sizeof *read);
     status = json_is_array(list)
                  ? read_keys(list, read, error)
@@ -131,7 +161,7 @@ static enum status refuse(const struct jwt_signature *signature, unsigned n_mean
 }
 
 enum status jwt_keys_verify(const struct jwt_keys *keys, const struct jwt_signature *signature,
-                            struct error *error)
+                            uint64_t *fingerprint, struct error *error)
 {
     unsigned n_meant = 0;
     unsigned n_named = 0; /* Fitting keys that have the token's "kid", ... */
@@ -152,6 +182,9 @@ enum status jwt_keys_verify(const struct jwt_keys *keys, const struct jwt_signat
         n_meant++;
         if (jwk_fits(key, signature->algorithm) && ++*n_fitting <= MAX_TRIES &&
             jwk_verify(key, signature->algorithm, signature->text, signature->bytes)) {
+            if (fingerprint != NULL) {
+                *fingerprint = key->fingerprint;
+            }
             return STATUS_OK;
         }
     }
@@ -159,6 +192,16 @@ enum status jwt_keys_verify(const struct jwt_keys *keys, const struct jwt_signat
 }
 
 /* --- Comparing --- */
+
+bool jwt_keys_have(const struct jwt_keys *keys, uint64_t fingerprint)
+{
+    for (unsigned i = 0; i < keys->n; i++) {
+        if (keys->keys[i].fingerprint == fingerprint) {
+            return true;
+        }
+    }
+    return false;
+}
 
 static bool has(const json_t *list, const json_t *key)
 {

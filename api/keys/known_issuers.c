@@ -1,6 +1,7 @@
 #include "api/keys/known_issuers.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 
 #include "base/core/limits.h"
 #include "base/core/memory.h"
@@ -16,6 +17,18 @@ static struct buffer copy_of(struct slice text)
     return copy;
 }
 
+static uint64_t hash_terms(const struct issuer_row *row)
+{
+    const struct slice terms[] = {row->issuer,  row->audience, issuer_audience_claim(row),
+                                  row->subject, row->rights,   row->origins};
+    uint64_t hash = row->created_at_ms;
+
+    for (size_t i = 0; i < sizeof terms / sizeof *terms; i++) {
+        hash = XXH3_64bits_withSeed(terms[i].data, terms[i].size, hash + i);
+    }
+    return hash;
+}
+
 static struct known_issuer *issuer_new(const struct issuer_row *row)
 {
     struct known_issuer *issuer = memory_new_zeroed(1, sizeof *issuer);
@@ -27,6 +40,7 @@ static struct known_issuer *issuer_new(const struct issuer_row *row)
     issuer->subject = copy_of(row->subject);
     issuer->rights = copy_of(row->rights);
     issuer->revision = row->revision;
+    issuer->terms = hash_terms(row);
     return issuer;
 }
 

@@ -15,6 +15,7 @@ struct known_issuer {
     struct buffer subject;
     struct buffer rights;
     uint64_t revision;
+    uint64_t terms; /* A hash of the entry without its keys and their URL. */
     /* Private. */
     struct jwt_keys *keys; /* NULL: not read yet. */
 };

@@ -22,6 +22,7 @@ struct known_token {
     const struct known_issuer *issuer;
     struct buffer subject;
     uint64_t expires_at_ms;
+    uint64_t key; /* The fingerprint of the one that signed it. */
 };
 
 /* One with a wrong signature, which may come again: a request is judged twice before it is refused,
@@ -124,7 +125,7 @@ struct question {
 
 static enum status verify_signature(struct user_tokens *tokens, const struct question *question,
                                     const struct jwt *jwt, struct known_issuer *issuer,
-                                    struct error *error)
+                                    uint64_t *key, struct error *error)
 {
     struct refused_token *refused = &tokens->refused[number_of(question->hash) % REFUSED];
     const struct jwt_keys *keys;
@@ -136,9 +137,9 @@ static enum status verify_signature(struct user_tokens *tokens, const struct que
     }
     keys = known_issuer_keys(issuer, question->view);
     if (keys == NULL) {
-        return error_set(error, STATUS_PERMISSION, "this node cannot use any of its issuer's keys");
+        return error_set(error, STATUS_PERMISSION, "its issuer has no key that this node can use");
     }
-    status = jwt_verify(jwt, keys, error);
+    status = jwt_verify(jwt, keys, key, error);
     if (status != STATUS_OK) {
         memcpy(refused->hash, question->hash, sizeof refused->hash);
         refused->error = *error;
@@ -174,7 +175,7 @@ static enum status judge(struct user_tokens *tokens, const struct question *ques
         status = read_subject(jwt, issuer, &made->subject, error);
     }
     if (status == STATUS_OK) {
-        status = verify_signature(tokens, question, jwt, issuer, error);
+        status = verify_signature(tokens, question, jwt, issuer, &made->key, error);
         tokens->missed_revision = status == STATUS_OK ? 0 : issuer->revision;
     }
     if (status == STATUS_OK) {
@@ -270,8 +271,27 @@ enum status user_tokens_find(struct user_tokens *tokens, struct view *view, stru
         .rights = buffer_slice(&token->issuer->rights),
         .revision = token->issuer->revision,
         .expires_at_ms = token->expires_at_ms,
+        .voucher = {.terms = token->issuer->terms, .key = token->key},
     };
     return STATUS_OK;
+}
+
+bool user_tokens_is_vouched(struct user_tokens *tokens, struct view *view, struct slice name,
+                            struct request_voucher voucher)
+{
+    if (refresh_issuers(tokens, view) != STATUS_OK) {
+        return false;
+    }
+    for (unsigned i = 0; i < tokens->issuers.n; i++) {
+        struct known_issuer *issuer = tokens->issuers.list[i];
+
+        if (issuer->terms == voucher.terms && slice_equals(buffer_slice(&issuer->name), name)) {
+            const struct jwt_keys *keys = known_issuer_keys(issuer, view);
+
+            return keys != NULL && jwt_keys_have(keys, voucher.key);
+        }
+    }
+    return false;
 }
 
 uint64_t user_tokens_take_miss(struct user_tokens *tokens)

@@ -7,6 +7,7 @@
 #ifndef HOLDFAST_API_USER_TOKENS_H
 #define HOLDFAST_API_USER_TOKENS_H
 
+#include "api/http/request.h"
 #include "base/core/error.h"
 #include "storage/state/view.h"
 
@@ -20,6 +21,7 @@ struct user {
     struct slice rights;    /* As in the row ... */
     uint64_t revision;      /* ... of this revision. */
     uint64_t expires_at_ms; /* The token is taken for JWT_GRACE_MS longer. */
+    struct request_voucher voucher;
 };
 
 struct user_tokens *user_tokens_create(void);
@@ -34,6 +36,10 @@ void user_tokens_set_time(struct user_tokens *tokens, uint64_t now_ms);
  * @error. STATUS_CORRUPT. */
 MUST_USE enum status user_tokens_find(struct user_tokens *tokens, struct view *view,
                                       struct slice text, struct user *user, struct error *error);
+
+/* Does the issuer called @name still vouch for a token that it has accepted? */
+bool user_tokens_is_vouched(struct user_tokens *tokens, struct view *view, struct slice name,
+                            struct request_voucher voucher);
 
 /* After a refusal: the revision of the token's issuer if only the signature has failed, else 0. */
 uint64_t user_tokens_take_miss(struct user_tokens *tokens);

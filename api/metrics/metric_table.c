@@ -357,6 +357,8 @@ const struct metric metric_table[] = {
     {"holdfast_sentry_dropped_total", "counter", METRIC_SENTRY, VALUE(sentry_dropped),
      .help = "Errors and abnormal exits that were not reported to Sentry because of a full queue, "
              "a rate limit, or a rejection by the server. Only with --sentry-dsn."},
+    {"holdfast_sentry_failing", "gauge", METRIC_SENTRY, VALUE(is_sentry_failing),
+     .help = "1 if the last attempt to send a report to Sentry failed. Only with --sentry-dsn."},
 };
 
 const size_t metric_table_rows = sizeof metric_table / sizeof *metric_table;

@@ -1,6 +1,7 @@
 #include "api/metrics/metric_values.h"
 
 #include "base/core/incident.h"
+#include "base/os/job_warning.h"
 #include "base/os/log.h"
 #include "base/os/usage.h"
 
@@ -81,6 +82,7 @@ void metric_values_read(struct node *node, struct store *store, struct metric_va
     values->has[METRIC_SENTRY] = incident_is_observed();
     values->sentry_sent = incident_total(INCIDENT_SENT);
     values->sentry_dropped = incident_total(INCIDENT_DROPPED);
+    values->is_sentry_failing = job_warning_find(JOB_WARNING_SENTRY, NULL);
     if (node != NULL) {
         read_node(node, values);
     }

@@ -40,6 +40,7 @@ struct metric_values {
     int64_t certificate_left_s;
     /* Set by metric_values_read(): */
     uint64_t processor_ns, memory_bytes, memory_limit_bytes, sentry_sent, sentry_dropped;
+    uint64_t is_sentry_failing;
     struct node_status node;
     bool is_ready, is_leader, has_leader, are_states_split;
     uint64_t apply_lag;

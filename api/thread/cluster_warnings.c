@@ -1,14 +1,18 @@
 #include "api/thread/cluster_warnings.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "api/keys/certificates.h"
 #include "api/thread/context.h"
 #include "base/core/memory.h"
 #include "base/os/clock.h"
+#include "base/os/job_warning.h"
+#include "base/text/utf8.h"
 #include "raft/members/warnings.h"
 #include "storage/archive/archiver/archive.h"
 #include "storage/archive/archiver/archive_warnings.h"
+#include "storage/archive/mirror/mirror.h"
 #include "storage/json/document.h"
 
 static void append(struct buffer *text, unsigned *n, const char *warning)
@@ -45,6 +49,39 @@ static void append_archive(struct buffer *text, unsigned *n, struct node *node, 
     }
 }
 
+/* @text may quote another system. */
+static void append_foreign(struct buffer *text, unsigned *n, const char *warning)
+{
+    struct buffer repaired = BUFFER_EMPTY;
+
+    utf8_append_repaired(&repaired, slice_of_string(warning));
+    buffer_append_byte(&repaired, 0);
+    append(text, n, (const char *)repaired.data);
+    buffer_close(&repaired);
+}
+
+static void append_jobs(struct buffer *text, unsigned *n, const struct api_thread *thread,
+                        bool codes)
+{
+    struct mirror *mirror = node_mirror(thread->node);
+    struct mirror_status status = {.error = ""};
+    char detail[JOB_WARNING_BYTES];
+
+    if (mirror != NULL) {
+        mirror_status(mirror, &status);
+    }
+    if (status.error[0] != '\0') {
+        (void)snprintf(detail, sizeof detail, "node %.64s cannot write the mirror: %s",
+                       thread->name, status.error); /* It fits. */
+        append_foreign(text, n, codes ? "mirror-failing" : detail);
+    }
+    for (unsigned i = 0; i < JOB_WARNINGS; i++) {
+        if (job_warning_find(i, detail)) {
+            append_foreign(text, n, codes ? job_warning_code(i) : detail);
+        }
+    }
+}
+
 unsigned cluster_warnings_append(struct buffer *text, const struct node_status *status,
                                  const struct api_thread *thread, bool codes)
 {
@@ -58,6 +95,7 @@ unsigned cluster_warnings_append(struct buffer *text, const struct node_status *
     }
     append_certificates(text, &n, thread->certificates, codes);
     append_archive(text, &n, thread->node, codes);
+    append_jobs(text, &n, thread, codes);
     buffer_append_byte(text, ']');
     free(list);
     return n;

@@ -1,4 +1,4 @@
-/* What is wrong with the cluster (raft/members/warnings.h) and this node's certificate and archive,
+/* What is wrong with the cluster (raft/members/warnings.h) and this node's certificate and jobs,
  * for answers. */
 #ifndef HOLDFAST_API_CLUSTER_WARNINGS_H
 #define HOLDFAST_API_CLUSTER_WARNINGS_H

@@ -5,11 +5,22 @@
 #ifndef HOLDFAST_BASE_NET_CA_STORE_H
 #define HOLDFAST_BASE_NET_CA_STORE_H
 
+#include "base/core/buffer.h"
+#include "base/core/error.h"
+
 /* Returns @built_in, a library's default path, unless that file is missing and the host has a store
  * elsewhere. */
 const char *ca_store_find(const char *built_in);
 
 /* The same for OpenSSL's default path, which the variable SSL_CERT_FILE overrides. */
 const char *ca_store_for_openssl(void);
+
+/* If SSL_CERT_FILE is set, append its certificates to @cas, and then those of the file @store,
+ * which may be NULL. STATUS_INVALID: the variable's file cannot be used. */
+MUST_USE enum status ca_store_read_added(const char *store, struct buffer *cas,
+                                         struct error *error);
+
+/* The value of SSL_CERT_DIR, or NULL. */
+const char *ca_store_directory(void);
 
 #endif

@@ -30,6 +30,7 @@ struct exchange_client {
     struct curl_slist *connect_to; /* NULL: as the URL says. */
     CURL *curl;
     const char *ca_store;  /* The host's CA file; NULL if libcurl was built to use none. */
+    struct buffer host_cas; /* That file and SSL_CERT_FILE; empty: the variable is not in use. */
     struct buffer trusted; /* What options.ca_file holds; empty: not read yet. */
     struct stat ca_facts;  /* Of that file when it was read. */
 };
@@ -37,6 +38,7 @@ struct exchange_client {
 /* What the callbacks of one exchange share. */
 struct run {
     struct exchange_client *client;
+    struct error ca_error; /* Why SSL_CERT_FILE cannot be used, or STATUS_OK. */
     const struct exchange_request *request;
     struct exchange_answer *answer;
     struct error *error;
@@ -281,22 +283,42 @@ static enum status read_trusted(struct exchange_client *client, const char *url,
     return status;
 }
 
-static void set_ca_store(const struct exchange_client *client)
+/* Unlike the curl program, libcurl ignores SSL_CERT_FILE and SSL_CERT_DIR. They are read here. */
+static void set_ca_store(struct run *run)
 {
+    struct exchange_client *client = run->client;
+    const char *directory = ca_store_directory();
+    struct curl_blob cas;
+
     if (client->ca_store != NULL) {
         SET(client->curl, CURLOPT_CAINFO, client->ca_store);
         SET(client->curl, CURLOPT_PROXY_CAINFO, client->ca_store);
     }
+    if (directory != NULL) {
+        SET(client->curl, CURLOPT_CAPATH, directory);
+        SET(client->curl, CURLOPT_PROXY_CAPATH, directory);
+    }
+    /* A failure matters only if a certificate cannot be verified: see settle(). */
+    if (client->host_cas.size == 0) {
+        run->ca_error.status =
+            ca_store_read_added(client->ca_store, &client->host_cas, &run->ca_error);
+    }
+    if (client->host_cas.size > 0) {
+        cas = (struct curl_blob){.data = client->host_cas.data, .len = client->host_cas.size};
+        SET(client->curl, CURLOPT_CAINFO_BLOB, &cas);
+        SET(client->curl, CURLOPT_PROXY_CAINFO_BLOB, &cas);
+    }
 }
 
 /* libcurl would trust the system's directory of certificates beside them. */
-static void set_trust(const struct exchange_client *client)
+static void set_trust(struct run *run)
 {
+    const struct exchange_client *client = run->client;
     struct slice pem =
         client->options.ca.data != NULL ? client->options.ca : buffer_slice(&client->trusted);
     struct curl_blob ca = {.data = (void *)pem.data, .len = pem.size};
 
-    set_ca_store(client);
+    set_ca_store(run);
     if (client->options.ca.data != NULL || pem.size > 0) {
         SET(client->curl, CURLOPT_CAINFO, NULL);
         SET(client->curl, CURLOPT_CAPATH, NULL);
@@ -345,7 +367,7 @@ static void set_up(struct run *run, struct curl_slist *fields)
     if (run->client->connect_to != NULL) {
         SET(curl, CURLOPT_CONNECT_TO, run->client->connect_to);
     }
-    set_trust(run->client);
+    set_trust(run);
     if (options->socket_path != NULL) {
         SET(curl, CURLOPT_UNIX_SOCKET_PATH, options->socket_path);
     }
@@ -420,6 +442,10 @@ static enum status settle(struct run *run, CURLcode code)
     if (is_plain_server(run, code)) {
         run->answer->is_plain = true;
         return error_set(run->error, STATUS_IO, "the server speaks plain HTTP, not HTTPS");
+    }
+    if (code == CURLE_PEER_FAILED_VERIFICATION && run->ca_error.status != STATUS_OK) {
+        return error_set(run->error, STATUS_INVALID, "%s; SSL_CERT_FILE was ignored: %s", run->why,
+                         run->ca_error.text);
     }
     if (code != CURLE_OK) {
         return error_set(run->error, status_from_curl(code), "%s",
@@ -523,6 +549,7 @@ void exchange_close(struct exchange_client *client)
         curl_easy_cleanup(client->curl);
         curl_slist_free_all(client->connect_to); /* Accepts NULL. */
         pem_close(&client->trusted);
+        buffer_close(&client->host_cas);
         free(client);
     }
 }

@@ -16,6 +16,7 @@
 #include "base/core/incident.h"
 #include "base/net/exchange.h"
 #include "base/os/clock.h"
+#include "base/os/job_warning.h"
 #include "base/os/log.h"
 #include "base/os/thread.h"
 #include "daemon/sentry/backlog.h"
@@ -194,6 +195,12 @@ static void send_current(void)
     } else if (log_reminder_is_due(&sender.reminder, !is_accepted, now_ms)) {
         log_warn("sentry", "could not send a report to Sentry endpoint=%s: %s", sender.dsn.url,
                  error.text);
+    }
+    if (is_accepted) {
+        job_warning_clear(JOB_WARNING_SENTRY);
+    } else if (limit_s == 0) {
+        job_warning_set(JOB_WARNING_SENTRY, "node %s cannot send reports to Sentry: %s",
+                        sender.node, error.text);
     }
     if (is_settled) {
         sender.n_failures = 0;

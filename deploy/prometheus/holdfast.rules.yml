@@ -255,6 +255,33 @@ groups:
           summary: The TLS certificate presented to clients expires in {{ $value | humanizeDuration }}.
           runbook_url: docs/runbooks.md#holdfastcertificate
 
+      - alert: HoldfastIssuerKeys
+        expr: max by (job, namespace) (holdfast_issuer_keys_failing) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: A node cannot refresh an identity provider's keys, so users may be rejected after its next rotation.
+          runbook_url: docs/runbooks.md#holdfastissuerkeys
+
+      - alert: HoldfastMirrorBehind
+        expr: max by (job, namespace) (holdfast_mirror_lag_seconds) > 300
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The mirror in PostgreSQL is missing the last {{ $value | humanizeDuration }} of writes.
+          runbook_url: docs/runbooks.md#holdfastmirrorbehind
+
+      - alert: HoldfastSentry
+        expr: max by (job, namespace) (holdfast_sentry_failing) > 0
+        for: 30m
+        labels:
+          severity: ticket
+        annotations:
+          summary: A node cannot send its errors to Sentry.
+          runbook_url: docs/runbooks.md#holdfastsentry
+
       - alert: HoldfastClock
         expr: max by (job, namespace) (abs(holdfast_clock_offset_seconds)) > 5
         for: 10m

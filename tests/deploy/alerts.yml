@@ -302,6 +302,36 @@ tests:
       - {expr: *firing, eval_time: 9m, exp_samples: []}
       - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="HoldfastCertificate"}', value: 1}]}
 
+  - name: HoldfastIssuerKeys
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x140'}
+      - {series: 'holdfast_issuer_keys_failing{job="holdfast",instance="a"}', values: '1x140'}
+      - {series: 'holdfast_issuer_keys_failing{job="holdfast",namespace="other"}', values: '0x140'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m, exp_samples: []}
+      - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="HoldfastIssuerKeys"}', value: 1}]}
+
+  - name: HoldfastMirrorBehind
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x140'}
+      - {series: 'holdfast_mirror_lag_seconds{job="holdfast",instance="a"}', values: '301x140'}
+      - {series: 'holdfast_mirror_lag_seconds{job="holdfast",namespace="other"}', values: '300x140'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m, exp_samples: []}
+      - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="HoldfastMirrorBehind"}', value: 1}]}
+
+  - name: HoldfastSentry
+    interval: 15s
+    input_series:
+      - {series: 'up{job="holdfast"}', values: '1x140'}
+      - {series: 'holdfast_sentry_failing{job="holdfast",instance="a"}', values: '1x140'}
+      - {series: 'holdfast_sentry_failing{job="holdfast",namespace="other"}', values: '0x140'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 29m, exp_samples: []}
+      - {expr: *firing, eval_time: 31m, exp_samples: [{labels: '{alertname="HoldfastSentry"}', value: 1}]}
+
   - name: HoldfastClock
     interval: 15s
     input_series:

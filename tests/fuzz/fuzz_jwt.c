@@ -44,7 +44,7 @@ static void ask(const struct jwt *jwt)
     buffer_close(&subject);
     if (jwt_check(jwt, NOW_MS, &expires_at_ms, NULL) == STATUS_OK) {
         CHECK(!jwt_has_expired(expires_at_ms, NOW_MS));
-        CHECK(jwt_verify(jwt, get_keys(), NULL) == STATUS_PERMISSION);
+        CHECK(jwt_verify(jwt, get_keys(), NULL, NULL) == STATUS_PERMISSION);
     }
 }
 

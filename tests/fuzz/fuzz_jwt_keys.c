@@ -14,7 +14,7 @@ static void use(const struct jwt_keys *keys)
 
     for (unsigned i = 0; i < 3; i++) {
         signature.algorithm = slice_of_string(algorithms[i]);
-        if (jwt_keys_verify(keys, &signature, NULL) != STATUS_OK) {
+        if (jwt_keys_verify(keys, &signature, NULL, NULL) != STATUS_OK) {
             signature.bytes.size = sizeof bytes;
         }
     }

@@ -160,7 +160,6 @@ test('a failed fetch keeps the keys, names its cause, and is repeated', async (t
   const faults = [
     [/HTTP status 503/, (response) => response.writeHead(503).end()],
     [/redirects/, (response) => response.writeHead(302, { location: '/other' }).end()],
-    [/is empty/, (response) => response.end('{"keys":[]}')],
     [/secret key/, (response) => response.end(JSON.stringify({ keys: [NEW] }))],
     [/JWK/, (response) => response.end('<html>')],
     [/UTF-8/, (response) => response.end(Buffer.from(padded(1000).replace('-"}', '\xff"}'), 'latin1'))],

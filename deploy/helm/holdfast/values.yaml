@@ -12,6 +12,9 @@ settingsSecret: ""
 # Name of a Secret that contains archive.keys, the keys that encrypt the archive.
 archiveKeySecret: ""
 
+# Name of a ConfigMap that contains ca.crt, additional CAs for HTTPS to an identity provider, S3, Sentry or a proxy.
+caConfigMap: ""
+
 # Secrets for a private registry, such as [{name: registry}].
 imagePullSecrets: []
 

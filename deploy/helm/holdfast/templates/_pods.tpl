@@ -80,6 +80,10 @@ securityContext:
 - name: HOLDFAST_ARCHIVE_KEY_FILE
   value: /etc/holdfast-archive/archive.keys
 {{- end }}
+{{- if .Values.caConfigMap }}
+- name: SSL_CERT_FILE
+  value: /etc/holdfast-ca/ca.crt
+{{- end }}
 # Until services have noticed that the pod ends.
 - name: HOLDFAST_SHUTDOWN_DELAY
   value: 5s
@@ -133,9 +137,14 @@ volumeMounts:
     mountPath: /etc/holdfast-archive
     readOnly: true
   {{- end }}
+  {{- if .Values.caConfigMap }}
+  - name: ca
+    mountPath: /etc/holdfast-ca
+    readOnly: true
+  {{- end }}
 {{- end }}
 
-{{/* The volumes with the keys of the cluster and the archive. */}}
+{{/* The volumes with the keys of the cluster and the archive, and with additional CAs. */}}
 {{- define "holdfast.keys" -}}
 - name: authority
   secret:
@@ -146,6 +155,11 @@ volumeMounts:
   secret:
     secretName: {{ . | quote }}
     defaultMode: 0440
+{{- end }}
+{{- with .Values.caConfigMap }}
+- name: ca
+  configMap:
+    name: {{ . | quote }}
 {{- end }}
 {{- end }}
 

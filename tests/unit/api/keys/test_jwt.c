@@ -63,7 +63,7 @@ static enum status verify_at(struct fixture *f, const char *token, uint64_t now_
 
     if (status == STATUS_OK) {
         status = jwt_check(&jwt, now_s * 1000, &expires_at_ms, &f->error);
-        status = status == STATUS_OK ? jwt_verify(&jwt, f->keys, &f->error) : status;
+        status = status == STATUS_OK ? jwt_verify(&jwt, f->keys, NULL, &f->error) : status;
         jwt_close(&jwt);
     }
     return status;

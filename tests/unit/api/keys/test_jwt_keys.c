@@ -51,7 +51,7 @@ static enum status verify_example(const char *json, const char *algorithm, const
                               &bytes));
     signature.bytes = buffer_slice(&bytes);
     assert_int_equal(jwt_keys_parse(slice_of_string(json), &keys, NULL), STATUS_OK);
-    status = jwt_keys_verify(keys, &signature, NULL);
+    status = jwt_keys_verify(keys, &signature, NULL, NULL);
     jwt_keys_free(keys);
     buffer_close(&bytes);
     return status;

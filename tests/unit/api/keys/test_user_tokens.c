@@ -29,15 +29,15 @@ struct fixture {
 static struct fixture *current;
 
 enum status __real_jwt_verify(const struct jwt *jwt, const struct jwt_keys *keys,
-                              struct error *error);
+                              uint64_t *fingerprint, struct error *error);
 enum status __wrap_jwt_verify(const struct jwt *jwt, const struct jwt_keys *keys,
-                              struct error *error);
+                              uint64_t *fingerprint, struct error *error);
 
 enum status __wrap_jwt_verify(const struct jwt *jwt, const struct jwt_keys *keys,
-                              struct error *error)
+                              uint64_t *fingerprint, struct error *error)
 {
     current->n_verified++;
-    return __real_jwt_verify(jwt, keys, error);
+    return __real_jwt_verify(jwt, keys, fingerprint, error);
 }
 
 static void put(struct fixture *f, const char *name, const char *audience, const char *subject,
@@ -323,7 +323,7 @@ static void keys_that_this_program_cannot_read_let_nobody_in(void **state)
     struct fixture *f = *state;
 
     put(f, "users", "shop", "sub", "own:shop", "{\"keys\":[]}");
-    expect_refused(f, sign(f, "\"shop\"", "ann"), "cannot use any of its issuer's keys");
+    expect_refused(f, sign(f, "\"shop\"", "ann"), "no key that this node can use");
 }
 
 int main(void)
