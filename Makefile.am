@@ -154,7 +154,7 @@ endif
 # The files that are new since the first release.
 lint:
 	$(AM_V_at)$(top_srcdir)/tools/lint $(DEFS) -iquote $(abs_top_srcdir) $(AM_CPPFLAGS) \
-		$(CPPFLAGS) $(HOLDFAST_CFLAGS)
+		$(CPPFLAGS) $(HOLDFAST_CFLAGS) $(FUSE_CFLAGS)
 
 .PHONY: chaos check-clients check-cluster check-deploy check-execution check-faults check-includes check-interop \
 	check-manual check-test-lists check-unit cluster-programs fuzzers lint list-tests sim \

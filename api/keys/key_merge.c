@@ -101,7 +101,7 @@ static bool has_all(const json_t *keys, const json_t *others)
 static void keep_missing(json_t *keys, const json_t *stored, const struct key_response *response)
 {
     const json_int_t mark_ms =
-        (json_int_t)(response->arrived_ms + lifetime_ms(response->max_age_s));
+        (json_int_t)response->arrived_ms + (json_int_t)lifetime_ms(response->max_age_s);
 
     for (size_t i = 0; i < json_array_size(stored); i++) {
         const json_t *old = json_array_get(stored, i);
