@@ -1,35 +1,18 @@
 // What the route does with a chat in the cluster.
 import type { UIMessage } from 'ai'
 
-import type { Client } from '../client.js'
-import { Conflict, PreconditionFailed, unlessAbsent } from '../errors.js'
-import { safeId } from '../ids.js'
+import { OwnedChat, untilUndisturbed, type ChatSettings } from '../chat/owned-chat.js'
+import { lacksTitle, titleFrom } from '../chat/titles.js'
+import { MAX_APPENDED, isSame } from '../chat/values.js'
 import { hasEnded } from '../tasks.js'
-import type { Append, NewTask, ScheduleFields, Session, SessionFields, Task } from '../types.js'
+import type { Append, NewTask, Session, Task } from '../types.js'
 import { withEndedCallsClosed } from './delta.js'
 import { ANSWER, Log, eventOf, failureOf, incompleteEventOf, isLeftBy, isOvertaken } from './log.js'
 import type { AnswerPayload, ChatState, Entry, TaskState } from './log.js'
-import { isSame } from './messages.js'
-import { MAX_APPENDED, Refusal, StalePage, hasSeenAll, plan, refusalOf } from './plan.js'
+import { StalePage, hasSeenAll, plan, refusalOf } from './plan.js'
 import type { Position, Sending, Situation } from './plan.js'
-import { idToKeep, lacksTitle, titleOf } from './titles.js'
 
-const RETENTION_MS = 60_000
-// For a request that conflicts with another one of the same chat.
-const MOST_ATTEMPTS = 10
-
-export type ChatSessionFields = Pick<SessionFields, 'metadata' | 'state' | 'ttl_ms' | 'sliding'>
-/** The handler sets the other fields itself. */
-export type ChatTaskFields = Omit<
-  ScheduleFields['task'],
-  'agent_id' | 'type' | 'payload' | 'session_id' | 'user_id' | 'lane' | 'parallel' | 'when_busy'
->
-
-/** The application's choices for one request. */
-export interface ChatSettings {
-  agent_id: string
-  session(): Promise<ChatSessionFields | undefined>
-  task(): Promise<ChatTaskFields | undefined>
+export interface Settings extends ChatSettings {
   initialMessages(): Promise<UIMessage[] | undefined>
 }
 
@@ -55,6 +38,14 @@ function situationOf({ state: { entries, task_id }, newest }: Snapshot, { follow
   return { entries, endsWithFollowed, isBusyElsewhere: task_id !== null && task_id !== following }
 }
 
+/** The start of the user's first text, or else the name of a file. */
+function titleOf(messages: UIMessage[]): string | undefined {
+  const parts = messages.find(({ role }) => role === 'user')?.parts ?? []
+  const texts = parts.map((part) => (part.type === 'text' ? part.text : ''))
+  const names = parts.map((part) => (part.type === 'file' ? (part.filename ?? '') : ''))
+  return titleFrom(texts.join(' '), names.join(' '))
+}
+
 /** If the page has already sent this message, but missed the response: that response. */
 function missedResponse(state: ChatTail, last: UIMessage, { seen_seq, target_seq }: Position): ChatTail | undefined {
   if (seen_seq === undefined || target_seq !== undefined || last.role !== 'user') return undefined
@@ -65,40 +56,8 @@ function missedResponse(state: ChatTail, last: UIMessage, { seen_seq, target_seq
   return { ...state, entries: state.entries.slice(0, index + 1), last_seq: question.seq, task_id }
 }
 
-/** Repeats the work while it returns undefined, or another request changes the chat first. */
-async function untilUndisturbed<T>(work: () => Promise<T | undefined>): Promise<T> {
-  for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt++) {
-    try {
-      const result = await work()
-      if (result !== undefined) return result
-    } catch (error) {
-      const isRace = error instanceof Conflict && ['busy', 'sequence-conflict'].includes(error.type ?? '')
-      if (!isRace && !(error instanceof PreconditionFailed)) throw error
-    }
-  }
-  throw new Refusal(503, 'the chat is changing too often; try again')
-}
-
 /** One user's access to one chat. */
-export class Chat {
-  /** Of the session. */
-  readonly id: string
-
-  constructor(
-    readonly hf: Client,
-    readonly chat_id: string,
-    readonly user_id: string,
-    readonly settings: ChatSettings,
-  ) {
-    this.id = safeId(chat_id)
-  }
-
-  async session(): Promise<Session | undefined> {
-    const session = await this.hf.sessions.get(this.id, { consistency: 'linearizable' })
-    if (session && session.user_id !== this.user_id) throw new Refusal(403, 'the chat belongs to another user')
-    return session
-  }
-
+export class Chat extends OwnedChat<Settings> {
   async load(from_seq?: number): Promise<ChatTail> {
     const { state, newest } = await this.#snapshot(from_seq)
     if (state.task_id !== null || newest?.status !== 'failed') return state
@@ -116,7 +75,7 @@ export class Chat {
   async stop(task_id: string): Promise<void> {
     const task = await this.task(task_id)
     if (task === null || hasEnded(task)) return
-    await this.#cancel(task_id)
+    await this.cancel(task_id)
     await untilUndisturbed(async () => this.#repair(await this.#snapshot(Infinity)))
   }
 
@@ -134,7 +93,7 @@ export class Chat {
       if (response) return response
       // An answer is stopped only for an acceptable request. One that continues that answer can be checked only then.
       const messages = last.id === state.task_id ? [] : await plan(situationOf(snapshot, position), sending, position)
-      if (state.task_id !== null) return this.#cancel(state.task_id)
+      if (state.task_id !== null) return this.cancel(state.task_id)
       // Once a new message follows, the last answer is not rewritten any more.
       if (messages.length > state.entries.length && (await this.#repair(snapshot))) return undefined
       return this.#commit(snapshot, messages, { ...fields, payload: { body: sending.body, message_id: last.id } })
@@ -148,7 +107,7 @@ export class Chat {
       const { session, state } = snapshot
       if (session === undefined) return null
       if (!hasSeenAll(situationOf(snapshot, position), position.seen_seq ?? 0)) throw new StalePage()
-      if (state.task_id !== null) return this.#cancel(state.task_id)
+      if (state.task_id !== null) return this.cancel(state.task_id)
       return this.hf.transaction((tx) => {
         tx.sessions.rewind(this.id, 0, { expected_seq: state.last_seq, if_match: session.revision })
         tx.sessions.patch(this.id, { metadata: { title: null } })
@@ -156,25 +115,13 @@ export class Chat {
     })
   }
 
-  async rename(title: string): Promise<void> {
-    await untilUndisturbed(async () => {
-      const session = await this.session()
-      if (session === undefined) throw new Refusal(404, 'there is no such chat')
-      return this.hf.sessions.patch(this.id, { metadata: { title } }, { if_match: session.revision })
-    })
-  }
-
   async delete(): Promise<void> {
     await untilUndisturbed(async () => {
       const { session, state } = await this.#snapshot(Infinity)
       if (session === undefined) return null
-      if (state.task_id !== null) return this.#cancel(state.task_id)
+      if (state.task_id !== null) return this.cancel(state.task_id)
       return this.hf.sessions.delete(this.id, { if_match: session.revision })
     })
-  }
-
-  async #cancel(task_id: string): Promise<undefined> {
-    await unlessAbsent(this.hf.tasks.cancel(task_id).then(() => this.hf.tasks.wait(task_id)))
   }
 
   /** Reads again if the log changes meanwhile, or an answer could be missing from both the tasks and the log. */
@@ -219,8 +166,7 @@ export class Chat {
 
   /** Replaces the snapshot's entries with these messages, and creates the task that answers the last one. */
   async #commit({ session, log, state }: Snapshot, messages: UIMessage[], fields: Partial<NewTask>): Promise<ChatTail> {
-    const { hf, id, user_id } = this
-    const { agent_id } = this.settings
+    const { hf, id } = this
     const { entries, last_seq } = state
     let kept = 0
     while (entries[kept]?.seq && entries[kept]?.message === messages[kept]) kept++
@@ -235,15 +181,13 @@ export class Chat {
     const task_id = hf.newId()
     const { results } = await hf.transaction((tx) => {
       if (session === undefined) {
-        const metadata = { title, chat_id: idToKeep(this.chat_id), ...document?.metadata } as SessionFields['metadata']
-        tx.sessions.put(id, { ...document, metadata, user_id, agent_id }, { if_none_match: '*' })
+        this.createSession(tx, title, document)
       } else {
         tx.sessions.rewind(id, after_seq, { expected_seq: last_seq, if_match: session.revision })
       }
       const events = added.map((message) => eventOf(message))
       for (let i = 0; i < events.length; i += MAX_APPENDED) tx.sessions.append(id, events.slice(i, i + MAX_APPENDED))
-      const task = { ...fields, id: task_id, agent_id, type: ANSWER, session_id: id, user_id }
-      tx.tasks.create({ ...task, when_busy: 'reject', retention_ms: fields.retention_ms ?? RETENTION_MS })
+      this.createTask(tx, { ...fields, id: task_id, type: ANSWER })
       if (session && title && !entries[0]?.seq && lacksTitle(session)) tx.sessions.patch(id, { metadata: { title } })
     })
 

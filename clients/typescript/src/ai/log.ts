@@ -3,7 +3,6 @@
 import type { FinishReason, UIMessage } from 'ai'
 
 import type { Client } from '../client.js'
-import { utf8 } from '../encoding.js'
 import { unlessAbsent } from '../errors.js'
 import type { Transaction } from '../transaction.js'
 import type { NewEvent, SessionEvent, Task } from '../types.js'
@@ -12,10 +11,6 @@ export const MESSAGE = 'message'
 /** An unfinished answer, up to its last finished tool call. */
 export const PARTIAL_MESSAGE = 'partial_message'
 export const ANSWER = 'answer'
-
-// The limits of a request, minus what the transaction around a message needs.
-export const MAX_MESSAGE_BYTES = 4 * 1024 * 1024 - 2048
-const MAX_MESSAGE_DEPTH = 64 - 6
 
 type Data = UIMessage & { finish_reason?: FinishReason }
 export type LogEvent = SessionEvent<Data>
@@ -50,19 +45,6 @@ export interface AnswerPayload {
 }
 
 export const failureOf = ({ error }: TaskState): string => error?.message ?? error?.type ?? 'the answer failed'
-
-export const sizeOf = (value: unknown): number => utf8(JSON.stringify(value)).length
-
-const isDeeper = (value: unknown, levels: number): boolean =>
-  typeof value === 'object' &&
-  value !== null &&
-  (levels === 0 || Object.values(value).some((inner) => isDeeper(inner, levels - 1)))
-
-/** Why an event cannot hold this JSON value, or undefined if it can. */
-export function whyUnstorable(value: unknown): string | undefined {
-  if (isDeeper(value, MAX_MESSAGE_DEPTH)) return `has more than ${MAX_MESSAGE_DEPTH} levels of nesting`
-  return sizeOf(value) > MAX_MESSAGE_BYTES ? 'exceeds the limit of 4 MiB' : undefined
-}
 
 export function eventOf(message: UIMessage, finish_reason?: FinishReason): NewEvent<Data> {
   return { type: MESSAGE, data: { ...message, finish_reason } }

@@ -9,15 +9,8 @@ import {
   type UIMessageChunk,
 } from 'ai'
 
+import { isSame } from '../chat/values.js'
 import type { Part, ToolPart } from './calls.js'
-
-/** Compares JSON values. The order of members does not count, nor do those that are undefined. */
-export function isSame(a: unknown, b: unknown): boolean {
-  if (a === b) return true
-  if (typeof a !== 'object' || typeof b !== 'object' || !a || !b || Array.isArray(a) !== Array.isArray(b)) return false
-  const [left, right] = [a as Record<string, unknown>, b as Record<string, unknown>]
-  return Object.keys({ ...left, ...right }).every((name) => isSame(left[name], right[name]))
-}
 
 /** A chunk that version 7 of the SDK has added. Version 6 ignores it. */
 export const chunkOfVersion7 = (type: string, fields?: object): UIMessageChunk =>

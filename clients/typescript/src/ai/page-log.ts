@@ -1,9 +1,9 @@
 // What a page knows of the log, and therefore what it has to send.
 import type { UIMessage } from 'ai'
 
+import { isSame, sizeOf, whyUnstorable } from '../chat/values.js'
 import { callsOf, findCall, isFinished, withToolResults } from './calls.js'
-import { sizeOf, whyUnstorable, type ChatState, type Entry } from './log.js'
-import { isSame } from './messages.js'
+import { type ChatState, type Entry } from './log.js'
 import type { Position } from './plan.js'
 
 const copyOf = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T

@@ -2,20 +2,10 @@
 // continue a message that it has not seen.
 import { safeValidateUIMessages, type UIMessage } from 'ai'
 
+import { Refusal } from '../chat/requests.js'
+import { MAX_APPENDED, MAX_MESSAGE_BYTES, isSame, sizeOf, whyUnstorable } from '../chat/values.js'
 import { callsOf, findCall, isDecided, withDecisionsClosed, withToolResults } from './calls.js'
-import { MAX_MESSAGE_BYTES, sizeOf, whyUnstorable, type Entry } from './log.js'
-import { isSame } from './messages.js'
-
-export const MAX_APPENDED = 256
-
-export class Refusal extends Error {
-  constructor(
-    readonly status: number,
-    message: string,
-  ) {
-    super(message)
-  }
-}
+import type { Entry } from './log.js'
 
 export class StalePage extends Refusal {
   constructor() {

@@ -2,9 +2,8 @@
 import type { UIMessage } from 'ai'
 
 import * as is from '../arguments.js'
-import { concat, utf8 } from '../encoding.js'
-import { Refusal, type Position, type Sending } from './plan.js'
-import { MAX_METADATA_BYTES, oneLine } from './titles.js'
+import { Refusal, integerIn } from '../chat/requests.js'
+import { type Position, type Sending } from './plan.js'
 
 const isTyped = (part: unknown): boolean => typeof (part as { type?: unknown } | null)?.type === 'string'
 const checkMessage = is.rule((value) => {
@@ -25,49 +24,10 @@ const checkSending = is.object(
   ['messages', 'trigger'],
 )
 
-/** Stops reading as soon as the body exceeds the limit. */
-export async function readJson(request: Request, limit_bytes: number): Promise<unknown> {
-  // Another site's page cannot send this type without asking first.
-  if (!request.headers.get('content-type')?.toLowerCase().startsWith('application/json')) {
-    throw new Refusal(415, 'the body must be application/json')
-  }
-  const reader = request.body?.getReader()
-  const pieces: Uint8Array[] = []
-  for (let size_bytes = 0; reader;) {
-    const { value } = await reader.read().catch(() => Promise.reject(new Refusal(400, 'the body is incomplete')))
-    if (value === undefined) break
-    size_bytes += value.length
-    // The stream is not cancelled: some servers would close the connection before they send the response.
-    if (size_bytes > limit_bytes) throw new Refusal(413, `the request exceeds the limit of ${limit_bytes} bytes`)
-    pieces.push(value)
-  }
-  try {
-    return JSON.parse(new TextDecoder().decode(concat(pieces)))
-  } catch {
-    throw new Refusal(400, 'the body is not JSON')
-  }
-}
-
 export function sendingIn(body: unknown): Sending {
   checkSending(body, 'request')
   if ((body as Sending).messages.length === 0) throw new Refusal(400, 'the request has no message')
   return body as Sending
-}
-
-export function titleIn(body: unknown): string {
-  is.object({ title: is.anyText }, ['title'])(body, 'request')
-  const title = oneLine((body as { title: string }).title)
-  if (title === '' || utf8(title).length > MAX_METADATA_BYTES) {
-    throw new Refusal(400, `the title must have 1 to ${MAX_METADATA_BYTES} bytes`)
-  }
-  return title
-}
-
-export function integerIn(query: URLSearchParams, name: string): number | undefined {
-  if (!query.has(name)) return undefined
-  const value = Number(query.get(name))
-  is.integer()(value, name)
-  return value
 }
 
 /** It is in the query, which a route of the first release ignores. That release's transport sends none. */

@@ -2,13 +2,14 @@
 import type { ChatStatus, ChatTransport, UIMessage, UIMessageChunk } from 'ai'
 
 import * as is from '../arguments.js'
+import { ChatRequestFailed, ROUTE_OPTIONS, type RouteOptions } from '../chat/route.js'
 import type { Client } from '../client.js'
 import { InvalidArgument } from '../errors.js'
 import { safeId } from '../ids.js'
 import { ABORTED, onAbort, sleep, within } from '../time.js'
 import type { ChatState } from './log.js'
 import { PageLog, isRedundant } from './page-log.js'
-import { ChatRequestFailed, ROUTE_OPTIONS, Route, type RouteOptions } from './route.js'
+import { Route } from './route.js'
 import { chunksOf, type Ending, type Turn } from './turn.js'
 
 // A chat tells nobody when it has processed its last chunk.

@@ -4,13 +4,15 @@
 // model continues the last of them. The draft always continues the base, so that it fits every page.
 import type { UIMessage, UIMessageChunk } from 'ai'
 
+import { Merger } from '../chat/merger.js'
+import { isSame, sizeOf, whyUnstorable } from '../chat/values.js'
 import { messageOf } from '../errors.js'
 import type { RunningTask } from '../run.js'
 import { Fail } from '../task-errors.js'
 import { callsOf, failedCall, interrupted, mapCalls, upToLastResult, withDecisionsClosed } from './calls.js'
-import { Log, PARTIAL_MESSAGE, eventOf, incompleteEventOf, isLeftBy, sizeOf, whyUnstorable, type Entry } from './log.js'
-import { Merger } from './merger.js'
-import { assemble, isSame, missingChunks } from './messages.js'
+import { Log, PARTIAL_MESSAGE, eventOf, incompleteEventOf, isLeftBy, type Entry } from './log.js'
+import { CHUNKS } from './merger.js'
+import { assemble, missingChunks } from './messages.js'
 import { ToolEffects } from './tool-effects.js'
 import { ToolParts } from './tool-parts.js'
 
@@ -49,7 +51,7 @@ export class AnswerWriter {
   readonly stepPrefix: string
   readonly #task: RunningTask
   readonly #log: Log
-  readonly #merger: Merger
+  readonly #merger: Merger<UIMessageChunk>
   readonly #base: UIMessage
   /** The message that this attempt continues. */
   readonly #start: UIMessage
@@ -79,7 +81,7 @@ export class AnswerWriter {
     draft.add({ type: 'start', messageId: this.#base.id, messageMetadata: this.#start.metadata })
     for (const chunk of missingChunks(this.#start, { parts: this.#base.parts, isQuiet: true })) draft.add(chunk)
     this.#replayed = draft.parts.length
-    this.#merger = new Merger(draft)
+    this.#merger = new Merger(draft, CHUNKS)
   }
 
   /** Throws if the chunk can never be stored. It does not wait, because a stream that breaks drops its unread chunks. */

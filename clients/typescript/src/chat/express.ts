@@ -1,9 +1,9 @@
-// The chat route for Express and other servers with Node's requests. It imports nothing from Node, because pages
+// A route for Express and other servers with Node's requests. It imports nothing from Node, because pages
 // bundle this entry too.
 import type { Client } from '../client.js'
 import { isBytes } from '../encoding.js'
 import { within } from '../time.js'
-import { createHandler, type ChatRouteOptions } from './handler.js'
+import type { Handle } from './handler.js'
 
 /** What the handler uses of a request of Express or `node:http`. */
 export interface NodeRequest extends AsyncIterable<unknown> {
@@ -50,13 +50,9 @@ async function write(response: Response, res: NodeResponse, closed: AbortSignal)
   res.end()
 }
 
-/** `chatHandler()` for `app.all(path, ...)`. The functions among its options get Express's request. */
-export function expressChatHandler<Req extends NodeRequest = NodeRequest>(
-  hf: Client,
-  options: ChatRouteOptions<Req>,
-): (req: Req, res: NodeResponse, next?: (error: unknown) => void) => void {
-  const handle = createHandler(hf, options)
+export type NodeHandler<Req> = (req: Req, res: NodeResponse, next?: (error: unknown) => void) => void
 
+export function forExpress<Req extends NodeRequest>(hf: Client, handle: Handle<Req>): NodeHandler<Req> {
   async function serve(req: Req, res: NodeResponse, signal: AbortSignal): Promise<void> {
     const pieces = req[Symbol.asyncIterator]()
     const headers = { 'content-type': String(req.headers['content-type'] ?? '') }

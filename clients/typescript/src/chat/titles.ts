@@ -1,6 +1,4 @@
 // What a list of chats shows of each session.
-import type { UIMessage } from 'ai'
-
 import { utf8 } from '../encoding.js'
 import { safeId } from '../ids.js'
 import type { SessionRow } from '../types.js'
@@ -18,12 +16,9 @@ export interface ChatSummary {
 
 export const oneLine = (text: string): string => text.replace(/[\s\p{Cc}\p{Cs}]+/gu, ' ').trim()
 
-/** The start of the user's first text, or else the name of a file. */
-export function titleOf(messages: UIMessage[]): string | undefined {
-  const parts = messages.find(({ role }) => role === 'user')?.parts ?? []
-  const texts = parts.map((part) => (part.type === 'text' ? part.text : ''))
-  const names = parts.map((part) => (part.type === 'file' ? (part.filename ?? '') : ''))
-  const text = oneLine(texts.join(' ')) || oneLine(names.join(' '))
+/** The start of the first of these texts that is not blank. */
+export function titleFrom(...texts: string[]): string | undefined {
+  const text = texts.map(oneLine).find(Boolean) ?? ''
   const characters = [...text.slice(0, 2 * AUTOMATIC_TITLE_CHARACTERS)]
   return characters.slice(0, AUTOMATIC_TITLE_CHARACTERS).join('').trim() || undefined
 }
