@@ -68,6 +68,7 @@ clients_tests = \
 	clients/typescript/test/full/busy-worker.test.js \
 	clients/typescript/test/full/answers.test.js \
 	clients/typescript/test/full/children.test.js \
+	clients/typescript/test/full/copilotkit.test.js \
 	clients/typescript/test/full/example.test.js \
 	clients/typescript/test/full/express-session.test.js \
 	clients/typescript/test/full/failover.test.js \

@@ -306,6 +306,7 @@ deploy_scripts = \
 # Variants and slow tests of all suites, which .ci/run skips. They run each night and before a release.
 release_tests = \
 	clients/typescript/test/full/ai-versions.test.js \
+	clients/typescript/test/full/copilotkit.test.js \
 	clients/typescript/test/full/oldest-peers.test.js \
 	clients/typescript/test/full/runners.test.js \
 	tests/deploy/test_chart \

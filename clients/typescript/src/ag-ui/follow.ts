@@ -1,0 +1,147 @@
+// The stream for one follower of a thread. It is one valid run, whatever happens to the attempts of the task.
+import type { BaseEvent, RunAgentInput } from '@ag-ui/core'
+
+import { refusalFor } from '../chat/handler.js'
+import { isSame } from '../chat/values.js'
+import type { Client } from '../client.js'
+import { hasEnded } from '../tasks.js'
+import type { Task } from '../types.js'
+import { fold, readEvents, type Contents, type Log, type Run } from './log.js'
+import type { Thread } from './thread.js'
+
+export type Event = { type: string } & Record<string, unknown>
+
+/** The first part of a draft is a head, and the others are events. */
+export interface DraftHead {
+  task_id: string
+  /** The events continue the thread as it was after this event of the log. */
+  base_seq: number
+}
+
+interface DraftPiece {
+  id: string
+  from: number
+  parts: unknown[]
+}
+
+/** A task's result: the end of its draft, and whether the draft alone leads to the stored thread. */
+export type RunResult = DraftPiece & { is_exact: boolean }
+
+/** By the event that opens something: the event that closes it, and the member that names it. */
+const ENDS: Record<string, [string, string]> = {
+  TEXT_MESSAGE_START: ['TEXT_MESSAGE_END', 'messageId'],
+  REASONING_START: ['REASONING_END', 'messageId'],
+  REASONING_MESSAGE_START: ['REASONING_MESSAGE_END', 'messageId'],
+  TOOL_CALL_START: ['TOOL_CALL_END', 'toolCallId'],
+  STEP_STARTED: ['STEP_FINISHED', 'stepName'],
+  SUBAGENT_STARTED: ['SUBAGENT_FINISHED', 'subagentRunId'],
+}
+
+const snapshotsOf = ({ messages, state }: Contents): Event[] => [
+  { type: 'MESSAGES_SNAPSHOT', messages },
+  { type: 'STATE_SNAPSHOT', snapshot: state },
+]
+
+/** Passes on the drafts of one run. */
+class Relay {
+  /** What would close each message, call, step and subagent that is open. */
+  #ends: Event[] = []
+  #draft_id: string | undefined
+  #delivered = 0
+
+  constructor(
+    readonly thread: Thread,
+    readonly run: Run,
+  ) {}
+
+  close = (): Event[] => this.#ends.splice(0).reverse()
+
+  /** Returns false if the piece belongs to something else, or follows a gap. */
+  async *take({ id, from, parts }: DraftPiece): AsyncGenerator<Event, boolean> {
+    if (id !== this.#draft_id) {
+      const { task_id, base_seq } = Object(parts[0]) as DraftHead
+      if (from > 0 || task_id !== this.run.task_id) return false
+      if (this.#draft_id !== undefined || base_seq !== this.run.seq) {
+        yield* this.close()
+        yield* snapshotsOf(fold(await readEvents(this.thread.hf, this.thread.id), base_seq))
+      }
+      this.#draft_id = id
+      this.#delivered = 1
+    }
+    if (from > this.#delivered) return false
+    for (const event of parts.slice(this.#delivered - from) as Event[]) {
+      const [type, key] = ENDS[event.type] ?? []
+      const closing = event.type === 'SUBAGENT_ERROR' ? { ...event, type: 'SUBAGENT_FINISHED' } : event
+      this.#ends = this.#ends.filter((end) => Object.keys(end).some((name) => end[name] !== closing[name]))
+      if (type && key) this.#ends.push({ type, subagentRunId: event['subagentRunId'], [key]: event[key] })
+      this.#delivered++
+      yield event
+    }
+    return true
+  }
+
+  /** Returns the task when it has ended, or undefined if it no longer exists or the signal aborts. */
+  async *untilEnd(after_seq: number, signal: AbortSignal): AsyncGenerator<Event, Task | undefined> {
+    const { hf, id } = this.thread
+    for await (const frame of hf.sessions.follow(id, { after_seq, tasks: 'unfinished', signal })) {
+      if (frame.type === 'draft') yield* this.take(frame)
+      if (frame.type !== 'open' && !(frame.type === 'task' && hasEnded(frame.task))) continue
+      const task = await hf.tasks.get(this.run.task_id, { consistency: 'linearizable' })
+      if (task === undefined || hasEnded(task)) return task
+    }
+    return undefined
+  }
+}
+
+/** The thread as this run has left it. */
+async function logAfter({ hf, id }: Thread, run: Run): Promise<Log> {
+  const events = await readEvents(hf, id)
+  return fold(events, (events.find(({ type, seq }) => type === 'run_started' && seq > run.seq)?.seq ?? Infinity) - 1)
+}
+
+/** `hasStarted`: the request has started the newest run, so it gets that run's events even if it is over. */
+export async function* follow(
+  thread: Thread,
+  input: Partial<RunAgentInput>,
+  hasStarted: boolean,
+  signal: AbortSignal,
+): AsyncGenerator<Event, void> {
+  const snapshot = await thread.read()
+  let { log, task } = snapshot
+  const { run } = log
+  const sent = input.messages ?? []
+  const names = { threadId: thread.chat_id, runId: input.runId ?? run?.run_id ?? thread.hf.newId() }
+  yield { type: 'RUN_STARTED', ...names }
+  // A snapshot never moves a message that the page has.
+  const stored = log.messages.filter(({ role }) => role !== 'activity')
+  if (sent.some(({ id }, i) => id !== stored[i]?.id)) yield { type: 'MESSAGES_SNAPSHOT', messages: [] }
+
+  let isExact = false
+  if (run && (snapshot.status === 'busy' || hasStarted)) {
+    const relay = new Relay(thread, run)
+    const start = fold(snapshot.events, run.seq)
+    yield* snapshotsOf(start).slice(isSame(start.messages, sent) ? 1 : 0)
+    task = yield* relay.untilEnd(log.last_seq, signal)
+    if (signal.aborted) return
+    const result = Object(task?.result) as RunResult
+    isExact = Array.isArray(result.parts) && (yield* relay.take(result)) && result.is_exact
+    yield* relay.close()
+    log = await logAfter(thread, run)
+  }
+  if (!isExact) yield* snapshotsOf(log)
+  if (task?.status === 'failed') {
+    yield { type: 'RUN_ERROR', message: task.error?.message ?? 'the run failed', code: task.error?.type }
+  } else {
+    yield { ...(log.run?.end ?? (run && { outcome: { type: 'cancelled' } })), type: 'RUN_FINISHED', ...names }
+  }
+}
+
+/** Ends the stream with `RUN_ERROR` if the request is refused, or the cluster is unavailable. */
+export async function* withErrors(hf: Client, events: AsyncIterable<Event>): AsyncGenerator<BaseEvent, void> {
+  try {
+    yield* events as AsyncIterable<BaseEvent>
+  } catch (error) {
+    const { message, code } = refusalFor(error, hf)
+    yield { type: 'RUN_ERROR', message, code } as BaseEvent
+  }
+}

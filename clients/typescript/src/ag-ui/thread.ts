@@ -1,0 +1,100 @@
+// What a runner or a route does with a thread in the cluster.
+import type { Message, RunAgentInput } from '@ag-ui/core'
+import { RunAgentInputSchema } from '@ag-ui/core/schemas'
+
+import { OwnedChat, untilUndisturbed } from '../chat/owned-chat.js'
+import { Refusal } from '../chat/requests.js'
+import { lacksTitle, titleFrom } from '../chat/titles.js'
+import { sizeOf, whyUnstorable } from '../chat/values.js'
+import { hasEnded } from '../tasks.js'
+import type { Session, Task } from '../types.js'
+import { append, asJson, changes, fold, readEvents, type RunPayload } from './log.js'
+import { plan, type Situation } from './plan.js'
+
+const MAX_PAYLOAD_BYTES = 256 * 1024
+
+export type Snapshot = Situation & { session?: Session; task?: Task }
+
+/** CopilotKit has an anonymous owner (`''`), and one for the server (undefined). No user's id may become theirs. */
+export function userIdOf(owner: string | undefined): string {
+  if (!owner) return owner === '' ? '@anonymous' : '@server'
+  return /^@+(anonymous|server)$/.test(owner) ? `@${owner}` : owner
+}
+
+export function inputIn(body: unknown): RunAgentInput {
+  const { data, error } = RunAgentInputSchema.safeParse(body)
+  const [issue] = error?.issues ?? []
+  if (issue) throw new Refusal(400, `the request is not a RunAgentInput: ${issue.path.join('.')}: ${issue.message}`)
+  if (!data?.threadId) throw new Refusal(400, 'the request is not a RunAgentInput: threadId is empty')
+  return data as RunAgentInput
+}
+
+function titleOf(messages: Message[]): string | undefined {
+  const content = messages.find((message) => message.role === 'user')?.content ?? ''
+  if (typeof content === 'string') return titleFrom(content)
+  return titleFrom(content.map((part) => (part.type === 'text' ? part.text : '')).join(' '))
+}
+
+export class Thread extends OwnedChat {
+  async read(): Promise<Snapshot> {
+    const session = await this.session()
+    const events = session ? await readEvents(this.hf, this.id) : []
+    for (;;) {
+      const log = fold(events)
+      if (log.run === undefined || log.run.end) return { session, events, log, status: 'over' }
+      const task = await this.hf.tasks.get(log.run.task_id, { consistency: 'linearizable' })
+      if (task && !hasEnded(task)) return { session, events, log, task, status: 'busy' }
+      // The task may have ended after the log was read.
+      const later = await readEvents(this.hf, this.id, log.last_seq)
+      if (later.length === 0)
+        return { session, events, log, task, status: task?.status === 'failed' ? 'failed' : 'over' }
+      for (const event of later) events.push(event)
+    }
+  }
+
+  /** Stores what is new, and creates the task, in one transaction. Returns false if the request starts no run. */
+  async send(input: RunAgentInput): Promise<boolean> {
+    const fields = await this.settings.task()
+    return untilUndisturbed(async () => {
+      const snapshot = await this.read()
+      const { session, log } = snapshot
+      const next = plan(snapshot, input)
+      if (next === undefined) return false
+      const task_id = this.hf.newId()
+      const events = [...changes(log, next), { type: 'run_started', data: { run_id: input.runId, task_id } }]
+      const { threadId, runId, tools, context, forwardedProps } = input
+      const payload: RunPayload = { threadId, runId, tools, context, forwardedProps, resume: next.resume }
+      const reason = whyUnstorable([events, payload])
+      if (reason) throw new Refusal(413, `the request ${reason}`, 'TOO_LARGE')
+      if (sizeOf(payload) > MAX_PAYLOAD_BYTES) {
+        throw new Refusal(413, 'tools, context, forwardedProps and resume exceed the limit of 256 KiB', 'TOO_LARGE')
+      }
+      const title = titleOf(next.messages)
+      const document = session ? undefined : await this.settings.session()
+      await this.hf.transaction((tx) => {
+        if (session === undefined) this.createSession(tx, title, document)
+        append(tx, this.id, asJson(events), { expected_seq: log.last_seq })
+        this.createTask(tx, { ...fields, id: task_id, type: 'run', payload: asJson(payload) })
+        if (session && title && lacksTitle(session)) tx.sessions.patch(this.id, { metadata: { title } })
+      })
+      return true
+    })
+  }
+
+  /** Returns when the run has ended; false if there was none. */
+  async stop(runId?: string): Promise<boolean> {
+    const { run } = await this.read().then(({ log, status }) => (status === 'busy' ? log : { run: undefined }))
+    if (run === undefined || (runId !== undefined && runId !== run.run_id)) return false
+    await this.cancel(run.task_id)
+    return true
+  }
+
+  async delete(): Promise<void> {
+    await untilUndisturbed(async () => {
+      const { session, task, status } = await this.read()
+      if (session === undefined) return null
+      if (task && status === 'busy') return this.cancel(task.id)
+      return this.hf.sessions.delete(this.id, { if_match: session.revision })
+    })
+  }
+}

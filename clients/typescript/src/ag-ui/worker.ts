@@ -1,0 +1,160 @@
+// The worker's side: it runs the application's agent, writes its events into a draft, and its messages into the log.
+import type { Message } from '@ag-ui/core'
+
+import * as is from '../arguments.js'
+import { Merger, type MergeRule } from '../chat/merger.js'
+import { isSame, sizeOf, whyUnstorable } from '../chat/values.js'
+import type { Handler, RunningTask } from '../run.js'
+import { Fail } from '../task-errors.js'
+import { onAbort, within } from '../time.js'
+import type { Append, NewEvent } from '../types.js'
+import type { DraftHead, Event, RunResult } from './follow.js'
+import { append, asJson, changes, fold, readEvents, storedState, withCallsClosed } from './log.js'
+import type { Contents, RunEnd, RunPayload } from './log.js'
+
+const RESULT_BYTES = 64 * 1024
+
+/** What the worker uses of an `AbstractAgent` of `@ag-ui/client`. */
+export interface AguiAgent {
+  threadId: string
+  messages: Message[]
+  state: unknown
+  runAgent(parameters: object, subscriber: object): Promise<unknown>
+  abortRun(): void
+}
+
+const DELTAS: MergeRule<Event> = {
+  keyOf: ({ delta, ...rest }) => (typeof delta === 'string' ? JSON.stringify(rest) : undefined),
+  merge: (first, second) => ({ ...first, delta: `${first['delta'] as string}${second['delta'] as string}` }),
+}
+
+function storable(events: NewEvent[]): NewEvent[] {
+  const reason = whyUnstorable(events)
+  if (reason) throw new Fail(`could not store the answer: it ${reason}`, { retry: false })
+  return events
+}
+
+/** Stores the thread in the order of the calls. After a failure, it stores nothing more. */
+class Saver {
+  saving: Promise<void> = Promise.resolve()
+
+  constructor(
+    readonly task: RunningTask,
+    public saved: Contents & { last_seq: number },
+  ) {}
+
+  save(contents: Contents): Promise<void> {
+    return (this.saving = this.saving.then(async () => {
+      const events = storable(changes(this.saved, contents))
+      if (events.length === 0) return
+      const { results } = await this.task.client.transaction((tx) => append(tx, this.task.session_id as string, events))
+      this.saved = { ...contents, last_seq: (results.at(-1)?.body as Append).last_seq }
+    }))
+  }
+}
+
+/** One run of the agent. It is also the agent's subscriber. */
+class Attempt {
+  /** The event `RUN_FINISHED` or `RUN_ERROR`. */
+  end: Event | undefined
+  /** Whether the draft has all that changes the thread. */
+  isExact = true
+  readonly merger: Merger<Event>
+  #isAfterResult = false
+  #isOver = false
+  #shownState: unknown
+
+  constructor(
+    readonly agent: AguiAgent,
+    readonly saver: Saver,
+  ) {
+    const draft = saver.task.draft()
+    draft.add({ task_id: saver.task.id, base_seq: saver.saved.last_seq } satisfies DraftHead)
+    this.merger = new Merger<Event>(draft as Merger<Event>['draft'], DELTAS)
+    this.#shownState = saver.saved.state
+  }
+
+  contents = (): Contents => asJson({ messages: this.agent.messages, state: storedState(this.agent.state) })
+
+  onMessagesChanged = (): void => {
+    // A tool that runs after a failed save could not be recorded either. The failure is thrown in close().
+    if (this.#isAfterResult) this.saver.save(this.contents()).catch(() => this.agent.abortRun())
+  }
+
+  onStateChanged = this.onMessagesChanged
+
+  onEvent = ({ event: given }: { event: Event }): void => {
+    if (this.#isOver) return
+    const event: Event = asJson({ ...given, rawEvent: undefined, timestamp: undefined })
+    const isOfState = event.type.startsWith('STATE_')
+    if (!isOfState) this.#isAfterResult = event.type === 'TOOL_CALL_RESULT'
+    if (event.type === 'RUN_FINISHED' || event.type === 'RUN_ERROR') this.end = event
+    if (event.type === 'MESSAGES_SNAPSHOT') this.isExact = false
+    if (/^(RUN_.*|RAW|MESSAGES_SNAPSHOT)$/.test(event.type)) return
+    if (event.type === 'STATE_SNAPSHOT') {
+      event['snapshot'] = storedState(event['snapshot'])
+      if (isSame(event['snapshot'], this.#shownState)) return
+    }
+    if (isOfState) this.#shownState = event['snapshot']
+    this.merger.add(event)
+  }
+
+  close(): Promise<void> {
+    this.#isOver = true
+    this.#isAfterResult = false
+    this.merger.flush()
+    return this.saver.saving
+  }
+
+  /** The last parts of a draft may never be sent, and followers need every event. */
+  result(): RunResult {
+    const { id, parts } = this.merger.draft
+    let from = parts.length
+    for (let room = RESULT_BYTES; from > 0 && (room -= sizeOf(parts[from - 1]) + 1) > 0;) from--
+    return { id, from, parts: parts.slice(from), is_exact: this.isExact }
+  }
+}
+
+/** A handler for `hf.worker()` that answers the threads of `HoldfastRunner` and `aguiHandler()`. */
+export function runWith(
+  create: (context: { task: RunningTask<RunPayload> }) => AguiAgent | PromiseLike<AguiAgent>,
+): Handler<RunPayload> {
+  is.callback(create, 'create')
+  return async (task) => {
+    const { signal } = task
+    const log = fold(await readEvents(task.client, task.session_id as string))
+    if (log.run?.task_id !== task.id || log.run.end)
+      return { skipped: 'the thread has changed since this task was created' }
+    const { threadId, resume: answers, ...parameters } = task.payload
+    // An answer to an interrupt reaches the agent at most once.
+    const resume = answers?.length && !(Object(task.progress) as { resumed?: true }).resumed ? answers : undefined
+    const saver = new Saver(task, log)
+    if (resume === undefined) await saver.save({ ...log, messages: withCallsClosed(log.messages) })
+    const agent = await create({ task })
+    is.callback(agent?.runAgent, 'the result of create().runAgent')
+    if (resume && !signal.aborted) await task.saveProgress({ resumed: true })
+
+    Object.assign(agent, { threadId }, asJson({ messages: saver.saved.messages, state: saver.saved.state }))
+    const attempt = new Attempt(agent, saver)
+    onAbort(signal, () => agent.abortRun())
+    try {
+      if (!signal.aborted) await within(agent.runAgent({ ...parameters, resume }, attempt), Infinity, signal)
+    } catch (error) {
+      if (attempt.end === undefined && !signal.aborted) throw error
+    } finally {
+      await attempt.close()
+    }
+
+    const last = attempt.contents()
+    let end = attempt.end as (Event & RunEnd) | RunEnd | undefined
+    if (signal.aborted) {
+      end = { outcome: { type: 'cancelled' } }
+      last.messages = withCallsClosed(last.messages)
+    }
+    if (end === undefined) throw new Error("the agent's stream ended without RUN_FINISHED")
+    if ('type' in end && end.type === 'RUN_ERROR') throw new Fail(String(end['message']), { retry: false })
+    const finished = { type: 'run_finished', data: asJson({ outcome: end.outcome, result: end.result as unknown }) }
+    append(task.effects, task.session_id as string, storable([...changes(saver.saved, last), finished]))
+    return attempt.result()
+  }
+}
