@@ -54,10 +54,13 @@ clients_tests = \
 	clients/python/tests/full/test_many_tasks.py \
 	clients/python/tests/full/test_openai_agents.py \
 	clients/python/tests/full/test_package.py \
+	clients/python/tests/full/test_pydantic_ai.py \
+	clients/python/tests/full/test_pydantic_ai_conformance.py \
 	clients/python/tests/full/test_recipes.py \
 	clients/python/tests/full/test_steps.py \
 	clients/python/tests/full/test_versions.py \
 	clients/python/tests/full/test_worker_batches.py \
+	clients/typescript/test/full/ag-ui.test.js \
 	clients/typescript/test/full/ai-durable.test.js \
 	clients/typescript/test/full/ai-express.test.js \
 	clients/typescript/test/full/ai-failures.test.js \

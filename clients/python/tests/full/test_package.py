@@ -16,6 +16,9 @@ README = (PACKAGE / "README.md").read_text()
 FIRST, *OTHERS = re.findall(r"(?ms)^```python\n(.*?)^```", README)
 HEAD = "from holdfast_client import Holdfast\n\nhf = Holdfast()\n"
 PROGRAMS = [FIRST, *(HEAD + code for code in OTHERS)]
+PYDANTIC_AI = "\n".join(
+    re.findall(r"(?s)```python\n(.*?)```", (PACKAGE / "docs/pydantic-ai.md").read_text())
+)
 # None: it is a worker, which runs until it gets a signal.
 OUTPUTS = [
     "question: Ada\nanswer: Hello, Ada\n",
@@ -33,8 +36,8 @@ def run(command, **options):
     return result.stdout + result.stderr
 
 
-@pytest.mark.parametrize("install", re.findall(r"(?m)^ {4}(pip .*)", README))
-def test_the_code_of_the_readme_runs_in_a_new_environment(install, tmp_path):
+def install_in(tmp_path, install):
+    """Returns the variables for the new environment."""
     clone = tmp_path / "clone"  # It has nothing but the package's folder.
     shutil.copytree(PACKAGE, clone / "clients/python")
     run(
@@ -43,11 +46,17 @@ def test_the_code_of_the_readme_runs_in_a_new_environment(install, tmp_path):
     )
     run(f"{sys.executable} -m venv venv", cwd=tmp_path)
     env = os.environ | {"PATH": f"{tmp_path}/venv/bin:{os.environ['PATH']}", "PYTHONPATH": ""}
-    if install.endswith(".whl"):
+    if ".whl" in install:
         run(f"pip wheel --no-deps {clone}/clients/python", cwd=tmp_path, env=env)
-    install = install.replace("PATH", str(clone)).replace("URL", clone.as_uri())
+    install = install.replace("PATH", str(clone)).replace("URL", f"file://localhost{clone}")
     run(install, cwd=tmp_path, env=env)
     shutil.rmtree(clone)
+    return env
+
+
+@pytest.mark.parametrize("install", re.findall(r"(?m)^ {4}(pip .*)", README))
+def test_the_code_of_the_readme_runs_in_a_new_environment(install, tmp_path):
+    env = install_in(tmp_path, install)
     assert len([*tmp_path.glob("venv/lib/*/site-packages/holdfast_client/py.typed")]) == 1
 
     page = (PACKAGE / "../../docs/testing-applications.md").read_text()
@@ -81,8 +90,25 @@ def test_the_code_of_the_readme_runs_in_a_new_environment(install, tmp_path):
             assert worker.returncode == 0
 
 
+@pytest.mark.parametrize(
+    "install",
+    [
+        'pip install "holdfast-client[pydantic-ai] @ git+URL#subdirectory=clients/python"',
+        'pip install "$(echo ./holdfast_client-*.whl)[pydantic-ai]"',
+    ],
+)
+def test_the_page_on_pydantic_ai_runs_with_tls_and_a_token(install, tmp_path):
+    env = install_in(tmp_path, install)
+    (tmp_path / "page.py").write_text(PYDANTIC_AI)
+    with Cluster(secure=True) as cluster:
+        (tmp_path / "ca.pem").write_text(cluster.ca)
+        env |= {"HOLDFAST_CA": "ca.pem", "HOLDFAST_TOKEN": cluster.token}
+        env["HOLDFAST_ENDPOINTS"] = ",".join(cluster.endpoints)
+        assert run("python page.py", cwd=tmp_path, env=env) == 'paying\n{"pay":"paid"}\n'
+
+
 def test_the_code_of_the_readme_passes_mypy(tmp_path):
-    for i, code in enumerate(PROGRAMS):
+    for i, code in enumerate([*PROGRAMS, PYDANTIC_AI]):
         (tmp_path / f"readme{i}.py").write_text(code)
     env = os.environ | {"MYPYPATH": str(PACKAGE / "src")}
     assert "Success" in run(f"{sys.executable} -m mypy --strict .", cwd=tmp_path, env=env)

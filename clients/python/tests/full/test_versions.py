@@ -23,6 +23,7 @@ TESTS = {
         ["langgraph-checkpoint-conformance"],
     ),
     "openai-agents": (["full/test_openai_agents.py"], ["mypy"]),
+    "pydantic-ai": (["full/test_pydantic_ai.py"], []),
 }
 EXTRAS = ["", *PROJECT["optional-dependencies"]]
 

@@ -133,7 +133,7 @@ class Steps:
         with self._run.mutex:
             self._require_running()
             if ("step", name) in self._used:
-                self._misuse(subject, "is invalid: its name was already used for a step")
+                self.misuse(subject, "is invalid: its name was already used for a step")
             self._used.add(("step", name))
             if self._run.row.children is None:
                 self._require_upgrade("task.children()", 5)
@@ -141,7 +141,7 @@ class Steps:
         try:
             children = Children(self._run, self._history, name, tasks)
         except InvalidArgument as error:
-            self._misuse(subject, f"is invalid: its {error}")
+            self.misuse(subject, f"is invalid: its {error}")
         with self._run.mutex:
             self._require_running()
             return self._request(self._collect, children, Suspension(name, timeout_ms, True))
@@ -193,12 +193,12 @@ class Steps:
             return self._fail(step, outcome.error, retries)
         subject = f"step {step.name!r}"
         if len(effects) > MOST_EFFECTS:
-            self._misuse(subject, f"has more than {MOST_EFFECTS} effects: split the step")
+            self.misuse(subject, f"has more than {MOST_EFFECTS} effects: split the step")
         try:
             check.json(outcome.result, "value")
             value = json.loads(encode(outcome.result))
         except ValueError as error:
-            self._misuse(subject, f"cannot be stored: {error}; convert the value inside the step")
+            self.misuse(subject, f"cannot be stored: {error}; convert the value inside the step")
         record = self._run.action("steps", {"name": step.name, "value": value})
         with self._run.mutex:
             if step._is_misused or self._run.is_abandoned or self._run.has_returned:
@@ -249,13 +249,13 @@ class Steps:
             else:
                 check.milliseconds(argument, "timeout")
         except InvalidArgument as error:
-            self._misuse(subject, f"is invalid: its {error}")
+            self.misuse(subject, f"is invalid: its {error}")
         if (kind, name) in self._used:
-            self._misuse(subject, "is used twice in one run: add a counter or an id to the name")
+            self.misuse(subject, "is used twice in one run: add a counter or an id to the name")
         # A pending wait is always alone, so one entry is enough to find an overlap.
         if (other := next(iter(self._pending), None)) and "wait" in (kind, other[0]):
             remedy = "nothing may run beside a wait, so finish one before starting the other"
-            self._misuse(subject, f"overlaps {other[0]} {other[1]!r}: {remedy}")
+            self.misuse(subject, f"overlaps {other[0]} {other[1]!r}: {remedy}")
         if self._run.row.steps is None:
             self._require_upgrade(subject, 4)
 
@@ -270,9 +270,9 @@ class Steps:
     def _check_outside_step(self, subject: str, remedy: str) -> None:
         if (step := enclosing_step(self._run)) is not None:
             step._is_misused = True  # It must not commit, even if it swallows the exception.
-            self._misuse(subject, f"is used inside step {step.name!r}: {remedy}")
+            self.misuse(subject, f"is used inside step {step.name!r}: {remedy}")
 
-    def _misuse(self, subject: str, reason: str) -> NoReturn:
+    def misuse(self, subject: str, reason: str) -> NoReturn:
         error = InvalidArgument(subject, reason)
         self._end(Outcome(error=error, is_final=True))
         raise RunEnded(str(error)) from error
@@ -283,7 +283,7 @@ class Steps:
         step._end_drafts()
         if step.effects._has_raised(error):
             invalid = find_error(error, InvalidArgument)
-            self._misuse(f"step {step.name!r}", f"has an invalid effect: {invalid}")
+            self.misuse(f"step {step.name!r}", f"has an invalid effect: {invalid}")
         error = find_error(error, Release) or find_error(error, Fail) or error
         if isinstance(error, Release | RunEnded):
             self._end(Outcome(error=error))

@@ -1,0 +1,33 @@
+"""Carries Pydantic AI's errors through a step's record, which has only a type and a message."""
+
+import re
+
+from pydantic_ai import AgentRunError, ModelAPIError, ModelHTTPError, UserError, exceptions
+from pydantic_ai.durable_exec import is_non_retryable, model_error_retry_after
+
+from .._background.endings import Fail, StepFailed
+from .._background.retries import LONGEST_BACKOFF_MS
+
+
+def as_failure(error: Exception) -> Fail:
+    """Adds the retry policy, under the name of the error's nearest class in Pydantic AI."""
+    names = [each.__name__ for each in type(error).__mro__]
+    name = next((each for each in names if hasattr(exceptions, each)), names[0])
+    delay_s = model_error_retry_after(error, maximum=LONGEST_BACKOFF_MS / 1000)
+    kind: type[Fail] = type(name, (Fail,), {})
+    delay_ms = delay_s and max(delay_s, 0) * 1000
+    return kind(str(error), retry=not is_non_retryable(error), delay_ms=delay_ms)
+
+
+def restored(failure: StepFailed) -> StepFailed:
+    """The same failure, which is also an instance of its class in Pydantic AI, for fallbacks."""
+    known = getattr(exceptions, failure.type, None)
+    if not (isinstance(known, type) and issubclass(known, AgentRunError | UserError)):
+        return failure
+    status = re.match(r"status_code: (\d+)", failure.message)
+    model = ModelHTTPError(int(status[1]), "") if status else ModelAPIError("", "")
+    extra = (ModelHTTPError,) if status and known is not ModelHTTPError else ()
+    kind: type[StepFailed] = type(failure.type, (StepFailed, *extra, known), {})
+    error = kind.__new__(kind, *failure.args)
+    vars(error).update(vars(model) | vars(failure))
+    return error
