@@ -42,6 +42,9 @@ const snapshotsOf = ({ messages, state }: Contents): Event[] => [
   { type: 'STATE_SNAPSHOT', snapshot: state },
 ]
 
+/** A snapshot never moves a message that the page has, so this one precedes a change of order. */
+const NO_MESSAGES: Event = { type: 'MESSAGES_SNAPSHOT', messages: [] }
+
 /** Passes on the drafts of one run. */
 class Relay {
   /** What would close each message, call, step and subagent that is open. */
@@ -62,7 +65,7 @@ class Relay {
       const { task_id, base_seq } = Object(parts[0]) as DraftHead
       if (from > 0 || task_id !== this.run.task_id) return false
       if (this.#draft_id !== undefined || base_seq !== this.run.seq) {
-        yield* this.close()
+        yield* [...this.close(), NO_MESSAGES]
         yield* snapshotsOf(fold(await readEvents(this.thread.hf, this.thread.id), base_seq))
       }
       this.#draft_id = id
@@ -112,9 +115,8 @@ export async function* follow(
   const sent = input.messages ?? []
   const names = { threadId: thread.chat_id, runId: input.runId ?? run?.run_id ?? thread.hf.newId() }
   yield { type: 'RUN_STARTED', ...names }
-  // A snapshot never moves a message that the page has.
   const stored = log.messages.filter(({ role }) => role !== 'activity')
-  if (sent.some(({ id }, i) => id !== stored[i]?.id)) yield { type: 'MESSAGES_SNAPSHOT', messages: [] }
+  if (sent.some(({ id }, i) => id !== stored[i]?.id)) yield NO_MESSAGES
 
   let isExact = false
   if (run && (snapshot.status === 'busy' || hasStarted)) {
@@ -127,6 +129,7 @@ export async function* follow(
     isExact = Array.isArray(result.parts) && (yield* relay.take(result)) && result.is_exact
     yield* relay.close()
     log = await logAfter(thread, run)
+    if (log.run?.end?.outcome?.type === 'cancelled' && !isExact) yield NO_MESSAGES
   }
   if (!isExact) yield* snapshotsOf(log)
   if (task?.status === 'failed') {

@@ -183,6 +183,10 @@ describe('CopilotKit', { skip: needsNode(20) }, () => {
             assert.equal(tabs[0].events.at(-1).type, 'RUN_ERROR')
             await (tool === 'pay' ? tabs[0].answer({ approved: true }) : tabs[0].send())
           }
+          if (framework === 'langgraph' && fault === 'pay') {
+            assert.match(tabs[0].messages.at(-1).content, /may have been executed/)
+            await Promise.all(tabs.map((tab) => tab.answer({ approved: false }))) // LangGraph has asked again.
+          }
           const { messages } = await reload(id)
           assert.deepEqual([await calls(tool), messages.at(-1).content, messages.length], [1, 'Half done', 4])
           for (const tab of tabs) assert.deepEqual(tab.messages, messages)

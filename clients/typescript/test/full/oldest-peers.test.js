@@ -18,7 +18,7 @@ function oldest(name) {
 }
 
 const PACKAGES = {
-  'ag-ui': [oldest('@ag-ui/core'), oldest('rxjs'), oldest('zod'), '@ag-ui/client@1.0.0'],
+  'ag-ui': [oldest('@ag-ui/core'), oldest('rxjs'), oldest('zod'), '@ag-ui/client@1.0.2'],
   'express-session': [oldest('express-session'), 'express@4'],
   langgraph: [oldest('@langchain/core'), oldest('@langchain/langgraph-checkpoint'), '@langchain/langgraph@1.5.0'],
   'openai-agents': [oldest('@openai/agents-core'), 'zod@4'],
