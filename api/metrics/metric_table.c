@@ -163,8 +163,9 @@ const struct metric metric_table[] = {
     {"holdfast_state_receiving_bytes", "gauge", METRIC_NODE, VALUE(node.receiving.total_bytes),
      .help = "Total size of the state transfer to this node; 0 if none is in progress."},
     {"holdfast_state_missing_steps", "gauge", METRIC_NODE, VALUE(node.receiving.missing_steps),
-     .help = "Steps that this node must still replay from another member's journal after a state "
-             "transfer; 0 if it is not replaying."},
+     .help =
+         "Log entries that this node must still replay from another member's journal after a state "
+         "transfer; 0 if it is not replaying."},
     {"holdfast_state_receivers", "gauge", METRIC_NODE, VALUE(node.state_receivers),
      .help = "Members that are currently receiving the state from this node."},
     {"holdfast_state_sent_bytes_total", "counter", METRIC_NODE, VALUE(node.sent_state_bytes),

@@ -33,7 +33,7 @@ enum status step_receiver_take(struct step_receiver *receiver, const struct fram
     bool has_more;
 
     if (answer->after != receiver->asked_after) {
-        return error_set(error, STATUS_CORRUPT, "received steps that were not requested");
+        return error_set(error, STATUS_CORRUPT, "received log entries that were not requested");
     }
     if (answer->status != STATUS_OK) {
         return error_set(error, STATUS_NOT_FOUND, "%.*s", (int)answer->reason.size,

@@ -118,7 +118,7 @@ enum status catch_up_check(struct slice steps, uint64_t after, uint64_t *last_in
     while (steps.size > 0) {
         if (step_take(&steps, &step) != STATUS_OK || step.first_index != after + 1) {
             return error_set(error, STATUS_CORRUPT,
-                             "the step after index %" PRIu64 " is damaged or missing", after);
+                             "the log entry after index %" PRIu64 " is damaged or missing", after);
         }
         after = step.index;
     }

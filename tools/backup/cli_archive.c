@@ -630,7 +630,7 @@ static void print_verified(struct cli *cli, const char *url, const struct restor
     buffer_append_format(
         out,
         "good: %s\n"
-        "  restored the full backup of revision %" PRIu64 ", and %" PRIu64 " steps after it\n"
+        "  restored the full backup of revision %" PRIu64 ", and %" PRIu64 " log entries after it\n"
         "  up to revision %" PRIu64 ", %s\n"
         "  state hash %s, as recorded\n",
         facts->base, facts->full_revision, facts->steps, facts->revision, time_text, hash);
@@ -723,7 +723,7 @@ const struct cli_command cli_archive_commands[] = {
         .summary = "verify an archive with a test restore",
         .text =
             "Restores the archive as \"holdfast restore\" does, but into a temporary directory "
-            "that is deleted afterward. After each step, the state is checked against the "
+            "that is deleted afterward. After each log entry, the state is checked against the "
             "recorded state hash. If a full or incremental backup is damaged, the exit status is "
             "1, even if a restore can avoid it.\n"
             "\n"

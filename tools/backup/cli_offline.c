@@ -208,7 +208,8 @@ void cli_offline_print_made(struct cli *cli, const char *directory, const struct
     }
     text_time(made->time_ms, time_text);
     if (made->was_continued) {
-        buffer_append_format(out, "continued from the copy, with %" PRIu64 " steps\n", made->steps);
+        buffer_append_format(out, "continued from the copy, with %" PRIu64 " log entries\n",
+                             made->steps);
     }
     append_escaped(out, directory);
     buffer_append_format(out,

@@ -141,7 +141,7 @@ static void print_prepared(struct cli *cli, const char *directory, const struct 
     buffer_append_format(
         &cli->out,
         " is prepared: revision %" PRIu64 " of cluster %s,\n"
-        "  %s by that cluster's clock; %" PRIu64 " steps after %s\n"
+        "  %s by that cluster's clock; %" PRIu64 " log entries after %s\n"
         "Omit --prepare and --delay to finish the restore at this point or a later "
         "one.\n",
         made->old_revision, made->old_cluster_id, time_text, made->steps,

@@ -212,7 +212,7 @@ static void warn_of_state(struct cli *cli, const json_t *member)
     if (number_of(receiving, "missing_steps") > 0) {
         buffer_append_format(&text,
                              "is catching up from the journal of %s: %" JSON_INTEGER_FORMAT
-                             " steps missing, received ",
+                             " log entries missing, received ",
                              text_of(receiving, "from"), number_of(receiving, "missing_steps"));
     } else {
         buffer_append_format(&text, "is receiving the state from %s: ", text_of(receiving, "from"));

@@ -209,7 +209,7 @@ static enum status on_content(void *data, struct slice content, struct error *er
             reading->seen.steps == 0 ? reading->name.index : reading->seen.last_index + 1;
 
         if (step.first_index != next) {
-            return damaged(reading, "its steps are out of order", error);
+            return damaged(reading, "its log entries are out of order", error);
         }
         reading->seen.steps++;
         reading->seen.last_index = step.index;
@@ -251,7 +251,7 @@ static enum status read_delta(struct reading *reading, struct repository *reposi
     reading->object = &object;
     status = object_read(&object, error);
     if (status == STATUS_OK && reading->cb != NULL && !is_as_it_says(reading)) {
-        status = damaged(reading, "its steps do not match its header", error);
+        status = damaged(reading, "its log entries do not match its header", error);
     }
     buffer_close(&reading->rest);
     if (status == STATUS_OK) {

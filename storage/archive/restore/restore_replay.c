@@ -131,11 +131,11 @@ static enum status judge_mismatches(struct restore *restore, struct error *error
     }
     (void)snprintf(warning, sizeof warning,
                    "between log indexes %" PRIu64 " and %" PRIu64 ", %" PRIu64
-                   " of the steps did not give the recorded hash or revision; %s",
+                   " of the entries did not give the recorded hash or revision; %s",
                    attempt->first_mismatch_index, attempt->last_mismatch_index,
                    restore->facts.mismatches,
-                   ends_well ? "the last step did, so the restored state is right, and the node "
-                               "that archived those steps was damaged"
+                   ends_well ? "the last entry did, so the restored state is right, and the node "
+                               "that archived those entries was damaged"
                              : "the restored state is the result of the archived entries, and no "
                                "hash confirms it"); /* Fits. */
     if (options->on_mismatch != NULL) {

@@ -315,7 +315,7 @@ static void status_tells_how_far_a_state_transfer_is(void **state)
                            "MiB, 5.0 MiB/s, 18 s left\n"));
     assert_int_equal(cli_call(f, "status", NULL), CLI_OK);
     assert_non_null(strstr(cli_output(f), "warning: n2 is catching up from the journal of n1: 7000 "
-                                          "steps missing, received 10.0 MiB, 5.0 MiB/s\n"));
+                                          "log entries missing, received 10.0 MiB, 5.0 MiB/s\n"));
 }
 
 static void status_tells_who_holds_the_feature_level(void **state)
