@@ -136,8 +136,9 @@ static const struct setting settings[] = {
      "from 16M with 512 MiB of memory to 64M with 2 GiB"},
     {"transfer-rate", SETTING_SIZE, FIELD(transfer_rate_bytes), "64M", 64u << 10, 1ull << 40, 0,
      "SIZE",
-     "maximum bytes per second for snapshots, full backups and test restores, and for sending the "
-     "state to other members"},
+     "maximum bytes per second for each kind of bulk work. Snapshots, exports, downloads from the "
+     "archive, state transfers, and each repository's full backups and test restores have separate "
+     "limits, which add up"},
     {"free-disk-floor", SETTING_SIZE, FIELD(free_disk_floor_bytes), "256M", 16u << 20, UINT64_MAX,
      0, "SIZE", "reject writes that add data when free disk space falls below this"},
     {"scrub-interval", SETTING_DURATION, FIELD(scrub_interval_s), "1h", 0, 2592000, QUANTITY_SECOND,
