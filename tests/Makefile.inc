@@ -1,4 +1,4 @@
-# The tests that belong to no single folder of the product, and what tests share. docs/testing.md explains
+# The tests that belong to no single folder of the product, and what tests share. docs/internals/testing.md explains
 # the tiers.
 
 # --- what tests share -------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-# Runs .ci/run for each change and all tests each night, on Debian 12. docs/testing.md describes the checks.
+# Runs .ci/run for each change and all tests each night, on Debian 12. docs/internals/testing.md describes the checks.
 name: CI
 
 on:

@@ -1,10 +1,10 @@
 /* A linearizable read:
  *
  * 1. reads_linearizable() puts it into the round that this loop turn collects.
- * 2. reads_flush() asks the node for a ticket: the index that must be visible (docs/libraft.md,
- *    rule 16).
- * 3. on_ticket() has the index, and the cluster's time; applier_wait_visible() waits until this node
- *    has executed it.
+ * 2. reads_flush() asks the node for a ticket: the index that must be visible
+ *    (docs/internals/libraft.md, rule 16).
+ * 3. on_ticket() has the index, and the cluster's time; applier_wait_visible() waits until this
+ * node has executed it.
  * 4. on_visible() serves all reads of the round from one view.
  * 5. on_served() sends the answer. But if it is without a record that has expired by that time and
  *    not by the log, the read is served once more when the log says so, too. Else another leader

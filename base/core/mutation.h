@@ -1,4 +1,4 @@
-/* Planted bugs, which show that the simulator notices mistakes (docs/testing-faults.md).
+/* Planted bugs, which show that the simulator notices mistakes (docs/internals/testing-faults.md).
  *
  * Each is a statement of its own, `if (MUTATION(name)) { ... }`, next to the rule that it breaks:
  * without it, the rule reads as if no bug had ever been planted there.

@@ -2,7 +2,8 @@
  * thread, and compares the state hash after each.
  *
  * Steps are committed entries, so they can be executed at any time, like those of the log. They are
- * not in this node's log: the state does not record them as stored (rule 4 of docs/libraft.md).
+ * not in this node's log: the state does not record them as stored
+ * (rule 4 of docs/internals/libraft.md).
  *
  * One thread uses it, and that thread waits for the apply thread. */
 #ifndef HOLDFAST_STORAGE_CATCH_UP_H

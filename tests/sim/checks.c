@@ -235,7 +235,8 @@ static bool changes_only_temporary(const struct node *node, const struct raft_co
 
 /* A leader changes the voters only when each of the new ones has the last configuration, and
  * something of the leader's term; if an operator insists, when a majority of them has. Else those
- * who elect the next leader may not be those who decide what it needs (docs/libraft.md, rule 10).
+ * who elect the next leader may not be those who decide what it needs
+ * (docs/internals/libraft.md, rule 10).
  */
 void checks_configuration(struct node *node, const struct raft_configuration *configuration)
 {

@@ -2,9 +2,9 @@
  *
  * What is executed while a flush runs goes into a memtable with limited room. If that were full
  * before the flush ends, execution would stop, on a slow disk for seconds, and clients would get no
- * answers. So from half of the room on, each entry has to take as long as makes the rest last until
- * the flush ends, as far as the one before tells. Some room is kept for a flush that takes longer:
- * without it, the last entries would get ever smaller shares, and clients would wait for those.
+ * answers. So once it is half full, each entry is delayed so that the remaining space lasts until
+ * the flush ends, as estimated from the previous flush. Some space is reserved for a flush that
+ * takes longer, because the last entries would otherwise get ever longer delays.
  *
  * Pure, any thread. */
 #ifndef HOLDFAST_STORAGE_THROTTLE_H
