@@ -1,6 +1,5 @@
 #include "base/core/memory.h"
 
-#include <malloc.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -124,11 +123,4 @@ void memory_free_large_page(void *page)
         }
     }
     CHECK(munmap(page, MEMORY_LARGE_PAGE_BYTES) == 0);
-}
-
-void memory_release_unused(void)
-{
-#ifdef __GLIBC__
-    (void)malloc_trim(0); /* It only says whether there was any. */
-#endif
 }

@@ -27,7 +27,4 @@ char *memory_copy_string(const char *string) __attribute__((malloc, returns_nonn
 void *memory_new_large_page(void) __attribute__((returns_nonnull));
 void memory_free_large_page(void *page);
 
-/* Return the free memory that malloc() keeps to the system. It takes milliseconds. */
-void memory_release_unused(void);
-
 #endif

@@ -9,6 +9,7 @@
  *
  * What can go wrong: LMDB cannot write (full, I/O). Then LMDB's transaction is gone as a whole, the
  * file holds the state of the flush before, and the process must stop. */
+#include <malloc.h>
 #include <stdlib.h>
 
 #include "base/core/buffer.h"
@@ -188,7 +189,9 @@ static enum status make_room_in_cache(struct store *store, size_t txnid, struct 
 {
     const int rv = free_pages_drop(store, txnid);
 
-    memory_release_unused();
+#ifdef __GLIBC__
+    (void)malloc_trim(0); /* It only says whether there was any. */
+#endif
     return rv == 0 ? STATUS_OK : store_fail(store, rv, "read from store", error);
 }
 
