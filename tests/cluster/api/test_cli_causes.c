@@ -155,8 +155,8 @@ static void the_deepest_values_are_shown_and_exported(void **state)
                    "hf task signal deep form \"$(deep 63)\" && hf put deep \"$(deep 64)\" && "
                    "hf session create deep && hf session append deep \"$(deep 61)\" && "
                    "hf namespace export default deep.jsonl && "
-                   "hf namespace import copy deep.jsonl --full-speed 2>&1",
-                   CLI_OK, NULL);
+                   "hf namespace import copy deep.jsonl --full-speed",
+                   CLI_OK, "the signal is kept");
     for (size_t i = 0; i < sizeof readers / sizeof *readers; i++) {
         (void)snprintf(command, sizeof command, "hf -n copy %s >&2", readers[i]);
         expect_message(command, CLI_OK, "[[[[");

@@ -1,5 +1,5 @@
-/* Nodes that may take 256 MB more than when they are idle execute the largest patches, many small
- * patches of a large item at once, and refuse the largest bodies. */
+/* Small nodes that may take 256 MB more than when they are idle execute the largest patches, many
+ * small patches of a large item at once, and refuse the largest bodies. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -52,6 +52,8 @@ static int setup(void **state)
 
     assert_non_null(f);
     *state = f;
+    /* A node sizes its buffers at startup, before limit_memory(). */
+    assert_int_equal(setenv("HOLDFAST_MEMORY_LIMIT", "512M", 1), 0);
     served_cluster_start(&f->cluster, f->clients);
     for (unsigned i = 0; i < CLUSTER_NODES; i++) {
         limit_memory(f->cluster.nodes[i].process.pid);

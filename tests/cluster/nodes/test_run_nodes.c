@@ -133,7 +133,7 @@ static void one_may_be_killed_and_started_again(void **state)
     url[strcspn(url, "\n")] = '\0';
     kill_node(f, "# n1");
 
-    await(f, "To start n1 again");
+    await(f, "--data-dir"); /* In the command that starts it again. */
     assert_false(find_line(f, "Killed", false, command));
     assert_true(find_line(f, " is the leader", false, command));
     assert_null(strstr(command, "n1 is the leader"));

@@ -10,8 +10,11 @@
 #include <cmocka.h>
 
 #include "tests/lib/base/deadline.h"
+#include "tests/lib/base/patience.h"
+#include "tests/lib/cluster/soon.h"
 
 /* A log holds up to two checkpoint sizes; the ballast is three. */
+#define BALLAST_CHECKPOINTS 3
 #define BALLAST_ITEMS       220
 #define BALLAST_BYTES       900000 /* Of an item, with the default size of 64 MiB, ... */
 #define SHORT_BALLAST_BYTES 56250  /* ... and with short logs. */
@@ -150,8 +153,18 @@ void answer_close(struct answer *answer)
     http_response_close(&answer->response);
 }
 
+/* UINT64_MAX if the node does not run. */
+static uint64_t count_checkpoints(const struct cluster *cluster, unsigned node)
+{
+    return cluster->nodes[node].process.pid == 0
+               ? UINT64_MAX
+               : expect_metric(&cluster->nodes[node], "holdfast_raft_snapshots_total");
+}
+
 void expect_ballast(const struct cluster *cluster, unsigned node, uint64_t random)
 {
+    const uint64_t end_ms = now_ms() + PATIENCE_MS;
+    uint64_t before[CLUSTER_NODES];
     struct http_client client = cluster_client(&cluster->nodes[node]);
     size_t size = cluster->has_short_logs ? SHORT_BALLAST_BYTES : BALLAST_BYTES;
     char *body = malloc(size + 3);
@@ -159,6 +172,9 @@ void expect_ballast(const struct cluster *cluster, unsigned node, uint64_t rando
     char target[96];
 
     assert_non_null(body);
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        before[i] = count_checkpoints(cluster, i);
+    }
     body[0] = '"';
     memcpy(&body[size + 1], "\"", 2);
     for (unsigned i = 0; i < BALLAST_ITEMS; i++) {
@@ -167,6 +183,14 @@ void expect_ballast(const struct cluster *cluster, unsigned node, uint64_t rando
         }
         (void)snprintf(target, sizeof target, "/v1/namespaces/default/items/ballast/%u", i);
         expect(&answer, &client, 201, "PUT", target, NULL, body);
+    }
+    /* A checkpoint waits for the next flush, and the log grows meanwhile. */
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        while (before[i] != UINT64_MAX &&
+               count_checkpoints(cluster, i) - before[i] < BALLAST_CHECKPOINTS) {
+            assert_true(now_ms() < end_ms);
+            expect(&answer, &client, 200, "PUT", target, NULL, body);
+        }
     }
     answer_close(&answer);
     http_client_close(&client);
