@@ -173,7 +173,8 @@ static void list_flags(struct option known[MAX_FLAGS])
             NULL, FLAG_SETTING + (int)n};
     }
     /* A released abbreviation, which --dev would make ambiguous. */
-    known[n++] = (struct option){"d", required_argument, NULL, (int)index_of("data-dir") + 1};
+    known[n++] =
+        (struct option){"d", required_argument, NULL, FLAG_SETTING + (int)index_of("data-dir")};
     memcpy(&known[n], others, sizeof others);
 }
 

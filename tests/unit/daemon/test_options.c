@@ -323,6 +323,8 @@ static void paths_become_absolute(void **state)
     (void)snprintf(expected, sizeof expected, "%s/n1", here);
     assert_int_equal(parse(f, "--name", "n1", "--data-dir", "./n1", NULL), STATUS_OK);
     assert_string_equal(f->options.data_directory, expected);
+    assert_int_equal(parse(f, "--name", "n1", "--d", "n1", NULL), STATUS_OK);
+    assert_string_equal(f->options.data_directory, expected);
     assert_int_equal(parse(f, "--name", "n1", "--data-dir", "~/n1", NULL), STATUS_INVALID);
     assert_non_null(strstr(f->error.text, "use the full path"));
 }
