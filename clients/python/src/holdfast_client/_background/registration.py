@@ -241,7 +241,8 @@ class Registration:
             if earlier.row.epoch == row.epoch:
                 return
             self._owner.stop(earlier, "lost")
-        run = Run(self._owner.scope, row, self._settings.describe_error)
+        scope = self._owner.scope
+        run = Run(scope.cluster, row, self._settings.describe_error, scope.caller)
         run.commit = self._commit
         self._holding[row.id] = run
         self.active.add(run)

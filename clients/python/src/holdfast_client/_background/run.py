@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from .. import _checks as check
 from .._async.call import call
-from .._cluster import Scope
+from .._cluster import Cluster, Scope
 from .._collector import Operations
 from .._errors import Fenced, HoldfastError, InvalidArgument, logger
 from .._ids import new_id
@@ -16,6 +16,7 @@ from .._io_async import sleep_until
 from .._operation import Operation, transaction_of, write
 from .._rows import TaskError, TaskRow
 from .._time import Backoff, now
+from .caller import Caller
 from .draft import DraftWriter
 from .endings import (
     NEVER_STORED,
@@ -39,9 +40,15 @@ DescribeError = Callable[[BaseException, TaskRow], TaskError]
 
 
 class Run:
-    def __init__(self, scope: Scope, row: TaskRow, describe_error: DescribeError | None) -> None:
+    def __init__(
+        self,
+        cluster: Cluster,
+        row: TaskRow,
+        describe_error: DescribeError | None,
+        caller: Caller | None = None,
+    ) -> None:
         self.row = row
-        self.scope = Scope(scope.cluster, f"{row.id}={row.epoch}", scope.caller)
+        self.scope = Scope(cluster, f"{row.id}={row.epoch}", caller)
         self.effects = Operations()
         self.stopping = threading.Event()
         self.stop_reason: StopReason | None = None
