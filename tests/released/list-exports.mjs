@@ -28,9 +28,17 @@ const isPrivate = (member) =>
 function describeSymbol(symbol) {
   if (described.has(symbol) || symbol.flags & ts.SymbolFlags.TypeParameter) return
   described.add(symbol)
-  for (const declaration of symbol.declarations ?? []) {
-    if (declaration.getSourceFile().fileName.startsWith(join(directory, 'dist'))) describe(symbol.name, declaration)
+  for (const declaration of ownDeclarations(symbol)) describe(symbol.name, declaration)
+  // A member that has moved to a base interface is still a member.
+  if (symbol.flags & ts.SymbolFlags.Interface) {
+    for (const member of checker.getDeclaredTypeOfSymbol(symbol).getProperties().flatMap(ownDeclarations)) {
+      if (!symbol.declarations.includes(member.parent)) describe(symbol.name + stepTo(member, member.parent), member)
+    }
   }
+}
+
+function ownDeclarations(symbol) {
+  return (symbol.declarations ?? []).filter((each) => each.getSourceFile().fileName.startsWith(join(directory, 'dist')))
 }
 
 // Each leaf of a declaration becomes a line with the path to it. Members and alternatives have no order.

@@ -2,7 +2,7 @@
 import type { UIMessage } from 'ai'
 
 import * as is from '../arguments.js'
-import { forExpress, type NodeHandler, type NodeRequest } from '../chat/express.js'
+import { forExpress, type NodeRequest, type NodeResponse } from '../chat/express.js'
 import { createRoute, done, eventStream, forFetch, json, manage, type Handle } from '../chat/handler.js'
 import { orFunction, resolveOption, settingsOf, type PerChat, type RouteSettings } from '../chat/options.js'
 import { Refusal, integerIn, readJson } from '../chat/requests.js'
@@ -84,6 +84,6 @@ export function chatHandler(hf: Client, options: ChatHandlerOptions): (request: 
 export function expressChatHandler<Req extends NodeRequest = NodeRequest>(
   hf: Client,
   options: ChatRouteOptions<Req>,
-): NodeHandler<Req> {
+): (req: Req, res: NodeResponse, next?: (error: unknown) => void) => void {
   return forExpress(hf, createHandler(hf, options))
 }
