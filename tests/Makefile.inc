@@ -301,6 +301,7 @@ deploy_scripts = \
 	tests/deploy/test_package_on_debian_13 \
 	tests/deploy/test_proxies \
 	tests/deploy/test_release \
+	tests/deploy/test_release_installed \
 	tests/deploy/test_tarball
 
 # Variants and slow tests of all suites, which .ci/run skips. They run each night and before a release.
@@ -313,6 +314,7 @@ release_tests = \
 	tests/deploy/test_image \
 	tests/deploy/test_package_on_debian_13 \
 	tests/deploy/test_release \
+	tests/deploy/test_release_installed \
 	tests/faults/platform/test_large_state_postgres \
 	tests/faults/platform/test_regions_without_tls \
 	tests/faults/test_encrypted_nodes \
