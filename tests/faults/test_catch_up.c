@@ -146,8 +146,7 @@ static void outrun_the_frozen_joiner(struct fixture *f)
     write_items(f, WRITES_BEYOND_THE_LOG, 0);
 }
 
-/* With an archive, a member may send its first full backup instead of a snapshot. Whether that
- * backup is suitable depends on how far the new cluster was when it began. */
+/* With an archive, a member may send a full backup instead of a snapshot. */
 static void assert_joined(struct fixture *f, unsigned n_snapshots)
 {
     unsigned n_requests;
@@ -190,9 +189,25 @@ static struct fixture *open_fixture(const char *archive)
     return f;
 }
 
+/* The first full backups race with the items, and may be too small to interrupt their transfer. */
 static int setup_with_archive(void **state)
 {
-    *state = open_fixture("local");
+    static const char made[] = "created a full backup";
+    struct fixture *f = open_fixture("local");
+    struct answer answer = {0};
+
+    *state = f;
+    for (unsigned node = 0; node < CLUSTER_NODES; node++) {
+        struct http_client client = cluster_client(&f->cluster->nodes[node]);
+
+        expect_log_soon(&f->cluster->nodes[node], made);
+        expect(&answer, &client, 202, "POST", "/v1/archives", NULL, NULL);
+        http_client_close(&client);
+    }
+    for (unsigned node = 0; node < CLUSTER_NODES; node++) {
+        expect_log_lines_soon(&f->cluster->nodes[node], made, 2);
+    }
+    answer_close(&answer);
     return 0;
 }
 
