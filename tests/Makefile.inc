@@ -168,7 +168,6 @@ cluster_tests = \
 	tests/cluster/backup/test_archive \
 	tests/cluster/backup/test_archive_s3 \
 	tests/cluster/backup/test_archive_writers \
-	tests/cluster/backup/test_each_object \
 	tests/cluster/backup/test_export \
 	tests/cluster/backup/test_join_from_archive \
 	tests/cluster/backup/test_mirror \
@@ -224,6 +223,7 @@ faults_programs = \
 	tests/faults/test_archive_soak \
 	tests/faults/test_catch_up \
 	tests/faults/test_chaos \
+	tests/faults/test_each_object \
 	tests/faults/test_file_owners \
 	tests/faults/test_first_process \
 	tests/faults/test_many_streams \

@@ -19,7 +19,16 @@
 
 static int setup(void **state)
 {
-    *state = under_load_open(cluster_interpose_library());
+    struct under_load *f = under_load_prepare();
+
+    *state = f;
+    f->cluster.preload = cluster_interpose_library();
+    for (unsigned i = 0; i < CLUSTER_NODES; i++) {
+        /* A checkpoint forces the flush, which could otherwise wait for a minute. */
+        f->cluster.nodes[i].extra[0] = "--checkpoint-size=1M";
+    }
+    assert_true(cluster_start(&f->cluster));
+    under_load_begin(f);
     return 0;
 }
 

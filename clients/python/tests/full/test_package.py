@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Cluster
+from cluster import Cluster, rounds
 
 PACKAGE = Path(__file__).parents[2]
 README = (PACKAGE / "README.md").read_text()
@@ -19,6 +19,7 @@ PROGRAMS = [FIRST, *(HEAD + code for code in OTHERS)]
 PYDANTIC_AI = "\n".join(
     re.findall(r"(?s)```python\n(.*?)```", (PACKAGE / "docs/pydantic-ai.md").read_text())
 )
+INSTALLS = re.findall(r"(?m)^ {4}(pip .*)", README)
 # None: it is a worker, which runs until it gets a signal.
 OUTPUTS = [
     "question: Ada\nanswer: Hello, Ada\n",
@@ -54,7 +55,8 @@ def install_in(tmp_path, install):
     return env
 
 
-@pytest.mark.parametrize("install", re.findall(r"(?m)^ {4}(pip .*)", README))
+# With few rounds, this test installs the wheel, and the next one installs from Git.
+@pytest.mark.parametrize("install", INSTALLS[: rounds(1, len(INSTALLS))])
 def test_the_code_of_the_readme_runs_in_a_new_environment(install, tmp_path):
     env = install_in(tmp_path, install)
     assert len([*tmp_path.glob("venv/lib/*/site-packages/holdfast_client/py.typed")]) == 1
@@ -95,7 +97,7 @@ def test_the_code_of_the_readme_runs_in_a_new_environment(install, tmp_path):
     [
         'pip install "holdfast-client[pydantic-ai] @ git+URL#subdirectory=clients/python"',
         'pip install "$(echo ./holdfast_client-*.whl)[pydantic-ai]"',
-    ],
+    ][: rounds(1, 2)],
 )
 def test_the_page_on_pydantic_ai_runs_with_tls_and_a_token(install, tmp_path):
     env = install_in(tmp_path, install)

@@ -1,6 +1,7 @@
 """The package works with the oldest versions that pyproject.toml accepts.
 
 All other tests run with the newest supported ones, which the requirements files pin.
+The oldest versions of the extras are tested only with HOLDFAST_TEST_ROUNDS.
 """
 
 import ast
@@ -12,6 +13,8 @@ from pathlib import Path
 
 import pytest
 from packaging.requirements import Requirement
+
+from cluster import rounds
 
 PACKAGE = Path(__file__).parents[2]
 PROJECT = tomllib.loads((PACKAGE / "pyproject.toml").read_text())["project"]
@@ -57,7 +60,7 @@ def test_each_range_has_two_ends_and_includes_the_pinned_version(extra):
         assert version(each.name) in each.specifier
 
 
-@pytest.mark.parametrize("extra", EXTRAS)
+@pytest.mark.parametrize("extra", EXTRAS[: rounds(1, len(EXTRAS))])
 def test_the_oldest_versions_pass_the_tests(extra, tmp_path, monkeypatch):
     monkeypatch.setenv("HOLDFAST_TEST_ROUNDS", "0")  # The pinned versions get the long runs.
     files, tools = TESTS[extra]
