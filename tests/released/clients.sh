@@ -40,7 +40,7 @@ begin_clients_test() {
     begin_test "$1"
     export HOLDFASTD=$build/holdfastd
     export PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 # The plugins of other tools take longer to load than most files to run.
-    mapfile -t listed < <(sed -nE 's/^\| [0-9]+ \| .([0-9a-f]{12})[0-9a-f]{28}. \|$/\1/p' "$top/docs/compatibility.md")
+    mapfile -t listed < <(released_commits | cut -c 1-12)
     for commit in "${listed[@]}"; do
         git -C "$top" cat-file -e "$commit^{commit}" || not_run "the Git history does not contain $commit"
         [ -n "$(git -C "$top" ls-tree "$commit" clients)" ] || continue # A release without libraries.
