@@ -13,9 +13,14 @@ const ts = require('typescript')
 const entries = Object.entries(require('./package.json').exports)
   .filter(([, targets]) => targets.import)
   .map(([name, targets]) => ({ name, file: join(directory, targets.import.types) }))
+const options = { module: ts.ModuleKind.NodeNext, types: [] }
+const host = ts.createCompilerHost(options)
+// The frameworks' declarations are not listed, and take long to load.
+host.fileExists = (file) => !file.includes('/node_modules/') && ts.sys.fileExists(file)
 const program = ts.createProgram(
   entries.map((entry) => entry.file),
-  { module: ts.ModuleKind.NodeNext, types: [] },
+  options,
+  host,
 )
 const checker = program.getTypeChecker()
 const described = new Set()
