@@ -144,7 +144,7 @@ check-execution: libbase.a libstorage.a
 
 check-test-lists:
 	$(AM_V_at)$(top_srcdir)/tools/check-test-lists $(top_srcdir) $(unit_tests) $(unit_scripts) $(cluster_tests) \
-		$(client_tests) $(suite_programs) $(suite_scripts) $(clients_tests) --release $(release_tests)
+		$(client_tests) $(suite_programs) $(suite_scripts) $(clients_tests) --release $(release_tests) $(slow_under_sanitizers)
 
 check-local: check-execution check-includes check-test-lists
 if !HAVE_CMOCKA

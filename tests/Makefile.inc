@@ -306,25 +306,45 @@ deploy_scripts = \
 
 # Variants and slow tests of all suites, which .ci/run skips. They run each night and before a release.
 release_tests = \
+	clients/python/tests/full/test_fixtures.py \
+	clients/python/tests/full/test_langgraph_postgres.py \
+	clients/python/tests/full/test_package.py \
 	clients/typescript/test/full/ai-versions.test.js \
 	clients/typescript/test/full/copilotkit.test.js \
 	clients/typescript/test/full/oldest-peers.test.js \
+	clients/typescript/test/full/package.test.js \
 	clients/typescript/test/full/runners.test.js \
 	tests/deploy/test_chart \
 	tests/deploy/test_image \
 	tests/deploy/test_package_on_debian_13 \
 	tests/deploy/test_release \
 	tests/deploy/test_release_installed \
+	tests/deploy/test_tarball \
 	tests/faults/platform/test_large_state_postgres \
+	tests/faults/platform/test_memory_limit \
 	tests/faults/platform/test_regions_without_tls \
+	tests/faults/test_catch_up \
 	tests/faults/test_encrypted_nodes \
 	tests/interop/test_bench_answers \
 	tests/interop/test_bench_compare \
 	tests/interop/test_bench_large \
 	tests/interop/test_bench_regions \
 	tests/interop/test_bugsink \
+	tests/interop/test_key_rotation.mjs \
 	tests/interop/test_large_state_s3 \
 	tests/released/test_clients_full
+
+# Tests of the default tier that take many times as long under the sanitizers, the longest first. .ci/run runs them only without.
+slow_under_sanitizers = \
+	tests/sim/test_sim \
+	tests/sim/test_zones \
+	tests/sim/test_lost_disks \
+	tests/sim/test_temporary \
+	tests/unit/api/data/test_turn_costs \
+	tests/sim/test_distance \
+	tests/unit/storage/archive/backup/test_large_fulls \
+	tests/unit/formats/test_released_interface \
+	tests/unit/storage/tasks/test_task_growth
 
 faults_tests = $(faults_programs) $(faults_scripts)
 # The balancers are a subject of both suites.

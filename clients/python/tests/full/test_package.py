@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Cluster, rounds
+from cluster import Cluster
 
 PACKAGE = Path(__file__).parents[2]
 README = (PACKAGE / "README.md").read_text()
@@ -55,8 +55,7 @@ def install_in(tmp_path, install):
     return env
 
 
-# With few rounds, this test installs the wheel, and the next one installs from Git.
-@pytest.mark.parametrize("install", INSTALLS[: rounds(1, len(INSTALLS))])
+@pytest.mark.parametrize("install", INSTALLS)
 def test_the_code_of_the_readme_runs_in_a_new_environment(install, tmp_path):
     env = install_in(tmp_path, install)
     assert len([*tmp_path.glob("venv/lib/*/site-packages/holdfast_client/py.typed")]) == 1
@@ -97,7 +96,7 @@ def test_the_code_of_the_readme_runs_in_a_new_environment(install, tmp_path):
     [
         'pip install "holdfast-client[pydantic-ai] @ git+URL#subdirectory=clients/python"',
         'pip install "$(echo ./holdfast_client-*.whl)[pydantic-ai]"',
-    ][: rounds(1, 2)],
+    ],
 )
 def test_the_page_on_pydantic_ai_runs_with_tls_and_a_token(install, tmp_path):
     env = install_in(tmp_path, install)
