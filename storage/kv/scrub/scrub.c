@@ -20,7 +20,17 @@
 #include "storage/kv/record.h"
 #include "storage/kv/store_private.h"
 
-#define LEAF_PAGE 2U /* The flags of one. */
+/* A page's flags and header, in the layout of LMDB 0.9. */
+#define LEAF_PAGE     2U
+#define OVERFLOW_PAGE 4U
+
+struct page_header {
+    size_t number;
+    uint16_t unused;
+    uint16_t flags;
+    uint16_t lower; /* In a leaf: the end of the offsets of the records, which follow. */
+    uint16_t upper; /* In a leaf: the lowest of these offsets. */
+};
 
 static struct slice position_of(const struct scrub *scrub)
 {
@@ -100,19 +110,18 @@ static bool share_leaf(MDB_val a, MDB_val b, size_t page_bytes)
     return (uintptr_t)a.mv_data / page_bytes == (uintptr_t)b.mv_data / page_bytes;
 }
 
-/* Of the leaf that holds @key, in the layout of LMDB 0.9. Reads use neither a page's number nor the
- * bounds of its free space, but a write would free another page, or write outside its copy of this
- * one. *@map is where the file is mapped: 0 for the first call, which sets it. */
+static const uint8_t *page_of(MDB_val bytes, size_t page_bytes)
+{
+    return (const uint8_t *)bytes.mv_data - (uintptr_t)bytes.mv_data % page_bytes;
+}
+
+/* Of the leaf that holds @key. Reads use neither a page's number nor the bounds of its free space,
+ * but a write would free another page, or write outside its copy of this one. *@map is where the
+ * file is mapped: 0 for the first call, which sets it. */
 static bool has_valid_header(MDB_val key, size_t page_bytes, uintptr_t *map)
 {
-    const uint8_t *page = (const uint8_t *)key.mv_data - (uintptr_t)key.mv_data % page_bytes;
-    struct {
-        size_t number;
-        uint16_t unused;
-        uint16_t flags;
-        uint16_t lower; /* The end of the offsets of the records, which follow. */
-        uint16_t upper; /* The lowest of these offsets. */
-    } header;
+    const uint8_t *page = page_of(key, page_bytes);
+    struct page_header header;
     size_t lowest = page_bytes;
 
     if (MDB_VERSION_MAJOR != 0) {
@@ -133,6 +142,24 @@ static bool has_valid_header(MDB_val key, size_t page_bytes, uintptr_t *map)
         lowest = offset < lowest ? offset : lowest;
     }
     return lowest == header.upper;
+}
+
+/* A large value has pages of its own. Deleting it frees the page that their header names. */
+static enum status check_overflow(struct store *store, MDB_val key, MDB_val value,
+                                  size_t page_bytes, uintptr_t map)
+{
+    const uint8_t *page = page_of(value, page_bytes);
+    struct page_header header;
+
+    if (MDB_VERSION_MAJOR != 0 || share_leaf(key, value, page_bytes)) {
+        return STATUS_OK;
+    }
+    memcpy(&header, page, sizeof header);
+    if (header.flags != OVERFLOW_PAGE || header.number != ((uintptr_t)page - map) / page_bytes) {
+        store_note_damage(store, "a page has a wrong header");
+        return STATUS_CORRUPT;
+    }
+    return STATUS_OK;
 }
 
 /* @before is the record that this step has read before @key; without data if there is none. */
@@ -173,6 +200,9 @@ static enum status walk(struct store *store, MDB_cursor *cursor)
         status = take_record(store, key, value);
         if (status == STATUS_OK) {
             status = check_new_leaf(store, before, key, tree.ms_psize, &map);
+        }
+        if (status == STATUS_OK) {
+            status = check_overflow(store, key, value, tree.ms_psize, map);
         }
         if (status != STATUS_OK) {
             return status;

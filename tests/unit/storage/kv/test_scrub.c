@@ -398,8 +398,8 @@ static void an_old_record_in_the_place_of_a_new_one_is_found(void **state)
     assert_found(f, "a record is missing, or an old one has reappeared");
 }
 
-/* Change the byte at @offset of the first page with @flags (1: a branch, 2: a leaf) that has
- * records. With @in_key, the offset counts from the last byte of its second key. */
+/* Change the byte at @offset of the first page with @flags (1: a branch, 2: a leaf, 4: a large
+ * value) that has records. With @in_key, the offset counts from the last byte of its second key. */
 static void change_page(struct fixture *f, uint16_t flags, bool in_key, size_t offset, uint8_t bits)
 {
     const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
@@ -472,6 +472,27 @@ static void a_wrong_page_header_is_found_before_a_write_uses_it(void **state)
         change_page(f, 2, false, offsets[i], 0x10);
         assert_found(f, "wrong header");
         change_page(f, offsets[i] == 10 ? 0x12 : 2, false, offsets[i], 0x10);
+        store_close(f->store);
+        open_store(f);
+    }
+}
+
+static void a_wrong_header_of_a_large_value_is_found(void **state)
+{
+    static const size_t offsets[] = {0, 10}; /* Its page number, its flags. */
+    static char large[70000] = "record-";
+    struct fixture *f = *state;
+
+    memset(large + strlen(large), 'x', sizeof large - strlen(large) - 1);
+    begin(f);
+    put(f, 0, large);
+    flush(f);
+    for (size_t i = 0; i < sizeof offsets / sizeof offsets[0]; i++) {
+        f->damages = 0;
+        assert_well(f, 2);
+        change_page(f, 4, false, offsets[i], 0x10);
+        assert_found(f, "wrong header");
+        change_page(f, offsets[i] == 10 ? 0x14 : 4, false, offsets[i], 0x10);
         store_close(f->store);
         open_store(f);
     }
@@ -778,6 +799,7 @@ int main(void)
         TEST(a_flipped_bit_of_a_key_is_no_missing_record),
         TEST(a_flipped_bit_of_a_branch_is_found_by_scrubs_and_reads),
         TEST(a_wrong_page_header_is_found_before_a_write_uses_it),
+        TEST(a_wrong_header_of_a_large_value_is_found),
         TEST(a_compaction_does_not_hide_missing_records),
         TEST(another_version_of_lmdb_is_no_damage),
         TEST(only_a_small_file_is_scrubbed_at_once),
