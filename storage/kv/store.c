@@ -322,8 +322,10 @@ void store_adjust_read_ahead(struct store *store)
     if (store->options.is_temporary) {
         read_ahead_disable(&store->read_ahead);
     } else if (mdb_env_info(store->env, &info) == 0 && mdb_env_stat(store->env, &stat) == 0) {
+        const uint64_t given = store->options.memory_bytes;
+
         read_ahead_adjust(&store->read_ahead, (uint64_t)(info.me_last_pgno + 1) * stat.ms_psize,
-                          usage_memory_limit_bytes(""));
+                          given != 0 ? given : usage_memory_limit_bytes(""));
     }
 }
 

@@ -28,6 +28,7 @@ struct store_options {
     const char *directory;   /* Exists; the environment's files are made inside. */
     uint64_t map_size_bytes; /* Of addresses; 0: more than any disk has. */
     unsigned max_readers;    /* Threads that read at the same time; 0: 126. */
+    uint64_t memory_bytes;   /* Available; 0: read the system's limits after each flush. */
     /* A copy that must not evict the live state from the page cache: the kernel never reads ahead
      * in it, and a reader's walk drops the pages behind it. */
     bool is_temporary;

@@ -87,7 +87,8 @@ static void look_at_state(struct node *node)
 static void open_state(struct node *node)
 {
     struct executor *executor = &node->executor;
-    struct store_options options = {.directory = executor->directory, .map_size_bytes = MAP_BYTES};
+    struct store_options options = {
+        .directory = executor->directory, .map_size_bytes = MAP_BYTES, .memory_bytes = UINT64_MAX};
     struct machine_position position;
 
     CHECK(store_open(&options, &executor->store, NULL) == STATUS_OK);
