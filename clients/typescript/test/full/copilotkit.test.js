@@ -132,6 +132,8 @@ describe('CopilotKit', { skip: needsNode(20) }, () => {
       async function killWorker(point) {
         await until(() => calls(point))
         working.kill('SIGKILL')
+        // Otherwise, LangGraph could finish the answer for nobody, and keep it in its checkpoint.
+        if (framework === 'langgraph' && point === 'answer') await until(() => calls('ended'))
         if (point === 'answer') await control('continue') // A payment never ends.
         working = start(t, worker(`${agents.url}/${framework}`), hf)
       }

@@ -24,6 +24,22 @@ app = FastAPI()
 state = {}
 
 
+def record_ends(app):
+    """Logs "ended" when a request to LangGraph is over, also after its client has left."""
+
+    async def serve(scope, receive, send):
+        try:
+            await app(scope, receive, send)
+        finally:
+            if scope.get("path") == "/langgraph":
+                state["log"].append("ended")
+
+    return serve
+
+
+app.add_middleware(record_ends)
+
+
 @app.post("/reset")
 async def reset(pause: str = "", fail: bool = False):
     state.update(log=[], pause=pause, fail=fail, gate=asyncio.Event())
