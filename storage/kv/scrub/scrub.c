@@ -104,12 +104,7 @@ static enum status look_up(struct store *store, MDB_val key)
     return store_status(store, rv);
 }
 
-/* Keys point into the map, which begins at a page boundary. */
-static bool share_leaf(MDB_val a, MDB_val b, size_t page_bytes)
-{
-    return (uintptr_t)a.mv_data / page_bytes == (uintptr_t)b.mv_data / page_bytes;
-}
-
+/* Keys and values point into the map, which begins at a page boundary. */
 static const uint8_t *page_of(MDB_val bytes, size_t page_bytes)
 {
     return (const uint8_t *)bytes.mv_data - (uintptr_t)bytes.mv_data % page_bytes;
@@ -151,7 +146,7 @@ static enum status check_overflow(struct store *store, MDB_val key, MDB_val valu
     const uint8_t *page = page_of(value, page_bytes);
     struct page_header header;
 
-    if (MDB_VERSION_MAJOR != 0 || share_leaf(key, value, page_bytes)) {
+    if (MDB_VERSION_MAJOR != 0 || page == page_of(key, page_bytes)) {
         return STATUS_OK;
     }
     memcpy(&header, page, sizeof header);
@@ -169,7 +164,7 @@ static enum status check_new_leaf(struct store *store, MDB_val before, MDB_val k
     enum status status = STATUS_OK;
 
     if (before.mv_data != NULL) {
-        if (share_leaf(before, key, page_bytes)) {
+        if (page_of(before, page_bytes) == page_of(key, page_bytes)) {
             return STATUS_OK;
         }
         status = look_up(store, before);
