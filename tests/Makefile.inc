@@ -334,7 +334,8 @@ release_tests = \
 	tests/interop/test_large_state_s3 \
 	tests/released/test_clients_full
 
-# Tests of the default tier that take many times as long under the sanitizers, the longest first. .ci/run runs them only without.
+# Tests of the default tier that take many times as long under the sanitizers, the longest first.
+# .ci/run runs them only in the default tier.
 slow_under_sanitizers = \
 	tests/sim/test_sim \
 	tests/sim/test_zones \
