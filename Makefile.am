@@ -70,7 +70,7 @@ endif
 EXTRA_DIST += $(unit_scripts)
 TESTS = $(check_PROGRAMS) $(check_SCRIPTS) $(client_tests)
 if SUITES
-TESTS += $(suite_programs) $(suite_scripts) $(clients_tests)
+TESTS += $(sim_tests) $(suite_programs) $(suite_scripts) $(clients_tests)
 endif
 LOG_COMPILER = $(top_srcdir)/tests/lib/shell/timed
 
@@ -95,11 +95,14 @@ run_tests = $(MAKE) check-TESTS TEST_SUITE_LOG=$@.log
 if HAVE_CMOCKA
 test-helpers: all $(check_DATA)
 unit-programs: all $(preloads) $(unit_tests)
+sim-programs: $(sim_tests) tests/sim/sim
 cluster-programs: test-helpers $(cluster_tests)
 suite-programs: cluster-programs $(suite_programs) $(suite_helpers)
 
 check-unit: unit-programs
 	$(run_tests) TESTS='$(unit_tests) $(unit_scripts)'
+check-sim: sim-programs
+	$(run_tests) TESTS='$(sim_tests)'
 check-cluster: cluster-programs
 	$(run_tests) TESTS='$(cluster_tests) $(client_tests)'
 check-clients: all $(preloads)
@@ -117,7 +120,7 @@ check-deploy: suite-programs
 chaos: all $(check_DATA) $(suite_helpers) tests/faults/test_chaos
 	$(AM_TESTS_ENVIRONMENT) HOLDFAST_CHAOS_SECONDS=$${CHAOS_SECONDS:-0} tests/faults/test_chaos
 else
-test-helpers unit-programs cluster-programs suite-programs check-unit check-cluster \
+test-helpers unit-programs sim-programs cluster-programs suite-programs check-unit check-sim check-cluster \
 		check-faults check-interop check-manual check-deploy check-clients chaos:
 	$(AM_V_at)$(NO_CMOCKA)
 endif
@@ -143,7 +146,7 @@ check-execution: libbase.a libstorage.a
 	$(AM_V_at)$(top_srcdir)/tools/check-execution $(top_srcdir) $(libbase_a_OBJECTS) $(libstorage_a_OBJECTS)
 
 check-test-lists:
-	$(AM_V_at)$(top_srcdir)/tools/check-test-lists $(top_srcdir) $(unit_tests) $(unit_scripts) $(cluster_tests) \
+	$(AM_V_at)$(top_srcdir)/tools/check-test-lists $(top_srcdir) $(unit_tests) $(unit_scripts) $(sim_tests) $(cluster_tests) \
 		$(client_tests) $(suite_programs) $(suite_scripts) $(clients_tests) --release $(release_tests) $(slow_under_sanitizers)
 
 check-local: check-execution check-includes check-test-lists
@@ -157,5 +160,5 @@ lint:
 		$(CPPFLAGS) $(HOLDFAST_CFLAGS) $(FUSE_CFLAGS)
 
 .PHONY: chaos check-clients check-cluster check-deploy check-execution check-faults check-includes check-interop \
-	check-manual check-test-lists check-unit cluster-programs fuzzers lint list-tests sim \
-	sim-mutations suite-programs test-helpers unit-programs
+	check-manual check-sim check-test-lists check-unit cluster-programs fuzzers lint list-tests sim \
+	sim-mutations sim-programs suite-programs test-helpers unit-programs

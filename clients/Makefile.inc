@@ -11,7 +11,6 @@ client_tests = \
 	clients/python/tests/test_chat_turn.py \
 	clients/python/tests/test_contract.py \
 	clients/python/tests/test_drafts.py \
-	clients/python/tests/test_step_property.py \
 	clients/python/tests/test_step_replay.py \
 	clients/python/tests/test_step_rules.py \
 	clients/python/tests/test_steps.py \
@@ -27,7 +26,6 @@ client_tests = \
 	clients/typescript/test/histories.test.js \
 	clients/typescript/test/hooks.test.js \
 	clients/typescript/test/lock.test.js \
-	clients/typescript/test/step-property.test.js \
 	clients/typescript/test/step-replay.test.js \
 	clients/typescript/test/steps.test.js \
 	clients/typescript/test/testing.test.js \
@@ -57,6 +55,7 @@ clients_tests = \
 	clients/python/tests/full/test_pydantic_ai.py \
 	clients/python/tests/full/test_pydantic_ai_conformance.py \
 	clients/python/tests/full/test_recipes.py \
+	clients/python/tests/full/test_step_property.py \
 	clients/python/tests/full/test_steps.py \
 	clients/python/tests/full/test_versions.py \
 	clients/python/tests/full/test_worker_batches.py \
@@ -89,6 +88,7 @@ clients_tests = \
 	clients/typescript/test/full/recipes.test.js \
 	clients/typescript/test/full/runners.test.js \
 	clients/typescript/test/full/step-counts.test.js \
+	clients/typescript/test/full/step-property.test.js \
 	clients/typescript/test/full/steps.test.js \
 	clients/typescript/test/full/waiting-tasks.test.js \
 	clients/typescript/test/full/worker-batches.test.js \

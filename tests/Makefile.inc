@@ -172,23 +172,18 @@ cluster_tests = \
 	tests/cluster/backup/test_join_from_archive \
 	tests/cluster/backup/test_mirror \
 	tests/cluster/backup/test_mirror_roles \
-	tests/cluster/backup/test_mirror_tables \
 	tests/cluster/backup/test_namespace_restore \
 	tests/cluster/backup/test_postgres \
-	tests/cluster/backup/test_restored_cluster \
 	tests/cluster/backup/test_snapshot \
 	tests/cluster/nodes/test_addresses \
 	tests/cluster/nodes/test_bootstrap \
-	tests/cluster/nodes/test_disk \
 	tests/cluster/nodes/test_distance \
 	tests/cluster/nodes/test_durability \
 	tests/cluster/nodes/test_ecs_log \
 	tests/cluster/nodes/test_encryption \
-	tests/cluster/nodes/test_feature_level \
 	tests/cluster/nodes/test_invitations \
 	tests/cluster/nodes/test_joiners \
 	tests/cluster/nodes/test_kill \
-	tests/cluster/nodes/test_lost_disks \
 	tests/cluster/nodes/test_members \
 	tests/cluster/nodes/test_process \
 	tests/cluster/nodes/test_restarts \
@@ -197,8 +192,6 @@ cluster_tests = \
 	tests/cluster/nodes/test_sentry \
 	tests/cluster/nodes/test_shutdown \
 	tests/cluster/nodes/test_temporary \
-	tests/cluster/nodes/test_temporary_stops \
-	tests/cluster/nodes/test_state_transfer \
 	tests/cluster/nodes/test_voters \
 	tests/cluster/nodes/test_watchdog \
 	tests/cluster/nodes/test_without_aio
@@ -214,8 +207,6 @@ tests_cluster_backup_test_mirror_SOURCES = \
 	tests/cluster/backup/test_mirror.c tests/lib/archive/mirror_rows_node.c
 tests_cluster_backup_test_mirror_roles_SOURCES = \
 	tests/cluster/backup/test_mirror_roles.c tests/lib/archive/mirror_rows_state.c
-tests_cluster_backup_test_mirror_tables_SOURCES = \
-	tests/cluster/backup/test_mirror_tables.c tests/lib/archive/mirror_rows_state.c
 
 # --- real processes: the suites ---------------------------------------------------------------------
 
@@ -223,14 +214,21 @@ faults_programs = \
 	tests/faults/test_archive_soak \
 	tests/faults/test_catch_up \
 	tests/faults/test_chaos \
+	tests/faults/test_disk \
 	tests/faults/test_each_object \
+	tests/faults/test_feature_level \
 	tests/faults/test_file_owners \
 	tests/faults/test_first_process \
+	tests/faults/test_lost_disks \
 	tests/faults/test_many_streams \
+	tests/faults/test_mirror_tables \
 	tests/faults/test_missed_removals \
 	tests/faults/test_postgres_failover \
 	tests/faults/test_postgres_faults \
 	tests/faults/test_powercut \
+	tests/faults/test_restored_cluster \
+	tests/faults/test_state_transfer \
+	tests/faults/test_temporary_stops \
 	tests/faults/test_upgrade
 faults_scripts = \
 	tests/faults/test_encrypted_nodes \
@@ -334,15 +332,11 @@ release_tests = \
 	tests/interop/test_large_state_s3 \
 	tests/released/test_clients_full
 
-# Tests of the default tier that take many times as long under the sanitizers, the longest first.
-# .ci/run runs them only in the default tier.
+# Tests that take many times as long under the sanitizers, the longest first. .ci/run runs them only
+# without sanitizers.
 slow_under_sanitizers = \
-	tests/sim/test_sim \
-	tests/sim/test_zones \
-	tests/sim/test_lost_disks \
-	tests/sim/test_temporary \
+	$(sim_tests) \
 	tests/unit/api/data/test_turn_costs \
-	tests/sim/test_distance \
 	tests/unit/storage/archive/backup/test_large_fulls \
 	tests/unit/formats/test_released_interface \
 	tests/unit/storage/tasks/test_task_growth
@@ -363,6 +357,8 @@ tests_faults_test_chaos_SOURCES = \
 	tests/faults/test_chaos.c tests/faults/nemesis.h tests/faults/nemesis_bits.c \
 	tests/faults/nemesis_clock.c tests/faults/nemesis_disk.c tests/faults/nemesis_distance.c \
 	tests/faults/nemesis_members.c tests/faults/nemesis_network.c tests/faults/nemesis_process.c
+tests_faults_test_mirror_tables_SOURCES = \
+	tests/faults/test_mirror_tables.c tests/lib/archive/mirror_rows_state.c
 tests_faults_test_postgres_failover_SOURCES = \
 	tests/faults/test_postgres_failover.c tests/lib/archive/mirror_rows_state.c
 tests_faults_test_upgrade_SOURCES = tests/faults/test_upgrade.c tests/lib/archive/mirror_rows_node.c
@@ -372,17 +368,22 @@ tests_faults_test_upgrade_SOURCES = tests/faults/test_upgrade.c tests/lib/archiv
 unit_tests += \
 	tests/sim/test_backlog \
 	tests/sim/test_damage \
-	tests/sim/test_distance \
 	tests/sim/test_leaders \
 	tests/sim/test_leases \
 	tests/sim/test_link \
-	tests/sim/test_lost_disks \
 	tests/sim/test_restarts \
 	tests/sim/test_seam \
+	tests/sim/test_standby_lag
+
+# The part "sim": programs with long or random runs, the longest first.
+sim_tests = \
 	tests/sim/test_sim \
-	tests/sim/test_standby_lag \
+	tests/sim/test_zones \
+	tests/sim/test_lost_disks \
 	tests/sim/test_temporary \
-	tests/sim/test_zones
+	tests/sim/test_distance
+EXTRA_PROGRAMS += $(sim_tests)
+CLEANFILES += $(sim_tests)
 
 tests_sim_libsim_a_SOURCES = \
 	tests/sim/bounds.c \

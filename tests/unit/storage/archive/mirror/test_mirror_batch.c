@@ -1,5 +1,5 @@
 /* What of JSON a column of type jsonb can hold. That PostgreSQL thinks the same is seen in
- * tests/cluster/backup/test_mirror_tables.c. */
+ * tests/faults/test_mirror_tables.c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -7,9 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { Fail, Fenced, StepFailed } from 'holdfast-client'
 
-import { StepHistory } from '../dist/esm/step-history.js'
-import { StepOrder } from '../dist/esm/step-order.js'
-import { Cluster, PATIENCE_MS, rounds } from './lib/cluster.js'
+import { StepHistory } from '../../dist/esm/step-history.js'
+import { StepOrder } from '../../dist/esm/step-order.js'
+import { Cluster, PATIENCE_MS, rounds } from '../lib/cluster.js'
 
 const MAX_ATTEMPTS = 3
 const EXECUTIONS = { ok: 1, flaky: 2, broken: MAX_ATTEMPTS, refused: 1 }
