@@ -11,6 +11,10 @@ omitted=   # A line for each that did not run: why, part, name.
 
 say() { printf '%4d s  %s\n' "$SECONDS" "$*" >&2; }
 
+# The time of booting by the system clock. It changes only when that clock is set.
+boot_time() { echo $(($(date +%s) - $(cut -d . -f 1 /proc/uptime))); }
+first_boot_time=$(boot_time)
+
 without_noise() { grep -avE '^([0-9]{4}-|  (CC|CCLD|AR) |took |$)' "$1" || true; }
 
 # remember NAME OUTPUT: why it failed, for the summary: what the failed tests say, or else the last lines.
@@ -96,6 +100,13 @@ list_durations() {
         <<<"$durations"
 }
 
+# This happens when a virtual machine resumes. Cluster time follows slowly, so it then differs from the tests' clock.
+report_clock_jump() {
+    local jump=$(($(boot_time) - first_boot_time))
+    [ "${jump#-}" -le 2 ] ||
+        printf '\nThe system clock jumped by %d s during this run, which can fail tests that compare times.\n' "$jump"
+}
+
 finish() {
     {
         [ -z "$durations" ] || list_durations
@@ -103,6 +114,7 @@ finish() {
         list_omitted machine 'NOT RUN, because something is missing (see their logs):'
         list_omitted deadline 'NOT RUN, because the deadline had passed:'
         [ "$failed" -eq 0 ] || printf '\nFailures:\n%s' "$reasons"
+        [ "$failed" -eq 0 ] || report_clock_jump
     } >&2
     say 'done'
     if [ "$skipped" -gt 0 ]; then
