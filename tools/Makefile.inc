@@ -161,6 +161,7 @@ unit_tests += \
 	tests/unit/tools/backup/test_cli_inspect \
 	tests/unit/tools/backup/test_cli_prepare \
 	tests/unit/tools/backup/test_data_owner \
+	tests/unit/tools/bench/test_bench_connection \
 	tests/unit/tools/bench/test_bench_load \
 	tests/unit/tools/bench/test_bench_turns \
 	tests/unit/tools/bench/test_bench_work \

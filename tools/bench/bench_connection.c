@@ -12,6 +12,7 @@
 #define PAUSE_MS     20
 
 static void start(struct bench_connection *connection);
+static void stop_waiting(struct bench_connection *connection);
 
 static struct bench_connection *connection_of(const llhttp_t *parser)
 {
@@ -72,6 +73,9 @@ void bench_connection_close(struct bench_connection *connection)
         return;
     }
     connection->state = BENCH_CLOSED;
+    if (connection->is_waiting) {
+        stop_waiting(connection);
+    }
     uv_close((uv_handle_t *)&connection->timer, on_timer_closed);
     if (has_socket) {
         uv_close((uv_handle_t *)&connection->tcp, on_closed);
@@ -301,6 +305,54 @@ static void begin_requests(struct bench_connection *connection)
     connection->all->on_ready(connection);
 }
 
+static void begin_reading(struct bench_connection *connection)
+{
+    CHECK(uv_read_start((uv_stream_t *)&connection->tcp, on_alloc, on_read) == 0);
+}
+
+static struct bench_connection *first_waiting(const struct bench_connections *all)
+{
+    struct link *link = queue_first(&all->waiting);
+
+    return link == NULL ? NULL : CONTAINER_OF(link, struct bench_connection, link);
+}
+
+static void begin_handshakes(uv_timer_t *timer)
+{
+    struct bench_connection *connection = timer->data;
+    struct bench_connections *all = connection->all;
+
+    for (unsigned i = 0; i < BENCH_HANDSHAKES_PER_TURN && connection != NULL; i++) {
+        stop_waiting(connection);
+        begin_reading(connection);
+        connection->tls = tls_connect_server(all->trust, connection->endpoint->host);
+        (void)open_sealed(connection, slice_of(NULL, 0)); /* The server goes on. */
+        connection = first_waiting(all);
+    }
+}
+
+static void stop_waiting(struct bench_connection *connection)
+{
+    struct bench_connection *next;
+
+    connection->is_waiting = false;
+    queue_remove(&connection->link);
+    (void)uv_timer_stop(&connection->timer); /* Cannot fail. */
+    next = first_waiting(connection->all);
+    if (next != NULL) { /* Without a delay, libuv would call it in this turn. */
+        CHECK(uv_timer_start(&next->timer, begin_handshakes, 1, 0) == 0);
+    }
+}
+
+static void wait_for_handshake(struct bench_connection *connection)
+{
+    if (queue_is_empty(&connection->all->waiting)) {
+        CHECK(uv_timer_start(&connection->timer, begin_handshakes, 0, 0) == 0);
+    }
+    connection->is_waiting = true;
+    queue_push(&connection->all->waiting, &connection->link);
+}
+
 static void on_connected(uv_connect_t *connect, int rv)
 {
     struct bench_connection *connection = connect->data;
@@ -313,13 +365,12 @@ static void on_connected(uv_connect_t *connect, int rv)
         return;
     }
     (void)uv_tcp_nodelay(&connection->tcp, 1); /* Slower without, not wrong. */
-    CHECK(uv_read_start((uv_stream_t *)&connection->tcp, on_alloc, on_read) == 0);
-    if (connection->endpoint->scheme != ADDRESS_HTTPS) {
-        begin_requests(connection);
+    if (connection->endpoint->scheme == ADDRESS_HTTPS) {
+        wait_for_handshake(connection);
         return;
     }
-    connection->tls = tls_connect_server(connection->all->trust, connection->endpoint->host);
-    (void)open_sealed(connection, slice_of(NULL, 0)); /* The server goes on. */
+    begin_reading(connection);
+    begin_requests(connection);
 }
 
 static void start(struct bench_connection *connection)
@@ -338,6 +389,7 @@ static void start(struct bench_connection *connection)
 
 void bench_connections_init(struct bench_connections *all)
 {
+    queue_init(&all->waiting);
     llhttp_settings_init(&all->settings);
     all->settings.on_message_complete = on_answer;
     if (all->with_bodies) {

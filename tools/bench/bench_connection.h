@@ -14,9 +14,13 @@
 
 #include "base/core/buffer.h"
 #include "base/core/error.h"
+#include "base/core/queue.h"
 #include "tools/client/endpoint.h"
 
 #define BENCH_READ_BYTES (64u << 10)
+/* TLS handshakes that begin in one turn of the loop. Each needs milliseconds of CPU time, and a
+ * node closes the connection after 10 s. A busy machine cannot finish hundreds in that time. */
+#define BENCH_HANDSHAKES_PER_TURN 8u
 
 struct bench_connection;
 
@@ -40,6 +44,7 @@ struct bench_connections {
     char why[ERROR_MAX_TEXT]; /* The last one with which TLS failed; "": none. */
     /* Private. */
     struct tls_trust *trust; /* NULL: no server speaks TLS. */
+    struct queue waiting; /* Connections whose handshake begins when the first one's timer fires. */
     struct buffer plain;
     struct buffer wire;
     llhttp_settings_t settings;
@@ -58,6 +63,8 @@ struct bench_connection {
         BENCH_CLOSED
     } state;
     bool is_writing; /* libuv holds the rest of @out. */
+    bool is_waiting; /* It is in all->waiting. */
+    struct link link;
     const struct sockaddr *address;
     const struct address *endpoint;
     struct tls *tls; /* NULL: it speaks HTTP alone. */

@@ -35,6 +35,7 @@ struct client {
     uint64_t number;
     enum step step;
     struct buffer request; /* Of the step; kept until it is answered. */
+    bool was_connected;
     bool is_sent;
     uint64_t n_attempts; /* Of the step. */
     uint64_t first_ns;   /* When the first was sent, ... */
@@ -97,6 +98,10 @@ static void on_ready(struct bench_connection *wire)
 {
     struct client *client = CONTAINER_OF(wire, struct client, wire);
 
+    if (!client->was_connected && bench_connection_is_ready(wire)) {
+        client->was_connected = true;
+        client->run->progress_ns = uv_hrtime(); /* Hundreds of TLS handshakes take a while. */
+    }
     if (client->step == IDLE || client->is_sent || client->is_early ||
         !bench_connection_is_ready(wire)) {
         return;
@@ -545,7 +550,8 @@ static void start(struct run *run)
     run->ticker.owner = run;
     bench_ticker_init(&run->ticker, &run->loop);
     run->clients = memory_new_zeroed(options->connections, sizeof *run->clients);
-    for (uint64_t i = 0; i < options->connections; i++) {
+    /* Client 0 begins the run, so it connects last. */
+    for (uint64_t i = options->connections; i-- > 0;) {
         size_t node = i % options->endpoints.count;
 
         run->clients[i].run = run;
