@@ -95,7 +95,7 @@ run_tests = $(MAKE) check-TESTS TEST_SUITE_LOG=$@.log
 if HAVE_CMOCKA
 test-helpers: all $(check_DATA)
 unit-programs: all $(preloads) $(unit_tests)
-sim-programs: $(sim_tests) tests/sim/sim
+sim-programs: $(sim_tests)
 cluster-programs: test-helpers $(cluster_tests)
 suite-programs: cluster-programs $(suite_programs) $(suite_helpers)
 

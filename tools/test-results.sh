@@ -113,8 +113,10 @@ finish() {
         list_omitted release 'Left for "tools/dev test --full":'
         list_omitted machine 'NOT RUN, because something is missing (see their logs):'
         list_omitted deadline 'NOT RUN, because the deadline had passed:'
-        [ "$failed" -eq 0 ] || printf '\nFailures:\n%s' "$reasons"
-        [ "$failed" -eq 0 ] || report_clock_jump
+        if [ "$failed" -gt 0 ]; then
+            printf '\nFailures:\n%s' "$reasons"
+            report_clock_jump
+        fi
     } >&2
     say 'done'
     if [ "$skipped" -gt 0 ]; then

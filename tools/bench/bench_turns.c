@@ -98,12 +98,14 @@ static void on_ready(struct bench_connection *wire)
 {
     struct client *client = CONTAINER_OF(wire, struct client, wire);
 
-    if (!client->was_connected && bench_connection_is_ready(wire)) {
+    if (!bench_connection_is_ready(wire)) {
+        return;
+    }
+    if (!client->was_connected) {
         client->was_connected = true;
         client->run->progress_ns = uv_hrtime(); /* Hundreds of TLS handshakes take a while. */
     }
-    if (client->step == IDLE || client->is_sent || client->is_early ||
-        !bench_connection_is_ready(wire)) {
+    if (client->step == IDLE || client->is_sent || client->is_early) {
         return;
     }
     client->is_sent = true;
