@@ -253,6 +253,7 @@ tests_interop_test_pgbouncer_SOURCES = \
 interop_scripts = \
 	tests/interop/test_bench_answers \
 	tests/interop/test_bench_compare \
+	tests/interop/test_bench_empty_loads.py \
 	tests/interop/test_bench_large \
 	tests/interop/test_bench_regions \
 	tests/interop/test_bugsink \

@@ -1,5 +1,6 @@
 """The measurements of one system at one round trip. Each yields rows of the table."""
 
+import dataclasses
 import statistics
 import threading
 import time
@@ -7,9 +8,10 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 from large.programs import Failed
+from large.table import say
 
 from .sites import CUT, ZONES, Line
-from .system import PATIENCE_S, STANDBY, VOTERS, Load, System, wait_until
+from .system import PATIENCE_S, STANDBY, VOTERS, Load, Result, System, wait_until
 
 MBIT_PER_S = 100
 BULK_CLIENTS = 128
@@ -19,6 +21,19 @@ LAG_CLIENTS = 8
 ATTEMPT_INTERVAL_S = 0.02
 
 Rows = Iterator[tuple[str, float]]
+
+
+def measure(system: System, node: int, load: Load) -> Result:
+    """A slow disk can delay all requests beyond a short load, whose figures are then 0."""
+    while True:
+        result = system.load(node, load)
+        if result.per_s > 0 and result.p50_ms > 0:
+            return result
+        problem = f"{load.clients} clients completed no request in {load.seconds:g} s"
+        if load.seconds >= PATIENCE_S:
+            raise Failed(problem)
+        say(f"{system.title}: {problem}; measuring twice as long")
+        load = dataclasses.replace(load, seconds=2 * load.seconds)
 
 
 def _ms_until_write(system: System, node: int) -> float:
@@ -61,18 +76,20 @@ class Measurements:
     def _latency(self, node: int, operation: str, clients: int) -> float:
         warmup_s = 2 * self._round_trip_s if clients > 1 else 0
         seconds = self._seconds * max(0.25, 5 * self._round_trip_s)
-        result = self._system.load(node, Load(operation, clients, warmup_s, seconds))
+        result = measure(self._system, node, Load(operation, clients, warmup_s, seconds))
         return result.p50_ms / self._line.round_trip_ms
 
     def _throughput(self, leader: int) -> Rows:
         warmup_s = 0.3 + 10 * self._round_trip_s  # For TCP's slow start.
         seconds = self._seconds * max(1, 10 * self._round_trip_s)
-        small = self._system.load(leader, Load("put", MANY_CLIENTS, warmup_s, seconds))
+        small = measure(self._system, leader, Load("put", MANY_CLIENTS, warmup_s, seconds))
         yield f"writes/s, {MANY_CLIENTS} clients", small.per_s
 
         self._system.sites.connect(Line(self._line.round_trip_ms, mbit_per_s=MBIT_PER_S))
         warmup_s += 20 * self._round_trip_s  # TCP overruns the line once, and recovers slowly.
-        bulk = self._system.load(leader, Load("put", BULK_CLIENTS, warmup_s, seconds, BULK_BYTES))
+        bulk = measure(
+            self._system, leader, Load("put", BULK_CLIENTS, warmup_s, seconds, BULK_BYTES)
+        )
         self._system.sites.connect(self._line)
         share = bulk.per_s * BULK_BYTES * 8 / (MBIT_PER_S * 1e6)
         yield f"large writes, % of {MBIT_PER_S} Mbit/s", 100 * share
@@ -118,7 +135,7 @@ class Measurements:
         if system.has_standby_reads:
             yield "read at a standby, round trips", self._latency(STANDBY, "get", 1)
         with ThreadPoolExecutor() as pool:
-            load = pool.submit(system.load, leader, Load("put", LAG_CLIENTS, 0, self._seconds))
+            load = pool.submit(measure, system, leader, Load("put", LAG_CLIENTS, 0, self._seconds))
             lags_ms = [_lag_ms(system, leader)]
             while not load.done():
                 lags_ms.append(_lag_ms(system, leader))
