@@ -403,12 +403,13 @@ static const char *repeat(struct writer *writer, unsigned node, bool first)
     } while (is_worth_another_try(writer, outcome, response.status) &&
              patience_pause(&patience, 0));
     if (outcome != HTTP_ANSWERED || !is_the_same_answer(&sample, &response)) {
-        (void)snprintf(complaint, sizeof complaint,
-                       "%s %s %.60s sent again to n%u: outcome %d: %.200s\n%.200s\nbefore: %u %s",
-                       sample.method, sample.target, sample.headers, node + 1, (int)outcome,
-                       outcome == HTTP_ANSWERED ? (const char *)response.head.data : "",
-                       outcome == HTTP_ANSWERED ? (const char *)response.body.data : "",
-                       sample.status, sample.answer);
+        (void)snprintf(
+            complaint, sizeof complaint,
+            "%s %s %.60s sent again to n%u: outcome %d: %.200s\n%.200s\nbefore: %u %.120s",
+            sample.method, sample.target, sample.headers, node + 1, (int)outcome,
+            outcome == HTTP_ANSWERED ? (const char *)response.head.data : "",
+            outcome == HTTP_ANSWERED ? (const char *)response.body.data : "", sample.status,
+            sample.answer);
         wrong = complaint;
     }
     http_response_close(&response);

@@ -127,7 +127,7 @@ static void cut_and_foreign_keys_are_refused(void **state)
 
 static void the_longest_keys_fit(void **state)
 {
-    uint8_t bytes[LIMIT_ITEM_KEY_BYTES];
+    uint8_t bytes[LIMIT_ITEM_KEY_BYTES] = {0};
     struct slice longest = slice_of(bytes, sizeof bytes);
     struct session_index index = index_of("", UINT64_MAX, UINT64_MAX);
     struct key due;
