@@ -3,8 +3,8 @@
 # The lists are sorted, with one module on each line. A program without _SOURCES is built from the one
 # file that has its name; the linker takes what it uses from the libraries.
 
-AM_CPPFLAGS = -iquote $(top_srcdir) -DHOLDFAST_VERSION='"$(PACKAGE_VERSION)"' \
-	-DHOLDFAST_SOURCE='"$(top_srcdir)"' \
+AM_CPPFLAGS = -iquote $(top_srcdir) -DHOLDFAST_SOURCE='"$(top_srcdir)"' $(COMMON_CPPFLAGS)
+COMMON_CPPFLAGS = -DHOLDFAST_VERSION='"$(PACKAGE_VERSION)"' \
 	$(RAFT_CFLAGS) $(UV_CFLAGS) $(LMDB_CFLAGS) $(JANSSON_CFLAGS) $(EXPAT_CFLAGS) \
 	$(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(CRYPTO_CFLAGS) $(LLHTTP_CFLAGS) $(CURL_CFLAGS) $(PQ_CFLAGS)
 AM_CFLAGS = $(HOLDFAST_CFLAGS) $(SANITIZERS)
@@ -70,7 +70,7 @@ endif
 EXTRA_DIST += $(unit_scripts)
 TESTS = $(check_PROGRAMS) $(check_SCRIPTS) $(client_tests)
 if SUITES
-TESTS += $(sim_tests) $(suite_programs) $(suite_scripts) $(clients_tests)
+TESTS += $(lint_tests) $(sim_tests) $(suite_programs) $(suite_scripts) $(clients_tests)
 endif
 LOG_COMPILER = $(top_srcdir)/tests/lib/shell/timed
 
@@ -147,16 +147,18 @@ check-execution: libbase.a libstorage.a
 
 check-test-lists:
 	$(AM_V_at)$(top_srcdir)/tools/check-test-lists $(top_srcdir) $(unit_tests) $(unit_scripts) $(sim_tests) $(cluster_tests) \
-		$(client_tests) $(suite_programs) $(suite_scripts) $(clients_tests) --release $(release_tests) $(slow_under_sanitizers)
+		$(client_tests) $(suite_programs) $(suite_scripts) $(clients_tests) $(lint_tests) \
+		--release $(release_tests) $(slow_under_sanitizers)
 
 check-local: check-execution check-includes check-test-lists
 if !HAVE_CMOCKA
 	$(AM_V_at)$(NO_CMOCKA)
 endif
 
-# The files that are new since the first release.
+# The files that are new since the first release. The script runs in the top folder. Its flags name no clone and no build
+# directory, so all of them share its cache.
 lint:
-	$(AM_V_at)$(top_srcdir)/tools/lint $(DEFS) -iquote $(abs_top_srcdir) $(AM_CPPFLAGS) \
+	$(AM_V_at)$(top_srcdir)/tools/lint $(DEFS) -iquote . -DHOLDFAST_SOURCE='"."' $(COMMON_CPPFLAGS) \
 		$(CPPFLAGS) $(HOLDFAST_CFLAGS) $(FUSE_CFLAGS)
 
 .PHONY: chaos check-clients check-cluster check-deploy check-execution check-faults check-includes check-interop \

@@ -115,7 +115,10 @@ AC_SUBST([LLHTTP_CFLAGS])
 AM_CONDITIONAL([LLHTTP_FROM_SOURCES], [test "x$llhttp_sources" != xno])
 
 HOLDFAST_CFLAGS="-std=gnu11 -Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla -fno-strict-aliasing -pthread"
-AS_IF([test "x$enable_werror" = xyes], [HOLDFAST_CFLAGS="$HOLDFAST_CFLAGS -Werror"])
+# "make WERROR=" accepts warnings.
+AS_IF([test "x$enable_werror" = xyes], [HOLDFAST_CFLAGS="$HOLDFAST_CFLAGS \$(WERROR)"])
+AC_SUBST([WERROR], [-Werror])
+AC_ARG_VAR([TEST_CFLAGS], [C compiler flags that follow CFLAGS for the code of the tests])
 AS_IF([test "x$enable_sanitizers" = xyes],
     [SANITIZERS="-fsanitize=address,undefined -fno-sanitize-recover=undefined -fno-omit-frame-pointer"],
     [test "x$enable_sanitizers" = xthread], [SANITIZERS="-fsanitize=thread -DHOLDFAST_THREAD_SANITIZER"])
@@ -129,6 +132,7 @@ AS_IF([test "x$enable_fuzzers" = xyes],
      AC_LANG_POP([C])
      HOLDFAST_CFLAGS="$HOLDFAST_CFLAGS -fsanitize=fuzzer-no-link"])
 AM_CONDITIONAL([FUZZERS], [test "x$enable_fuzzers" = xyes])
+AM_CONDITIONAL([MUTATIONS], [test "x$enable_mutations" = xyes])
 AS_IF([test "x$enable_mutations" = xyes], [HOLDFAST_CFLAGS="$HOLDFAST_CFLAGS -DHOLDFAST_MUTATIONS"])
 AC_SUBST([HOLDFAST_CFLAGS])
 AC_SUBST([SANITIZERS])

@@ -1,6 +1,12 @@
 # The tests that belong to no single folder of the product, and what tests share. docs/internals/testing.md explains
 # the tiers.
 
+# Automake warns about a pattern that is not in a variable.
+test_objects = tests/%.$(OBJEXT)
+$(test_objects): CFLAGS += $(TEST_CFLAGS)
+# The simulator and the checker of histories compute for longer than they compile.
+$(tests_sim_libsim_a_OBJECTS) tests/lib/load/linearizability.$(OBJEXT): TEST_CFLAGS =
+
 # --- what tests share -------------------------------------------------------------------------------
 
 EXTRA_LIBRARIES = tests/lib/libtests.a tests/sim/libsim.a
@@ -412,7 +418,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/sim_io.c tests/sim/sim_io.h \
 	tests/sim/sim_link.c tests/sim/sim_link.h \
 	tests/sim/temporary.c
-EXTRA_DIST += tests/sim/README.md tests/sim/mutations
+EXTRA_DIST += tests/sim/README.md tests/sim/mutation-seeds tests/sim/mutations
 EXTRA_PROGRAMS += tests/sim/sim
 CLEANFILES += tests/sim/sim
 tests_sim_sim_SOURCES = tests/sim/main.c
@@ -438,9 +444,14 @@ if HAVE_CMOCKA
 sim: tests/sim/sim$(EXEEXT)
 	tests/sim/sim --seconds $(SIM_SECONDS) $(SIM_FROM:%=--from %)
 
-# Every planted bug until it is caught, in a build configured with --enable-mutations.
+# Every planted bug must be caught. A build without them leaves that to one that has them.
+if MUTATIONS
 sim-mutations: tests/sim/sim$(EXEEXT)
 	$(top_srcdir)/tests/sim/mutations tests/sim/sim
+else
+sim-mutations:
+	$(top_srcdir)/tools/run-tests mutations
+endif
 else
 sim sim-mutations:
 	$(AM_V_at)$(NO_CMOCKA)
@@ -482,7 +493,8 @@ fuzz_targets = \
 EXTRA_PROGRAMS += $(fuzz_targets)
 CLEANFILES += $(fuzz_targets)
 EXTRA_DIST += tests/fuzz/credentials.dict tests/fuzz/input.dict tests/fuzz/jwt.dict tests/fuzz/jwt_keys.dict \
-	tests/fuzz/export.dict tests/fuzz/export.seeds tests/fuzz/sentry.dict tests/fuzz/traceparent.dict \
+	tests/fuzz/export.dict tests/fuzz/seeds.txt tests/fuzz/write_seeds.py tests/fuzz/sentry.dict \
+	tests/fuzz/traceparent.dict \
 	tests/fuzz/merge.dict tests/fuzz/options.dict tests/fuzz/postgres_url.dict tests/fuzz/run tests/fuzz/s3.dict
 tests_fuzz_fuzz_client_tls_SOURCES = \
 	tests/fuzz/fuzz_client_tls.c tests/lib/base/test_authority.c tests/lib/base/test_authority.h

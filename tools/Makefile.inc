@@ -18,6 +18,8 @@ EXTRA_DIST += \
 	tools/check-links.mjs \
 	tools/check-test-lists \
 	tools/build-client \
+	tools/builds.sh \
+	tools/cache-directory \
 	tools/configure-in \
 	tools/container-cli \
 	tools/containers.sh \
@@ -26,6 +28,7 @@ EXTRA_DIST += \
 	tools/free-ports.sh \
 	tools/lint \
 	tools/release \
+	tools/report-coverage \
 	tools/run-compose \
 	tools/run-container \
 	tools/run-example \
@@ -33,7 +36,9 @@ EXTRA_DIST += \
 	tools/run-tests \
 	tools/screenshot-console.mjs \
 	tools/system-packages \
+	tools/test-records.sh \
 	tools/test-results.sh \
+	tools/tidy \
 	tools/version \
 	tools/compare/bench-compare \
 	tools/compare/bench-recovery \
@@ -194,7 +199,13 @@ unit_scripts += \
 	tests/unit/tools/test_fetch_libraft \
 	tests/unit/tools/test_system_packages \
 	tests/unit/tools/test_man_page \
+	tests/unit/tools/test_mutations \
+	tests/unit/tools/test_released_build \
+	tests/unit/tools/test_resume \
 	tests/unit/tools/test_version
+# The part "lint", which installs what they need.
+lint_tests = tests/unit/tools/test_tidy
+EXTRA_DIST += $(lint_tests)
 
 # Tests of time limits.
 STOPPED_CLOCK = $(AM_LDFLAGS) -Wl,--wrap=clock_ms,--wrap=clock_sleep_ms,--wrap=exchange_run

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Count the results of tools/run-tests, and print its summary. Sourced, not run.
-# shellcheck disable=SC2154 # That script sets $top and $builds.
+# shellcheck disable=SC2154 # That script and tools/test-records.sh set the variables.
 
 passed=0
 failed=0
@@ -46,8 +46,10 @@ count() {
     durations+="$(duration_in "$4") $1 $2"$'\n'
     if [ "$3" -eq 0 ]; then
         [ "$1" = build ] || passed=$((passed + 1))
+        record_pass "$1" "$2" "$4"
         say "$2: passed"
     else
+        record_failure "$1" "$2"
         failed=$((failed + 1))
         remember "$2" "$4"
         say "$2: FAILED; last lines of ${4#"$top"/}:"
@@ -79,6 +81,17 @@ count_program() {
         tail -n 60 "$log" >&2
         ;;
     esac
+}
+
+# count_recorded PART: one that an earlier run has finished on this commit counts as one test.
+count_recorded() {
+    if [ "$(status_of "$1")" = passed ]; then
+        passed=$((passed + 1))
+        say "$1: passed in an earlier run"
+    else
+        failed=$((failed + 1))
+        reasons+="$1"$'\n'"It failed in an earlier run on this commit."$'\n'
+    fi
 }
 
 # list_omitted WHY HEADING
@@ -117,6 +130,7 @@ finish() {
             printf '\nFailures:\n%s' "$reasons"
             report_clock_jump
         fi
+        [ -z "$record" ] || { echo && describe_record; }
     } >&2
     say 'done'
     if [ "$skipped" -gt 0 ]; then

@@ -22,9 +22,19 @@ concurrency:
 
 jobs:
   test:
-    name: ${{ (github.event_name == 'schedule' || inputs.full) && 'full' || 'test' }}
+    name: ${{ matrix.suite }}
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: >-
+          ${{ fromJSON((github.event_name == 'schedule' || inputs.full) && '["full"]'
+          || '["checks", "clients", "deploy", "faults", "interop", "manual"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.full) && 300 || 90 }}
+    timeout-minutes: ${{ matrix.suite == 'full' && 300 || 90 }}
+    env:
+      XDG_CACHE_HOME: /var/cache/tests
+      CCACHE_DIR: /var/cache/tests/ccache
+      CCACHE_MAXSIZE: 500M
     container:
       image: debian:bookworm
       # The suites create namespaces, mounts and containers. Killed processes need an init that reaps them.
@@ -43,16 +53,35 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      # Objects, released programs, the linters' results and the fuzzers' corpus. An entry cannot change, so each run saves a new one.
+      - uses: actions/cache/restore@v4
+        id: cache
+        with:
+          path: |
+            /var/cache/tests/ccache
+            /var/cache/tests/holdfast
+          key: tests-${{ matrix.suite }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: tests-${{ matrix.suite }}-
       - run: tools/dev test --full
-        if: github.event_name == 'schedule' || inputs.full
+        if: matrix.suite == 'full'
       - run: .ci/run
-        if: github.event_name != 'schedule' && !inputs.full
+        if: matrix.suite != 'full'
         env:
           CI_BASE: ${{ github.event.pull_request.base.sha }}
+          CI_SUITE: ${{ matrix.suite }}
+      - uses: actions/cache/save@v4
+        if: ${{ !cancelled() && github.event_name != 'pull_request' }}
+        with:
+          path: |
+            /var/cache/tests/ccache
+            /var/cache/tests/holdfast
+          key: ${{ steps.cache.outputs.cache-primary-key }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: logs
+          name: logs-${{ matrix.suite }}
           path: |
+            build/**/*.log
             build-tests/**/*.log
             build-tests/**/*.out
+            build-tests/clang/crash-*
