@@ -82,12 +82,14 @@
  * - a poll takes more than 32 tasks
  * - more than two uncommitted entries if the majority is far (proposer.h)
  *
- * Levels 1 to 4 are released and never change. Level 5 brings:
+ * Level 5 brought:
  *
  * - a checksum, the level and the current members in a node's identity (raft/model/identity.h)
  * - nodes that may have lost acknowledged entries do not vote (raft/protocols/doubt.h)
  * - a damaged node replaces itself, and the state counts that (raft/recovery/set_aside.h)
- * - child tasks (tasks/steps/children.h), and more records of steps in a task */
+ * - child tasks (tasks/steps/children.h), and more records of steps in a task
+ *
+ * Levels 1 to 5 are released and never change. */
 #ifndef HOLDFAST_STORAGE_FEATURE_H
 #define HOLDFAST_STORAGE_FEATURE_H
 

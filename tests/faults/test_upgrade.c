@@ -1,7 +1,7 @@
 /* Three nodes of each released commit, which is built from the history of this repository, hold
  * something of everything. They become nodes of this version one after the other, under load, and
- * everything is still there; so it is when this version restores their archive and their snapshot.
- * Tasks that were in the middle of their steps then finish.
+ * everything is still there; so it is when this version restores their archive and their snapshot,
+ * or finishes their prepared restore. Tasks that were in the middle of their steps then finish.
  *
  * Without HOLDFAST_TEST_ROUNDS, only the newest release gets all tests. An argument selects the
  * release with that format. Prints NOT RUN where there is no history. What happens when the feature
@@ -28,9 +28,10 @@
 #include "tests/lib/load/under_load.h"
 #include "tests/lib/storage/walked_counters.h"
 
-#define BUILD_LIMIT_S 1200
-#define NO_HISTORY    3 /* Exit status of tests/released/build. */
-#define REMOVED_NODE  CLUSTER_NODES
+#define BUILD_LIMIT_S  1200
+#define NO_HISTORY     3 /* Exit status of tests/released/build. */
+#define REMOVED_NODE   CLUSTER_NODES
+#define FIRST_PREPARED 5 /* The first format with prepared restores. */
 
 /* The release that is upgraded from. */
 static struct {
@@ -444,13 +445,13 @@ static void it_is_encrypted_and_closed_while_clients_write(void **state)
     f->load->passed = true;
 }
 
-/* @source becomes the data of a node, which is a cluster of its own now. */
-static void restore(struct fixture *f, unsigned number, const char *source)
+/* @source becomes the data of a node, which is a cluster of its own now. Its directory is absent,
+ * or has a prepared copy. */
+static void finish_restore(struct fixture *f, unsigned number, const char *source)
 {
     struct cluster *cluster = &f->load->cluster;
     struct cluster_node *node = &cluster->nodes[number];
 
-    assert_true(remove_tree(node->data_directory));
     if (!command_line_run(&f->new,
                           "restore '%s' --data-dir '%s' --name %s --peer-address 127.0.0.1:%u "
                           "--api-address 127.0.0.1:%u -o json",
@@ -464,6 +465,12 @@ static void restore(struct fixture *f, unsigned number, const char *source)
     node->daemon = NULL;
     assert_true(cluster_start_node(cluster, number));
     assert_true(cluster_wait_node_ready(cluster, number));
+}
+
+static void restore(struct fixture *f, unsigned number, const char *source)
+{
+    assert_true(remove_tree(f->load->cluster.nodes[number].data_directory));
+    finish_restore(f, number, source);
 }
 
 /* What the released command line says of stored data, for scripts, this version says too. */
@@ -561,6 +568,57 @@ static void its_snapshot_and_its_archive_are_restored(void **state)
     f->load->passed = true;
 }
 
+/* When node 2 has archived all writes, @cli brings the copy in the directory of a node up to date.
+ */
+static void prepare(struct fixture *f, struct command_line *cli, const char *url, unsigned number)
+{
+    const struct cluster_node *nodes = f->load->cluster.nodes;
+    struct awaited awaited = {&nodes[2], revision_of(&nodes[2])};
+
+    assert_true(await_condition(is_archived, &awaited));
+    assert_true(command_line_run(cli, "restore '%s' --data-dir '%s' --prepare -o json", url,
+                                 nodes[number].data_directory));
+    assert_true(command_line_integer(cli, "revision") >= awaited.revision);
+}
+
+/* The release prepares two copies. This version finishes one directly, and continues the other
+ * first. Both have what was written before and after. */
+static void its_prepared_restore_is_continued_and_finished(void **state)
+{
+    struct fixture *f = *state;
+    struct cluster *cluster;
+    char url[CLUSTER_MAX_PATH + 32];
+    const unsigned direct = 0;
+    const unsigned continued = REMOVED_NODE;
+
+    need_released_programs();
+    cluster = &f->load->cluster;
+    (void)snprintf(url, sizeof url, "file://%s/archive", cluster->nodes[2].data_directory);
+    cluster_kill(cluster, direct);
+    assert_true(remove_tree(cluster->nodes[direct].data_directory));
+    assert_true(remove_tree(cluster->nodes[continued].data_directory));
+    prepare(f, &f->old, url, direct);
+    prepare(f, &f->old, url, continued);
+
+    write_data(&f->mixed[0], "later", &cluster->nodes[2]);
+    prepare(f, &f->new, url, continued);
+    assert_true(json_is_true(json_object_get(f->new.told, "continued")));
+    cluster_kill_all(cluster);
+    /* Without a full backup, only the copies have the earlier data. */
+    assert_true(process_run("/dev/stderr", "rm '%s'/archive/*/*/full/*/seg-*",
+                            cluster->nodes[2].data_directory));
+
+    for (unsigned i = 0; i < 2; i++) {
+        const unsigned number = i == 0 ? direct : continued;
+
+        finish_restore(f, number, url);
+        sample_data_check(&f->data, &cluster->nodes[number]);
+        sample_data_check(&f->mixed[0], &cluster->nodes[number]);
+        sample_data_finish(&f->data, f->data.ns, &cluster->nodes[number]);
+    }
+    f->load->passed = true;
+}
+
 /* --- tests/released/ --- */
 
 static void its_interface_is_what_was_written_down(void **state)
@@ -584,6 +642,9 @@ int main(int argc, char **argv)
         TEST(within_the_feature_delay_all_nodes_may_go_back),
         TEST(it_is_encrypted_and_closed_while_clients_write),
     };
+    const struct CMUnitTest prepared_tests[] = {
+        TEST(its_prepared_restore_is_continued_and_finished),
+    };
     struct release releases[RELEASES_MAX];
     unsigned n_releases = releases_load(releases);
     unsigned n_tested = 0;
@@ -597,6 +658,9 @@ int main(int argc, char **argv)
         build(&releases[i]);
         process_limit_test(PROCESS_LIMIT_S);
         failed += cmocka_run_group_tests_name(releases[i].commit, tests, NULL, NULL);
+        if (releases[i].format >= FIRST_PREPARED) {
+            failed += cmocka_run_group_tests_name(releases[i].commit, prepared_tests, NULL, NULL);
+        }
         if (test_is_full() || i == n_releases - 1) {
             failed += cmocka_run_group_tests_name(releases[i].commit, further_tests, NULL, NULL);
         }

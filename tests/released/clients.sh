@@ -20,7 +20,7 @@ check_out() {
     # Some tests read earlier releases from the history, and use the programs that the other tests have built from it.
     git init -q "$2"
     (cd "$top" && realpath "$(git rev-parse --git-path objects)") >"$2/.git/objects/info/alternates"
-    [ ! -e "$2/tests/released/build" ] || cp -p "$top/tests/released/build" "$2/tests/released/build"
+    [ ! -e "$2/tests/released/build" ] || printf '#!/bin/bash\nexec %q "$@"\n' "$top/tests/released/build" >"$2/tests/released/build"
     # This case starts no node. It counts errors exactly, and a pause of 2 s on a busy machine adds one.
     sed -i "s/^test('rule 14: the client prints nothing/test.skip('rule 14: the client prints nothing/" \
         "$2/clients/typescript/test/calls.test.js"

@@ -1,13 +1,13 @@
-// usage: node unfinished.mjs begin|finish PREFIX
+// usage: node unfinished.mjs begin|finish PREFIX FORMAT
 // Leaves tasks suspended or half done, or finishes them. Prints the name of each body that it executes.
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { generateText, jsonSchema, simulateReadableStream, stepCountIs, streamText, tool } from 'ai'
-import { Holdfast } from 'holdfast-client'
+import { Fail, Holdfast } from 'holdfast-client'
 import { durable } from 'holdfast-client/ai'
 
-const [phase, agent_id] = process.argv.slice(2)
+const [phase, agent_id, format] = process.argv.slice(2)
 const hf = new Holdfast()
 const stuck = new Set()
 
@@ -56,6 +56,28 @@ function loop(task) {
   return { ...durable(task, { model, tools }), prompt: 'look', stopWhen: stepCountIs(3) }
 }
 
+/** The first group has ended. In the second, one child has succeeded, one has failed, and one waits for a signal. */
+async function parent(task) {
+  const group = async (name, payloads) => {
+    const tasks = payloads.map((payload) => ({ agent_id: `${agent_id}-children`, payload }))
+    const outcomes = await task.children(name, tasks, { timeout_ms: 3_600_000 })
+    await task.step(`after-${name}`, () => executed(task, name, null))
+    return outcomes.map(({ result, error }) => result ?? error.message)
+  }
+  return [...(await group('first', ['a', 'b'])), ...(await group('second', ['c', 'fails', 'waits']))].join(' ')
+}
+
+async function child(task) {
+  const value = await task.step('work', () => executed(task, 'work', task.payload))
+  if (value === 'fails') throw new Fail('refused', { retry: false })
+  if (value !== 'waits') return value
+  const answer = await task.waitFor('approval', { timeout_ms: 3_600_000 })
+  return task.step('after', () => executed(task, 'after', answer.value))
+}
+
+const unfinishedChildren = async () =>
+  (await hf.tasks.list({ parent: `${agent_id}-parent` }).toArray()).filter(({ finished_at }) => !finished_at)
+
 const kinds = {
   waiting: [
     (task) => branches(task, async () => (await task.waitFor('approval', { timeout_ms: 3_600_000 })).value),
@@ -65,17 +87,22 @@ const kinds = {
   generated: [async (task) => (await generateText(loop(task))).text, 'result-c0 result-c1'],
   streamed: [(task) => streamText(loop(task)).text, 'result-c0 result-c1'],
 }
+if (format >= 5) kinds.parent = [parent, 'a b c refused yes']
 
-const worker = hf.worker(agent_id, (task) => kinds[task.payload][0](task), { concurrency: 4, grace_ms: 0 })
+const worker = hf.worker(agent_id, (task) => kinds[task.payload][0](task), { concurrency: 5, grace_ms: 0 })
+const childWorker = hf.worker(`${agent_id}-children`, child)
 if (phase === 'begin') {
   for (const kind of Object.keys(kinds)) await hf.tasks.create({ agent_id, id: `${agent_id}-${kind}`, payload: kind })
   while (stuck.size < 3 || (await hf.tasks.get(`${agent_id}-waiting`)).suspended_on !== 'approval') await sleep(20)
+  while (kinds.parent && (await unfinishedChildren()).map((row) => row.suspended_on).join() !== 'approval')
+    await sleep(20)
 } else {
+  if (kinds.parent) await hf.tasks.signal((await unfinishedChildren())[0].id, 'approval', 'yes')
   await hf.tasks.signal(`${agent_id}-waiting`, 'approval', 'yes')
   for (const [kind, [, result]] of Object.entries(kinds)) {
     const task = await hf.tasks.wait(`${agent_id}-${kind}`)
     assert.deepEqual([task.error, task.result], [null, result])
   }
 }
-await worker.close()
+await Promise.all([worker.close(), childWorker.close()])
 process.exit(0) // The first phase's handlers never return.

@@ -1,13 +1,17 @@
-"""As unfinished.mjs, without model calls. Usage: python unfinished.py begin|finish PREFIX"""
+"""As unfinished.mjs, without model calls.
+
+usage: python unfinished.py begin|finish PREFIX FORMAT
+"""
 
 import asyncio
 import sys
 import threading
 import time
 
-from holdfast_client import Holdfast
+from holdfast_client import Fail, Holdfast
 
-phase, agent_id = sys.argv[1:]
+phase, agent_id, data_format = sys.argv[1:]
+has_children = int(data_format) >= 5
 hf = Holdfast()
 stuck = threading.Event()
 
@@ -32,7 +36,33 @@ async def barrier(step):
     return "yes"
 
 
+async def group(task, name, *payloads):
+    tasks = [{"agent_id": agent_id, "type": "child", "payload": payload} for payload in payloads]
+    outcomes = await task.children(name, tasks, timeout_ms=3_600_000)
+    await task.step(f"after-{name}", lambda step: executed(task, name, None))
+    return [outcome.result or outcome.error.message for outcome in outcomes]
+
+
+async def child(task):
+    value = await task.step("work", lambda step: executed(task, step.name, task.payload))
+    if value == "fails":
+        raise Fail("refused", retry=False)
+    if value != "waits":
+        return value
+    answer = await task.wait_for("approval", timeout_ms=3_600_000)
+    return await task.step("after", lambda step: executed(task, step.name, answer.value))
+
+
+def unfinished_children():
+    return [row for row in hf.tasks.list(parent=f"{agent_id}-parent") if not row.finished_at]
+
+
 async def handler(task):
+    if task.type == "child":
+        return await child(task)
+    if task.payload == "parent":
+        first = await group(task, "first", "a", "b")
+        return first + await group(task, "second", "c", "fails", "waits")
     both = await asyncio.gather(branch(task, "slow", 0.1), branch(task, "fast", 0))
     await task.sleep("pause", 1)
     if task.payload == "half":
@@ -51,7 +81,15 @@ if phase == "begin":
     stuck.wait()
     while hf.tasks.get(f"{agent_id}-waiting").suspended_on != "approval":
         time.sleep(0.02)
+    if has_children:
+        hf.tasks.create(agent_id, id=f"{agent_id}-parent", payload="parent")
+        while [row.suspended_on for row in unfinished_children()] != ["approval"]:
+            time.sleep(0.02)
 else:
+    if has_children:
+        hf.tasks.signal(unfinished_children()[0].id, "approval", "yes")
+        task = hf.tasks.wait(f"{agent_id}-parent")
+        assert (task.error, task.result) == (None, ["a", "b", "c", "refused", "yes"]), task
     hf.tasks.signal(f"{agent_id}-waiting", "approval", "yes")
     for kind in "waiting", "half":
         task = hf.tasks.wait(f"{agent_id}-{kind}")

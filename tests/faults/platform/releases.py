@@ -1,4 +1,4 @@
-"""The programs of the last release."""
+"""The programs of a release."""
 
 import asyncio
 import os
@@ -11,9 +11,11 @@ from harness import SOURCE, Skipped, require
 EXIT_NO_HISTORY = 3  # Of tests/released/build.
 
 
-async def build_last_release(build):
+async def build_release(build, data_format=None):
+    """Without a format, the last one."""
     page = (SOURCE / "docs/compatibility.md").read_text()
-    commit = re.findall(r"(?m)^\| \d+ \| `([0-9a-f]{40})` \|", page)[-1]
+    commits = re.findall(r"(?m)^\| \d+ \| `([0-9a-f]{40})` \|", page)
+    commit = commits[(data_format or len(commits)) - 1]
     directory = Path(os.environ.get("HOLDFAST_RELEASES", build / "tests/releases")) / commit
     command = [SOURCE / "tests/released/build", commit, directory]
     done = await asyncio.to_thread(subprocess.run, command, capture_output=True, text=True)

@@ -333,6 +333,9 @@ void sample_data_write(struct sample_data *data, const char *ns, const struct cl
         sample_tasks_begin(&client, ns);
         data->steps = sample_tasks_read(&client, ns);
     }
+    if (level >= FEATURE_LEVEL_CHILDREN) {
+        sample_tasks_begin_family(&client, ns);
+    }
     data->rows = read_rows(&client, ns);
     assert_int_equal(mirror_rows_count(data->rows, "namespaces"), 2);
     assert_int_equal(mirror_rows_count(data->rows, "sessions"),
@@ -393,6 +396,9 @@ void sample_data_finish(const struct sample_data *data, const char *ns,
 
         assert_steps_kept(data, &client, ns);
         sample_tasks_finish(&client, ns);
+        if (data->level >= FEATURE_LEVEL_CHILDREN) {
+            sample_tasks_finish_family(&client, ns);
+        }
         http_client_close(&client);
     }
 }

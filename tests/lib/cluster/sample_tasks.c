@@ -13,9 +13,9 @@
 #include "tests/lib/base/patience.h"
 #include "tests/lib/cluster/expect.h"
 
-#define AGENT    "agents/durable"
-#define INSTANCE AGENT "/instances/worker"
-#define EFFECTS  "sessions/effects/events"
+#define AGENT   "agents/durable"
+#define PARENTS "agents/parents"
+#define EFFECTS "sessions/effects/events"
 
 /* What the handler of each task does, in this order. */
 enum stage { STAGE_OFFER, STAGE_FAILURE, STAGE_APPROVAL, STAGE_PAYMENT, STAGES };
@@ -93,22 +93,26 @@ static json_t *read_records(struct worker *worker, size_t task)
 
 /* --- The worker --- */
 
-/* Register, which replaces an earlier worker, and poll until all tasks have arrived. */
-static void take_tasks(struct worker *worker)
+/* Register, which replaces an earlier worker of @agent, and poll until @count tasks have arrived.
+ * Returns their epochs by their ids, for json_decref(). */
+static json_t *take(struct worker *worker, const char *agent, size_t count)
 {
     struct patience patience = patience_start();
     json_t *holding = json_object();
     json_int_t epoch;
+    char path[64];
 
-    call(worker, 201, "PUT", INSTANCE, json_pack("{s:i}", "ttl_ms", 300000));
+    (void)snprintf(path, sizeof path, "%s/instances/worker", agent);
+    call(worker, 201, "PUT", path, json_pack("{s:i}", "ttl_ms", 300000));
     epoch = answer_integer(&worker->answer, "epoch");
-    while (json_object_size(holding) < N_TASKS) {
+    (void)snprintf(path, sizeof path, "%s/instances/worker/poll", agent);
+    while (json_object_size(holding) < count) {
         const json_t *given;
 
         assert_true(patience_is_left(&patience, json_object_size(holding)));
-        call(worker, 200, "POST", INSTANCE "/poll",
+        call(worker, 200, "POST", path,
              json_pack("{s:I, s:O, s:i, s:i}", "epoch", epoch, "holding", holding, "take",
-                       (int)N_TASKS, "wait_ms", 1000));
+                       (int)count, "wait_ms", 1000));
         given = answer_member(&worker->answer, "tasks");
         for (size_t i = 0; i < json_array_size(given); i++) {
             const json_t *row = json_array_get(given, i);
@@ -118,6 +122,13 @@ static void take_tasks(struct worker *worker)
                              0);
         }
     }
+    return holding;
+}
+
+static void take_tasks(struct worker *worker)
+{
+    json_t *holding = take(worker, AGENT, N_TASKS);
+
     for (size_t task = 0; task < N_TASKS; task++) {
         worker->epochs[task] = json_integer_value(json_object_get(holding, tasks[task].id));
     }
@@ -301,5 +312,74 @@ void sample_tasks_finish(struct http_client *client, const char *ns)
         run_again(&worker, task);
         assert_succeeded(&worker, task);
     }
+    answer_close(&worker.answer);
+}
+
+/* --- A family --- */
+
+/* Take the parent, and send @body with its epoch to @path. */
+static void run_parent(struct worker *worker, const char *path, json_t *body)
+{
+    json_t *holding = take(worker, PARENTS, 1);
+
+    assert_int_equal(json_object_set(body, "epoch", json_object_get(holding, "parent")), 0);
+    call(worker, 200, "POST", path, body);
+    json_decref(holding);
+}
+
+static void create_child(struct worker *worker, const char *id, const char *parent)
+{
+    call(worker, 201, "POST", "tasks",
+         json_pack("{s:[{s:s, s:s, s:s, s:i}]}", "tasks", "id", id, "agent_id", "children",
+                   "parent", parent, "retention_ms", 1000));
+}
+
+static void complete_child(struct worker *worker, const char *path)
+{
+    char target[64];
+    json_int_t epoch;
+
+    call(worker, 200, "GET", path, NULL);
+    epoch = answer_integer(&worker->answer, "epoch");
+    (void)snprintf(target, sizeof target, "%s/complete", path);
+    call(worker, 200, "POST", target, json_pack("{s:I, s:s}", "epoch", epoch, "result", path));
+}
+
+void sample_tasks_begin_family(struct http_client *client, const char *ns)
+{
+    struct worker worker = {.client = client, .ns = ns};
+
+    call(&worker, 201, "POST", "tasks",
+         json_pack("{s:[{s:s, s:s}]}", "tasks", "id", "parent", "agent_id", "parents"));
+    create_child(&worker, "early-child", "parent");
+    create_child(&worker, "late-child", "parent");
+    create_child(&worker, "grandchild", "late-child");
+    complete_child(&worker, "tasks/early-child");
+    run_parent(&worker, "tasks/parent/suspend",
+               json_pack("{s:s, s:i, s:b}", "name", "all", "timeout_ms", 86400000, "children", 1));
+    answer_close(&worker.answer);
+}
+
+void sample_tasks_finish_family(struct http_client *client, const char *ns)
+{
+    struct worker worker = {.client = client, .ns = ns};
+    struct patience patience = patience_start();
+
+    call(&worker, 200, "GET", "tasks/parent", NULL);
+    assert_int_equal(answer_integer(&worker.answer, "children"), 1);
+    assert_true(json_is_true(answer_member(&worker.answer, "waits_for_children")));
+    call(&worker, 200, "GET", "tasks?parent=parent", NULL);
+    assert_int_equal(json_array_size(answer_member(&worker.answer, "items")), 2);
+    call(&worker, 200, "GET", "tasks/early-child", NULL); /* Beyond its retention. */
+    assert_string_equal(answer_string(&worker.answer, "result"), "tasks/early-child");
+
+    complete_child(&worker, "tasks/late-child");
+    do {
+        assert_true(patience_pause(&patience, 0));
+        call(&worker, 200, "GET", "tasks/grandchild", NULL);
+    } while (strcmp(answer_string(&worker.answer, "status"), "queued") == 0);
+    assert_string_equal(answer_string(&worker.answer, "error.type"), "parent-ended");
+    call(&worker, 200, "PATCH", PARENTS, json_pack("{s:i}", "pause_ms", 0));
+    run_parent(&worker, "tasks/parent/complete", json_object());
     answer_close(&worker.answer);
 }

@@ -22,4 +22,11 @@ json_t *sample_tasks_read(struct http_client *client, const char *ns);
  * were stored, and none of its steps is executed a second time. */
 void sample_tasks_finish(struct http_client *client, const char *ns);
 
+/* With FEATURE_LEVEL_CHILDREN: a parent waits for two children. One has succeeded, and the other is
+ * queued and has a child itself. */
+void sample_tasks_begin_family(struct http_client *client, const char *ns);
+
+/* The queued child succeeds, which cancels its own child and wakes the parent. */
+void sample_tasks_finish_family(struct http_client *client, const char *ns);
+
 #endif

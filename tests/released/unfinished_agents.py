@@ -1,0 +1,96 @@
+"""As unfinished.py, with Pydantic AI. Usage: python unfinished_agents.py begin|finish PREFIX"""
+
+import asyncio
+import sys
+import threading
+import time
+
+from pydantic_ai import (
+    Agent,
+    DeferredToolRequests,
+    ModelResponse,
+    ModelRetry,
+    TextPart,
+    ToolCallPart,
+)
+from pydantic_ai.models.function import FunctionModel
+
+from holdfast_client import Holdfast
+from holdfast_client.pydantic_ai import HoldfastDurability, durable
+
+phase, agent_id = sys.argv[1:]
+hf = Holdfast()
+stuck = threading.Event()
+
+
+def agent_for(task):
+    """Its first call is rejected, its second succeeds, and the third is `pay` or `slow`."""
+    calls = [("look", {"n": 0}), ("look", {"n": 1}), (task.payload, {})]
+
+    async def respond(messages, _):
+        turn = sum(message.kind == "response" for message in messages)
+        print(task.id, f"model/{turn}", flush=True)
+        if turn < len(calls):
+            return ModelResponse([ToolCallPart(*calls[turn], tool_call_id=f"c{turn}")])
+        parts = [part for message in messages for part in message.parts]
+        results = [str(part.content) for part in parts if part.part_kind == "tool-return"]
+        return ModelResponse([TextPart(" ".join(results))])
+
+    agent = Agent(
+        FunctionModel(respond),
+        name="clerk",
+        output_type=[str, DeferredToolRequests],
+        capabilities=[HoldfastDurability()],
+    )
+
+    @agent.tool_plain
+    def look(n: int) -> dict[str, int]:
+        print(task.id, f"look/{n}", flush=True)
+        if n == 0:
+            raise ModelRetry("try another")
+        return {"found": n}
+
+    @agent.tool_plain(requires_approval=True)
+    def pay() -> str:
+        print(task.id, "pay", flush=True)
+        return "pay"
+
+    @agent.tool_plain
+    async def slow() -> str:
+        stuck.set()
+        if phase == "begin":
+            await asyncio.Event().wait()
+        print(task.id, "slow", flush=True)
+        return "slow"
+
+    return agent
+
+
+async def handler(task):
+    agent = agent_for(task)
+    with durable(task):
+        result = await agent.run("go")
+        if isinstance(result.output, DeferredToolRequests):
+            answer = await task.wait_for("approval", timeout_ms=3_600_000)
+            answers = result.output.build_results(approvals={"c2": answer.value})
+            history = result.all_messages()
+            result = await agent.run(message_history=history, deferred_tool_results=answers)
+    return result.output
+
+
+worker = hf.worker(agent_id, handler, concurrency=2, grace_ms=0)
+thread = threading.Thread(target=worker.run, daemon=True)
+thread.start()
+if phase == "begin":
+    for kind in "pay", "slow":
+        hf.tasks.create(agent_id, id=f"{agent_id}-{kind}", payload=kind)
+    stuck.wait()
+    while hf.tasks.get(f"{agent_id}-pay").suspended_on != "approval":
+        time.sleep(0.02)
+else:
+    hf.tasks.signal(f"{agent_id}-pay", "approval", True)
+    for kind in "pay", "slow":
+        task = hf.tasks.wait(f"{agent_id}-{kind}")
+        assert (task.error, task.result) == (None, f"{{'found': 1}} {kind}"), task
+worker.close()
+thread.join()
