@@ -85,6 +85,7 @@ unit_tests += \
 	tests/unit/base/net/test_pem \
 	tests/unit/base/net/test_tls \
 	tests/unit/base/os/test_cron \
+	tests/unit/base/os/test_files_replace \
 	tests/unit/base/os/test_log_calls \
 	tests/unit/base/os/test_log_ecs \
 	tests/unit/base/os/test_saved_text \
@@ -97,4 +98,5 @@ unit_tests += \
 
 tests_unit_base_net_test_acceptor_SOURCES = tests/unit/base/net/test_acceptor.c $(CLIENT)
 tests_unit_base_os_test_cron_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_offset
+tests_unit_base_os_test_files_replace_LDFLAGS = $(FAULTS) -Wl,--wrap=access
 tests_unit_base_os_test_zone_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=zone_open

@@ -223,8 +223,12 @@ enum status files_repair(const char *to, struct error *error)
     char *old = files_join(to, ".replaced");
     enum status status = STATUS_OK;
 
-    if (access(to, F_OK) == 0 || access(old, F_OK) != 0) {
+    if (access(to, F_OK) == 0) {
         status = files_remove_directory(old, error);
+    } else if (errno != ENOENT) {
+        status = files_error("look for", to, error);
+    } else if (access(old, F_OK) != 0) { /* After an error, it may be the only copy. */
+        status = errno == ENOENT ? STATUS_OK : files_error("look for", old, error);
     } else if (renameat(AT_FDCWD, old, AT_FDCWD, to) != 0) {
         status = files_error("move back", old, error);
     } else {
