@@ -184,6 +184,7 @@ unit_tests += \
 	tests/unit/raft/recovery/test_journal_catch_up \
 	tests/unit/raft/recovery/test_offline \
 	tests/unit/raft/recovery/test_offline_faults \
+	tests/unit/raft/recovery/test_received \
 	tests/unit/raft/recovery/test_set_aside \
 	tests/unit/raft/recovery/test_state_transfer \
 	tests/unit/raft/seam/test_messages \
