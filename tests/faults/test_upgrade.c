@@ -46,9 +46,9 @@ struct fixture {
     struct under_load *load; /* NULL: there are no programs. */
     struct command_line old;
     struct command_line new;
-    struct sample_data data;     /* Written by the released version, ... */
-    struct sample_data mixed[2]; /* ... and while nodes of both were there. */
-    char alone[2][64];           /* Lists of one node. */
+    struct sample_data data;          /* Written by the released version, ... */
+    struct sample_data mixed[2];      /* ... and while nodes of both were there. */
+    char alone[REMOVED_NODE + 1][64]; /* Lists of one node. */
 };
 
 /* --- The released programs --- */
