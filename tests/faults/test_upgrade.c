@@ -462,6 +462,7 @@ static void finish_restore(struct fixture *f, unsigned number, const char *sourc
     (void)snprintf(f->alone[number], sizeof f->alone[number], "%s=127.0.0.1:%u", node->name,
                    node->peer_port);
     node->initial_cluster = f->alone[number];
+    node->join[0] = '\0';
     node->daemon = NULL;
     assert_true(cluster_start_node(cluster, number));
     assert_true(cluster_wait_node_ready(cluster, number));

@@ -76,7 +76,7 @@ async function child(task) {
 }
 
 const unfinishedChildren = async () =>
-  (await hf.tasks.list({ parent: `${agent_id}-parent` }).toArray()).filter(({ finished_at }) => !finished_at)
+  (await hf.tasks.list({ parent: `${agent_id}-parent` }).toArray()).filter(({ ended_at }) => !ended_at)
 
 const kinds = {
   waiting: [

@@ -54,7 +54,7 @@ async def child(task):
 
 
 def unfinished_children():
-    return [row for row in hf.tasks.list(parent=f"{agent_id}-parent") if not row.finished_at]
+    return [row for row in hf.tasks.list(parent=f"{agent_id}-parent") if not row.ended_at]
 
 
 async def handler(task):

@@ -91,6 +91,6 @@ else:
     hf.tasks.signal(f"{agent_id}-pay", "approval", True)
     for kind in "pay", "slow":
         task = hf.tasks.wait(f"{agent_id}-{kind}")
-        assert (task.error, task.result) == (None, f"{{'found': 1}} {kind}"), task
+        assert (task.error, task.result) == (None, f"try another {{'found': 1}} {kind}"), task
 worker.close()
 thread.join()
