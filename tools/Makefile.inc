@@ -23,12 +23,12 @@ EXTRA_DIST += \
 	tools/configure-in \
 	tools/container-cli \
 	tools/containers.sh \
+	tools/coverage.sh \
 	tools/dev \
 	tools/fetch-libraft \
 	tools/free-ports.sh \
 	tools/lint \
 	tools/release \
-	tools/report-coverage \
 	tools/run-compose \
 	tools/run-container \
 	tools/run-example \

@@ -58,6 +58,37 @@ describe_record() {
 # Each part is recorded as soon as its result is certain, so an interruption loses no pass and hides no failure.
 # The background jobs of tools/run-tests also call these functions, so their state is in files.
 
+# The variables in the environment that change what the tests cover. More rounds are welcome.
+changed_settings() {
+    compgen -e | grep -xE 'SKIP_RELEASE_TESTS|TIDY_SINCE|FUZZ_SECONDS|SIM_(FROM|SEEDS|NEW_SEEDS)|MUTATION_SEEDS|HOLDFAST_(TEST_SEED|PLATFORM_.*|STATE_MB|ARCHIVE_.*)' || true
+    [[ $HOLDFAST_TEST_ROUNDS =~ ^[1-9][0-9]*$ ]] || echo HOLDFAST_TEST_ROUNDS
+}
+
+# Each part also expects "all", which passes once its last check is known.
+begin_record() {
+    local obstacle part left=' '
+    obstacle=$(changed_settings | paste -sd ,)
+    obstacle=${obstacle:+the environment sets $obstacle}
+    [ -n "$obstacle" ] || open_record || obstacle='the source is not a commit of a Git clone without uncommitted changes'
+    if [ -n "$obstacle" ]; then
+        ! $resumes || die "cannot resume, because $obstacle"
+        say "this run is not recorded for a release, because $obstacle"
+        return
+    fi
+    { mkdir -p "${record%/*}" && : >>"$record"; } || die "cannot record the results in $record"
+    pending=$builds/pending
+    rm -rf "$pending"
+    for part in $parts; do
+        if $resumes && [ "$(status_of "$part")" != missing ]; then
+            count_recorded "$part"
+        else
+            expect "$part" all
+            left+="$part "
+        fi
+    done
+    parts=$left
+}
+
 # expect PART CHECK: the part cannot pass before this check has.
 expect() {
     [ -n "$pending" ] || return 0
