@@ -29,9 +29,9 @@ clear_profiles() {
 # The table of the top folders, from a report in the format of lcov.
 sum_lines() {
     printf '\n| folder | lines | executed | coverage |\n| --- | --- | --- | --- |\n'
-    awk -F '[:,]' '
+    awk -F '[:,]' -v prefix="SF:$(realpath "$top")/" '
         function print_row(name, all, executed) { printf "| %s | %d | %d | %.1f %% |\n", name, all, executed, 100 * executed / all }
-        $1 == "SF" { folder = $0; sub(/.*\/\.\.\//, "", folder); sub(/\/.*/, "", folder) }
+        $1 == "SF" { folder = substr($0, length(prefix) + 1); sub(/\/.*/, "", folder) }
         $1 == "DA" { lines[folder]++; executed[folder] += $3 > 0; n_lines++; n_executed += $3 > 0 }
         END {
             n = split("base storage raft api daemon tools", folders, " ")

@@ -374,6 +374,58 @@ static void a_stopped_node_s_state_is_adopted(void **state)
     assert_true(process_run("/dev/null", "cd %s && cksum state/* | cmp - sums", snapshot));
 }
 
+static void the_state_of_another_cluster_is_refused(void **state)
+{
+    struct fixture *f = *state;
+    char node[128];
+
+    (void)snprintf(node, sizeof node, "%s.node", f->directory);
+    assert_int_equal(RESTORE(f, NULL), CLI_OK); /* A restore starts a new cluster. */
+    assert_int_equal(rename(f->directory, node), 0);
+    assert_int_equal(RESTORE(f, "--from-state", node, NULL), CLI_CONFLICT);
+    expect_error(f, "but the archive to cluster " ARCHIVE_FIXTURE_CLUSTER);
+
+    assert_int_equal(RESTORE(f, "--prepare", NULL), CLI_OK);
+    assert_int_equal(RESTORE(f, "--from-state", node, NULL), CLI_OK); /* The copy is preferred. */
+    expect_finished(f, last_point(f));
+}
+
+static void a_copy_with_a_damaged_record_is_kept(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(RESTORE(f, "--prepare", NULL), CLI_OK);
+    assert_true(process_run("/dev/null",
+                            "cd %s/state.new && echo '{' >copy && cksum data.mdb >%s.sum",
+                            f->directory, f->directory));
+    assert_int_equal(RESTORE(f, NULL), CLI_FAILURE);
+    expect_error(f, "copy\" is damaged");
+    expect_error(f, "--start-over");
+    assert_true(process_run("/dev/null", "cd %s/state.new && cksum data.mdb | cmp - %s.sum",
+                            f->directory, f->directory));
+    assert_int_equal(RESTORE(f, "--start-over", NULL), CLI_OK);
+    expect_finished(f, last_point(f));
+}
+
+static void an_unprepared_copy_of_another_cluster_is_replaced(void **state)
+{
+    struct fixture *f = *state;
+    const struct archive_fixture_point *earlier = last_point(f) - 1;
+    const struct archive_fixture_point *point;
+    struct archive_fixture *other;
+
+    make_gap(f);
+    assert_int_equal(RESTORE(f, "--to-revision", revision_of(f, earlier + 3), NULL), CLI_FAILURE);
+    assert_true(process_run("/dev/null", "test -s %s/state.new/copy", f->directory));
+
+    (void)archive_fixture_setup((void **)&other);
+    memcpy(other->cluster_id, OTHER_CLUSTER, sizeof other->cluster_id);
+    point = archive_more(other, 7);
+    assert_int_equal(restore(f, other->url, NULL), CLI_OK);
+    expect_finished(f, point);
+    (void)archive_fixture_teardown((void **)&other);
+}
+
 /* True if it was killed. */
 static bool restore_until(struct fixture *f, unsigned nth, const char *flag)
 {
@@ -466,6 +518,9 @@ int main(void)
         TEST(a_decayed_copy_is_never_finished),
         TEST(what_a_failed_restore_has_left_is_not_in_the_way),
         TEST(a_stopped_node_s_state_is_adopted),
+        TEST(the_state_of_another_cluster_is_refused),
+        TEST(a_copy_with_a_damaged_record_is_kept),
+        TEST(an_unprepared_copy_of_another_cluster_is_replaced),
         TEST(a_kill_at_any_point_gives_the_same_state),
         TEST(a_rebased_copy_is_finished_only_at_its_point),
     };
