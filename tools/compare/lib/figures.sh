@@ -13,8 +13,12 @@ summaries() {
     sed -n "s/.*\"event\":\"summary\".*\"$field\":\([0-9.]*\).*/\1/p" "$@"
 }
 
+describe_hardware() {
+    echo "$(nproc) cores, $(awk -F': ' '/^model name/ {print $2; exit}' /proc/cpuinfo), data on $(stat -f -c %T "$parent")"
+}
+
 describe_machine() {
-    echo "$(nproc) cores, $(awk -F': ' '/^model name/ {print $2; exit}' /proc/cpuinfo), data on $(stat -f -c %T "$parent")," \
+    echo "$(describe_hardware)," \
         "$("$build/holdfast" --version)$(! $with_etcd || printf ', etcd %s' "$(etcd --version | sed -n 's/^etcd Version: //p')")."
 }
 

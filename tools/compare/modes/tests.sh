@@ -24,7 +24,7 @@ run_tests() {
     ours=$(git -C "$top" rev-parse HEAD)
     theirs=$(git -C "$top" rev-parse --verify -q "$earlier_commit^{commit}") || die "there is no commit \"$earlier_commit\""
     "$top/tools/system-packages" install default
-    describe_machine
+    describe_hardware
     for ((round = 0; round < rounds; round++)); do
         time_default_tests "$theirs" "$work/theirs"
         time_default_tests "$ours" "$work/ours"
