@@ -16,6 +16,7 @@ libstorage_a_SOURCES = \
 	storage/archive/archiver/archiver_parent.c \
 	storage/archive/archiver/archiver_private.h \
 	storage/archive/archiver/archiver_prune.c \
+	storage/archive/archiver/archiver_removed.c \
 	storage/archive/archiver/archiver_space.c \
 	storage/archive/archiver/archiver_turn.c \
 	storage/archive/archiver/archiver_upkeep.c \

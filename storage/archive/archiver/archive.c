@@ -12,6 +12,7 @@
 #include "base/core/check.h"
 #include "base/core/limits.h"
 #include "base/core/memory.h"
+#include "base/os/clock.h"
 #include "base/os/files.h"
 #include "base/text/word_list.h"
 #include "storage/archive/backup/contents.h"
@@ -272,6 +273,18 @@ enum status archive_open(const struct archive_options *options, struct archive *
                                                        .find_url = find_url});
     *archive = opened;
     return STATUS_OK;
+}
+
+void archive_finish(struct archive *archive, uint64_t most_ms)
+{
+    const uint64_t end_ms = clock_ms() + most_ms;
+
+    for (size_t i = 0; i < archive_count(archive); i++) {
+        archiver_begin_last_turn(archive->archivers[i]);
+    }
+    for (size_t i = 0; i < archive_count(archive); i++) {
+        archiver_await_last_turn(archive->archivers[i], end_ms);
+    }
 }
 
 void archive_close(struct archive *archive)

@@ -43,6 +43,9 @@ bool archive_is_off(const char *urls);
  * cannot be made. */
 MUST_USE enum status archive_open(const struct archive_options *options, struct archive **archive,
                                   struct error *error);
+/* The node executes nothing more: archive what is left, for at most @most_ms. Logs a warning for
+ * each repository that may lack some of it. Accepts NULL. */
+void archive_finish(struct archive *archive, uint64_t most_ms);
 void archive_close(struct archive *archive); /* Accepts NULL. */
 
 size_t archive_count(const struct archive *archive); /* Accepts NULL: 0. */

@@ -271,13 +271,29 @@ static void turn(struct archiver *archiver)
     }
 }
 
+/* A node that was never in a cluster has nothing to archive. */
+static void finish(struct archiver *archiver)
+{
+    struct error error;
+    const enum status status =
+        archiver->base[0] == '\0' ? STATUS_OK : archiver_take_last_turn(archiver, &error);
+
+    archiver_lock(archiver);
+    if (status != STATUS_OK) {
+        archiver->last_turn = error;
+    }
+    archiver->has_finished = true;
+    CHECK(pthread_cond_broadcast(&archiver->wake) == 0);
+    archiver_unlock(archiver);
+}
+
 static void *run(void *data)
 {
     struct archiver *archiver = data;
 
     thread_set_name("archive");
     thread_give_way();
-    while (!archiver_is_canceled(archiver)) {
+    while (!archiver_is_canceled(archiver) && !atomic_load(&archiver->is_finishing)) {
         uint64_t ms;
 
         turn(archiver);
@@ -287,10 +303,13 @@ static void *run(void *data)
         ms = rest_ms(archiver);
         archiver_lock(archiver);
         if (!archiver_is_canceled(archiver) && archiver->n_asked == archiver->asked &&
-            !archiver->is_woken) {
+            !archiver->is_woken && !atomic_load(&archiver->is_finishing)) {
             archiver_wait_for(archiver, ms);
         }
         archiver_unlock(archiver);
+    }
+    if (!archiver_is_canceled(archiver)) {
+        finish(archiver);
     }
     archiver_end_jobs(archiver);
     archiver_lift_journal_limit(archiver, false);
@@ -410,6 +429,28 @@ enum status archiver_open(const struct archiver_options *options, struct archive
     }
     *archiver = opened;
     return STATUS_OK;
+}
+
+void archiver_begin_last_turn(struct archiver *archiver)
+{
+    atomic_store(&archiver->is_finishing, true);
+    archiver_wake(archiver);
+}
+
+void archiver_await_last_turn(struct archiver *archiver, uint64_t end_ms)
+{
+    archiver_lock(archiver);
+    while (!archiver->has_finished && clock_condition_wait(&archiver->wake, &archiver->mutex,
+                                                           end_ms * 1000000)) {
+    }
+    if (!archiver->has_finished || archiver->last_turn.status != STATUS_OK) {
+        log_warn("archive",
+                 "stopping without the last incremental backup, so the archive may lack the newest "
+                 "writes until a node archives again repository=%s: %s",
+                 archiver->status.url,
+                 archiver->has_finished ? archiver->last_turn.text : "it did not finish in time");
+    }
+    archiver_unlock(archiver);
 }
 
 void archiver_stop(struct archiver *archiver)

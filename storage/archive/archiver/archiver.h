@@ -69,6 +69,11 @@ struct archiver_options {
 /* Strings are copied. STATUS_INVALID: see repository_open(). */
 MUST_USE enum status archiver_open(const struct archiver_options *options,
                                    struct archiver **archiver, struct error *error);
+/* At shutdown: make the pending incremental backups, also if another node archives, because that
+ * one may have stopped already. The second function waits until @end_ms of clock_ms() at most, and
+ * logs a warning if they are not complete. */
+void archiver_begin_last_turn(struct archiver *archiver);
+void archiver_await_last_turn(struct archiver *archiver, uint64_t end_ms);
 /* Have its thread end: it gives up what it is at, and calls nobody any more. Waits. */
 void archiver_stop(struct archiver *archiver);
 /* Stops it, if it was not. Accepts NULL. */

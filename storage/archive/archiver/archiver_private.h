@@ -86,11 +86,14 @@ struct archiver {
     unsigned random;
     struct pace pace;
 
+    atomic_bool is_finishing; /* The next turn is the last one. */
     atomic_bool is_closing;
 
     pthread_mutex_t mutex; /* Guards what follows. */
     pthread_cond_t wake;
     bool is_woken; /* A job is done. */
+    bool has_finished;      /* The last turn is over, ... */
+    struct error last_turn; /* ... with this result. */
     enum archiver_activity job_activity; /* ARCHIVER_IDLE: there is no job. */
     uint64_t n_asked;
     struct archiver_lag lag;
@@ -123,6 +126,8 @@ struct archiver_turn {
 };
 MUST_USE enum status archiver_take_turn(struct archiver *archiver, const struct archiver_turn *turn,
                                         struct error *error);
+/* Only the incremental backups. STATUS_NOT_FOUND: the chain has no full backup, or a gap. */
+MUST_USE enum status archiver_take_last_turn(struct archiver *archiver, struct error *error);
 /* After each turn: lift or restore the journal's size limit. */
 void archiver_lift_journal_limit(struct archiver *archiver, bool is_archiving);
 
@@ -208,6 +213,18 @@ MUST_USE enum status archiver_prune_when_due(struct archiver *archiver, struct e
 /* Remove @bytes of the oldest backups. STATUS_END: the next turn has to continue. */
 MUST_USE enum status archiver_prune_bytes(struct archiver *archiver, uint64_t bytes,
                                           struct error *error);
+
+/* Carry out @plan for the chain @base. STATUS_END: the next turn has to continue. */
+struct prune_totals;
+MUST_USE enum status archiver_remove_planned(struct archiver *archiver, const char *base,
+                                             const struct catalog *catalog,
+                                             const struct retention_plan *plan,
+                                             struct prune_totals *totals, struct error *error);
+
+/* archiver_removed.c */
+
+/* Remove the chains of removed members that have expired. As archiver_remove_planned(). */
+MUST_USE enum status archiver_prune_removed(struct archiver *archiver, struct error *error);
 
 /* archiver_space.c */
 

@@ -20,6 +20,9 @@ static enum status before_remove(void *data, const struct prune_totals *totals, 
     if (archiver_is_canceled(archiver)) {
         return error_set(error, STATUS_CANCELED, "the node is shutting down");
     }
+    if (atomic_load(&archiver->is_finishing)) {
+        return STATUS_END;
+    }
     return totals->removed >= LEAST_REMOVED && clock_ms() >= archiver->prune_end_ms ? STATUS_END
                                                                                     : STATUS_OK;
 }
@@ -47,14 +50,16 @@ static void on_damage(void *data, const char *why)
         archiver->status.url, why);
 }
 
-static enum status remove_planned(struct archiver *archiver, const struct retention_plan *plan,
-                                  struct error *error)
+enum status archiver_remove_planned(struct archiver *archiver, const char *base,
+                                    const struct catalog *catalog,
+                                    const struct retention_plan *plan, struct prune_totals *totals,
+                                    struct error *error)
 {
     const struct prune_options options = {
         .repository = archiver->repository,
-        .base = archiver->base,
+        .base = base,
         .keys = archiver->options.keys,
-        .catalog = &archiver->catalog,
+        .catalog = catalog,
         .plan = plan,
         .data = archiver,
         .before_remove = before_remove,
@@ -62,12 +67,19 @@ static enum status remove_planned(struct archiver *archiver, const struct retent
         .on_held = on_held,
         .on_damage = on_damage,
     };
-    struct prune_totals totals;
-    enum status status;
 
     archiver->prune_end_ms = clock_ms() + PRUNE_TURN_MS;
     archiver->pace = pace_of(archiver->options.bytes_per_second, clock_ms());
-    status = prune(&options, &totals, error);
+    return prune(&options, totals, error);
+}
+
+static enum status remove_planned(struct archiver *archiver, const struct retention_plan *plan,
+                                  struct error *error)
+{
+    struct prune_totals totals;
+    const enum status status =
+        archiver_remove_planned(archiver, archiver->base, &archiver->catalog, plan, &totals, error);
+
     archiver_lock(archiver);
     archiver->status.held = totals.held;
     archiver->status.damaged = totals.damaged;
@@ -132,6 +144,8 @@ enum status archiver_prune_bytes(struct archiver *archiver, uint64_t bytes, stru
 
 enum status archiver_prune_when_due(struct archiver *archiver, struct error *error)
 {
+    enum status status;
+
     if (archiver_spare_bytes(archiver) == 0 && archiver_gives_space_back(archiver) &&
         clock_ms() >= archiver->squeeze_due_ms) {
         archiver->squeeze_due_ms = clock_ms() + SQUEEZE_MS;
@@ -141,5 +155,14 @@ enum status archiver_prune_when_due(struct archiver *archiver, struct error *err
         return STATUS_OK;
     }
     archiver->prune_due_ms = clock_ms() + archiver->options.schedule.prune_ms;
-    return prune_to(archiver, archiver->options.retention.max_bytes, error);
+    status = prune_to(archiver, archiver->options.retention.max_bytes, error);
+    if (status != STATUS_OK || archiver->prunes_on || !archiver->is_local) {
+        return status;
+    }
+    status = archiver_prune_removed(archiver, error);
+    if (status == STATUS_END) {
+        archiver->prune_due_ms = clock_ms();
+        return STATUS_OK;
+    }
+    return status;
 }

@@ -233,3 +233,19 @@ enum status archiver_take_turn(struct archiver *archiver, const struct archiver_
     }
     return status;
 }
+
+enum status archiver_take_last_turn(struct archiver *archiver, struct error *error)
+{
+    enum status status = check_chain(archiver, false, error);
+
+    if (status != STATUS_OK || archiver->chain.ahead_since_ms != 0) {
+        return status;
+    }
+    if (!archiver_has_full(archiver) && !archiver->catalog.has_parent) {
+        return error_set(error, STATUS_NOT_FOUND, "it has no full backup yet");
+    }
+    status = continue_chain(archiver, true, error);
+    return status == STATUS_OK && archiver->chain.has_gap
+               ? error_set(error, STATUS_NOT_FOUND, "it has a gap, and no full backup after that")
+               : status;
+}

@@ -138,6 +138,14 @@ struct retention_policy retention_of_days(unsigned days)
                                      .grace_ms = RETENTION_GRACE_MS};
 }
 
+static void open_plan(const struct catalog *catalog, struct retention_plan *plan)
+{
+    *plan = (struct retention_plan){
+        .deltas = memory_new_zeroed(catalog->n_deltas + 1, sizeof *plan->deltas),
+        .merged = memory_new_zeroed(catalog->n_merged + 1, sizeof *plan->merged),
+        .drops_full = memory_new_zeroed(catalog->n_fulls + 1, sizeof *plan->drops_full)};
+}
+
 void retention_plan(const struct catalog *catalog, const struct retention_policy *policy,
                     uint64_t now_ms, struct retention_plan *plan)
 {
@@ -146,10 +154,7 @@ void retention_plan(const struct catalog *catalog, const struct retention_policy
     size_t verified = catalog_newest_verified(catalog);
     size_t kept = verified < newest ? verified : newest; /* With all that follows. */
 
-    *plan = (struct retention_plan){
-        .deltas = memory_new_zeroed(catalog->n_deltas + 1, sizeof *plan->deltas),
-        .merged = memory_new_zeroed(catalog->n_merged + 1, sizeof *plan->merged),
-        .drops_full = memory_new_zeroed(catalog->n_fulls + 1, sizeof *plan->drops_full)};
+    open_plan(catalog, plan);
     plan->n_orphans =
         policy->has_no_writer ? catalog->n_orphans : old_orphans(catalog, policy->grace_ms, now_ms);
     if (newest == catalog->n_fulls) {
@@ -182,6 +187,42 @@ void retention_plan(const struct catalog *catalog, const struct retention_policy
     if (policy->in_use_index != 0) {
         keep_in_use(catalog, policy->in_use_index, plan);
     }
+}
+
+/* The age of a chain with a damaged object is unknown, and the damage may be temporary. */
+static bool has_expired(const struct catalog *catalog, const struct retention_policy *policy,
+                        uint64_t now_ms)
+{
+    const uint64_t kept_ms =
+        (policy->deltas_ms > policy->fulls_ms ? policy->deltas_ms : policy->fulls_ms) +
+        policy->grace_ms;
+    uint64_t newest_ms = catalog->last_time_ms;
+
+    for (size_t i = 0; i < catalog->n_fulls; i++) {
+        newest_ms =
+            catalog->fulls[i].created_ms > newest_ms ? catalog->fulls[i].created_ms : newest_ms;
+    }
+    return catalog->n_damaged == 0 && catalog->end_damage[0] == '\0' && now_ms >= newest_ms &&
+           now_ms - newest_ms >= kept_ms;
+}
+
+bool retention_plan_abandoned(const struct catalog *catalog, const struct retention_policy *policy,
+                              uint64_t full_index, uint64_t now_ms, struct retention_plan *plan)
+{
+    if (full_index <= catalog_highest_index(catalog) || !has_expired(catalog, policy, now_ms)) {
+        return false;
+    }
+    open_plan(catalog, plan);
+    plan->n_orphans = catalog->n_orphans;
+    drop_up_to(catalog, UINT64_MAX, plan);
+    for (size_t i = 0; i < catalog->n_fulls; i++) {
+        drop_full(catalog, i, plan);
+    }
+    if (plan->bytes == 0 && plan->n_orphans == 0) {
+        retention_plan_close(plan);
+        return false;
+    }
+    return true;
 }
 
 void retention_plan_close(struct retention_plan *plan)

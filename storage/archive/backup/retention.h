@@ -52,6 +52,11 @@ struct retention_policy retention_of_days(unsigned days);
 /* @now_ms: the wall clock. The caller ends with retention_plan_close(). */
 void retention_plan(const struct catalog *catalog, const struct retention_policy *policy,
                     uint64_t now_ms, struct retention_plan *plan);
+/* For a chain that nobody continues: plan to remove all of it, except pinned fulls. False, and
+ * there is no plan, unless it has something to remove, all of it is older than the policy keeps,
+ * and another chain has a later full, at @full_index. */
+bool retention_plan_abandoned(const struct catalog *catalog, const struct retention_policy *policy,
+                              uint64_t full_index, uint64_t now_ms, struct retention_plan *plan);
 void retention_plan_close(struct retention_plan *plan);
 
 #endif

@@ -1,0 +1,91 @@
+/* The chains of removed members in this node's own repository, such as the one that it wrote under
+ * an earlier id. Nobody else applies the retention to them, so they would keep erased data. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/core/wire.h"
+#include "base/os/clock.h"
+#include "base/os/log.h"
+#include "storage/archive/archiver/archiver_private.h"
+#include "storage/archive/backup/prune.h"
+#include "storage/state/view.h"
+
+static bool on_removed(void *data, const struct removed_member_row *row)
+{
+    wire_put_u64(data, row->id);
+    return true;
+}
+
+/* Append their ids. Gives the cluster's time too. */
+static enum status list_removed(struct store *store, struct buffer *ids, uint64_t *time_ms,
+                                struct error *error)
+{
+    struct view view = {.txn = NULL};
+    enum status status = view_begin(store, &view, error);
+
+    if (status == STATUS_OK) {
+        *time_ms = view.state->time_ms;
+        status = view_removed_members(&view, on_removed, ids);
+        view_end(&view);
+        if (status != STATUS_OK) {
+            (void)error_set(error, status, "could not read the removed members: %s",
+                            status_text(status)); /* Returned below. */
+        }
+    }
+    view_close(&view);
+    return status;
+}
+
+/* @now_ms is by the cluster's time or this node's clock, whichever is earlier. */
+static enum status prune_chain(struct archiver *archiver, uint64_t id, uint64_t now_ms,
+                               struct error *error)
+{
+    char base[NAMES_BASE_BYTES];
+    struct retention_plan plan;
+    struct catalog catalog;
+    enum status status;
+
+    names_base(archiver->cluster_id, id, base);
+    if (strcmp(base, archiver->base) == 0) {
+        return STATUS_OK; /* This node is being removed. */
+    }
+    status = catalog_load(archiver->repository, base, archiver->options.keys, &catalog, error);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (retention_plan_abandoned(&catalog, &archiver->options.retention,
+                                 archiver->status.last_full.index, now_ms, &plan)) {
+        log_info("archive",
+                 "removing the expired backups of a removed member repository=%s "
+                 "id={member_id}%016" PRIx64,
+                 archiver->status.url, id);
+        status = archiver_remove_planned(archiver, base, &catalog, &plan,
+                                         &(struct prune_totals){.removed = 0}, error);
+        retention_plan_close(&plan);
+    }
+    catalog_close(&catalog);
+    return status;
+}
+
+enum status archiver_prune_removed(struct archiver *archiver, struct error *error)
+{
+    const uint64_t wall_ms = clock_wall_ms();
+    struct buffer ids = BUFFER_EMPTY;
+    uint64_t time_ms = 0;
+    enum status status = list_removed(archiver->options.store, &ids, &time_ms, error);
+    struct wire_reader reader = wire_reader_of(buffer_slice(&ids));
+
+    while (status == STATUS_OK && reader.rest.size > 0) {
+        status = prune_chain(archiver, wire_get_u64(&reader), time_ms < wall_ms ? time_ms : wall_ms,
+                             error);
+        /* Such as a chain that was written with another key. */
+        if (status == STATUS_PERMISSION || status == STATUS_CORRUPT || status == STATUS_MISMATCH ||
+            status == STATUS_UNSUPPORTED) {
+            log_warn("archive", "keeping the backups of a removed member repository=%s: %s",
+                     archiver->status.url, error->text);
+            status = STATUS_OK;
+        }
+    }
+    buffer_close(&ids);
+    return status;
+}
